@@ -45,6 +45,14 @@ test('calls work past 2 GB, where addresses come as negative numbers', async () 
     assert.throws(() => instance.allocate(2e9), { name: 'RangeError', message: 'no memory for 2000000000 bytes' });
 });
 
+test('inputs are copied to the start of a cache line, wherever the block was allocated', async () => {
+    const instance = await Instance.create(await compile(file));
+    for (let bytes = 16; bytes <= 1 << 20; bytes *= 2) {
+        instance.allocate(bytes + 16);
+        assert.equal(instance.lay([bytes, 8])[0] % 64, 0);
+    }
+});
+
 test('a page that only selects stays within its download budget', async () => {
     const sizeOf = async (name) => (await readFile(new URL(name, file))).length, script = await sizeOf('spiraltorch.global.js');
     for (const [name, budget] of [['spiraltorch.wasm', 519000], ['spiraltorch-plain.wasm', 491000], ['spiraltorch-threads.wasm', 578000]]) {

@@ -10,7 +10,7 @@ const names = ['ST_OK', 'ST_E_ARGUMENT', 'ST_E_MEMORY', 'ST_E_CAPACITY', 'ST_E_N
 /** Blocks for arguments and answers stay with the module up to this size, so that small calls allocate nothing. */
 const KEPT_BYTES = 1 << 26;
 /** Where a block's parts begin: as malloc aligns, enough for any element. */
-const ALIGNMENT = 16;
+const ALIGNMENT = 16, CACHE_LINE = 64;
 
 /** What calls of an engine get after its close(). */
 export const closed = () => new Error('the engine is closed; load() gives another');
@@ -218,18 +218,21 @@ export class Instance {
 
     /** Addresses for parts of so many bytes each, until the next call of this function or release. */
     lay(sizes) {
-        let bytes = ALIGNMENT; // so that empty parts have an address, too: the library refuses NULL
+        let bytes = 0;
         const places = sizes.map((size) => {
             const place = bytes;
             bytes += Math.ceil(size / ALIGNMENT) * ALIGNMENT;
             return place;
         });
+        bytes += CACHE_LINE;
         if (bytes > this.#blockBytes) {
             this.release();
             this.#block = this.allocate(bytes);
             this.#blockBytes = bytes;
         }
-        return places.map((place) => this.#block + place);
+        // Large typed arrays start 16 bytes into a page. On AMD Zen 3, copying one to 32 bytes into a page is six times slower.
+        const start = Math.ceil(this.#block / CACHE_LINE) * CACHE_LINE;
+        return places.map((place) => start + place);
     }
 
     /** Gives large blocks back; all of them where it is asked to. */
