@@ -23,7 +23,6 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "base/min_max.h"
-#include "base/pages.h"
 #include "groups/integer_keys.h"
 #include "groups/key_source.h"
 
@@ -257,7 +256,6 @@ st_status st_encode_dense_keys(const st_key_source *source, st_dense_range range
     dense_job job = {.source = source, .range = range, .result = result, .prefix = prefix_of(source, cells)};
     job.table = bytes > PTRDIFF_MAX ? NULL : st_allocate(source->host, (size_t)bytes);
     if (job.table == NULL) return st_fail(ST_E_MEMORY, "no memory for %llu keys", (unsigned long long)cells);
-    st_prefer_large_pages(job.table, (size_t)bytes);
     if (job.prefix > 0) memset(job.table, 0, (size_t)bytes);
     result->count = 0;
     st_status status = read_rows(&job, NULL, 0, job.prefix);

@@ -7,7 +7,6 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "base/pages.h"
 
 static st_status allocate_arrays(st_grouping *grouping) {
     const uint64_t length = (uint64_t)grouping->length, groups = (uint64_t)grouping->groups;
@@ -15,7 +14,6 @@ static st_status allocate_arrays(st_grouping *grouping) {
     grouping->offsets = bytes > PTRDIFF_MAX ? NULL : st_allocate(&grouping->host, (size_t)bytes);
     if (grouping->offsets == NULL) return st_fail(ST_E_MEMORY, "no memory to sort %lld rows by group", (long long)length);
     grouping->bytes = (size_t)bytes;
-    st_prefer_large_pages(grouping->offsets, grouping->bytes);
     grouping->elements = (char *)(grouping->offsets + groups + 1);
     grouping->positions = (uint32_t *)(void *)(grouping->offsets + groups + 1 + length);
     return ST_OK;

@@ -17,7 +17,6 @@
  */
 #include "base/memory.h"
 #include "base/min_max.h"
-#include "base/pages.h"
 #include "groups/key_encoder.h"
 #include "groups/key_source.h"
 #include "rank/element_bits.h"
@@ -310,7 +309,6 @@ static st_status allocate_and_run(bucket_job *job, int64_t *count) {
                            job->morsels * (job->buckets + 1) * sizeof *job->starts;
     job->keys = bytes > PTRDIFF_MAX ? NULL : st_allocate(source->host, (size_t)bytes);
     if (job->keys == NULL) return st_fail(ST_E_MEMORY, "no memory to encode %lld keys", (long long)source->count);
-    st_prefer_large_pages(job->keys, (size_t)bytes);
     job->scratches = (scratch *)(void *)(job->keys + rows * job->width);
     job->bases = (int64_t *)(void *)(job->scratches + threads);
     job->firsts = job->bases + job->buckets;

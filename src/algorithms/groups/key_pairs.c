@@ -6,7 +6,6 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/pages.h"
 #include "groups/key_source.h"
 #include "rank/element_bits.h"
 
@@ -77,7 +76,6 @@ static st_status number_pairs(const st_resources *resources, pairing *job) {
     const size_t bytes = (size_t)job->length * (sizeof *job->result.first_rows + job->key_size);
     job->result.first_rows = st_allocate(&resources->host, bytes);
     if (job->result.first_rows == NULL) return st_fail(ST_E_MEMORY, "no memory to combine the keys of %lld rows", (long long)job->length);
-    st_prefer_large_pages(job->result.first_rows, bytes);
     job->keys = (char *)(job->result.first_rows + job->length);
     const st_key_column keys = {sizeof keys, ST_KEYS_FIXED, job->length, job->keys, .item_size = (int64_t)job->key_size};
     const st_key_source source = {&resources->host, workers, &keys, &(int64_t){0}, 1, job->length};

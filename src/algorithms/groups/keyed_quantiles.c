@@ -5,7 +5,6 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/min_max.h"
-#include "base/pages.h"
 #include "base/resources.h"
 #include "engine/quantiles.h"
 #include "groups/grouping.h"
@@ -103,7 +102,6 @@ static st_status find_rows(const st_keyed_rows *rows, row_search *search, const 
     const uint64_t bytes = ((uint64_t)rows->groups + 4) * count * sizeof(uint64_t);
     int64_t *ascending = bytes > PTRDIFF_MAX ? NULL : st_allocate(rows->host, (size_t)bytes);
     if (ascending == NULL) return st_fail(ST_E_MEMORY, "no memory to find the rows of the quantiles of %zu groups", rows->groups);
-    st_prefer_large_pages(ascending, (size_t)bytes);
     st_quantile_points_sort(q, request->count, (double *)(void *)(ascending + count), ascending, ascending + 2 * count);
     search->ascending = ascending;
     search->keys = (uint64_t *)ascending + 3 * count;

@@ -13,7 +13,6 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "base/min_max.h"
-#include "base/pages.h"
 #include "base/sample_offset.h"
 
 enum { ROWS_PER_RANGE = 1 << 15, MIN_RANGES = 64, MAX_RANGES = 1024, MAX_SHIFT = 15 };
@@ -102,7 +101,6 @@ static st_status run_ranges(range_job *job, int64_t *end) {
     const size_t bytes = (job->count + 1) * sizeof *job->sorted.offsets + (size_t)rows->count * sizeof *job->sorted.tags;
     job->sorted.offsets = st_allocate(rows->host, bytes);
     if (job->sorted.offsets == NULL) return st_fail(ST_E_MEMORY, "no memory to sort %lld rows by group", (long long)rows->count);
-    st_prefer_large_pages(job->sorted.offsets, bytes);
     job->sorted.end = job->sorted.offsets + job->count;
     job->sorted.tags = (uint16_t *)(void *)(job->sorted.end + 1);
     st_status status = st_counting_sort(rows, &job->sorted);
@@ -121,7 +119,6 @@ static st_status allocate_partition(const st_keyed_rows *rows, size_t offsets, i
     const int is_too_large = bytes + count * sizeof(uint16_t) > PTRDIFF_MAX;
     *partition = (st_partition){.offsets = is_too_large ? NULL : st_allocate(rows->host, (size_t)bytes), .bytes = (size_t)bytes};
     if (partition->offsets == NULL) return st_fail(ST_E_MEMORY, "no memory to sort %lld rows by group", (long long)rows->count);
-    st_prefer_large_pages(partition->offsets, partition->bytes);
     partition->row_numbers = with_row_numbers ? partition->offsets + offsets : NULL;
     partition->elements = (char *)(partition->offsets + words);
     return ST_OK;

@@ -8,7 +8,6 @@
 #include "base/fp_env.h"
 #include "base/min_max.h"
 #include "base/overlap.h"
-#include "base/pages.h"
 #include "base/request_size.h"
 #include "base/resources.h"
 #include "engine/scratch.h"
@@ -164,7 +163,6 @@ static st_status rank_slices(slices *all, st_context *context, int32_t threads) 
     const double bytes = fmax((double)worker_bytes * workers, (double)st_slice_bytes(request, longest)) + 64;
     char *memory = bytes < (double)PTRDIFF_MAX ? st_scratch_acquire(context, (size_t)bytes) : NULL;
     if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for %.0f bytes of scratch", bytes);
-    st_prefer_large_pages(memory, (size_t)bytes);
     all->scratch = memory + -(uintptr_t)memory % 64;
     all->worker_bytes = (size_t)worker_bytes;
     void (*const work)(void *, int64_t, int32_t) = request->rows > 1 && st_rankdata_suits_batches(request) ? rank_tiny_item : rank_item;

@@ -166,7 +166,7 @@ static st_status run_on_weighted_groups(call *all, st_row_set set, const int64_t
     const st_resources *resources = st_resources_of(all->context);
     const size_t count = st_row_start(&set, set.rows), bytes = st_max(count, 1) * sizeof(double);
     const int32_t threads = st_workers_of(resources, all->layout.threads).threads;
-    gathering job = {all->robust.weights, row_numbers, count, st_allocate_pages(&resources->host, bytes)};
+    gathering job = {all->robust.weights, row_numbers, count, st_allocate(&resources->host, bytes)};
     if (job.to == NULL) return st_fail(ST_E_MEMORY, "no memory to sort %zu weights by group", count);
     all->robust.weights = job.to;
     all->robust.weight_col_stride = 1;

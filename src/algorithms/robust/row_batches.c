@@ -30,7 +30,7 @@ void *st_row_scratch(const st_row_batch *batch, st_row_slot slot, size_t count, 
     if (st_multiply_size(st_max(count, 1), size, &bytes) && bytes <= PTRDIFF_MAX) {
         if (bytes <= worker->bytes[slot]) return worker->memory[slot];
         st_release(host, worker->memory[slot], worker->bytes[slot]);
-        worker->memory[slot] = st_allocate_pages(host, bytes);
+        worker->memory[slot] = st_allocate(host, bytes);
         worker->bytes[slot] = worker->memory[slot] != NULL ? bytes : 0;
         if (worker->memory[slot] != NULL) return worker->memory[slot];
     }

@@ -49,7 +49,7 @@ struct tiles {
 /* Replaces the memory, whose contents are lost. */
 static st_status reallocate(const st_host *host, struct allocation *allocation, double bytes) {
     st_release(host, allocation->memory, allocation->bytes);
-    allocation->memory = bytes < (double)PTRDIFF_MAX ? st_allocate_pages(host, (size_t)bytes) : NULL;
+    allocation->memory = bytes < (double)PTRDIFF_MAX ? st_allocate(host, (size_t)bytes) : NULL;
     allocation->bytes = allocation->memory != NULL ? (size_t)bytes : 0;
     return allocation->memory != NULL ? ST_OK : ST_E_MEMORY;
 }

@@ -9,7 +9,6 @@
 #include "base/fail.h"
 #include "base/inline.h"
 #include "base/invariant.h"
-#include "base/pages.h"
 #include "base/slow_instructions.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
@@ -39,7 +38,6 @@ st_status st_block_scratch_acquire(const st_rolling_job *job, int32_t workers, u
     const double bytes = (double)worker_bytes * workers + (double)count * quantile_bytes;
     char *memory = bytes < (double)PTRDIFF_MAX ? st_scratch_acquire(st_context_of(job->resources), (size_t)bytes) : NULL;
     if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for %.0f bytes of scratch; use a smaller window or fewer threads", bytes);
-    if (bytes >= 1 << 24) st_prefer_large_pages(memory, (size_t)bytes); /* page faults would take as long as sorting */
     double *weights = (void *)(memory + worker_bytes * (uint64_t)workers);
     st_quantile_places *places = (void *)(weights + count * entries);
     uint32_t *targets = (void *)(places + count);

@@ -169,7 +169,7 @@ st_status st_bucket_filter(const st_bucket_call *call, const st_bucket_row *row,
     filter_job job = {.call = call, .row = row, .map = map};
     st_status status = plan(&job, wanted);
     if (status != ST_OK) return status;
-    job.copies = st_allocate_pages(host, job.capacity * row->size);
+    job.copies = st_allocate(host, job.capacity * row->size);
     if (job.copies == NULL) return ST_E_MEMORY;
     status = filter_and_select(&job, wanted);
     st_release(host, job.copies, job.capacity * row->size);

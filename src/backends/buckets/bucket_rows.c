@@ -179,7 +179,7 @@ static st_status run_rows(rows_job *job, const st_resources *resources, int32_t 
     size_t bytes = 0;
     const int fits = (job->col_stride == 1 || st_multiply_size(job->cols / 64 + 1, 64 * job->size, &job->copy_bytes)) &&
                      st_add_size(job->copy_bytes, rank_bytes, &job->worker_bytes) && st_multiply_size(job->worker_bytes, workers, &bytes);
-    job->scratch = fits ? st_allocate_pages(&resources->host, bytes) : NULL;
+    job->scratch = fits ? st_allocate(&resources->host, bytes) : NULL;
     int is_complete = 1;
     if (job->scratch == NULL)
         job->status = ST_E_MEMORY;

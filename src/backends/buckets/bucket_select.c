@@ -268,7 +268,7 @@ static st_status select_in_buckets(count_job *job) {
     const size_t slice_bytes = job->stripes * job->found_count * sizeof *job->slices;
     const size_t table_bytes = ST_BUCKETS * sizeof *job->slice_of + job->stripe_counts;
     const size_t bytes = slice_bytes + table_bytes + job->gathered * job->row->size;
-    char *memory = st_allocate_pages(host, bytes);
+    char *memory = st_allocate(host, bytes);
     if (memory == NULL) return ST_E_MEMORY;
     job->slices = (st_bucket_slice *)(void *)memory;
     job->slice_of = (uint16_t *)(void *)(memory + slice_bytes);
@@ -323,7 +323,7 @@ st_status st_bucket_count(const st_bucket_call *call, const st_bucket_row *row, 
     cut_stripes(&job);
     const size_t sums = (map->pivots == NULL ? 1 : 2) * job.buckets;
     const size_t bytes = sums * sizeof *job.totals + job.stripes * job.stripe_counts * sizeof *job.counts;
-    job.totals = st_allocate_pages(host, bytes);
+    job.totals = st_allocate(host, bytes);
     if (job.totals == NULL) return ST_E_MEMORY;
     if (map->pivots != NULL) job.ties = job.totals + job.buckets;
     job.counts = (uint32_t *)(job.totals + sums);

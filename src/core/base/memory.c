@@ -15,7 +15,6 @@
 #endif
 
 #include "base/fail.h"
-#include "base/pages.h"
 #include "base/struct_compat.h"
 
 static void *libc_reallocate(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
@@ -114,8 +113,23 @@ st_status st_host_resolve(const st_host *host, st_host *resolved) {
     return ST_OK;
 }
 
+/* With pages of 4 KiB, the page faults of a large block can take longer than the work on it. */
+static void request_huge_pages(char *block, size_t size) {
+#if defined(__linux__) && defined(MADV_HUGEPAGE)
+    const size_t huge_page = (size_t)2 << 20;
+    if (size < 2 * huge_page) return; /* a smaller block may contain no aligned huge page */
+    const size_t skip = -(uintptr_t)block % huge_page;
+    (void)madvise(block + skip, (size - skip) / huge_page * huge_page, MADV_HUGEPAGE);
+#else
+    (void)block, (void)size;
+#endif
+}
+
 void *st_allocate(const st_host *host, size_t size) {
-    return size == 0 ? NULL : host->reallocate(host->user, NULL, 0, size);
+    if (size == 0) return NULL;
+    void *block = host->reallocate(host->user, NULL, 0, size);
+    if (block != NULL && host->reallocate == libc_reallocate) request_huge_pages(block, size);
+    return block;
 }
 
 void *st_allocate_zeroed(const st_host *host, size_t size) {
@@ -126,13 +140,6 @@ void *st_allocate_zeroed(const st_host *host, size_t size) {
 
 void st_release(const st_host *host, void *pointer, size_t size) {
     if (pointer != NULL) host->reallocate(host->user, pointer, size, 0);
-}
-
-void *st_allocate_pages(const st_host *host, size_t size) {
-    enum { MIN_FOR_HUGE_PAGES = 4 << 20 };
-    void *pointer = st_allocate(host, size);
-    if (pointer != NULL && size >= MIN_FOR_HUGE_PAGES && host->reallocate == libc_reallocate) st_prefer_large_pages(pointer, size);
-    return pointer;
 }
 
 void st_discard_pages(const st_host *host, void *part, size_t size) {

@@ -12,19 +12,18 @@
 /* A copy of *host (NULL allowed) with every callback filled in. ST_E_ARGUMENT: struct_size, or half a thread pair. */
 st_status st_host_resolve(const st_host *host, st_host *resolved);
 
-/* Allocates size bytes (0 gives NULL); NULL on failure. Free with the same size. */
+/*
+ * Allocates size bytes (0 gives NULL); NULL on failure. Free with the same size. With libc on Linux, blocks of at least 4 MiB ask for huge
+ * pages. A caller's own allocator decides that for itself.
+ */
 void *st_allocate(const st_host *host, size_t size);
 void *st_allocate_zeroed(const st_host *host, size_t size);
 void st_release(const st_host *host, void *pointer, size_t size);
 
-/*
- * The same for blocks of megabytes. With libc on Linux, large ones get huge pages, which are much faster to touch for the first time, and
- * the pages go back to the system even if malloc keeps the block.
- */
-void *st_allocate_pages(const st_host *host, size_t size);
+/* Like st_release, but with libc on Linux, the pages go back to the system even if malloc keeps the block. */
 void st_release_pages(const st_host *host, void *pointer, size_t size);
 
-/* Gives the pages of a part of such a block back to the system, if that is possible. The part stays allocated, but loses its contents. */
+/* Gives the pages of a part of a block back to the system, if that is possible. The part stays allocated, but loses its contents. */
 void st_discard_pages(const st_host *host, void *part, size_t size);
 
 /*

@@ -207,11 +207,11 @@ static size_t chunk_size_for(const st_arena *arena, int tier, size_t size) {
 static st_block *make_chunk(st_arena *arena, int tier, size_t size) {
     size_t wanted = chunk_size_for(arena, tier, size);
     note_miss(arena, wanted);
-    void *memory = st_allocate_pages(arena->host, host_size(wanted));
+    void *memory = st_allocate(arena->host, host_size(wanted));
     if (memory == NULL && (wanted > size || arena->idle.bytes > 0)) {
         st_arena_trim(arena);
         st_chunks_release(arena->host, st_arena_take_evicted(arena));
-        memory = st_allocate_pages(arena->host, host_size(wanted = size));
+        memory = st_allocate(arena->host, host_size(wanted = size));
     }
     if (memory == NULL) return NULL;
     st_chunk *chunk = (st_chunk *)(((uintptr_t)memory + LINE - 1) / LINE * LINE);

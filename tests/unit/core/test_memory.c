@@ -9,7 +9,12 @@
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#ifdef __linux__
+#include <sys/mman.h>
+#endif
 
 #include <cmocka.h>
 
@@ -205,12 +210,49 @@ static void test_threads_leave_signals_to_the_program(void **state) {
     for (int number = 1; number < 32; number++) assert_int_equal(sigismember(&before, number), sigismember(&after, number));
 }
 
+#ifdef __linux__
+/* Whether the mapping that contains an address has the flag that MADV_HUGEPAGE sets. */
+static int requests_huge_pages(const char *address) {
+    FILE *file = fopen("/proc/self/smaps", "r");
+    if (file == NULL) return 0;
+    char line[512];
+    int is_inside = 0, has_flag = 0;
+    while (fgets(line, sizeof line, file) != NULL) {
+        char *rest;
+        const unsigned long long start = strtoull(line, &rest, 16);
+        if (*rest == '-') is_inside = start <= (uintptr_t)address && (uintptr_t)address < strtoull(rest + 1, NULL, 16);
+        if (is_inside && strncmp(line, "VmFlags:", 8) == 0) has_flag = strstr(line, " hg") != NULL;
+    }
+    fclose(file);
+    return has_flag;
+}
+
+/* Some kernels and emulators ignore the request, so a direct request shows what to expect. */
+static void test_large_blocks_request_huge_pages(void **state) {
+    (void)state;
+    enum { BYTES = 8 << 20 };
+    char *direct = mmap(NULL, BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    assert_true(direct != MAP_FAILED);
+    (void)madvise(direct, BYTES, MADV_HUGEPAGE);
+    st_host host;
+    assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
+    char *block = st_allocate(&host, BYTES);
+    assert_non_null(block);
+    assert_int_equal(requests_huge_pages(block + BYTES / 2), requests_huge_pages(direct));
+    st_release(&host, block, BYTES);
+    munmap(direct, BYTES);
+}
+#endif
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_default_host),    cmocka_unit_test(test_resolve_refuses),
         cmocka_unit_test(test_resolve_keeps_and_fills), cmocka_unit_test(test_allocation),
         cmocka_unit_test(test_zeroed_may_fail), cmocka_unit_test(test_growth),
         cmocka_unit_test(test_failing_host_sees_mistakes), cmocka_unit_test(test_checked_arithmetic),
+#ifdef __linux__
+        cmocka_unit_test(test_large_blocks_request_huge_pages),
+#endif
         cmocka_unit_test(test_threads_leave_signals_to_the_program)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

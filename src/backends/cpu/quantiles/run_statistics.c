@@ -6,7 +6,6 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
-#include "base/pages.h"
 #include "base/pool.h"
 #include "cpu/quantiles/row_statistics.h"
 #include "cpu/run.h"
@@ -102,7 +101,6 @@ st_status st_cpu_run_statistics(const st_cpu_kernels *table, const st_pickers *p
         return st_fail(ST_E_MEMORY, "cols is %lld; the keys of a row do not fit in the address space", (long long)request->cols);
     job.scratch = st_allocate(services->host, bytes);
     if (job.scratch == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes of scratch; use fewer threads", bytes);
-    st_prefer_large_pages(job.scratch, bytes);
     const int is_done = st_pool_run_stoppable(services->pool, workers, items, rank_rows, &job);
     st_release(services->host, job.scratch, bytes);
     if (!is_done) return st_stopped();
