@@ -41,6 +41,11 @@ def rows_of(x: Any, axes: tuple[int, ...]) -> Any:
     return moved.reshape(math.prod(moved.shape[:x.ndim - len(axes)]), math.prod(x.shape[one] for one in axes))
 
 
+def pooled(a: Any, axes: tuple[int, ...]) -> tuple[Any, Any]:
+    """Return an array and a dim for the extension, which takes up to 8 axes, with that of the quantiles. Reshape its result."""
+    return (a, axes or None) if a.ndim < 8 else (rows_of(a, axes), 1)
+
+
 def reduced_shape(shape: tuple[int, ...], axes: tuple[int, ...], keepdim: Any = False) -> tuple[int, ...]:
     return tuple(1 if one in axes else size for one, size in enumerate(shape) if keepdim or one not in axes)
 

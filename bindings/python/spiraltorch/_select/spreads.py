@@ -14,7 +14,7 @@ from .._inputs.columns import Column
 from .._inputs.times import durations
 from . import groups, masked
 from .group_operations import Groups, Reduction, Results, as_numbers
-from .rows import axes_of, reduced_shape, rows_of
+from .rows import axes_of, pooled, reduced_shape, rows_of
 
 
 class Statistic(NamedTuple):
@@ -37,10 +37,7 @@ class Statistic(NamedTuple):
 def of_array(statistic: Statistic, a: Any, axis: Any, keepdims: bool) -> Any:
     """Return the statistic of a NumPy array along None, one axis or several. Only several may need a copy."""
     axes = axes_of(axis, ..., a.ndim)
-    if len(axes) == a.ndim:
-        found = _engine.robust_statistic(a.ravel("K" if a.dtype.kind in "iu" else "C") if a.ndim != 1 else a, 0, statistic)
-    else:
-        found = _engine.robust_statistic(*((a, axes[0]) if len(axes) == 1 else (rows_of(a, axes), 1)), statistic)
+    found = _engine.robust_statistic(*pooled(a, axes), statistic)
     return np.asarray(found).reshape(reduced_shape(a.shape, axes, keepdims))
 
 

@@ -76,6 +76,7 @@ int st_py_cuda_refuse(const st_py_state *state, PyObject *object, const char *na
 /* Whether an object is a NumPy array, of a subclass too; and the `kind` of such an array's dtype. Neither raises. */
 int st_py_numpy_is_array(st_py_state *state, PyObject *object);
 char st_py_numpy_kind(PyObject *array);
+int st_py_numpy_dims(PyObject *array);
 
 /* A new NumPy array of one axis, not filled. NULL without an exception: NumPy has not been imported. */
 PyObject *st_py_numpy_vector(st_py_state *state, st_dtype dtype, int64_t length, char **data);

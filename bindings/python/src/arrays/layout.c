@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arrays/conversion.h"
+
 /* ---- joining axes -------------------------------------------------------------------------------------------------------- */
 
 void st_py_walk_of(const st_py_rows *rows, const int64_t *values, const int64_t *indices, st_py_walk *walk) {
@@ -92,7 +94,8 @@ static st_status flatten(const st_py_array *array, st_py_rows *rows) {
     rows->gathered = malloc((size_t)(cols * size));
     if (rows->gathered == NULL) return st_backend_fail(ST_E_MEMORY, "no memory to gather the elements of x in one row");
     st_py_packed_strides(array->dims, array->shape, packed);
-    st_py_copy(array->dims, array->shape, size, array->data, array->strides, rows->gathered, packed);
+    const st_py_conversion copy = st_py_conversion_of(array, array->dtype, rows->gathered, packed);
+    (void)st_py_convert_here(&copy);
     rows->data = rows->gathered;
     rows->col_stride = 1;
     return ST_OK;

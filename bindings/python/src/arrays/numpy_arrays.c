@@ -193,6 +193,8 @@ int st_py_numpy_is_array(st_py_state *state, PyObject *object) {
 
 char st_py_numpy_kind(PyObject *array) { return ((const struct ndarray *)array)->descr->kind; }
 
+int st_py_numpy_dims(PyObject *array) { return ((const struct ndarray *)array)->dims; }
+
 int st_py_numpy_is_same(const st_py_array *array) {
     const struct ndarray *now = (const struct ndarray *)array->object;
     int same = now->data == array->data && now->dims == array->dims && (PyObject *)now->descr == array->held;

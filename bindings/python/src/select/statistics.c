@@ -6,42 +6,14 @@
 #include <string.h>
 
 #include "arrays/adapter.h"
-#include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/narrow.h"
 #include "select/grouping.h"
-#include "select/quantile_blocks.h"
+#include "select/reduction.h"
 #include "select/robust_rows.h"
 
 static const char *const nan_words[] = {"propagate", "omit", "error", NULL}; /* in the order of ST_QUANTILE_NAN_* */
-
-/* Releasing the GIL would take a tenth of a call with this few elements. */
-enum { FEW_ELEMENTS = 1024 };
-
-static int run(st_py_state *state, const st_py_job *work, const st_py_rows *rows, char *to) {
-    const int64_t count = st_py_rows_count(rows);
-    const int is_cpu = work->device == NULL || strcmp(work->device, "cpu") == 0 || strcmp(work->device, "auto") == 0;
-    const int is_small = is_cpu && count * rows->cols <= FEW_ELEMENTS / work->count;
-    st_py_context *context = is_small ? st_py_context_enter_here(state) : st_py_context_enter_for(state, work->device, count, rows->cols);
-    if (context == NULL) return -1;
-    PyThreadState *thread = is_small ? NULL : PyEval_SaveThread();
-    const st_status status = work->compute(st_py_context_engine(context), work, rows, to);
-    if (thread != NULL) PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
-}
-
-/* The shape of the result: `lead` axes of q before those of the batch, where keepdim leaves 1 in place of what was ranked. */
-static int32_t shape_of(const st_py_array *x, int32_t axis, int keeps, int64_t lead, int64_t *shape) {
-    int32_t dims = 0;
-    if (lead >= 0) shape[dims++] = lead;
-    for (int32_t i = 0; i < x->dims; i++) {
-        const int is_ranked = axis == ST_PY_FLAT || i == axis;
-        if (!is_ranked || keeps) shape[dims++] = is_ranked ? 1 : x->shape[i];
-    }
-    return dims;
-}
 
 /* The axis, by torch's names and by NumPy's. Start with all 0. */
 typedef struct place {
@@ -60,36 +32,10 @@ static int read_place(place *where) {
     return st_py_read_flag(where->keepdim, 0, &where->keeps);
 }
 
-/* One number of a NumPy array needs no array around it. */
-static PyObject *answer_with_scalar(st_py_state *state, const st_py_job *work, const st_py_array *x, const st_py_rows *rows) {
-    uint64_t element;
-    if (st_py_array_check_same(state, x, "x") < 0 || run(state, work, rows, (char *)&element) < 0) return NULL;
-    return st_py_numpy_scalar(state, x, work->result, &element);
-}
-
 /* lead: the number of quantiles, where they are an axis of the result; else -1. */
 static PyObject *answer(st_py_state *state, st_py_job *work, st_py_array *x, const place *where, int64_t lead) {
-    int64_t shape[ST_PY_MOST_DIMS + 1];
-    int32_t axis = ST_PY_FLAT;
-    st_py_rows rows;
-    st_py_outcome outcome;
-    outcome.object = NULL; /* an initializer would clear some 300 bytes */
-    PyObject *result = NULL;
-    if (where->dim != NULL && where->dim != Py_None && st_py_read_axis(where->dim, where->name, x->dims, &axis) < 0) return NULL;
-    const int32_t dims = shape_of(x, axis, where->keeps, lead, shape);
-    if (dims > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_ValueError, "q: the result would have more than 8 axes; give one at a time");
-    const st_status status = st_py_rows_open(x, axis, &rows);
-    if (status != ST_OK) return st_py_raise(state, status);
-    const int is_empty = st_py_rows_count(&rows) == 0 || work->count == 0;
-    if (rows.cols == 0 && !is_empty) PyErr_SetString(PyExc_ValueError, "x: has no elements to rank");
-    else if (dims == 0 && x->library == ST_PY_NUMPY && work->result != ST_BF16)
-        result = answer_with_scalar(state, work, x, &rows);
-    else if (st_py_outcome_make(state, x, work->result, dims, shape, &outcome) == 0 &&
-             (is_empty || (st_py_array_check_same(state, x, "x") == 0 && run(state, work, &rows, outcome.array.data) == 0)))
-        result = st_py_outcome_finish(state, x, &outcome);
-    st_py_outcome_drop(&outcome);
-    st_py_rows_close(&rows);
-    return result;
+    st_py_reduction reduction = {.keeps_axes = where->keeps, .lead = lead};
+    return st_py_read_axes(where->dim, where->name, x->dims, &reduction.axes) < 0 ? NULL : st_py_reduce(state, work, x, reduction);
 }
 
 /* Arrays of any library as Python's own numbers, by their tolist(); all else as it is. A new reference. */
@@ -236,7 +182,9 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
     if (!is_wider && st_py_is_tensor(state, given)) return st_py_forward(ST_PY_TENSOR_SELECTION, "_quantile", arguments, count, keywords);
     if (read_place(&where) < 0 || read_options(state, values[METHOD], values[NAN_USE], values[DEVICE], &work) < 0) return NULL;
     const int has_q = (PyFloat_CheckExact(values[Q]) ? read_one(values[Q], &one) : st_py_read_quantiles(values[Q], &q, &lead)) == 0;
-    const int found = !has_q ? -1 : is_wider ? 0 : st_py_input_open(state, given, "x", &x);
+    const int has_several_axes = is_wider && !is_given(values[WEIGHTS]) && !is_given(values[LENGTHS]);
+    const int is_handed_over = is_wider && !(has_several_axes && st_py_numpy_is_array(state, given) && st_py_numpy_dims(given) < ST_PY_MOST_DIMS);
+    const int found = !has_q ? -1 : is_handed_over ? 0 : st_py_input_open(state, given, "x", &x);
     if (has_q && found < 0 && x.is_on_gpu) {
         result = st_py_answer_on_gpu(quantile_on_gpu, &(call){arguments, count, keywords});
     } else if (found == 1) {
@@ -296,6 +244,11 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
     if (st_py_read_nan_use(nan, &request.nan) < 0 || st_py_read_device(device_name, &device) < 0) return NULL;
     const int found = is_given(by) ? 0 : st_py_input_open(state, given, "x", &x);
     if (found <= 0) return found == 0 ? st_py_hand_over("trimmed_mean", arguments, words) : NULL;
+    int32_t axis;
+    if (is_list(where.dim) && st_py_read_axis(where.dim, where.name, x.dims, &axis) < 0) { /* as for tensors, it takes one axis or all */
+        st_py_array_release(&x);
+        return NULL;
+    }
     return answer_robust(state, &request, device, &x, &where);
 }
 
