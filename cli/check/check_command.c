@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* check_command.c - spiraltorch check. The main thread shows progress, watches the thread that uses the device, and prints the report. */
-#define _GNU_SOURCE /* nanosleep */
+#define _GNU_SOURCE /* nanosleep, setenv */
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -154,10 +154,20 @@ static int run_checks(st_check_runner runners[ST_CHECK_MAX_DEVICES], int64_t tim
     _exit(status); /* a driver's exit handlers would wait for the thread that is stuck */
 }
 
+/* The library has its own limit for WebGPU devices, which must not end a case early. `timeout` is 0 without --timeout. */
+static int64_t apply_timeout(int64_t timeout) {
+    const int64_t seconds = timeout > 0 ? timeout : DEFAULT_TIMEOUT;
+    const char *by_user = getenv("ST_WGPU_TIMEOUT");
+    char text[32];
+    snprintf(text, sizeof text, "%lld", (long long)seconds + GRACE_SECONDS);
+    if (timeout > 0 || by_user == NULL || by_user[0] == '\0') setenv("ST_WGPU_TIMEOUT", text, 1);
+    return seconds;
+}
+
 int st_cli_check(int argc, char **argv) {
     const char *device = NULL, *only = NULL;
     int32_t is_quick = 0, as_json = 0, is_quiet = 0;
-    int64_t timeout = DEFAULT_TIMEOUT;
+    int64_t timeout = 0;
     const st_option options[] = {
         {"quick", 0, ST_OPTION_FLAG, NULL, "run fewer cases, and time smaller arrays", &is_quick, 0, 0, NULL, NULL},
         {"only", 0, ST_OPTION_TEXT, "NAME", "run one case or group, such as topk/radix/f32 or matmul", &only, 0, 0, NULL, NULL},
@@ -187,7 +197,7 @@ int st_cli_check(int argc, char **argv) {
     runner->device = device != NULL && strcmp(device, "auto") == 0 ? NULL : device;
     runner->only = only;
     runner->report.is_quick = is_quick;
-    status = run_checks(runner, timeout, as_json, is_quiet);
+    status = run_checks(runner, apply_timeout(timeout), as_json, is_quiet);
     free(runner);
     return status;
 }

@@ -56,8 +56,24 @@ def test_auto_uses_a_gpu_only_between_a_whole_pass_and_a_failure(tmp_path) -> No
     assert auto_device({**gpu, "ST_DEVICE_AUTO_PRIORITIES": "wgpu,cpu"}) == "wgpu:0"
     assert "may now use it" in check("--quick", env=gpu, status=0)["auto"]
     assert auto_device(gpu) == "wgpu:0" and answer("devices", env=gpu)[1]["reason"] == ""
+    updated = {**gpu, "ST_TEST_VERSION": "Mesa 99", "ST_TEST_FAULT": "crash"}
+    assert auto_device(updated) == "cpu" and "its driver has changed" in answer("devices", env=updated)[1]["reason"]
     assert "skips it" in check("--only", "subnormal", env={**gpu, "ST_TEST_FAULT": "drop"}, status=1)["auto"]
     assert auto_device(gpu) == "cpu" and "its last check failed" in answer("devices", env=gpu)[1]["reason"]
+
+
+@pytest.mark.parametrize("verdict", ["failed wgpu {}\n", "passed wgpu {}\tanother driver\n", ""], ids=["failed", "outdated", "unchecked"])
+def test_a_gpu_without_approval_is_not_measured(tmp_path, verdict: str) -> None:
+    gpu = faulty(tmp_path, hardware="1", fault="crash")
+    name = answer("devices", env=gpu)[1]["name"]
+    (tmp_path / "home").mkdir(exist_ok=True)
+    (tmp_path / "home/gpus.txt").write_text("passed wgpu Another card\n" + verdict.format(name), encoding="utf-8")
+    assert auto_device(gpu) == "cpu" and "auto skips it" in answer("devices", env=gpu)[1]["reason"]
+
+
+def test_the_timeout_replaces_that_of_the_library(tmp_path) -> None:
+    impatient = {**faulty(tmp_path), "ST_WGPU_TIMEOUT": "1e-9"}
+    assert check("--only", "topk/filter/f32", "--timeout", 1000, env=impatient, status=0)["result"] == "passed"
 
 
 @pytest.mark.skipif(not EMULATOR.exists(), reason="needs the target simt")

@@ -11,6 +11,7 @@ enum { CPU = ST_BACKEND_CPU - 1 };
 
 #ifdef ST_BROWSER /* where no other device runs what a context is asked for */
 #define st_transfer_find(host, backend, info, transfer) ((void)(host), ST_E_DEVICE)
+#define st_transfer_recall(host, info, transfer) 0
 enum { HAS_VERDICTS = 0 };
 #else
 enum { HAS_VERDICTS = 1 };
@@ -42,7 +43,7 @@ static int32_t priority_of(const st_priorities *order, int32_t backend) {
 
 static int32_t verdict_of(const st_automatic *automatic, const st_device_info *info) {
     if (!HAS_VERDICTS || automatic->order.are_named || info->caps.backend == ST_BACKEND_CPU) return ST_VERDICT_PASSED;
-    return st_verdict_of(&automatic->verdicts, st_verdict_key(info->backend, info->name));
+    return st_verdict_of(&automatic->verdicts, st_verdict_key(info->backend, info->name), info->driver);
 }
 
 static int is_approved(const st_automatic *automatic, const st_device_info *info) {
@@ -51,15 +52,25 @@ static int is_approved(const st_automatic *automatic, const st_device_info *info
 
 static void explain_verdict(const st_automatic *automatic, st_device_info *info) {
     char reason[sizeof info->reason];
-    snprintf(reason, sizeof reason, "%sauto skips it until 'spiraltorch check %s' passes, or ST_DEVICE_AUTO_PRIORITIES names it",
-             verdict_of(automatic, info) == ST_VERDICT_FAILED ? "its last check failed, so " : "", info->id);
+    const int32_t verdict = verdict_of(automatic, info);
+    const char *cause = "";
+    if (verdict == ST_VERDICT_FAILED) cause = "its last check failed, so ";
+    if (verdict == ST_VERDICT_OUTDATED) cause = "its driver has changed, so ";
+    snprintf(reason, sizeof reason, "%sauto skips it until 'spiraltorch check %s' passes, or ST_DEVICE_AUTO_PRIORITIES names it", cause,
+             info->id);
     memcpy(info->reason, reason, sizeof reason);
 }
 
-/* Measures a device, also for calls that name it, and adds it if it is approved. Returns whether it can be reached. */
+/* Measures and adds a device if it is approved. Returns 0 if it cannot be reached. */
 static int consider(st_automatic *automatic, const st_host *host, st_registered *item, int32_t position) {
     st_auto_device *device = &automatic->devices[automatic->count];
     char why[ST_MESSAGE_BYTES];
+    if (!is_approved(automatic, &item->info)) {
+        /* Measuring runs kernels, which may hang such a GPU. Calls that name it still profit from an earlier measurement. */
+        if (st_transfer_recall(host, &item->info, &device->transfer)) learn_caps(&device->transfer.throughput, &item->info.caps);
+        explain_verdict(automatic, &item->info);
+        return 1;
+    }
     if (position != CPU && item->link > 0) {
         st_transfer_estimate(item->link, &item->info.caps, &device->transfer);
     } else if (position != CPU && st_transfer_find(host, &item->backend, &item->info, &device->transfer) != ST_OK) {
@@ -70,10 +81,7 @@ static int consider(st_automatic *automatic, const st_host *host, st_registered 
     }
     if (position != CPU) learn_caps(&device->transfer.throughput, &item->info.caps);
     device->position = position;
-    if (is_approved(automatic, &item->info))
-        automatic->count++;
-    else
-        explain_verdict(automatic, &item->info);
+    automatic->count++;
     return 1;
 }
 
@@ -99,8 +107,6 @@ void st_automatic_settle(st_automatic *automatic, const st_host *host, st_regist
             const st_device_info *twin = order->are_named ? NULL : twin_of(registry, item);
             if (twin != NULL && is_approved(automatic, twin))
                 snprintf(item->info.reason, sizeof item->info.reason, "the same GPU as %s, which auto uses instead", twin->id);
-            else if (twin != NULL && !is_approved(automatic, &item->info))
-                explain_verdict(automatic, &item->info);
             else if (consider(automatic, host, item, position) && twin == NULL && automatic->for_memory < 0)
                 automatic->for_memory = position;
         }

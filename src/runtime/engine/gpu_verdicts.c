@@ -2,8 +2,11 @@
 /*
  * gpu_verdicts.c - the file gpus.txt of the state folder. It has a line for each GPU, the latest first:
  *
- *     passed cuda NVIDIA GeForce RTX 4070
+ *     passed cuda NVIDIA GeForce RTX 4070<tab>550.54.14, CUDA 12.4
  *     failed wgpu NVIDIA GeForce RTX 4070
+ *
+ * A line that names a driver holds only for that driver. A failure names none, so only a later pass lifts it.
+ * Lines of release 0.5.0 name none either.
  */
 #include "engine/gpu_verdicts.h"
 
@@ -21,13 +24,13 @@
 
 #define FILE_NAME "gpus.txt"
 
-enum { LINE_BYTES = 160, FILE_BYTES = ST_MAX_VERDICTS * LINE_BYTES };
+enum { LINE_BYTES = 224, FILE_BYTES = ST_MAX_VERDICTS * LINE_BYTES };
 
 static const char *const words[] = {[ST_VERDICT_PASSED] = "passed", [ST_VERDICT_FAILED] = "failed", [ST_VERDICT_TUNED] = "tuned"};
 
 typedef struct record {
     int32_t verdict;
-    char backend[16], name[128];
+    char backend[16], name[128], driver[64];
 } record;
 
 typedef struct record_list {
@@ -37,9 +40,14 @@ typedef struct record_list {
 
 static uint64_t key_of(const record *item) { return st_verdict_key(item->backend, item->name); }
 
-static int parse_line(const char *line, record *item) {
+static int parse_line(char *line, record *item) {
     char word[8];
     *item = (record){.verdict = ST_VERDICT_NONE};
+    char *tab = strchr(line, '\t');
+    if (tab != NULL) {
+        snprintf(item->driver, sizeof item->driver, "%s", tab + 1);
+        *tab = '\0';
+    }
     if (sscanf(line, "%7s %15s %127[^\r]", word, item->backend, item->name) < 2) return 0;
     for (int32_t verdict = ST_VERDICT_PASSED; verdict <= ST_VERDICT_TUNED; verdict++)
         if (strcmp(word, words[verdict]) == 0) item->verdict = verdict;
@@ -65,8 +73,10 @@ static st_status read_records(const st_host *host, record_list *list) {
     return status == ST_E_MEMORY ? status : st_message_set(ST_OK, message);
 }
 
-static void add(st_gpu_verdicts *verdicts, uint64_t key, int32_t verdict) {
-    if (verdicts->count == ST_MAX_VERDICTS || st_verdict_of(verdicts, key) != ST_VERDICT_NONE) return;
+static void add(st_gpu_verdicts *verdicts, uint64_t key, const char *driver, int32_t verdict) {
+    const int32_t known = st_verdict_of(verdicts, key, driver);
+    if (verdicts->count == ST_MAX_VERDICTS || (known != ST_VERDICT_NONE && known != ST_VERDICT_OUTDATED)) return;
+    verdicts->drivers[verdicts->count] = st_driver_key(driver);
     verdicts->keys[verdicts->count] = key;
     verdicts->verdicts[verdicts->count++] = verdict;
 }
@@ -84,17 +94,19 @@ st_status st_gpu_verdicts_load(const st_host *host, const st_table *table, st_gp
     record_list list;
     const st_status status = read_records(host, &list);
     verdicts->count = 0;
-    for (int32_t i = 0; i < list.count; i++) add(verdicts, key_of(&list.items[i]), list.items[i].verdict);
+    for (int32_t i = 0; i < list.count; i++) add(verdicts, key_of(&list.items[i]), list.items[i].driver, list.items[i].verdict);
     for (int32_t i = 0; table != NULL && i < table->count; i++) {
         const st_table_entry *entry = &table->entries[i];
-        if (is_of_a_local_gpu(entry)) add(verdicts, st_verdict_key(entry->backend, entry->device), ST_VERDICT_TUNED);
+        const char *driver = entry->trusted ? "" : entry->driver; /* trust covers other machines, and so other drivers */
+        if (is_of_a_local_gpu(entry)) add(verdicts, st_verdict_key(entry->backend, entry->device), driver, ST_VERDICT_TUNED);
     }
     return status;
 }
 
 static size_t print_line(const record *item, char *line) {
-    const int name_length = (int)strcspn(item->name, "\r\n");
-    return (size_t)snprintf(line, LINE_BYTES, "%s %.15s %.*s\n", words[item->verdict], item->backend, name_length, item->name);
+    const int name_length = (int)st_verdict_field_length(item->name), driver_length = (int)st_verdict_field_length(item->driver);
+    return (size_t)snprintf(line, LINE_BYTES, "%s %.15s %.*s%s%.*s\n", words[item->verdict], item->backend, name_length, item->name,
+                            driver_length > 0 ? "\t" : "", driver_length, item->driver);
 }
 
 /* The caller holds the lock, so that no other process writes between the reading and the writing. */
@@ -106,7 +118,8 @@ static st_status write_record(const st_host *host, const record *latest) {
     for (int32_t i = 0; i < list.count && status == ST_OK; i++) {
         const record *item = &list.items[i];
         const int is_same_gpu = key_of(item) == key_of(latest);
-        if (is_same_gpu && latest->verdict == ST_VERDICT_TUNED) return ST_OK;
+        const int is_outdated = st_driver_key(item->driver) != 0 && st_driver_key(item->driver) != st_driver_key(latest->driver);
+        if (is_same_gpu && !is_outdated && latest->verdict == ST_VERDICT_TUNED) return ST_OK;
         if (!is_same_gpu && lines++ < ST_MAX_VERDICTS) used += print_line(item, text + used);
     }
     if (status == ST_OK) status = st_state_path(FILE_NAME, path);
@@ -126,6 +139,7 @@ st_status st_device_record_verdict(const st_device_info *device, int32_t verdict
     record latest = {.verdict = verdict};
     snprintf(latest.backend, sizeof latest.backend, "%.15s", info.backend);
     snprintf(latest.name, sizeof latest.name, "%.127s", info.name);
+    if (verdict != ST_VERDICT_FAILED) snprintf(latest.driver, sizeof latest.driver, "%.63s", info.driver);
     int lock = -1;
     status = st_host_resolve(NULL, &host);
     if (status == ST_OK) status = st_state_folder_make();

@@ -92,6 +92,12 @@ static void load(const st_host *host, char path[ST_STATE_PATH_BYTES], char text[
     st_release(host, bytes, size);
 }
 
+int st_transfer_recall(const st_host *host, const st_device_info *info, st_transfer *transfer) {
+    char path[ST_STATE_PATH_BYTES], text[ST_TRANSFER_BYTES];
+    load(host, path, text);
+    return st_transfer_read(text, info, transfer);
+}
+
 /* ---- measuring --------------------------------------------------------------------------------------------------- */
 
 static double speed(double ns, double latency_ns) {

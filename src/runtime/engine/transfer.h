@@ -28,6 +28,9 @@ double st_transfer_ns(const st_transfer *transfer, const st_rank_request *reques
  */
 st_status st_transfer_find(const st_host *host, const st_backend *backend, const st_device_info *info, st_transfer *transfer);
 
+/* Reads an earlier measurement without touching the device. Returns 0 if there is none. */
+int st_transfer_recall(const st_host *host, const st_device_info *info, st_transfer *transfer);
+
 /* For a device that is not to be started before it is needed: from the speed of its link and its caps. */
 void st_transfer_estimate(double link, const st_device_caps *caps, st_transfer *transfer);
 

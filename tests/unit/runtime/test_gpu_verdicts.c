@@ -17,6 +17,7 @@
 #include "temporary_file.h"
 
 static char home[256];
+static const char *driver = "";
 
 static int open_home(void **state) {
     (void)state;
@@ -33,6 +34,7 @@ static int close_home(void **state) {
 static st_device_info gpu_of(int number) {
     st_device_info gpu = {.struct_size = sizeof gpu, .backend = "cuda", .available = 1, .caps = st_caps_cuda(32, 1024)};
     snprintf(gpu.name, sizeof gpu.name, "GPU number %d", number);
+    snprintf(gpu.driver, sizeof gpu.driver, "%s", driver);
     return gpu;
 }
 
@@ -47,7 +49,7 @@ static int32_t recorded(int number) {
     st_gpu_verdicts verdicts;
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
     assert_int_equal(st_gpu_verdicts_load(&host, NULL, &verdicts), ST_OK);
-    return st_verdict_of(&verdicts, st_verdict_key(gpu.backend, gpu.name));
+    return st_verdict_of(&verdicts, st_verdict_key(gpu.backend, gpu.name), gpu.driver);
 }
 
 static void test_a_full_file_drops_the_oldest(void **state) {
@@ -60,6 +62,26 @@ static void test_a_full_file_drops_the_oldest(void **state) {
     assert_int_equal(recorded(1), ST_VERDICT_FAILED);
     assert_int_equal(recorded(2), ST_VERDICT_PASSED);
     assert_int_equal(recorded(ST_MAX_VERDICTS), ST_VERDICT_TUNED);
+}
+
+static void test_only_an_approval_ends_with_its_driver(void **state) {
+    (void)state;
+    enum { UNNAMED, PASSED, TUNED, FAILED };
+    driver = "";
+    assert_int_equal(record(UNNAMED, ST_VERDICT_PASSED), ST_OK);
+    driver = "550.54, CUDA 12.4";
+    assert_int_equal(record(PASSED, ST_VERDICT_PASSED), ST_OK);
+    assert_int_equal(record(TUNED, ST_VERDICT_TUNED), ST_OK);
+    assert_int_equal(record(FAILED, ST_VERDICT_FAILED), ST_OK);
+    assert_int_equal(recorded(PASSED), ST_VERDICT_PASSED);
+    driver = "560.28\nbeta";
+    assert_int_equal(recorded(PASSED), ST_VERDICT_OUTDATED);
+    assert_int_equal(recorded(TUNED), ST_VERDICT_OUTDATED);
+    for (int number = UNNAMED; number <= FAILED; number++) assert_int_equal(record(number, ST_VERDICT_TUNED), ST_OK);
+    assert_int_equal(recorded(UNNAMED), ST_VERDICT_PASSED);
+    assert_int_equal(recorded(PASSED), ST_VERDICT_TUNED);
+    assert_int_equal(recorded(TUNED), ST_VERDICT_TUNED);
+    assert_int_equal(recorded(FAILED), ST_VERDICT_FAILED);
 }
 
 static void test_processes_lose_no_record(void **state) {
@@ -84,6 +106,7 @@ static void test_processes_lose_no_record(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(test_a_full_file_drops_the_oldest, open_home, close_home),
+                                       cmocka_unit_test_setup_teardown(test_only_an_approval_ends_with_its_driver, open_home, close_home),
                                        cmocka_unit_test_setup_teardown(test_processes_lose_no_record, open_home, close_home)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
