@@ -17,6 +17,7 @@
 #include "rank/tracing.h"
 #include "spiralk/softlogic.h"
 #include "table/identity.h"
+#include "table/table.h"
 
 /* ---- checking winners ------------------------------------------------------------------------------------------------- */
 
@@ -116,13 +117,13 @@ void st_learning_resume(st_context *context, const st_learner_setup *setup) {
 
 /* ---- running ---------------------------------------------------------------------------------------------------------- */
 
-static int has_contiguous_input(const st_plan *plan) {
-    return plan->request.row_stride == plan->request.cols && plan->request.col_stride == 1;
+static int has_tuned_request(const st_plan *plan) {
+    return plan->request.row_stride == plan->request.cols && plan->request.col_stride == 1 && st_is_tuned_order(&plan->request);
 }
 
 /* Whole contiguous rows, planned by the library. */
 static int is_learnable(const st_plan *plan, const st_rank_buffers *checked) {
-    return plan->source != ST_SOURCE_CALLER && checked->row_list == NULL && checked->lengths == NULL && has_contiguous_input(plan);
+    return plan->source != ST_SOURCE_CALLER && checked->row_list == NULL && checked->lengths == NULL && has_tuned_request(plan);
 }
 
 /* The plan with another Choice. 0: it is none for this request, or needs more than the caller's workspace. */
@@ -265,7 +266,7 @@ st_status st_learning_amend(const st_context *context, int32_t position, const s
     st_learner_view view;
     st_status status = ST_OK;
     if (context->learner == NULL || sources->identity != NULL || !st_same_hardware(&plan->caps, &device->info.caps)) return ST_OK;
-    if (!has_contiguous_input(plan) || !st_learner_look(context->learner, plan, position, &view)) return ST_OK;
+    if (!has_tuned_request(plan) || !st_learner_look(context->learner, plan, position, &view)) return ST_OK;
     if (!is_same(&view.runner, &planned.choice) && view.is_learned) {
         status = st_decide(device, &planned.caps, &planned.request, sources, &view.runner, plan, NULL);
         plan->source = planned.source == ST_SOURCE_DSL ? ST_SOURCE_DSL : ST_SOURCE_SOFTLOGIC;

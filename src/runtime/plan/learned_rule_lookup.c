@@ -7,11 +7,12 @@
 
 #include "rank/kinds.h"
 #include "table/identity.h"
+#include "table/table.h"
 
 /* Transforms are compared on lines along the memory, and for others another mk is several times as fast. */
 static int is_compared(const st_rank_request *resolved) {
     if (st_is_matmul(resolved->kind)) return 0; /* matrix products are not tuned online */
-    return resolved->kind != ST_FFT || resolved->col_stride == 1;
+    return resolved->kind == ST_FFT ? resolved->col_stride == 1 : st_is_tuned_order(resolved);
 }
 
 #ifdef ST_BROWSER /* where nothing was learned */

@@ -138,6 +138,9 @@ static inline int st_is_contiguous_request(const st_rank_request *resolved) {
     return resolved->col_stride == 1 && (resolved->rows == 1 || resolved->row_stride == resolved->cols);
 }
 
+/* The autotuners time only sorted selections. Unsorted ones have other winners, so no measurement applies to them. */
+static inline int st_is_tuned_order(const st_rank_request *resolved) { return resolved->order == ST_SORTED; }
+
 /* -1, 0 or 1: whether rows a are nearer to r than rows b, as near, or further. All from 1 to 2^31. */
 int st_rows_nearer(int64_t r, int64_t a, int64_t b);
 

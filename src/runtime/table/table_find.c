@@ -73,6 +73,7 @@ static int wanted(const struct search *search, const st_band *band) {
     if (entry->exact_dtype && entry->dtype != search->query.dtype) return 0;
     if (search->standings == NULL) return 1;
     if (entry->contiguous && !st_is_contiguous_request(search->request)) return 0;
+    if (entry->n > 0 && !st_is_tuned_order(search->request)) return 0;
     if (!st_entry_reaches(entry->kind, entry->rows, search->request)) return 0;
     const int32_t standing = search->standings[band->source];
     return search->sort == (st_standing_counts(standing) ? MEASURED : standing == ST_STANDING_BACKEND ? FOREIGN : KINDRED);

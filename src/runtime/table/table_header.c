@@ -228,14 +228,14 @@ static void put_keys(const struct writer *writer, const char *prefix) {
     st_text_page *page = writer->page;
     st_text_page_put(page,
                      "\n/* What each entry applies to, by its number; for builds of the library with ST_TABLE_HEADER. */\n"
-                     "#define %s_entries %d\n#define %s_has_limits 1\n\ntypedef struct %s_key {\n    const char *backend;\n"
+                     "#define %s_entries %d\n#define %s_has_limits 2\n\ntypedef struct %s_key {\n    const char *backend;\n"
                      "    int32_t kind, dtype, bits, sg, threads, decided, gain_millionths;\n"
                      "    int64_t rows, cols_min, cols_max, k_min, k_max, rows_min, rows_max;\n"
-                     "    int32_t exact_dtype, contiguous;\n} %s_key;\n",
+                     "    int32_t exact_dtype, contiguous, is_measured;\n} %s_key;\n",
                      prefix, writer->table->count, prefix, prefix, prefix);
     st_text_page_put(page,
                      "\nstatic inline const %s_key *%s_key_of(int32_t entry) {\n    static const %s_key keys[] = {\n"
-                     "        {\"\", 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0},\n",
+                     "        {\"\", 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0},\n",
                      prefix, prefix, prefix);
     for (int32_t i = 0; i < writer->table->count; i++) {
         const st_table_entry *entry = &writer->table->entries[i];
@@ -245,8 +245,8 @@ static void put_keys(const struct writer *writer, const char *prefix) {
         st_text_page_put(page, "\", %d, %d, %d, %d, %d, %u, %ld, %" PRId64 ", %" PRId64 ", %" PRId64 ", %" PRId64 ", %" PRId64,
                          entry->kind, entry->dtype, entry->bits, entry->sg, entry->threads, entry->decided, lround(entry->gain * 1e6),
                          entry->rows, entry->cols_min, entry->cols_max, entry->k_min, entry->k_max);
-        st_text_page_put(page, ", %" PRId64 ", %" PRId64 ", %d, %d},\n", entry->rows_min, entry->rows_max, entry->exact_dtype,
-                         entry->contiguous);
+        st_text_page_put(page, ", %" PRId64 ", %" PRId64 ", %d, %d, %d},\n", entry->rows_min, entry->rows_max, entry->exact_dtype,
+                         entry->contiguous, entry->n > 0);
     }
     st_text_page_put(page, "    };\n    return &keys[entry];\n}\n");
 }

@@ -11,7 +11,7 @@
 static int is_as_general(const st_table_entry *later, const st_table_entry *entry) {
     const int reaches_as_far = later->rows_max == 0 || (entry->rows_max != 0 && later->rows_max >= entry->rows_max);
     return reaches_as_far && later->rows_min <= entry->rows_min && later->exact_dtype <= entry->exact_dtype &&
-           later->contiguous <= entry->contiguous;
+           later->contiguous <= entry->contiguous && (later->n == 0 || entry->n > 0);
 }
 
 /* Whether requests that an entry is for would take the later one in any case. */
