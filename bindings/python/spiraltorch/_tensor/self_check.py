@@ -7,7 +7,7 @@ import typing
 import warnings
 
 from .. import _engine
-from .._core import placement, torch_mode
+from .._core import gpu_presence, placement, torch_mode
 from .._core.dtypes import float32, numpy
 from .._core.grad_mode import enable_grad
 from . import ops
@@ -58,11 +58,16 @@ def passes(name: str) -> bool:
     return not faults
 
 
+def _is_ruled_out(gpu: dict[str, typing.Any]) -> bool:
+    """Return whether a GPU is not even tried. One that failed ``spiraltorch check`` might hang again."""
+    return bool(gpu["software"] or gpu["reason"].startswith("its last check failed"))
+
+
 def usable(type: str) -> int:
     """Return how many GPUs of a type, from number 0 on, a script can use. Without as_torch(), there are none."""
     if not torch_mode.has_torch_name:
         return 0
     if type == "cuda" and torch_mode.has_cuda_alias:
         return int(passes("cuda:0"))
-    gpus = placement.find(type)
-    return next((number for number, each in enumerate(gpus) if each["software"] or not passes(f"{type}:{number}")), len(gpus))
+    gpus = placement.find(type) if gpu_presence.may_have_gpu() else []
+    return next((number for number, each in enumerate(gpus) if _is_ruled_out(each) or not passes(f"{type}:{number}")), len(gpus))

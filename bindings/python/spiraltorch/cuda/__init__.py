@@ -8,7 +8,7 @@ import typing
 import warnings
 
 from .. import _engine, accelerator
-from .._core import placement, torch_mode
+from .._core import gpu_presence, placement, torch_mode
 from .._core.devices import DeviceLike
 from .._tensor import legacy_types, random as _random, self_check
 from .._tensor.tensor import Tensor
@@ -60,7 +60,7 @@ def is_available() -> bool:
     """
     if device_count() > 0:
         return True
-    if torch_mode.has_torch_name and not torch_mode.has_cuda_alias:
+    if torch_mode.has_torch_name and not torch_mode.has_cuda_alias and gpu_presence.may_have_gpu():
         _suggest_webgpu_once()
     return False
 
