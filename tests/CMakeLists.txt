@@ -58,7 +58,8 @@ include(st_ctest)
 
 # st_leave_out_ml(LIST): without ST_BUILD_ML, removes the tests and fuzz targets that call src/ml from a list of files.
 function(st_leave_out_ml sources)
-    set(names geometry hostile_[a-z]+ hypergrad_steps mesh[_a-z]* npz patches safetensors tensor_arithmetic wave) # not in tests/unit/ml
+    # Besides those in tests/unit/ml.
+    set(names geometry hostile_[a-z]+ hypergrad_steps mesh[_a-z]* npz patches safetensors skipped_dispatches tensor_arithmetic wave)
     if(NOT ST_BUILD_ML)
         list(JOIN names "|" names)
         list(FILTER ${sources} EXCLUDE REGEX "/tests/unit/ml/|/(test|fuzz)_(${names})(\\.c)?$")
@@ -207,6 +208,10 @@ if(ST_BUILD_TESTS)
             endforeach()
             add_library(inexact_driver MODULE wgpu/inexact_driver.c wgpu/lavapipe_wrapper.c)
             target_link_libraries(inexact_driver PRIVATE st_compile ${CMAKE_DL_LIBS})
+            if(ST_BUILD_ML)
+                add_dependencies(wgpu_test_skipped_dispatches faulty_driver)
+                target_compile_definitions(wgpu_test_skipped_dispatches PRIVATE "ST_FAULTY_DRIVER=\"$<TARGET_FILE:faulty_driver>\"")
+            endif()
             add_dependencies(wgpu_test_metal renaming_driver)
             target_compile_definitions(wgpu_test_metal PRIVATE "ST_RENAMING_DRIVER=\"$<TARGET_FILE:renaming_driver>\"")
         endif()

@@ -243,24 +243,46 @@ static int is_alike(const transforms *run) {
     return sqrt(error / power) <= 5 * eps * sqrt(log2(2 * (double)run->point->cols));
 }
 
-static int check(const transforms *run, const st_bench_lineup *lineup, int64_t *repeats, st_bench_finding *findings) {
+/* The CPU's result is what every contender must give. */
+static st_status compute_reference(const st_bench_lab *lab, const transforms *run) {
+    st_fft_request request;
+    st_fft *fft = NULL;
+    st_fft_request_init(&request, ST_FFT_COMPLEX, run->point->dtype, 2, (const int64_t[]){run->point->rows, run->point->cols});
+    st_status status = st_fft_create(lab->context, &request, "cpu", NULL, &fft);
+    if (status == ST_OK) status = st_fft_run(fft, run->input, run->right, NULL, 0);
+    st_fft_destroy(fft);
+    return status;
+}
+
+/* Leaves a contender's result in run->output, after overwriting what earlier runs wrote. Returns 0 on failure. */
+static int run_poisoned(const transforms *run, const st_bench_contender *contender) {
     const size_t bytes = run->numbers * (size_t)st_dtype_size(run->point->dtype);
+    const int is_on_device = !contender->peer && run->output_there;
+    memset(run->output, 0xff, bytes);
+    memset(run->workspace, 0xff, (size_t)run->workspace_bytes);
+    if (is_on_device && st_memory_upload(run->output_there, 0, run->output, bytes) != ST_OK) return 0;
+    st_set_buffer_poisoning(1);
+    const double ns = time_of(run, contender, 1);
+    st_set_buffer_poisoning(0);
+    return ns >= 0 && (!is_on_device || st_memory_download(run->output_there, 0, run->output, bytes) == ST_OK);
+}
+
+static int check(const st_bench_lab *lab, const transforms *run, const st_bench_lineup *lineup, int64_t *repeats,
+                 st_bench_finding *findings) {
+    if (compute_reference(lab, run) != ST_OK) return st_cli_fail("bench", "%s", st_last_message());
     for (int32_t i = 0; i < lineup->count; i++) {
-        (void)time_of(run, &lineup->list[i], 1); /* the first warms caches and pages */
-        const double ns = time_of(run, &lineup->list[i], 1);
-        if (ns < 0 ||
-            (!lineup->list[i].peer && run->output_there && st_memory_download(run->output_there, 0, run->output, bytes) != ST_OK)) {
-            return st_cli_fail("bench", "%s", st_last_message());
+        const st_bench_contender *contender = &lineup->list[i];
+        if (!run_poisoned(run, contender)) return st_cli_fail("bench", "%s", st_last_message());
+        if (!is_alike(run)) {
+            return st_cli_fail("bench", "wrong answer: %s and spiraltorch on the CPU differ in %lldx%lld by more than rounding",
+                               contender->peer ? contender->name : contender->plan.kernel, (long long)run->point->rows,
+                               (long long)run->point->cols);
         }
+        const double ns = time_of(run, contender, 1); /* the first run warmed caches and pages */
+        if (ns < 0) return st_cli_fail("bench", "%s", st_last_message());
         repeats[i] = ns < LEAST_SAMPLE ? (int64_t)(LEAST_SAMPLE / (ns < 1 ? 1 : ns)) + 1 : 1;
         findings[i].threads = run->point->threads;
-        snprintf(findings[i].how, sizeof findings[i].how, "%s", lineup->list[i].peer ? fftw_peer.about : "");
-        if (i == 0) {
-            memcpy(run->right, run->output, bytes);
-        } else if (!is_alike(run)) {
-            return st_cli_fail("bench", "%s and spiraltorch differ in %lldx%lld by more than rounding", lineup->list[i].name,
-                               (long long)run->point->rows, (long long)run->point->cols);
-        }
+        snprintf(findings[i].how, sizeof findings[i].how, "%s", contender->peer ? fftw_peer.about : "");
     }
     return 0;
 }
@@ -292,7 +314,7 @@ int st_bench_measure_transforms(st_bench_lab *lab, const st_bench_case *point, c
     transforms run = {.point = point, .numbers = 2 * (size_t)point->rows * (size_t)point->cols};
     int64_t repeats[3] = {1, 1, 1};
     int status = set_up(lab, point, lineup->list[0].plan.device, lineup->count == 3, &run);
-    status = status == 0 ? check(&run, lineup, repeats, findings) : status;
+    status = status == 0 ? check(lab, &run, lineup, repeats, findings) : status;
     status = status == 0 ? time_all(lab, &run, lineup, repeats, samples) : status;
     clear(&run);
     return status;

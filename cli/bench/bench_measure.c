@@ -192,16 +192,19 @@ static int check_here(st_bench_lab *lab, const st_bench_case *point, const st_be
     const st_bench_arrays *arrays = i == 0 ? &space->expected : &space->found;
     memset(arrays->indices, 0xa5, (size_t)space->indices_bytes);
     memset(arrays->values, 0xa5, (size_t)space->values_bytes);
+    if (space->scratch) memset(space->scratch, 0xa5, (size_t)space->scratch_bytes);
     *trace = (st_trace){.struct_size = sizeof *trace};
     const int is_traced = !contenders[i].keeps_kernel && !contenders[i].apart && st_trace_begin(trace) == ST_OK;
+    st_set_buffer_poisoning(1);
     int failed = run(lab, point, &contenders[i], arrays, space, 1, ns);
+    st_set_buffer_poisoning(0);
     if (is_traced) st_trace_end();
     if (!failed && space->trial && !contenders[i].peer && !contenders[i].apart) {
-        failed = run(lab, point, &contenders[i], arrays, space, 1, ns); /* the first one compiled its kernels */
-        if (!failed && st_trial_answer(space->trial, arrays->values, arrays->indices) != ST_OK) {
+        if (st_trial_answer(space->trial, arrays->values, arrays->indices) != ST_OK) {
             st_progress_hide(lab->progress);
             failed = st_cli_fail("bench", "%s: %s", contenders[i].name, st_last_message());
         }
+        if (!failed) failed = run(lab, point, &contenders[i], arrays, space, 1, ns); /* the first one compiled its kernels */
     }
     if (failed) {
         return failed;

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "spiraltorch/measure.h"
 #include "support/lcg.h"
 
 void st_check_add(st_check_list *list, const char *name, st_dtype dtype, st_check_function *run, const void *parameters) {
@@ -50,6 +51,7 @@ st_status st_check_best_time(st_check_timed *run, void *work, int max_repetition
     const double short_run_ns = 2e6, enough_ns = 50e6;
     double total = 0, elapsed = 0;
     int repetitions = 1;
+    const int32_t was_poisoning = st_set_buffer_poisoning(0);
     st_status status = run(work, 1, ns);
     for (int i = 0; i < MAX_RUNS && total < enough_ns && status == ST_OK; i++) {
         status = run(work, repetitions, &elapsed);
@@ -57,7 +59,8 @@ st_status st_check_best_time(st_check_timed *run, void *work, int max_repetition
         if (elapsed / repetitions < *ns) *ns = elapsed / repetitions;
         if (elapsed < short_run_ns && 2 * repetitions <= max_repetitions) repetitions *= 2;
     }
-    return status;
+    st_set_buffer_poisoning(was_poisoning);
+    return status == ST_OK ? run(work, 1, &elapsed) : status; /* the caller verifies this run */
 }
 
 int st_check_has_time_for_more(const st_check_target *target, double ns) { return ns < (target->is_quick ? 5e6 : 50e6); }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "spiraltorch/measure.h"
 #include "spiraltorch/plan.h"
 #include "support/clock.h"
 #include "support/interrupt.h"
@@ -282,6 +283,7 @@ static st_status check_device(worker *w) {
 void *st_check_run(void *argument) {
     st_check_runner *runner = argument;
     worker w = {.runner = runner, .target.is_quick = runner->report.is_quick, .device.struct_size = sizeof w.device};
+    st_set_buffer_poisoning(1); /* no case may pass by what another has left in a buffer */
     st_status status = find_device(&w);
     if (status == ST_OK) status = check_device(&w);
     if (status != ST_OK) fail_step(runner);

@@ -67,6 +67,13 @@ ST_API st_status st_trial_answer(const st_trial *trial, void *values, int64_t *i
 /* NULL is allowed. */
 ST_API void st_trial_close(st_trial *trial);
 
+/*
+ * Turn this on for a run whose answer you verify, and off for timing. While it is on, this thread's calls first overwrite the GPU memory
+ * that they allocate or reuse, and st_trial_run its outputs and scratch. A kernel that the driver skips then cannot pass with an earlier
+ * run's answer. It is off in a new thread. Returns the previous setting, 0 or 1, and cannot fail.
+ */
+ST_API int32_t st_set_buffer_poisoning(int32_t is_on);
+
 /* ---- a survey's cells ------------------------------------------------------------------------------------------------ */
 
 /* Measures the cells of a survey on one device, on normally distributed data or the caller's. One thread at a time. */
@@ -91,7 +98,8 @@ ST_API void st_tuner_destroy(st_tuner *tuner);
 
 /*
  * Races the candidates for a cell against the fallback, the plan that is made without rules and without a table; each answer is compared
- * with that plan's bit for bit, and that with a plain sort's where the cell is small or two differ. Transforms (ST_FFT) are compared
+ * with that plan's bit for bit, and that with a plain sort's where the cell is small or two differ. On a GPU, it is always
+ * compared with the CPU's. Every verified run has st_set_buffer_poisoning on. Transforms (ST_FFT) are compared
  * within their rounding errors, and the fallback's with the definition. *finding is for st_survey_record; its n is 0 where the race was
  * stopped (*stopped 1), where the cell was left out, or where the fallback is wrong or cannot run. Cells with the same
  * rows, cols and dtype share their data: measure them one after the other. ST_E_ARGUMENT; ST_E_MEMORY; ST_E_DEVICE.

@@ -53,9 +53,10 @@ function checkThreads({ page, worker }, alone) {
     assert.match(alone.page.threads.reason, /^the page is not isolated: .*Cross-Origin-Opener-Policy: same-origin and /);
 }
 
-function checkTuner({ error, found, table, isSame }) {
+function checkTuner({ error, found, faulty, table, isSame }) {
     assert.equal(error, undefined);
-    assert.ok(found.every(({ ns, gain }) => ns > 0 && gain >= 0), JSON.stringify(found));
+    assert.ok(found.every(({ ns, gain, wrong }) => ns > 0 && gain >= 0 && wrong.length === 0), JSON.stringify(found));
+    assert.ok(faulty.every(({ gain, wrong }) => gain === 0 && wrong.length === 1 && /^mk \d/.test(wrong[0])), JSON.stringify(faulty));
     assert.match(table, /"backend":"wgpu","device":"SwiftShader"/);
     assert.ok(isSame, 'a selection by the table');
     checkTable(table);

@@ -12,6 +12,7 @@
  *
  * ST_TEST_KERNEL limits the first five to the kernels whose label contains that text. ST_TEST_LOG is a file that receives the label of
  * every dispatch. ST_TEST_VERSION replaces the driver's version. With ST_TEST_HARDWARE, the adapter is a discrete GPU.
+ * faulty_driver.h describes how to skip a dispatch by its position.
  */
 #define _GNU_SOURCE /* RTLD_NEXT */
 #include <dlfcn.h>
@@ -20,8 +21,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "faulty_driver.h"
+
 #pragma GCC visibility push(default)
 #include <wgpu.h>
+extern st_skipping st_test_skipping;
 #pragma GCC visibility pop
 
 /* Declares `real` as the library's own function of that name. */
@@ -95,6 +99,21 @@ WGPUShaderModule wgpuDeviceCreateShaderModuleTrusted(WGPUDevice device, const WG
 
 /* ---- dispatches ---- */
 
+st_skipping st_test_skipping;
+static long dispatches_in_run;
+
+__attribute__((constructor)) static void read_skipping(void) {
+    const char *dispatch = getenv("ST_TEST_SKIP"), *spared = getenv("ST_TEST_SPARE");
+    if (dispatch != NULL) st_test_skipping.dispatch = strtol(dispatch, NULL, 10);
+    if (spared != NULL) st_test_skipping.spared_runs = strtol(spared, NULL, 10);
+}
+
+WGPUCommandEncoder wgpuDeviceCreateCommandEncoder(WGPUDevice device, const WGPUCommandEncoderDescriptor *descriptor) {
+    REAL(wgpuDeviceCreateCommandEncoder);
+    dispatches_in_run = 0;
+    return real(device, descriptor);
+}
+
 WGPUComputePipeline wgpuDeviceCreateComputePipeline(WGPUDevice device, const WGPUComputePipelineDescriptor *descriptor) {
     REAL(wgpuDeviceCreateComputePipeline);
     if (pipeline_count == MAX_PIPELINES) abort();
@@ -118,6 +137,10 @@ void wgpuComputePassEncoderDispatchWorkgroups(WGPUComputePassEncoder pass, uint3
     if (log != NULL) {
         fprintf(log, "%s\n", label);
         fclose(log);
+    }
+    if (++dispatches_in_run == st_test_skipping.dispatch && st_test_skipping.spared_runs-- <= 0) {
+        st_test_skipping.skipped++;
+        return;
     }
     if (kernel == NULL || strstr(label, kernel) != NULL) {
         if (has_fault("drop")) return;

@@ -8,6 +8,8 @@ const BINDINGS = { input: 0, numbers: 1, lists: 2, values: 3, indices: 4, scratc
 /** Words of STATE: flags, then row and column of the first NaN. */
 const FRESH_STATE = new Uint32Array([0, 0xffffffff, 0xffffffff, 0]);
 const STATE_BYTES = 16;
+/** Poison for outputs is NaN or the index -1. Kernels read loop counts from scratch, so a large word there could hang the GPU. */
+const POISON = { values: 0xffffffff, indices: 0xffffffff, scratch: 1 };
 /** What stands in for a buffer that a dispatch does not use: a part for each that is written, since no two may overlap. */
 const ASIDE = 256;
 /** Compiled kernels that a device keeps; the oldest goes first. */
@@ -181,6 +183,7 @@ export class Program {
 
     #fill(input, scratch) {
         const { gpu, parts, valuesBytes, indicesBytes } = this, { STORAGE, UNIFORM, COPY_SRC, COPY_DST, MAP_READ } = GPUBufferUsage;
+        const COPYABLE = STORAGE | COPY_SRC | COPY_DST;
         const make = (size, usage) => this.#held[this.#held.push(this.device.buffer(size, usage)) - 1];
         const share = (name, size, usage) => {
             if (!this.#shared) return make(size, usage);
@@ -196,8 +199,8 @@ export class Program {
         this.indicesAt = Math.ceil(valuesBytes / 8) * 8;
         this.stateAt = this.indicesAt + words(indicesBytes);
         this.buffers = { input: isBuffer(input) ? input : make(input.length, STORAGE | COPY_DST), numbers: make(numbers.length, UNIFORM | COPY_DST),
-            values: share('values', valuesBytes, STORAGE | COPY_SRC), indices: share('indices', indicesBytes, STORAGE | COPY_SRC),
-            scratch: share('scratch', scratch, STORAGE), state: make(STATE_BYTES, STORAGE | COPY_SRC | COPY_DST) };
+            values: share('values', valuesBytes, COPYABLE), indices: share('indices', indicesBytes, COPYABLE),
+            scratch: share('scratch', scratch, COPYABLE), state: make(STATE_BYTES, COPYABLE) };
         this.readback = share('readback', this.stateAt + STATE_BYTES, MAP_READ | COPY_DST);
         if (!isBuffer(input)) gpu.queue.writeBuffer(this.buffers.input, 0, input);
         gpu.queue.writeBuffer(this.buffers.numbers, 0, numbers);
@@ -237,6 +240,14 @@ export class Program {
         this.gpu.queue.submit([commands]);
         await this.gpu.queue.onSubmittedWorkDone();
         return performance.now() - start;
+    }
+
+    /** Overwrites its outputs and scratch. If the driver skips a dispatch, an earlier run's answer would otherwise pass for this one's. */
+    poison() {
+        for (const [name, word] of Object.entries(POISON)) {
+            const buffer = this.buffers[name];
+            this.gpu.queue.writeBuffer(buffer, 0, new Uint32Array(buffer.size / 4).fill(word));
+        }
     }
 
     /** Runs it once, and reads its outputs and its state back. */

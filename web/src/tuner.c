@@ -8,6 +8,7 @@
  */
 #include <float.h>
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,6 +37,7 @@ typedef struct web_tuner {
     int32_t taken;       /* the candidate that runs */
     st_fft *fft;         /* its transform, where the cell is one */
     int32_t question[3]; /* ASKS_*, candidate, runs */
+    char name[256];      /* see tuner_name */
     int32_t answered, replayed;
     answer answers[MOST_ANSWERS];
 } web_tuner;
@@ -203,6 +205,31 @@ WEB_EXPORT(tuner_begin) st_status web_tuner_begin(web_tuner *tuner, web_gpu_plan
 WEB_EXPORT(tuner_input) const void *web_tuner_input(const web_tuner *tuner) { return tuner->input; }
 WEB_EXPORT(tuner_values) const void *web_tuner_values(const web_tuner *tuner) { return tuner->values[0]; }
 WEB_EXPORT(tuner_indices) const int64_t *web_tuner_indices(const web_tuner *tuner) { return tuner->indices[0]; }
+
+/* Selects on the CPU what all answers must equal, after JavaScript has changed the input. */
+WEB_EXPORT(tuner_expect) st_status web_tuner_expect(const web_tuner *tuner) {
+    const st_rank_buffers buffers = {
+        .struct_size = sizeof buffers, .input = tuner->input, .values = tuner->values[0], .indices = tuner->indices[0]};
+    return st_rank(tuner->context, &tuner->plans[0].request, &buffers);
+}
+
+/* A candidate's Choice as text, which is valid until the next call. */
+WEB_EXPORT(tuner_name) const char *web_tuner_name(web_tuner *tuner, int32_t candidate) {
+    const st_choice *choice = &tuner->plans[candidate].choice;
+    if (tuner->cell.kind == ST_FFT)
+        snprintf(tuner->name, sizeof tuner->name, "mk %d radix %d tile_cols %d", choice->mk, choice->radix, choice->tile_cols);
+    else
+        snprintf(tuner->name, sizeof tuner->name, "mk %d mkd %d use_2ce %d wg %d kl %d ch %d tile %d ctile %d", choice->mk, choice->mkd,
+                 choice->use_2ce, choice->wg, choice->kl, choice->ch, choice->tile, choice->ctile);
+    return tuner->name;
+}
+
+/* Overwrites the last candidate's answer with NaN and the index -1. */
+WEB_EXPORT(tuner_poison) void web_tuner_poison(const web_tuner *tuner) {
+    const size_t outputs = (size_t)tuner->cell.rows * outputs_of(&tuner->cell);
+    memset(tuner->values[1], 0xff, outputs * (size_t)st_dtype_size(tuner->cell.dtype));
+    if (tuner->indices[1] != NULL) memset(tuner->indices[1], 0xff, outputs * sizeof(int64_t));
+}
 
 /* Runs the candidate that was taken so many times. */
 WEB_EXPORT(tuner_run) st_status web_tuner_run(const web_tuner *tuner, int32_t runs) {

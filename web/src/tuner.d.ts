@@ -14,6 +14,8 @@ export interface Cell {
     k: number;
     ns: number;
     gain: number;
+    /** The kernel configurations that gave a wrong answer and were excluded. next() always sets it. */
+    wrong?: string[];
 }
 
 /** An autotuner. It benchmarks plans on this machine, and records the fastest in a tuning table. */

@@ -15,6 +15,12 @@ const MOST_RUNS = 1 << 14;
 /** A cell's input and outputs. */
 const MOST_BYTES = 1 << 25;
 
+/**
+ * One input does not show that every dispatch has run: a radix pass may not matter for it. These map the bits of the timed input to
+ * finite numbers that differ in their leading bytes, and to numbers that differ only in their last.
+ */
+const OTHER_INPUTS = [(bits) => Math.imul(bits, 0x9e3779b1) & 0xbfffffff, (bits) => 0x3090d050 | (bits & 0x0f)];
+
 export class Tuner {
     #instance;
     #context;
@@ -23,6 +29,7 @@ export class Tuner {
     #gpu;
     #quickest = [];
     #programs = [];
+    #cases = []; // of a cell on the GPU: inputs with the CPU's answers, the timed one first
     #buffers = new Map(); // of a cell, shared by its programs
 
     /**
@@ -63,7 +70,7 @@ export class Tuner {
         if (more < 0) this.#instance.check(more);
         if (more === 0) return undefined;
         const cell = this.#cell(), before = this.progress.measured;
-        let plan = 0;
+        let plan = 0, wrong;
         this.#isMeasuring = true;
         try {
             if (this.#gpu) {
@@ -72,16 +79,18 @@ export class Tuner {
                 if (plan === 0) throw this.#instance.failure();
             }
             this.#instance.check(exports.tuner_begin(this.#tuner, plan));
-            await this.#race(plan, cell);
+            if (this.#gpu) this.#prepareCases(cell);
+            wrong = await this.#race(plan, cell);
         } finally {
             this.#isMeasuring = false;
             this.#programs.forEach((program) => program.close());
             this.#programs = [];
+            this.#cases = [];
             this.#buffers.forEach((buffer) => buffer.destroy());
             this.#buffers.clear();
             if (plan !== 0) exports.gpu_plan_free(plan);
         }
-        return this.progress.measured > before ? this.#found(before) : { ...cell, ns: 0, gain: 0 };
+        return this.progress.measured > before ? { ...this.#found(before), wrong } : { ...cell, ns: 0, gain: 0, wrong };
     }
 
     #cell() {
@@ -95,15 +104,17 @@ export class Tuner {
         return { ...this.#cell(), ns, gain };
     }
 
+    /** Resolves to the names of the plans whose answers were wrong. */
     async #race(plan, cell) {
-        const { exports } = this.#instance;
+        const { exports } = this.#instance, wrong = [];
         this.#quickest = [];
         for (;;) {
             const question = exports.tuner_ask(this.#tuner);
             if (question === 0) throw this.#instance.failure();
             const [what, candidate, runs] = this.#instance.view(Int32Array, question, 3);
-            if (what === NOTHING) return;
+            if (what === NOTHING) return wrong;
             const [said, ns] = await (this.#gpu ? this.#askGpu(what, plan, cell, candidate, runs) : this.#askCpu(what, candidate, runs));
+            if (said === WRONG) wrong.push(this.#instance.text(exports.tuner_name(this.#tuner, candidate)));
             exports.tuner_answer(this.#tuner, said, ns);
         }
     }
@@ -121,6 +132,7 @@ export class Tuner {
     async #askCpu(what, candidate, runs) {
         const { exports } = this.#instance;
         if (exports.tuner_take(this.#tuner, candidate) !== 0) return [REFUSED, 0];
+        if (what === CHECK) exports.tuner_poison(this.#tuner);
         if (what === CHECK && exports.tuner_run(this.#tuner, 1) !== 0) return [REFUSED, 0];
         if (what === CHECK && !exports.tuner_is_right(this.#tuner)) return [WRONG, 0];
         return [RIGHT, await this.#time(candidate, runs, SAMPLE.cpu, (count) => {
@@ -130,33 +142,46 @@ export class Tuner {
         })];
     }
 
-    /** The cell's input on the GPU. */
-    #input(bytes) {
-        if (!this.#buffers.has('input')) {
-            const { device } = this.#gpu, buffer = device.buffer(bytes, GPUBufferUsage.STORAGE | GPUBufferUsage.COPY_DST);
-            device.device.queue.writeBuffer(buffer, 0, this.#instance.view(Uint8Array, this.#instance.exports.tuner_input(this.#tuner), bytes));
-            this.#buffers.set('input', buffer);
+    #prepareCases({ rows, cols, k }) {
+        const instance = this.#instance, { exports } = instance, tuner = this.#tuner;
+        const wordsAt = (address, count) => instance.view(Uint32Array, address, count);
+        const timed = wordsAt(exports.tuner_input(tuner), rows * cols).slice();
+        this.#cases = [timed, ...OTHER_INPUTS.map((change) => timed.map(change))].map((input) => {
+            wordsAt(exports.tuner_input(tuner), input.length).set(input);
+            instance.check(exports.tuner_expect(tuner));
+            const values = wordsAt(exports.tuner_values(tuner), rows * k).slice();
+            return { input, values, indices: wordsAt(exports.tuner_indices(tuner), 2 * rows * k).slice() };
+        });
+        this.#buffers.set('input', this.#gpu.device.buffer(timed.byteLength, GPUBufferUsage.STORAGE | GPUBufferUsage.COPY_DST));
+    }
+
+    /** Runs a program on each case, and leaves the timed input on the GPU. */
+    async #verify(program) {
+        const upload = (input) => program.gpu.queue.writeBuffer(this.#buffers.get('input'), 0, input);
+        try {
+            for (const { input, values, indices } of this.#cases) {
+                upload(input);
+                program.poison();
+                const { back, state } = await program.answer();
+                const isSame = (expected, at) => new Uint32Array(back, at, expected.length).every((word, i) => word === expected[i]);
+                if (state[0] !== 0) return REFUSED;
+                if (!isSame(values, 0) || !isSame(indices, program.indicesAt)) return WRONG;
+            }
+            return RIGHT;
+        } finally {
+            upload(this.#cases[0].input);
         }
-        return this.#buffers.get('input');
     }
 
     async #askGpu(what, plan, cell, candidate, runs) {
-        const { exports } = this.#instance;
         if (what === CHECK) {
-            exports.gpu_try(plan, candidate - 1);
-            const size = 4, outputs = cell.rows * cell.k;
+            this.#instance.exports.gpu_try(plan, candidate - 1);
+            const [{ values, indices }] = this.#cases, input = this.#buffers.get('input');
             try {
-                const program = await Program.open(this.#gpu, plan, cell.rows, this.#input(cell.rows * cell.cols * size), outputs * size, outputs * 8, this.#buffers);
+                const program = await Program.open(this.#gpu, plan, cell.rows, input, values.byteLength, indices.byteLength, this.#buffers);
                 this.#programs[candidate] = program;
-                const { back, state } = await program.answer();
-                if (state[0] !== 0) return [REFUSED, 0];
-                const same = (address, at, bytes) => {
-                    const own = this.#instance.view(Uint32Array, address, bytes / 4), other = new Uint32Array(back, at, bytes / 4);
-                    return own.every((word, i) => word === other[i]);
-                };
-                if (!same(exports.tuner_values(this.#tuner), 0, outputs * size) || !same(exports.tuner_indices(this.#tuner), program.indicesAt, outputs * 8)) {
-                    return [WRONG, 0];
-                }
+                const verdict = await this.#verify(program);
+                if (verdict !== RIGHT) return [verdict, 0];
             } catch (error) {
                 if (this.#gpu.device.lost) throw error;
                 return [REFUSED, 0];

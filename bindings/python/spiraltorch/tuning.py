@@ -65,7 +65,7 @@ class Tuning(_Summary):
     wrong: candidates whose answer was not the fallback's; none is in the table. finished: nothing finer is left to measure.
 
     Three more attributes are not part of the tuple. gains: a Gain for each row of the closing table. rejected: a message for each plan
-    that led a race but was not confirmed, with the reason. report: both as text.
+    that was wrong, or led a race but was not confirmed, with the reason. report: both as text.
     """
 
     __module__ = "spiraltorch"
@@ -210,7 +210,7 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
         bar.hide()
     found = survey.counts()
     if found["cells"] == 0:
-        raise _nothing_measured()
+        raise _nothing_measured(survey.rejected)
     entries = survey.table(table)
     keep(finished)
     gains, report = survey.gains(_SHOWN_CELLS if matrix is None else found["cells"])
@@ -306,8 +306,9 @@ def _state_beside(table: str, kernels: str, lists: str, resume: bool) -> str:
     return aside if not first.endswith("|" + lists) and (os.path.exists(aside) or (others and not resume)) else state
 
 
-def _nothing_measured() -> _engine.Error:
-    message = "nothing could be measured in this budget; no table was written"
+def _nothing_measured(rejected: Sequence[str]) -> _engine.Error:
+    cause = f"({rejected[0]})" if rejected else "in this budget"
+    message = f"nothing could be measured {cause}; no table was written"
     error = _engine.Error(f"ST_E_STATE: {message}")
     error.status, error.message = "ST_E_STATE", message
     return error

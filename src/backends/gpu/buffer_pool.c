@@ -70,8 +70,7 @@ static st_gpu_buffer *find_idle(st_gpu_pool *pool, int32_t use, uint64_t bytes) 
     return found;
 }
 
-st_status st_gpu_pool_take(st_gpu_pool *pool, int32_t use, uint64_t bytes, uint64_t most, st_gpu_buffer **out) {
-    const uint64_t size = rounded(bytes, most);
+static st_status reuse_or_allocate(st_gpu_pool *pool, int32_t use, uint64_t size, st_gpu_buffer **out) {
     *out = find_idle(pool, use, size);
     if (*out != NULL) return ST_OK;
     st_gpu_buffer *made = st_allocate_zeroed(&pool->host, sizeof *made);
@@ -87,6 +86,17 @@ st_status st_gpu_pool_take(st_gpu_pool *pool, int32_t use, uint64_t bytes, uint6
         *out = made;
     else
         st_release(&pool->host, made, sizeof *made);
+    return status;
+}
+
+st_status st_gpu_pool_take(st_gpu_pool *pool, int32_t use, uint64_t bytes, uint64_t most, st_gpu_buffer **out) {
+    st_status status = reuse_or_allocate(pool, use, rounded(bytes, most), out);
+    if (*out == NULL || use != ST_GPU_USE_STORAGE || !st_is_poisoning()) return status;
+    status = st_poison_buffer(&pool->host, pool->maker->upload, pool->device, (*out)->handle, bytes, ST_POISON_SCRATCH_WORD);
+    if (status != ST_OK) {
+        st_gpu_pool_give(pool, *out);
+        *out = NULL;
+    }
     return status;
 }
 

@@ -5,13 +5,15 @@
 
 #include <pthread.h>
 
+#include "base/poison.h"
 #include "gpu/gpu_calls.h"
 #include "spiraltorch/host.h"
 
-/* A device's buffer allocator. Both functions must be thread-safe, and `free` must accept a buffer that commands still use. */
+/* A device's buffer allocator. All functions must be thread-safe, and `free` must accept a buffer that commands still use. */
 typedef struct st_gpu_maker {
     st_status (*make)(void *device, int32_t use, uint64_t bytes, void **handle);
     void (*free)(void *device, int32_t use, void *handle);
+    st_upload_function *upload;
 } st_gpu_maker;
 
 typedef struct st_gpu_pool {
@@ -28,7 +30,7 @@ void st_gpu_pool_open(const st_host *host, const st_gpu_maker *maker, void *devi
 
 /*
  * Takes a buffer of at least `bytes`, allocating one if needed. `most` is the device's buffer size limit. If memory runs out, the idle
- * buffers are freed and the allocation is retried.
+ * buffers are freed and the allocation is retried. A storage buffer is overwritten if st_is_poisoning().
  */
 st_status st_gpu_pool_take(st_gpu_pool *pool, int32_t use, uint64_t bytes, uint64_t most, st_gpu_buffer **buffer);
 

@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "base/poison.h"
 #include "gpu/self_check.h"
 
 void st_gpu_memory_hold(st_gpu_memory *memory) { atomic_fetch_add(&memory->users, 1); }
@@ -36,7 +37,9 @@ st_status st_gpu_memory_create(void *argument, uint64_t bytes, void **memory) {
         return st_fail(ST_E_MEMORY, "%s", reason);
     }
     if (status != ST_OK) return status;
-    if ((status = st_gpu_memory_keep(self, made, memory)) != ST_OK) self->calls->free(self->device, made.buffer);
+    if (st_is_poisoning()) status = st_poison_buffer(&self->host, self->calls->upload, self->device, made.buffer, made.bytes, ST_POISON_WORD);
+    if (status == ST_OK) status = st_gpu_memory_keep(self, made, memory);
+    if (status != ST_OK) self->calls->free(self->device, made.buffer);
     return status;
 }
 

@@ -23,6 +23,7 @@
 #include "device/probe.h"
 #include "gpu/twiddle_cache.h"
 #include "io/state_folder.h"
+#include "spiraltorch/measure.h"
 
 #define CACHE_DIRECTORY "self-check"
 
@@ -107,7 +108,9 @@ static st_status fail_device(st_gpu_self *self, const char *fault) {
 static st_status run_probe(st_gpu_self *self, st_gpu_probe *probe, const void *argument, char fault[ST_PROBE_FAULT_BYTES]) {
     st_gpu_self gpu = {.host = self->host, .calls = self->calls, .device = self->device, .met = atomic_load(&self->met)};
     pthread_mutex_init(&gpu.tables_lock, NULL);
+    const int32_t was_poisoning = st_set_buffer_poisoning(1);
     const st_status status = probe(&gpu, argument, fault);
+    st_set_buffer_poisoning(was_poisoning);
     atomic_fetch_or(&self->met, atomic_load(&gpu.met));
     st_gpu_tables_close(&gpu);
     pthread_mutex_destroy(&gpu.tables_lock);

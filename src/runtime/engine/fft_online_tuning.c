@@ -9,9 +9,11 @@
 #include "base/clock.h"
 #include "base/fail.h"
 #include "base/memory.h"
+#include "base/poison.h"
 #include "engine/fft_choices.h"
 #include "engine/fft_trial.h"
 #include "engine/online_tuning.h"
+#include "spiraltorch/measure.h"
 
 /* Arrays that a trial works on may have so many bytes each: it has up to three, which are freed after it. */
 enum { MOST_BYTES = 64 << 20 };
@@ -127,6 +129,10 @@ static double time_of(st_transform_lesson *lesson, int32_t plan, const st_choice
     const uint64_t room = st_fft_workspace(fft);
     void *workspace = fft == NULL ? NULL : st_allocate(host, (size_t)room);
     if (workspace == NULL) return 0;
+    if (st_is_poisoning()) {
+        memset(workspace, ST_POISON_BYTE, (size_t)room);
+        memset(output, ST_POISON_BYTE, bytes_of(&lesson->plans[plan]));
+    }
     double ns = time_once(fft, input, output, workspace, room);
     if (ns > 0 && ns < SHORT_NS) ns = time_once(fft, input, output, workspace, room);
     st_release(host, workspace, (size_t)room);
@@ -165,8 +171,10 @@ static void check(st_transform_lesson *lesson, st_lesson_run *run, const st_choi
     double ns = 0, challenger_ns = 0;
     if (own != NULL) {
         fill((uint32_t *)own, bytes / sizeof(uint32_t));
+        const int32_t was_poisoning = st_set_buffer_poisoning(1);
         ns = time_of(lesson, run->plan, runner, own, own + bytes);
         challenger_ns = time_of(lesson, run->plan, &run->turn.challenger, own, own + 2 * bytes);
+        st_set_buffer_poisoning(was_poisoning);
         const st_transform_results results = {plan->request.dtype, (size_t)plan->request.rows, (size_t)plan->request.cols};
         if (ns > 0 && challenger_ns > 0)
             outcome = st_transform_first_off(&results, own + bytes, own + 2 * bytes) < results.lines ? ST_CHECK_DIFFERENT : ST_CHECK_SAME;

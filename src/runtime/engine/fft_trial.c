@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * fft_trial.c - times and verifies FFTs for the tuner. The first Choice is checked against a direct DFT at a few frequencies of a few
- * lines. Every other Choice is compared with the first in full.
+ * lines, and by the sum of each line. Every other Choice is compared with the first in full.
  */
 #define _GNU_SOURCE /* clock.h */
 #include "engine/fft_trial.h"
@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/fail.h"
 #include "base/memory.h"
+#include "base/poison.h"
 #include "engine/context_state.h"
 #include "spectral/exact_roots.h"
 #include "spiraltorch/fft.h"
@@ -109,8 +110,15 @@ static st_status run_there(const st_transform_trial *trial, int64_t repetitions)
     return status;
 }
 
+static st_status poison(const st_transform_trial *trial) {
+    memset(trial->output, ST_POISON_BYTE, trial->bytes);
+    if (trial->workspace != NULL) memset(trial->workspace, ST_POISON_BYTE, trial->workspace_bytes);
+    return trial->output_there != NULL ? st_memory_upload(trial->output_there, 0, trial->output, trial->bytes) : ST_OK;
+}
+
 st_status st_transform_trial_run(st_transform_trial *trial, const st_choice *choice, int64_t repetitions, double *ns) {
     st_status status = make(trial, choice);
+    if (status == ST_OK && st_is_poisoning()) status = poison(trial);
     const int64_t start = st_clock_ns();
     if (status == ST_OK && trial->input_there != NULL) status = run_there(trial, repetitions);
     for (int64_t i = 0; i < repetitions && status == ST_OK && trial->input_there == NULL; i++)
@@ -152,6 +160,20 @@ static long double error_at(const st_transform_trial *trial, const st_exact_root
     return sqrtl((re * re + im * im) / power);
 }
 
+/* The mean of a spectrum is the signal's first number. This involves every result, so it finds a part that was never computed. */
+static int has_right_mean(const st_transform_trial *trial, size_t line) {
+    const size_t first = 2 * line * trial->length;
+    long double sums[2] = {0, 0}, power = 0;
+    for (size_t i = first; i < first + 2 * trial->length; i++) {
+        const long double x = number_at(trial, trial->input, i);
+        sums[i % 2] += number_at(trial, trial->output, i);
+        power += x * x;
+    }
+    const long double re = sums[0] / (long double)trial->length - number_at(trial, trial->input, first);
+    const long double im = sums[1] / (long double)trial->length - number_at(trial, trial->input, first + 1);
+    return sqrtl(re * re + im * im) <= bound(trial->request.dtype, trial->length) * sqrtl(power);
+}
+
 static st_status compare_with_sums(st_transform_trial *trial, char *where, size_t bytes) {
     const size_t lines[] = {0, trial->lines / 2, trial->lines - 1}, ks[] = {0, 1 % trial->length, trial->length / 3, trial->length - 1};
     st_exact_roots roots;
@@ -162,6 +184,8 @@ static st_status compare_with_sums(st_transform_trial *trial, char *where, size_
               4 * bound(trial->request.dtype, trial->length))) /* one result may be further off than most */
             snprintf(where, bytes, "at line %zu, frequency %zu", lines[i / 4], ks[i % 4]);
     st_exact_roots_destroy(&roots);
+    for (size_t line = 0; line < trial->lines && where[0] == '\0'; line++)
+        if (!has_right_mean(trial, line)) snprintf(where, bytes, "in line %zu", line);
     return ST_OK;
 }
 

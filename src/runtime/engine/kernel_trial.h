@@ -14,7 +14,7 @@
 typedef struct st_kernel_trial_calls {
     /* Creates the data of a cell where its plans run. `device` outlives the trial. */
     st_status (*open)(st_context *context, const char *device, const st_survey_cell *cell, void **state);
-    /* Runs a normalized Choice `repetitions` times, and waits. *ns is the total time. */
+    /* Runs a normalized Choice `repetitions` times, and waits. *ns is the total time. Overwrites its outputs first if st_is_poisoning(). */
     st_status (*run)(void *state, const st_choice *choice, int64_t repetitions, double *ns);
     /* Verifies the last run. Writes the location of the first wrong result to `where`, or "" if all are correct. */
     st_status (*check)(void *state, char *where, size_t bytes);

@@ -11,8 +11,10 @@
 #include "base/struct_compat.h"
 #include "device/choice_fields.h"
 #include "device/gpu_matmul_model.h"
+#include "device/gpu_rules.h"
 #include "engine/context_state.h"
 #include "engine/planning.h"
+#include "engine/verification.h"
 #include "rank/reference.h"
 #include "rank/request.h"
 
@@ -209,7 +211,7 @@ static st_status open_answers(struct contest *contest) {
 }
 
 /* Tells of a candidate whose answer is wrong, by its kernel and every field that is not 0. */
-static void report_wrong(struct contest *contest, int32_t candidate, const char *where) {
+static void report_wrong(const struct contest *contest, int32_t candidate, const char *where) {
     char text[ST_MESSAGE_BYTES];
     const st_plan *plan = &contest->plans[candidate];
     size_t length = (size_t)snprintf(text, sizeof text, "wrong answer: %s (", plan->kernel);
@@ -233,7 +235,9 @@ static void say_where(const struct contest *contest, const struct answer *right,
         snprintf(where, bytes, "with the right indices and wrong values");
 }
 
-/* Writes where an answer is not the plain sort's; "" where it is. */
+static int is_on_gpu(const struct contest *contest) { return st_is_gpu(contest->plans[0].caps.backend); }
+
+/* Writes where an answer is not the plain sort's, or for a GPU the CPU's; "" where it is. */
 static st_status compare_with_reference(struct contest *contest, const struct answer *answer, char *where, size_t bytes) {
     const st_host *host = &contest->tuner->context->resources.host;
     struct answer right = {NULL, NULL};
@@ -246,7 +250,10 @@ static st_status compare_with_reference(struct contest *contest, const struct an
     st_rank_buffers checked;
     status = st_request_check(request, contest->tuner->context->resources.threads, &resolved);
     if (status == ST_OK) status = st_buffers_check(&resolved, &buffers, &checked);
-    if (status == ST_OK) status = st_reference_rank(host, &resolved, &checked);
+    if (status == ST_OK && is_on_gpu(contest))
+        status = st_select_on_cpu(contest->tuner->context, request, &buffers);
+    else if (status == ST_OK)
+        status = st_reference_rank(host, &resolved, &checked);
     if (status == ST_OK) say_where(contest, &right, answer, where, bytes);
     st_release(host, right.memory, contest->bytes);
     return status;
@@ -266,10 +273,13 @@ static int32_t give_up(struct contest *contest, st_status status) {
     return ST_RACE_STOP;
 }
 
-/* The fallback's answer is sorted for where that costs little; elsewhere only once another answer differs from it. */
+/*
+ * The fallback's answer is sorted for where that costs little; elsewhere only once another answer differs from it. A GPU's is always
+ * verified, because plans that never ran would agree with each other.
+ */
 static int32_t check_incumbent(struct contest *contest) {
     char where[160];
-    if (contest->cell->rows * contest->cell->cols > SMALL_CELL) return ST_RACE_RIGHT;
+    if (contest->cell->rows * contest->cell->cols > SMALL_CELL && !is_on_gpu(contest)) return ST_RACE_RIGHT;
     const st_status status = compare_with_reference(contest, &contest->expected, where, sizeof where);
     if (status != ST_OK) return give_up(contest, status);
     if (where[0] == '\0') return ST_RACE_RIGHT;
@@ -292,42 +302,46 @@ static int32_t compare(struct contest *contest, int32_t candidate) {
 }
 
 /* A kernel trial verifies its own results: FFTs within rounding errors, and products bit for bit. */
-static int32_t check_kernel(struct contest *contest, int32_t candidate, double *ns) {
+static int32_t check_kernel(struct contest *contest, int32_t candidate) {
     char where[160];
-    const st_plan *plan = &contest->plans[candidate];
-    const st_kernel_trial *trial = &contest->kernel;
-    st_status status = trial->calls->run(trial->state, &plan->choice, 1, ns);
-    if (status == ST_OK && plan->caps.backend != ST_BACKEND_CPU) status = trial->calls->run(trial->state, &plan->choice, 1, ns);
-    if (status == ST_E_UNSUPPORTED) return ST_RACE_REFUSED;
-    if (status == ST_OK) status = trial->calls->check(trial->state, where, sizeof where);
+    const st_status status = contest->kernel.calls->check(contest->kernel.state, where, sizeof where);
     if (status != ST_OK) return give_up(contest, status);
     if (where[0] == '\0') return ST_RACE_RIGHT;
     report_wrong(contest, candidate, where);
     return ST_RACE_WRONG;
 }
 
-/* On a device of its own the first run compiles the kernel, which is no time of the kernel's. */
-static int32_t check(void *user, int32_t candidate, double *ns) {
-    struct contest *contest = user;
+static int32_t check_selection(struct contest *contest, int32_t candidate) {
     const struct answer *answer = candidate == 0 ? &contest->expected : &contest->found;
-    const st_plan *plan = &contest->plans[candidate];
-    if (st_tuner_is_stopped(contest->tuner)) return ST_RACE_STOP;
-    if (contest->kernel.state != NULL) return check_kernel(contest, candidate, ns);
-    st_status status = st_tuner_run(contest->tuner, contest->trial, plan, 1, ns);
-    if (status == ST_OK && plan->caps.backend != ST_BACKEND_CPU) status = st_tuner_run(contest->tuner, contest->trial, plan, 1, ns);
-    if (status == ST_E_UNSUPPORTED) return ST_RACE_REFUSED;
-    if (status == ST_OK) status = st_trial_answer(contest->trial, answer->memory, answer->indices);
+    const st_status status = st_trial_answer(contest->trial, answer->memory, answer->indices);
     if (status != ST_OK) return give_up(contest, status);
     return candidate == 0 ? check_incumbent(contest) : compare(contest, candidate);
+}
+
+static st_status run_candidate(const struct contest *contest, int32_t candidate, int64_t repetitions, double *ns) {
+    const st_plan *plan = &contest->plans[candidate];
+    if (contest->kernel.state != NULL) return contest->kernel.calls->run(contest->kernel.state, &plan->choice, repetitions, ns);
+    return st_tuner_run(contest->tuner, contest->trial, plan, repetitions, ns);
 }
 
 static int32_t measure(void *user, int32_t candidate, int64_t repetitions, double *ns) {
     struct contest *contest = user;
     if (st_tuner_is_stopped(contest->tuner)) return ST_RACE_STOP;
-    const st_plan *plan = &contest->plans[candidate];
-    const st_status status = contest->kernel.state != NULL ? contest->kernel.calls->run(contest->kernel.state, &plan->choice, repetitions, ns)
-                                                           : st_tuner_run(contest->tuner, contest->trial, plan, repetitions, ns);
+    const st_status status = run_candidate(contest, candidate, repetitions, ns);
     return status == ST_OK ? ST_RACE_RIGHT : give_up(contest, status);
+}
+
+static int32_t check(void *user, int32_t candidate, double *ns) {
+    struct contest *contest = user;
+    if (st_tuner_is_stopped(contest->tuner)) return ST_RACE_STOP;
+    const int32_t was_poisoning = st_set_buffer_poisoning(1);
+    const st_status status = run_candidate(contest, candidate, 1, ns);
+    st_set_buffer_poisoning(was_poisoning);
+    if (status == ST_E_UNSUPPORTED) return ST_RACE_REFUSED;
+    if (status != ST_OK) return give_up(contest, status);
+    const int32_t verdict = contest->kernel.state != NULL ? check_kernel(contest, candidate) : check_selection(contest, candidate);
+    if (verdict != ST_RACE_RIGHT || contest->plans[candidate].caps.backend == ST_BACKEND_CPU) return verdict;
+    return measure(contest, candidate, 1, ns); /* the first run's time included compiling and poisoning */
 }
 
 /* ---- from the race to the finding ------------------------------------------------------------------------------------------ */
@@ -356,6 +370,22 @@ static int32_t runner_up(const struct contest *contest, const st_race_standing *
     return best;
 }
 
+/* The race has verified a selection on one input only. */
+static st_status confirm(const struct contest *contest, int32_t winner, st_survey_finding *finding, st_confirmation *outcome) {
+    const st_duel duel = {{contest->plans[0], contest->plans[winner]}, contest->trial, contest->kernel};
+    char where[ST_REASON_BYTES] = "";
+    if (!st_has_kernel_trial(contest->cell)) {
+        const st_robustness_check nearby = {
+            .context = contest->tuner->context, .plan = &contest->plans[winner], .range = st_range_around(contest->cell)};
+        const st_status status = st_verify_in_range(&nearby, where);
+        if (status != ST_OK) return status;
+    }
+    if (where[0] == '\0') return st_tuner_confirm(contest->tuner, &duel, finding, outcome);
+    report_wrong(contest, winner, where);
+    *outcome = ST_NOT_ROBUST;
+    return ST_OK;
+}
+
 /* The finding is that of the first plan to be confirmed, or else the fallback's. It stays empty if the work is stopped. */
 static st_status fill_finding(const struct contest *contest, const st_race_result *result, const st_race_standing *standings,
                               st_survey_finding *finding, int32_t *stopped) {
@@ -370,8 +400,7 @@ static st_status fill_finding(const struct contest *contest, const st_race_resul
     found.gain_error = result->gain_error;
     found.noise = result->noise;
     for (int attempt = 1; winner != 0; attempt++) {
-        const st_duel duel = {{contest->plans[0], contest->plans[winner]}, contest->trial, contest->kernel};
-        const st_status status = st_tuner_confirm(contest->tuner, &duel, &found, &outcome);
+        const st_status status = confirm(contest, winner, &found, &outcome);
         *stopped = status == ST_OK && outcome == ST_CONFIRMATION_STOPPED;
         if (status != ST_OK || *stopped) return status;
         if (outcome == ST_CONFIRMED) break;

@@ -9,6 +9,8 @@
 #include "base/clock.h"
 #include "base/default_json_parser.h"
 #include "base/memory.h"
+#include "base/poison.h"
+#include "device/gpu_rules.h"
 #include "engine/planning.h"
 #include "engine/robustness.h"
 #include "online/learner.h"
@@ -126,6 +128,12 @@ static int is_learnable(const st_plan *plan, const st_rank_buffers *checked) {
     return plan->source != ST_SOURCE_CALLER && checked->row_list == NULL && checked->lengths == NULL && has_tuned_request(plan);
 }
 
+static uint64_t workspace_bytes(const st_context *context, int32_t position, const st_plan *plan) {
+    const st_backend *backend = &context->registry.items[position].backend;
+    const st_backend_services services = st_services_of(context, plan->request.threads);
+    return backend->workspace(backend->self, plan, &services) + ST_WORKSPACE_ALIGNMENT;
+}
+
 /* The plan with another Choice. 0: it is none for this request, or needs more than the caller's workspace. */
 static int replace(const st_context *context, int32_t position, const st_plan *plan, const st_rank_buffers *checked,
                    const st_choice *choice, st_plan *other) {
@@ -134,9 +142,7 @@ static int replace(const st_context *context, int32_t position, const st_plan *p
     other->choice = *choice;
     st_choice_normalise(backend, &plan->request, &plan->caps, &other->choice, NULL);
     if (!backend->legal(backend->self, plan->request.kind, other->choice.mk, other->choice.mkd)) return 0;
-    if (checked->workspace == NULL) return 1;
-    const st_backend_services services = st_services_of(context, plan->request.threads);
-    return backend->workspace(backend->self, other, &services) + ST_WORKSPACE_ALIGNMENT <= checked->workspace_size;
+    return checked->workspace == NULL || workspace_bytes(context, position, other) <= checked->workspace_size;
 }
 
 static double time_of(const st_context *context, int32_t position, const st_plan *plan, uint64_t wanted, const st_rank_buffers *checked,
@@ -166,6 +172,7 @@ static int check(const st_context *context, int32_t position, const st_plan *pla
     st_rank_buffers buffers = *checked;
     st_status status;
     if (own == NULL) return ST_CHECK_FAILED;
+    if (st_is_poisoning()) memset(own, ST_POISON_BYTE, room);
     buffers.values = values_row == 0 ? NULL : own;
     buffers.values_stride = width;
     buffers.indices = indices_row == 0 ? NULL : own + (indices_at + 7) / 8 * 8;
@@ -180,6 +187,53 @@ static int check(const st_context *context, int32_t position, const st_plan *pla
         outcome = ST_CHECK_DIFFERENT;
     st_release(&context->resources.host, own, room);
     return outcome;
+}
+
+/* Like `check`, but nothing that the call itself has left in memory can make the plan look right. */
+static int check_poisoned(const st_context *context, int32_t position, const st_plan *plan, st_rank_buffers checked, st_runner run,
+                          double *ns) {
+    const size_t bytes = (size_t)workspace_bytes(context, position, plan);
+    void *workspace = st_allocate(&context->resources.host, bytes);
+    if (workspace == NULL) return ST_CHECK_FAILED;
+    checked.workspace = memset(workspace, ST_POISON_BYTE, bytes);
+    checked.workspace_size = bytes;
+    const int32_t was_poisoning = st_set_buffer_poisoning(1);
+    const int outcome = check(context, position, plan, &checked, run, ns);
+    st_set_buffer_poisoning(was_poisoning);
+    st_release(&context->resources.host, workspace, bytes);
+    return outcome;
+}
+
+/* A challenger goes on to answer calls of the whole bucket, whose data may need dispatches that this call's did not. */
+static int check_in_bucket(const st_context *context, const st_plan *plan) {
+    const st_robustness_check bucket = {.context = (st_context *)(uintptr_t)context, .plan = plan, .range = bucket_range(&plan->request)};
+    char where[ST_REASON_BYTES];
+    st_trace *const trace = st_swap_trace(NULL);
+    const st_status status = st_verify_in_range(&bucket, where);
+    st_swap_trace(trace);
+    if (status != ST_OK) return ST_CHECK_FAILED;
+    return where[0] == '\0' ? ST_CHECK_SAME : ST_CHECK_DIFFERENT;
+}
+
+/* Verifies and times the turn's challenger, after a call that took `ns`. */
+static void check_challenger(const st_context *context, int32_t position, const st_plan *plan, const st_rank_buffers *checked,
+                             st_runner run, double ns, st_turn *turn) {
+    const int64_t start = st_clock_ns();
+    char message[ST_MESSAGE_BYTES];
+    st_plan other;
+    double other_ns = 0;
+    int outcome = ST_CHECK_FAILED;
+    st_message_copy(message);
+    if (replace(context, position, plan, checked, &turn->challenger, &other))
+        outcome = check_poisoned(context, position, &other, *checked, run, &other_ns);
+    if (outcome == ST_CHECK_SAME && st_is_gpu(plan->caps.backend)) {
+        outcome = check(context, position, &other, checked, run, &other_ns); /* the first time included compiling and poisoning */
+        if (outcome == ST_CHECK_SAME && !st_is_far_slower(other_ns, ns)) outcome = check_in_bucket(context, &other);
+    }
+    if (outcome == ST_CHECK_DIFFERENT) st_learning_tell_wrong(context, position, &other);
+    turn->lost_ns = (double)(st_clock_ns() - start);
+    st_learner_checked(context->learner, turn, ns, other_ns, outcome);
+    st_message_set(ST_OK, message);
 }
 
 void st_learning_tell_wrong(const st_context *context, int32_t position, const st_plan *plan) {
@@ -228,16 +282,7 @@ st_status st_learning_run(const st_context *context, int32_t position, const st_
     if (st_learner_end(context->learner, &turn, turn.has_choice && !is_replaced ? 0 : ns))
         audit(context, position, runs, *checked, run, &turn);
     if (turn.is_told && status == ST_OK) st_learner_tell(context->learner, runs, position, ns);
-    if (turn.role != ST_TURN_CHECK || status != ST_OK) return status;
-    double challenger_ns = 0;
-    int outcome = ST_CHECK_FAILED;
-    char message[ST_MESSAGE_BYTES];
-    st_message_copy(message);
-    if (replace(context, position, plan, checked, &turn.challenger, &other))
-        outcome = check(context, position, &other, checked, run, &challenger_ns);
-    if (outcome == ST_CHECK_DIFFERENT) st_learning_tell_wrong(context, position, &other);
-    st_learner_checked(context->learner, &turn, ns, challenger_ns, outcome);
-    st_message_set(ST_OK, message);
+    if (turn.role == ST_TURN_CHECK && status == ST_OK) check_challenger(context, position, plan, checked, run, ns, &turn);
     return status;
 }
 

@@ -14,8 +14,10 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "device/gpu_rules.h"
 #include "engine/measuring.h"
 #include "engine/planning.h"
+#include "engine/verification.h"
 #include "rank/request.h"
 #include "tuner/probe_data.h"
 #include "tuner/tuner_statistics.h"
@@ -149,5 +151,22 @@ st_status st_check_robustness(const st_robustness_check *check, char reason[ST_R
     st_release(host, input, bytes);
     if (status != ST_E_UNSUPPORTED) return status;
     snprintf(reason, ST_REASON_BYTES, "the device cannot run it at a nearby shape");
+    return ST_OK;
+}
+
+st_status st_verify_in_range(const st_robustness_check *check, char where[ST_REASON_BYTES]) {
+    shape shapes[SHAPES];
+    const int count = st_is_gpu(check->plan->caps.backend) ? list_shapes(check, shapes) : 0;
+    where[0] = '\0';
+    for (int i = 0; i < count && where[0] == '\0'; i++) {
+        st_plan plans[SIDES];
+        const char *wrong_on = NULL;
+        st_status status = make_plans(check, shapes[i], plans);
+        if (status == ST_OK) status = st_verify_plan(check->context, &plans[TUNED], &wrong_on);
+        if (status != ST_OK && status != ST_E_UNSUPPORTED) return status; /* a refusal is not a wrong answer */
+        if (wrong_on != NULL)
+            snprintf(where, ST_REASON_BYTES, "on %s of %lldx%lld k %lld", wrong_on, (long long)shapes[i].rows, (long long)shapes[i].cols,
+                     (long long)shapes[i].k);
+    }
     return ST_OK;
 }

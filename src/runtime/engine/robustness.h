@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* robustness.h - checks that a tuned selection plan is not much slower than the default on other data and at nearby shapes. */
+/* robustness.h - checks that a tuned selection plan is right, and not much slower than the default, on other data and at nearby shapes. */
 #ifndef ST_ENGINE_ROBUSTNESS_H
 #define ST_ENGINE_ROBUSTNESS_H
 
@@ -25,5 +25,12 @@ enum { ST_REASON_BYTES = 160 };
  * ascending data". Errors: ST_E_MEMORY, ST_E_DEVICE and the timer's.
  */
 st_status st_check_robustness(const st_robustness_check *check, char reason[ST_REASON_BYTES]);
+
+/*
+ * Verifies a GPU's plan at its own shape and at the corners of its range, which may run other kernels. Writes "" to `where` if it is
+ * right or for another kind of device, and else the first wrong case, such as "on random bits of 4x900 k 8". The timer is not used.
+ * Errors: ST_E_MEMORY, ST_E_DEVICE.
+ */
+st_status st_verify_in_range(const st_robustness_check *check, char where[ST_REASON_BYTES]);
 
 #endif

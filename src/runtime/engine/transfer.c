@@ -13,6 +13,7 @@
 #include "io/state_folder.h"
 #include "rank/request.h"
 #include "spiraltorch/io.h"
+#include "spiraltorch/measure.h"
 
 static const char file_name[] = "transfer.txt";
 static const char first_line[] = "spiraltorch transfer 2\n";
@@ -152,7 +153,9 @@ st_status st_transfer_find(const st_host *host, const st_backend *backend, const
     load(host, path, text);
     if (st_transfer_read(text, info, transfer)) return ST_OK;
     if (backend->memory == NULL) return st_fail(ST_E_UNSUPPORTED, "device %s has no memory to copy to", info->id);
+    const int32_t was_poisoning = st_set_buffer_poisoning(0); /* it would count as the device's time */
     const st_status status = measure(host, backend, info, transfer);
+    st_set_buffer_poisoning(was_poisoning);
     if (status == ST_OK && st_state_folder_make() == ST_OK)
         (void)st_file_write(host, path, added, st_transfer_add(text, info, transfer, added)); /* else it is measured again */
     return status;

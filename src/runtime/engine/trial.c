@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/poison.h"
 #include "engine/context_state.h"
 #include "engine/planning.h"
 #include "rank/request.h"
@@ -155,6 +156,24 @@ static st_status make_room(st_trial *trial, const st_plan *plan) {
     return st_grow(&trial->context->resources.host, &trial->workspace, &trial->workspace_bytes, (size_t)bytes);
 }
 
+static st_status upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
+    (void)device;
+    return st_memory_upload(buffer, offset, memory, bytes);
+}
+
+/* A GPU overwrites its scratch itself, when it takes it from the pool. */
+static st_status poison(const st_trial *trial) {
+    const st_host *host = &trial->context->resources.host;
+    if (trial->there != NULL) {
+        const st_status status = st_poison_buffer(host, upload, NULL, trial->values_there, trial->values_bytes, ST_POISON_WORD);
+        return status == ST_OK ? st_poison_buffer(host, upload, NULL, trial->indices_there, trial->indices_bytes, ST_POISON_WORD) : status;
+    }
+    memset(trial->values, ST_POISON_BYTE, trial->values_bytes);
+    memset(trial->indices, ST_POISON_BYTE, trial->indices_bytes);
+    if (trial->workspace != NULL) memset(trial->workspace, ST_POISON_BYTE, trial->workspace_bytes);
+    return ST_OK;
+}
+
 st_status st_trial_run(st_trial *trial, const st_plan *plan, int64_t repetitions, double *ns) {
     ST_PLAIN_FLOATS;
     st_plan revised;
@@ -166,6 +185,7 @@ st_status st_trial_run(st_trial *trial, const st_plan *plan, int64_t repetitions
     if (position != trial->position || !is_same_request(&revised.request, &trial->request))
         return st_fail(ST_E_ARGUMENT, "plan is for another request or device than the trial's");
     if (trial->there == NULL && (status = make_room(trial, plan)) != ST_OK) return status;
+    if (st_is_poisoning() && (status = poison(trial)) != ST_OK) return status;
     const int64_t start = st_clock_ns();
     status = trial->there == NULL ? run_here(trial, plan, repetitions) : run_there(trial, plan, repetitions);
     *ns = (double)(st_clock_ns() - start);

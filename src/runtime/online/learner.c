@@ -23,9 +23,8 @@
  */
 enum { CALLS_A_PART = 10, TIME_SHARE = 50, SHORT_NS = 5000, SHORT_ONES = 16 };
 
-/* A pair whose second call does not come is given up after a second; a challenger that takes 3 times as long is none. */
+/* A pair whose second call does not come is given up after a second. */
 static const int64_t pair_ns = 1000000000;
-static const double far_slower = 3;
 
 /* The address of a thread's own byte is its number. */
 static uintptr_t this_thread(void) {
@@ -380,7 +379,7 @@ void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_
     if (contest->state == ST_CONTEST_ON && is_same(&challenger->choice, &turn->challenger)) {
         challenger->is_checked = 1;
         challenger->extra_ns = lost_by(contest, runner_ns, challenger_ns);
-        challenger->is_out = outcome != ST_CHECK_SAME || challenger_ns > far_slower * runner_ns;
+        challenger->is_out = outcome != ST_CHECK_SAME || st_is_far_slower(challenger_ns, runner_ns);
         if (runner_ns > 0 && challenger_ns > 0) challenger->best_gain = log(runner_ns / challenger_ns);
         st_contest_go_on(learner, contest);
     }

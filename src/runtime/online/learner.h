@@ -118,4 +118,7 @@ st_wish_board *st_learner_wishes(st_learner *learner);
 enum { ST_CHECK_SAME = 0, ST_CHECK_DIFFERENT, ST_CHECK_FAILED };
 void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_ns, double challenger_ns, int outcome);
 
+/* Such a challenger is dropped after its check. */
+static inline int st_is_far_slower(double challenger_ns, double runner_ns) { return challenger_ns > 3 * runner_ns; }
+
 #endif

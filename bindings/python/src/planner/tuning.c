@@ -21,7 +21,7 @@ typedef struct survey {
     int is_busy;     /* one thread measures */
     int interrupted; /* a signal handler or `check` raised an exception in that thread */
     PyObject *check; /* borrowed during a step, and called between its runs; may be NULL */
-    PyObject *rejected; /* a list of messages about winners that were not confirmed */
+    PyObject *rejected; /* a list of messages about wrong plans, and winners that were not confirmed */
 } survey;
 
 static void survey_dealloc(PyObject *self) {
@@ -141,6 +141,7 @@ static st_status open_tuner(survey *made, const char *device, int is_grid, doubl
                                       .limit_ns = 1e9 * fmin(fmax(share, 0.05), 2),
                                       .user = made,
                                       .stops = is_interrupted,
+                                      .wrong = keep_rejection,
                                       .rejected = keep_rejection};
     return st_tuner_create(st_py_context_engine(made->context), &options, &made->tuner);
 }
@@ -399,7 +400,7 @@ PyTypeObject *st_py_survey_type(PyObject *module) {
         {"table", survey_table, METH_O, "Writes the findings as a table, and answers the number of its entries."},
         {NULL, NULL, 0, NULL}};
     static PyGetSetDef attributes[] = {{"device", survey_device, NULL, "Backend, name, driver, instruction set and kernels.", NULL},
-                                       {"rejected", survey_rejected, NULL, "A message for each winner that was not confirmed.", NULL},
+                                       {"rejected", survey_rejected, NULL, "A message for each wrong or unconfirmed plan.", NULL},
                                        {NULL, NULL, NULL, NULL, NULL}};
     static PyType_Slot slots[] = {{Py_tp_new, (void *)survey_new}, {Py_tp_dealloc, (void *)survey_dealloc}, {Py_tp_methods, methods},
                                   {Py_tp_getset, attributes}, {Py_tp_doc, "What spiraltorch.tune measures with."}, {0, NULL}};

@@ -64,8 +64,6 @@ static void free_use(void *argument, int32_t use, void *handle) {
     st_simt_leave(device, &visit);
 }
 
-const st_gpu_maker st_simt_maker = {make_use, free_use};
-
 static st_status make(void *device, uint64_t bytes, void **buffer) {
     st_simt_forget_graphs(device);
     return make_use(device, ST_GPU_USE_STORAGE, bytes, buffer);
@@ -91,6 +89,8 @@ static void give(void *argument, st_gpu_buffer *buffer) {
 static st_status upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
     return st_simt_upload(device, address_of(buffer) + offset, memory, bytes);
 }
+
+const st_gpu_maker st_simt_maker = {make_use, free_use, upload};
 
 static st_status begin_upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
     return st_simt_begin_upload(device, address_of(buffer) + offset, memory, bytes);

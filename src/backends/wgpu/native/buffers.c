@@ -51,7 +51,7 @@ static void free_made(void *device, int32_t use, void *handle) {
     st_wgpu_buffer_free(device, handle);
 }
 
-const st_gpu_maker st_wgpu_maker = {make, free_made};
+const st_gpu_maker st_wgpu_maker = {make, free_made, st_wgpu_upload};
 
 st_status st_wgpu_buffer_take(st_wgpu_device *device, int32_t use, uint64_t bytes, st_gpu_buffer **buffer) {
     return st_gpu_pool_take(&device->pool, use, bytes, device->opened.buffer_bytes, buffer);
@@ -87,7 +87,7 @@ static st_status send_uploads(st_wgpu_device *device) {
     return status == ST_OK ? st_wgpu_finish(device, atomic_exchange(&device->sent, ticket), "upload") : status;
 }
 
-st_status st_wgpu_upload(st_wgpu_device *device, WGPUBuffer buffer, uint64_t offset, const void *memory, uint64_t bytes) {
+st_status st_wgpu_upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
     const char *from = memory;
     st_status status = ST_OK;
     while (status == ST_OK && bytes > 0) {

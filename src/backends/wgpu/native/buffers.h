@@ -30,7 +30,7 @@ void st_wgpu_buffer_give(st_wgpu_device *device, st_gpu_buffer *buffer);
  * Copies host memory into a buffer: what is submitted later sees it. Bounded in host memory: large copies go in pieces, and
  * these, like many small copies, wait for earlier ones.
  */
-st_status st_wgpu_upload(st_wgpu_device *device, WGPUBuffer buffer, uint64_t offset, const void *memory, uint64_t bytes);
+st_status st_wgpu_upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes);
 
 /* Copies a buffer (usage CopySrc) into host memory, after what was submitted so far; waits for it. */
 st_status st_wgpu_download(st_wgpu_device *device, WGPUBuffer buffer, uint64_t offset, void *memory, uint64_t bytes);

@@ -33,10 +33,6 @@ static st_status take(void *device, int32_t use, uint64_t bytes, st_gpu_buffer *
 
 static void give(void *device, st_gpu_buffer *buffer) { st_wgpu_buffer_give(device, buffer); }
 
-static st_status upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
-    return st_wgpu_upload(device, buffer, offset, memory, bytes);
-}
-
 /* WebGPU has read the memory when it returns. */
 static void end_uploads(void *device) { (void)device; }
 
@@ -91,8 +87,8 @@ const st_gpu_calls st_wgpu_calls = {.open = open_device,
                                     .free = free_buffer,
                                     .take = take,
                                     .give = give,
-                                    .upload = upload,
-                                    .begin_upload = upload,
+                                    .upload = st_wgpu_upload,
+                                    .begin_upload = st_wgpu_upload,
                                     .end_uploads = end_uploads,
                                     .download = download,
                                     .begin = begin,

@@ -9,6 +9,7 @@
 
 #include "base/fork_detection.h"
 #include "base/memory.h"
+#include "base/poison.h"
 #include "primitives/cursor.h"
 #include "primitives/gpu/accel_recording.h"
 
@@ -82,6 +83,18 @@ static st_status allocate(st_accelerator *device, uint64_t bytes, int32_t size_c
     return ST_OK;
 }
 
+/* Uploads overtake the launches that are still queued, so those that use the buffer go first. Gives the buffer back on failure. */
+static st_status poison(st_accelerator *device, st_accel_buffer **taken) {
+    st_accel_buffer *buffer = *taken;
+    st_status status = buffer->batch == device->batch ? st_accel_flush(device) : ST_OK;
+    if (status == ST_OK)
+        status = st_poison_buffer(&device->host, device->calls->upload, device->driver, buffer->handle, buffer->bytes, ST_POISON_WORD);
+    if (status == ST_OK) return ST_OK;
+    st_accel_pool_give(device, buffer);
+    *taken = NULL;
+    return status;
+}
+
 st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer) {
     const uint64_t size = (uint64_t)st_accel_size(dtype), max_bytes = device->opened.buffer_bytes / ST_VECTOR_BYTES * ST_VECTOR_BYTES;
     *buffer = NULL;
@@ -115,7 +128,7 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
     device->counts.used_bytes += (*buffer)->bytes;
     if (device->counts.used_bytes > device->counts.peak_bytes) device->counts.peak_bytes = device->counts.used_bytes;
     if (recording != NULL) st_recording_adopt(recording, *buffer);
-    return ST_OK;
+    return recording == NULL && st_is_poisoning() ? poison(device, buffer) : ST_OK;
 }
 
 void st_accel_pool_give(st_accelerator *device, st_accel_buffer *buffer) {

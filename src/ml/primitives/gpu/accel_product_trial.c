@@ -2,8 +2,8 @@
 /*
  * accel_product_trial.c - lets the tuner time matrix products. The factors are row-major, normally distributed, and stay on the device.
  *
- * The first product that is checked, the fallback's, is compared with sums in double at a lattice of positions. Every later one must have
- * its bits.
+ * The first product that is checked, the fallback's, is compared with sums in double at a lattice of positions, and by the sum of each
+ * row. Every later one must have its bits.
  */
 #include <math.h>
 #include <stdio.h>
@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/poison.h"
 #include "device/gpu_rules.h"
 #include "engine/context_state.h"
 #include "engine/measuring.h"
@@ -88,8 +89,12 @@ static st_status run_trial(void *state, const st_choice *choice, int64_t repetit
                                         .b = &trial->arrays[RIGHT],
                                         .out = &trial->arrays[RESULT],
                                         .tile = {choice->wg, choice->kl, choice->ctile}};
-    const int64_t start = st_clock_ns();
     st_status status = ST_OK;
+    if (st_is_poisoning()) {
+        memset(trial->found, ST_POISON_BYTE, bytes_of(trial, RESULT));
+        status = upload(trial, RESULT, trial->found);
+    }
+    const int64_t start = st_clock_ns();
     for (int64_t i = 0; i < repetitions && status == ST_OK; i++) status = st_accel_product(trial->device, &call);
     if (status == ST_OK) status = st_accel_finish(trial->device);
     *ns = (double)(st_clock_ns() - start);
@@ -113,6 +118,23 @@ static int64_t find_inaccurate(const product_trial *trial) {
     return -1;
 }
 
+/* The lattice can miss the block of one dispatch. The row sums of A B cover every result, and equal A times the row sums of B. */
+static st_status check_row_sums(const product_trial *trial, char *where, size_t bytes) {
+    const int64_t cols = trial->cell.cols, terms = trial->cell.k;
+    double *right_sums = st_allocate_zeroed(trial->host, (size_t)terms * sizeof *right_sums);
+    if (right_sums == NULL) return st_fail(ST_E_MEMORY, "no memory to verify a product");
+    for (int64_t i = 0; i < terms * cols; i++) right_sums[i / cols] += trial->elements[RIGHT][i];
+    const double tolerance = 1e-5 * (double)terms * (double)cols; /* the terms are of unit size */
+    for (int64_t row = 0; row < trial->cell.rows && where[0] == '\0'; row++) {
+        double error = 0;
+        for (int64_t k = 0; k < terms; k++) error += trial->elements[LEFT][row * terms + k] * right_sums[k];
+        for (int64_t col = 0; col < cols; col++) error -= trial->found[row * cols + col];
+        if (!(fabs(error) <= tolerance)) snprintf(where, bytes, "in row %lld", (long long)row);
+    }
+    st_release(trial->host, right_sums, (size_t)terms * sizeof *right_sums);
+    return ST_OK;
+}
+
 static int64_t find_different(const product_trial *trial) {
     const unsigned char *found = (const unsigned char *)trial->found, *expected = (const unsigned char *)trial->elements[RESULT];
     if (memcmp(found, expected, bytes_of(trial, RESULT)) == 0) return -1;
@@ -128,10 +150,10 @@ static st_status check_trial(void *state, char *where, size_t bytes) {
     const int64_t wrong = trial->has_result ? find_different(trial) : find_inaccurate(trial), cols = trial->cell.cols;
     where[0] = '\0';
     if (wrong >= 0) snprintf(where, bytes, "at row %lld, column %lld", (long long)(wrong / cols), (long long)(wrong % cols));
-    if (!trial->has_result) memcpy(trial->elements[RESULT], trial->found, bytes_of(trial, RESULT));
+    if (trial->has_result) return ST_OK;
+    memcpy(trial->elements[RESULT], trial->found, bytes_of(trial, RESULT));
     trial->has_result = 1;
-    memset(trial->found, 0xff, bytes_of(trial, RESULT)); /* NaN, so that the next tile cannot pass by leaving results as they are */
-    return upload(trial, RESULT, trial->found);
+    return check_row_sums(trial, where, bytes);
 }
 
 st_status st_tuner_enable_matmul(st_tuner *tuner) {
