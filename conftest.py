@@ -43,6 +43,7 @@ def pytest_configure(config: pytest.Config) -> None:
     # The user's tuning tables and GPUs must not change results. Tests that need a device name its library themselves.
     for backend in ("WGPU", "CUDA", "HIP"):
         os.environ.setdefault(f"ST_{backend}_LIBRARY", "none")
+    os.environ.setdefault("ST_WGPU_TIMEOUT", "3600")  # a software driver compiles shaders slowly on a busy machine
     if "SPIRALTORCH_HOME" not in os.environ:
         state = os.environ["SPIRALTORCH_HOME"] = tempfile.mkdtemp(prefix="spiraltorch-")
         config.add_cleanup(lambda: shutil.rmtree(state, ignore_errors=True))

@@ -23,14 +23,15 @@ elseif(NOT system_python)
 endif()
 
 # The user's rules, tuning tables and GPUs must not change results. The self-check of GPUs is off unless a test turns it on: others count
-# the driver's calls, and each would compile its probes again.
+# the driver's calls, and each would compile its probes again. A software driver compiles shaders while it is waited for, which on a busy
+# machine can take longer than the usual limit of a device.
 set(test_environment
     "ST_BUILD=${PROJECT_BINARY_DIR}" "SPIRALTORCH=${PROJECT_BINARY_DIR}/spiraltorch" "ST_PYTHON=${system_python}"
     "PYTHONPATH=${PROJECT_BINARY_DIR}/python" PYTHONDONTWRITEBYTECODE=1 "LOCPATH=${test_state}/locale"
-    ST_WGPU_LIBRARY=none ST_CUDA_LIBRARY=none ST_HIP_LIBRARY=none ST_SELF_CHECK=0
+    ST_WGPU_LIBRARY=none ST_CUDA_LIBRARY=none ST_HIP_LIBRARY=none ST_SELF_CHECK=0 ST_WGPU_TIMEOUT=3600
     "ST_SIMT_COMPILER=${PROJECT_SOURCE_DIR}/tests/simt/cached_compiler.sh")
 set(test_unset SPIRAL_HEUR_K SPIRAL_HEUR_K_LAB SPIRAL_HEUR_MIDK SPIRAL_HEUR_BOTTOMK SPIRAL_HEUR_SOFT SPIRAL_HEUR_MODE
-    ST_WGPU_LIMITS ST_WGPU_SUBGROUPS ST_WGPU_TIMEOUT ST_TEST_WGPU ST_TEST_PYTHON_PEERS)
+    ST_WGPU_LIMITS ST_WGPU_SUBGROUPS ST_TEST_WGPU ST_TEST_PYTHON_PEERS)
 set(test_launcher) # words before each command
 
 # Empties the state directories, and compiles a locale with a decimal comma, which must not change how numbers are read or written.
@@ -71,7 +72,7 @@ function(st_add_test name)
 
     add_test(NAME ${name} COMMAND ${test_launcher} ${arg_COMMAND} ${arg_ARGS} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
     set_tests_properties(${name} PROPERTIES
-        LABELS "${labels}" TIMEOUT 1800 SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION "${changes}" FIXTURES_REQUIRED "${arg_NEEDS}"
+        LABELS "${labels}" TIMEOUT 3600 SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION "${changes}" FIXTURES_REQUIRED "${arg_NEEDS}"
         FIXTURES_SETUP "${arg_SETUP}" ATTACHED_FILES "${arg_REPORT}" RUN_SERIAL ${arg_SERIAL})
     if(arg_COST)
         set_tests_properties(${name} PROPERTIES COST ${arg_COST})

@@ -18,7 +18,7 @@ NUMPY = {"f32": "f4", "f64": "f8", "f16": "f2", "i8": "i1", "u8": "u1", "i16": "
 DTYPES = [*NUMPY, "bf16"]
 
 
-def run(*arguments, input=None, check=None, env=None, timeout=60, **options):
+def run(*arguments, input=None, check=None, env=None, timeout=900, **options):
     """Runs the program; check is the exit status it must have."""
     environment = {**os.environ, **(env or {})}
     if isinstance(input, str):

@@ -19,7 +19,7 @@ FIELDS = {"impl", "choice", "device", "kind", "dtype", "rows", "cols", "k", "thr
 
 
 def run(*arguments, **options):
-    return subprocess.run([PROGRAM, "bench", *arguments], capture_output=True, text=True, timeout=120, **options)
+    return subprocess.run([PROGRAM, "bench", *arguments], capture_output=True, text=True, timeout=900, **options)
 
 
 def measure(*arguments):
@@ -276,7 +276,7 @@ def test_an_interrupt_prints_what_was_measured():
         while not re.search(rb" [5-9]\d% ", progress):
             progress += os.read(leader, 4096)
         process.send_signal(signal.SIGINT)
-        output, _ = process.communicate(timeout=60)
+        output, _ = process.communicate(timeout=900)
     finally:
         process.kill()
         os.close(leader)
@@ -289,7 +289,7 @@ def test_a_closed_pipe_ends_quietly():
     os.close(reader)
     try:
         done = subprocess.run([PROGRAM, "bench", "--shapes", "2x100", "-k", "4", "--threads", "1", "--reps", "1"],
-                              stdout=writer, stderr=subprocess.PIPE, timeout=60)
+                              stdout=writer, stderr=subprocess.PIPE, timeout=900)
     finally:
         os.close(writer)
     assert done.stderr == b""

@@ -17,7 +17,7 @@ def block(command, body="old\n"):
 
 
 def update(page, *options):
-    return subprocess.run([sys.executable, ROOT / "bench/update_pages.py", page, *options], capture_output=True, text=True, timeout=60)
+    return subprocess.run([sys.executable, ROOT / "bench/update_pages.py", page, *options], capture_output=True, text=True, timeout=900)
 
 
 def test_blocks_are_replaced_and_prose_is_kept(tmp_path):

@@ -15,14 +15,14 @@ BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
 
 def show(script, *arguments):
     return subprocess.run([sys.executable, str(BENCH / script), *map(str, arguments)], capture_output=True, text=True,
-                          timeout=120)
+                          timeout=900)
 
 
 @pytest.fixture(scope="module")
 def measured(tmp_path_factory):
     path = tmp_path_factory.mktemp("results") / "measured.json"
     done = subprocess.run([PROGRAM, "bench", "--shapes", "4x500", "-k", "1,30", "--threads", "1,2", "--reps", "1", "--json"],
-                          capture_output=True, timeout=60)
+                          capture_output=True, timeout=900)
     assert done.returncode == 0, done.stderr
     path.write_bytes(done.stdout)
     return path
@@ -89,7 +89,7 @@ def test_a_table_says_that_torch_is_old(tmp_path):
 @pytest.mark.parametrize("arguments, word", [(["--out", ""], "--out"), (["--out"], "usage"), (["--fast"], "--fast"),
                                              (["--quick", "--overview"], "cannot be combined")])
 def test_compare_refuses_before_it_installs(tmp_path, arguments, word):
-    done = subprocess.run(["sh", str(BENCH / "compare.sh"), *arguments], cwd=tmp_path, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(["sh", str(BENCH / "compare.sh"), *arguments], cwd=tmp_path, capture_output=True, text=True, timeout=900)
     assert done.returncode == 2 and word in done.stderr and done.stdout == ""
 
 
@@ -146,5 +146,5 @@ def test_pictures(tmp_path, measured):
 def test_without_matplotlib_it_says_so(tmp_path, measured):
     (tmp_path / "matplotlib.py").write_text("raise ImportError('No module named matplotlib')\n")
     done = subprocess.run([sys.executable, str(BENCH / "plot.py"), "--out", str(tmp_path), str(measured)], capture_output=True,
-                          text=True, timeout=60, env={**os.environ, "PYTHONPATH": str(tmp_path)})
+                          text=True, timeout=900, env={**os.environ, "PYTHONPATH": str(tmp_path)})
     assert done.returncode == 1 and "install matplotlib" in done.stderr

@@ -37,7 +37,7 @@ def judge(tmp_path_factory):
     (folder / "driver.c").write_text(DRIVER)
     build = subprocess.run([CC, "-std=gnu17", "-shared", "-fPIC", "-O1", f"-I{ROOT}/cli", f"-I{ROOT}/include", *GROUPS,
                             folder / "driver.c", ROOT / "cli/bench/bench_verify.c", ROOT / "cli/bench/bench_peers.c", "-o",
-                            folder / "judge.so"], capture_output=True, text=True, timeout=60)
+                            folder / "judge.so"], capture_output=True, text=True, timeout=900)
     assert build.returncode == 0, build.stderr
     call = ctypes.CDLL(str(folder / "judge.so")).judge
     call.argtypes = [ctypes.c_int, ctypes.c_long, ctypes.c_long, ctypes.c_long] + [ctypes.c_void_p] * 4 + [ctypes.c_size_t]

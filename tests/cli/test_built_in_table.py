@@ -54,10 +54,10 @@ def build(folder, old=False):
     libraries = ["-ljansson", *["-lhiredis"] * ("hiredis: no" not in run("version", check=0).out), "-lm", "-ldl", "-pthread"]
     subprocess.run(["gcc", "-std=gnu17", "-Wall", "-Wextra", "-Werror", f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *groups,
                     folder / "explain.c", ROOT / "src/runtime/plan/choose.c", Path(PROGRAM).parent / "libspiraltorch.a", *libraries,
-                    "-o", folder / "explain"], check=True, timeout=120)
+                    "-o", folder / "explain"], check=True, timeout=900)
 
     def explain(*request, threads=1, heuristics=0, **variables):
-        done = subprocess.run([folder / "explain", *map(str, (*request, threads, heuristics))], capture_output=True, check=True, timeout=60,
+        done = subprocess.run([folder / "explain", *map(str, (*request, threads, heuristics))], capture_output=True, check=True, timeout=900,
                               env={**os.environ, "SPIRALTORCH_HOME": str(folder / "none"), **variables})
         plan = json.loads(done.stdout)
         return plan, next((source for source in plan["sources"] if source["name"] == "table"), None)

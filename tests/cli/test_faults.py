@@ -135,7 +135,7 @@ def test_a_closed_pipe_ends_quietly(wide, arguments):
     done.stdout.read(10)
     done.stdout.close()
     assert done.stderr.read() == b""
-    assert done.wait(timeout=60) == 0
+    assert done.wait(timeout=900) == 0
 
 
 def test_a_pipe_that_nobody_reads():
@@ -170,11 +170,14 @@ def test_killed_while_writing(tmp_path, wide):
     print(f"ST_TEST_SEED={seed}")
     moments = random.Random(seed)
     killed = 0
-    for attempt in range(12):
+    for attempt in range(100):
+        if attempt >= 12 and killed:
+            break
         prefix = tmp_path / f"out{attempt}"
         done = start("topk", "-k", 1, wide, "-o", prefix)
         try:
             done.wait(timeout=moments.uniform(0, usual))
+            usual *= 0.9  # the first run may have been slowed by other programs
         except subprocess.TimeoutExpired:
             done.kill()
             killed += 1
@@ -214,7 +217,7 @@ def test_interrupted_while_a_pipe_is_waited_for(tmp_path, arguments, content):
     done = start(*arguments, "-", "-o", tmp_path / "out")
     hold_back(done, content)
     done.send_signal(signal.SIGINT)
-    assert done.wait(timeout=20) == 130
+    assert done.wait(timeout=900) == 130
     assert done.stderr.read() == b""
     assert not list(tmp_path.iterdir())
     done.stdin.close()
@@ -232,7 +235,7 @@ def test_interrupted_with_a_temporary_file(tmp_path):
         opened = [os.readlink(link) for link in glob.glob(f"/proc/{done.pid}/fd/*")]
         assert sum(name.startswith(str(folder)) for name in opened) >= 2, "both files are begun"
         done.send_signal(number)
-        assert done.wait(timeout=20) == status
+        assert done.wait(timeout=900) == status
         assert not list(folder.iterdir())
         folder.rmdir()
         done.stdin.close()
@@ -247,14 +250,14 @@ def test_what_is_kept_for_later_never_has_a_name(tmp_path):
         pytest.skip("this file system does not support O_TMPFILE")
     done = start("compact", "--lower", 0, "--dtype", "u8", "--cols", 1000, "-", "-o", tmp_path / "out")
     hold_back(done, bytes(3_000_500))
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + 900
     kept = []
     while not kept and time.monotonic() < deadline:
         opened = [os.readlink(link) for link in glob.glob(f"/proc/{done.pid}/fd/*") if os.path.lexists(link)]
         kept = [os.path.basename(name) for name in opened if name.startswith(str(tmp_path))]
     assert kept and not any(name.startswith(".spiraltorch") for name in kept), kept
     done.send_signal(signal.SIGINT)
-    assert done.wait(timeout=20) == 130
+    assert done.wait(timeout=900) == 130
     done.stdin.close()
 
 
@@ -266,7 +269,7 @@ def test_interrupted_while_nobody_reads(wide, form):
     os.read(done.stdout.fileno(), 100)  # it is printing, and now waits for its reader
     time.sleep(0.1)
     done.send_signal(signal.SIGINT)
-    assert done.wait(timeout=20) == 130
+    assert done.wait(timeout=900) == 130
     assert done.stderr.read() == b""
 
 
@@ -306,7 +309,7 @@ def on_terminal(arguments, feed, stream, columns=80):
     feed(done.stdin)
     done.stdin.close()
     other = (done.stderr if stream == "stdout" else done.stdout).read()
-    status = done.wait(timeout=30)
+    status = done.wait(timeout=900)
     reader.join()
     os.close(leader)
     return status, b"".join(shown).decode(), other.decode()

@@ -15,7 +15,7 @@ FUNCTIONS = """GetNumSupportedArchs GetSupportedArchs GetErrorString CreateProgr
 
 def build_library(path: pathlib.Path, source: str) -> None:
     command = ["gcc", "-shared", "-fPIC", f"-Wl,-soname,{path.name}", "-xc", "-", "-o", str(path)]
-    subprocess.run(command, input=source, text=True, check=True, timeout=60)
+    subprocess.run(command, input=source, text=True, check=True, timeout=900)
 
 
 @pytest.mark.skipif(not EMULATOR.exists(), reason="needs the target simt")

@@ -168,7 +168,7 @@ def free_port():
 def say(port, *words):
     """One command, as Redis reads it; the first line of the answer."""
     parts = [str(word).encode() for word in words]
-    with socket.create_connection(("127.0.0.1", port), timeout=10) as server:
+    with socket.create_connection(("127.0.0.1", port), timeout=900) as server:
         server.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
         return server.makefile("rb").readline().decode()
 
@@ -184,7 +184,7 @@ def redis(tmp_path):
     port = free_port()
     with subprocess.Popen(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", tmp_path, "--save", ""],
                           executable=program, stdout=subprocess.DEVNULL) as server:
-        for _ in range(500):
+        for _ in range(30000):
             try:
                 say(port, "PING")
                 break

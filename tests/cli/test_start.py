@@ -16,7 +16,7 @@ def opened(tmp_path):
         pytest.skip("this build has no wgpu backend")
     mark, source, library = tmp_path / "mark", tmp_path / "mark.c", tmp_path / "mark.so"
     source.write_text(f'#include <stdio.h>\n__attribute__((constructor)) static void leave(void) {{ fclose(fopen("{mark}", "w")); }}\n')
-    subprocess.run(["gcc", "-shared", "-fPIC", source, "-o", library], check=True, timeout=60)
+    subprocess.run(["gcc", "-shared", "-fPIC", source, "-o", library], check=True, timeout=900)
 
     def asked(*arguments, devices="", verdicts="passed wgpu A GPU\n", **options):
         mark.unlink(missing_ok=True)
@@ -87,7 +87,7 @@ def test_a_caller_with_fewer_rights_names_no_libraries(tmp_path, rights):
     shutil.copy(PROGRAM, program)
     os.chown(program, 65534, -1)
     program.chmod(rights)
-    done = subprocess.run([program, "devices"], capture_output=True, text=True, timeout=60, check=False,
+    done = subprocess.run([program, "devices"], capture_output=True, text=True, timeout=900, check=False,
                           env={**os.environ, "ST_CUDA_LIBRARY": "/there/is/none.so"})
     assert "cuda:0" in done.stdout
     assert done.returncode == 0 or SANITIZER == "asan"  # its search for leaks may not look into such a program, and fails

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """table: what it reports, installs and removes; and the C header, compiled, beside the table that it was made from."""
+import fcntl
 import json
 import os
 import random
 import re
 import signal
 import subprocess
+import termios
 import time
 from pathlib import Path
 
@@ -129,9 +131,10 @@ def test_interrupted_while_a_pipe_is_waited_for(number, status):
     waiting = subprocess.Popen([PROGRAM, "table", "-"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     waiting.stdin.write(b"[")
     waiting.stdin.flush()
-    time.sleep(1)
+    while any(fcntl.ioctl(waiting.stdin, termios.FIONREAD, bytes(4))):  # until it has started to read
+        time.sleep(0.01)
     waiting.send_signal(number)
-    assert waiting.wait(timeout=30) == status
+    assert waiting.wait(timeout=900) == status
     waiting.stdin.close()
     assert waiting.stdout.read() == b""
 
@@ -242,7 +245,7 @@ def compile_probe(folder, header, language):
     else:
         sanitize = ["-fsanitize=address,undefined"] if SANITIZER == "asan" else []
         command = ["gcc", "-std=c17", *sanitize, *common, probe, BUILD / "libspiraltorch.a", "-ljansson", "-lm", "-pthread"]
-    subprocess.run([str(word) for word in command], check=True, timeout=120)
+    subprocess.run([str(word) for word in command], check=True, timeout=900)
     return program
 
 
@@ -274,17 +277,17 @@ def test_header_answers_as_the_table(tmp_path, seed):
     assert f"header written to {header}" in run("table", path, "--header", header, "--name", "probed", check=0).out
     assert run("table", path, "--header", "-", "--name", "probed", check=0).out == header.read_text()
     probe = compile_probe(tmp_path, header, "c17")
-    done = subprocess.run([probe, path, "200000"], capture_output=True, text=True, timeout=120)
+    done = subprocess.run([probe, path, "200000"], capture_output=True, text=True, timeout=900)
     assert done.returncode == 0, done.stderr
     assert int(done.stdout) > 1000
-    done = subprocess.run([compile_probe(tmp_path, header, "c++17")], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([compile_probe(tmp_path, header, "c++17")], capture_output=True, text=True, timeout=900)
     assert done.returncode == 0
 
 
 def test_header_of_no_entries(tmp_path):
     header = tmp_path / "none.h"
     run("table", put(tmp_path, []), "--header", header, "--name", "probed", check=0)
-    done = subprocess.run([compile_probe(tmp_path, header, "c++17")], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([compile_probe(tmp_path, header, "c++17")], capture_output=True, text=True, timeout=900)
     assert done.stdout == "0\n"
 
 
@@ -329,8 +332,8 @@ int main(void) {
     program = tmp_path / "calls"
     subprocess.run(["gcc", "-std=gnu17", *FLAGS, f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *GROUPS, source,
                     ROOT / "src/runtime/plan/choose.c", BUILD / "libspiraltorch.a", "-ljansson", "-lm", "-pthread", "-o", program],
-                   check=True, timeout=120)
-    done = subprocess.run([program], capture_output=True, text=True, timeout=60)
+                   check=True, timeout=900)
+    done = subprocess.run([program], capture_output=True, text=True, timeout=900)
     lines = done.stdout.splitlines()
     assert lines[0].startswith("0 1 ") and lines[0].endswith(" 4096 4 4")
     assert lines[1] == "0 0"  # nothing in the table: the conservative choice, which has no FFT columns
@@ -354,6 +357,6 @@ int main(void) {
     sanitize = {"asan": ["-fsanitize=address,undefined"], "tsan": ["-fsanitize=thread"], None: []}[SANITIZER]
     subprocess.run(["gcc", "-std=gnu17", *FLAGS, *sanitize, f"-I{ROOT}/include", *GROUPS, source,
                     ROOT / "src/core/base/default_json_parser.c", BUILD / "libspiraltorch.a", "-lm", "-pthread", "-o", program],
-                   check=True, timeout=120)
-    done = subprocess.run([program], capture_output=True, text=True, timeout=60)
+                   check=True, timeout=900)
+    done = subprocess.run([program], capture_output=True, text=True, timeout=900)
     assert done.stdout.startswith("ST_E_UNSUPPORTED: tuner.json: ") and "libjansson-dev" in done.stdout

@@ -108,7 +108,7 @@ def test_ctrl_c_prints_the_result_of_the_complete_lines(arguments, expected, wri
     done.send_signal(signal.SIGINT)
     if writer_ends:
         done.stdin.close()
-    assert done.wait(timeout=20) == 130
+    assert done.wait(timeout=900) == 130
     assert done.stdout.read().decode() == expected and b"partial result" in done.stderr.read()
     done.stdin.close()
 
@@ -119,7 +119,7 @@ def test_ctrl_c_prints_the_spectrum_so_far(arguments, line):
     done = start("fft", "--peaks", 1, *arguments)
     hold_back(done, (text + line.format(i=64, v=999).rstrip()).encode())
     done.send_signal(signal.SIGINT)
-    assert done.wait(timeout=20) == 130
+    assert done.wait(timeout=900) == 130
     assert done.stdout.read() == b"0.25\t4\t1\n" and b"partial result" in done.stderr.read()
     done.stdin.close()
 
@@ -128,7 +128,7 @@ def test_ctrl_c_after_many_blocks():
     done = start("bottomk", "-k", 1)
     hold_back(done, b"12345\n" * 500_000 + b"12")
     done.send_signal(signal.SIGINT)
-    assert done.wait(timeout=20) == 130 and done.stdout.read() == b"0\t0\t0\t12345\n"
+    assert done.wait(timeout=900) == 130 and done.stdout.read() == b"0\t0\t0\t12345\n"
     done.stdin.close()
 
 

@@ -51,7 +51,7 @@ def test_standard_input_is_one_of_them(files, command):
 
 def test_pipes_with_paths(files):
     line = f"{PROGRAM} topk -k 3 -c score --show name <(cat a.csv) <(cat b.csv) - <same.csv"
-    done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, timeout=60, check=True)
+    done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, timeout=900, check=True)
     assert done.stdout == "0\t0\tdee\t12\n0\t1\tbob\t9\n0\t2\tcid\t8.5\n"
 
 

@@ -191,7 +191,7 @@ def test_examples_of_help_are_accepted(command, tmp_path):
         (tmp_path / "spiraltorch").unlink(missing_ok=True)
         (tmp_path / "spiraltorch").symlink_to(name.resolve())
         done = subprocess.run(["bash", "-c", f"set -o pipefail; PATH={tmp_path}:$PATH; {line}"], capture_output=True,
-                              timeout=60)
+                              timeout=900)
         assert done.returncode == 0 and done.stdout, (line, done.stderr)
 
 

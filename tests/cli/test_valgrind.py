@@ -61,6 +61,6 @@ def test_no_memory_errors(case, folder):
     environment = {**os.environ, "ST_CPU_DISABLE": "avx512", "SPIRALTORCH_HOME": str(folder / "state"),
                    "ST_WGPU_LIBRARY": "none", "ST_CUDA_LIBRARY": "none", "ST_HIP_LIBRARY": "none"}
     command = ["valgrind", "--quiet", "--error-exitcode=99", "--leak-check=no", "--read-inline-info=no", PROGRAM, *case.split()]
-    done = subprocess.run(command, cwd=folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120,
+    done = subprocess.run(command, cwd=folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900,
                           check=False)
     assert done.returncode == 0, done.stderr

@@ -43,7 +43,7 @@ def install(originals: Path, tmp_path: Path) -> Install:
 def tried(program: Path, *words: str, **environment: str) -> list[Path]:
     """Return the copies of the mock that a command loads, in order."""
     inherited = {name: value for name, value in os.environ.items() if name not in ("ST_WGPU_LIBRARY", "PYTHONPATH")}
-    done = subprocess.run([program, *(words or ["devices"])], input="1\n", capture_output=True, text=True, timeout=120, check=True,
+    done = subprocess.run([program, *(words or ["devices"])], input="1\n", capture_output=True, text=True, timeout=900, check=True,
                           cwd=program.parents[1], env={**inherited, "VK_ICD_FILENAMES": os.devnull, **environment})
     return [Path(path) for path in re.findall(r"version asked: (.+)", done.stderr)]
 

@@ -16,7 +16,7 @@ def run(language, name, *arguments):
         pytest.skip("this build does not have it")
     if name == "clean_labels" and not Path("/usr/share/datasets/fashion-mnist").is_dir():
         pytest.skip("Debian's dataset-fashion-mnist is not installed")
-    done = subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=300,
+    done = subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=900,
                           env=dict(os.environ, PYTHONPATH=str(BUILD / "python")))
     assert done.returncode == 0, done.stderr
     return done.stdout

@@ -15,7 +15,7 @@ PACKAGE = BUILD / "python"
 @pytest.mark.skipif(not Path("/usr/share/datasets/fashion-mnist").is_dir() or not PACKAGE.is_dir(), reason="needs Fashion-MNIST and Python")
 def test_with_time_enough_a_single_caller_gets_the_reranked_answer():
     said = subprocess.run([sys.executable, ROOT / "examples/python/search_by_deadline.py", "5000", "0.2"], capture_output=True, text=True,
-                          timeout=300, check=True, env=dict(os.environ, PYTHONPATH=str(PACKAGE))).stdout.splitlines()
+                          timeout=900, check=True, env=dict(os.environ, PYTHONPATH=str(PACKAGE))).stdout.splitlines()
     assert "the graph" in said[2] and float(said[2].split()[-2]) > 0.9 and 0.4 < float(said[-2].split()[1]) < 0.9
 
 
@@ -23,7 +23,7 @@ def test_with_time_enough_a_single_caller_gets_the_reranked_answer():
 def test_the_search_service_answers_its_load_generator(tmp_path):
     def summary(*options):
         command = [sys.executable, ROOT / "examples/python/deadline_service.py", "--requests", "20", "--rate", "100", *options]
-        said = subprocess.run(command, capture_output=True, text=True, timeout=120, check=True,
+        said = subprocess.run(command, capture_output=True, text=True, timeout=900, check=True,
                               env=dict(os.environ, PYTHONPATH=str(PACKAGE)))
         assert not said.stderr
         return {name: float(value) for name, value in (line.split(": ") for line in said.stdout.split("\n\n")[0].splitlines())}

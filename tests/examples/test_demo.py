@@ -36,7 +36,7 @@ def run_demo(folder: Path, cli: str | Path, **variables: str) -> Demo:
     script = shutil.copy(ROOT / "examples/demo.sh", clone / "examples")
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("SPIRALTORCH_HOME", "XDG_"))}
     environment.update(HOME=str(home), LC_ALL="de_DE.UTF-8", SPIRAL_HEUR_K="mk: radix", **variables)
-    done = subprocess.run(["sh", script, cli], cwd=folder, env=environment, capture_output=True, text=True, timeout=300, check=False)
+    done = subprocess.run(["sh", script, cli], cwd=folder, env=environment, capture_output=True, text=True, timeout=900, check=False)
     return Demo(done.returncode, done.stdout, done.stderr, clone / "build/quickstart", home)
 
 

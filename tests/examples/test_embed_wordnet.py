@@ -19,7 +19,7 @@ pytestmark = [
 
 
 def run(*arguments, check=0):
-    done = subprocess.run([PROGRAM, *map(str, arguments)], capture_output=True, text=True, timeout=120, stdin=subprocess.DEVNULL)
+    done = subprocess.run([PROGRAM, *map(str, arguments)], capture_output=True, text=True, timeout=900, stdin=subprocess.DEVNULL)
     assert done.returncode == check, (arguments, done.returncode, done.stderr)
     return done
 

@@ -15,7 +15,7 @@ SIDE, ARMS = 800, 9
 
 
 def run(*arguments):
-    return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=60)
+    return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=900)
 
 
 def draw(path, *arguments):

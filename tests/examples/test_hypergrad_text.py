@@ -10,7 +10,7 @@ PROGRAM = Path(os.environ.get("ST_BUILD", str(Path(__file__).resolve().parents[2
 
 
 def run(*arguments):
-    return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=60)
+    return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=900)
 
 
 def norm_in_z_space(text, temperature):

@@ -16,7 +16,7 @@ def test_the_picture(tmp_path):
     if not PICTURES.is_dir():
         pytest.skip("Debian's dataset-fashion-mnist is not installed")
     path = tmp_path / "neighbours.png"
-    done = subprocess.run([EXAMPLES / "knn_fashion", PICTURES, "20", path], capture_output=True, text=True, timeout=120)
+    done = subprocess.run([EXAMPLES / "knn_fashion", PICTURES, "20", path], capture_output=True, text=True, timeout=900)
     if "libpng" in done.stderr:
         pytest.skip(done.stderr)
     assert (done.returncode, done.stderr) == (0, "")
@@ -35,5 +35,5 @@ def test_the_saved_distances(tmp_path):
 
 
 def test_a_folder_without_them():
-    done = subprocess.run([EXAMPLES / "knn_fashion", "/nowhere", "20"], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([EXAMPLES / "knn_fashion", "/nowhere", "20"], capture_output=True, text=True, timeout=900)
     assert done.returncode == 1 and "/nowhere/" in done.stderr

@@ -8,6 +8,6 @@ EXAMPLES = Path(os.environ.get("ST_BUILD", str(Path(__file__).resolve().parents[
 
 
 def test_the_line_is_found():
-    done = subprocess.run([EXAMPLES / "linear_regression"], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([EXAMPLES / "linear_regression"], capture_output=True, text=True, timeout=900)
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout == "y = 2.0000 x + 1.0000\nFinal MSE: 0.000000\n"

@@ -31,7 +31,7 @@ def built(name):
 def test_a_mesh_trains_as_well_as_one_place(tmp_path):
     if not Path("/usr/share/datasets/fashion-mnist").is_dir():
         pytest.skip("Debian's dataset-fashion-mnist is not installed")
-    said = subprocess.run([built("train_mesh"), tmp_path / "a.png"], capture_output=True, text=True, timeout=300, check=True).stdout
+    said = subprocess.run([built("train_mesh"), tmp_path / "a.png"], capture_output=True, text=True, timeout=900, check=True).stdout
     central, mixed, by_class, away, after, never = map(float, re.findall(r"([0-9.]+) %", said))
     assert central > 80 and min(mixed, away) >= central - 0.5 and by_class >= central - 2 and after >= never - 1.5
     assert max(map(float, re.findall(r"more than ([0-9.]+)", said))) <= 10 and (tmp_path / "a.png").read_bytes()[1:4] == b"PNG"
@@ -47,7 +47,7 @@ def test_agents_of_c_and_of_python_come_to_one_mean():
         address = processes[0].stdout.readline().strip()
         for some in (("2", "20", "tcp://127.0.0.1:*"), ("3", "60", "-")):
             processes.append(subprocess.Popen([program, *some, address], **options))
-        assert [each.communicate(timeout=60)[0] for each in processes] == ["30.000000\n"] * 3
+        assert [each.communicate(timeout=900)[0] for each in processes] == ["30.000000\n"] * 3
     finally:
         for each in processes:
             each.kill()

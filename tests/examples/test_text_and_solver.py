@@ -8,7 +8,7 @@ EXAMPLES = Path(os.environ.get("ST_BUILD", str(Path(__file__).resolve().parents[
 
 
 def run(name, *arguments):
-    return subprocess.run([EXAMPLES / name, *arguments], capture_output=True, text=True, timeout=60)
+    return subprocess.run([EXAMPLES / name, *arguments], capture_output=True, text=True, timeout=900)
 
 
 def test_text_is_encoded():

@@ -18,7 +18,7 @@ def test_it_learns(kind, pictures, least, tmp_path):
     if not PICTURES.is_dir():
         pytest.skip("Debian's dataset-fashion-mnist is not installed")
     path = tmp_path / "network.safetensors"
-    done = subprocess.run([EXAMPLES / "train_fashion", kind, "1", path], capture_output=True, text=True, timeout=300,
+    done = subprocess.run([EXAMPLES / "train_fashion", kind, "1", path], capture_output=True, text=True, timeout=900,
                           env=dict(os.environ, FASHION_PICTURES=str(pictures)))
     assert (done.returncode, done.stderr) == (0, "")
     assert float(re.search(r"epoch 1: ([0-9.]+) %", done.stdout).group(1)) >= least
@@ -30,21 +30,21 @@ def test_it_learns_in_python(name, arguments, least):
     if not PICTURES.is_dir() or not (EXAMPLES.parent / "python/spiraltorch").is_dir():
         pytest.skip("Debian's dataset-fashion-mnist is not installed, or this build has no Python package")
     example = ROOT / f"examples/python/{name}"
-    done = subprocess.run([sys.executable, example, *arguments], capture_output=True, text=True, timeout=300,
+    done = subprocess.run([sys.executable, example, *arguments], capture_output=True, text=True, timeout=900,
                           env=dict(os.environ, FASHION_PICTURES="5120", PYTHONPATH=str(EXAMPLES.parent / "python")))
     assert (done.returncode, done.stderr) == (0, "")
     assert float(re.search(r"epoch 1: .*?([0-9.]+) %", done.stdout).group(1)) >= least
 
 
 def test_a_wrong_word_is_refused():
-    done = subprocess.run([EXAMPLES / "train_fashion", "rnn"], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([EXAMPLES / "train_fashion", "rnn"], capture_output=True, text=True, timeout=900)
     assert (done.returncode, done.stderr) == (2, "usage: train_fashion [mlp|cnn|experts] [EPOCHS] [FILE.safetensors]\n")
 
 
 def test_a_sparse_dictionary_is_learned():
     if not PICTURES.is_dir():
         pytest.skip("Debian's dataset-fashion-mnist is not installed")
-    done = subprocess.run([EXAMPLES / "train_autoencoder", "1"], capture_output=True, text=True, timeout=300,
+    done = subprocess.run([EXAMPLES / "train_autoencoder", "1"], capture_output=True, text=True, timeout=900,
                           env=dict(os.environ, FASHION_PICTURES="2560"))
     assert (done.returncode, done.stderr) == (0, "")
     assert float(re.search(r"epoch 1: .* explain ([0-9.]+) %", done.stdout).group(1)) > 8, done.stdout

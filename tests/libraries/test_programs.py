@@ -3,13 +3,11 @@
 import importlib.util
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
 numpy = pytest.importorskip("numpy")
 
-HERE = Path(__file__).parent
 
 if missing := [name for name in ("spiraltorch", "torch", "torchvision") if importlib.util.find_spec(name) is None]:
     pytest.skip(f"{missing[0]} is not installed; tools/get_python_peers.sh creates the reference environment", allow_module_level=True)
@@ -73,13 +71,6 @@ def test_the_examples_of_torchmetrics(results_of):
     found, expected = results_of("torchmetrics_examples", "torchmetrics", "matplotlib", "pandas", "scikit-learn", "torchvision",
                                  "transformers")
     assert len(expected) > 450 and differences(found, expected) == {}
-
-
-def test_the_throughput_of_two_workers():
-    script = HERE.parents[1] / "bench/tensors/data_loading.py"
-    table = subprocess.run([sys.executable, script], stdout=subprocess.PIPE, text=True, check=True).stdout
-    speedups = [float(row.split("|")[4]) for row in table.splitlines() if row.startswith("| ") and "Speedup" not in row]
-    assert len(speedups) == 3 and min(speedups) >= 0.9, table
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")

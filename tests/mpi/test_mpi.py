@@ -34,7 +34,7 @@ def local(launcher: str) -> list[str]:
 
 
 def start(processes: int, command: list[str], launcher: str = LAUNCHER, **environment: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([*local(launcher), "-n", str(processes), *command], capture_output=True, text=True, timeout=300, check=False,
+    return subprocess.run([*local(launcher), "-n", str(processes), *command], capture_output=True, text=True, timeout=900, check=False,
                           env={**os.environ, "FI_PROVIDER": "tcp", "FI_TCP_IFACE": "lo", **environment})
 
 
@@ -73,11 +73,11 @@ def test_the_library_alone_against_an_installed_one(family, tmp_path):
                     ["cmake", "-G", "Ninja", "-S", ROOT / "mpi", "-B", tmp_path / "build", f"-DCMAKE_PREFIX_PATH={core}",
                      f"-DMPI_C_COMPILER={compiler}", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_INSTALL_LIBDIR=lib"],
                     ["cmake", "--build", tmp_path / "build"], ["cmake", "--install", tmp_path / "build", "--prefix", own]):
-        subprocess.run(command, check=True, timeout=300)
+        subprocess.run(command, check=True, timeout=900)
     folders = [own / "lib", next(core.glob("lib/**/libspiraltorch.so")).parent]
     subprocess.run([compiler, ROOT / "tests/mpi/mpi_check.c", ROOT / "tests/property/rank_case.c", f"-I{ROOT}/tests/property",
                     f"-I{own}/include", f"-I{core}/include", *(f"-L{each}" for each in folders), "-lspiraltorch_mpi", "-lspiraltorch",
-                    "-lm", "-o", tmp_path / "check"], check=True, timeout=300)
+                    "-lm", "-o", tmp_path / "check"], check=True, timeout=900)
     configs = "50" if family == "mpich" else "2000"  # MPICH has had its 2000
     path = ":".join(map(str, folders))
     assert " 0 failures" in launch(2, [str(tmp_path / "check"), "--configs", configs], launcher, LD_LIBRARY_PATH=path)
@@ -116,11 +116,11 @@ def test_program_on_the_page(tmp_path):
     """It is built as the page says, against the installed library."""
     if shutil.which("mpicc") is None or not (BUILD / "mpi").is_dir():
         pytest.skip("no mpicc (Debian: libmpich-dev)")
-    subprocess.run(["cmake", "--install", BUILD, "--prefix", tmp_path / "installed"], check=True, capture_output=True, timeout=120)
+    subprocess.run(["cmake", "--install", BUILD, "--prefix", tmp_path / "installed"], check=True, capture_output=True, timeout=900)
     library = next(tmp_path.glob("installed/lib/**/libspiraltorch_mpi.so")).parent
     (tmp_path / "spread.c").write_text(page_blocks("c")[0], encoding="utf-8")
     (compile_command, run_command), shown = session_of("spread")
-    subprocess.run(compile_command + " -Wall -Werror", shell=True, check=True, cwd=tmp_path, timeout=60,
+    subprocess.run(compile_command + " -Wall -Werror", shell=True, check=True, cwd=tmp_path, timeout=900,
                    env={**os.environ, "PKG_CONFIG_PATH": str(library / "pkgconfig")})
     assert run_command == "mpiexec -n 4 ./spread"
     assert launch(4, [str(tmp_path / "spread")], LD_LIBRARY_PATH=str(library)) == shown
@@ -169,4 +169,4 @@ def test_torch_distributed(tmp_path):
         + "dist.barrier()\ndist.destroy_process_group()\n")  # Gloo can abort at exit while its threads still run
     environment = {**os.environ, **python_environment(), "GLOO_SOCKET_IFNAME": "lo"}
     processes = [subprocess.Popen([sys.executable, "-c", program, str(rank)], env=environment) for rank in range(2)]
-    assert [process.wait(timeout=120) for process in processes] == [0, 0]
+    assert [process.wait(timeout=900) for process in processes] == [0, 0]

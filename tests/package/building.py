@@ -15,7 +15,7 @@ EXPECTED = f"largest: 5 at 4, 4 at 2\nsmallest: -1 at 1\nversion {VERSION}\n"
 
 def run(command, folder=None, **environment):
     """What a command prints, which must end well; the folder is where it runs."""
-    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=120, check=False, cwd=folder,
+    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=900, check=False, cwd=folder,
                           env={**os.environ, **{name: str(value) for name, value in environment.items()}})
     assert done.returncode == 0, f"{command}\n{done.returncode}\n{done.stdout}\n{done.stderr}"
     return done.stdout

@@ -25,7 +25,7 @@ def install(folder, failing_command, message):
         (folder / name).write_text(f"#!/bin/sh\n{text}\n")
         (folder / name).chmod(0o755)
     done = subprocess.run(["sh", "-euc", '. "$0"; need_packages no-such-package', ROOT / "tools/packages.sh"], cwd=folder, text=True,
-                          env={**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"}, capture_output=True, timeout=60, check=False)
+                          env={**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"}, capture_output=True, timeout=900, check=False)
     return done, (folder / "calls").read_text().split()
 
 

@@ -14,7 +14,7 @@ OTHERS = re.compile(r"/native/|cli/picture/|/windows/")  # drivers' libraries, a
 
 
 def test_what_asks_the_system():
-    zig = subprocess.run(["sh", ROOT / "tools/get_zig.sh"], capture_output=True, text=True, timeout=120, check=False)
+    zig = subprocess.run(["sh", ROOT / "tools/get_zig.sh"], capture_output=True, text=True, timeout=900, check=False)
     if zig.returncode != 0:
         pytest.skip("zig cannot be installed from PyPI")
     program = Path(zig.stdout.splitlines()[-1])

@@ -13,7 +13,7 @@ COMPONENTS = "causal, fft, filters, gpu, ml, online, sampling, search, sparse, t
 
 
 def cli(*arguments, folder, **environment):
-    return subprocess.run([CLI, *arguments], input="1\n3\n2\n", capture_output=True, text=True, check=False, timeout=60, cwd=folder,
+    return subprocess.run([CLI, *arguments], input="1\n3\n2\n", capture_output=True, text=True, check=False, timeout=900, cwd=folder,
                           env={"SPIRALTORCH_HOME": str(folder), **environment})
 
 
@@ -85,7 +85,7 @@ int main(void) {
 
 def test_the_ctypes_bridge_says_how_to_build_the_rest():
     program = f"from tools.python.pure_bridge import PurePythonBridge; PurePythonBridge({str(BUILD / 'libspiraltorch.so')!r})"
-    done = subprocess.run(["python3", "-B", "-c", program], cwd=ROOT, capture_output=True, text=True, check=False, timeout=60)
+    done = subprocess.run(["python3", "-B", "-c", program], cwd=ROOT, capture_output=True, text=True, check=False, timeout=900)
     assert "OSError" in done.stderr and "sh ./quickstart.sh all" in done.stderr
 
 
@@ -100,5 +100,5 @@ def test_a_program_for_topk_and_medians_has_at_most_a_megabyte(tmp_path):
 ])
 def test_a_wrong_option_stops_the_configuration(option, message, tmp_path):
     done = subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", tmp_path, *option.split()], capture_output=True, text=True,
-                          check=False, timeout=120)
+                          check=False, timeout=900)
     assert done.returncode != 0 and message in " ".join(done.stderr.split())

@@ -67,7 +67,7 @@ def test_without_a_shared_library_in_folders_of_their_own(tmp_path):
 def configure(prefix, folder, *options):
     """Configures the outside project where pkg-config is hidden; the exit status, and what CMake said, in one line."""
     done = subprocess.run(["cmake", "-G", "Ninja", "-S", HERE / "outside", "-B", folder, f"-DCMAKE_PREFIX_PATH={prefix}",
-                           "-DCMAKE_DISABLE_FIND_PACKAGE_PkgConfig=ON", *options], capture_output=True, text=True, timeout=120, check=False)
+                           "-DCMAKE_DISABLE_FIND_PACKAGE_PkgConfig=ON", *options], capture_output=True, text=True, timeout=900, check=False)
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
 
@@ -112,5 +112,5 @@ def test_another_version_is_refused(prefix, tmp_path):
     listing.write_text("cmake_minimum_required(VERSION 3.25)\nproject(p C)\nfind_package(spiraltorch 9.0 REQUIRED)\n",
                        encoding="utf-8")
     command = ["cmake", "-G", "Ninja", "-S", tmp_path, "-B", tmp_path / "b", f"-DCMAKE_PREFIX_PATH={prefix}"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=900)
     assert done.returncode != 0 and VERSION in done.stderr

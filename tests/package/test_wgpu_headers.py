@@ -15,7 +15,7 @@ NOWHERE = "http://127.0.0.1:9/simple"
 
 def run(command, folder, **environment):
     variables = {name: value for name, value in os.environ.items() if not name.startswith(("PIP_", "ST_WGPU"))}
-    return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=300, cwd=folder, check=False,
+    return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=900, cwd=folder, check=False,
                           env={**variables, "PIP_NO_CACHE_DIR": "1", **environment})
 
 

@@ -57,7 +57,7 @@ def python():
         if made.returncode != 0:
             pytest.skip(f"no venv can be made (Debian: python3-venv): {made.stdout[-300:]}")
         got = subprocess.run([interpreter, "-m", "pip", "install", "-q", "--disable-pip-version-check", *PINS], capture_output=True,
-                             text=True, check=False, timeout=300)
+                             text=True, check=False, timeout=900)
         if got.returncode != 0:
             pytest.skip(f"{PINS} cannot be installed from PyPI: {got.stderr[-300:]}")
         kept.write_text("\n".join(PINS), encoding="utf-8")

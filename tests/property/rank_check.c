@@ -171,7 +171,7 @@ static int check_plan(const struct settings *settings, int64_t number, const ran
     if (settings->hash && hash != NULL)
         *hash = result_hash_append(*hash, result_hash(status, got.values, got.values_bytes, got.indices, got.indices_bytes));
     if (differs(made, want, status, &got)) {
-        report(settings, number, made, plan, isa, "not the reference's answer");
+        report(settings, number, made, plan, isa, status == ST_E_DEVICE ? "the device failed" : "not the reference's answer");
         printf("  %s, %s\n", st_status_name(status), status == ST_OK ? "with other outputs" : st_last_message());
         failed = 1;
     }
@@ -181,7 +181,8 @@ static int check_plan(const struct settings *settings, int64_t number, const ran
         memset(got.indices, 0x5a, got.indices_bytes);
         const st_status there = run_on_memory(context, plan, made, &buffers, got.values_bytes, got.indices_bytes);
         if (differs(made, want, there, &got)) {
-            report(settings, number, made, plan, isa, "in device memory: not the reference's answer");
+            report(settings, number, made, plan, isa,
+                   there == ST_E_DEVICE ? "in device memory: the device failed" : "in device memory: not the reference's answer");
             printf("  %s, %s\n", st_status_name(there), there == ST_OK ? "with other outputs" : st_last_message());
             failed = 1;
         }

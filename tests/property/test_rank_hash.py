@@ -15,7 +15,7 @@ RECORDED = (HERE / "rank_hash.txt").read_text(encoding="utf-8").strip()
 
 def run(program, *arguments, seed="7"):
     return subprocess.run([PROGRAMS / program, *arguments], env={**os.environ, "ST_TEST_SEED": seed},
-                          capture_output=True, text=True, timeout=300, check=False)
+                          capture_output=True, text=True, timeout=900, check=False)
 
 
 def hash_of(*arguments):

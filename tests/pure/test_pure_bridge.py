@@ -32,7 +32,7 @@ def norm(values):
 
 def run(program, **variables):
     environment = {**os.environ, "ST_LIBRARY": str(LIBRARY), **variables}
-    return subprocess.run([sys.executable, "-c", program], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60)
+    return subprocess.run([sys.executable, "-c", program], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=900)
 
 
 def test_the_first_example():
@@ -190,6 +190,6 @@ def test_the_library_is_found_or_asked_for(tmp_path):
     copy = tmp_path / "tools/python/pure_bridge.py"  # in no repository, and with none installed
     copy.parent.mkdir(parents=True)
     copy.write_text((ROOT / "tools/python/pure_bridge.py").read_text(encoding="utf-8"), encoding="utf-8")
-    done = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, capture_output=True, text=True, timeout=60,
+    done = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, capture_output=True, text=True, timeout=900,
                           env={**os.environ, "ST_LIBRARY": "", "PATH": os.defpath})
     assert done.returncode == 0 or "name it in ST_LIBRARY" in done.stderr

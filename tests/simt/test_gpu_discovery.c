@@ -24,7 +24,7 @@
 #include "table/table.h"
 
 /* The emulator has two GPUs for CUDA and two for HIP. The second ones follow the five devices that always appear. */
-enum { DEVICES = 7, SMALL = 256, LARGE = 1 << 22, TIMEOUT_SECONDS = 120 };
+enum { DEVICES = 7, SMALL = 256, LARGE = 1 << 22, TIMEOUT_SECONDS = 900 };
 
 static char emulator[4096];
 static float input[LARGE];

@@ -33,16 +33,16 @@ def test_only_the_branches_of_selection_code_decide(tmp_path):
     entries = [{"directory": str(tmp_path), "command": " ".join(command)} for command in commands]
     (tmp_path / "compile_commands.json").write_text(json.dumps(entries), encoding="utf-8")
     for command in [*commands, ["gcc", "--coverage", *(command[-3] for command in commands)]]:
-        subprocess.run(command, cwd=tmp_path, check=True, timeout=60)
+        subprocess.run(command, cwd=tmp_path, check=True, timeout=900)
 
     def report():
-        done = subprocess.run([sys.executable, script, tmp_path], capture_output=True, text=True, check=False, timeout=60)
+        done = subprocess.run([sys.executable, script, tmp_path], capture_output=True, text=True, check=False, timeout=900)
         rows = {line[:48].strip(): " ".join(line[48:].split()) for line in done.stdout.splitlines()}
         assert rows["SIMD kernels"] == "0.0 % of 1 0.0 % of 2"
         return done.returncode, rows["selection, without SIMD kernels"]
 
     assert report() == (1, "0.0 % of 3 0.0 % of 2")
-    subprocess.run(["./a.out"], cwd=tmp_path, check=True, timeout=60)
+    subprocess.run(["./a.out"], cwd=tmp_path, check=True, timeout=900)
     assert report() == (1, "100.0 % of 3 50.0 % of 2")
-    subprocess.run(["./a.out", "both"], cwd=tmp_path, check=True, timeout=60)
+    subprocess.run(["./a.out", "both"], cwd=tmp_path, check=True, timeout=900)
     assert report() == (0, "100.0 % of 3 100.0 % of 2")

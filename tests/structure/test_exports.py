@@ -27,12 +27,12 @@ def declared():
 def exported(library):
     """Symbols that others can link with, the version's own name left out."""
     done = subprocess.run(["nm", "--dynamic", "--defined-only", "--without-symbol-versions", str(library)],
-                          capture_output=True, text=True, check=True, timeout=60)
+                          capture_output=True, text=True, check=True, timeout=900)
     return {fields[2] for fields in map(str.split, done.stdout.splitlines()) if fields[1] != "A"}
 
 
 def needed(file):
-    done = subprocess.run(["readelf", "--dynamic", str(file)], capture_output=True, text=True, check=True, timeout=60)
+    done = subprocess.run(["readelf", "--dynamic", str(file)], capture_output=True, text=True, check=True, timeout=900)
     return set(re.findall(r"\(NEEDED\).*\[(.+?)\]", done.stdout)), re.findall(r"\(SONAME\).*\[(.+?)\]", done.stdout)
 
 
@@ -55,7 +55,7 @@ def test_the_library_needs_libc_and_libm_and_what_reads_json_and_redis():
 def test_no_function_is_needed_that_came_after_glibc_2_17(file):
     """The Python package's wheels are built for that version: tools/build_wheels.sh fails where a function is missing there."""
     done = subprocess.run(["nm", "--dynamic", "--undefined-only", str(Path(BUILD) / file)],
-                          capture_output=True, text=True, check=True, timeout=60)
+                          capture_output=True, text=True, check=True, timeout=900)
     versions = re.findall(r" U (\w+)@GLIBC_2\.(\d+)", done.stdout)
     assert len(versions) > 40
     assert {name for name, minor in versions if 17 < int(minor) <= 36} - RENEWED == set()
@@ -69,7 +69,7 @@ def test_the_program_needs_libc_and_libm_alone():
 def test_inside_names_begin_with_st():
     """In the archive names with external linkage share the caller's program, so they need the prefix too."""
     done = subprocess.run(["nm", "--extern-only", "--defined-only", str(Path(BUILD) / "libspiraltorch.a")],
-                          capture_output=True, text=True, check=True, timeout=60)
+                          capture_output=True, text=True, check=True, timeout=900)
     names = {line.split()[2] for line in done.stdout.splitlines() if len(line.split()) == 3}
     assert len(names) > 40
     assert {name for name in names if not name.startswith("st_")} == set()
@@ -81,6 +81,6 @@ def test_a_stray_symbol_is_found(tmp_path, hidden):
     source.write_text("int st_mine(void) { return 1; }\nint stray(void) { return 2; }\n", encoding="utf-8")
     library = tmp_path / "libstray.so"
     maps = [f"-Wl,--version-script={ROOT / 'cmake/spiraltorch.map'}"] if hidden else []
-    subprocess.run(["gcc", "-shared", "-fPIC", *maps, "-o", str(library), str(source)], check=True, timeout=60)
+    subprocess.run(["gcc", "-shared", "-fPIC", *maps, "-o", str(library), str(source)], check=True, timeout=900)
     assert ("stray" in exported(library)) == (not hidden)
     assert "st_mine" in exported(library)

@@ -18,7 +18,7 @@ def compile_alone(header, include, language, folder):
     line = f'#include "spiraltorch/{header.name}"\n'
     source.write_text(line + line + "extern int alone;\n", encoding="utf-8")  # ISO C wants one declaration at least
     command = COMPILERS[language][:1] + ["-Wall", "-Wextra", "-pedantic", "-Werror", "-fsyntax-only", f"-I{include}"]
-    done = subprocess.run(command + COMPILERS[language][1:] + [str(source)], capture_output=True, text=True, timeout=60)
+    done = subprocess.run(command + COMPILERS[language][1:] + [str(source)], capture_output=True, text=True, timeout=900)
     return "" if done.returncode == 0 else done.stderr or "refused"
 
 

@@ -76,7 +76,7 @@ def include_violations(root):
 def link_violations(objects):
     """`objects` maps each object file to its source."""
     listing = subprocess.run(["nm", "--print-file-name", "--extern-only", "--portability", *objects],
-                             capture_output=True, text=True, check=True, timeout=120).stdout
+                             capture_output=True, text=True, check=True, timeout=900).stdout
     symbols = [(objects[file], name, kind) for file, name, kind in re.findall(r"^(.+): (\S+) (\w)", listing, re.M)]
     defined = {name: file for file, name, kind in symbols if kind not in "Uw"}
     uses = [(file, name, defined[name]) for file, name, kind in symbols if kind in "Uw" and name in defined]
@@ -147,6 +147,6 @@ def test_an_upward_call_without_an_include_is_found(tmp_path):
     objects = {}
     for file, own, other in (("src/core/base/low.c", "low", "high"), ("src/ml/mesh/high.c", "high", "low")):
         write(tmp_path, file, f"int {other}(void);\nint {own}(void) {{ return {other}(); }}\n")
-        subprocess.run(["cc", "-c", file, "-o", f"{own}.o"], cwd=tmp_path, check=True, timeout=60)
+        subprocess.run(["cc", "-c", file, "-o", f"{own}.o"], cwd=tmp_path, check=True, timeout=900)
         objects[str(tmp_path / f"{own}.o")] = file
     assert link_violations(objects) == ["src/core/base/low.c uses high of src/ml/mesh/high.c, which is not in a lower layer"]

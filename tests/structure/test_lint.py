@@ -18,7 +18,7 @@ FAULTY = {
 
 
 def lint(*files):
-    return subprocess.run([sys.executable, str(ROOT / "tools/lint.py"), *map(str, files)], capture_output=True, text=True, timeout=300)
+    return subprocess.run([sys.executable, str(ROOT / "tools/lint.py"), *map(str, files)], capture_output=True, text=True, timeout=900)
 
 
 @pytest.fixture

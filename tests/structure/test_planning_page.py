@@ -13,7 +13,7 @@ from test_readme import BUILD, ROOT, differences
 PAGE = (ROOT / "docs/tuning/planner.md").read_text(encoding="utf-8")
 MANUAL = (ROOT / "docs/man/spiraltorch.1").read_text(encoding="utf-8")
 PROGRAM = os.environ.get("SPIRALTORCH", str(Path(BUILD) / "spiraltorch"))
-HAS_TABLES = "jansson: no" not in subprocess.run([PROGRAM, "version"], capture_output=True, text=True, timeout=60).stdout
+HAS_TABLES = "jansson: no" not in subprocess.run([PROGRAM, "version"], capture_output=True, text=True, timeout=900).stdout
 
 
 @pytest.mark.skipif(not HAS_TABLES, reason="this build has no jansson, and cannot read a table")

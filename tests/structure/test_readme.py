@@ -44,7 +44,7 @@ def differences(text, folder, environment):
             (folder / head).write_text(body, encoding="utf-8")
             continue
         done = subprocess.run(["sh", "-c", head], cwd=folder, env=environment, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=120, stdin=subprocess.DEVNULL)
+                              stderr=subprocess.STDOUT, text=True, timeout=900, stdin=subprocess.DEVNULL)
         # A command that is shown failing prints its error; one that prints nothing must succeed.
         if not same(body, done.stdout) or (done.returncode != 0 and not body.startswith("spiraltorch ")):
             found.append(f"$ {head}\nexit status {done.returncode}, printed:\n{done.stdout}\nthe page says:\n{body}")
@@ -54,7 +54,7 @@ def differences(text, folder, environment):
 @pytest.fixture(scope="module")
 def environment(tmp_path_factory):
     prefix = tmp_path_factory.mktemp("prefix")
-    subprocess.run(["cmake", "--install", BUILD, "--prefix", str(prefix)], check=True, capture_output=True, timeout=60)
+    subprocess.run(["cmake", "--install", BUILD, "--prefix", str(prefix)], check=True, capture_output=True, timeout=900)
     library = next(prefix.glob("lib/**/libspiraltorch.so")).parent
     variables = {name: value for name, value in os.environ.items()
                  if not name.startswith(("ST_", "SPIRAL"))}

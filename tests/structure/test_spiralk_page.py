@@ -15,7 +15,7 @@ PROGRAM = os.environ.get("SPIRALTORCH", str(Path(BUILD) / "spiraltorch"))
 
 def accepts(program):
     return subprocess.run([PROGRAM, "kdsl", "check", "-"], input=program, text=True, capture_output=True,
-                          timeout=60).returncode == 0
+                          timeout=900).returncode == 0
 
 
 def named(heading):

@@ -14,7 +14,7 @@ PROGRAM = os.environ.get("SPIRALTORCH", str(Path(BUILD) / "spiraltorch"))
 
 
 def reads_tables():
-    done = subprocess.run([PROGRAM, "version"], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([PROGRAM, "version"], capture_output=True, text=True, timeout=900)
     return "jansson: no\n" not in done.stdout
 
 

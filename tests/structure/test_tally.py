@@ -26,7 +26,7 @@ int main(int argc, char **argv) {
 
 
 def summarize(*words):
-    done = subprocess.run([sys.executable, ROOT / "tools/summarize_tests.py", *words], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([sys.executable, ROOT / "tools/summarize_tests.py", *words], capture_output=True, text=True, timeout=900)
     return done.returncode, done.stdout.splitlines()[-1], done.stdout
 
 
@@ -45,7 +45,7 @@ def run(tmp_path):
         (out / "plan.json").write_bytes(subprocess.run([*ctest, "--show-only=json-v1"], check=True, capture_output=True).stdout)
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "NODE_TEST"))}
         subprocess.run([*ctest, "-j2", "-Q", "--output-log", out / "ctest.log", "--output-junit", out / "ctest.xml",
-                        "--test-output-size-passed", "100000"], capture_output=True, timeout=120, env=environment)
+                        "--test-output-size-passed", "100000"], capture_output=True, timeout=900, env=environment)
         return summarize("--list", tmp_path / "cases.txt", "--skips", tmp_path / "skips.txt", out)
 
     return run
@@ -163,5 +163,5 @@ def test_long_tests_run_unless_they_are_turned_off(run, tmp_path, monkeypatch, s
 
 
 def test_an_unknown_part_is_a_usage_error():
-    done = subprocess.run(["sh", ROOT / "test.sh", "unit", "tsna"], capture_output=True, text=True, timeout=60)
+    done = subprocess.run(["sh", ROOT / "test.sh", "unit", "tsna"], capture_output=True, text=True, timeout=900)
     assert done.returncode == 2 and 'no part is named "tsna"' in done.stderr and "tsan" in done.stderr

@@ -25,5 +25,5 @@ void wgpuCreateInstance(void) { abort(); }
 def build(path: Path) -> Path:
     """Compile version 22.1.0. It prints its path when asked for its version, and aborts if it is used."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", "-", "-o", path, "-ldl"], input=SOURCE, text=True, check=True, timeout=60)
+    subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", "-", "-o", path, "-ldl"], input=SOURCE, text=True, check=True, timeout=900)
     return path

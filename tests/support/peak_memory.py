@@ -22,4 +22,4 @@ def peak_growth(setup: str, statements: str, *arguments: str | Path) -> int:
     """Return the bytes by which statements raise the peak memory of a new interpreter that has run setup."""
     peak = f"int(open('{STATUS}').read().partition('VmHWM:')[2].split()[0]) * 1024"
     program = f"{setup}\nbefore = {peak}\n{statements}\nprint({peak} - before)"
-    return int(subprocess.check_output([sys.executable, "-c", program, *arguments], timeout=120))
+    return int(subprocess.check_output([sys.executable, "-c", program, *arguments], timeout=900))

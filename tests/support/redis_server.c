@@ -86,7 +86,7 @@ int st_redis_server_start(st_test_redis *server) {
         _exit(127);
     }
     int ended;
-    for (int i = 0; i < 500 && !answers(server->port); i++) {
+    for (int i = 0; i < 30000 && !answers(server->port); i++) {
         usleep(20000);
         if (waitpid(server->process, &ended, WNOHANG) != server->process) continue;
         st_remove_folder(server->folder);

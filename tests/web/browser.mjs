@@ -88,7 +88,7 @@ function serverOf(project, onDone, onCall) {
  * @param {string[]} pages names of files in this folder, with their queries; ?isolated=0 leaves out the headers that threads need
  * @param {{ project?: string, seconds?: number }} [options] project: the folder of /project/; seconds: for all of them
  */
-export async function open(browser, pages, { project, seconds = 240 } = {}) {
+export async function open(browser, pages, { project, seconds = 1800 } = {}) {
     const profile = mkdtempSync(path.join(tmpdir(), 'spiraltorch-profile-')), results = [];
     let child, timer, server;
     try {

@@ -84,8 +84,7 @@ function testIn(browser, ...rest) {
 }
 
 testIn('chromium', 'Chromium, with WebGPU', { skip: missing('chromium') }, async () => {
-    const [own, pages, isolated, alone, gpu, tuner] = await open('chromium', [tests, 'pages.html', ...threads, `gpu.html?sequences=${sequences}&inputs=${inputs}`, 'tuner.html'],
-        { seconds: 400 });
+    const [own, pages, isolated, alone, gpu, tuner] = await open('chromium', [tests, 'pages.html', ...threads, `gpu.html?sequences=${sequences}&inputs=${inputs}`, 'tuner.html']);
     checkTests(own);
     checkPages(pages, 'on');
     checkThreads(isolated, alone);

@@ -159,7 +159,7 @@ onmessage = ({ source }) => spiraltorch.load({ wasm: '${far}/spiraltorch.wasm' }
         quietly(['pack.cjs']);
         server.prependListener('request', (_, response) => response.setHeader('Cross-Origin-Resource-Policy', 'cross-origin'));
         for (const [name, page] of Object.entries(pages)) write(`${name}.html`, `<!doctype html>${page}`);
-        const found = await open('chromium', Object.keys(pages).map((name) => `../project/${name}.html`), { project: `${project}/`, seconds: 90 });
+        const found = await open('chromium', Object.keys(pages).map((name) => `../project/${name}.html`), { project: `${project}/` });
         assert.match(found.pop(), /^TypeError: wasm: .*'wasm-unsafe-eval'$/);
         assert.deepEqual(found, [RIGHT, RIGHT, RIGHT, 1]);
     } finally {

@@ -13,7 +13,7 @@ const program = fileURLToPath(new URL('../../web/serve.mjs', import.meta.url));
 
 /** What a program that ends by itself says, and with which status. */
 function run(file, ...words) {
-    return new Promise((resolve) => execFile(process.execPath, [file, ...words], { timeout: 20000 },
+    return new Promise((resolve) => execFile(process.execPath, [file, ...words], { timeout: 900000 },
         (error, stdout, stderr) => resolve({ status: error?.code ?? 0, stdout, stderr })));
 }
 

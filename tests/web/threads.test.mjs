@@ -48,7 +48,7 @@ test('what is on, and why threads are not', async () => {
 
 test('the threads share the work', () => {
     const times = () => new Map(readdirSync('/proc/self/task').map((task) => [task, Number(readFileSync(`/proc/self/task/${task}/schedstat`, 'utf8').split(' ')[0])]));
-    const x = st.array('f32', [5000, 128]), before = times(), end = performance.now() + 20000, A_WHILE = 2e7;
+    const x = st.array('f32', [5000, 128]), before = times(), end = performance.now() + 900000, A_WHILE = 2e7;
     let busy = 0;
     while (busy < THREADS && performance.now() < end) {
         st.topk(x, 32);
@@ -114,14 +114,14 @@ test('workers end with their engine, when it is closed or forgotten', async () =
         if (isClosed) own.close();
     };
     for (const isClosed of [true, false, true, false]) await use(isClosed);
-    for (const end = performance.now() + 5000; count() > before && performance.now() < end; await new Promise((resolve) => setTimeout(resolve, 10))) collect();
+    for (const end = performance.now() + 900000; count() > before && performance.now() < end; await new Promise((resolve) => setTimeout(resolve, 10))) collect();
     assert.ok(count() <= before, `${count()} threads, and ${before} before`);
 });
 
 test('a program ends though its workers sleep, and an engine in a worker has its own', async () => {
     const program = `import { load } from ${JSON.stringify(address)};
         const st = await load({ threads: 2 }); console.log(st.topk(new Float32Array(1e6).fill(1), 3).indices.join());`;
-    const { status, stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8', timeout: 60000 });
+    const { status, stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8', timeout: 900000 });
     assert.deepEqual([status, stdout, stderr], [0, '0,1,2\n', '']);
     const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(`import { parentPort } from 'node:worker_threads'; ${program.replace('console.log', 'parentPort.postMessage')}`)}`));
     assert.equal(await new Promise((resolve, reject) => worker.on('message', resolve).on('error', reject)), '0,1,2');

@@ -12,11 +12,13 @@ import time
 import pytest
 from cli_program import PROGRAM, answer, run
 from mock_drivers import faulty, inexact, needs_mock_drivers, take_dispatches
+from patience import with_growing_patience
 from project_paths import BUILD
 
 pytestmark = needs_mock_drivers
 
 EMULATOR = BUILD / "tests/simt/libsimt.so"
+PATIENT = ["--timeout", 1500]
 
 KERNELS = """filter heap kway queue_heap queue_bitonic bitonic room_bitonic radix room_sort network wide_digits wide_windows wide_narrow
     wide_count wide_collect sort_count sort_scan sort_scatter band_count band_write band_room band_move band_scan map reduce product rows
@@ -24,7 +26,8 @@ KERNELS = """filter heap kway queue_heap queue_bitonic bitonic room_bitonic radi
 
 
 def check(*arguments: object, env: dict[str, str], status: int) -> dict:
-    return json.loads(run("check", *arguments, "--json", env=env, check=status, timeout=1500).out)
+    limit = [] if "--timeout" in arguments else PATIENT
+    return json.loads(run("check", *arguments, *limit, "--json", env=env, check=status, timeout=1500).out)
 
 
 def failures(report: dict) -> dict[str, dict]:
@@ -107,12 +110,12 @@ def test_inexact_division_passes(tmp_path) -> None:
 
 
 def test_flushed_subnormals_pass_with_a_note(tmp_path) -> None:
-    text = run("check", "wgpu", "--only", "subnormal", env=faulty(tmp_path, fault="flush"), check=0).out
+    text = run("check", "wgpu", "--only", "subnormal", *PATIENT, env=faulty(tmp_path, fault="flush"), check=0).out
     assert "`subnormal/multiply`: subnormals are flushed to zero" in text and "| subnormal | 2 | 0 | 0 |" in text
 
 
 def test_kernels_are_immune_to_a_wrong_subgroup_size(tmp_path) -> None:
-    text = run("check", "--only", "topk/lanes-heap/f32", env=faulty(tmp_path, fault="lanes"), check=0).out
+    text = run("check", "--only", "topk/lanes-heap/f32", *PATIENT, env=faulty(tmp_path, fault="lanes"), check=0).out
     assert "| topk | 0 | 0 | 1 |" in text and "fallback kernels are in use, because the subgroup size varies" in text
     kernels = take_dispatches(tmp_path)
     assert "queue_heap" in kernels and kernels[-1] == "filter"
@@ -129,7 +132,7 @@ def test_a_dropped_dispatch_is_named_with_a_command_that_reproduces_it(tmp_path)
     found = failures(report)
     assert report["complete"] and list(found) == ["self-check", "sort/radix-wide/f32"] and len(report["cases"]) == 4
     wrong = found["sort/radix-wide/f32"]
-    text = run(*shlex.split(wrong["reproduce"])[1:], env=driver, check=1).out
+    text = run(*shlex.split(wrong["reproduce"])[1:], *PATIENT, env=driver, check=1).out
     assert text.startswith("## spiraltorch check wgpu:0: failed") and "expected index" in text and wrong["reproduce"] in text
     assert "ST_WGPU_LIBRARY=none" in report["advice"] and report["advice"] in text
 
@@ -141,13 +144,16 @@ def test_results_that_stay_zero_do_not_pass(tmp_path, group: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "fault, options, message",
-    [("hang", ["--timeout", 5], "hung"), ("stall", [], "did not finish"), ("lose", [], "lost"), ("crash", [], "crashed")],
+    "fault, message",
+    [("hang", "hung"), ("stall", "did not finish"), ("lose", "lost"), ("crash", "crashed")],
 )
-def test_a_device_that_stops_ends_with_a_report(tmp_path, fault: str, options: list, message: str) -> None:
-    driver = {**faulty(tmp_path, fault=fault, kernel="filter"), "ST_WGPU_TIMEOUT": "2" if fault == "stall" else "60"}
-    report = check("wgpu:0", *options, env=driver, status=1)
-    (last,) = report["cases"]
+@with_growing_patience
+def test_a_device_that_stops_ends_with_a_report(tmp_path, fault: str, message: str, patience: int = 1) -> None:
+    driver = {**faulty(tmp_path, fault=fault, kernel="filter"), "ST_WGPU_TIMEOUT": str(2 * patience)}
+    options = {"hang": ["--timeout", 5 * patience], "stall": []}.get(fault, PATIENT)
+    report = json.loads(run("check", "wgpu:0", *options, "--json", env=driver, check=1).out)
+    assert len(report["cases"]) == 1
+    last = report["cases"][0]
     assert (report["result"], report["complete"], last["name"]) == ("failed", False, "topk/filter/f32") and message in last["detail"]
 
 

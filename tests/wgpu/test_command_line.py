@@ -96,31 +96,31 @@ def test_transforms(tmp_path):
 @pytest.mark.skipif(SANITIZER is not None, reason="times mean nothing under a sanitizer")
 def test_transforms_tune_and_bench(tmp_path):
     matrix = ["--device", DEVICE, "--shapes", "4x64", "--kinds", "fft"]
-    run("tune", *matrix, "--budget", 5, "--out", tmp_path / "tuner.json", check=0, timeout=300)  # f64, too, which is passed over
+    run("tune", *matrix, "--budget", 5, "--out", tmp_path / "tuner.json", check=0, timeout=900)  # f64, too, which is passed over
     entries = json.loads((tmp_path / "tuner.json").read_text())
     assert [(entry["kind"], entry["dtype"], entry["backend"]) for entry in entries] == [("fft", "f32", "wgpu")]
-    rows = json.loads(run("bench", *matrix, "--reps", 1, "--against", "none", "--json", check=0, timeout=300).out)
+    rows = json.loads(run("bench", *matrix, "--reps", 1, "--against", "none", "--json", check=0, timeout=900).out)
     assert rows and all(row["device"] == DEVICE and row["ns"] > 0 for row in rows)
 
 
 @pytest.mark.skipif(SANITIZER is not None, reason="times mean nothing under a sanitizer")
 def test_matmul_is_tuned_and_installed(tmp_path):
     tune = ["tune", "--kinds", "matmul", "--device", DEVICE, "--budget", 120, "--out", tmp_path / "tuner.json", "--install"]
-    found = answer(*tune, "--shapes", "32x16", "-k", 64, timeout=300)  # k exceeds the columns, as that of no selection can
+    found = answer(*tune, "--shapes", "32x16", "-k", 64, timeout=900)  # k exceeds the columns, as that of no selection can
     assert (found["cells"], found["wrong"], found["installed"]) == (1, 0, True)
     (entry,) = json.loads((tmp_path / "tuner.json").read_text())
     assert (entry["kind"], entry["dtype"], entry["rows"]) == ("matmul", "f32", 32) and entry["k_min"] <= 64 <= entry["k_max"]
     plan = answer("plan", "--kind", "matmul", "--rows", 32, "--cols", 16, "-k", 64, "--device", DEVICE)
     assert plan["source"] == "table" and plan["kernel"] == found["gains"][0]["after"]["kernel"]
-    assert answer(*tune, "--shapes", "32x16", "-k", 8, timeout=300)["installed_cells"] == 2  # the first run's findings were read back
+    assert answer(*tune, "--shapes", "32x16", "-k", 8, timeout=900)["installed_cells"] == 2  # the first run's findings were read back
 
 
 @pytest.mark.skipif(SANITIZER is not None, reason="times mean nothing under a sanitizer")
 def test_tune_and_bench(tmp_path):
     run("tune", "--device", DEVICE, "--shapes", "4x600", "-k", "4", "--kinds", "topk", "--dtypes", "f32", "--budget", 5,
-        "--out", tmp_path / "tuner.json", check=0, timeout=300)
+        "--out", tmp_path / "tuner.json", check=0, timeout=900)
     entries = json.loads((tmp_path / "tuner.json").read_text())
     assert entries and all(entry["backend"] == "wgpu" and WANTED in entry["device"] for entry in entries)
     rows = json.loads(run("bench", "--device", DEVICE, "--shapes", "4x600", "-k", "4", "--kinds", "topk", "--reps", 1, "--against",
-                          "none", "--json", check=0, timeout=300).out)
+                          "none", "--json", check=0, timeout=900).out)
     assert rows and all(row["device"] == DEVICE and row["ns"] > 0 for row in rows)

@@ -25,7 +25,7 @@
 #define exit _exit /* in children: sanitizers would look there for what the parent's threads had in hand, or wait for them */
 #endif
 
-enum { FORKS = 4, COLS = 2000, K = 3, SECONDS = 120 };
+enum { FORKS = 4, COLS = 2000, K = 3, SECONDS = 900 };
 
 static st_context *context;
 static st_memory *memories[2];

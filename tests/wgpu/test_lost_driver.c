@@ -14,6 +14,7 @@
 #include "wgpu_devices.h"
 
 #ifdef ST_WGPU
+#include "wgpu/native/device_state.h"
 #include "wgpu/native/record.h"
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -54,8 +55,6 @@ static void test_a_driver_loses_its_device(void **state) {
     enum { BYTES = 4096 };
     static uint32_t words[BYTES / 4];
     if (getenv("ST_TEST_WGPU") == NULL || !wrap_driver()) skip();
-    /* What such a device still owes never comes: closing it takes this long. */
-    setenv("ST_WGPU_TIMEOUT", "1", 1);
     for (int looks = 0; looks < 2; looks++) {
         st_gpu_buffer *buffer;
         st_gpu_ticket ticket;
@@ -72,6 +71,7 @@ static void test_a_driver_loses_its_device(void **state) {
         assert_int_equal(st_wgpu_download(device, buffer->handle, 0, words, BYTES), ST_E_DEVICE);
         assert_non_null(strstr(st_last_message(), "was lost"));
         st_wgpu_buffer_give(device, buffer);
+        device->timeout = 1; /* what it still owes never comes: closing it takes this long */
         st_wgpu_device_close(device);
     }
     remove(described);

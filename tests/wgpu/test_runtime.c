@@ -22,6 +22,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "failing_host.h"
+#include "wgpu/native/device_state.h"
 #include "wgpu/native/record.h"
 
 enum { WORDS = 4096, THREADS = 8 };
@@ -328,13 +329,14 @@ static void test_waits_are_bounded(void **state) {
     int done;
     assert_fine(st_wgpu_buffer_take(device, ST_GPU_USE_STORAGE, 4096, &values));
     assert_fine(begin_long(device, values, 20000, 32, &ticket));
-    assert_fine(st_wgpu_wait(device, ticket, 0, &done));
+    const st_gpu_ticket pending = ticket + 1; /* never submitted, so it cannot end however late this thread runs */
+    assert_fine(st_wgpu_wait(device, pending, 0, &done));
     assert_int_equal(done, 0);
-    assert_fine(st_wgpu_wait(device, ticket, 0.001, &done));
+    assert_fine(st_wgpu_wait(device, pending, 0.001, &done));
     assert_int_equal(done, 0);
     /* A scope is held for as long as a kernel takes to compile. */
     st_wgpu_scope_enter(device);
-    assert_fine(st_wgpu_wait(device, ticket, 0.001, &done));
+    assert_fine(st_wgpu_wait(device, pending, 0.001, &done));
     assert_int_equal(done, 0);
     assert_fine(st_wgpu_scope_leave(device, "a test"));
     assert_fine(st_wgpu_finish(device, ticket, "a test"));
@@ -346,45 +348,25 @@ static void test_waits_are_bounded(void **state) {
     st_wgpu_device_close(device);
 }
 
-static double seconds_now(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
-}
-
-/* A device that takes too long is given up at its timeout, and stays so when it comes to its end after all. */
+/* A device that takes too long is given up at its timeout. The awaited work is never submitted, so no timing decides that. */
 static void test_a_slow_device_is_given_up(void **state) {
     (void)state;
-    char text[32];
-    double taken = 0;
-    for (int slow = 0; slow < 2; slow++) {
-        if (slow) {
-            snprintf(text, sizeof text, "%.6f", taken / 20);
-            setenv("ST_WGPU_TIMEOUT", text, 1);
-        }
-        st_wgpu_device *device = opened_device(NULL);
-        st_gpu_buffer *values;
-        st_gpu_ticket ticket;
-        int right;
-        assert_fine(st_wgpu_buffer_take(device, ST_GPU_USE_STORAGE, 4096, &values));
-        assert_fine(begin_long(device, values, 1, 1, &ticket)); /* compiles it */
-        assert_fine(st_wgpu_finish(device, ticket, "a test"));
-        const double start = seconds_now();
-        assert_fine(begin_long(device, values, 20000, 32, &ticket));
-        if (!slow) {
-            assert_fine(st_wgpu_finish(device, ticket, "a test"));
-            taken = seconds_now() - start;
-        } else {
-            assert_int_equal(st_wgpu_finish(device, ticket, "a test"), ST_E_DEVICE);
-            assert_non_null(strstr(st_last_message(), "a test: device wgpu:0 did not finish within"));
-            assert_int_equal(add(device, 1, 1, &right), ST_E_DEVICE);
-            assert_non_null(strstr(st_last_message(), "ST_WGPU_TIMEOUT"));
-            pause_for((long)(taken * 3000) + 1000);
-        }
-        st_wgpu_buffer_give(device, values);
-        st_wgpu_device_close(device);
-    }
-    unsetenv("ST_WGPU_TIMEOUT");
+    st_wgpu_device *device = opened_device(NULL);
+    st_gpu_buffer *values;
+    st_gpu_ticket ticket;
+    int right;
+    assert_fine(st_wgpu_buffer_take(device, ST_GPU_USE_STORAGE, 4096, &values));
+    assert_fine(begin_long(device, values, 1, 1, &ticket));
+    assert_fine(st_wgpu_finish(device, ticket, "a test"));
+    const double usual = device->timeout;
+    device->timeout = 0.01;
+    assert_int_equal(st_wgpu_finish(device, ticket + 1, "a test"), ST_E_DEVICE);
+    assert_non_null(strstr(st_last_message(), "a test: device wgpu:0 did not finish within"));
+    device->timeout = usual;
+    assert_int_equal(add(device, 1, 1, &right), ST_E_DEVICE);
+    assert_non_null(strstr(st_last_message(), "ST_WGPU_TIMEOUT"));
+    st_wgpu_buffer_give(device, values);
+    st_wgpu_device_close(device);
 }
 
 /* Every call after it says so, none hangs, and all that was taken can still be given back. */

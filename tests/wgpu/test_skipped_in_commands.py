@@ -24,7 +24,7 @@ def test_bench_reports_a_wrong_answer(tmp_path, case: list, rule: str, dispatch:
 
 
 def test_check_verifies_its_last_timed_run(tmp_path) -> None:
-    assert "is index -1" in run("check", "--only", "time/topk-8", env=skipping(tmp_path, 1, 1), check=1).out
+    assert "is index -1" in run("check", "--only", "time/topk-8", "--timeout", 900, env=skipping(tmp_path, 1, 1), check=1).out
 
 
 def test_plans_that_all_do_nothing_do_not_confirm_each_other(tmp_path) -> None:

@@ -30,7 +30,7 @@ class Windows:
     def __call__(self, *words, given=b"", program=EXE):
         """Status, output and messages."""
         process = self.start(*words, program=program)
-        out, err = process.communicate(given, timeout=240)
+        out, err = process.communicate(given, timeout=900)
         return process.returncode, out, err.decode(errors="replace")
 
     def names(self):

@@ -73,7 +73,7 @@ def install_wheel(windows):
         pytest.skip("no Python for Windows: set ST_WINDOWS_PYTHON, or install micromamba")
     wheels = CACHE / "windows-wheels"
     got = subprocess.run([sys.executable, "-m", "pip", "download", "-q", "--platform", "win_amd64", "--python-version", "3.11",
-                          "--only-binary", ":all:", "-d", wheels, NUMPY], capture_output=True, timeout=240, check=False)
+                          "--only-binary", ":all:", "-d", wheels, NUMPY], capture_output=True, timeout=900, check=False)
     if got.returncode != 0:
         pytest.skip("NumPy for Windows cannot be installed from PyPI")
     windows.env["WINEPATH"] = str(PYTHON.parent / "Library/bin")  # where conda keeps OpenSSL and zlib

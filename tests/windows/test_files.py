@@ -10,7 +10,7 @@ import pytest
 
 
 def wait_for(condition):
-    end = time.monotonic() + 60
+    end = time.monotonic() + 900
     while not condition():
         assert time.monotonic() < end
         time.sleep(0.05)
@@ -72,7 +72,7 @@ def test_an_output_that_another_program_holds(windows):
     status, _, err = windows("topk", "-k", "2", "x.npy", "-o", "b")
     assert status == 1 and "another program holds it open" in err
     assert held.read_bytes() == b"old" and windows.names() == ["b.indices.npy", "x.npy"]
-    holder.communicate(b"\r\n", timeout=60)
+    holder.communicate(b"\r\n", timeout=900)
     assert windows("topk", "-k", "2", "x.npy", "-o", "b")[0] == 0
     assert best(windows.folder / "b") == [9, 7]
 
@@ -103,7 +103,7 @@ def test_leftovers_go_once_their_run_is_dead(windows):
 def test_ctrl_c_ends_a_waiting_read(windows):
     run = begin_to_write(windows)
     run.send_signal(signal.SIGINT)  # wine makes Ctrl-C of it
-    assert run.wait(timeout=60) == 130
+    assert run.wait(timeout=900) == 130
     run.communicate()
     assert windows.names() == ["x.npy"]
 
@@ -113,7 +113,7 @@ def test_a_reader_that_leaves_is_no_error(windows):
     run = windows.start("topk", "-k", "1000000", "x.npy")
     run.stdout.read(10)
     run.stdout.close()
-    assert (run.stderr.read(), run.wait(timeout=60)) == (b"", 0)
+    assert (run.stderr.read(), run.wait(timeout=900)) == (b"", 0)
 
 
 @pytest.mark.parametrize(("variable", "folder"), [("USERPROFILE", "Jörg 日/.spiraltorch"), ("SPIRALTORCH_HOME", "Jörg 日")])

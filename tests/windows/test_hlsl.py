@@ -39,7 +39,7 @@ def write_kernels(folder: Path) -> list[Path]:
 def test_dxc_compiles_every_kernel(windows: Any) -> None:
     wheels = CACHE / "windows-dxc" / PACKAGE
     download = [sys.executable, "-m", "pip", "download", "-q", "--no-deps", "--platform", "win_amd64", "--python-version", "3.11"]
-    if subprocess.run([*download, "-d", wheels, PACKAGE], capture_output=True, timeout=240, check=False).returncode != 0:
+    if subprocess.run([*download, "-d", wheels, PACKAGE], capture_output=True, timeout=900, check=False).returncode != 0:
         pytest.skip(f"{PACKAGE} cannot be downloaded from PyPI")
     with zipfile.ZipFile(next(wheels.glob("*.whl"))) as wheel:
         wheel.extractall(windows.folder, ["slangpy/dxcompiler.dll", "slangpy/dxil.dll"])

@@ -63,7 +63,7 @@ def test_as_on_linux(windows, inputs, tmp_path, command):
         shutil.copytree(inputs, folder, dirs_exist_ok=True)
     line, _, piped = command.partition(" < ")
     words, given = shlex.split(line), (inputs / piped).read_bytes() if piped else b""
-    linux = subprocess.run([os.environ["SPIRALTORCH"], *words], input=given, cwd=tmp_path, capture_output=True, timeout=60, check=False)
+    linux = subprocess.run([os.environ["SPIRALTORCH"], *words], input=given, cwd=tmp_path, capture_output=True, timeout=900, check=False)
     assert (linux.returncode != 0) == (command in FAILING), linux.stderr
     status, out, err = windows(*words, given=given)
     assert (status, out) == (linux.returncode, linux.stdout), err

@@ -22,7 +22,7 @@ ENV = {**os.environ, "WINEPREFIX": str(WORK.parent / "wine"), "WINEDEBUG": "-all
 def run(*words):
     """What it said where it failed; "" where it did not."""
     try:
-        done = subprocess.run(words, cwd=ROOT, env=ENV, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=180, check=False)
+        done = subprocess.run(words, cwd=ROOT, env=ENV, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900, check=False)
     except subprocess.TimeoutExpired:
         return "error: no end"
     return done.stdout.decode(errors="replace") + f"\nerror: status {done.returncode}" if done.returncode else ""

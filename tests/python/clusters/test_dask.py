@@ -156,5 +156,5 @@ def test_a_single_element():
 
 def test_a_missing_package_is_named():
     hidden = "import sys; sys.modules['dask'] = None\nimport spiraltorch as st\nst.dask"
-    done = subprocess.run([sys.executable, "-c", hidden], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([sys.executable, "-c", hidden], capture_output=True, text=True, timeout=900)
     assert re.search(r"ImportError: spiraltorch\.dask needs the package dask: pip install 'dask\[array\]'", done.stderr)

@@ -204,4 +204,4 @@ assert seen == {(3, 3)}, seen
 
 def test_a_task_has_one_thread_unless_a_number_was_set():
     environment = {name: value for name, value in os.environ.items() if not name.endswith("_NUM_THREADS")}
-    subprocess.run([sys.executable, "-c", THREADS], check=True, timeout=120, env=environment)
+    subprocess.run([sys.executable, "-c", THREADS], check=True, timeout=900, env=environment)

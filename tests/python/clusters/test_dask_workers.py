@@ -94,7 +94,7 @@ def test_a_worker_dies_in_a_pass_over_groups(client, tmp_path, reading, function
         return table_of(np.arange(2000 * number, 2000 * (number + 1)))
 
     table = table_of(np.arange(36_000))
-    client.wait_for_workers(2, timeout=120)
+    client.wait_for_workers(2, timeout=900)
     frame = frames.from_delayed([dask.delayed(read)(number) for number in range(18)], meta=table.iloc[:0])
     if function == "quantile":
         expected = table.groupby("k").v.quantile(0.9, interpolation="lower")

@@ -15,6 +15,7 @@ import time
 
 import pytest
 from doc_examples import page_examples, run_docstring, run_examples
+from patience import with_growing_patience
 
 from spiraltorch import causal
 
@@ -61,7 +62,8 @@ def test_arguments_threads_and_context(ask):
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_what_is_left_behind_is_ended(ask, is_async):
+@with_growing_patience
+def test_what_is_left_behind_is_ended(ask, is_async, patience=1):
     ended = threading.Event()
 
     def plain(x):
@@ -79,14 +81,15 @@ def test_what_is_left_behind_is_ended(ask, is_async):
             raise
 
     graph = graph_with(waiting if is_async else plain)
-    answer = ask(graph, 1, ceiling=1)
+    answer = ask(graph, 1, ceiling=patience)
     assert (answer.value, answer.used, answer.left_behind, answer.late) == (1, (), ("better",), False) and ended.wait(10)
 
 
-def test_a_call_that_still_runs_keeps_its_stage_out_but_not_in_a_child(ask):
+@with_growing_patience
+def test_a_call_that_still_runs_keeps_its_stage_out_but_not_in_a_child(ask, patience=1):
     free, ended = threading.Event(), []
     graph = graph_with(lambda x: ended.append(free.wait(60)) if x else "quick", stops=False)
-    assert ask(graph, 1, ceiling=0.5).left_behind and ask(graph, 0, ceiling=100).value == 0
+    assert ask(graph, 1, ceiling=0.5 * patience).left_behind and ask(graph, 0, ceiling=100).value == 0
     if "asan" not in os.environ.get("LD_PRELOAD", ""):
         child = os.fork()
         if child == 0:
@@ -113,15 +116,17 @@ def test_exceptions_reach_nothing_but_the_stage():
         assert graph._executor.workers.calls == 0
 
 
-def test_time_left_and_more_of_it(ask):
+@with_growing_patience
+def test_time_left_and_more_of_it(ask, patience=1):
     def slow(x):
         before = causal.time_left()
         causal.extend(100)
-        time.sleep(0.7)
+        time.sleep(0.7 * patience)
         return before, causal.time_left()
 
-    answer = ask(graph_with(slow), 0, ceiling=0.6)
-    assert answer.value[0] < 0.6 and answer.value[1] > 90 and not answer.late and causal.time_left() == 86400
+    answer = ask(graph_with(slow), 0, ceiling=0.6 * patience)
+    assert answer.used and answer.value[0] < 0.6 * patience and answer.value[1] > 90 and not answer.late
+    assert causal.time_left() == 86400
 
 
 def test_failures(ask):
@@ -202,13 +207,14 @@ def test_no_lock_stays_held():
         log.handlers[0].lock.release()
 
 
-def test_a_closed_loop_keeps_no_stage_out():
+@with_growing_patience
+def test_a_closed_loop_keeps_no_stage_out(patience=1):
     async def waiting(x):
         await asyncio.sleep(x)
         return "better"
 
     graph, loop = graph_with(waiting, max_abandoned=1), asyncio.new_event_loop()
-    assert loop.run_until_complete(graph.start(100, ceiling=0.2)).left_behind == ("better",)
+    assert loop.run_until_complete(graph.start(100, ceiling=0.2 * patience)).left_behind == ("better",)
     loop.close()
     assert graph(0, ceiling=10).value == "better"
 
@@ -219,7 +225,7 @@ def test_stages_run_after_the_main_thread_has_returned():
         graph = st.causal.Graph("x")
         graph.stage(name="twice", otherwise="x")(lambda x: 2 * x)
         threading.Thread(target=lambda: (threading.main_thread().join(), print(graph(4, ceiling=10).value))).start()"""
-    assert subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True).stdout == "8\n"
+    assert subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=900, check=True).stdout == "8\n"
 
 
 def test_a_graph_within_a_stage_has_its_time():

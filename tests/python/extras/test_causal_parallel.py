@@ -51,7 +51,7 @@ def shop(parallel=True, products=lambda query: [query]):
 @pytest.mark.parametrize("must", [False, True])
 @pytest.mark.parametrize("is_async", [False, True])
 def test_independent_stages_overlap(run, must, is_async):
-    barrier, graph = threading.Barrier(3, timeout=60), causal.Graph("query", parallel=True)
+    barrier, graph = threading.Barrier(3, timeout=900), causal.Graph("query", parallel=True)
 
     async def backend(query):
         return await asyncio.to_thread(barrier.wait)
@@ -125,7 +125,7 @@ def test_stuck_calls_switch_a_stage_off_only_at_the_limit(gate, parallel, option
 
     async def abandon_a_call():
         task = asyncio.create_task(graph.start("stuck", ceiling=LONG))
-        assert await asyncio.to_thread(entered.acquire, timeout=60)
+        assert await asyncio.to_thread(entered.acquire, timeout=900)
         task.cancel()
         await asyncio.wait([task])
 
@@ -338,7 +338,7 @@ def test_a_trace_has_each_stage_on_its_own_track():
 
 @pytest.mark.skipif(not shutil.which("dot"), reason="it needs Graphviz")
 def test_graphviz_draws_the_names_as_they_are():
-    svg = subprocess.run(["dot", "-Tsvg"], input=oddly_named().to_dot().encode(), capture_output=True, check=True, timeout=60).stdout
+    svg = subprocess.run(["dot", "-Tsvg"], input=oddly_named().to_dot().encode(), capture_output=True, check=True, timeout=900).stdout
     texts = [text.text for text in ElementTree.fromstring(svg).iter("{http://www.w3.org/2000/svg}text")]
     assert [text for text in texts if not text.startswith("effect")] == NAMES
 
@@ -352,7 +352,7 @@ def two_backends(stuck, healthy):
 
 
 async def until(condition):
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + 900
     while not condition() and time.monotonic() < deadline:
         await asyncio.sleep(0.001)
 

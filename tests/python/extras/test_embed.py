@@ -224,9 +224,9 @@ def test_an_exception_of_a_signal_ends_the_training():
         raise KeyboardInterrupt
 
     before = signal.signal(signal.SIGALRM, stop)
-    signal.setitimer(signal.ITIMER_REAL, 0.2)
     try:
         with pytest.raises(KeyboardInterrupt):
+            signal.setitimer(signal.ITIMER_REAL, 0.2)
             st.embed(PAIRS, epochs=10**9)
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)

@@ -28,10 +28,10 @@ def make():
 
 def settle(*agents):
     with ThreadPoolExecutor(len(agents)) as pool:
-        list(pool.map(lambda agent: agent.settle(1e-8, timeout=60), agents))
+        list(pool.map(lambda agent: agent.settle(1e-8, timeout=900), agents))
 
 
-def step_until(is_there, *agents, seconds=30):
+def step_until(is_there, *agents, seconds=900):
     end = time.monotonic() + seconds
     while not is_there() and time.monotonic() < end:
         for agent in agents:
@@ -219,7 +219,7 @@ while not select.select([sys.stdin], [], [], 0.005)[0]:
     agent.step()
     if not has_said and sum(each.exchanges > 3 for each in agent.neighbours) >= max(len(neighbours), 1):
         has_said = not print("linked", flush=True)
-agent.settle(1e-8, timeout=60)
+agent.settle(1e-8, timeout=900)
 print(json.dumps(value.tolist()))
 """
 
@@ -286,7 +286,7 @@ def test_another_model_or_run_is_named(make, size, options, text):
     first = make([numpy.zeros(3)], 1, ANY)
     second = make([numpy.ones(size)], **{"id": 2, **options}, neighbours=[first.address])
     with pytest.warns(RuntimeWarning, match=text), ThreadPoolExecutor(1) as pool:
-        waiting = pool.submit(second.settle, timeout=30)
+        waiting = pool.submit(second.settle, timeout=900)
         step_until(waiting.done, first)
     with pytest.raises(ConnectionError, match=text):
         waiting.result()

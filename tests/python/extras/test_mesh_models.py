@@ -45,11 +45,11 @@ def pair(make, models, **options):
 
 def settle(*agents):
     with ThreadPoolExecutor(len(agents)) as pool:
-        list(pool.map(lambda agent: agent.settle(1e-8, timeout=120), agents))
+        list(pool.map(lambda agent: agent.settle(1e-8, timeout=900), agents))
 
 
 def step_until(is_there, *agents):
-    end = time.monotonic() + 120
+    end = time.monotonic() + 900
     while not is_there():
         assert time.monotonic() < end
         for agent in agents:
@@ -270,12 +270,12 @@ def test_a_settling_agent_takes_steps_only_while_a_link_is_new(make, monkeypatch
     monkeypatch.setattr("spiraltorch.mesh.agent._MAX_CLOCK_LAG", 0)
     agent, peer = pair(make, [[numpy.zeros(1)], [numpy.zeros(1)]])
     with ThreadPoolExecutor(1) as pool:
-        thread, settling = pool.submit(threading.get_ident).result(), pool.submit(agent.settle, timeout=120)
+        thread, settling = pool.submit(threading.get_ident).result(), pool.submit(agent.settle, timeout=900)
         exchange(peer, times=2)
         while_new = steps[thread]
         exchange(peer, times=5)
         in_all = steps[thread]
-        peer.settle(timeout=120)
+        peer.settle(timeout=900)
         settling.result()
     assert in_all == while_new > 1
 

@@ -65,7 +65,7 @@ def test_it_settles_with_an_agent_of_release_3(side):
         with st.mesh.Agent(model, side, *addresses) as agent, ThreadPoolExecutor(1) as pool:
             if side == LISTENER:
                 socket.connect(agent.address)
-            settling = pool.submit(agent.settle, timeout=60)
+            settling = pool.submit(agent.settle, timeout=900)
             play(socket, 1 - side)
             settling.result()
     assert (model.weight.tolist(), model.frozen.tolist(), model.running_var.tolist(), agent.refused) == ([3, 0], [7], [2], 0)

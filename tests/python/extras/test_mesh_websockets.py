@@ -124,7 +124,7 @@ def test_a_tab_that_closes_is_dropped_at_once(listen):
         assert greet(agent, socket)
         socket.send(hello)
         assert reply(agent, socket).startswith(b"STgm\x02\x04") and [each.id for each in agent.neighbours] == [9]
-    end = time.monotonic() + 120
+    end = time.monotonic() + 900
     while agent.neighbours and time.monotonic() < end:
         agent.step()
     assert not agent.neighbours

@@ -21,7 +21,7 @@ def ask_twice(folder: Path, environment: dict[str, str], *options: str, module: 
     script = folder / "main.py"
     script.write_text(f"import {module}\nprint({module}.cuda.is_available())\nprint({module}.cuda.is_available())\n", encoding="utf-8")
     launcher = ["-m", "spiraltorch", *options] if module == "torch" else []
-    done = subprocess.run([sys.executable, "-W", "always", *launcher, script], capture_output=True, text=True, timeout=300, check=True,
+    done = subprocess.run([sys.executable, "-W", "always", *launcher, script], capture_output=True, text=True, timeout=900, check=True,
                           env={**os.environ, "ST_CUDA_LIBRARY": "none", "ST_HIP_LIBRARY": "none", **environment})
     return " ".join(done.stdout.split()), done.stderr
 

@@ -143,4 +143,4 @@ def test_a_lost_device_is_an_error_and_the_cpu_goes_on(device):
         torch.optim.SGD([weight], 0.25).step()
         assert weight.tolist() == [0.5] * 3
     """
-    assert any(run_script(device, source, ST_WGPU_TIMEOUT=str(0.02 * 3**step)) for step in range(6))  # a busy machine opens it slowly
+    assert any(run_script(device, source, ST_WGPU_TIMEOUT=str(0.02 * 3**step)) for step in range(8))  # a busy machine opens it slowly

@@ -45,7 +45,7 @@ def run(folder, program, *options, **variables):
     (folder / "temporary").mkdir()
     environment = {name: value for name, value in os.environ.items() if not name.endswith("_NUM_THREADS")}
     done = subprocess.run([sys.executable, "-m", "spiraltorch", "--accelerate", *options, "main.py"], capture_output=True, text=True,
-                          timeout=120, cwd=folder, env=environment | {"TMPDIR": str(folder / "temporary")} | variables)
+                          timeout=900, cwd=folder, env=environment | {"TMPDIR": str(folder / "temporary")} | variables)
     assert done.returncode == 0, done.stderr
     assert not list((folder / "temporary").glob("spiraltorch*"))
     return done.stdout, [line.removeprefix("spiraltorch: ") for line in done.stderr.splitlines() if line.startswith("spiraltorch: ")]
@@ -98,19 +98,19 @@ if __name__ == "__main__":
 
 def test_a_safe_path_is_left_alone(tmp_path):
     output, _ = run(tmp_path, "import sys; print(sys.path)", PYTHONSAFEPATH="1")
-    assert output == subprocess.check_output([sys.executable, "-P", "main.py"], text=True, timeout=120, cwd=tmp_path)
+    assert output == subprocess.check_output([sys.executable, "-P", "main.py"], text=True, timeout=900, cwd=tmp_path)
 
 
 @pytest.mark.parametrize("option", ["--help", "-h"])
 def test_the_help_has_the_options_of_the_launcher_and_the_commands(option):
-    printed = subprocess.check_output([sys.executable, "-m", "spiraltorch", option], text=True, timeout=120)
+    printed = subprocess.check_output([sys.executable, "-m", "spiraltorch", option], text=True, timeout=900)
     assert printed.index("--accelerate [--report] FILE.py") < printed.index("  topk  ")
 
 
 def test_the_order_of_the_options(tmp_path):
     (tmp_path / "main.py").write_text("import sys; print(sys.argv)", encoding="utf-8")
     swapped, alone = (subprocess.run([sys.executable, "-m", "spiraltorch", "--report", *options, "main.py", "--report"], text=True,
-                                     capture_output=True, timeout=120, cwd=tmp_path) for options in (["--accelerate"], []))
+                                     capture_output=True, timeout=900, cwd=tmp_path) for options in (["--accelerate"], []))
     assert (swapped.stdout, swapped.stderr) == ("['main.py', '--report']\n", "spiraltorch: no calls to accelerate\n")
     assert alone.returncode == 1 and "--accelerate --report main.py" in alone.stderr
 

@@ -28,7 +28,7 @@ print(json.dumps([[case.name, {attribute.name: attribute.i for attribute in case
 def test_topk_nodes():
     if not FOLDER:
         pytest.skip("ST_TEST_PYTHON_PEERS names no folder with the package onnx: tools/get_python_peers.sh makes one")
-    done = subprocess.run([sys.executable, "-W", "ignore", "-c", WRITE_CASES], capture_output=True, text=True, timeout=300,
+    done = subprocess.run([sys.executable, "-W", "ignore", "-c", WRITE_CASES], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": FOLDER})
     assert done.returncode == 0, done.stderr
     cases = json.loads(done.stdout)

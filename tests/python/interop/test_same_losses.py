@@ -91,7 +91,7 @@ def test_a_transformers_losses_are_the_same(monkeypatch):
 @pytest.fixture(scope="module")
 def losses_of_programs():
     """What the programs of torch_programs.py find here, each a list, from a process that runs them as they are."""
-    ran = subprocess.run([sys.executable, "-m", "spiraltorch", PROGRAMS], capture_output=True, text=True, timeout=300, check=False)
+    ran = subprocess.run([sys.executable, "-m", "spiraltorch", PROGRAMS], capture_output=True, text=True, timeout=900, check=False)
     assert ran.returncode == 0, ran.stderr
     return json.loads(ran.stdout)
 

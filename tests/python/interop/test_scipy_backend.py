@@ -81,7 +81,7 @@ def test_what_it_lacks_stays_with_scipy(calls, is_global):
 def test_python_ends_well_beside_pytorch():
     pytest.importorskip("torch")
     program = "import torch, scipy.fft, spiraltorch as st; scipy.fft.set_global_backend(st.fft); print(scipy.fft.fft([1, 2])[0].real)"
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120)
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=900)
     assert (done.returncode, done.stdout) == (0, "3.0\n"), done
 
 

@@ -14,7 +14,7 @@ FEW_CELLS = ["--lengths", "255", "--dtypes", "float32", "--match", "axis=-1", "-
 
 
 def sweep(*arguments):
-    return subprocess.run([sys.executable, ROOT / "bench/selection/sweep.py", *arguments], capture_output=True, text=True, timeout=120)
+    return subprocess.run([sys.executable, ROOT / "bench/selection/sweep.py", *arguments], capture_output=True, text=True, timeout=900)
 
 
 def test_speedups_are_ratios_of_the_recorded_times(tmp_path):

@@ -146,7 +146,7 @@ def test_whole_modules_load_on_request(tmp_path):
                                       f"    model, views, expected = torch.load({str(tmp_path)!r} + '/' + name, weights_only=False)\n"
                                       "    assert numpy.allclose(model(torch.ones(1, 2)).numpy(), expected, atol=1e-6)\n"
                                       "    assert [x.tolist() for x in views] == [[0, 1, 2, 3], [1, 2, 3], [0, 2]]\n")
-    subprocess.run([sys.executable, "-m", "spiraltorch", tmp_path / "main.py"], check=True, timeout=100)
+    subprocess.run([sys.executable, "-m", "spiraltorch", tmp_path / "main.py"], check=True, timeout=900)
 
 
 def test_other_classes_are_refused_by_name(tmp_path):

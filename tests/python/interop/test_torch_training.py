@@ -207,7 +207,7 @@ def test_a_model_learns_through_it():
     if not DATA.is_dir():
         pytest.skip(f"{DATA} is missing (Debian: dataset-fashion-mnist)")
     done = subprocess.run([sys.executable, str(ROOT / "examples/python/gated_experts.py")], capture_output=True, text=True,
-                          timeout=300)
+                          timeout=900)
     assert done.returncode == 0, done.stderr
     losses = [float(loss) for loss in re.findall(r"loss (\d+\.\d+)$", done.stdout, re.M)]
     right = float(re.search(r"^(\d+\.\d) % of 10000 test images", done.stdout, re.M).group(1))

@@ -39,7 +39,7 @@ def summary(tensors):
 
 def run_as_torch(folder, source):
     (folder / "main.py").write_text(source)
-    ran = subprocess.run([sys.executable, "-m", "spiraltorch", folder / "main.py", folder], capture_output=True, text=True, timeout=100)
+    ran = subprocess.run([sys.executable, "-m", "spiraltorch", folder / "main.py", folder], capture_output=True, text=True, timeout=900)
     assert ran.returncode == 0, ran.stderr
 
 

@@ -43,7 +43,7 @@ class Environment:
         self.wheels.mkdir()
 
     def run(self, *command, status=0, **variables):
-        done = subprocess.run(command, cwd=self.folder, env=self.variables | variables, capture_output=True, text=True, timeout=200,
+        done = subprocess.run(command, cwd=self.folder, env=self.variables | variables, capture_output=True, text=True, timeout=900,
                               check=False)
         assert (done.returncode != 0) == status, done.stdout + done.stderr
         return done.stdout + done.stderr

@@ -52,7 +52,7 @@ def test_each_gpu_gets_its_compiler(packages, driver, gpus, there, opened):
     environment = {name: value for name, value in os.environ.items() if name != "ST_NVRTC_LIBRARY"}
     environment |= {"PYTHONPATH": str(packages), "ST_CUDA_LIBRARY": str(STAND_IN.resolve()), "ST_SIMT_CUDA": str(driver),
                     "ST_SIMT_ARCHITECTURE": gpus, "ST_SIMT_DEVICES": str(1 + gpus.count(","))}
-    done = subprocess.run([sys.executable, "-c", CODE], env=environment, capture_output=True, text=True, timeout=300)
+    done = subprocess.run([sys.executable, "-c", CODE], env=environment, capture_output=True, text=True, timeout=900)
     *devices, last = done.stdout.splitlines()
     assert last == opened, done.stderr
     assert len(devices) == 1 + gpus.count(",")

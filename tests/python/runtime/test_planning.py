@@ -15,7 +15,7 @@ PACKAGES = os.path.dirname(os.path.dirname(st.__file__))
 
 
 def run(code, **environment):
-    return subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=120,
+    return subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": PACKAGES, **environment})
 
 
@@ -71,7 +71,7 @@ def test_warnings_of_the_engine_are_pythons():
     done = run(code, SPIRAL_HEUR_K="mk: tile +", SPIRAL_HEUR_BOTTOMK="no: 1")
     assert done.returncode == 0 and "RuntimeWarning" in done.stderr and "SPIRAL_HEUR_K" in done.stderr
     assert "SPIRAL_HEUR_BOTTOMK" in done.stderr  # each of them
-    done = subprocess.run([sys.executable, "-W", "error", "-c", code], capture_output=True, text=True, timeout=60,
+    done = subprocess.run([sys.executable, "-W", "error", "-c", code], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": PACKAGES, "SPIRAL_HEUR_K": "mk: tile +"})
     assert done.returncode == 1 and "RuntimeWarning" in done.stderr
 
@@ -173,8 +173,9 @@ def test_tuning_goes_on_where_it_stopped(tmp_path):
     with pytest.raises(st.Error, match="nothing could be measured") as caught:
         st.tune(shapes, [8], **SMALL, budget=1e-9, out=out)
     assert caught.value.status == "ST_E_STATE"
-    code = ("import signal, threading, os, spiraltorch as st\n"
-            "threading.Timer(0.4, lambda: os.kill(os.getpid(), signal.SIGINT)).start()\n"
+    code = ("import signal, spiraltorch as st, spiraltorch.tuning\n"
+            "signal.signal(signal.SIGVTALRM, signal.default_int_handler)\n"
+            "signal.setitimer(signal.ITIMER_VIRTUAL, 0.4)\n"  # of CPU time
             f"try: st.tune(budget=60, out={out!r}, kinds=['topk'], dtypes=['float32'], threads=[1])\n"
             "except KeyboardInterrupt: print('kept')\n")
     done = run(code)

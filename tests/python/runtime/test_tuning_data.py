@@ -7,6 +7,7 @@ import types
 
 import numpy as np
 import pytest
+from patience import with_growing_patience
 
 import spiraltorch as st
 
@@ -25,12 +26,14 @@ def slow_rule(monkeypatch):
     st.reload()
 
 
-def test_a_slow_rule_shows_as_a_gain(slow_rule, capsys):
-    found = st.tune(data=np.random.default_rng(0).normal(size=1 << 17).astype("float32"), k=[8])
+@with_growing_patience
+def test_a_slow_rule_shows_as_a_gain(slow_rule, capsys, patience=1):
+    found = st.tune(data=np.random.default_rng(0).normal(size=1 << 17).astype("float32"), k=[8], budget=4 * patience)
+    printed = capsys.readouterr().out
     (gain,) = found.gains
     assert gain[:7] == ("topk", "float32", 1, 1 << 17, 8, st.get_num_threads(), "faster") and "bitonic" in gain.kernel_before
     assert 1 < gain.low <= gain.speedup <= gain.high and gain.speedup == pytest.approx(gain.before_ns / gain.after_ns)
-    assert capsys.readouterr().out == found.report + "\n"
+    assert printed == found.report + "\n"
     assert "applies to all data of this shape" in found.report and f"{gain.speedup:.2f}x" in found.report
     copy = pickle.loads(pickle.dumps(found))
     assert len(found) == 10 and (copy, copy.gains, copy.rejected) == (found, found.gains, found.rejected)

@@ -65,7 +65,7 @@ def again(line, output, changes):
     """Runs a command of the build once more, for another output."""
     words = [word for word in shlex.split(line.removeprefix(": && ").removesuffix(" && :")) if not word.startswith("-DST_JANSSON=")]
     words[words.index("-o") + 1] = str(output)
-    subprocess.run([str(changes.get(word, word)) for word in words], cwd=BUILD, check=True, timeout=300,
+    subprocess.run([str(changes.get(word, word)) for word in words], cwd=BUILD, check=True, timeout=900,
                    env={name: value for name, value in os.environ.items() if name != "LD_PRELOAD"})
 
 
@@ -92,7 +92,7 @@ def plain(tmp_path_factory):
 
 
 def run(packages, home, *words):
-    done = subprocess.run([sys.executable, "-c", *map(str, words)], capture_output=True, text=True, timeout=300,
+    done = subprocess.run([sys.executable, "-c", *map(str, words)], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": str(packages), "SPIRALTORCH_HOME": str(home)})
     assert done.returncode == 0, done.stderr
     return done

@@ -276,12 +276,12 @@ def test_refresh_of_unfinished_damaged_and_foreign_files(tmp_path):
 @needs_linux
 def test_kills_lose_no_acknowledged_save(tmp_path):
     command = [sys.executable, ROOT / "bench/search/index_kills.py", "--kills", "25", "--folder", tmp_path]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=900, check=False)
     assert result.returncode == 0 and "\n| 25 |" in result.stdout, result.stderr
 
 
 @needs_linux
 def test_workers_that_are_killed_lose_no_acknowledged_save(tmp_path):
     command = [sys.executable, ROOT / "bench/search/index_workers.py", "--rounds", "80", "--folder", tmp_path]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=900, check=False)
     assert result.returncode == 0 and "\n| 320 |" in result.stdout, result.stderr

@@ -63,7 +63,7 @@ def serving(example, path, chat=echo, width=512):
 
 
 def ask(port, method, path, body=None):
-    connection = HTTPConnection("127.0.0.1", port, timeout=60)
+    connection = HTTPConnection("127.0.0.1", port, timeout=900)
     try:
         connection.request(method, path, body)
         response = connection.getresponse()
@@ -126,7 +126,7 @@ def test_generation_stops_when_the_client_leaves(example, tmp_path):
 
     example.CONCURRENT_ANSWERS = 1
     with serving(example, tmp_path / "notes", endless) as server:
-        connection = HTTPConnection("127.0.0.1", server.server_port, timeout=60)
+        connection = HTTPConnection("127.0.0.1", server.server_port, timeout=900)
         connection.request("GET", "/answer?q=why")
         with connection.getresponse() as response:
             assert response.readline() == b"event: sources\n" and ask(server.server_port, "GET", "/answer?q=why")[0] == 503

@@ -171,13 +171,13 @@ def test_no_library_is_imported() -> None:
             import scipy
             assert not {"scipy.stats", "scipy.ndimage", "scipy.signal", "pandas", "astropy", "bottleneck"} & set(sys.modules)
     """
-    subprocess.run([sys.executable, "-c", code], check=True, timeout=120)
+    subprocess.run([sys.executable, "-c", code], check=True, timeout=900)
 
 
 @pytest.mark.parametrize("module", ["spiraltorch.numpy", "spiraltorch._select.rows"])
 def test_numpy_is_patched_if_this_package_imports_it_first(module: str) -> None:
     code = f"import spiraltorch; handle = spiraltorch.accelerate(); import {module}, numpy; print(numpy.median([1, 2]), handle.report())"
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=120)
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900)
     assert done.stdout == "1.5 numpy.median: 1 of 1 calls accelerated\n", done.stderr
 
 

@@ -48,7 +48,7 @@ def test_numpy_is_not_needed_for_lists_and_arrow():
             "column = na.Array([3.0, None, 1.0, 2.0], na.float64())\n"
             "print(st.median([3, 1, 2]), st.topk((1, 2.5), 1).values.tolist(), st.median(column, nan='omit'),\n"
             "      st.stream_topk([column], 1, nan='last').indices.tolist())")
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900)
     assert done.stdout.strip() == "2 [2.5] 2.0 [0]", done.stderr
 
 

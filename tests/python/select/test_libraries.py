@@ -25,14 +25,14 @@ def test_no_library_is_imported():
             "assert st.topk(array.array('f', [1, 3, 2]), 2).indices.tolist() == [1, 2]\n"
             "found = {name.split('.')[0] for name in set(sys.modules) - before}\n"
             "print(sorted(found - set(sys.stdlib_module_names)))\n")
-    done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, timeout=60,
+    done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": os.path.dirname(os.path.dirname(st.__file__))})
     assert done.stdout.strip() == "['spiraltorch']", done.stderr
 
 
 def test_the_import_loads_few_modules():
     code = "import sys, spiraltorch; print(*sorted(name.partition('.')[2] for name in sys.modules if name.startswith('spiraltorch.')))"
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900)
     assert done.stdout.split() == ["_core", "_core.dynamo", "_core.import_hooks", "_core.thread_limits", "_engine", "_moved", "kdsl",
                                    "planning", "statistics", "tuning"], done.stderr
 
@@ -396,7 +396,7 @@ def test_a_taker_may_be_done_after_the_interpreter():
             "api.PyCapsule_SetName(ctypes.py_object(capsule), name)\n"
             "deleter = ctypes.c_void_p.from_address(tensor + 56)\n"
             "ctypes.CDLL(None).__cxa_atexit(deleter, ctypes.c_void_p(tensor), None)\n")
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60,
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": os.path.dirname(os.path.dirname(st.__file__))})
     assert done.returncode == 0, done.stderr
 
@@ -508,7 +508,7 @@ def test_a_torch_that_is_half_imported(torch):
             "st.topk(array.array('f', [1, 2]), 1)\n"
             "sys.modules['torch'] = torch\n"
             "print(type(st.topk(torch.ones(3), 1).values) is torch.Tensor)\n")
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=120,
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": os.path.dirname(os.path.dirname(st.__file__))})
     assert done.stdout.strip() == "True", done.stderr
 

@@ -113,7 +113,7 @@ def test_the_first_call_of_all_may_be_recorded():
     code = ("import torch, spiraltorch as st\n"
             "from torch.fx.experimental.proxy_tensor import make_fx\n"
             "print(make_fx(lambda x: st.topk(x, 2).indices)(torch.zeros(3))(torch.tensor([2.0, 1, 3])).tolist())\n")
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=120,
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": os.path.dirname(os.path.dirname(st.__file__))})
     assert done.stdout.strip() == "[2, 0]", done.stderr
 
@@ -232,6 +232,6 @@ def test_a_compiler_that_was_there_first():
             "importlib.reload(st)\n"
             "compiled = torch.compile(lambda x: st.topk(x, 2).indices, fullgraph=True, backend='eager')\n"
             "print(compiled(torch.tensor([2.0, 1, 3])).tolist())\n")
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=120,
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900,
                           env={**os.environ, "PYTHONPATH": os.path.dirname(os.path.dirname(st.__file__))})
     assert done.stdout.strip() == "[2, 0]", done.stderr

@@ -162,7 +162,7 @@ def test_errors_name_the_argument(function: Callable[..., Any], options: dict[st
 
 def test_the_names_exist_without_numpy() -> None:
     code = "import sys; from spiraltorch import Clipped, iqr, mad, sigma_clip; assert 'numpy' not in sys.modules"
-    subprocess.run([sys.executable, "-c", code], check=True, timeout=120)
+    subprocess.run([sys.executable, "-c", code], check=True, timeout=900)
 
 
 @pytest.mark.parametrize("length", [200, 3000])

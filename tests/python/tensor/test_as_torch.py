@@ -10,7 +10,7 @@ pytest.importorskip("numpy")
 
 
 def run(*arguments):
-    return subprocess.run([sys.executable, *arguments], capture_output=True, text=True, timeout=100, check=False)
+    return subprocess.run([sys.executable, *arguments], capture_output=True, text=True, timeout=900, check=False)
 
 
 def test_import_torch_finds_this_package_and_its_parts():

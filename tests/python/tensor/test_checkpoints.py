@@ -89,7 +89,7 @@ def test_programs_for_pytorch_write_its_format(tmp_path):
     names = ("x.pt", "x.pth", "x.bin", "x.ckpt", "x.pth.tar", "x", "x.safetensors")
     (tmp_path / "main.py").write_text(f"import torch\nfor name in {names}:\n"
                                       "    torch.save({'turned': torch.arange(6).view(2, 3).T}, name)\n")
-    subprocess.run([sys.executable, "-m", "spiraltorch", "main.py"], cwd=tmp_path, check=True, timeout=120,
+    subprocess.run([sys.executable, "-m", "spiraltorch", "main.py"], cwd=tmp_path, check=True, timeout=900,
                    env={**os.environ, "PYTHONPATH": os.path.dirname(os.path.dirname(st.__file__))})
     for name in names:
         assert zipfile.is_zipfile(tmp_path / name) == (name != "x.safetensors")

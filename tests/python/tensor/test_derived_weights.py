@@ -42,4 +42,4 @@ y = model(x)
 torch.save(model, sys.argv[1])
 assert torch.load(sys.argv[1], weights_only=False)(x).equal(y)
 """
-    subprocess.run([sys.executable, "-c", script, str(tmp_path / "model.pt")], check=True, timeout=100)
+    subprocess.run([sys.executable, "-c", script, str(tmp_path / "model.pt")], check=True, timeout=900)

@@ -224,7 +224,7 @@ def test_forking_while_the_thread_pool_works():
     thread.start()
     try:
         for _ in range(3):
-            assert list(loader(lambda index: (x @ x)[0, 0].item(), timeout=60)) == [300] * 6
+            assert list(loader(lambda index: (x @ x)[0, 0].item(), timeout=900)) == [300] * 6
     finally:
         is_done.set()
         thread.join()
@@ -259,7 +259,7 @@ def start(*arguments):
 @pytest.mark.parametrize("method", ["spawn", "forkserver"])
 def test_start_methods(method):
     with start("load", method) as process:
-        assert process.communicate(timeout=200) == ("", "") and process.returncode == 0
+        assert process.communicate(timeout=900) == ("", "") and process.returncode == 0
 
 
 @pytest.mark.parametrize("method, number", [("fork", signal.SIGINT), ("fork", signal.SIGKILL), ("forkserver", signal.SIGKILL)])
@@ -269,7 +269,7 @@ def test_no_worker_outlives_its_parent(method, number):
         try:
             assert process.stdout.readline() == "stuck\n"
             (os.killpg if number == signal.SIGINT else os.kill)(process.pid, number)
-            errors = process.communicate(timeout=60)[1]
+            errors = process.communicate(timeout=900)[1]
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)

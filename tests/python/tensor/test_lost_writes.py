@@ -47,7 +47,7 @@ def test_the_warning_names_the_line():
 
 def test_a_line_warns_once_and_also_at_exit():
     program = "import spiraltorch as st; w = st.ones(2, 2)\nfor _ in range(3): w[0].zero_()\nrow = w[0]\nrow.zero_()\npass"
-    errors = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=100, check=True).stderr
+    errors = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=900, check=True).stderr
     assert [line.partition(": ")[0] for line in errors.splitlines() if "had no effect" in line] == ["<string>:2", "<string>:4"]
 
 

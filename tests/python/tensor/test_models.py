@@ -190,5 +190,5 @@ def test_what_is_missing_is_named(tmp_path):
         with pytest.raises(FileNotFoundError, match=words):
             st.models.load(name)
     program = "import sys, spiraltorch; sys.modules['huggingface_hub'] = None; spiraltorch.models.load('distilbert/distilgpt2')"
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120)
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=900)
     assert "pip install huggingface_hub" in done.stderr

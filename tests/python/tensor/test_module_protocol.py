@@ -375,5 +375,5 @@ assert nn.MSELoss()(input=torch.ones(1), target=torch.zeros(1)) == 1
 with warnings.catch_warnings(record=True) as caught:
     assert nn.Softmax()(torch.zeros(1, 4)).tolist() == [[0.25] * 4] and len(caught) == 1
 """
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=100, check=False)
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=900, check=False)
     assert done.returncode == 0, done.stderr

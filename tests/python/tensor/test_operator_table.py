@@ -53,11 +53,11 @@ def test_functions_return_tensors_or_explain():
 
 def test_asking_for_a_name_does_not_import_numpy():
     program = "import sys, spiraltorch as st; assert 'cumsum' in dir(st) and not hasattr(st, 'nothing') and 'numpy' not in sys.modules"
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=100)
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=900)
 
 
 def test_the_stubs_are_up_to_date():
-    done = subprocess.run([sys.executable, ROOT / "tools/write_stubs.py", "--check"], capture_output=True, text=True, timeout=100,
+    done = subprocess.run([sys.executable, ROOT / "tools/write_stubs.py", "--check"], capture_output=True, text=True, timeout=900,
                           check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -40,7 +40,7 @@ if __name__ == "__main__":
     st.as_torch()
     assert sys.modules["torch"] is st
 """, encoding="utf-8")
-    done = subprocess.run([sys.executable, "-W", "error", tmp_path / "main.py"], capture_output=True, text=True, timeout=120, check=False)
+    done = subprocess.run([sys.executable, "-W", "error", tmp_path / "main.py"], capture_output=True, text=True, timeout=900, check=False)
     assert done.returncode == 0, done.stderr
 
 
@@ -165,7 +165,7 @@ def test_annotations_can_be_evaluated():
     program = """import typing, spiraltorch as st
 for each in st.nn.Linear.__init__, st.Tensor.to, st.isclose, st.nn.functional.mse_loss, st.as_torch:
     typing.get_type_hints(each)"""
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120, check=False)
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=900, check=False)
     assert done.returncode == 0, done.stderr
 
 

@@ -49,7 +49,7 @@ def test_a_backward_pass_runs_while_another_waits_in_a_hook():
     x = st.ones(50_000, requires_grad=True)
     y = x * 2
     with ThreadPoolExecutor(1) as pool:
-        y.register_hook(lambda _: pool.submit(lambda: (x * 3).sum().backward()).result(timeout=60))
+        y.register_hook(lambda _: pool.submit(lambda: (x * 3).sum().backward()).result(timeout=900))
         y.sum().backward()
     assert numpy.all(x.grad.numpy() == 5)
 
@@ -131,7 +131,7 @@ def test_a_child_computes_after_the_number_of_threads_has_changed():
         st.set_num_threads(3)
         x @ x
         if os.fork() == 0:
-            signal.alarm(60)
+            signal.alarm(900)
             for threads in (1, 2, 3):
                 print((x @ x).min().item(), st.get_num_threads(), flush=True)
                 st.set_num_threads(threads)

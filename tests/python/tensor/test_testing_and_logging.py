@@ -104,5 +104,5 @@ from spiraltorch.utils.tensorboard import SummaryWriter
 with SummaryWriter(sys.argv[1]) as writer:
     writer.add_scalar("the loss", 0.5)
 """
-    subprocess.run([sys.executable, "-c", program, tmp_path], check=True, timeout=120)
+    subprocess.run([sys.executable, "-c", program, tmp_path], check=True, timeout=900)
     assert b"the loss" in next(tmp_path.glob("events*")).read_bytes()

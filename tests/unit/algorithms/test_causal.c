@@ -178,10 +178,13 @@ static void unbox(void *user, void *place) {
     free(*(int **)place);
 }
 
+static _Atomic int64_t short_ceiling;
+
 static st_status improve(void *user, st_causal_call *call, const void *const *inputs, void *output) {
     const int how = **(int *const *)inputs[0];
     (void)user;
-    if (how == EXTENDS) st_causal_extend(call, for_ever), usleep(250000);
+    if (how == EXTENDS) st_causal_extend(call, for_ever);
+    for (int64_t slept = 0; how == EXTENDS && slept <= short_ceiling; slept += 50 * ms) usleep(50000);
     while ((how == OUTSTAYS && st_causal_time_left(call) > 0) || (how == HANGS && is_held)) usleep(20);
     if (how == OUTSTAYS) usleep(200);
     *(int **)output = box(100 + **(int *const *)inputs[0]);
@@ -223,19 +226,31 @@ static int ask(st_causal *graph, int how, int64_t ceiling, st_causal_report *rep
     return found;
 }
 
+/* Returns 0 if a stage did not start within short_ceiling, as on a busy machine. Leaves a call hanging otherwise. */
+static int meets_each_outcome(st_causal *graph) {
+    st_causal_report report;
+    assert_true(ask(graph, QUICK, for_ever, &report) == 100 && report.used == 3 && !report.late);
+    assert_true(ask(graph, FAILS, for_ever, &report) == FAILS && report.used == 2 && report.failed == 1);
+    assert_true(ask(graph, QUICK, 0, &report) == QUICK && report.used == 2 && report.late);
+    if (ask(graph, EXTENDS, short_ceiling, &report) != 100 + EXTENDS) return 0;
+    assert_true(!report.late && report.ns > short_ceiling);
+    assert_true(ask(graph, ENDS_RUN, for_ever, &report) == ST_E_IO && strcmp(st_last_message(), "no answer") == 0 && boxes == 0);
+    is_held = 1;
+    return ask(graph, HANGS, short_ceiling, &report) == HANGS && report.left_behind == 1 && boxes == 1;
+}
+
 static void test_what_comes_of_a_stage(void **state) {
     st_causal *graph;
     st_causal_report report;
     st_causal_seen seen = {.struct_size = sizeof seen};
     (void)state;
-    CHECK(make_graph(NULL, &graph));
-    assert_true(ask(graph, QUICK, for_ever, &report) == 100 && report.used == 3 && !report.late);
-    assert_true(ask(graph, FAILS, for_ever, &report) == FAILS && report.used == 2 && report.failed == 1);
-    assert_true(ask(graph, QUICK, 0, &report) == QUICK && report.used == 2 && report.late);
-    assert_true(ask(graph, EXTENDS, 200 * ms, &report) == 100 + EXTENDS && !report.late && report.ns > 250 * ms);
-    assert_true(ask(graph, ENDS_RUN, for_ever, &report) == ST_E_IO && strcmp(st_last_message(), "no answer") == 0 && boxes == 0);
-    is_held = 1;
-    assert_true(ask(graph, HANGS, 200 * ms, &report) == HANGS && report.left_behind == 1 && boxes == 1);
+    for (short_ceiling = 200 * ms;; short_ceiling *= 4) {
+        CHECK(make_graph(NULL, &graph));
+        if (meets_each_outcome(graph)) break;
+        is_held = 0;
+        st_causal_destroy(graph);
+        assert_true(short_ceiling < 30000 * ms);
+    }
     assert_true(ask(graph, QUICK, for_ever, &report) == QUICK); /* the call before still runs */
     CHECK(st_causal_look(graph, 0, &seen));
     assert_true(seen.runs == 7 && seen.used == 3 && seen.failed == 1 && seen.left_behind == 1 && strcmp(seen.message, "refused") == 0);

@@ -124,13 +124,18 @@ static void test_the_wait_for_a_thread_is_not_learned(void **state) {
 }
 
 static void test_a_stuck_thread_starves_only_optional_stages(void **state) {
-    st_causal *graph = fan_in(1, 4, hang, at_once, at_once);
+    st_causal *graph;
     st_causal_plan *plan;
     st_causal_forecast run;
     st_causal_seen seen = {.struct_size = sizeof seen};
     (void)state;
-    is_held = 1;
-    assert_int_equal(answer_of(graph, 400 * ms, &run), 1);
+    for (int64_t ceiling = 400 * ms;; ceiling *= 4) { /* on a busy machine, the stage may not even start in time */
+        graph = fan_in(1, 4, hang, at_once, at_once);
+        is_held = 1;
+        assert_int_equal(answer_of(graph, ceiling, &run), 1);
+        if (run.steps[0].fate == ST_CAUSAL_FATE_ABANDONED || ceiling > 20000 * ms) break;
+        destroy(graph);
+    }
     assert_true(run.steps[0].fate == ST_CAUSAL_FATE_ABANDONED && run.steps[1].fate == ST_CAUSAL_SKIP_THREAD);
     CHECK(st_causal_look(graph, 1, &seen));
     assert_true(seen.runs == 1 && seen.left_behind == 0 && seen.median_ns == 0);

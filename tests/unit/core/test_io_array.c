@@ -447,7 +447,7 @@ static void close_while_waiting(void **state) {
     (void)state;
     enum { bytes = 2 << 20 };
     unsigned char *data = pattern(bytes + 10);
-    alarm(60);
+    alarm(900);
     for (int blocks = 0; blocks <= 2; blocks++) {
         st_test_pipe test;
         st_array_reader *reader = NULL;

@@ -101,7 +101,7 @@ static void meet(void *argument, int64_t item, int32_t worker) {
     (void)worker;
     struct timespec limit;
     clock_gettime(CLOCK_REALTIME, &limit);
-    limit.tv_sec += 20;
+    limit.tv_sec += 900;
     pthread_mutex_lock(&meeting->mutex);
     if (++meeting->present == meeting->expected) {
         meeting->met = 1;
@@ -234,7 +234,7 @@ static void hold_first_item(void *argument, int64_t item, int32_t worker) {
         atomic_fetch_add(&held->others, 1);
         return;
     }
-    const int64_t limit = clock_ns(CLOCK_MONOTONIC) + (int64_t)20 * 1000000000;
+    const int64_t limit = clock_ns(CLOCK_MONOTONIC) + (int64_t)900 * 1000000000;
     while (atomic_load(&held->others) < held->ledger.items - 1) {
         wait_ns(100000);
         if (clock_ns(CLOCK_MONOTONIC) > limit) {

@@ -158,7 +158,7 @@ static void run_apart(int (*run)(int file)) {
     const pid_t child = fork();
     int status = 1;
     if (child == 0) {
-        alarm(20);
+        alarm(900);
         _exit(run(file));
     }
     assert_int_equal(waitpid(child, &status, 0), child);

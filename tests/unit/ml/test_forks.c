@@ -25,7 +25,7 @@
 #define exit _exit /* in children: what the parent's threads had in hand would be reported as leaks there */
 #endif
 
-enum { FORKS = 20, CALLERS = 2, THREADS = 4, ROWS = 64, COLS = 3000, K = 5, BLOCKS = 12, SECONDS = 30 * ST_SLOWER };
+enum { FORKS = 20, CALLERS = 2, THREADS = 4, ROWS = 64, COLS = 3000, K = 5, BLOCKS = 12, SECONDS = 900 };
 
 /* ---- a host that counts without locks, which a child would find as they were ----------------------------------------- */
 

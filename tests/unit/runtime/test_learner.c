@@ -92,7 +92,7 @@ static void call(st_learner *learner, machine *here) {
 
 /* Calls until the learner's thread has found challengers; they are then known. */
 static const st_contest *open_contest(st_learner *learner, machine *here) {
-    for (int i = 0; i < 100000; i++) {
+    for (int i = 0; i < 10000000; i++) {
         call(learner, here);
         const st_contest *found = NULL;
         pthread_mutex_lock(&learner->mutex);
@@ -221,6 +221,7 @@ static void requests_in_turns(void **state) {
     }
     for (int i = 0; i < 40000; i++) {
         call(context->learner, &here[i % KINDS]);
+        if (i == 200) wait_for_thread(context->learner); /* by now each contest is being opened */
         if (i % 200 == 0) usleep(500);
     }
     for (int i = 0; i < KINDS; i++) assert_true(here[i].taking_part > 20);

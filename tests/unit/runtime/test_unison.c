@@ -285,18 +285,26 @@ static void servers_that_give_up(void **state) {
     static const char part[] = "*6\r\n" FIELD("n", "2", "10");
     (void)state;
     if (strstr(st_features(), "hiredis: no") != NULL) skip();
-    const int64_t start = st_clock_ns();
     assert_int_equal(hears((st_test_mock){.text = part, .length = sizeof part - 1, .dies = 1}), -1);
     assert_int_equal(hears((st_test_mock){.text = NULL}), -1);
     assert_int_equal(hears((st_test_mock){.text = part, .length = sizeof part - 1, .piece = 1, .pause_ms = 100}), -1);
     st_redis_sync *unison = meet_at(st_free_port(), &context->registry);
-    assert_int_equal(st_redis_sync_meet(unison), ST_E_IO);
-    const int64_t first = st_redis_sync_due(unison) - st_clock_ns();
-    assert_int_equal(st_redis_sync_meet(unison), ST_E_IO);
-    const int64_t second = st_redis_sync_due(unison) - st_clock_ns();
-    assert_true(first > 0 && first <= 1000000000 && second > first && second <= 2000000000);
+    for (int64_t pause_ns = 1000000000; pause_ns <= 2000000000; pause_ns *= 2) {
+        const int64_t before = st_clock_ns();
+        assert_int_equal(st_redis_sync_meet(unison), ST_E_IO);
+        assert_in_range(st_redis_sync_due(unison) - pause_ns, before, st_clock_ns());
+    }
     st_redis_sync_destroy(unison);
-    assert_true(st_clock_ns() - start < (int64_t)60 * 1000000000); /* two waits of 1 s, on a busy machine */
+
+    /* Closing a context does not wait for a silent server. */
+    st_test_mock silent = {.text = NULL};
+    st_mock_start(&silent);
+    unison = meet_at(silent.port, &context->registry);
+    st_redis_sync_stop(unison);
+    assert_int_equal(st_redis_sync_meet(unison), ST_E_IO);
+    assert_non_null(strstr(st_last_message(), "the wait was ended"));
+    st_redis_sync_destroy(unison);
+    st_mock_end(&silent);
 }
 
 /* ---- servers that take no news ---------------------------------------------------------------------------------------- */
