@@ -99,8 +99,8 @@ ST_API void st_tuner_destroy(st_tuner *tuner);
 /*
  * Races the candidates for a cell against the fallback, the plan that is made without rules and without a table; each answer is compared
  * with that plan's bit for bit, and that with a plain sort's where the cell is small or two differ. On a GPU, it is always
- * compared with the CPU's. Every verified run has st_set_buffer_poisoning on. Transforms (ST_FFT) are compared
- * within their rounding errors, and the fallback's with the definition. *finding is for st_survey_record; its n is 0 where the race was
+ * compared with the CPU's. Verified runs have st_set_buffer_poisoning on. Transforms (ST_FFT) are compared within their rounding errors,
+ * and the fallback's with the definition. *finding is for st_survey_record; its n is 0 where the race was
  * stopped (*stopped 1), where the cell was left out, or where the fallback is wrong or cannot run. Cells with the same
  * rows, cols and dtype share their data: measure them one after the other. ST_E_ARGUMENT; ST_E_MEMORY; ST_E_DEVICE.
  *

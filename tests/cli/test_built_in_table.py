@@ -31,6 +31,7 @@ int main(int argc, char **argv) { /* cpu|gpu KIND DTYPE COLS K THREADS HEURISTIC
     uint64_t length;
     st_rank_request_init(&request, strcmp(argv[2], "topk") == 0 ? ST_TOPK : ST_BOTTOMK, 1024, atoi(argv[4]), atoi(argv[5]));
     request.dtype = st_dtype_from_name(argv[3]);
+    if (getenv("UNSORTED") != NULL) request.order = ST_UNSORTED;
     if (st_context_create(&options, &context) != ST_OK) return 1;
     if (st_plan_explain(context, &request, is_gpu ? NULL : "cpu", is_gpu ? &caps : NULL, 1, text, sizeof text, &length) != ST_OK) return 1;
     st_context_destroy(context);
@@ -93,6 +94,11 @@ def test_an_entry_that_names_its_backend(explain):
         assert mk != 3 or table["score"] == pytest.approx(0.25 + 0.1)  # its gain and the table weight
     for other in (("cpu", "topk", "f64"), ("cpu", "bottomk", "f32"), ("gpu", "bottomk", "f64")):
         assert explain(*other, 500, 10)[1] is None
+
+
+def test_only_unmeasured_entries_apply_to_unsorted_calls(explain):
+    assert explain("cpu", "bottomk", "f64", 500, 10, UNSORTED="1")[1] is None
+    assert explain("cpu", "bottomk", "f32", 2000, 10, UNSORTED="1")[1] is not None
 
 
 def test_the_limits_of_an_entry(explain):

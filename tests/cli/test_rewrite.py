@@ -45,6 +45,7 @@ def test_a_log_becomes_rules_that_plans_follow(tmp_path, home):
     assert "written: soft(mk, 2, " in done.out and "1 line" in done.err
     plan = answer(*PLAN, env=home)
     assert (plan["choice"]["mk"], plan["choice"]["mkd"]) == (2, 4)
+    assert answer(*PLAN, "--unsorted", env=home)["choice"]["mk"] == 0  # the trials were of sorted calls
     (rule,) = answer("rewrite", env=home)["rules"]
     assert (rule["line"], rule["kind"], rule["rows_min"], rule["rows_max"], rule["undone"]) == (2, "topk", 5, 8, 0)
     assert run("kdsl", "check", tmp_path / "heur.kdsl", env=home, check=0).err == ""

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from cli_program import PROGRAM, SANITIZER, error, run
+from cli_program import PROGRAM, SANITIZER, answer, error, run
 from patience import with_growing_patience
 
 SMALL = ["tune", "--shapes", "1x300,8x1000", "-k", "1,20", "--dtypes", "f32", "--kinds", "topk,midk", "--threads", "1",
@@ -78,6 +78,16 @@ def test_a_long_run_claims_no_gain_that_it_does_not_show(tmp_path, home):
     said = tune(tmp_path, home, "tune", "--shapes", shapes, "-k", 1, "--dtypes", "f32", "--kinds", "topk", "--threads", 1).out.splitlines()
     has_gain = any(" stays" not in row and "no clear gain" not in row for row in said[-10:])
     assert said[-12] == ("the 10 of 11 grid points with the largest gains:" if has_gain else "10 of 11 grid points, none with a clear gain:")
+
+
+def test_unsorted_calls_keep_their_plan(tmp_path, home):
+    if "jansson: no" in run("version", check=0).out:
+        pytest.skip("installing needs Jansson")
+    plan = ["plan", "--kind", "topk", "--rows", 16, "--cols", 512, "-k", 512, "--dtype", "f64", "--threads", 1]
+    before = answer(*plan, "--unsorted", env=home)
+    tune(tmp_path, home, "tune", "--shapes", "16x512", "-k", 512, "--dtypes", "f64", "--kinds", "topk", "--threads", 1, "--install")
+    after = answer(*plan, "--unsorted", env=home)
+    assert (after["source"], after["choice"]) == ("fallback", before["choice"]) and answer(*plan, env=home)["source"] == "table"
 
 
 def test_who_cannot_install_learns_it_first(tmp_path):

@@ -179,7 +179,8 @@ static st_contest *call(const st_plan *plan) {
     assert_int_equal(st_execute_rank(context, plan, &buffers), ST_OK);
     pthread_mutex_lock(&context->learner->mutex);
     for (st_contest *contest = context->learner->contests; contest < context->learner->contests + ST_CONTESTS; contest++)
-        if (contest->state >= ST_CONTEST_ON && contest->plan.request.cols == plan->request.cols && contest->plan.request.k == plan->request.k)
+        if (contest->state >= ST_CONTEST_ON && contest->plan.request.cols == plan->request.cols &&
+            contest->plan.request.k == plan->request.k)
             return contest;
     return NULL;
 }
