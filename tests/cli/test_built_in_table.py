@@ -58,8 +58,8 @@ def build(folder, old=False):
                     "-o", folder / "explain"], check=True, timeout=900)
 
     def explain(*request, threads=1, heuristics=0, **variables):
-        done = subprocess.run([folder / "explain", *map(str, (*request, threads, heuristics))], capture_output=True, check=True, timeout=900,
-                              env={**os.environ, "SPIRALTORCH_HOME": str(folder / "none"), **variables})
+        done = subprocess.run([folder / "explain", *map(str, (*request, threads, heuristics))], capture_output=True, check=True,
+                              timeout=900, env={**os.environ, "SPIRALTORCH_HOME": str(folder / "none"), **variables})
         plan = json.loads(done.stdout)
         return plan, next((source for source in plan["sources"] if source["name"] == "table"), None)
 

@@ -37,7 +37,8 @@ st_status st_gpu_memory_create(void *argument, uint64_t bytes, void **memory) {
         return st_fail(ST_E_MEMORY, "%s", reason);
     }
     if (status != ST_OK) return status;
-    if (st_is_poisoning()) status = st_poison_buffer(&self->host, self->calls->upload, self->device, made.buffer, made.bytes, ST_POISON_WORD);
+    if (st_is_poisoning())
+        status = st_poison_buffer(&self->host, self->calls->upload, self->device, made.buffer, made.bytes, ST_POISON_WORD);
     if (status == ST_OK) status = st_gpu_memory_keep(self, made, memory);
     if (status != ST_OK) self->calls->free(self->device, made.buffer);
     return status;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Rules out a hardware GPU without starting a driver. Listing devices would load Mesa's software driver, which is large and prints errors."""
+"""Rules out a hardware GPU without starting a driver. Listing devices would load Mesa's software driver, which prints errors."""
 
 from __future__ import annotations
 
