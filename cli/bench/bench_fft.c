@@ -259,7 +259,7 @@ static int run_poisoned(const transforms *run, const st_bench_contender *contend
     const size_t bytes = run->numbers * (size_t)st_dtype_size(run->point->dtype);
     const int is_on_device = !contender->peer && run->output_there;
     memset(run->output, 0xff, bytes);
-    memset(run->workspace, 0xff, (size_t)run->workspace_bytes);
+    if (run->workspace) memset(run->workspace, 0xff, (size_t)run->workspace_bytes);
     if (is_on_device && st_memory_upload(run->output_there, 0, run->output, bytes) != ST_OK) return 0;
     st_set_buffer_poisoning(1);
     const double ns = time_of(run, contender, 1);
