@@ -47,7 +47,7 @@ set(struct_flags -mmemset-strategy=vector_loop:512:noalign,libcall:-1:noalign -m
 check_c_compiler_flag("${struct_flags}" ST_C_HAS_STRUCT_STRATEGIES)
 if(ST_C_HAS_STRUCT_STRATEGIES)
     set(call_sources ${library_sources})
-    list(FILTER call_sources INCLUDE REGEX "/src/(runtime/engine|core/rank|ml/select_ops)/|/backends/cpu/([a-z]+/)?(run_[a-z]+|select)\\.c$")
+    list(FILTER call_sources INCLUDE REGEX "/src/(runtime/engine|core/rank|ml/select_ops)/|/backends/cpu/([a-z]+/)?(run_[a-z]+|select|band_plan|row_band)\\.c$")
     set_property(SOURCE ${call_sources} APPEND PROPERTY COMPILE_OPTIONS ${struct_flags})
 endif()
 

@@ -25,7 +25,8 @@ st_add_arm(cortex-a72 kernel batch_kernels)    # batch_kernels_simd128.c
 st_add_arm(cortex-a72 kernel word_sort)        # narrow_sorter_simd128.c
 st_add_arm(cortex-a72 kernel run_statistics)   # multiselect_*_simd128.c
 st_add_arm(cortex-a72 kernel run_rank)         # argmax_simd128.c, entry_sort_simd128.c
-st_add_arm(cortex-a72 kernel long_argmax)      # its streams
+st_add_arm(cortex-a72 kernel rank_axis)        # strided_kernels_simd128.c
+st_add_arm(cortex-a72 kernel long_argmax)      # the streams of argmax_simd128.c
 st_add_arm(cortex-a72 kernel quantile_kernels) # quantile_kernels_simd128.c
 st_add_arm(cortex-a72 unit rolling)            # these, on windows
 st_add_arm(cortex-a72 kernel weight_kernels)   # weight_kernels_simd128.c

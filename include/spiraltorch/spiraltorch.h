@@ -56,6 +56,7 @@
 #include "quantile.h"
 #include "quantile_stream.h"
 #include "rank.h"
+#include "rank_axis.h"
 #include "rankdata.h"
 #include "ranking_loss.h"
 #include "recording.h"

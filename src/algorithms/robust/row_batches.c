@@ -101,7 +101,7 @@ static st_status run_matrix_batch(const schedule *plan, st_row_batch batch, size
         void *packed = st_row_scratch(&batch, ST_SLOT_INPUT, set->rows * set->cols, batch.size);
         if (packed == NULL) return ST_E_MEMORY;
         const st_quantile_kernels *kernels = st_quantile_kernels_for(job->resources->isa);
-        kernels->transpose[st_size_class(batch.size)](set->input, set->col_stride, set->cols, set->rows, packed, set->cols);
+        kernels->transpose[st_size_class(batch.size)](set->input, set->col_stride, set->cols, set->rows, packed, (ptrdiff_t)set->cols);
         *set = (st_row_set){packed, set->rows, set->cols, (ptrdiff_t)set->cols, 1, NULL};
     }
     return job->run(&batch);

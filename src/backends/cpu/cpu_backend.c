@@ -54,6 +54,10 @@ static void cpu_describe(void *self, const st_rank_request *request, const st_ch
         st_transform_describe(request, choice, isa, name);
         return;
     }
+    if (ST_HAS_BANDS && st_band_method_of(request, choice, (size_t)request->rows, 0) == ST_BANDS_BY_BLOCKS) {
+        snprintf(name, 64, "cpu/%s/blocks", st_isa_name(isa));
+        return;
+    }
     const char *kernel = st_cpu_uses_argmax(request, choice) ? "argmax" : st_cpu_family_name(st_cpu_family_of(choice));
     snprintf(name, 64, "cpu/%s/%s%s", st_isa_name(isa), kernel,
              st_cpu_pieces(request, choice) > 1 || st_cpu_searches_by_keys(request, choice) ? "-split" : "");
@@ -134,6 +138,12 @@ st_scanner st_cpu_scanner(const st_backend *backend) {
     return (st_scanner){cpu->table.collect_carried, cpu->table.find_nan, cpu->table.histogram};
 }
 
+st_status st_cpu_rank_bands(const st_backend *backend, const st_band_plan *plan, const st_rank_buffers *buffers,
+                            const st_backend_services *services) {
+    const struct cpu *cpu = backend->self;
+    return st_cpu_run_bands(&cpu->table, plan, buffers, services->pool);
+}
+
 st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, const void *input,
                                   const int64_t *ranks, void *values, const st_backend_services *services) {
     const struct cpu *cpu = backend->self;
@@ -150,12 +160,12 @@ st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *re
                             const st_rank_buffers *buffers, const st_backend_services *services) {
     enum { ALIGNMENT = 64 };
     const struct cpu *cpu = backend->self;
-    const size_t wanted = st_cpu_run_bytes(request, choice), bytes = wanted > SIZE_MAX - ALIGNMENT ? SIZE_MAX : wanted + ALIGNMENT;
+    const size_t wanted = st_cpu_in_place_bytes(request, choice), bytes = wanted > SIZE_MAX - ALIGNMENT ? SIZE_MAX : wanted + ALIGNMENT;
     char *scratch = bytes == SIZE_MAX ? NULL : st_allocate(services->host, bytes);
     if (scratch == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes of scratch; use fewer threads", bytes);
     st_rank_buffers with_scratch = *buffers;
     with_scratch.workspace = scratch + (ALIGNMENT - (uintptr_t)scratch % ALIGNMENT) % ALIGNMENT;
-    const st_status status = st_cpu_run_groups(&cpu->table, request, choice, groups, &with_scratch, services);
+    const st_status status = st_cpu_run_in_place(&cpu->table, request, choice, groups, &with_scratch, services->pool);
     st_release(services->host, scratch, bytes);
     return status;
 }

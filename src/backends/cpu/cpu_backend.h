@@ -4,6 +4,7 @@
 #define ST_CPU_BACKEND_H
 
 #include "cpu/group_rows.h"
+#include "cpu/strided/band_plan.h"
 #include "base/processor.h"
 #include "base/pool.h"
 #include "rank/quantile_points.h"
@@ -19,6 +20,10 @@ void st_cpu_fallback(const st_rank_request *request, const st_device_caps *caps,
 
 /* This backend's kernels for streams and counting passes over a dtype. */
 st_scanner st_cpu_scanner(const st_backend *backend);
+
+/* st_cpu_run_bands (run.h) with this backend's kernels. */
+st_status st_cpu_rank_bands(const st_backend *backend, const st_band_plan *plan, const st_rank_buffers *buffers,
+                            const st_backend_services *services);
 
 /* The values at the ranks of a checked request with at least one row, column and rank. ST_E_NAN, ST_E_MEMORY. */
 st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, const void *input,

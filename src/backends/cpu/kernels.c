@@ -8,6 +8,7 @@
 #include "cpu/sort/narrow_sorter.h"
 #include "cpu/quantiles/multiselect.h"
 #include "cpu/quantiles/quantile_kernels.h"
+#include "cpu/strided/strided_kernels.h"
 
 void st_cpu_kernels_fill(uint32_t isas, st_cpu_kernels *kernels) {
     const st_isa isa = st_processor_best(&(st_processor){.isas = isas});
@@ -40,4 +41,8 @@ const st_entry_sorter *st_entry_sorter_of(const st_cpu_row *row) {
 const st_quantile_kernels *st_quantile_kernels_for(st_isa isa) {
     return ST_FOR_ISA(isa, &st_quantile_kernels_portable, &st_quantile_kernels_simd128, &st_quantile_kernels_avx2,
                       &st_quantile_kernels_avx512);
+}
+
+const st_strided_kernels *st_strided_kernels_for(st_isa isa) {
+    return ST_FOR_ISA(isa, &st_strided_kernels_portable, &st_strided_kernels_simd128, &st_strided_kernels_avx2, &st_strided_kernels_avx512);
 }

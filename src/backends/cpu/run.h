@@ -3,9 +3,11 @@
 #ifndef ST_CPU_RUN_H
 #define ST_CPU_RUN_H
 
+#include "base/pool.h"
 #include "cpu/group_rows.h"
 #include "cpu/kernels.h"
 #include "cpu/select.h"
+#include "cpu/strided/band_plan.h"
 #include "rank/window.h"
 #include "cpu/quantiles/multiselect.h"
 #include "rank/quantile_points.h"
@@ -22,7 +24,7 @@ int st_cpu_searches_by_keys(const st_rank_request *request, const st_choice *cho
 /* The kernels of topk/batch.h and topk/tiny_rows.h, which rank many rows of one length at once. */
 typedef enum st_batching { ST_UNBATCHED, ST_BATCH_TINY, ST_BATCH_SHORT, ST_BATCH_BLOCKS, ST_BATCH_THRESHOLD } st_batching;
 
-/* The one that a family takes for a request's rows, with vectors of so many lanes: fewer than 4 for the portable kernels. */
+/* The one that a family takes for contiguous rows, with vectors of so many lanes: fewer than 4 for the portable kernels. */
 st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family, size_t lanes);
 
 /* Whether a single contiguous row is ranked faster by the kernel for batches of short rows than by `lanes`. */
@@ -35,9 +37,16 @@ size_t st_cpu_run_bytes(const st_rank_request *request, const st_choice *choice)
 st_status st_cpu_run(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice,
                      const st_rank_buffers *buffers, const st_backend_services *services);
 
-/* The same for groups: the request's rows, of as many columns at most as the longest of them that is not passed over. Nothing is split. */
-st_status st_cpu_run_groups(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice,
-                            const st_group_rows *groups, const st_rank_buffers *buffers, const st_backend_services *services);
+/* Its two parts. The first runs a plan for bands, in a workspace of that plan's size. */
+st_status st_cpu_run_bands(const st_cpu_kernels *table, const st_band_plan *plan, const st_rank_buffers *buffers, st_pool *pool);
+
+/*
+ * The second reads the rows in place, and needs st_cpu_in_place_bytes. Unless NULL, the groups are the request's rows: its columns are at
+ * least those of the longest one that is not skipped, and the Choice splits none.
+ */
+st_status st_cpu_run_in_place(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice,
+                              const st_group_rows *groups, const st_rank_buffers *buffers, st_pool *pool);
+size_t st_cpu_in_place_bytes(const st_rank_request *request, const st_choice *choice);
 
 /* Quantiles of groups, by checked requests. `points` has them sorted, without room for the points. ST_E_MEMORY. */
 st_status st_cpu_run_group_quantiles(const st_cpu_kernels *table, const st_pickers *pickers, const st_quantile_request *request,

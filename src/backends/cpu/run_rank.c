@@ -445,7 +445,7 @@ static void settle_ways(struct job *job) {
     const int are_alike = job->buffers->lengths == NULL && job->buffers->row_list == NULL && job->groups == NULL;
     if (job->room.splits) return;
     const st_batching batching = st_cpu_batching(job->request, job->shape.family, job->kernels->batch != NULL ? job->kernels->batch->lanes : 1);
-    if (are_alike) job->batching = batching;
+    if (are_alike && job->request->col_stride == 1) job->batching = batching;
     /* For rows that cannot share a register, or are handed back: a network is no way to rank one. */
     if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) job->shape = st_cpu_one_row(job->room.hi);
 }
@@ -508,8 +508,8 @@ static int32_t share_out(struct job *job) {
     return is_little ? 1 : job->room.workers;
 }
 
-static st_status run(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,
-                     const st_rank_buffers *buffers, const st_backend_services *services) {
+st_status st_cpu_run_in_place(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice,
+                              const st_group_rows *groups, const st_rank_buffers *buffers, st_pool *pool) {
     const size_t cols = (size_t)request->cols;
     const st_window whole = st_window_of(request, cols);
     struct job job = {
@@ -522,7 +522,7 @@ static st_status run(const st_cpu_kernels *table, const st_rank_request *request
     if (job.width == 0 || buffers->row_list_count == 0) return ST_OK;
     const int by_argmax = buffers->lengths == NULL && buffers->row_list == NULL && groups == NULL && st_cpu_uses_argmax(request, choice);
     if (by_argmax && request->nan_rule != ST_NAN_ERROR)
-        return st_cpu_run_argmax(job.kernels->isa, request, choice, buffers, services->pool);
+        return st_cpu_run_argmax(job.kernels->isa, request, choice, buffers, pool);
     job.trace = groups == NULL ? st_current_trace() : NULL;
     if (buffers->row_list_count == 1 && groups == NULL && request->nan_rule != ST_NAN_ERROR && !st_two_passes(request, choice)) {
         job.room.wide = st_cpu_is_wide(request);
@@ -535,29 +535,19 @@ static st_status run(const st_cpu_kernels *table, const st_rank_request *request
     settle_ways(&job);
     const int32_t workers = share_out(&job);
     if (request->nan_rule == ST_NAN_ERROR) {
-        const st_status status = st_cpu_refuse_nan(&job, services->pool, workers);
+        const st_status status = st_cpu_refuse_nan(&job, pool, workers);
         if (status != ST_OK) return status;
-        if (by_argmax) return st_cpu_run_argmax(job.kernels->isa, request, choice, buffers, services->pool);
+        if (by_argmax) return st_cpu_run_argmax(job.kernels->isa, request, choice, buffers, pool);
     }
     if (!job.room.splits && job.batching == ST_UNBATCHED && buffers->lengths == NULL && groups == NULL)
         job.selection = prepare_row(&job, 0, &job.row);
     for (int32_t worker = 0; worker < job.room.workers && !job.room.by_keys; worker++) *history_of(&job, worker) = (st_row_history){0};
     int goes_on = 1;
     if (!job.room.splits)
-        goes_on = st_pool_run_stoppable(services->pool, workers, job.items, rank_rows, &job);
+        goes_on = st_pool_run_stoppable(pool, workers, job.items, rank_rows, &job);
     else
         for (int64_t position = 0; position < buffers->row_list_count && goes_on; position++)
-            goes_on = rank_split_row(&job, position, services->pool);
+            goes_on = rank_split_row(&job, position, pool);
     if (job.trace != NULL && !job.room.by_keys) report_all(&job);
     return goes_on ? ST_OK : st_stopped();
-}
-
-st_status st_cpu_run(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice, const st_rank_buffers *buffers,
-                     const st_backend_services *services) {
-    return run(table, request, choice, NULL, buffers, services);
-}
-
-st_status st_cpu_run_groups(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice,
-                            const st_group_rows *groups, const st_rank_buffers *buffers, const st_backend_services *services) {
-    return run(table, request, choice, groups, buffers, services);
 }

@@ -48,7 +48,7 @@ enum { LONGEST_WIDE_BATCH = 16384, LONGEST_WITH_BLOCKS = 1024, FEW_LONG_ROWS = 4
 st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family, size_t lanes) {
     const size_t cols = (size_t)request->cols;
     const st_window window = st_window_of(request, cols);
-    if (request->col_stride != 1 || window.lo == window.hi) return ST_UNBATCHED;
+    if (window.lo == window.hi) return ST_UNBATCHED;
     if (family == ST_CPU_BITONIC && cols >= 2 && cols <= ST_TINY_COLUMNS) return ST_BATCH_TINY;
     if (lanes < ST_MIN_LANES || (window.lo > 0 && window.hi > cols - window.lo)) return ST_UNBATCHED; /* lanes rank from the nearer end alone */
     if (family == ST_CPU_BITONIC) {
@@ -125,7 +125,7 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
     return room;
 }
 
-size_t st_cpu_run_bytes(const st_rank_request *request, const st_choice *choice) {
+size_t st_cpu_in_place_bytes(const st_rank_request *request, const st_choice *choice) {
     const size_t bytes = st_cpu_room_of(request, choice).bytes; /* rows with lengths need these, whatever the kernel */
     const size_t argmax_bytes = st_cpu_uses_argmax(request, choice) ? st_cpu_argmax_bytes(request, choice) : 0;
     return bytes > argmax_bytes ? bytes : argmax_bytes;

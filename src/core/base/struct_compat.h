@@ -58,6 +58,7 @@
 #define ST_LAST_st_race_calls measure
 #define ST_LAST_st_race_options limit_ns
 #define ST_LAST_st_race_result measurements
+#define ST_LAST_st_rank_arrays lengths
 #define ST_LAST_st_rank_buffers workspace_size
 #define ST_LAST_st_ranking_lists rows
 #define ST_LAST_st_rule_fit length

@@ -273,7 +273,7 @@ static st_status check_row_list(const int64_t *list, int64_t count, int64_t rows
     return ST_OK;
 }
 
-static st_status check_lengths(const int64_t *lengths, int64_t rows, int64_t cols) {
+st_status st_lengths_check(const int64_t *lengths, int64_t rows, int64_t cols) {
     for (int64_t i = 0; i < rows; i++)
         if (lengths[i] < 0 || lengths[i] > cols)
             return st_fail(ST_E_ARGUMENT, "lengths[%lld] is %lld but cols is %lld; each length must be in [0, cols]", (long long)i,
@@ -334,7 +334,7 @@ st_status st_buffers_check(const st_rank_request *resolved, const st_rank_buffer
         checked->lengths = buffers->lengths;
         status = check_array("lengths", buffers->lengths, resolved->rows, 8, &pieces[count++]);
         if (status != ST_OK) return status;
-        if ((status = check_lengths(buffers->lengths, resolved->rows, resolved->cols)) != ST_OK) return status;
+        if ((status = st_lengths_check(buffers->lengths, resolved->rows, resolved->cols)) != ST_OK) return status;
     }
     return st_check_apart(pieces, written, count);
 }

@@ -30,6 +30,9 @@ st_status st_planned_request_check(const st_rank_request *request, int32_t most_
  */
 st_status st_buffers_check(const st_rank_request *resolved, const st_rank_buffers *buffers, st_rank_buffers *checked);
 
+/* The part of it that checks each row's length. */
+st_status st_lengths_check(const int64_t *lengths, int64_t rows, int64_t cols);
+
 /* The same for band compaction; and for its request alone, with its bounds. */
 st_status st_band_check(const st_band_request *request, const st_band_buffers *buffers, int32_t most_threads,
                         st_band_request *resolved, st_band_buffers *checked);

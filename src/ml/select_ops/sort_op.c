@@ -8,6 +8,7 @@
 #include "base/fp_env.h"
 #include "primitives/cursor.h"
 #include "select_ops/topk_op.h"
+#include "spiraltorch/rank_axis.h"
 
 static const st_operation sort_operation = {.name = "sort"};
 
@@ -18,23 +19,30 @@ typedef struct rank_windows {
     const int64_t *first_ranks;
 } rank_windows;
 
-/* Selects from the last axis of x into contiguous positions. x is copied only if its rows are not evenly spaced. */
-static void select_rows(st_tape *tape, const st_ndarray *x, st_rank_request *request, int64_t *positions) {
-    st_ndarray starts = *x, copy;
+/* Whether the rows along the last axis are evenly spaced. If so, sets the request's strides. */
+static int is_matrix(const st_tape *tape, const st_ndarray *x, st_rank_request *request) {
+    st_ndarray starts = *x;
     st_cursor rows;
     starts.axes--;
     st_cursor_open(&rows, tape->resources->isa, &starts, starts.axes, starts.shape, 0);
-    if (rows.outer == 0) {
-        request->row_stride = rows.length > 1 ? rows.step / rows.size : request->cols;
-        request->col_stride = x->strides[starts.axes];
-        st_selection_run(tape, "sort", request, x->data, positions);
-        return;
-    }
-    st_strided_contiguous(&copy, st_tape_alloc(tape, "sort", (size_t)(st_strided_count(x) * rows.size)), x->dtype, x->axes, x->shape);
-    if (copy.data == NULL) return;
+    if (rows.outer != 0) return 0;
+    request->row_stride = rows.length > 1 ? rows.step / rows.size : request->cols;
+    request->col_stride = x->strides[starts.axes];
+    return 1;
+}
+
+/* A tape without a context has only the scalar reference, which takes matrices. */
+static void select_from_copy(st_tape *tape, const st_ndarray *x, const st_rank_request *request, const st_ndarray *positions) {
+    const size_t index_bytes = (size_t)st_strided_count(positions) * sizeof(int64_t);
+    char *scratch = st_tape_alloc(tape, "sort", index_bytes + (size_t)(st_strided_count(x) * st_dtype_size(request->dtype)));
+    if (scratch == NULL) return;
+    st_ndarray copy, found;
+    st_strided_contiguous(&found, scratch, ST_I64, positions->axes, positions->shape);
+    st_strided_contiguous(&copy, scratch + index_bytes, x->dtype, x->axes, x->shape);
     st_strided_copy(st_tape_workers(tape), x, &copy);
-    st_selection_run(tape, "sort", request, copy.data, positions);
-    st_tape_free(tape, copy.data);
+    if (st_selection_run(tape, "sort", request, copy.data, (int64_t *)(void *)found.data))
+        st_strided_copy(st_tape_workers(tape), &found, positions);
+    st_tape_free(tape, scratch);
 }
 
 /* Returns 0 if the host has to select (autograd/device/placement.h). */
@@ -60,17 +68,23 @@ static void select_on_host(st_tape *tape, const st_ndarray *x, int32_t descendin
     request.descending = descending;
     request.lo = lo;
     request.hi = lo + positions->shape[x->axes - 1];
-    if (st_is_dense(positions->axes, positions->shape, positions->strides)) {
-        select_rows(tape, x, &request, (int64_t *)(void *)positions->data);
-        return;
+    st_context *context = st_context_of(st_tape_workers(tape));
+    if (st_is_dense(positions->axes, positions->shape, positions->strides) && is_matrix(tape, x, &request)) {
+        st_selection_run(tape, "sort", &request, x->data, (int64_t *)(void *)positions->data);
+    } else if (context == NULL) {
+        select_from_copy(tape, x, &request, positions);
+    } else {
+        const st_rank_arrays arrays = {.struct_size = sizeof arrays,
+                                       .axes = x->axes,
+                                       .axis = x->axes - 1,
+                                       .shape = x->shape,
+                                       .input = x->data,
+                                       .input_strides = x->strides,
+                                       .indices = positions->data,
+                                       .indices_strides = positions->strides};
+        const st_status status = st_rank_axis(context, &request, &arrays);
+        if (status != ST_OK) st_selection_fail(tape, "sort", status);
     }
-    st_ndarray found;
-    int64_t *scratch = st_tape_alloc(tape, "sort", (size_t)st_strided_count(positions) * sizeof *scratch);
-    if (scratch == NULL) return;
-    select_rows(tape, x, &request, scratch);
-    st_strided_contiguous(&found, scratch, ST_I64, positions->axes, positions->shape);
-    if (!st_tape_failed(tape)) st_strided_copy(st_tape_workers(tape), &found, positions);
-    st_tape_free(tape, scratch);
 }
 
 static void find_positions(st_tape *tape, const st_value *x, int32_t axis, const rank_windows *windows, st_value *positions) {

@@ -10,8 +10,7 @@
 #include "rank/request.h"
 #include "spiraltorch/selection.h"
 
-/* Puts the message of a call that failed on the tape. */
-static int note(st_tape *tape, const char *name, st_status status) {
+int st_selection_fail(st_tape *tape, const char *name, st_status status) {
     char message[ST_MESSAGE_BYTES];
     st_message_copy(message);
     st_tape_set_error(tape, name, status, "%s", message);
@@ -35,7 +34,7 @@ int st_selection_ask(const char *name, const st_value *x, const st_rank_request 
     request.cols = request.row_stride = (int64_t)x->tensor.cols;
     request.col_stride = 1;
     const st_status status = st_request_check(&request, st_tape_workers(x->tape)->threads, asked);
-    if (status != ST_OK) return note(x->tape, name, status);
+    if (status != ST_OK) return st_selection_fail(x->tape, name, status);
     *width = st_request_width(asked);
     return 1;
 }
@@ -55,17 +54,17 @@ int st_selection_run(st_tape *tape, const char *name, const st_rank_request *ask
     if (asked->rows == 0 || st_request_width(asked) == 0) return 1;
     if (context == NULL) {
         const st_status status = rank_alone(tape, asked, &buffers);
-        return status == ST_OK || note(tape, name, status);
+        return status == ST_OK || st_selection_fail(tape, name, status);
     }
     st_status status = st_plan_request(context, asked, NULL, NULL, &plan);
     if (status == ST_OK) status = st_rank_workspace(context, &plan, &bytes);
-    if (status != ST_OK) return note(tape, name, status);
+    if (status != ST_OK) return st_selection_fail(tape, name, status);
     buffers.workspace = st_tape_alloc(tape, name, (size_t)bytes);
     buffers.workspace_size = bytes;
     if (buffers.workspace == NULL && bytes > 0) return 0;
     status = st_execute_rank(context, &plan, &buffers);
     st_tape_free(tape, buffers.workspace);
-    return status == ST_OK || note(tape, name, status);
+    return status == ST_OK || st_selection_fail(tape, name, status);
 }
 
 static const st_operation places_operation = {.name = "select"};

@@ -54,11 +54,7 @@ static st_status run(const st_context *context, const st_registered *registered,
     const size_t skip = scratch == NULL ? 0 : (ST_WORKSPACE_ALIGNMENT - (uintptr_t)scratch % ST_WORKSPACE_ALIGNMENT) % ST_WORKSPACE_ALIGNMENT;
     buffers->workspace = scratch == NULL ? NULL : (char *)scratch + skip;
     buffers->workspace_size = bytes - skip;
-    st_trace *const trace = st_current_trace();
-    if (trace != NULL) {
-        trace->rows += buffers->row_list_count;
-        memcpy(trace->kernel, plan->kernel, sizeof trace->kernel);
-    }
+    st_trace_call(plan, buffers->row_list_count);
     char before[ST_MESSAGE_BYTES];
     st_executor_begin(registered, before);
     return st_executor_end(registered, before, registered->backend.run(registered->backend.self, plan, buffers, &services));

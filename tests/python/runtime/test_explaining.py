@@ -44,13 +44,13 @@ def test_rows_in_one_piece_run_as_planned():
     (ROWS[:, ::-1], -1, "backwards", "a view with steps"),
 ])
 def test_strides_have_rows_copied_and_the_advice_ends_it(x, dim, how, cause):
-    found = st.explain(x, 10, dim)
+    found = st.explain(x, 100, dim)
     whole, (advice,) = found.as_dict(), found.advice
-    assert f"lie {how}" in advice and cause in advice and "one thread copies them first" in advice
+    assert f"lie {how}" in advice and cause in advice and "each thread copies a few at a time" in advice
     assert 0 < whole["copy_ns"] < found.predicted_ns and whole["rows"] == 300
     # Of a block of rows in one piece: the kernel that the copy has, too.
     copy = eval(re.search(r"rank a copy.*: (numpy.*\))\.$", advice)[1], {"numpy": numpy, "x": x})
-    after = st.explain(copy, 10)
+    after = st.explain(copy, 100)
     assert after.advice == [] and after.kernel == found.kernel
     ranked = numpy.moveaxis(numpy.asarray(st.topk(x, 10, dim).indices), dim, -1)
     assert numpy.array_equal(ranked, st.topk(copy, 10).indices)
@@ -58,10 +58,10 @@ def test_strides_have_rows_copied_and_the_advice_ends_it(x, dim, how, cause):
 
 def test_strides_that_kernels_read_themselves():
     x = numpy.ascontiguousarray(ROWS.T)
-    assert "without SIMD" in st.explain(x, 10, 0, nan="error").advice[0]
+    assert st.explain(x, 10, 0, nan="error").kernel.endswith("/blocks")
     st.set_num_threads(9)
-    found = st.explain(x, 10, 0)
-    assert "without SIMD" in found.advice[0] and "9 threads" in str(found)
+    found = st.explain(x, 10, 0, run=True)
+    assert found.advice == [] and "9 threads" in str(found) and "/blocks throughout" in str(found)
 
 
 def test_no_row_is_ranked_sooner_than_read():
@@ -73,8 +73,8 @@ def test_no_row_is_ranked_sooner_than_read():
 
 def test_rows_that_no_stride_joins():
     x = numpy.zeros((10, 10, 10, 64), "f4")[:9, :9, :9]
-    assert "81 calls of the engine rank 9 each" in st.explain(x, 3).advice[0]
-    assert st.explain(numpy.ascontiguousarray(x), 3).advice == []
+    found = st.explain(x, 3, run=True)
+    assert found.advice == [] and found.as_dict()["rows"] == found.as_dict()["trace"]["rows"] == 729
 
 
 def test_elements_that_are_copied_first():

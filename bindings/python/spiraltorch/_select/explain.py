@@ -31,10 +31,11 @@ def explanation(x: Any, k: int, dim: int | None, largest: bool, sorted: bool, na
         dim = axis
     found, facts = _engine.explain(x, k, dim, largest, sorted, nan, lengths, None if device == "auto" else device, axis)
     whole = json.loads(found["json"])
-    found["predicted_ns"] *= facts["rows"] / max(facts["block"] or facts["rows_in_call"], 1)
+    found["predicted_ns"] *= facts["rows"] / max(facts["rows_in_call"], 1)
     if found["device"] == "cpu":
         _wait_for_memory(found, facts, whole["threads"])
-    found["predicted_ns"] += facts["copy_ns"]
+    else:
+        found["predicted_ns"] += facts["copy_ns"]
     has_cpu_lengths = lengths is not None and found["device"] == "cpu"
     facts["unbatched_ns"] = facts["unbatched_ns"] / whole["threads"] if has_cpu_lengths else 0
     found["predicted_ns"] = max(found["predicted_ns"], facts["unbatched_ns"])
@@ -91,10 +92,9 @@ def _say_stride(device: str, facts: dict[str, Any]) -> str:
         return "The device loads each one separately, which wastes memory bandwidth."
     if device != "cpu":
         return "They are gathered one by one before the transfer to the device."
-    if facts["block"] == 0:
-        return "They are read one by one, without SIMD, which takes longer than predicted."
-    return ("The fast kernels need contiguous rows, so one thread copies them first: "
-            f"{_time(facts['copy_ns'])} of the predicted time.")
+    if facts["copy_ns"] == 0:
+        return "They are too long to copy, and are read one by one, which takes longer than predicted."
+    return f"The fast kernels need contiguous rows, so each thread copies a few at a time: {_time(facts['copy_ns'])} of the predicted time."
 
 
 def _say_layout(x: Any, dim: int | None, found: dict[str, Any], facts: dict[str, Any]) -> Iterator[str]:
@@ -105,7 +105,7 @@ def _say_layout(x: Any, dim: int | None, found: dict[str, Any], facts: dict[str,
     if facts.get("is_copied"):
         causes.append("x is flattened in C order, but is not contiguous: each call copies it first." if dim is None else
                       "The elements of x are not aligned, as in a field of a record: each call copies them first.")
-    takes_any_stride = "/argmax" in found["kernel"]
+    takes_any_stride = "/argmax" in found["kernel"] or found["kernel"].endswith("/blocks")
     if facts["cols"] > 1 and facts["rows"] > 0 and facts["stride"] != facts["size"] and not takes_any_stride:
         why = "as x is a view with steps, or with its axes swapped" if is_last else f"as dim {dim} is not the last"
         how = "backwards" if facts["stride"] == -facts["size"] else f"{abs(facts['stride'])} bytes apart"

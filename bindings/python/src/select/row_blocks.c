@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/signals.h"
-#include "select/gathering.h"
+#include "select/packing.h"
 
 /* A packed block stays in a cache; longer rows are read where they lie. */
 enum { PACKED_BYTES = 2 << 20, MOST_PACKED_BYTES = 64 << 20 };

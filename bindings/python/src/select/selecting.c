@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * selecting.c - the axes of an array as calls of the engine: as a rule one, for rows in one stride; else one for each step of the
- * axes outside. Results that lie in no rows of their own are staged, and copied to their places.
+ * selecting.c - the axes of an array as calls of the engine. A matrix takes one call, and so does any array on the CPU. A GPU gets one call
+ * for each step of the outer axes, and results that it cannot write are staged.
  */
 #include "select/selecting.h"
 
@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "common/signals.h"
-#include "select/gathering.h"
 
 /*
  * Below this many elements a call is over sooner than another thread could make use of the GIL: handing it over and back was
@@ -102,46 +101,50 @@ st_status st_py_place_nan(int64_t first) {
     return st_backend_fail(ST_E_NAN, text);
 }
 
-static st_status run(st_context *engine, const st_py_selection *selection, const st_py_target *values, const st_py_target *indices,
-                     const st_py_walk *walk, int32_t inner, st_py_recent *recent) {
+/* The request for the rows along one axis of the walk. */
+static inline st_rank_request request_along(const st_py_selection *selection, const st_py_walk *walk, int32_t inner) {
     const st_py_rows *rows = selection->rows;
-    const int64_t size = st_dtype_size(selection->request.dtype);
     st_rank_request request = selection->request;
-    st_plan room;
-    const st_plan *chosen = NULL;
-    request.outputs = (values->data != NULL ? ST_OUT_VALUES : 0) | (indices->data != NULL ? ST_OUT_INDICES : 0);
+    request.outputs = (selection->values.data != NULL ? ST_OUT_VALUES : 0) | (selection->indices.data != NULL ? ST_OUT_INDICES : 0);
     request.cols = rows->cols;
     request.rows = inner < 0 ? 1 : walk->shape[inner];
     request.col_stride = rows->cols > 1 ? rows->col_stride : 1;
     request.row_stride = inner < 0 ? rows->cols : walk->strides[ST_PY_INPUT][inner];
+    return request;
+}
+
+static st_status run(st_context *engine, const st_py_selection *selection, const st_py_target *values, const st_py_target *indices,
+                     const st_py_walk *walk, int32_t inner, st_py_recent *recent) {
+    const st_py_rows *rows = selection->rows;
+    const int64_t size = st_dtype_size(selection->request.dtype);
+    const st_rank_request request = request_along(selection, walk, inner);
+    st_plan room;
+    const st_plan *chosen = NULL;
     if (selection->asked != NULL) {
         *selection->asked = request;
         return ST_OK;
     }
     /* The engine plans and runs at once in less time than it takes to check a plan that it is given. */
     const int is_empty = st_py_rows_count(rows) == 0 || st_py_selection_width(selection) == 0;
-    const int is_at_once = selection->device == NULL && request.col_stride == 1 && !is_empty;
+    const int is_at_once = selection->device == NULL && !is_empty;
     st_status status = is_at_once ? ST_OK : plan(engine, &request, selection->device, recent, &room, &chosen);
     if (status != ST_OK || is_empty) return status;
     st_rank_buffers buffers = {.struct_size = sizeof buffers,
                                .values_stride = inner < 0 ? 0 : walk->strides[ST_PY_VALUES][inner],
                                .indices_stride = inner < 0 ? 0 : walk->strides[ST_PY_INDICES][inner]};
     int64_t at[ST_PY_MOST_DIMS] = {0}, offsets[ST_PY_OPERANDS] = {0};
-    const int gathers = !is_at_once && st_py_gathering_pays(engine, chosen);
     int64_t due = 0;
     do {
         buffers.input = rows->data + offsets[ST_PY_INPUT] * size;
         if (selection->lengths != NULL) buffers.lengths = selection->lengths + offsets[ST_PY_ORDINAL];
         if (values->data != NULL) buffers.values = values->data + offsets[ST_PY_VALUES] * values->size;
         if (indices->data != NULL) buffers.indices = indices->data + offsets[ST_PY_INDICES] * indices->size;
-        status = is_at_once ? st_rank(engine, &request, &buffers)
-                 : gathers  ? st_py_execute_gathered(engine, &request, &buffers)
-                            : st_execute_rank(engine, chosen, &buffers);
+        status = is_at_once ? st_rank(engine, &request, &buffers) : st_execute_rank(engine, chosen, &buffers);
     } while (status == ST_OK && st_py_walk_next(walk, inner, at, offsets) && (status = st_py_go_on(&due)) == ST_OK);
     return status == ST_E_NAN ? st_py_place_nan(offsets[ST_PY_ORDINAL]) : status;
 }
 
-st_status st_py_select(st_context *engine, const st_py_selection *selection, st_py_recent *recent) {
+static st_status run_staged(st_context *engine, const st_py_selection *selection, st_py_recent *recent) {
     const st_py_rows *rows = selection->rows;
     const int64_t width = st_py_selection_width(selection);
     const st_py_target *asked[] = {&selection->values, &selection->indices}, *used[] = {asked[0], asked[1]};
@@ -166,6 +169,53 @@ st_status st_py_select(st_context *engine, const st_py_selection *selection, st_
     for (int i = 0; i < 2; i++)
         if (stages[i].memory != NULL) close_stage(rows, width, asked[i], &stages[i], status == ST_OK && selection->asked == NULL);
     return status;
+}
+
+/* Runs all rows in one call. The selection's axis follows those of the walk. */
+static st_status run_along_axis(st_context *engine, const st_py_selection *selection, st_rank_request request, st_py_walk walk) {
+    const int32_t axis = walk.dims;
+    if (selection->asked != NULL) { /* the engine's rows follow the smallest stride */
+        int32_t nearest = walk.dims - 1;
+        for (int32_t i = 0; i < walk.dims; i++)
+            if (llabs(walk.strides[ST_PY_INPUT][i]) < llabs(walk.strides[ST_PY_INPUT][nearest])) nearest = i;
+        *selection->asked = request_along(selection, &walk, nearest);
+        return ST_OK;
+    }
+    walk.shape[axis] = request.cols;
+    walk.strides[ST_PY_INPUT][axis] = request.col_stride;
+    walk.strides[ST_PY_VALUES][axis] = selection->values.rank_stride;
+    walk.strides[ST_PY_INDICES][axis] = selection->indices.rank_stride;
+    const st_rank_arrays arrays = {.struct_size = sizeof arrays,
+                                   .axes = axis + 1,
+                                   .axis = axis,
+                                   .shape = walk.shape,
+                                   .input = selection->rows->data,
+                                   .input_strides = walk.strides[ST_PY_INPUT],
+                                   .values = selection->values.data,
+                                   .values_strides = walk.strides[ST_PY_VALUES],
+                                   .indices = selection->indices.data,
+                                   .indices_strides = walk.strides[ST_PY_INDICES],
+                                   .lengths = selection->lengths};
+    return st_rank_axis(engine, &request, &arrays);
+}
+
+st_status st_py_select(st_context *engine, const st_py_selection *selection, st_py_recent *recent) {
+    const st_py_target *values = &selection->values, *indices = &selection->indices;
+    const int64_t width = st_py_selection_width(selection);
+    st_py_walk walk;
+    st_py_walk_of(selection->rows, values->strides, indices->strides, &walk);
+    const int32_t inner = inner_axis(&walk, 0);
+    if (walk.dims <= 1 && !is_staged(values, &walk, ST_PY_VALUES, inner, width) && !is_staged(indices, &walk, ST_PY_INDICES, inner, width))
+        return run(engine, selection, values, indices, &walk, inner, recent);
+    const st_rank_request request = request_along(selection, &walk, inner);
+    st_plan room;
+    const st_plan *chosen = NULL;
+    st_status status = plan(engine, &request, selection->device, recent, &room, &chosen);
+    if (status != ST_OK) return status;
+    if (strcmp(chosen->device, "cpu") != 0) return run_staged(engine, selection, recent);
+    status = run_along_axis(engine, selection, request, walk);
+    /* The engine refuses outputs that are interleaved with another array, such as fields of one record. Staging separates them. */
+    return status == ST_E_ARGUMENT ? run_staged(engine, selection, recent) : status;
 }
 
 st_py_context *st_py_selection_enter(st_py_state *state, const st_py_selection *selection, int *is_small) {

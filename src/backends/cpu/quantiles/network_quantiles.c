@@ -282,7 +282,7 @@ static void stage(const st_network *network, const char *input, ptrdiff_t row_st
         /* A row shorter than a piece is read together with the start of the next rows, if they follow without a gap. */
         const int reads_ahead = cols < side && row_stride > 0 && (size_t)row_stride <= cols && following >= side;
         network->all_kernels->transpose[st_size_class(size)](input, row_stride, rows, reads_ahead ? side : cols, network->staged,
-                                                             network->staged_stride >> st_size_class(size));
+                                                             (ptrdiff_t)(network->staged_stride >> st_size_class(size)));
         return;
     }
     for (size_t col = 0; col < cols; col++)

@@ -13,7 +13,7 @@
  * Transposes 16 bytes of as many rows as a vector has lanes. Each 16 bytes of the registers hold one square, and log2(side) perfect
  * shuffles transpose all squares at once. Strides are in bytes.
  */
-INLINE void transpose_squares(size_t size, const char *from, ptrdiff_t from_stride, char *to, size_t to_stride) {
+INLINE void transpose_squares(size_t size, const char *from, ptrdiff_t from_stride, char *to, ptrdiff_t to_stride) {
     const int side = (int)(16 / size);
     vec v[16], zipped[16];
 #pragma GCC unroll 16
@@ -26,7 +26,7 @@ INLINE void transpose_squares(size_t size, const char *from, ptrdiff_t from_stri
         for (int i = 0; i < side; i++) v[i] = zipped[i];
     }
 #pragma GCC unroll 16
-    for (int i = 0; i < side; i++) v_store(to + (size_t)i * to_stride, v[i]);
+    for (int i = 0; i < side; i++) v_store(to + i * to_stride, v[i]);
 }
 
 INLINE void prefetch_bytes(uintptr_t address, size_t bytes) {
@@ -34,16 +34,16 @@ INLINE void prefetch_bytes(uintptr_t address, size_t bytes) {
 }
 
 /* Short rows are too many streams for the hardware to prefetch. Dense ones are requested in memory order, and others row by row. */
-INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size_t rows, size_t cols, char *to, size_t to_stride) {
+INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size_t rows, size_t cols, char *to, ptrdiff_t to_stride) {
     enum { BYTES_AHEAD = 2048, ROWS_AHEAD = 32, MAX_SPARSE_BYTES = 256 };
     const size_t lanes = VECTOR_BYTES / size, side = 16 / size;
     const int is_dense = (size_t)from_stride <= 2 * cols, is_sparse = !is_dense && cols * size <= MAX_SPARSE_BYTES;
     from_stride *= (ptrdiff_t)size;
-    to_stride *= size;
+    to_stride *= (ptrdiff_t)size;
     if (rows < lanes || cols < side) {
         for (size_t col = 0; col < cols; col++)
             for (size_t row = 0; row < rows; row++)
-                memcpy(to + col * to_stride + row * size, from + (ptrdiff_t)row * from_stride + col * size, size);
+                memcpy(to + (ptrdiff_t)col * to_stride + row * size, from + (ptrdiff_t)row * from_stride + col * size, size);
         return;
     }
     for (size_t next_row = 0; next_row < rows; next_row += lanes) { /* the last squares overlap the ones before them */
@@ -53,8 +53,8 @@ INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size
         for (size_t next_col = 0; next_col < cols; next_col += side) {
             const size_t col = next_col + side <= cols ? next_col : cols - side;
             if (is_dense) prefetch_bytes(start + lanes * step + BYTES_AHEAD + next_col * VECTOR_BYTES, side * VECTOR_BYTES);
-            transpose_squares(size, from + (ptrdiff_t)row * from_stride + col * size, from_stride, to + col * to_stride + row * size,
-                              to_stride);
+            transpose_squares(size, from + (ptrdiff_t)row * from_stride + col * size, from_stride,
+                              to + (ptrdiff_t)col * to_stride + row * size, to_stride);
         }
     }
 }

@@ -104,7 +104,7 @@ typedef struct st_quantile_kernels {
     st_network_kernels network[4], network_f64; /* by size class; float64 has its own */
     st_filter_kernels filter_i32, filter_u32, filter_f32, filter_i64, filter_u64, filter_f64;
     /* Sets to[c * to_stride + r] = from[r * from_stride + c] for r < rows and c < cols. By size class; strides count elements. */
-    void (*transpose[4])(const void *from, ptrdiff_t from_stride, size_t rows, size_t cols, void *to, size_t to_stride);
+    void (*transpose[4])(const void *from, ptrdiff_t from_stride, size_t rows, size_t cols, void *to, ptrdiff_t to_stride);
     /*
      * Converts 8- and 16-bit elements to 32 bits, keeping their order: integers to int32, and floats to float32 with the same sign and
      * class (zero, infinite, NaN). The magnitude bits of a float16 move up by 13 places, and those of a bfloat16 by 16.

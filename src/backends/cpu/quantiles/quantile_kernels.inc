@@ -38,7 +38,7 @@
     { filter_##name, pick_##name, successor_##name }
 
 #define DEFINE_TRANSPOSE(size)                                                                                                             \
-    static void transpose_##size(const void *from, ptrdiff_t from_stride, size_t rows, size_t cols, void *to, size_t to_stride) {          \
+    static void transpose_##size(const void *from, ptrdiff_t from_stride, size_t rows, size_t cols, void *to, ptrdiff_t to_stride) {       \
         transpose(size, from, from_stride, rows, cols, to, to_stride);                                                                     \
     }
 

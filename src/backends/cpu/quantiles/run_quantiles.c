@@ -86,7 +86,7 @@ static int sample_rows(struct job *job, st_sampler *sampler, char *band, size_t 
     if (job->band_rows != 0)
         st_quantile_kernels_for(job->sampler.isa)
             ->transpose[st_size_class(job->size)](input_row(job, first), (ptrdiff_t)request->col_stride, cols, rows, band,
-                                                  job->band_stride);
+                                                  (ptrdiff_t)job->band_stride);
     for (size_t i = 0; i < rows; i++) {
         const char *row = job->band_rows != 0 ? band + i * job->band_stride * job->size : input_row(job, first + i);
         const st_sampler_outcome outcome = st_sampler_run(sampler, row, job->band_rows != 0 ? 1 : (ptrdiff_t)request->col_stride, cols,

@@ -60,7 +60,8 @@ static void filter_item(void *argument, int64_t item, int32_t worker) {
         const size_t count = st_min(ST_SAMPLER_CHUNK, end - first);
         if (pass->rows > 1)
             sampler->all_kernels->transpose[st_size_class(size)](pass->from.elements + (ptrdiff_t)(first * size) * pass->from.stride,
-                                                                 pass->from.stride, count, pass->rows, band, ST_SAMPLER_CHUNK_BYTES / size);
+                                                                 pass->from.stride, count, pass->rows, band,
+                                                                 (ptrdiff_t)(ST_SAMPLER_CHUNK_BYTES / size));
         for (size_t row = 0; row < pass->rows; row++) {
             const st_sampled_row copy = {pass->rows > 1 ? band + row * ST_SAMPLER_CHUNK_BYTES : NULL, 1, count, pass->from.is_narrow};
             const char *chunk = pass->rows > 1 ? st_sampler_read_chunk(sampler, &copy, 0, count, buffer)

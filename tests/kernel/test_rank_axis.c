@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* test_rank_axis.c - selections along any axis of arrays in any layout, against the reference. All arrays touch a guard page. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "allocation_sweep.h"
+#include "base/memory.h"
+#include "cpu/cpu_backend.h"
+#include "cpu/run.h"
+#include "guard_pages.h"
+#include "random_elements.h"
+#include "rank/reference.h"
+#include "rank/request.h"
+#include "sanitized.h"
+#include "spiraltorch/spiraltorch.h"
+
+enum { AXES = 4, MAX_ELEMENTS = 90000, THREADS = 4, ROUNDS = 160 };
+
+typedef struct array {
+    st_guarded pages;
+    char *start, *data; /* of its memory, and of the element at coordinate 0 */
+    size_t bytes;
+    int64_t size, strides[AXES];
+} array;
+
+static array input, values, indices;
+static st_guarded workspace;
+static st_random rng;
+static st_host host;
+static st_pool *pool;
+static int64_t shape[AXES], lengths[MAX_ELEMENTS], row_values[MAX_ELEMENTS], row_indices[MAX_ELEMENTS];
+
+/* Usually C order. Otherwise the axes are rotated, reversed, padded or spread. */
+static void place(array *to, int axis, int64_t length, st_dtype dtype) {
+    const int is_plain = st_random_chance(&rng, 1, 2), rotation = is_plain ? 0 : (int)st_random_below(&rng, AXES);
+    int64_t stride = !is_plain && st_random_chance(&rng, 1, 3) ? st_random_between(&rng, 2, 4) : 1, first = 0, last = 0;
+    for (int n = AXES - 1; n >= 0; n--) {
+        const int i = (n + rotation) % AXES, is_reversed = !is_plain && st_random_chance(&rng, 1, 3);
+        const int64_t extent = i == axis ? length : shape[i];
+        to->strides[i] = is_reversed ? -stride : stride;
+        if (is_reversed) first += (extent - 1) * stride;
+        last += (extent - 1) * stride;
+        stride = stride * extent + (!is_plain && extent > 1 && st_random_chance(&rng, 1, 4));
+    }
+    to->size = st_dtype_size(dtype);
+    to->bytes = (size_t)((last + 1) * to->size);
+    to->start = st_guarded_place(&to->pages, to->bytes, st_random_chance(&rng, 1, 2));
+    to->data = to->start + first * to->size;
+}
+
+static const char *row_of(const array *from, int axis, int64_t number) {
+    int64_t offset = 0;
+    for (int i = AXES - 1; i >= 0; i--) {
+        if (i == axis) continue;
+        offset += number % shape[i] * from->strides[i];
+        number /= shape[i];
+    }
+    return from->data + offset * from->size;
+}
+
+static int64_t draw_up_to(int64_t limit) {
+    const int64_t high = limit >> st_random_below(&rng, (uint64_t)(64 - __builtin_clzll((uint64_t)limit)));
+    return st_random_between(&rng, (high + 1) / 2, high);
+}
+
+static st_rank_request draw_request(int axis) {
+    const int64_t elements = st_random_chance(&rng, 1, 3) ? draw_up_to(5000) : MAX_ELEMENTS;
+    const int64_t cols = shape[axis] = draw_up_to(elements), rotation = (int64_t)st_random_below(&rng, AXES - 1);
+    int64_t rows = 1;
+    for (int n = 0; n < AXES - 1; n++) {
+        const int64_t i = (axis + 1 + (n + rotation) % (AXES - 1)) % AXES, left = elements / cols / rows;
+        shape[i] = st_random_chance(&rng, 1, 2) ? 1 : draw_up_to(left);
+        if (n == AXES - 2) shape[i] = left;
+        rows *= shape[i];
+    }
+    st_rank_request request;
+    const int64_t k = draw_up_to(cols > 12 && st_random_chance(&rng, 4, 5) ? 12 : cols);
+    st_rank_request_init(&request, (int32_t)st_random_between(&rng, ST_TOPK, ST_WINDOW), rows, cols, k);
+    if (request.kind == ST_WINDOW) request.lo = st_random_between(&rng, 0, k - 1);
+    request.descending = request.kind == ST_WINDOW && st_random_chance(&rng, 1, 2);
+    request.dtype = (st_dtype)st_random_between(&rng, ST_F32, st_random_chance(&rng, 1, 2) ? ST_F64 : ST_U64);
+    request.index_dtype = st_random_chance(&rng, 1, 2) ? ST_I32 : ST_I64;
+    request.nan_rule = (int32_t)st_random_below(&rng, 4);
+    request.order = (int32_t)st_random_below(&rng, 2);
+    request.outputs = (int32_t)st_random_between(&rng, 1, 3);
+    request.threads = (int32_t)st_random_between(&rng, 1, THREADS);
+    return request;
+}
+
+static void assert_row(const array *output, int axis, int64_t number, int64_t width, const void *expected) {
+    const char *found = row_of(output, axis, number);
+    for (int64_t i = 0; i < width; i++)
+        if (memcmp(found + i * output->strides[axis] * output->size, (const char *)expected + i * output->size, (size_t)output->size) != 0)
+            fail_msg("row %lld differs at rank %lld", (long long)number, (long long)i);
+}
+
+static void assert_reference(st_rank_request request, const st_rank_arrays *arrays, st_status status) {
+    const int64_t rows = request.rows, width = st_request_width(&request);
+    char message[200], expected[200];
+    snprintf(message, sizeof message, "%s", st_last_message());
+    request.rows = 1;
+    for (int64_t row = 0; row < rows; row++) {
+        const st_rank_buffers buffers = {.input = row_of(&input, arrays->axis, row),
+                                         .row_list_count = 1,
+                                         .lengths = arrays->lengths != NULL ? &lengths[row] : NULL,
+                                         .values = row_values,
+                                         .indices = row_indices};
+        if (st_reference_rank(&host, &request, &buffers) == ST_E_NAN) {
+            snprintf(expected, sizeof expected, "row %lld%s", (long long)row, strchr(st_last_message(), ','));
+            assert_int_equal(status, ST_E_NAN);
+            assert_string_equal(message, expected);
+            return;
+        }
+        if (status == ST_OK && request.outputs & ST_OUT_VALUES) assert_row(&values, arrays->axis, row, width, row_values);
+        if (status == ST_OK && request.outputs & ST_OUT_INDICES) assert_row(&indices, arrays->axis, row, width, row_indices);
+    }
+    assert_int_equal(status, ST_OK);
+}
+
+static st_band_shape check_random_array(const st_cpu_kernels *kernels) {
+    const int axis = (int)st_random_below(&rng, AXES);
+    const st_rank_request request = draw_request(axis);
+    place(&input, axis, request.cols, request.dtype);
+    place(&values, axis, st_request_width(&request), request.dtype);
+    place(&indices, axis, st_request_width(&request), request.index_dtype);
+    /* Two kinds of data follow each other, such as blocks of NaN and of -inf. */
+    const size_t count = input.bytes / (size_t)input.size;
+    st_random_fill(&rng, request.dtype, (st_data)st_random_below(&rng, ST_DATA_COUNT), input.start, count);
+    st_random_fill(&rng, request.dtype, (st_data)st_random_below(&rng, ST_DATA_COUNT), input.start, st_random_below(&rng, count));
+    if (st_random_chance(&rng, 1, 12)) input.strides[st_random_below(&rng, AXES)] = 0;
+    for (int64_t row = 0; row < request.rows; row++) lengths[row] = draw_up_to(request.cols + 1) - 1;
+    const int has_lengths = st_random_chance(&rng, 1, 4);
+    const st_rank_arrays arrays = {sizeof arrays,
+                                   AXES,
+                                   axis,
+                                   shape,
+                                   input.data,
+                                   input.strides,
+                                   values.data,
+                                   values.strides,
+                                   indices.data,
+                                   indices.strides,
+                                   has_lengths ? lengths : NULL};
+    st_rank_request resolved;
+    st_rank_buffers buffers;
+    st_row_axes rows;
+    st_choice choice = {0};
+    st_band_plan plan;
+    assert_int_equal(st_rank_arrays_check(&request, &arrays, THREADS, &resolved, &buffers, &rows), ST_OK);
+    st_cpu_fallback(&resolved, &(st_device_caps){.lanes = 8, .max_workgroup = THREADS}, &choice);
+    st_plan_bands(&resolved, &choice, &rows, has_lengths, &plan);
+    buffers.workspace = st_guarded_place(&workspace, plan.bytes, 1);
+    assert_reference(resolved, &arrays, st_cpu_run_bands(kernels, &plan, &buffers, pool));
+    assert_true(st_guarded_intact(&values.pages, values.start, values.bytes));
+    assert_true(st_guarded_intact(&indices.pages, indices.start, indices.bytes));
+    return plan.shape;
+}
+
+static void test_random_arrays(void **state) {
+    const st_isa isa = (st_isa)(intptr_t)*state;
+    st_processor processor;
+    st_cpu_kernels kernels;
+    st_processor_detect(&processor);
+    if ((processor.isas >> isa & 1) == 0) {
+        print_message("skipped: this CPU, or this build, has no %s\n", st_isa_name(isa));
+        skip();
+    }
+    st_cpu_kernels_fill(1U << isa, &kernels);
+    assert_int_equal(kernels.isa, isa);
+    st_random_seed(&rng, 100 + (uint64_t)isa);
+    unsigned seen = 0; /* each method, with bands that threads share and that they do not */
+    for (int round = 0; round < ROUNDS / ST_SLOWER || seen != 0x3f; round++) {
+        assert_true(round < 10 * ROUNDS);
+        const st_band_shape band = check_random_array(&kernels);
+        seen |= 1U << (2 * band.method + (band.band.threads > 1));
+    }
+}
+
+/* ---- The public functions ---- */
+
+enum { LONG = 9001, WIDE = 20 };
+static float table[LONG][WIDE];
+
+/* A block of NaN must lose to a later block of -inf, although a float maximum gives -inf for both. */
+static void test_listed_columns_with_nan_last(void **state) {
+    (void)state;
+    for (int i = 0; i < LONG * WIDE; i++) table[i / WIDE][i % WIDE] = i / WIDE < 5000 + i % WIDE ? __builtin_nanf("") : -__builtin_inff();
+    table[LONG - 1][7] = 1;
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK, WIDE, LONG, 2);
+    request.row_stride = 1;
+    request.col_stride = WIDE;
+    request.nan_rule = ST_NAN_LAST;
+    request.outputs = ST_OUT_INDICES;
+    const int64_t list[] = {19, 7, 19}, expected[] = {5019, 5020, LONG - 1, 5007, 5019, 5020};
+    const st_rank_buffers buffers = {sizeof buffers, table, .row_list = list, .row_list_count = 3, .indices = row_indices};
+    st_trace trace = {.struct_size = sizeof trace};
+    assert_int_equal(st_trace_begin(&trace), ST_OK);
+    assert_int_equal(st_rank(NULL, &request, &buffers), ST_OK);
+    st_trace_end();
+    assert_non_null(strstr(trace.kernel, "/blocks"));
+    assert_memory_equal(row_indices, expected, sizeof expected);
+}
+
+static void assert_refused(st_rank_arrays arrays, const char *words) {
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK, 0, 0, 2);
+    assert_int_equal(st_rank_axis(NULL, &request, &arrays), ST_E_ARGUMENT);
+    if (strstr(st_last_message(), words) == NULL) fail_msg("\"%s\" lacks \"%s\"", st_last_message(), words);
+}
+
+#define REFUSED(words, field, ...) (bad = good, bad.field = (__VA_ARGS__), assert_refused(bad, words))
+
+static void test_c_order_and_bad_arguments(void **state) {
+    (void)state;
+    float x[3][2] = {{1, 6}, {5, 2}, {3, 4}}, top[4];
+    int64_t at[4];
+    const st_rank_arrays good = {sizeof good, 2, 0, (int64_t[]){3, 2}, x, .values = top, .indices = at};
+    st_rank_arrays bad;
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK, 0, 0, 2);
+    assert_int_equal(st_rank_axis(NULL, &request, &good), ST_OK);
+    assert_int_equal(st_rank_axis(NULL, NULL, &good), ST_E_ARGUMENT);
+    assert_int_equal(st_rank_axis(NULL, &request, NULL), ST_E_ARGUMENT);
+    REFUSED("struct_size", struct_size, 4);
+    REFUSED("axes is 9", axes, 9);
+    REFUSED("axis is -1", axis, -1);
+    REFUSED("shape is NULL", shape, NULL);
+    REFUSED("shape[1] is -2", shape, (int64_t[]){3, -2});
+    REFUSED("k is 2", shape, (int64_t[]){1, 2});
+    REFUSED("input is NULL", input, NULL);
+    REFUSED("indices is not aligned", indices, (char *)at + 4);
+    REFUSED("input reach beyond", input_strides, (int64_t[]){INT64_MIN, 1});
+    REFUSED("values_strides[0] is 1", values_strides, (int64_t[]){1, 1});
+    REFUSED("values overlaps input", values, x[1]);
+    REFUSED("lengths[1] is 4", lengths, (int64_t[]){3, 4});
+    assert_memory_equal(top, ((float[]){5, 6, 3, 4}), sizeof top);
+    assert_memory_equal(at, ((int64_t[]){1, 0, 2, 2}), sizeof at);
+}
+
+static st_status rank_table(st_context *context, const st_host *unused) {
+    (void)unused;
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK, 0, 0, 3);
+    request.outputs = ST_OUT_INDICES;
+    const st_rank_arrays arrays = {sizeof arrays, 2, 0, (int64_t[]){LONG, WIDE}, table, .indices = row_indices};
+    return st_rank_axis(context, &request, &arrays);
+}
+
+static void test_failing_allocations(void **state) {
+    (void)state;
+    st_random_fill(&rng, ST_F32, ST_DATA_NORMAL, table, (size_t)LONG * WIDE);
+    st_sweep_allocations(&(st_allocation_sweep){.options = {.struct_size = sizeof(st_context_options), .threads = 3},
+                                                .call = rank_table,
+                                                .result = row_indices,
+                                                .result_bytes = sizeof(int64_t[3][WIDE])});
+}
+
+static st_guarded *const all_pages[] = {&input.pages, &values.pages, &indices.pages, &workspace};
+
+static int set_up(void **state) {
+    (void)state;
+    st_random_seed(&rng, 1);
+    for (int i = 0; i < 4; i++)
+        if (st_guarded_open(all_pages[i], (size_t)32 << 20) != 0) return -1;
+    return st_host_resolve(NULL, &host) != ST_OK || st_pool_create(&host, THREADS, &pool) != ST_OK;
+}
+
+static int tear_down(void **state) {
+    (void)state;
+    st_pool_destroy(pool);
+    for (int i = 0; i < 4; i++) st_guarded_close(all_pages[i]);
+    return 0;
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {{"portable", test_random_arrays, .initial_state = (void *)(intptr_t)ST_ISA_PORTABLE},
+                                       {"simd128", test_random_arrays, .initial_state = (void *)(intptr_t)ST_ISA_SIMD128},
+                                       {"avx2", test_random_arrays, .initial_state = (void *)(intptr_t)ST_ISA_AVX2},
+                                       {"avx512", test_random_arrays, .initial_state = (void *)(intptr_t)ST_ISA_AVX512},
+                                       cmocka_unit_test(test_listed_columns_with_nan_last),
+                                       cmocka_unit_test(test_c_order_and_bad_arguments),
+                                       cmocka_unit_test(test_failing_allocations)};
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
