@@ -11,7 +11,7 @@ include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag(-march=native ST_CXX_HAS_MARCH_NATIVE)
 
 if(ST_BUILD_ML)
-    foreach(source IN ITEMS deadlines/deadlines learning/mesh_exchange)
+    foreach(source IN ITEMS deadlines/deadlines learning/mesh_exchange order_statistics/ranks_or_quantiles)
         get_filename_component(benchmark ${source} NAME)
         add_executable(${benchmark} bench/${source}.c)
         target_link_libraries(${benchmark} PRIVATE spiraltorch_static st_compile m)

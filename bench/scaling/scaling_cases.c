@@ -13,6 +13,7 @@
 #include "spiraltorch/sigma_clip.h"
 #include "spiraltorch/sketch.h"
 #ifndef ST_SCALING_BASELINE
+#include "spiraltorch/rank_axis.h"
 #include "spiraltorch/rankdata.h"
 #include "spiraltorch/robust.h"
 #endif
@@ -95,6 +96,16 @@ static int64_t rows_of(const scaling_data *data) { return data->length / cols_of
 static st_status top_k(st_context *context, const scaling_data *data) {
     const int64_t k = scaled(data, data->of->size);
     return st_topk(context, data->of->dtype, data->input, rows_of(data), cols_of(data), k, data->values, data->indices);
+}
+
+static st_status column_top_k(st_context *context, const scaling_data *data) {
+    const int64_t shape[] = {rows_of(data), cols_of(data)};
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK, 0, 0, data->of->size < shape[0] ? data->of->size : shape[0]);
+    request.dtype = data->of->dtype;
+    const st_rank_arrays arrays = {
+        .struct_size = sizeof arrays, .axes = 2, .shape = shape, .input = data->input, .values = data->values, .indices = data->indices};
+    return st_rank_axis(context, &request, &arrays);
 }
 
 static st_status evenly_spaced_quantiles(st_context *context, const scaling_data *data, st_quantile_request *request) {
@@ -248,6 +259,9 @@ const scaling_case scaling_cases[] = {
     {"top half of one row", top_k, 4 * M, 400 * K, ST_F32, .size = 2 * M},
     {"sort of one row", top_k, 4 * M, 400 * K, ST_F64, .size = 4 * M},
     {"top 10 of rows of 1,000", top_k, 10 * M, 2 * M, ST_F32, .size = 10, .width = K},
+    {"top 10 of 8 columns", column_top_k, 10 * M, 4 * M, ST_F32, .size = 10, .width = 8},
+    {"top 10 of 1,000 columns", column_top_k, 10 * M, 2 * M, ST_F32, .size = 10, .width = K},
+    {"top 2 of 50,000 columns", column_top_k, 10 * M, 1 * M, ST_F32, .size = 2, .width = 50 * K},
     {"band of one row", band, 10 * M, 1 * M, ST_F64, .size = 0},
     {"median of one row", row_quantiles, 10 * M, 4 * M, ST_F64, .size = 1},
     {"4 quantiles", row_quantiles, 10 * M, 2 * M, ST_F64, .size = 4},

@@ -37,7 +37,8 @@ ST_API void st_order_statistics_request_init(st_order_statistics_request *reques
  * elements of dtype, and must not overlap input or ranks.
  *
  * Results are bit-identical to ascending windows in rank.h: ties between -0 and +0, or between NaNs, go to the lowest index. The
- * worst-case time per row is O(cols log count). Each thread needs memory for one row. Thread-safe. Errors:
+ * worst-case time per row is O(cols log count). Each thread needs memory for one row, and fixed buffers of up to 2 MiB.
+ * Thread-safe. Errors:
  * - ST_E_ARGUMENT: names the field. Outputs are unchanged.
  * - ST_E_NAN (with ST_NAN_ERROR): names the first NaN in row-major order. Outputs are unspecified.
  * - ST_E_MEMORY, and for a named device, the errors of st_plan_request and st_execute_rank.

@@ -15,6 +15,7 @@
 #include "cpu/quantiles/network_quantiles.h"
 #include "cpu/quantiles/run_quantiles.h"
 #include "cpu/quantiles/sample_select.h"
+#include "engine/statistic_methods.h"
 #include "rank/element_number.h"
 #include "rank/order.h"
 #include "spiraltorch/context.h"
@@ -212,7 +213,8 @@ static void check_every_isa(example made, void (*run)(const example *of, st_isa 
 
 static void run_network(const example *of, st_isa isa) {
     const st_quantile_request *request = &of->request;
-    const st_network_spec spec = {isa, request->dtype, request->method, of->cols, of->min_count, of->q, of->count, 1 + of->rows * 2 / 3};
+    const st_network_spec spec = {isa,           request->dtype, request->method, of->cols,
+                                  of->min_count, of->q,          of->count,       .max_rows = 1 + of->rows * 2 / 3};
     const st_network_output output = {of->values, request->value_row_stride, request->value_stride};
     char *scratch = allocate(st_network_bytes(&spec) + 63);
     st_network *network = st_network_init(&spec, aligned(scratch));
@@ -238,7 +240,7 @@ static void test_planes_in_separate_allocations(void **state) {
     static const float first[] = {9, 0.0F, 5, 1}, second[] = {9, -0.0F, NAN, 8}, third[] = {9, 0.0F, 2, 3};
     const void *const planes[] = {first, second, third};
     const double q = 0.5;
-    const st_network_spec spec = {ST_ISA_PORTABLE, ST_F32, ST_QUANTILE_LINEAR, 3, 1, &q, 1, 3};
+    const st_network_spec spec = {ST_ISA_PORTABLE, ST_F32, ST_QUANTILE_LINEAR, 3, 1, &q, 1, .max_rows = 3};
     float values[3];
     char *scratch = allocate(st_network_bytes(&spec) + 63);
     assert_true(st_network_run_planes(st_network_init(&spec, aligned(scratch)), planes, 1, 3, &(st_network_output){values, 1, 1}));
@@ -250,8 +252,8 @@ static void test_planes_in_separate_allocations(void **state) {
 
 static void run_sampler(const example *of, st_isa isa) {
     const st_quantile_request *request = &of->request;
-    const st_sampler_spec spec = {
-        isa, request->dtype, request->method, request->nan == ST_QUANTILE_NAN_OMITTED, of->cols, of->q, of->count, NULL, 1, 0};
+    const st_sampler_spec spec = {isa,      request->dtype, request->method, request->nan == ST_QUANTILE_NAN_OMITTED,
+                                  of->cols, of->q,          of->count,       .workers = 1};
     char *scratch = allocate(st_sampler_bytes(&spec) + 63);
     st_sampler *sampler = st_sampler_init(&spec, aligned(scratch));
     int has_nan = 0;
@@ -303,13 +305,16 @@ static void test_sampler_between_two_clusters(void **state) {
 static int run_dedicated_kernels(const example *of, st_isa isa) {
     st_host host;
     st_pool *pool;
-    int is_done;
+    const st_statistic_method method = st_statistic_method_of(
+        &(st_statistic_job){of->request, of->input, .q = of->q, .declined = 1U << ST_METHOD_SMALL | 1U << ST_METHOD_BUCKET_FILTER}, isa);
+    if (method != ST_METHOD_NETWORK && method != ST_METHOD_SAMPLING) return 0;
+    st_quantile_run run = {isa, method == ST_METHOD_NETWORK, &of->request, of->input, of->q, .values = of->values};
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
     assert_int_equal(st_pool_create(&host, 3, &pool), ST_OK);
     const st_backend_services services = {.struct_size = sizeof services, .host = &host, .pool = pool, .threads = 3};
-    assert_int_equal(st_cpu_run_quantiles(isa, &of->request, of->input, of->q, of->values, &services, &is_done), ST_OK);
+    assert_int_equal(st_cpu_run_quantiles(&run, &services), ST_OK);
     st_pool_destroy(pool);
-    return is_done;
+    return !run.gave_up;
 }
 
 static void run_with_threads(const example *of, st_isa isa) { assert_true(run_dedicated_kernels(of, isa)); }

@@ -102,7 +102,7 @@ static void check(const struct scene *scene, const st_cpu_kernels *table, const 
     const st_status expected = sort_rows(scene);
     strncpy(expected_message, st_last_message(), sizeof expected_message - 1);
     expected_message[sizeof expected_message - 1] = 0;
-    if (st_cpu_run_statistics(table, pickers, request, scene->input, scene->ranks, values, &services) != expected)
+    if (st_cpu_run_statistics(table, pickers, request, ST_ALL_ROWS, scene->input, scene->ranks, values, &services) != expected)
         complain(scene, "status");
     if (!st_guarded_intact(&values_pages, values, bytes)) complain(scene, "values overrun");
     if (expected != ST_OK) {

@@ -12,7 +12,7 @@
 #include "base/invariant.h"
 #include "clipping/clip_job.h"
 #include "robust/value_counts.h"
-#include "spiraltorch/quantile.h"
+#include "spiraltorch/order_statistics.h"
 
 enum { CHUNK = 1 << 13, MIN_COUNTED = 1 << 17 };
 
@@ -101,18 +101,16 @@ static st_clip_sum keep_within_bounds(long_row *row, pass which) {
 
 /* The median of the `count` numbers in x. The mean of two is taken here, because interpolation rounds differently. */
 static st_status find_median(const st_clip_job *job, const double *x, int64_t count, double *median) {
-    const double step = count % 2 == 1 ? 0 : 0.25 / (double)count, q[] = {0.5 - step, 0.5 + step};
+    const int64_t ranks[] = {(count - 1) / 2, count / 2};
     double middle[] = {0, 0};
-    st_quantile_request request;
-    st_quantile_request_init(&request, 1, job->request.cols, 2 - count % 2);
+    st_order_statistics_request request;
+    st_order_statistics_request_init(&request, 1, job->request.cols, 2);
     request.dtype = ST_F64;
-    request.method = ST_QUANTILE_NEAREST;
-    request.nan = ST_QUANTILE_NAN_OMITTED;
     request.threads = job->request.threads;
     request.device = "cpu";
-    const st_status status = st_quantiles(st_context_of(job->resources), &request, x, q, middle);
-    ST_INVARIANT(status != ST_OK || count % 2 == 1 || middle[0] <= middle[1]);
-    *median = count % 2 == 1 || middle[0] == middle[1] ? middle[0] : (middle[0] + middle[1]) * 0.5;
+    const st_status status = st_order_statistics(st_context_of(job->resources), &request, x, ranks, middle);
+    ST_INVARIANT(status != ST_OK || middle[0] <= middle[1]);
+    *median = middle[0] == middle[1] ? middle[0] : (middle[0] + middle[1]) * 0.5;
     return status;
 }
 

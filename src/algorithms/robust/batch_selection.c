@@ -32,24 +32,14 @@ st_status st_batch_find_quantiles(const st_row_batch *batch, const st_batch_quan
     return st_quantiles(context, &request, set->input, quantiles->q, values);
 }
 
-/* For a matrix whose rows have the same count. Its quantile kernels are the fastest. */
-static st_status find_shared_ranks(const st_row_batch *batch, int64_t count, const int64_t *ranks, void *values) {
-    const st_batch_quantiles quantiles = {.dtype = batch->job->dtype,
-                                          .method = ST_QUANTILE_INVERTED_CDF,
-                                          .omits_nan = (size_t)count < batch->set.cols,
-                                          .count = 2,
-                                          .q = {((double)ranks[0] + 0.5) / (double)count, ((double)ranks[1] + 0.5) / (double)count}};
-    return st_batch_find_quantiles(batch, &quantiles, values);
-}
-
-static st_status find_own_ranks(const st_row_batch *batch, const int64_t *ranks, void *values) {
+st_status st_batch_order_statistics(const st_row_batch *batch, const int64_t *ranks, int64_t count, int64_t ranks_stride, void *values) {
     st_order_statistics_request request;
-    st_order_statistics_request_init(&request, (int64_t)batch->set.rows, (int64_t)batch->set.cols, 2);
+    st_order_statistics_request_init(&request, (int64_t)batch->set.rows, (int64_t)batch->set.cols, count);
     request.dtype = batch->job->dtype;
     request.threads = batch->threads;
     request.row_stride = batch->set.row_stride;
     request.col_stride = batch->set.col_stride;
-    request.ranks_stride = 2;
+    request.ranks_stride = ranks_stride;
     request.device = device_of(batch);
     return st_order_statistics(st_context_of(batch->job->resources), &request, batch->set.input, ranks, values);
 }
@@ -74,7 +64,7 @@ static st_status find_row_by_row(const st_row_batch *batch, const int64_t *count
                                       .keys = keys,
                                       .values = values};
         if (one.set.cols >= MIN_SEPARATE)
-            status = find_shared_ranks(&one, counts[row], ranks, values);
+            status = st_batch_order_statistics(&one, ranks, 2, 0, values);
         else if (!st_row_ranker_run(&ranker, &ranked))
             status = st_stopped();
     }
@@ -84,6 +74,7 @@ static st_status find_row_by_row(const st_row_batch *batch, const int64_t *count
 st_status st_batch_find_ranks(const st_row_batch *batch, const int64_t *counts, const int64_t *ranks, void *values) {
     int is_shared = batch->set.offsets == NULL && counts[0] > 0;
     for (size_t row = 1; row < batch->set.rows && is_shared; row++) is_shared = counts[row] == counts[0];
-    if (is_shared) return find_shared_ranks(batch, counts[0], ranks, values);
-    return batch->job->device != NULL ? find_own_ranks(batch, ranks, values) : find_row_by_row(batch, counts, ranks, values);
+    if (is_shared) return st_batch_order_statistics(batch, ranks, 2, 0, values);
+    return batch->job->device != NULL ? st_batch_order_statistics(batch, ranks, 2, 2, values)
+                                      : find_row_by_row(batch, counts, ranks, values);
 }

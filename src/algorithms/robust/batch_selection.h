@@ -17,6 +17,9 @@ typedef struct st_batch_quantiles {
 /* Writes `count` contiguous results per row, unless they are planar. Errors: those of st_quantiles. */
 st_status st_batch_find_quantiles(const st_row_batch *batch, const st_batch_quantiles *quantiles, void *values);
 
+/* st_order_statistics for a batch without offsets. NaN ranks last. */
+st_status st_batch_order_statistics(const st_row_batch *batch, const int64_t *ranks, int64_t count, int64_t ranks_stride, void *values);
+
 /*
  * Writes the elements at two ascending ranks of each row. ranks and values have two entries per row. counts[r] is the number of elements
  * of row r that are not NaN, or its length; then a NaN makes its values unspecified. So does a count of 0, whose ranks must be 0.

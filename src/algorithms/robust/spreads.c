@@ -25,9 +25,14 @@ static double rounded_to(st_dtype dtype, double value) {
 
 /* ---- Medians ---- */
 
-/* Writes the middle two elements of each row. The same quantiles select them for any number of elements up to the longest row's. */
+/* Writes the middle two elements of each row. */
 static st_status find_middle_two(const st_row_batch *batch, st_dtype dtype, void *pairs) {
     const st_row_set *set = &batch->set;
+    if (set->offsets == NULL && !st_is_float(dtype)) {
+        const int64_t ranks[] = {((int64_t)set->cols - 1) / 2, (int64_t)set->cols / 2};
+        return st_batch_order_statistics(batch, ranks, 2, 0, pairs);
+    }
+    /* With groups or NaN, each row has a count of its own. These quantiles select the middle two for any count up to the longest. */
     const double step = 0.25 / (double)st_max(set->offsets != NULL ? st_row_start(set, set->rows) : set->cols, 1);
     const st_batch_quantiles middle = {dtype, ST_QUANTILE_NEAREST, st_robust_job_of(batch)->omits_nan, 2, {0.5 - step, 0.5 + step}, 0};
     return st_batch_find_quantiles(batch, &middle, pairs);

@@ -296,8 +296,7 @@ static st_status select_with_equal_weights(const search *state) {
         const double q = state->job->q[i], almost = q * total * (1 - 0x1p-50); /* spares most divisions */
         size_t rank = 0;
         for (double sum = weight; sum < almost || sum / total < q; rank++) sum += weight;
-        const st_batch_quantiles one = {row->job->dtype, ST_QUANTILE_INVERTED_CDF, 1, 1, {((double)rank + 0.5) / (double)count}, 0};
-        status = st_batch_find_quantiles(row, &one, st_weighted_value(row, 0, i));
+        status = st_batch_order_statistics(row, &(int64_t){(int64_t)rank}, 1, 0, st_weighted_value(row, 0, i));
     }
     return status;
 }

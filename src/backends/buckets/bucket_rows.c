@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* bucket_rows.c - decides whether buckets pay, shares the rows among threads, and turns keys into results. */
+/* bucket_rows.c - shares the rows among threads, and turns keys into results. */
 #include "buckets/bucket_rows.h"
 
 #include <stdatomic.h>
@@ -11,7 +11,6 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "buckets/bucket_select.h"
-#include "cpu/quantiles/sample_select.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_bits.h"
 #include "rank/quantile_points.h"
@@ -32,6 +31,7 @@ typedef struct row_state {
 
 struct rows_job {
     st_bucket_call call;
+    int one_pass_only;
     const char *input;
     st_dtype dtype;
     size_t rows, cols, size, max_ranks;
@@ -69,7 +69,7 @@ static st_status find_quantiles(row_state *state) {
     const st_quantile_request *request = job->quantiles;
     char *results = job->results + state->number * (size_t)request->value_row_stride * (size_t)st_dtype_size(state->points.result);
     state->wanted.place = place_quantiles;
-    st_status status = st_bucket_select(&job->call, &state->row, request->count <= ST_SAMPLER_MAX_QUANTILES, &state->wanted);
+    st_status status = st_bucket_select(&job->call, &state->row, job->one_pass_only, &state->wanted);
     if (status != ST_OK) return status;
     if (state->wanted.count == 0) {
         st_quantile_points_clear(&state->points, results, request->value_stride);
@@ -115,7 +115,7 @@ static st_status find_statistics(row_state *state) {
     copy_ranks(state);
     state->wanted.place = place_statistics;
     state->wanted.ranks = (int64_t *)(void *)state->values;
-    const st_status status = st_bucket_select(&job->call, &state->row, 0, &state->wanted);
+    const st_status status = st_bucket_select(&job->call, &state->row, job->one_pass_only, &state->wanted);
     if (status != ST_OK) return status;
     if (nan_rule == ST_NAN_ERROR && state->wanted.numbers < job->cols) return ST_E_UNSUPPORTED;
     memset(results, 0xff, job->max_ranks * job->size); /* NaN in every float dtype */
@@ -167,7 +167,10 @@ static size_t count_row_workers(const rows_job *job, size_t threads) {
     return 4 * (job->rows / rounds) >= 3 * within_row ? st_min(threads, job->rows) : 1;
 }
 
-static st_status run_rows(rows_job *job, const st_resources *resources, int32_t threads, int *is_done) {
+static st_status run_rows(rows_job *job, const st_bucket_options *options, int *is_done) {
+    const st_resources *resources = options->resources;
+    const int32_t threads = options->threads;
+    job->one_pass_only = options->one_pass_only;
     const size_t workers = count_row_workers(job, (size_t)threads);
     job->call = (st_bucket_call){.resources = resources,
                                  .threads = workers > 1 ? 1 : threads,
@@ -192,31 +195,10 @@ static st_status run_rows(rows_job *job, const st_resources *resources, int32_t 
     return ST_OK;
 }
 
-/* ---- When buckets are faster, as measured on Zen 3 ---- */
-
-/* Multiselect needs no sample and no counts, and is faster if most buckets are wanted. But only one thread can run it on a row. */
-static int beats_multiselect(const rows_job *job, size_t targets, int32_t threads) {
-    enum { FEW_TARGETS = 24, MAX_TARGETS = 2500, MIN_COLS_PER_TARGET = 64, LONG_ROW = 1 << 19, LONG_WIDE_ROW = 1 << 17 };
-    if (job->cols < (job->size == 2 ? 4 : 1) * (size_t)ST_MIN_BUCKET_ROW || targets > job->cols / MIN_COLS_PER_TARGET) return 0;
-    if (job->size < 4 || 2 * job->rows <= st_min((size_t)threads, job->cols / ST_BUCKET_SHARE)) return 1;
-    return targets <= MAX_TARGETS && (targets >= FEW_TARGETS || job->cols >= (job->size == 8 ? LONG_WIDE_ROW : LONG_ROW));
-}
-
-/* The sampler takes a quick pass for each quantile, and reads the columns of a table together. */
-static int beats_sampler(const rows_job *job, size_t count) {
-    const size_t bytes = job->cols * job->size;
-    if (count > ST_SAMPLER_MAX_QUANTILES) return 1;
-    if (job->col_stride != 1 || count < 3) return 0;
-    if (job->size == 1) return 1;
-    if (job->size == 8) return bytes >= 4 << 20;
-    return bytes >= (size_t)(count > 3 ? 8 : 32) << 20;
-}
-
-st_status st_bucket_quantiles(const st_resources *resources, int32_t threads, const st_quantile_request *request, const void *input,
-                              const double *q, void *values, int *is_done) {
+st_status st_bucket_quantiles(const st_bucket_options *options, const st_quantile_request *request, const void *input, const double *q,
+                              void *values, int *is_done) {
     const size_t count = (size_t)request->count;
     *is_done = 0;
-    if (request->cols < ST_MIN_BUCKET_ROW) return ST_OK;
     rows_job job = {.input = input,
                     .dtype = request->dtype,
                     .rows = (size_t)request->rows,
@@ -228,20 +210,19 @@ st_status st_bucket_quantiles(const st_resources *resources, int32_t threads, co
                     .run_row = find_quantiles,
                     .quantiles = request,
                     .results = values};
-    if (!beats_multiselect(&job, count, threads) || !beats_sampler(&job, count)) return ST_OK;
-    double *sorted = st_allocate(&resources->host, 3 * count * 8);
+    double *sorted = st_allocate(&options->resources->host, 3 * count * 8);
     if (sorted == NULL) return st_fail(ST_E_MEMORY, "no memory for the ranks of the quantiles");
     int64_t *order = (int64_t *)(sorted + count);
     st_quantile_points_sort(q, request->count, sorted, order, order + count);
     job.points = (st_quantile_points){
         request->dtype, st_quantile_dtype(request->dtype, request->method), request->method, request->count, .q = sorted, .order = order};
-    const st_status status = run_rows(&job, resources, threads, is_done);
-    st_release(&resources->host, sorted, 3 * count * 8);
+    const st_status status = run_rows(&job, options, is_done);
+    st_release(&options->resources->host, sorted, 3 * count * 8);
     return status;
 }
 
-st_status st_bucket_order_statistics(const st_resources *resources, int32_t threads, const st_order_statistics_request *request,
-                                     const void *input, const int64_t *ranks, void *values, int *is_done) {
+st_status st_bucket_order_statistics(const st_bucket_options *options, const st_order_statistics_request *request, const void *input,
+                                     const int64_t *ranks, void *values, int *is_done) {
     rows_job job = {.input = input,
                     .dtype = request->dtype,
                     .rows = (size_t)request->rows,
@@ -255,5 +236,5 @@ st_status st_bucket_order_statistics(const st_resources *resources, int32_t thre
                     .ranks = ranks,
                     .results = values};
     *is_done = 0;
-    return beats_multiselect(&job, job.max_ranks, threads) ? run_rows(&job, resources, threads, is_done) : ST_OK;
+    return run_rows(&job, options, is_done);
 }

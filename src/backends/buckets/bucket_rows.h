@@ -13,14 +13,20 @@ enum { ST_HAS_BUCKETS = 0 };
 enum { ST_HAS_BUCKETS = 1 };
 #endif
 
+typedef struct st_bucket_options {
+    const st_resources *resources;
+    int32_t threads;
+    int one_pass_only; /* declines a row that would probably take two passes */
+} st_bucket_options;
+
 /*
- * Both run a validated request with at least one row and result, on up to `threads` threads. If *is_done is 0 on success, the values are
- * unspecified and the caller must use another method. That happens if one is faster, and for a NaN that is an error.
+ * Both run a validated request with a row, a result and ST_MIN_BUCKET_ROW columns or more. If *is_done is 0 on success, the values are
+ * unspecified and the caller must use another method. That also happens for a NaN that is an error.
  * Errors: ST_E_MEMORY, and ST_E_STATE if the call was canceled.
  */
-st_status st_bucket_quantiles(const st_resources *resources, int32_t threads, const st_quantile_request *request, const void *input,
-                              const double *q, void *values, int *is_done);
-st_status st_bucket_order_statistics(const st_resources *resources, int32_t threads, const st_order_statistics_request *request,
-                                     const void *input, const int64_t *ranks, void *values, int *is_done);
+st_status st_bucket_quantiles(const st_bucket_options *options, const st_quantile_request *request, const void *input, const double *q,
+                              void *values, int *is_done);
+st_status st_bucket_order_statistics(const st_bucket_options *options, const st_order_statistics_request *request, const void *input,
+                                     const int64_t *ranks, void *values, int *is_done);
 
 #endif

@@ -12,7 +12,6 @@
 #include "cpu/model.h"
 #include "cpu/run.h"
 #include "cpu/argmax/run_argmax.h"
-#include "cpu/quantiles/run_quantiles.h"
 #include "cpu/select.h"
 #include "device/caps.h"
 
@@ -144,16 +143,10 @@ st_status st_cpu_rank_bands(const st_backend *backend, const st_band_plan *plan,
     return st_cpu_run_bands(&cpu->table, plan, buffers, services->pool);
 }
 
-st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, const void *input,
-                                  const int64_t *ranks, void *values, const st_backend_services *services) {
+st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, st_wanted_rows rows,
+                                  const void *input, const int64_t *ranks, void *values, const st_backend_services *services) {
     const struct cpu *cpu = backend->self;
-    return st_cpu_run_statistics(&cpu->table, &cpu->pickers, request, input, ranks, values, services);
-}
-
-st_status st_cpu_quantiles(const st_backend *backend, const st_quantile_request *request, const void *input, const double *q, void *values,
-                           const st_backend_services *services, int *is_done) {
-    const struct cpu *cpu = backend->self;
-    return st_cpu_run_quantiles(st_processor_best(&cpu->processor), request, input, q, values, services, is_done);
+    return st_cpu_run_statistics(&cpu->table, &cpu->pickers, request, rows, input, ranks, values, services);
 }
 
 st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,

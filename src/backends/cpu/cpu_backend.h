@@ -4,6 +4,7 @@
 #define ST_CPU_BACKEND_H
 
 #include "cpu/group_rows.h"
+#include "cpu/quantiles/multiselect.h"
 #include "cpu/strided/band_plan.h"
 #include "base/processor.h"
 #include "base/pool.h"
@@ -26,12 +27,8 @@ st_status st_cpu_rank_bands(const st_backend *backend, const st_band_plan *plan,
                             const st_backend_services *services);
 
 /* The values at the ranks of a checked request with at least one row, column and rank. ST_E_NAN, ST_E_MEMORY. */
-st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, const void *input,
-                                  const int64_t *ranks, void *values, const st_backend_services *services);
-
-/* st_cpu_run_quantiles (run_quantiles.h) with this backend's instruction set. */
-st_status st_cpu_quantiles(const st_backend *backend, const st_quantile_request *request, const void *input, const double *q, void *values,
-                           const st_backend_services *services, int *is_done);
+st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, st_wanted_rows rows,
+                                  const void *input, const int64_t *ranks, void *values, const st_backend_services *services);
 
 /*
  * Ranks groups, which are the rows of a resolved request, by a Choice that splits none; buffers are checked. If groups is NULL, the rows are
@@ -40,7 +37,7 @@ st_status st_cpu_quantiles(const st_backend *backend, const st_quantile_request 
 st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,
                             const st_rank_buffers *buffers, const st_backend_services *services);
 
-/* st_cpu_group_rank for quantiles. `points` has them sorted, without room for the points. ST_E_MEMORY. */
+/* st_cpu_run_group_quantiles (run.h) with this backend's kernels. */
 st_status st_cpu_group_quantiles(const st_backend *backend, const st_quantile_request *request, const st_group_rows *groups,
                                  const st_quantile_points *points, const void *input, const double *q, void *values,
                                  const st_backend_services *services);

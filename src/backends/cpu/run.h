@@ -48,7 +48,10 @@ st_status st_cpu_run_in_place(const st_cpu_kernels *table, const st_rank_request
                               const st_group_rows *groups, const st_rank_buffers *buffers, st_pool *pool);
 size_t st_cpu_in_place_bytes(const st_rank_request *request, const st_choice *choice);
 
-/* Quantiles of groups, by checked requests. `points` has them sorted, without room for the points. ST_E_MEMORY. */
+/*
+ * Quantiles of groups, by checked requests. `points` has them sorted, without room for the points. With q, which has them in the order of
+ * the results, sampling finds them. If q is NULL, multiselect does. ST_E_MEMORY.
+ */
 st_status st_cpu_run_group_quantiles(const st_cpu_kernels *table, const st_pickers *pickers, const st_quantile_request *request,
                                      const st_group_rows *groups, const st_quantile_points *points, const void *input, const double *q,
                                      void *values, const st_backend_services *services);
@@ -59,6 +62,6 @@ st_status st_cpu_run_band(const st_cpu_kernels *table, const st_band_request *re
 
 /* Runs a checked request for order statistics with at least one row, column and rank. ST_E_NAN, ST_E_MEMORY. */
 st_status st_cpu_run_statistics(const st_cpu_kernels *table, const st_pickers *pickers, const st_order_statistics_request *request,
-                                const void *input, const int64_t *ranks, void *values, const st_backend_services *services);
+                                st_wanted_rows rows, const void *input, const int64_t *ranks, void *values, const st_backend_services *services);
 
 #endif

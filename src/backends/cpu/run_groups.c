@@ -174,7 +174,7 @@ st_status st_cpu_run_group_quantiles(const st_cpu_kernels *table, const st_picke
                                     .q = q,
                                     .count = (size_t)request->count,
                                     .workers = 1};
-    if (request->count <= ST_SAMPLER_MAX_QUANTILES && groups->longest > ST_HANDFUL) job.sampler_bytes = st_sampler_bytes(&job.sampler);
+    if (q != NULL && groups->longest > ST_HANDFUL) job.sampler_bytes = st_sampler_bytes(&job.sampler);
     job.worker_bytes = measure(&job);
     if (job.worker_bytes == 0 || !st_multiply_size(job.worker_bytes, (size_t)workers, &bytes) || !st_add_size(bytes, 64, &bytes))
         bytes = SIZE_MAX;

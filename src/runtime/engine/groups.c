@@ -16,6 +16,7 @@
 #include "cpu/cpu_backend.h"
 #include "engine/quantiles.h"
 #include "engine/short_groups.h"
+#include "engine/statistic_methods.h"
 #include "rank/element_number.h"
 #include "rank/request.h"
 
@@ -246,13 +247,14 @@ static st_status answer_all(st_context *context, const st_quantile_request *requ
                             const char *input, const double *q, char *values) {
     const st_backend_services services = st_services_of(context, request->threads);
     st_group_rows rows = all->rows;
+    const double *sampled = st_group_method(request->count) == ST_METHOD_SAMPLING ? q : NULL;
     st_status status = ST_OK;
     int64_t first = 0, length = 0;
     if (request->nan == ST_QUANTILE_NAN_REFUSED)
         status = refuse_nan(context, all, request->dtype, request->col_stride, request->threads, input);
     if (status == ST_OK) status = st_short_group_quantiles(context, request, &rows, input, q, values);
     if (status == ST_OK)
-        status = st_cpu_group_quantiles(&context->registry.items[CPU].backend, request, &rows, points, input, q, values, &services);
+        status = st_cpu_group_quantiles(&context->registry.items[CPU].backend, request, &rows, points, input, sampled, values, &services);
     for (int64_t group = next_long(all, 0, &first, &length); group < all->rows.count && status == ST_OK;
          group = next_long(all, group + 1, &first, &length)) {
         st_quantile_request one = *request;

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/*
- * order_statistics.c - values at arbitrary ranks, computed on the CPU by buckets or multiselect, or as rank windows on any device.
- * The CPU uses a window only for neighboring ranks.
- */
+/* order_statistics.c - values at arbitrary ranks, and the method that finds them as rank windows on any device. */
 #include "spiraltorch/order_statistics.h"
 
 #include <string.h>
@@ -11,11 +8,10 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "buckets/bucket_rows.h"
-#include "cpu/cpu_backend.h"
 #include "engine/cpu_context.h"
 #include "engine/planning.h"
 #include "engine/quantiles.h"
+#include "engine/statistic_job.h"
 #include "gpu/window_run.h"
 #include "rank/request.h"
 #include "spiraltorch/rank.h"
@@ -136,8 +132,8 @@ static st_status rank_together(st_context *context, const st_order_statistics_re
     return status;
 }
 
-static st_status rank_by_windows(st_context *context, const st_order_statistics_request *request, const void *input, const int64_t *ranks,
-                                 char *values) {
+st_status st_ranks_by_windows(st_context *context, const st_order_statistics_request *request, const void *input, const int64_t *ranks,
+                              char *values) {
     st_status status = ST_OK;
     for (int64_t done = 0; done < request->count && status == ST_OK;) {
         struct window windows[ST_GPU_MAX_WINDOWS];
@@ -154,43 +150,18 @@ static st_status rank_by_windows(st_context *context, const st_order_statistics_
     return status;
 }
 
-/* Whether the ranks lie in one narrow window, which the CPU ranks sooner than it finds them by other methods, as measured. */
-static int prefers_window(const st_order_statistics_request *request, const int64_t *ranks) {
-    enum { SHORT_ROW = 512, LONG_ROW = 1 << 14, LONG_WIDE_ROW = 1 << 17, WIDEST = 2 * NEAR };
-    const int64_t long_row = st_dtype_size(request->dtype) == 8 ? LONG_WIDE_ROW : LONG_ROW;
-    /* Short rows are ranked side by side, and a sample leaves little of a long one to look at. */
-    if (request->cols > SHORT_ROW && request->cols < long_row) return 0;
-    const struct window window = next_window(request, ranks, 0);
-    return window.last == request->count && window.hi - window.lo <= WIDEST;
-}
-
 int st_is_for_cpu(const st_context *context, const char *device) {
     if (device != NULL && strcmp(device, "auto") != 0) return strcmp(device, context->registry.items[CPU].info.id) == 0;
     return context->automatic.allows_cpu;
-}
-
-/* For a checked request. */
-static st_status find(st_context *context, const st_order_statistics_request *request, const void *input, const int64_t *ranks,
-                      void *values) {
-    if (!st_is_for_cpu(context, request->device) || prefers_window(request, ranks))
-        return rank_by_windows(context, request, input, ranks, values);
-    if (ST_HAS_BUCKETS) {
-        int is_done;
-        const st_status status = st_bucket_order_statistics(&context->resources, request->threads, request, input, ranks, values, &is_done);
-        if (status != ST_OK || is_done) return status;
-    }
-    const st_backend_services services = st_services_of(context, request->threads);
-    return st_cpu_order_statistics(&context->registry.items[CPU].backend, request, input, ranks, values, &services);
 }
 
 st_status st_order_statistics(st_context *context, const st_order_statistics_request *request, const void *input, const int64_t *ranks,
                               void *values) {
     ST_PLAIN_FLOATS;
     st_order_statistics_request resolved;
-    st_stoppable call;
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     const st_status status = st_order_statistics_check(request, input, ranks, values, context->resources.threads, &resolved);
     if (status != ST_OK || resolved.rows == 0 || resolved.count == 0) return status;
-    st_stoppable_begin(&call, &context->resources.stops);
-    return st_stoppable_end(&call, find(context, &resolved, input, ranks, values));
+    st_statistic_job job = st_order_statistics_job(&resolved, input, ranks, values);
+    return st_statistic_run(context, &job);
 }

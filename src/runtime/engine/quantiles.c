@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * quantiles.c - quantiles of each row. Most calls on the CPU go to its dedicated kernels (buckets/bucket_rows.h and
- * cpu/quantiles/run_quantiles.h). The general method here computes all quantiles from one list of ranks per row. NaNs rank last, so
- * ignoring them only changes which ranks a row needs.
+ * quantiles.c - quantiles of each row, by the methods of statistic_methods.h. For those that know only ranks, all quantiles are computed
+ * here from one list of ranks per row. NaNs rank last, so ignoring them only changes which ranks a row needs.
  */
 #include <math.h>
 #include <string.h>
@@ -12,11 +11,9 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/request_size.h"
-#include "buckets/bucket_rows.h"
-#include "cpu/cpu_backend.h"
 #include "engine/cpu_context.h"
 #include "engine/quantiles.h"
-#include "engine/small_quantiles.h"
+#include "engine/statistic_job.h"
 #include "rank/element_number.h"
 #include "rank/quantile_points.h"
 #include "rank/request.h"
@@ -30,15 +27,9 @@
  */
 enum { MOST_RANKS = 1 << 19, LAST_BESIDE = 6 };
 
-/* In a browser, JavaScript takes longer over a small call than planning does, and the download's size matters. */
-#ifdef __wasm__
-enum { HAS_SMALL_QUANTILES = 0 };
-#else
-enum { HAS_SMALL_QUANTILES = 1 };
-#endif
-
 struct quantiles {
     st_context *context;
+    const st_statistic_job *job;
     const st_quantile_request *request;
     char *to; /* results of the first row */
     st_quantile_points points;
@@ -79,18 +70,6 @@ static st_status count_numbers(struct quantiles *all, const struct block *block,
     return status;
 }
 
-/* Names the first NaN by its row in the whole input. */
-static st_status refuse_nan(const struct quantiles *all, const struct block *block) {
-    const st_quantile_request *request = all->request;
-    const int64_t size = st_dtype_size(request->dtype);
-    for (int64_t row = 0; row < block->rows; row++)
-        for (int64_t col = 0; col < block->cols; col++)
-            if (isnan(st_element_load(request->dtype, block->input + (row * request->row_stride + col * request->col_stride) * size)))
-                return st_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the NaN policy is error", (long long)(block->first + row),
-                               (long long)col);
-    return ST_E_NAN;
-}
-
 /* The values at ascending ranks of each row of a block. ranks_stride 0: all rows have the same. */
 static st_status find_values(struct quantiles *all, const struct block *block, int64_t count, int64_t ranks_stride) {
     const st_quantile_request *request = all->request;
@@ -103,8 +82,10 @@ static st_status find_values(struct quantiles *all, const struct block *block, i
     wanted.col_stride = request->col_stride;
     wanted.ranks_stride = ranks_stride;
     wanted.device = request->device;
-    const st_status status = st_order_statistics(all->context, &wanted, block->input, all->ranks, all->values);
-    return status == ST_E_NAN && block->first > 0 ? refuse_nan(all, block) : status;
+    st_statistic_job job = st_order_statistics_job(&wanted, block->input, all->ranks, all->values);
+    job.declined = ~(1U << ST_METHOD_WINDOW | 1U << ST_METHOD_BUCKETS); /* the others would have taken the quantiles themselves */
+    const st_status status = st_statistic_run(all->context, &job);
+    return status == ST_E_NAN ? st_statistic_refuse_nan(all->job, block->first) : status;
 }
 
 /* Rows that all have the same ranks: those whose NaNs are not left out. */
@@ -224,8 +205,8 @@ static st_status find_rows(struct quantiles *all, const char *input, int64_t mos
     return status;
 }
 
-static st_status from_order_statistics(st_context *context, const st_quantile_request *request, const void *input, const double *q,
-                                       void *values) {
+st_status st_quantiles_from_ranks(st_context *context, const st_statistic_job *job) {
+    const st_quantile_request *request = &job->request;
     const int64_t count = request->count, width = 2 * count + 1, fit = MOST_RANKS / width > 1 ? MOST_RANKS / width : 1;
     const int64_t most = fit < request->rows ? fit : request->rows;
     /* All that is kept for a block, in one piece: what has 8 bytes an entry, and then the values. */
@@ -236,7 +217,8 @@ static st_status from_order_statistics(st_context *context, const st_quantile_re
     double *sorted = (double *)memory;
     struct quantiles all = {.context = context,
                             .request = request,
-                            .to = values,
+                            .job = job,
+                            .to = job->values,
                             .points = {.dtype = request->dtype,
                                        .result = st_quantile_dtype(request->dtype, request->method),
                                        .method = request->method,
@@ -248,22 +230,10 @@ static st_status from_order_statistics(st_context *context, const st_quantile_re
     all.numbers = (int64_t *)(all.points.points + count);
     all.ranks = all.numbers + most;
     all.values = (char *)(all.ranks + most * width);
-    st_quantile_points_sort(q, count, sorted, order, room);
-    const st_status status = find_rows(&all, input, most);
+    st_quantile_points_sort(job->q, count, sorted, order, room);
+    const st_status status = find_rows(&all, job->input, most);
     st_release(&context->resources.host, memory, bytes);
     return status;
-}
-
-static st_status find(st_context *context, const st_quantile_request *request, const void *input, const double *q, void *values) {
-    const int32_t limit = context->resources.threads, threads = request->threads > 0 && request->threads < limit ? request->threads : limit;
-    const st_backend_services services = st_services_of(context, threads);
-    int is_done = 0;
-    st_status status = ST_OK;
-    const int is_for_cpu = st_is_for_cpu(context, request->device);
-    if (ST_HAS_BUCKETS && is_for_cpu) status = st_bucket_quantiles(&context->resources, threads, request, input, q, values, &is_done);
-    if (is_for_cpu && status == ST_OK && !is_done)
-        status = st_cpu_quantiles(&context->registry.items[ST_BACKEND_CPU - 1].backend, request, input, q, values, &services, &is_done);
-    return status != ST_OK || is_done ? status : from_order_statistics(context, request, input, q, values);
 }
 
 st_status st_quantiles(st_context *context, const st_quantile_request *request, const void *input, const double *q, void *values) {
@@ -273,12 +243,9 @@ st_status st_quantiles(st_context *context, const st_quantile_request *request, 
     if (checked != ST_OK || request->rows == 0 || request->count == 0) return checked;
     checked = st_input_check(input, request->dtype, request->rows, request->cols, request->row_stride, request->col_stride);
     if (checked != ST_OK) return checked;
-    if (HAS_SMALL_QUANTILES && st_is_for_cpu(context, request->device) &&
-        st_small_quantiles(context->resources.isa, request, input, q, values))
-        return ST_OK;
-    st_stoppable call;
-    st_stoppable_begin(&call, &context->resources.stops);
-    return st_stoppable_end(&call, find(context, request, input, q, values));
+    st_statistic_job job = {.request = *request, .input = input, .values = values, .q = q};
+    if (request->threads == 0 || request->threads > context->resources.threads) job.request.threads = context->resources.threads;
+    return st_statistic_run(context, &job);
 }
 
 st_status st_quantile(st_context *context, st_dtype dtype, const void *input, int64_t rows, int64_t cols, double q, void *values) {

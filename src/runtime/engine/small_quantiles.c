@@ -8,12 +8,14 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/invariant.h"
+#include "base/min_max.h"
 #include "cpu/quantiles/sample_select.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
 #include "rank/quantile_math.h"
 
-enum { MAX_QUANTILES = 2, BUFFER_BYTES = ST_MAX_PICKED * 8 + ST_MAX_VECTOR_BYTES };
+enum { BUFFER_BYTES = ST_MAX_PICKED * 8 + ST_MAX_VECTOR_BYTES };
 
 typedef struct small_row {
     const st_filter_kernels *kernels;
@@ -82,17 +84,17 @@ static void store_quantile(const small_row *row, const point *at, st_dtype resul
     st_quantile_between_unchecked(row->dtype, &below, &above, at->weight, result, to);
 }
 
-int st_small_quantiles(st_isa isa, const st_quantile_request *request, const void *input, const double *q, void *values) {
+int st_small_quantiles(st_isa isa, const st_quantile_request *request, const void *input, const double *q, const int64_t *ranks,
+                       void *values) {
     const int64_t count = request->count;
-    if (request->rows != 1 || request->cols > ST_MAX_PICKED || count > MAX_QUANTILES) return 0;
     small_row row;
     row.dtype = request->dtype;
     row.size = (size_t)st_dtype_size(row.dtype);
-    if (row.size < 4) return 0;
+    ST_INVARIANT(request->rows == 1 && request->cols <= ST_MAX_PICKED && count <= ST_MAX_SMALL_RESULTS && row.size >= 4);
     row.kernels = st_filter_kernels_of(st_quantile_kernels_for(isa), row.dtype);
     load_numbers(&row, input, (size_t)request->cols, request->col_stride);
     const int has_nan = row.count < (size_t)request->cols;
-    if (has_nan && request->nan == ST_QUANTILE_NAN_REFUSED) return 0;
+    if (has_nan && (ranks != NULL || request->nan == ST_QUANTILE_NAN_REFUSED)) return 0;
 
     const st_dtype result = st_is_float(row.dtype) ? row.dtype : st_quantile_dtype(row.dtype, request->method);
     const int64_t step = count == 1 ? 0 : request->value_stride * st_dtype_size(result);
@@ -100,9 +102,15 @@ int st_small_quantiles(st_isa isa, const st_quantile_request *request, const voi
         for (int64_t i = 0; i < count; i++) st_element_store(result, (char *)values + i * step, NAN);
         return 1;
     }
-    point points[MAX_QUANTILES];
-    for (int64_t i = 0; i < count; i++)
-        st_quantile_place_unchecked(request->method, q[i], (int64_t)row.count, &points[i].below, &points[i].above, &points[i].weight);
+    point points[ST_MAX_SMALL_RESULTS];
+    for (int64_t i = 0; i < count; i++) {
+        if (ranks != NULL) {
+            const int64_t rank = (int64_t)st_min((size_t)ranks[i], row.count - 1); /* another thread may have changed it */
+            points[i] = (point){.below = rank, .above = rank};
+        } else {
+            st_quantile_place_unchecked(request->method, q[i], (int64_t)row.count, &points[i].below, &points[i].above, &points[i].weight);
+        }
+    }
     find_keys(&row, points, count);
     for (int64_t i = 0; i < count; i++) store_quantile(&row, &points[i], result, (char *)values + i * step);
     return 1;

@@ -6,7 +6,20 @@
 #include "base/processor.h"
 #include "spiraltorch/quantile.h"
 
-/* Answers a checked request on the CPU. Returns 0, having written nothing, if it is not that small, or must fail because of a NaN. */
-int st_small_quantiles(st_isa isa, const st_quantile_request *request, const void *input, const double *q, void *values);
+/* In a browser, JavaScript takes longer over a small call than planning does, and the download's size matters. */
+#ifdef __wasm__
+enum { ST_HAS_SMALL_QUANTILES = 0 };
+#else
+enum { ST_HAS_SMALL_QUANTILES = 1 };
+#endif
+
+enum { ST_MAX_SMALL_RESULTS = 2 };
+
+/*
+ * Answers a checked request for a row of up to ST_MAX_PICKED elements of 4 or 8 bytes. Unless NULL, the ranks replace q. Returns 0, having
+ * written nothing, for a NaN that is refused or must be ranked.
+ */
+int st_small_quantiles(st_isa isa, const st_quantile_request *request, const void *input, const double *q, const int64_t *ranks,
+                       void *values);
 
 #endif

@@ -63,7 +63,8 @@ static void sort_row(st_dtype dtype, const void *elements, int64_t length, int64
 
 static st_status find_ranks(st_context *context, const st_order_statistics_request *request, const int64_t *ranks, void *values,
                             int *is_done) {
-    return st_bucket_order_statistics(st_resources_of(context), st_context_threads(context), request, row, ranks, values, is_done);
+    const st_bucket_options options = {st_resources_of(context), st_context_threads(context), .one_pass_only = 0};
+    return st_bucket_order_statistics(&options, request, row, ranks, values, is_done);
 }
 
 /* Compares ranks of `row` with `sorted`. Returns whether buckets found them. */
@@ -164,7 +165,7 @@ static void mislead_sample(void) {
     }
 }
 
-/* Quantiles that are few enough for the sampler are left to it, so this shows whether the first pass missed. */
+/* Shows whether the first pass missed. */
 static int finds_quartiles_in_one_pass(void) {
     const double q[] = {0.25, 0.5, 0.75};
     double values[3];
@@ -172,7 +173,8 @@ static int finds_quartiles_in_one_pass(void) {
     st_quantile_request_init(&request, 1, LONG, 3);
     request.dtype = ST_F64;
     int is_done;
-    assert_int_equal(st_bucket_quantiles(st_resources_of(contexts[0]), 1, &request, row, q, values, &is_done), ST_OK);
+    const st_bucket_options options = {st_resources_of(contexts[0]), 1, .one_pass_only = 1};
+    assert_int_equal(st_bucket_quantiles(&options, &request, row, q, values, &is_done), ST_OK);
     return is_done;
 }
 
@@ -236,7 +238,8 @@ static void test_quantiles_of_rows_and_columns(void **state) {
         for (int i = 0; i < COUNT; i++) q[i] = i == 5 ? 1 : uniform();
         st_random_fill(&source, request.dtype, kinds[turn % 5], row, request.cols == LONG ? LONG : (size_t)ROWS * LENGTH);
         int is_done;
-        assert_int_equal(st_bucket_quantiles(st_resources_of(context), st_context_threads(context), &request, row, q, values, &is_done), 0);
+        const st_bucket_options options = {st_resources_of(context), st_context_threads(context), .one_pass_only = request.count < COUNT};
+        assert_int_equal(st_bucket_quantiles(&options, &request, row, q, values, &is_done), 0);
         if (!is_done) fail_msg("buckets declined in turn %d", turn);
         for (int64_t i = 0; i < request.rows; i++)
             check_quantiles(&request, element_at(row, request.dtype, i * request.row_stride), q,

@@ -217,7 +217,7 @@ static void test_refused(void **state) {
     st_context_destroy(context);
 }
 
-/* Rows with ranks of their own are no calls of their own: a thousand rows allocate as often as one. */
+/* Rows with ranks of their own are no calls of their own: a thousand rows allocate as often as two. */
 static void test_rows_share_a_call(void **state) {
     (void)state;
     static float input[1000 * 60], values[2000];
@@ -231,7 +231,7 @@ static void test_rows_share_a_call(void **state) {
         st_failing_host_open(&failing, 0);
         st_context *context = open_context(&failing.host, 1);
         const int64_t before = failing.events;
-        st_order_statistics_request_init(&request, many ? 1000 : 1, 60, 2);
+        st_order_statistics_request_init(&request, many ? 1000 : 2, 60, 2);
         request.ranks_stride = 2;
         assert_int_equal(st_order_statistics(context, &request, input, ranks, values), ST_OK);
         events[many] = failing.events - before;

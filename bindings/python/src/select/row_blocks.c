@@ -2,13 +2,7 @@
 /* row_blocks.c - iterates over the batch axes, and splits the rows along one of them into blocks. */
 #include "select/row_blocks.h"
 
-#include <stdlib.h>
-
 #include "common/signals.h"
-#include "select/packing.h"
-
-/* A packed block stays in a cache; longer rows are read where they lie. */
-enum { PACKED_BYTES = 2 << 20, MOST_PACKED_BYTES = 64 << 20 };
 
 /* The longest axis needs the fewest calls, but adjacent rows are read much faster once a block of them outweighs its call. */
 static int32_t inner_axis(const st_py_walk *walk, int64_t cols, int is_ordered) {
@@ -22,31 +16,15 @@ static int32_t inner_axis(const st_py_walk *walk, int64_t cols, int is_ordered) 
     return inner;
 }
 
-/* The block, or its copy in `packed`. */
-static st_status visit_block(st_py_block block, char *packed, st_status (*visit)(const st_py_block *block, void *argument),
-                             void *argument) {
-    if (packed != NULL) {
-        st_py_pack_rows(block.dtype, block.rows, block.cols, block.row_stride, block.col_stride, block.data, packed);
-        block.data = packed;
-        block.row_stride = block.cols;
-        block.col_stride = 1;
-    }
-    return visit(&block, argument);
-}
-
 st_status st_py_visit_blocks(const st_py_rows *rows, st_dtype dtype, const st_py_cut *cut,
                              st_status (*visit)(const st_py_block *block, void *argument), void *argument) {
     static const int64_t zeros[ST_PY_MOST_DIMS];
-    const int64_t size = st_dtype_size(dtype), row_bytes = rows->cols * size;
+    const int64_t size = st_dtype_size(dtype);
     st_py_walk walk;
     st_py_walk_of(rows, zeros, zeros, &walk);
     const int32_t inner = inner_axis(&walk, rows->cols, cut->is_ordered);
     const int64_t along = inner < 0 ? 1 : walk.shape[inner], stride = inner < 0 ? rows->cols : walk.strides[ST_PY_INPUT][inner];
-    const int is_packed = cut->is_packed && rows->cols > 1 && rows->col_stride != 1 && row_bytes <= MOST_PACKED_BYTES;
-    int64_t most = cut->most_rows < along ? cut->most_rows : along;
-    if (is_packed && most > PACKED_BYTES / row_bytes) most = PACKED_BYTES / row_bytes + 1;
-    char *packed = is_packed ? malloc((size_t)(most * row_bytes)) : NULL;
-    if (is_packed && packed == NULL) return st_backend_fail(ST_E_MEMORY, "no memory for a block of rows");
+    const int64_t most = cut->most_rows < along ? cut->most_rows : along;
     int64_t at[ST_PY_MOST_DIMS] = {0}, offsets[ST_PY_OPERANDS] = {0};
     int64_t due = 0;
     st_status status = ST_OK;
@@ -61,10 +39,9 @@ st_status st_py_visit_blocks(const st_py_rows *rows, st_dtype dtype, const st_py
                                        .col_stride = rows->cols > 1 ? rows->col_stride : 1,
                                        .first = offsets[ST_PY_ORDINAL] + row * step,
                                        .step = step};
-            status = visit_block(block, packed, visit, argument);
+            status = visit(&block, argument);
             if (status == ST_OK && (walk.dims > 1 || most < along)) status = st_py_go_on(&due); /* one block needs no clock */
         }
     } while (status == ST_OK && st_py_walk_next(&walk, inner, at, offsets));
-    free(packed);
     return status;
 }

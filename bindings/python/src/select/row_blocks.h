@@ -17,7 +17,6 @@ typedef struct st_py_block {
 typedef struct st_py_cut {
     int64_t most_rows; /* of a block; at least 1 */
     int is_ordered;    /* rows come in C order, so that errors name the first row with NaN */
-    int is_packed;     /* strided rows are copied to contiguous memory, which is faster on a CPU */
 } st_py_cut;
 
 /* Calls visit for each block until it fails, and returns its last status. Returns ST_E_MEMORY if a copy cannot be allocated. */

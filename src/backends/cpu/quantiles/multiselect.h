@@ -33,4 +33,7 @@ st_pick_64 st_pick_64_portable, st_pick_64_simd128, st_pick_64_avx2, st_pick_64_
 /* Returns the fastest implementations for a mask of st_isa bits. */
 st_pickers st_pickers_of(uint32_t isas);
 
+/* The rows whose order statistics are computed: all, or those to which another method has given NaN as the last result. */
+typedef enum st_wanted_rows { ST_ALL_ROWS, ST_ROWS_THAT_END_IN_NAN } st_wanted_rows;
+
 #endif

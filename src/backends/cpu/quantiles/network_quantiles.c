@@ -104,7 +104,7 @@ static size_t lay_out(st_network *network, const st_network_spec *spec, char *sc
     network->size = size;
     network->batch_rows = plane_bytes >> st_size_class(size);
     network->staged_stride = plane_bytes | 64; /* an odd number of cache lines, so that planes use different cache sets */
-    network->points_per_quantile = st_is_float(spec->dtype) && spec->min_count < cols ? cols + 1 : 1;
+    network->points_per_quantile = st_is_float(spec->dtype) && spec->min_count < cols && spec->ranks == NULL ? cols + 1 : 1;
     network->batch.height = height;
     network->batch.tiles = reserve(scratch, &used, height * plane_bytes);
     network->batch.nans = reserve(scratch, &used, plane_bytes);
@@ -134,7 +134,9 @@ static void add_points(st_network *network, size_t end) {
         for (size_t i = 0; i < spec->count; i++) {
             int64_t below = 0, above = 0;
             double weight = 0;
-            if (nans < spec->cols)
+            if (spec->ranks != NULL) /* NaN sorts last, and so does not move them */
+                below = above = (int64_t)st_min((size_t)spec->ranks[i], spec->cols - 1);
+            else if (nans < spec->cols)
                 st_quantile_place_unchecked(spec->method, spec->q[i], (int64_t)(spec->cols - nans), &below, &above, &weight);
             ST_INVARIANT(nans >= spec->cols || (below <= above && above < (int64_t)(spec->cols - nans)));
             network->points[i * network->points_per_quantile + nans] = (st_lane_point){(uint32_t)below, (uint32_t)above, weight};
@@ -229,7 +231,7 @@ static int run_batch(st_network *network, const void *const *planes, size_t offs
                      const st_network_output *output) {
     const st_network_batch *batch = &network->batch;
     const unsigned flags = load_batch(network, planes, offset, rows);
-    const int has_nan = (flags & ST_BATCH_HAS_NAN) != 0, by_row = has_nan && batch->max_nans > 0;
+    const int has_nan = (flags & ST_BATCH_HAS_NAN) != 0, by_row = has_nan && network->points_per_quantile > 1;
     const size_t split = by_row || network->spec.count > MAX_FROM_HALVES ? 0 : network->split;
     network->kernels->merge(batch, network->pairs, split == 0 ? network->pair_count : network->half_pair_count);
     if (by_row && network->points_known < network->points_per_quantile) add_points(network, points_needed(network));

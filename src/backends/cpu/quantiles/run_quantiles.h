@@ -7,13 +7,21 @@
 #include "spiraltorch/backend.h"
 #include "spiraltorch/quantile.h"
 
-/*
- * Runs a validated request with at least one row and quantile. If *is_done is 0 on success, the values are unspecified and the caller must
- * compute them from order statistics. That happens for many quantiles of long rows, for several of rows that are nearly all one value, for
- * a NaN that is an error, and if sampling gives up.
- * Errors: ST_E_MEMORY, and ST_E_STATE if the call was canceled.
- */
-st_status st_cpu_run_quantiles(st_isa isa, const st_quantile_request *request, const void *input, const double *q, void *values,
-                               const st_backend_services *services, int *is_done);
+typedef struct st_quantile_run {
+    st_isa isa;
+    int uses_network;                   /* otherwise sampling. A network takes up to ST_NETWORK_MAX_COLS columns */
+    const st_quantile_request *request; /* validated, with at least one row and result */
+    const void *input;
+    const double *q;
+    const int64_t *ranks; /* ascending, in place of q; or NULL. A row that NaN leaves unanswered gets NaN as its last result */
+    void *values;
+    int has_nan, gave_up; /* outputs. If sampling gave up, the values are unspecified */
+} st_quantile_run;
+
+/* A NaN that is refused propagates. Errors: ST_E_MEMORY, and ST_E_STATE if the call was canceled. */
+st_status st_cpu_run_quantiles(st_quantile_run *run, const st_backend_services *services);
+
+/* The smallest browser modules have only sampling. */
+int st_cpu_has_networks(void);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* run_statistics.c - order statistics of each row of a batch. */
+#include <math.h>
 #include <stdatomic.h>
 
 #include "base/cancellation.h"
@@ -9,6 +10,7 @@
 #include "base/pool.h"
 #include "cpu/quantiles/row_statistics.h"
 #include "cpu/run.h"
+#include "rank/element_number.h"
 
 /* Elements that make sharing rows out worth waking another thread, and those of an item. */
 enum { LEAST_SHARED = 1 << 15, ITEM_ELEMENTS = 1 << 13 };
@@ -18,6 +20,7 @@ struct job {
     const char *input;
     const int64_t *ranks;
     char *values;
+    st_wanted_rows rows;
     st_row_ranker ranker;
     char *scratch;
     size_t found_at, keys_at, worker_bytes; /* a worker's scratch: its row's ranks, what is found there, the row's keys */
@@ -49,6 +52,11 @@ static void copy_ranks(const struct job *job, int64_t number, int64_t *to) {
     }
 }
 
+static int is_wanted(const struct job *job, int64_t number) {
+    const char *last = job->values + (size_t)((number + 1) * job->request->count - 1) * job->ranker.size;
+    return job->rows == ST_ALL_ROWS || isnan(st_element_load(job->request->dtype, last));
+}
+
 static void rank_rows(void *argument, int64_t item, int32_t worker) {
     struct job *job = argument;
     const st_order_statistics_request *request = job->request;
@@ -58,6 +66,7 @@ static void rank_rows(void *argument, int64_t item, int32_t worker) {
                   end = first + job->rows_per_item < request->rows ? first + job->rows_per_item : request->rows;
     for (int64_t number = first; number < end; number++) {
         if (number == first || request->ranks_stride != 0) copy_ranks(job, number, ranks);
+        if (!is_wanted(job, number)) continue;
         if (request->nan_rule == ST_NAN_ERROR && find_nan(job, number) < (size_t)request->cols) {
             note_nan(job, number);
             continue;
@@ -85,12 +94,17 @@ static size_t lay_out(struct job *job) {
 }
 
 st_status st_cpu_run_statistics(const st_cpu_kernels *table, const st_pickers *pickers, const st_order_statistics_request *request,
-                                const void *input, const int64_t *ranks, void *values, const st_backend_services *services) {
+                                st_wanted_rows rows, const void *input, const int64_t *ranks, void *values,
+                                const st_backend_services *services) {
     struct job job = {.request = request,
                       .input = input,
                       .ranks = ranks,
                       .values = values,
+                      .rows = rows,
                       .ranker = st_row_ranker_of(table, pickers, request->dtype, request->nan_rule)};
+    int64_t first_wanted = 0;
+    while (first_wanted < request->rows && !is_wanted(&job, first_wanted)) first_wanted++;
+    if (first_wanted == request->rows) return ST_OK; /* which spares the memory for a row */
     job.rows_per_item = ITEM_ELEMENTS / request->cols + 1;
     atomic_store(&job.nan_row, INT64_MAX);
     const int64_t items = (request->rows - 1) / job.rows_per_item + 1;

@@ -2,6 +2,8 @@
 /* sample_passes.c - lays out a sampler's memory, and filters long rows in chunks that stay in the cache, for all ranges at once. */
 #include "cpu/quantiles/sample_passes.h"
 
+#include <math.h>
+
 #include "base/invariant.h"
 #include "base/min_max.h"
 #include "cpu/strided_copy.h"
@@ -89,7 +91,13 @@ static size_t lane_size_of(st_dtype dtype) { return st_dtype_size(dtype) == 8 ? 
 static size_t arena_capacity(size_t cols) { return (4 * st_min(cols, ST_SAMPLER_SHORT_ROW) + cols / 8 + 512) / 16 * 16; }
 
 /* For each row of a band: its survivors, and room to search them. The range of a longer row holds a smaller fraction of it. */
-static size_t survivor_capacity(size_t cols) { return (st_min(cols / 5, (1 << 17) + cols / 24) + 8192) / 16 * 16; }
+static size_t survivor_capacity(const st_sampler_spec *spec) {
+    const size_t cols = spec->max_cols;
+    if (spec->ranks == NULL || spec->max_band == 0) return (st_min(cols / 5, (1 << 17) + cols / 24) + 8192) / 16 * 16;
+    /* The sample is searched here too. Its range holds up to about 3.2 / sqrt(drawn) of the row, and this leaves half as much again. */
+    const size_t drawn = st_sample_size(spec, cols), survivors = (size_t)(4.8 * (double)cols / sqrt((double)drawn));
+    return st_round_up(st_max(3 * drawn, survivors), 16);
+}
 
 static size_t worker_bytes(const st_sampler_spec *spec) {
     const size_t streamed = spec->max_cols > ST_SAMPLER_SHORT_ROW ? ST_SAMPLER_SHORT_ROW * lane_size_of(spec->dtype) : 0;
@@ -98,7 +106,7 @@ static size_t worker_bytes(const st_sampler_spec *spec) {
 
 size_t st_sampler_bytes(const st_sampler_spec *spec) {
     if (spec->max_cols > SIZE_MAX / 32) return SIZE_MAX;
-    const size_t elements = spec->max_band * survivor_capacity(spec->max_cols) + arena_capacity(spec->max_cols);
+    const size_t elements = spec->max_band * survivor_capacity(spec) + arena_capacity(spec->max_cols);
     return HEADER_BYTES + (size_t)spec->workers * worker_bytes(spec) + elements * lane_size_of(spec->dtype) + ST_MAX_VECTOR_BYTES;
 }
 
@@ -117,10 +125,11 @@ st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch) {
     const int64_t infinity = lane_size == 8 ? 0x7ff0000000000000 : 0x7f800000, largest = lane_size == 8 ? INT64_MAX : INT32_MAX;
     const st_quantile_kernels *kernels = st_quantile_kernels_for(spec->isa);
     char *const buffers = (char *)scratch + HEADER_BYTES, *const survivors = buffers + (size_t)spec->workers * worker_bytes(spec);
-    const size_t capacity = survivor_capacity(spec->max_cols);
+    const size_t capacity = survivor_capacity(spec);
     st_sampler *sampler = scratch;
     *sampler =
         (st_sampler){.spec = *spec,
+                     .results = 1,
                      .all_kernels = kernels,
                      .kernels = st_filter_kernels_of(kernels, spec->dtype),
                      .result = st_quantile_dtype(spec->dtype, spec->method),

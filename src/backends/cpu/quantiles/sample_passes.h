@@ -49,13 +49,25 @@ struct st_sampler {
         double q, weight;
         size_t numbers;
         int64_t below, above;
-    } point; /* the last result of st_quantile_place */
+    } point;               /* the last result of st_quantile_place, or the current ranks of the spec */
+    size_t results;        /* of the current search: 1, or 2 for the ranks `below` and `above` */
+    ptrdiff_t result_step; /* bytes from a result to the next */
     struct {
         st_ranked_value *found; /* NULL: quantiles are wanted */
         size_t rank;
         int nan_is_least;
     } by_rank; /* the arguments of st_sampler_find_rank */
 };
+
+/* Long spans balance the cost of the sample against that of the elements in the range, which gives a multiple of count^(2/3). */
+static inline size_t st_sample_size(const st_sampler_spec *spec, size_t count) {
+    enum { MAX_SAMPLE = 1 << 14 };
+    if (count < 8192) return count < 256 ? 16 : count < 3072 ? 32 : ST_MAX_PICKED;
+    size_t size = 256;
+    while (size < MAX_SAMPLE && (double)size * (double)size * (double)size * 64 < (double)count * (double)count) size *= 2;
+    /* Ranks have a memory bound. Four times the sample halves what each row of a band must keep. */
+    return spec->ranks != NULL && spec->max_band != 0 && count == spec->max_cols ? 4 * size : size;
+}
 
 /* Takes room for `count` elements from the arena, or all that it has. */
 static inline char *st_sampler_take(const st_sampler *sampler, st_sampler_arena *memory, size_t count) {

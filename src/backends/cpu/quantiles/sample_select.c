@@ -35,7 +35,7 @@
 #include "spiraltorch/quantile.h"
 
 /* Up to FEW elements are compared with each other. */
-enum { FEW = 48, MAX_SAMPLE = 1 << 14, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
+enum { FEW = 48, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
 
 /*
  * Elements that the search reads. Its few fields are passed in registers, as are those of the arena: on short rows, copying such structs
@@ -111,8 +111,9 @@ static int set_rank(st_sampler *sampler, size_t nans, target *wanted) {
         if (wanted->rank >= sampler->numbers) sampler->numbers = 0;
         return sampler->numbers != 0;
     }
+    if (sampler->spec.ranks != NULL && (size_t)sampler->point.above >= sampler->numbers) sampler->numbers = 0;
     if (sampler->numbers == 0) return 0;
-    locate(sampler, wanted->q);
+    if (sampler->spec.ranks == NULL) locate(sampler, wanted->q);
     wanted->rank = (size_t)sampler->point.below;
     ST_INVARIANT(wanted->rank < sampler->numbers);
     return 1;
@@ -127,14 +128,6 @@ INLINE int search_pass(st_sampler *sampler, span from, st_key_range range, st_sa
 /* ---- Bounds from a sample ---- */
 
 static int search(st_sampler *sampler, span from, target wanted, st_sampler_arena memory, found_keys *found);
-
-/* Long spans balance the cost of the sample against that of the elements in the range, which gives a multiple of count^(2/3). */
-static size_t sample_size(size_t count) {
-    if (count < 8192) return count < 256 ? 16 : count < 3072 ? 32 : ST_MAX_PICKED;
-    size_t size = 256;
-    while (size < MAX_SAMPLE && (double)size * (double)size * (double)size * 64 < (double)count * (double)count) size *= 2;
-    return size;
-}
 
 /* Copies one element from each of `count` equal parts. The offsets are pseudorandom, so no period of the data matches them. */
 INLINE void gather_sample(size_t size, st_sampler *sampler, span from, size_t count, char *to) {
@@ -188,7 +181,7 @@ static int guess_range(st_sampler *sampler, span from, const target *wanted, st_
     *range = sampler->all_keys;
     *has_ties = 0;
     if (from.count <= FEW) return 1;
-    const size_t drawn = sample_size(from.count);
+    const size_t drawn = st_sample_size(&sampler->spec, from.count);
     if (memory.capacity < 2 * drawn) return 0;
     const span sample = take_sample(sampler, from, drawn, &memory);
     if (sample.count == 0) return 1;
@@ -199,7 +192,11 @@ static int guess_range(st_sampler *sampler, span from, const target *wanted, st_
                                                                  : 1.3) +
                               sampler->attempt;
     const double fraction = wanted->rank != UNKNOWN_RANK ? ((double)wanted->rank + 0.5) / (double)from.count : wanted->q;
-    const double size = (double)sample.count, center = fraction * size, margin = deviations * sqrt(center * (1 - fraction) + 0.5);
+    const double size = (double)sample.count;
+    /* A quantile is a fraction of the numbers, but a rank is a fraction of the whole row, in which NaN comes last. */
+    const double center =
+        sampler->spec.ranks != NULL ? (double)st_min((size_t)(fraction * (double)drawn), sample.count - 1) + 0.5 : fraction * size;
+    const double margin = deviations * sqrt(center * (1 - fraction) + 0.5);
     const int has_low = center - margin >= 0, has_high = center + margin < size;
     const size_t low_rank = has_low ? (size_t)(center - margin) : 0, high_rank = has_high ? (size_t)(center + margin) : sample.count - 1;
     st_picked picked;
@@ -365,7 +362,8 @@ static int store_quantile(st_sampler *sampler, const found_keys *found, st_sampl
     uint64_t below, above;
     const size_t rank = (size_t)sampler->point.below;
     const int interpolates = sampler->point.above != sampler->point.below;
-    if (!interpolates && sampler->result == sampler->spec.dtype) return store_element(sampler, found->key, rank, to);
+    if (!interpolates && sampler->results == 1 && sampler->result == sampler->spec.dtype)
+        return store_element(sampler, found->key, rank, to);
     if (!store_element(sampler, found->key, rank, &below)) return 0;
     above = below;
     if (interpolates) {
@@ -373,15 +371,32 @@ static int store_quantile(st_sampler *sampler, const found_keys *found, st_sampl
         if (!found->has_next && !find_next_key(sampler, found->key, rank + 1, memory, &next)) return 0;
         if (!store_element(sampler, next.key, rank + 1, &above)) return 0;
     }
-    st_quantile_between_unchecked(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
+    if (sampler->results == 2) {
+        st_store_bits(sampler->size, st_load_bits(sampler->size, &below), to);
+        st_store_bits(sampler->size, st_load_bits(sampler->size, &above), (char *)to + sampler->result_step);
+    } else {
+        st_quantile_between_unchecked(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
+    }
     return 1;
 }
 
 /* Finishes a quantile after a search. Without an answer, either the quantile is NaN or the sampler gives up. */
 static int finish_quantile(st_sampler *sampler, int is_found, const found_keys *found, st_sampler_arena memory, void *to) {
     if (is_found) return store_quantile(sampler, found, memory, to);
-    if (sampler->numbers == 0) st_element_store(sampler->result, to, NAN);
+    for (size_t i = 0; i < sampler->results && sampler->numbers == 0; i++)
+        st_element_store(sampler->result, (char *)to + (ptrdiff_t)i * sampler->result_step, NAN);
     return sampler->numbers == 0;
+}
+
+/* Prepares the search for result i, and returns its approximate fraction of the row. */
+INLINE double begin_search(st_sampler *sampler, size_t i, size_t cols) {
+    const int64_t *ranks = sampler->spec.ranks;
+    sampler->results = st_results_of_search(ranks, sampler->spec.count, i);
+    if (ranks == NULL) return sampler->spec.q[i];
+    sampler->point.below = (int64_t)st_min((size_t)ranks[i], cols - 1); /* another thread may have changed the ranks */
+    const int has_next = sampler->results == 2 && ranks[i + 1] > sampler->point.below && (size_t)sampler->point.below + 1 < cols;
+    sampler->point.above = sampler->point.below + has_next;
+    return ((double)sampler->point.below + 0.5) / (double)cols;
 }
 
 static void begin_row(st_sampler *sampler, const char *elements, ptrdiff_t stride, size_t cols) {
@@ -407,10 +422,11 @@ INLINE st_sampler_arena load_row(st_sampler *sampler, const char *elements, ptrd
 st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
                                   ptrdiff_t value_stride) {
     const st_sampler_arena memory = load_row(sampler, elements, stride, cols);
-    for (size_t i = 0; i < sampler->spec.count; i++) {
-        char *to = (char *)values + (ptrdiff_t)i * value_stride * st_dtype_size(sampler->result);
+    sampler->result_step = sampler->spec.count > 1 ? value_stride * st_dtype_size(sampler->result) : 0;
+    for (size_t i = 0; i < sampler->spec.count; i += sampler->results) {
+        char *to = (char *)values + (ptrdiff_t)i * sampler->result_step;
         found_keys found;
-        const int is_found = search_row(sampler, (target){UNKNOWN_RANK, sampler->spec.q[i]}, memory, &found);
+        const int is_found = search_row(sampler, (target){UNKNOWN_RANK, begin_search(sampler, i, cols)}, memory, &found);
         if (!finish_quantile(sampler, is_found, &found, memory, to)) return ST_SAMPLER_GAVE_UP;
     }
     return sampler->has_nan ? ST_SAMPLER_DONE_WITH_NAN : ST_SAMPLER_DONE;
@@ -531,8 +547,9 @@ st_sampler_outcome st_sampler_run_band(st_sampler *sampler, const void *elements
     ST_INVARIANT(rows <= spec->max_band && spec->max_band <= ST_SAMPLER_MAX_BAND);
     band_search band = {sampler, .first_row = {elements, stride, cols, sampler->size < 4}};
     int has_nan = 0;
-    for (size_t i = 0; i < spec->count; i++) {
-        band.q = spec->q[i];
+    sampler->result_step = spec->count > 1 ? value_stride * st_dtype_size(sampler->result) : 0;
+    for (size_t i = 0; i < spec->count; i += sampler->results) {
+        band.q = begin_search(sampler, i, cols);
         if (!st_pool_run_stoppable(spec->pool, spec->workers, (int64_t)rows, choose_ranges, &band) ||
             !st_long_pass_run(&(st_long_pass){sampler, band.first_row, rows, RANGES, band.tallies}) ||
             !st_pool_run_stoppable(spec->pool, spec->workers, (int64_t)rows, search_survivors, &band))

@@ -14,9 +14,6 @@
 /* Rows of up to ST_SAMPLER_SHORT_ROW elements are filtered at once, and longer ones in chunks. */
 enum { ST_SAMPLER_SHORT_ROW = 1 << 15, ST_SAMPLER_MAX_BAND = 16 };
 
-/* Each quantile takes its own passes, so multiselect is faster for more than these. */
-enum { ST_SAMPLER_MAX_QUANTILES = 6 };
-
 /* What to compute for each row. All fields must be valid. */
 typedef struct st_sampler_spec {
     st_isa isa;
@@ -28,8 +25,14 @@ typedef struct st_sampler_spec {
     size_t count;    /* of q; each takes its own passes over the row */
     st_pool *pool;   /* shares the passes over a long row among `workers` threads; NULL with one worker */
     int32_t workers;
-    size_t max_band; /* the most rows for st_sampler_run_band, up to ST_SAMPLER_MAX_BAND; 0 if it is not used */
+    size_t max_band;      /* the most rows for st_sampler_run_band, up to ST_SAMPLER_MAX_BAND; 0 if it is not used */
+    const int64_t *ranks; /* unless NULL, these replace q, and the method must keep the dtype. Beyond a row's numbers they give NaN */
 } st_sampler_spec;
+
+/* The results that the search for result i gives: two neighboring ranks share one, as those around a quantile do. */
+static inline size_t st_results_of_search(const int64_t *ranks, size_t count, size_t i) {
+    return ranks != NULL && i + 1 < count && (uint64_t)ranks[i + 1] - (uint64_t)ranks[i] <= 1 ? 2 : 1;
+}
 
 /* The buffers for one spec. It lives in the caller's scratch memory, and one thread may use it at a time. */
 typedef struct st_sampler st_sampler;

@@ -34,7 +34,7 @@ INLINE void st_add_debt(int *debt, int cost) { *debt = *debt + cost > 0 ? *debt 
 /* ---- The range of the previous row ---- */
 
 /* The sample of a longer row costs little beside a miss. */
-INLINE int st_may_reuse_range(const st_sampler *sampler) { return sampler->spec.count == 1 && sampler->row.count <= 2048; }
+INLINE int st_may_reuse_range(const st_sampler *sampler) { return sampler->spec.count == sampler->results && sampler->row.count <= 2048; }
 
 /* Returns 0 if there is no range to try. */
 INLINE int st_take_last_range(st_sampler *sampler, st_key_range *range) {

@@ -116,7 +116,7 @@ st_band_shape st_band_shape_of(const st_rank_request *request, const st_choice *
     const size_t min_rows = is_interleaved(request) ? st_min(band_rows, matrix_rows) : 1;
     const int lacks_bands = rows < 2 * threads * min_rows || threads * min_rows > max_rows;
     const int is_shared = lacks_bands && cols >= MIN_SHARED_COLS;
-    shape.workers = is_shared ? 1 : threads;
+    shape.workers = is_shared ? 1 : st_max(threads, 1);
     shape.band.threads = is_shared ? (int32_t)threads : 1;
     band_rows = st_min(band_rows * (size_t)shape.band.threads, (max_rows - 1) / shape.workers + 1);
     if (band_rows > matrix_rows) /* whole matrices; only one if they are not copied, since they have no common stride */
