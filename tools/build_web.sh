@@ -47,7 +47,8 @@ large='^src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|ml)/|/(base/view
 core='web/src/selection.c web/src/quantiles.c'
 # The vector index without its files.
 search=$(find src/algorithms/nearest src/algorithms/index -name '*.c' | sort |
-    grep -vE '_(avx2|avx512|neon)(_[a-z]+)?\.c$|/(code|filter)_kernels_portable\.c$|/index_(file|save|refresh|rebase)\.c$')
+    grep -vE '_(avx2|avx512|neon)(_[a-z]+)?\.c$|/(code|filter)_kernels_portable\.c$' |
+    grep -vE '/index_(file|history|lock|rebase|refresh|replay|save|transaction)\.c$')
 rolling=$(find src/algorithms/rolling -name '*.c' ! -name '*_avx2.c' | sort)
 # shellcheck disable=SC2089 # the quotes are passed to zig literally
 flags="-std=gnu17 -include web/src/posix_stubs.h -ffp-contract=off -DST_VERSION_TEXT=\"$version\" -DST_ISAS_TEXT=\"portable\"

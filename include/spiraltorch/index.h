@@ -4,7 +4,7 @@
  *
  * Metrics are defined in nearest.h. Ties go to the vector that was added first. A search sees a snapshot taken when it starts, and never
  * waits for writers. Writes are serialized. The ids of an index are either all integers other than -1, or all strings. Each string id
- * also has an integer id, which all functions except st_index_add and st_index_find use.
+ * also has an integer id, which all functions except st_index_add, st_index_remove_names and st_index_find use.
  *
  * f32 and f64 vectors of 32 to 32,768 elements are also stored as int8 codes, which take one more byte per element and 16 per vector. A
  * search first scans the codes, and reads only the vectors that a proved error bound cannot exclude. This never changes a result.
@@ -31,11 +31,14 @@ typedef struct st_index st_index;
 
 /* Options for st_index_open. All fields except struct_size may be 0. */
 typedef struct st_index_options {
-    uint32_t struct_size;  /* sizeof(st_index_options) */
-    int32_t metric;        /* ST_NEAREST_*; a loaded index uses the metric that it was saved with */
-    const char *path;      /* a file written by st_index_save; NULL: start empty */
-    int32_t checks;        /* 1: read the whole file and verify its checksums; 0: load large parts lazily */
-    int64_t no_first_pass; /* 1: neither compute nor read int8 codes */
+    uint32_t struct_size;         /* sizeof(st_index_options) */
+    int32_t metric;               /* ST_NEAREST_*; a loaded index uses the metric that it was saved with */
+    const char *path;             /* a file written by st_index_save; NULL: start empty */
+    int32_t checks;               /* 1: read the whole file and verify its checksums; 0: load large parts lazily */
+    int64_t no_first_pass;        /* 1: neither compute nor read int8 codes */
+    int64_t creates;              /* 1: atomically create an empty file if path has none; an existing one must have `metric` */
+    int32_t (*stops)(void *user); /* polled by a thread that waits for the file's lock; nonzero ends its call with ST_E_STATE */
+    void *user;                   /* passed to stops */
 } st_index_options;
 
 /*
@@ -84,8 +87,15 @@ ST_API st_status st_index_add(st_index *index, const st_index_vectors *vectors, 
 /*
  * Removes the vectors with the given ids. Unless removed is NULL, it receives the number that existed. Automatically assigned ids are
  * never reused. On failure, nothing is removed. Errors: ST_E_ARGUMENT, ST_E_MEMORY. Thread-safe.
+ * An index with a file remembers unknown ids until the next save: it is a conflict if another writer has saved one of them.
  */
 ST_API st_status st_index_remove(st_index *index, const int64_t *ids, int64_t count, int64_t *removed);
+
+/*
+ * st_index_remove for `count` NUL-terminated string ids, which are copied. Use it if others write to the file, because st_index_find does
+ * not know their latest ids. Also returns ST_E_ARGUMENT if the index has integer ids.
+ */
+ST_API st_status st_index_remove_names(st_index *index, const char *const *names, int64_t count, int64_t *removed);
 
 /*
  * Finds the k nearest vectors of each query. ids and values (the metric's values) are contiguous, queries x k, and sorted nearest first.
@@ -144,9 +154,10 @@ ST_API st_status st_index_within_open(st_context *context, st_index *index, cons
  * that file, unless a quarter of its vectors have been removed, or a tenth of it consists of small appended parts. In those cases, and for
  * any other path, a new file is written and atomically replaces the old one. On ST_OK all data is on disk; otherwise the file is unchanged,
  * unless the disk also fails to undo the save. A failed save can be repeated. Appending and merging small parts keep a file's format
- * version; other new files have the latest. docs/guide/vector-index.md describes the format, which later releases can read. Thread-safe.
+ * version; other new files have the latest. Later releases can read the format: see docs/reference/file-formats.md. Thread-safe.
  * A save locks the file. If that is the index's own, it first takes in what others have saved, as st_index_refresh does. Errors:
- * - ST_E_STATE: as for st_index_refresh with unsaved changes, or the lock was not free within a minute.
+ * - ST_E_STATE: as for st_index_refresh with unsaved changes; the file may lack the index's last save, also after a refresh has followed
+ *   it; the lock was not free within a minute; or this thread is in a transaction.
  * - ST_E_FORMAT: the file is corrupt where it must be read or copied.
  * - ST_E_ARGUMENT, ST_E_IO, ST_E_MEMORY.
  */
@@ -166,7 +177,7 @@ ST_API st_status st_index_compact(st_index *index);
  * Searches continue meanwhile, and each sees one complete save, as they also do after a failure. Filters stay valid. Thread-safe. Errors:
  * - ST_E_STATE: the index has no file; the file now has another metric, dtype, dimension or kind of ids; or there is a conflict, which
  *   leaves the index unchanged. That is an id that both sides have changed, and not both by removing it; the message names it. With unsaved
- *   changes, it is also a conflict if another index was saved or renamed over the file.
+ *   changes, it is also a conflict if the file may lack a save that the index knows, as another index or a restored backup does.
  * - Those of st_index_open.
  */
 ST_API st_status st_index_refresh(st_index *index, int32_t *changed);
@@ -174,8 +185,25 @@ ST_API st_status st_index_refresh(st_index *index, int32_t *changed);
 /* What becomes of an id in a conflict: an error, the file's version, or the index's, which stays unsaved. */
 enum { ST_INDEX_FAIL_ON_CONFLICT = 0, ST_INDEX_KEEP_THEIRS = 1, ST_INDEX_KEEP_OURS = 2 };
 
-/* st_index_refresh, which resolves conflicts as `keep` says. It then accepts a replaced file too. Can also return ST_E_ARGUMENT. */
+/* st_index_refresh, which resolves conflicts as `keep` says, and then accepts a file that lacks saves. Can also return ST_E_ARGUMENT. */
 ST_API st_status st_index_refresh_with(st_index *index, int32_t keep, int32_t *changed);
+
+/*
+ * Begins a transaction: locks the index's file as st_index_save does, and refreshes the index. Later changes cannot conflict. The same
+ * thread must end it with st_index_commit, st_index_rollback or st_index_close, which rolls back. Until then, other threads' changes and
+ * refreshes wait, and so do other processes' saves. Searches of this index do not wait, and see each change at once.
+ * The errors are those of st_index_save, and ST_E_STATE if the index has no file. After an error, no transaction has begun. Thread-safe.
+ */
+ST_API st_status st_index_begin(st_index *index);
+
+/*
+ * Ends this thread's transaction by saving all unsaved changes atomically. On failure, it is rolled back.
+ * The errors are those of st_index_save, and ST_E_STATE if this thread has no transaction.
+ */
+ST_API st_status st_index_commit(st_index *index);
+
+/* Ends this thread's transaction, if it has one, without saving. The index is again as st_index_begin left it. NULL is allowed. */
+ST_API void st_index_rollback(st_index *index);
 
 /* Properties of an index. */
 typedef struct st_index_info {

@@ -209,6 +209,8 @@ void st_index_commit_rows(st_index_state *next, int64_t count) {
     st_index_span *last = &next->spans[number];
     for (int64_t i = 0; i < count && next->table != NULL; i++)
         st_key_table_add(next->table, st_index_key_of(next, (st_index_place){number, last->count + i}), next->rows + i);
+    for (int64_t i = 0; i < count && next->tail != NULL; i++)
+        st_key_table_add(next->tail, (uint64_t)last->block->ids[last->count + i], next->rows + i - next->tail_first);
     if (last->block->codes.rows != NULL) st_index_encode(&next->shape, number > 0 ? last[-1].block : NULL, last->block, last->count, count);
     last->count += count;
     next->rows += count;
@@ -266,6 +268,7 @@ static void join(addition *of, int64_t *ids) {
         if (vectors->names != NULL) st_index_block_set_name(of->block, of->at + i, vectors->names[i], strlen(vectors->names[i]) + 1);
     }
     st_index_commit_rows(next, vectors->count);
+    if (vectors->ids == NULL && vectors->names == NULL) st_removal_log_note_automatic(&of->index->removals, next->next_id, of->next_id);
     next->next_id = of->next_id;
 }
 

@@ -70,6 +70,7 @@ void st_index_block_release(const st_host *host, st_index_block *block) {
     if (block == NULL || atomic_fetch_sub(&block->holders, 1) != 1) return;
     st_release(host, block->marks, bytes_of_marks(block));
     st_index_mapping_release(host, block->mapping);
+    st_index_block_release(host, block->owner);
     st_release(host, block->memory, block->bytes);
 }
 
@@ -78,6 +79,40 @@ st_status st_index_block_need_marks(const st_host *host, st_index_block *block) 
     st_mark *marks = st_allocate_zeroed(host, bytes_of_marks(block));
     if (marks == NULL) return st_fail(ST_E_MEMORY, "no memory to mark which of %lld vectors are removed", (long long)block->room);
     atomic_store_explicit(&block->marks, marks, memory_order_release);
+    return ST_OK;
+}
+
+st_status st_index_block_create_view(const st_host *host, const st_index_span *span, uint64_t change, st_index_block **view) {
+    st_index_block *const source = span->block, *const made = st_allocate(host, sizeof *made);
+    if (made == NULL) return st_fail(ST_E_MEMORY, "no memory to undo changes to an index");
+    *made = (st_index_block){.holders = 1,
+                             .room = span->count,
+                             .text_room = source->text_used,
+                             .text_used = source->text_used,
+                             .vectors = source->vectors,
+                             .table = source->table,
+                             .squares = source->squares,
+                             .ids = source->ids,
+                             .places = source->places,
+                             .text = source->text,
+                             .codes = source->codes,
+                             .mapping = source->mapping,
+                             .owner = source->owner != NULL ? source->owner : source,
+                             .memory = made,
+                             .bytes = sizeof *made};
+    atomic_fetch_add(&made->owner->holders, 1);
+    if (made->mapping != NULL) atomic_fetch_add(&made->mapping->holders, 1);
+    /* The next block would inherit the center of abandoned rows. */
+    while (made->mapping == NULL && made->codes.runs > 0 && made->codes.starts[made->codes.runs - 1] >= span->count) made->codes.runs--;
+    if (span->gone > 0 && st_index_block_need_marks(host, made) != ST_OK) {
+        st_index_block_release(host, made);
+        return ST_E_MEMORY;
+    }
+    for (int64_t row = 0; span->gone > 0 && row < span->count; row++) {
+        const uint64_t mark = source->marks[row];
+        if (mark != 0 && mark <= change) made->marks[row] = mark;
+    }
+    *view = made;
     return ST_OK;
 }
 

@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* index_compact.c - removes rows from an index: they are marked at once, and reclaimed by a later compaction. */
-#include <string.h>
-
-#include "base/fail.h"
-#include "base/fp_env.h"
+/* index_compact.c - marks the removed rows of an index, and reclaims them by a later compaction. */
 #include "base/memory.h"
 #include "index/index_state.h"
 
@@ -94,6 +90,8 @@ void st_index_compact_rows(st_index *index) {
     for (int32_t i = 0; i < next->span_count; i++) st_index_block_release(host, next->spans[i].block);
     st_key_table_release(host, next->table); /* rows get other numbers */
     next->table = NULL;
+    st_key_table_release(host, next->tail); /* only removed rows were out of order */
+    next->tail = NULL;
     next->compactions++;
     next->span_count = 0;
     next->rows = 0;
@@ -116,50 +114,4 @@ void st_index_compact_rows(st_index *index) {
     }
     index->file.known = known;
     st_index_set_state(index, next);
-}
-
-/* ---- removing --------------------------------------------------------------------------------------------------------------------- */
-
-static st_status remove_rows(st_index *index, const int64_t *ids, int64_t count, int64_t *removed) {
-    const st_host *host = &index->resources->host;
-    st_index_state *next;
-    st_index_place place = {0, 0};
-    st_status status = st_index_need_table(host, index->state, 0);
-    if (status == ST_OK) status = st_index_state_copy(host, index->state, &next);
-    if (status != ST_OK) return status;
-    next->change++;
-    int64_t found = 0;
-    for (int64_t i = 0; i < count && status == ST_OK; i++) {
-        if (!st_index_find_id(next, ids[i], &place)) continue;
-        found++;
-        status = st_index_block_need_marks(host, next->spans[place.span].block);
-    }
-    if (status == ST_OK) status = st_index_expect_dropped(index, found);
-    /* An id that comes twice is gone the second time. */
-    place = (st_index_place){0, 0};
-    for (int64_t i = 0; i < count && status == ST_OK; i++) {
-        if (!st_index_find_id(next, ids[i], &place)) continue;
-        st_index_drop(index, next, place);
-        st_index_mark(next, place);
-    }
-    const int64_t gone = next->gone - index->state->gone;
-    if (status != ST_OK || gone == 0) {
-        st_index_state_release(host, next);
-    } else {
-        st_index_set_state(index, next);
-        st_index_compact_rows(index);
-    }
-    if (removed != NULL && status == ST_OK) *removed = gone;
-    return status;
-}
-
-st_status st_index_remove(st_index *index, const int64_t *ids, int64_t count, int64_t *removed) {
-    ST_PLAIN_FLOATS;
-    if (count < 0 || (ids == NULL && count > 0))
-        return st_fail(ST_E_ARGUMENT, ids == NULL ? "ids is NULL, and count is %lld" : "count is %lld", (long long)count);
-    st_status status = st_index_begin_change(index);
-    if (status != ST_OK) return status;
-    status = remove_rows(index, ids, count, removed);
-    st_index_end_change(index);
-    return status;
 }

@@ -12,7 +12,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "index/index_format.h"
+#include "index/index_history.h"
 #include "io/system_error.h"
 
 static int read_source(const void *source, int64_t at, void *to, size_t count) {
@@ -20,6 +20,8 @@ static int read_source(const void *source, int64_t at, void *to, size_t count) {
     memset(to, 0, count);
     return st_source_read(source, at, to, count, -1, &got) == ST_OK;
 }
+
+st_file_reader st_file_reader_of(const st_source *source) { return (st_file_reader){read_source, source, source->size}; }
 
 /* ---- mapping ---- */
 
@@ -109,19 +111,20 @@ st_status st_index_path_create(const st_host *host, const char *path, const char
 
 /* ---- loading ---- */
 
-st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file) {
+st_status st_index_load_mapping(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state,
+                                st_index_file *file, st_index_mapping **mapping) {
     char target[PATH_MAX];
     st_status status = ST_OK;
     *file = (st_index_file){0};
+    *mapping = NULL;
 #if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
     return st_fail(ST_E_UNSUPPORTED, "index files are little-endian, and are not supported on this big-endian processor");
 #endif
     /* An unfinished part looks damaged if a writer replaces it while it is being read. */
     for (int attempts = 2; attempts > 0; attempts--) {
-        st_index_mapping *mapping;
-        status = map_file(host, options->path, &mapping);
-        if (status == ST_OK) status = st_index_parse(host, mapping, options, large, state, file);
-        st_index_mapping_release(host, mapping);
+        st_index_mapping_release(host, *mapping);
+        status = map_file(host, options->path, mapping);
+        if (status == ST_OK) status = st_index_parse(host, *mapping, options, large, state, file);
         if (status != ST_E_FORMAT) break;
     }
     if (status != ST_OK) return status;
@@ -132,6 +135,13 @@ st_status st_index_load(const st_host *host, const st_index_options *options, in
     return status;
 }
 
+st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file) {
+    st_index_mapping *mapping;
+    const st_status status = st_index_load_mapping(host, options, large, state, file, &mapping);
+    st_index_mapping_release(host, mapping);
+    return status;
+}
+
 void st_index_adopt(st_index *index, st_index_state *state, st_index_file *file) {
     state->compactions = index->state->compactions + 1;
     st_index_set_state(index, state);
@@ -139,13 +149,19 @@ void st_index_adopt(st_index *index, st_index_state *state, st_index_file *file)
     index->file = *file;
 }
 
+void st_index_replace_file(st_index *index, const st_index_file *file) {
+    const st_index_path kept = index->file.path;
+    index->file.path = file->path;
+    st_index_file_forget(&index->resources->host, &index->file);
+    index->file = *file;
+    index->file.path = kept;
+}
+
 st_file_change st_index_compare_file(const st_index *index, const st_source *source) {
     const st_index_file *file = &index->file;
-    const st_file_reader reader = {read_source, source, source->size};
+    const st_file_reader reader = st_file_reader_of(source);
     st_part_view part;
-    uint64_t check;
-    if (source->size < file->end || !read_source(source, file->end - (int64_t)sizeof check, &check, sizeof check) || check != file->check)
-        return ST_FILE_OTHER;
+    if (file->needs_reload || !st_file_begins_with(source, st_save_point_of(file))) return ST_FILE_OTHER;
     st_part_finding found = st_part_find_frame(&index->state->shape, file->format, &reader, file->end, file->check, &part);
     if (st_part_is_left_by_crash(&reader, file->end, found)) return ST_FILE_SAME;
     if (found != ST_PART_WHOLE || part.record.check != file->failed_check) return ST_FILE_EXTENDED;

@@ -144,6 +144,7 @@ st_part_finding st_part_find_frame(const st_row_shape *shape, st_file_format for
     if (!fits) return st_part_is_record(bytes) ? ST_PART_DAMAGED : ST_PART_UNFINISHED; /* a record there: bytes before it were lost */
     if (offsets[RECORD] + whole == left && is_blank(bytes, whole)) return ST_PART_UNFINISHED;
     memcpy(&part->record, bytes, sizeof part->record);
+    part->removed_offset = offsets[REMOVED];
     const int is_whole =
         head->next_id >= 0 && st_part_is_record(bytes) && part->record.head == head->check && part->record.size == offsets[RECORD] + whole;
     return is_whole ? ST_PART_WHOLE : ST_PART_DAMAGED;
@@ -225,12 +226,14 @@ void st_index_file_add_part(st_index_file *file, const st_part_head *head, const
     if (file->end == (int64_t)sizeof(st_index_header)) {
         file->format.history = record->earlier;
         file->earlier_saves = record->earlier.saves;
+    } else {
+        file->gone += head->removed;
+        if (record->writer != 0) file->stamp = (st_save_stamp){record->writer, file->format.history.saves + 1};
     }
     st_file_history_add(&file->format.history, record->check);
     file->end += record->size;
     file->check = record->check;
     file->rows += head->rows;
-    file->gone += head->removed;
 }
 
 static int has_sound_names(const st_part_view *part) {

@@ -9,7 +9,7 @@
  *   squares   for cosine only: each vector's squared norm, in double precision
  *   ids       one int64 per vector
  *   places    for string ids: the offset of each name in `text`, which holds the NUL-terminated names
- *   removed   the int64 ids of vectors in earlier parts that were removed
+ *   removed   the int64 ids of vectors in earlier parts that were removed; in the first part, stamps
  *   codes     one int8 code per vector, as nearest/int8_codes.h defines it
  *   starts    the int64 first row of each run of codes; they ascend from 0
  *   centers   cols floats per run
@@ -21,8 +21,9 @@
  * on disk. A crash therefore leaves at most one incomplete part, with zeros for unwritten data, and that part is ignored. Anything else is
  * corruption. Complete parts never change, so readers may map them. Parts are merged by writing a new file.
  *
- * A rewrite's first record has the history of the file that it replaces in `earlier`, which is otherwise 0. That tells a rewritten file
- * from another index or an older copy that took its place, unless that began with the same two saves and was rewritten after no fewer.
+ * A rewrite's first record has the history of the file that it replaces in `earlier`, and an appended record has its writer's id there.
+ * The first part has nothing to remove, so its `removed` section lists stamps (index_history.h), oldest first, as pairs of a writer's id
+ * and a negated save number. Releases up to 0.5.0 skip these: they apply that section only if all ids ascend from 0.
  */
 #ifndef ST_INDEX_INDEX_FORMAT_H
 #define ST_INDEX_INDEX_FORMAT_H
@@ -59,14 +60,21 @@ typedef struct st_part_record {
     int64_t size;  /* of the part, this record included */
     uint64_t body; /* the XXH64 of the part up to this record */
     uint64_t head; /* `check` of the head */
-    st_file_history earlier;
+    union {
+        st_file_history earlier; /* in the first part */
+        int64_t writer;          /* in later parts; 0 up to release 0.5.0 */
+    };
     uint64_t check;
 } st_part_record;
+
+/* Decodes a pair of the first part's `removed` section. */
+static inline st_save_stamp st_stamp_decode(const int64_t pair[2]) { return (st_save_stamp){pair[0], 0 - (uint64_t)pair[1]}; }
 
 /* A zero-copy view of a part in memory. */
 typedef struct st_part_view {
     st_part_head head;
     st_part_record record;
+    int64_t removed_offset; /* of that section, in the part */
     const char *begin, *vectors, *text;
     const double *squares; /* NULL if absent */
     const int64_t *ids, *removed;
@@ -112,7 +120,10 @@ typedef struct st_file_reader {
     int64_t size;
 } st_file_reader;
 
-/* st_part_find by the head and the record only. These are the only members of *part that it sets. */
+/* Returns a reader of an open file. Defined in index_file.c. */
+st_file_reader st_file_reader_of(const st_source *source);
+
+/* st_part_find by the head and the record only. Of *part, it sets only these and removed_offset. */
 st_part_finding st_part_find_frame(const st_row_shape *shape, st_file_format format, const st_file_reader *reader, int64_t at,
                                    uint64_t before, st_part_view *part);
 
@@ -122,7 +133,7 @@ int st_part_is_left_by_crash(const st_file_reader *reader, int64_t at, st_part_f
 /* Describes a complete part as a block that cannot be written to. `bytes` is the part's `begin`. */
 st_index_block st_part_block(const st_row_shape *shape, const st_part_view *part, char *bytes);
 
-/* Records that a complete part follows the known ones of a file. */
+/* Records that a complete part follows the known ones of a file. The stamps of a first part are left to the caller. */
 void st_index_file_add_part(st_index_file *file, const st_part_head *head, const st_part_record *record);
 
 /* Whether these 64 bytes are the record of a part. */

@@ -143,6 +143,13 @@ static void prefetch(const void *base, int64_t offset, int64_t count) {
         __builtin_prefetch((const void *)((uintptr_t)base + (uintptr_t)(offset + at))); /* NOLINT(performance-no-int-to-ptr) */
 }
 
+/* Notes the last stamp of the first part, and hides its stamps from the code that removes ids. */
+static void take_stamps(st_index_file *file, st_part_view *first) {
+    const int64_t stamps = first->head.removed / 2;
+    if (stamps > 0) file->stamp = st_stamp_decode(first->removed + 2 * (stamps - 1));
+    first->head.removed = 0;
+}
+
 static st_status find_parts(loading *of) {
     for (;; of->count++) {
         void *parts = of->parts;
@@ -158,6 +165,7 @@ static st_status find_parts(loading *of) {
         if (!is_large(of, &part->view)) of->small_bytes += part->view.record.size;
         count_runs(of, part);
         st_index_file_add_part(of->file, &part->view.head, &part->view.record);
+        if (of->count == 0) take_stamps(of->file, &part->view);
         part->removed = of->file->gone;
     }
 }

@@ -4,6 +4,7 @@
  *
  * The unsaved changes are the file's `dropped` ids and the rows after its `known` ones; a replacement is both. The other side has changed
  * an id if the newer state differs there from the base. States are compared, and not parts, because the file may have been rewritten.
+ * Removing an id that the base lacks is a change too, which conflicts if the other side has added it.
  */
 #include <stdio.h>
 #include <string.h>
@@ -27,6 +28,8 @@ typedef struct rebase {
     int64_t removed_count, added_count, conflicts;
     size_t text_bytes;
     row first_conflict;
+    int64_t base_known;
+    st_key_table *unseen; /* the ids that plan_logged_removal has counted; the log may repeat them */
 } rebase;
 
 static st_index_block *block_of(row of) { return of.state->spans[of.place.span].block; }
@@ -57,6 +60,34 @@ static void plan_change(rebase *plan, row before, row after) {
     if (plan->ours->shape.has_names) plan->text_bytes += strlen(name_of(after)) + 1;
 }
 
+/* The row that an id had in the file, if any saved row was removed since. The base may have unsaved rows too. */
+static row find_saved(const rebase *plan, row like) {
+    const row found = find(plan->base, like);
+    return found.state != NULL && found.state->spans[found.place.span].first + found.place.at < plan->base_known ? found : (row){0};
+}
+
+/* Plans the removal of one of their rows, unless plan_changes covers its id. */
+static void plan_logged_removal(rebase *plan, row other) {
+    const uint64_t key = (uint64_t)id_of(other);
+    if (find(plan->ours, other).state != NULL || find_saved(plan, other).state != NULL) return;
+    if (st_key_table_newest(plan->unseen, key) >= 0) return;
+    st_key_table_add(plan->unseen, key, plan->conflicts);
+    if (plan->conflicts++ == 0) plan->first_conflict = other;
+    if (plan->keep == ST_INDEX_KEEP_OURS) plan->removed[plan->removed_count++] = other;
+}
+
+static st_status plan_logged_removals(rebase *plan, const st_removal_log *log) {
+    row other = {.state = plan->theirs};
+    const st_status status = st_key_table_create(plan->host, plan->conflicts + (int64_t)st_removal_log_count(log), &plan->unseen);
+    if (status != ST_OK) return status;
+    for (size_t i = 0; i < log->used.ids; i++)
+        if (st_index_find_id(plan->theirs, log->ids[i], &other.place)) plan_logged_removal(plan, other);
+    for (size_t at = 0; at < log->used.text_bytes; at += strlen(log->names + at) + 1)
+        if (st_index_find_name(plan->theirs, log->names + at, &other.place)) plan_logged_removal(plan, other);
+    st_key_table_release(plan->host, plan->unseen);
+    return ST_OK;
+}
+
 static void plan_changes(rebase *plan, const st_index_file *file) {
     for (int64_t i = 0; i < file->dropped_count; i++) {
         row before = {.state = plan->base};
@@ -65,18 +96,14 @@ static void plan_changes(rebase *plan, const st_index_file *file) {
     }
     for (int64_t number = file->known; number < plan->ours->rows; number++) {
         const row after = {plan->ours, st_index_place_of(plan->ours, number)};
-        if (st_index_is_gone(plan->ours, after.place)) continue;
-        row before = find(plan->base, after);
-        /* The base may have unsaved rows too. */
-        if (before.state != NULL && plan->base->spans[before.place.span].first + before.place.at >= file->base_known) before.state = NULL;
-        plan_change(plan, before, after);
+        if (!st_index_is_gone(plan->ours, after.place)) plan_change(plan, find_saved(plan, after), after);
     }
 }
 
 static st_status fail_conflict(const rebase *plan, const char *name) {
     char id[208], shown[200], more[48] = "";
     const row first = plan->first_conflict;
-    if (plan->ours->shape.has_names)
+    if (first.state->shape.has_names)
         snprintf(id, sizeof id, "\"%s\"", st_show_text(shown, sizeof shown, name_of(first), strlen(name_of(first))));
     else
         snprintf(id, sizeof id, "%lld", (long long)id_of(first));
@@ -143,7 +170,8 @@ static st_status build(const rebase *plan, st_index_state **state, st_index_file
 st_status st_index_rebase(st_index *index, const char *name, int32_t keep, st_index_state **state, st_index_file *file) {
     const st_host *host = &index->resources->host;
     const st_index_file *own = &index->file;
-    const size_t changes = (size_t)(own->dropped_count + st_index_count_unsaved(index->state, own, NULL));
+    const size_t changes =
+        (size_t)(own->dropped_count + st_index_count_unsaved(index->state, own, NULL)) + st_removal_log_count(&index->removals);
     if (changes == 0) return ST_OK;
     st_status status = st_index_need_table(host, *state, 0);
     if (status == ST_OK) status = st_index_need_table(host, index->state, 0);
@@ -151,10 +179,19 @@ st_status st_index_rebase(st_index *index, const char *name, int32_t keep, st_in
     if (status != ST_OK) return status;
     row *const rows = st_allocate(host, 2 * changes * sizeof *rows);
     if (rows == NULL) return st_fail(ST_E_MEMORY, "%s: no memory to merge its changes", name);
-    rebase plan = {
-        .host = host, .ours = index->state, .base = own->base, .theirs = *state, .keep = keep, .removed = rows, .added = rows + changes};
+    rebase plan = {.host = host,
+                   .ours = index->state,
+                   .base = own->base,
+                   .base_known = own->base_known,
+                   .theirs = *state,
+                   .keep = keep,
+                   .removed = rows,
+                   .added = rows + changes};
     plan_changes(&plan, own);
-    status = plan.conflicts > 0 && keep == ST_INDEX_FAIL_ON_CONFLICT ? fail_conflict(&plan, name) : build(&plan, state, file);
+    status = plan_logged_removals(&plan, &index->removals);
+    if (status == ST_OK && plan.conflicts > 0 && keep == ST_INDEX_FAIL_ON_CONFLICT) status = fail_conflict(&plan, name);
+    if (status == ST_OK) status = build(&plan, state, file);
+    if (status == ST_OK) st_removal_log_prune(&index->removals, *state);
     st_release(host, rows, 2 * changes * sizeof *rows);
     return status;
 }

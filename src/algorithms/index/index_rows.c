@@ -4,6 +4,7 @@
 
 #include "base/fail.h"
 #include "base/hash64.h"
+#include "base/invariant.h"
 #include "base/memory.h"
 #include "index/index_state.h"
 
@@ -33,8 +34,26 @@ uint64_t st_index_key_of(const st_index_state *state, st_index_place place) {
     return state->shape.has_names ? key_of_name(name_at(state, place)) : (uint64_t)state->spans[place.span].block->ids[place.at];
 }
 
+st_status st_index_start_tail(const st_host *host, st_index_state *state, int64_t first, int64_t more) {
+    st_key_table *tail;
+    const st_status status = st_key_table_create(host, 2 * (state->rows - first + more), &tail);
+    if (status != ST_OK) return status;
+    for (int64_t row = first; row < state->rows; row++) {
+        const st_index_place place = st_index_place_of(state, row);
+        if (!st_index_is_gone(state, place)) st_key_table_add(tail, (uint64_t)state->spans[place.span].block->ids[place.at], row - first);
+    }
+    st_key_table_release(host, state->tail);
+    state->tail = tail;
+    state->tail_first = first;
+    return ST_OK;
+}
+
 st_status st_index_need_table(const st_host *host, st_index_state *state, int64_t more) {
     st_key_table *table, *before = state->table;
+    if (state->tail != NULL && st_key_table_room(state->tail) < state->rows - state->tail_first + more) {
+        ST_INVARIANT(more > 0); /* so the state is unpublished */
+        if (st_index_start_tail(host, state, state->tail_first, more) != ST_OK) return ST_E_MEMORY;
+    }
     if (state->ascends && !state->shape.has_names) return ST_OK;
     if (before != NULL && st_key_table_room(before) >= state->rows + more) return ST_OK;
     const st_status status = st_key_table_create(host, state->rows + more + (state->rows + more) / 2, &table);
@@ -90,12 +109,12 @@ static int64_t first_from(const int64_t *ids, int64_t count, int64_t id, int64_t
     return low;
 }
 
-/* The last span whose first id is not above `id`, or the first one. */
-static int32_t span_from(const st_index_state *state, int64_t id) {
+/* Of the spans that begin before row `end`, the last whose first id is not above `id`, or the first one. */
+static int32_t span_from(const st_index_state *state, int64_t end, int64_t id) {
     int32_t low = 0, high = state->span_count;
     while (high - low > 1) {
         const int32_t middle = low + (high - low) / 2;
-        if (state->spans[middle].block->ids[0] <= id)
+        if (state->spans[middle].first < end && state->spans[middle].block->ids[0] <= id)
             low = middle;
         else
             high = middle;
@@ -103,23 +122,40 @@ static int32_t span_from(const st_index_state *state, int64_t id) {
     return low;
 }
 
-int st_index_find_id(const st_index_state *state, int64_t id, st_index_place *place) {
-    if (state->rows == 0 || id == -1) return 0;
-    if (!state->ascends) return find_key(state, (uint64_t)id, NULL, place);
+static int64_t rows_before(const st_index_span *span, int64_t end) {
+    return end - span->first < span->count ? end - span->first : span->count;
+}
+
+/* Searches the rows before `end`, of which there is at least one. */
+static int find_ascending(const st_index_state *state, int64_t end, int64_t id, st_index_place *place) {
     const st_index_span *span = &state->spans[place->span];
-    if (id < span->block->ids[0] || id > span->block->ids[span->count - 1]) {
-        *place = (st_index_place){span_from(state, id), 0};
+    int64_t count = rows_before(span, end);
+    if (place->at >= count || id < span->block->ids[0] || id > span->block->ids[count - 1]) {
+        *place = (st_index_place){span_from(state, end, id), 0};
         span = &state->spans[place->span];
+        count = rows_before(span, end);
     }
     /* Where none is missing, an id says where it is. */
     const uint64_t guess = (uint64_t)id - (uint64_t)span->block->ids[0];
-    if (guess < (uint64_t)span->count && span->block->ids[guess] == id)
+    if (guess < (uint64_t)count && span->block->ids[guess] == id)
         place->at = (int64_t)guess;
     else
-        place->at = first_from(span->block->ids, span->count, id, place->at);
-    if (place->at < span->count && span->block->ids[place->at] == id) return !st_index_is_gone(state, *place);
+        place->at = first_from(span->block->ids, count, id, place->at);
+    if (place->at < count && span->block->ids[place->at] == id) return !st_index_is_gone(state, *place);
     place->at = 0;
     return 0;
+}
+
+int st_index_find_id(const st_index_state *state, int64_t id, st_index_place *place) {
+    if (state->rows == 0 || id == -1) return 0;
+    if (!state->ascends) return find_key(state, (uint64_t)id, NULL, place);
+    if (state->tail == NULL) return find_ascending(state, state->rows, id, place);
+    for (int64_t at = st_key_table_newest(state->tail, (uint64_t)id); at >= 0; at = st_key_table_older(state->tail, at)) {
+        if (state->tail_first + at >= state->rows) continue; /* a row of a later state */
+        *place = st_index_place_of(state, state->tail_first + at);
+        return !st_index_is_gone(state, *place);
+    }
+    return state->tail_first > 0 && find_ascending(state, state->tail_first, id, place);
 }
 
 /* ---- for callers ------------------------------------------------------------------------------------------------------------------ */

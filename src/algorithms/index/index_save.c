@@ -8,8 +8,6 @@
  */
 #define _GNU_SOURCE /* fchown, ftruncate and fsync under -std=c17 */
 #include <errno.h>
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -17,16 +15,16 @@
 #include <sys/xattr.h>
 #endif
 
-#include "base/clock.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "index/index_history.h"
+#include "index/index_lock.h"
 #include "index/index_write.h"
-#include "io/lock_file.h"
 #include "io/system_error.h"
 #include "io/whole_file.h"
 
-enum { MERGE_SHARE = 10, MIN_MERGED_PARTS = 8, MIN_MERGED_BYTES = 1 << 18, LOCK_SECONDS = 60 };
+enum { MERGE_SHARE = 10, MIN_MERGED_PARTS = 8, MIN_MERGED_BYTES = 1 << 18 };
 
 typedef enum rewrite_kind { PLAIN, MERGE, COMPACTION } rewrite_kind;
 
@@ -98,17 +96,17 @@ static st_status load_again(st_index *index) {
         return ST_OK;
     }
     /* Another process was faster to change it. The next refresh must load all of it. */
-    index->file.check = ~index->file.check;
-    index->file.format.history.saves = index->file.earlier_saves; /* so that an extension of this rewrite passes as a rewrite */
+    index->file.needs_reload = 1;
     st_index_state_release(host, state);
     st_index_file_forget(host, &file);
     return ST_OK;
 }
 
-/* Writes a new file, and gives it its name. `old` is the index's own file if this replaces it, and otherwise -1. */
-static st_status replace_file(const st_index *index, const char *path, int old, rewrite_kind kind, st_index_file *written) {
+/* Writes a new file, and gives it its name. */
+static st_status replace_file(st_index *index, st_index_lock *lock, rewrite_kind kind, st_index_file *written) {
     const st_host *host = &index->resources->host;
     const st_index_state *state = index->state;
+    const int old = lock->is_own ? lock->source.file : -1; /* the file whose history continues */
     st_file_format format = old >= 0 ? index->file.format : (st_file_format){0};
     if (old >= 0 && index->file.failed_check != 0) st_file_history_add(&format.history, index->file.failed_check); /* others may know it */
     if (kind != MERGE) {
@@ -116,61 +114,83 @@ static st_status replace_file(const st_index *index, const char *path, int old, 
         format.has_codes = st_index_has_codes(&state->shape);
     }
     st_whole_file whole;
-    st_status status = st_whole_file_create(host, path, 1, &whole);
+    st_status status = st_whole_file_create(host, lock->path, 1, &whole);
     if (status != ST_OK) return status;
-    const st_index_sink sink = {.write = write_bytes, .user = &whole, .name = whole.name};
     if (old >= 0 && !inherit_access(old, whole.file) && kind == MERGE) status = ST_E_STATE;
+    st_stamp_list list = {0};
+    if (status == ST_OK && old >= 0) status = st_stamps_for_rewrite(index, &lock->source, &format.history, &list);
+    const st_index_sink sink = {.write = write_bytes, .user = &whole, .name = whole.name, .stamps = list.stamps, .stamp_count = list.count};
     /* The copy has a new checksum, which must not cover up damage in the file that its rows come from. */
     if (status == ST_OK) status = st_index_verify_mapping(state);
     /* A center may be the mean of a single vector, which is a poor center and must not outlast a compaction. */
     if (status == ST_OK) status = st_index_write_file(host, state, format, kind != PLAIN, &sink, written);
+    st_release(host, list.stamps, list.bytes);
     if (status == ST_OK) status = st_index_check_mapping(state);
-    if (status == ST_OK) return st_whole_file_commit(host, &whole, written->end);
-    st_whole_file_discard(host, &whole);
-    return status;
+    if (status != ST_OK) {
+        st_whole_file_discard(host, &whole);
+        return status;
+    }
+    /* A missing file has no lock, and another worker may create it first. */
+    whole.is_exclusive = lock->is_own && old < 0;
+    return st_whole_file_commit(host, &whole, written->end);
+}
+
+/* Records that the file has all changes of the index. */
+static void acknowledge(st_index *index) {
+    index->writer.last_save = st_save_point_of(&index->file);
+    st_removal_log_clear(&index->resources->host, &index->removals);
 }
 
 /* replace_file, after which the index refers to the new file. */
-static st_status write_whole(st_index *index, const char *path, int old, rewrite_kind kind) {
-    const st_host *host = &index->resources->host;
+static st_status write_whole(st_index *index, st_index_lock *lock, rewrite_kind kind) {
+    const int is_rewrite = lock->is_own && lock->source.file >= 0;
     st_index_file written;
-    const st_status status = replace_file(index, path, old, kind, &written);
+    const st_status status = replace_file(index, lock, kind, &written);
     if (status != ST_OK) return status;
-    written.path = index->file.path;
-    index->file.path = (st_index_path){0};
-    st_index_file_forget(host, &index->file);
-    index->file = written;
+    st_index_replace_file(index, &written);
+    if (!is_rewrite) index->writer = (st_index_writer){0};
+    acknowledge(index);
     if (kind == COMPACTION) return load_again(index); /* later saves would write the old centers */
-    if (is_outdated(index->state, written.format, old >= 0)) (void)load_again(index);
+    if (is_outdated(index->state, written.format, is_rewrite)) (void)load_again(index);
     return ST_OK;
+}
+
+st_status st_index_create_file(const st_host *host, const char *path, int32_t metric) {
+    const st_file_format format = {.version = ST_INDEX_VERSION};
+    const st_index_header header = st_index_header_of(&(st_row_shape){.metric = metric}, format);
+    struct stat about;
+    st_whole_file whole;
+    if (strcmp(path, "-") == 0) return st_fail(ST_E_ARGUMENT, "path: - is standard input, which cannot be created; name a file");
+    if (stat(path, &about) == 0) return ST_OK;
+    st_status status = st_whole_file_create(host, path, 1, &whole);
+    if (status != ST_OK) return status;
+    whole.is_exclusive = 1;
+    status = st_whole_file_write(&whole, 0, &header, sizeof header);
+    if (status == ST_OK)
+        status = st_whole_file_commit(host, &whole, sizeof header);
+    else
+        st_whole_file_discard(host, &whole);
+    return status == ST_E_STATE ? ST_OK : status; /* another worker was faster */
 }
 
 /* ---- another part ----------------------------------------------------------------------------------------------------------------- */
 
-/* Whether a path still leads to an open file, which *about then describes. */
-static int is_at(const char *path, int opened, struct stat *about) {
-    struct stat there;
-    return stat(path, &there) == 0 && fstat(opened, about) == 0 && there.st_ino == about->st_ino && there.st_dev == about->st_dev;
-}
-
-/* Compares the index with the file that it has locked, and describes that in *source. A rename needs no lock, and may have replaced it. */
-static st_file_change compare_locked(const st_index *index, int opened, st_source *source) {
-    struct stat about;
-    if (!is_at(index->file.path.target, opened, &about)) return ST_FILE_OTHER;
-    source->size = about.st_size;
-    return st_index_compare_file(index, source);
-}
-
 static st_status append_part(st_index *index, int opened, const char *name) {
     st_whole_file whole = {.file = opened};
-    const st_index_sink sink = {write_bytes, sync_file, &whole, name};
+    const st_save_stamp stamp = st_next_stamp(&index->writer, &index->file.format.history);
+    const st_index_sink sink = {.write = write_bytes, .sync = sync_file, .user = &whole, .name = name, .stamps = &stamp, .stamp_count = 1};
     const off_t end = (off_t)index->file.end;
     memcpy(whole.name, name, sizeof whole.name);
     /* An unfinished part is off the disk first: else a crash could leave its bytes in the new one, which looks like damage. */
     if (lseek(opened, 0, SEEK_END) != end && (ftruncate(opened, end) != 0 || fsync(opened) != 0))
         return st_fail_system(errno, "%s: cannot be written to", name);
     const st_status status = st_index_write_changes(&index->resources->host, index->state, &sink, &index->file);
-    if (status != ST_OK && ftruncate(opened, end) == 0) index->file.failed_check = 0;
+    if (status == ST_OK) {
+        acknowledge(index);
+        return ST_OK;
+    }
+    index->writer.id = 0; /* others may have read this stamp, and later saves must not vouch for it */
+    if (ftruncate(opened, end) == 0) index->file.failed_check = 0;
     return status;
 }
 
@@ -179,114 +199,49 @@ static int is_merge_due(const st_index_file *file) {
            file->small_bytes >= 2 * file->unmerged_bytes;
 }
 
-/* To the index's own file, which is locked. */
-static st_status save_again(st_index *index, int opened, const char *name, rewrite_kind kind) {
+/* To the index's own file, which is locked and has nothing that the index lacks. */
+static st_status save_again(st_index *index, st_index_lock *lock, rewrite_kind kind) {
     st_index_file *file = &index->file;
+    const char *name = lock->source.name;
     int are_storable;
-    st_source source = {.file = opened, .seekable = 1};
-    memcpy(source.name, name, sizeof source.name);
-    st_file_change change = compare_locked(index, opened, &source);
-    if (change == ST_FILE_EXTENDED || change == ST_FILE_OTHER) {
-        const st_status status = st_index_catch_up(index, &source, 1, ST_INDEX_FAIL_ON_CONFLICT);
-        if (status != ST_OK) return status;
-        change = compare_locked(index, opened, &source);
-    }
+    const st_file_change change = st_index_lock_compare(index, lock);
     /* That part may not be on disk, so nothing can follow it. Nor can it be cut off any more, because readers may have mapped it. */
-    if (change == ST_FILE_FAILED_SAVE) return write_whole(index, file->path.target, opened, kind);
+    if (change == ST_FILE_FAILED_SAVE) return write_whole(index, lock, kind);
     if (change != ST_FILE_SAME) return st_fail(ST_E_STATE, "%s: another program has changed it during the save; try again", name);
     const int64_t added = st_index_count_unsaved(index->state, file, &are_storable);
     const int is_bare = file->end == (int64_t)sizeof(st_index_header); /* its header knows no vectors */
-    if (kind == COMPACTION || is_bare) return write_whole(index, file->path.target, opened, kind);
-    if (added + file->dropped_count == 0) return ST_OK;
-    if (file->gone + file->dropped_count >= (file->rows + added + 3) / 4 || !are_storable)
-        return write_whole(index, file->path.target, opened, PLAIN);
+    if (kind == COMPACTION || (is_bare && index->state->shape.dtype != 0)) return write_whole(index, lock, kind);
+    if (added + file->dropped_count == 0) {
+        if (st_removal_log_count(&index->removals) > 0) acknowledge(index); /* the caller relies on the file lacking these ids */
+        return ST_OK;
+    }
+    if (file->gone + file->dropped_count >= (file->rows + added + 3) / 4 || !are_storable) return write_whole(index, lock, PLAIN);
     if (is_merge_due(file)) {
-        if (write_whole(index, file->path.target, opened, MERGE) == ST_OK) return ST_OK;
+        if (write_whole(index, lock, MERGE) == ST_OK) return ST_OK;
         file->unmerged_bytes = file->small_bytes;
     }
-    return append_part(index, opened, name);
+    return append_part(index, lock->source.file, name);
 }
 
-/* ---- saving ----------------------------------------------------------------------------------------------------------------------- */
+/* ---- saving ---- */
 
-/*
- * Locks a file that is there against others who save to it. -1 in *opened: there is none, or none that must be locked. The lock has no
- * queue, so a waiter tries often enough to get its turn between two saves of a busy writer.
- */
-static st_status lock(const char *path, const char *name, int is_own, int *opened) {
-    static const struct timespec pause = {.tv_nsec = 50000};
-    const int64_t deadline = st_clock_ns() + LOCK_SECONDS * (int64_t)1000000000;
-    struct stat about;
-    do {
-        *opened = -1;
-        if (stat(path, &about) != 0 || !S_ISREG(about.st_mode)) return ST_OK;
-        const int taken = st_lock_take(path, opened);
-        if (taken < 0) return is_own ? st_fail_system(errno, "%s: cannot be written to", name) : ST_OK;
-        if (taken > 0 && is_at(path, *opened, &about)) return ST_OK;
-        st_lock_give(*opened); /* its last holder has replaced it */
-        if (taken == 0) nanosleep(&pause, NULL);
-    } while (st_clock_ns() < deadline);
-    return st_fail(ST_E_STATE, "%s: another program is writing to it; try again", name);
-}
+st_status st_index_save_locked(st_index *index, st_index_lock *lock) { return save_again(index, lock, PLAIN); }
 
-static st_status save_to(st_index *index, const char *path, const char *name, int is_own, rewrite_kind kind) {
-    int opened;
-    st_status status = lock(path, name, is_own, &opened);
+static st_status save(st_index *index, st_index_lock *lock, rewrite_kind kind) {
+    if (lock->path == NULL && kind == COMPACTION) return st_fail(ST_E_STATE, "the index has no file to compact; save it to one first");
+    if (lock->path == NULL) return st_fail(ST_E_ARGUMENT, "path: the index has no file yet; name one");
+    if (!lock->is_own) return write_whole(index, lock, kind);
+    const st_status status = st_index_lock_catch_up(index, lock, ST_FOR_SAVE);
     if (status != ST_OK) return status;
-    status = is_own && opened >= 0 ? save_again(index, opened, name, kind) : write_whole(index, path, -1, kind);
-    st_lock_give(opened);
-    return status;
-}
-
-/* Whether a resolved path is the index's file: where its name led last, or leads now. */
-static int is_own_file(const st_index_path *own, const char *target) {
-    char resolved[PATH_MAX];
-    if (own->name == NULL || target == NULL) return 0;
-    return strcmp(target, own->target) == 0 || (realpath(own->name, resolved) != NULL && strcmp(target, resolved) == 0);
-}
-
-/* Whether a path had no symbolic links, and its file has not become one. This is cheaper than realpath. */
-static int is_direct(const st_index_path *own) {
-    struct stat about;
-    return strcmp(own->name, own->target) == 0 && lstat(own->name, &about) == 0 && !S_ISLNK(about.st_mode);
-}
-
-/* Links are resolved once, so that the file that is locked is the one that is replaced, even if a link is switched meanwhile. */
-static st_status save(st_index *index, const char *path, rewrite_kind kind) {
-    const st_host *host = &index->resources->host;
-    char resolved[PATH_MAX], name[ST_SHOWN_PATH_BYTES];
-    const st_index_path old = index->file.path;
-    if (kind == COMPACTION && old.name == NULL) return st_fail(ST_E_STATE, "the index has no file to compact; save it to one first");
-    if (path == NULL && old.name == NULL) return st_fail(ST_E_ARGUMENT, "path: the index has no file yet; name one");
-    const int is_named = path != NULL;
-    if (!is_named) path = old.name;
-    st_show_path(name, path);
-    const int has_same_name = old.name != NULL && strcmp(path, old.name) == 0;
-    if (has_same_name && is_direct(&old)) return save_to(index, old.target, name, 1, kind);
-    const char *target = path[0] == '\0' ? NULL : realpath(path, resolved);
-    /* If the name leads to no file, the index keeps its own, unless the caller asks for that name. */
-    const int keeps_target = has_same_name && (target == NULL ? !is_named : strcmp(target, old.target) == 0);
-    if (keeps_target) return save_to(index, old.target, name, 1, kind);
-
-    /* The new path is allocated first, so that nothing can fail between replacing the file and knowing it. */
-    const int is_own = has_same_name || is_own_file(&old, target);
-    st_status status = st_index_path_create(host, path, target, &index->file.path);
-    if (status != ST_OK) return status;
-    status = save_to(index, target != NULL ? target : path, name, is_own, kind);
-    const st_index_path unused = status == ST_OK ? old : index->file.path;
-    if (status != ST_OK) index->file.path = old;
-    st_release(host, unused.name, unused.bytes);
-    return status;
+    return lock->source.file >= 0 ? save_again(index, lock, kind) : write_whole(index, lock, kind);
 }
 
 static st_status lock_and_save(st_index *index, const char *path, rewrite_kind kind) {
-#if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
-    return st_fail(ST_E_UNSUPPORTED, "index files are little-endian, and are not supported on this big-endian processor");
-#endif
-    st_status status = st_index_begin_change(index);
+    st_index_lock lock;
+    st_status status = st_index_lock_take(index, path, &lock);
     if (status != ST_OK) return status;
-    status = save(index, path, kind);
-    st_index_end_change(index);
+    status = save(index, &lock, kind);
+    st_index_lock_release(index, &lock, status == ST_OK);
     return status;
 }
 

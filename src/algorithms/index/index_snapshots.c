@@ -39,6 +39,7 @@ void st_index_state_release(const st_host *host, st_index_state *state) {
     if (state == NULL || atomic_fetch_sub(&state->holders, 1) != 1) return;
     for (int32_t i = 0; i < state->span_count; i++) st_index_block_release(host, state->spans[i].block);
     st_key_table_release(host, state->table);
+    st_key_table_release(host, state->tail);
     st_release(host, state, state->bytes);
 }
 
@@ -65,6 +66,8 @@ st_status st_index_state_copy(const st_host *host, const st_index_state *state, 
     made->gone = state->gone;
     made->next_id = state->next_id;
     made->table = st_key_table_hold(state->table);
+    made->tail = st_key_table_hold(state->tail);
+    made->tail_first = state->tail_first;
     made->span_count = state->span_count;
     memcpy(made->spans, state->spans, (size_t)state->span_count * sizeof *state->spans);
     for (int32_t i = 0; i < made->span_count; i++) atomic_fetch_add_explicit(&made->spans[i].block->holders, 1, memory_order_relaxed);
@@ -81,23 +84,60 @@ void st_index_set_state(st_index *index, st_index_state *state) {
 
 /* ---- changes --------------------------------------------------------------------------------------------------------------------- */
 
+/* Its address identifies a thread. */
+static _Thread_local char this_thread;
+
+void st_index_set_in_transaction(st_index *index, int is_open) { index->transaction_thread = is_open ? &this_thread : NULL; }
+
+int st_index_is_in_transaction(const st_index *index) { return index->transaction_thread == &this_thread && index->forks == st_forks(); }
+
+/* Replaces the state by an equal one that shares nothing writable with abandoned states; see index_state.h. */
+static st_status detach(st_index *index) {
+    const st_host *host = &index->resources->host;
+    const st_index_state *state = index->state;
+    st_index_state *next;
+    st_status status = st_index_state_copy(host, state, &next);
+    if (status != ST_OK) return status;
+    st_key_table_release(host, next->table);
+    next->table = NULL;
+    next->compactions = index->detach_as;
+    for (int32_t i = 0; i < state->span_count && status == ST_OK; i++) {
+        status = st_index_block_create_view(host, &state->spans[i], state->change, &next->spans[i].block);
+        if (status == ST_OK) st_index_block_release(host, state->spans[i].block);
+    }
+    if (status == ST_OK && next->tail != NULL) status = st_index_start_tail(host, next, next->tail_first, 0);
+    if (status != ST_OK) {
+        st_index_state_release(host, next);
+        return status;
+    }
+    index->detach_as = 0;
+    st_index_set_state(index, next);
+    return ST_OK;
+}
+
 st_status st_index_begin_reload(st_index *index) {
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
     if (index->is_snapshot) return st_fail(ST_E_STATE, "this is a snapshot, which is read-only; change the original index");
+    if (st_index_is_in_transaction(index)) return ST_OK;
     begin_looking(index);
     if (index->forks != st_forks()) {
         pthread_mutex_init(&index->changing, NULL);
         index->is_torn |= index->is_changing;
+        index->transaction_thread = NULL;
+        index->writer.id = 0; /* the parent keeps it */
         index->forks = st_forks();
     }
     end_looking(index);
     pthread_mutex_lock(&index->changing);
     if (index->is_torn) {
         pthread_mutex_unlock(&index->changing);
-        return st_fail(ST_E_STATE, "another thread was changing this index when the process was forked: here it can only be searched");
+        return st_fail(ST_E_STATE,
+                       "a transaction or another thread was changing this index when the process was forked: here it can only be searched");
     }
     index->is_changing = 1;
-    return ST_OK;
+    const st_status status = index->detach_as != 0 ? detach(index) : ST_OK;
+    if (status != ST_OK) st_index_end_change(index);
+    return status;
 }
 
 st_status st_index_begin_change(st_index *index) {
@@ -109,6 +149,7 @@ st_status st_index_begin_change(st_index *index) {
 }
 
 void st_index_end_change(st_index *index) {
+    if (st_index_is_in_transaction(index)) return;
     index->is_changing = 0;
     pthread_mutex_unlock(&index->changing);
 }
@@ -133,14 +174,32 @@ static st_index *make_index(st_context *context, st_index_state *state) {
     return made;
 }
 
+static st_status load_or_create(const st_host *host, const st_index_options *options, st_index_state **state, st_index_file *file) {
+    char name[ST_SHOWN_PATH_BYTES];
+    st_status status = st_index_create_file(host, options->path, options->metric);
+    if (status == ST_OK) status = st_index_load(host, options, ST_LARGE_PART, state, file);
+    if (status != ST_OK || (*state)->shape.metric == options->metric) return status;
+    status =
+        st_fail(ST_E_ARGUMENT, "metric: is %s, and %s has %s; give that metric or another file", st_nearest_metric_name(options->metric),
+                st_show_path(name, options->path), st_nearest_metric_name((*state)->shape.metric));
+    st_index_state_release(host, *state);
+    st_index_file_forget(host, file);
+    return status;
+}
+
 /* The state that an index begins with, and what is known of its file. */
 static st_status begin_state(const st_host *host, const st_index_options *options, st_index_state **state, st_index_file *file) {
     if (options->no_first_pass != 0 && options->no_first_pass != 1)
         return st_fail(ST_E_ARGUMENT, "options.no_first_pass is %lld; it must be 0 or 1", (long long)options->no_first_pass);
-    if (options->path != NULL) return st_index_load(host, options, ST_LARGE_PART, state, file);
+    if (options->creates != 0 && options->creates != 1)
+        return st_fail(ST_E_ARGUMENT, "options.creates is %lld; it must be 0 or 1", (long long)options->creates);
+    if (options->creates && options->path == NULL)
+        return st_fail(ST_E_ARGUMENT, "options.creates is 1, and options.path is NULL; name a file");
+    if (options->path != NULL && !options->creates) return st_index_load(host, options, ST_LARGE_PART, state, file);
     if (st_nearest_metric_name(options->metric) == NULL)
         return st_fail(ST_E_ARGUMENT, "options.metric is %d; use ST_NEAREST_L2 (0), _DOT (1), _COSINE (2) or _HAMMING (3)",
                        options->metric);
+    if (options->creates) return load_or_create(host, options, state, file);
     st_index_state *made = *state = st_index_state_make(host, 0);
     if (made == NULL) return ST_E_MEMORY;
     made->shape.metric = options->metric;
@@ -166,6 +225,7 @@ st_status st_index_open(st_context *context, const st_index_options *options, st
     }
     made->file = file;
     made->checks = own.checks;
+    made->stops = (st_stops){own.stops, own.user};
     return ST_OK;
 }
 
@@ -185,6 +245,8 @@ st_status st_index_snapshot(st_index *index, st_index **snapshot) {
 void st_index_close(st_index *index) {
     if (index == NULL) return;
     const st_host *host = &index->resources->host;
+    if (index->transaction != NULL) index->abort_transaction(index);
+    st_removal_log_clear(host, &index->removals);
     st_index_state_release(host, index->state);
     st_index_file_forget(host, &index->file);
     if (index->forks == st_forks()) pthread_mutex_destroy(&index->changing);

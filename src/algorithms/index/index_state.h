@@ -13,6 +13,9 @@
  * A block may also have the rows' int8 codes, for the first pass of a search: see index_codes.c.
  *
  * Only one thread at a time changes an index. Only that thread appends to blocks and tables, and sets marks.
+ *
+ * A rollback or a failed merge abandons states. The state before them can still be read, but they have used the free rows and the marks of
+ * its blocks. So the next change first detaches it: it gets views of its blocks, with marks of their own, and new lookup tables.
  */
 #ifndef ST_INDEX_INDEX_STATE_H
 #define ST_INDEX_INDEX_STATE_H
@@ -74,8 +77,9 @@ typedef struct st_index_block {
     uint64_t *places; /* offset of each name in text; NULL without names */
     char *text;       /* NUL-terminated names */
     st_index_codes codes;
-    _Atomic(st_mark *) marks;  /* one per row; NULL until a row is removed */
-    st_index_mapping *mapping; /* NULL if it owns its vectors; otherwise it is read-only and full */
+    _Atomic(st_mark *) marks;     /* one per row; NULL until a row is removed */
+    st_index_mapping *mapping;    /* NULL if it owns its vectors; otherwise it is read-only and full */
+    struct st_index_block *owner; /* of the rows of a view, which is also read-only and full; otherwise NULL */
     void *memory;
     size_t bytes;
 } st_index_block;
@@ -100,12 +104,15 @@ typedef struct st_index_state {
     int64_t rows, gone; /* all rows, and how many of them are removed */
     int64_t next_id;
     _Atomic(st_key_table *) table; /* rows by id, or by the hash of a name; NULL until needed */
+    /* A merge leaves removed rows whose ids are out of order. If the others ascend, only the rows from tail_first on need a table. */
+    st_key_table *tail; /* their offsets from tail_first, by id; or NULL */
+    int64_t tail_first;
     size_t bytes;
     int32_t span_count;
     st_index_span spans[];
 } st_index_state;
 
-/* A summary of the saves that led to a file, across its rewrites; see index_format.h. */
+/* A summary of the saves that led to a file, across its rewrites; see index_history.h. */
 typedef struct st_file_history {
     uint64_t first_saves[2]; /* the checks of their records; 0 if there were fewer */
     uint64_t saves;
@@ -115,6 +122,20 @@ static inline void st_file_history_add(st_file_history *history, uint64_t check)
     if (history->saves < 2) history->first_saves[history->saves] = check;
     history->saves++;
 }
+
+/* Who made a save, and its position in the file's history, counted from 1. */
+typedef struct st_save_stamp {
+    int64_t writer; /* random and negative; 0 if there is no stamp */
+    uint64_t number;
+} st_save_stamp;
+
+/* Identifies a save and all saves before it. The fields are those of st_index_file at that time. */
+typedef struct st_save_point {
+    st_file_history history;
+    st_save_stamp stamp;
+    int64_t end;
+    uint64_t check;
+} st_save_point;
 
 /* What a file says about the layout of its parts, besides the shape of the rows, and about its history. */
 typedef struct st_file_format {
@@ -136,6 +157,8 @@ typedef struct st_index_file {
     st_file_format format;
     int64_t end;                      /* end of its last complete part */
     uint64_t check;                   /* of that part's record; or of the header */
+    st_save_stamp stamp;              /* of the last save that has one */
+    int32_t needs_reload;             /* the index has rewritten it, and has yet to load the result */
     uint64_t failed_check;            /* of the record of a part that a failed save may have left after `end`; or 0 */
     uint64_t earlier_saves;           /* how many saves came before its first part; 0 unless it is a rewrite */
     int64_t rows, gone;               /* rows in all of its parts, and how many of them later parts remove */
@@ -149,18 +172,46 @@ typedef struct st_index_file {
     int64_t base_known;   /* `known` of that state */
 } st_index_file;
 
+/* An index as one of the writers of its file. */
+typedef struct st_index_writer {
+    int64_t id;                      /* for its stamps; 0: the next save draws a new one */
+    st_save_point last_save;         /* all zeros if there is none */
+    int32_t is_save_missing;         /* a refresh has followed a file that may lack last_save */
+    int64_t held_ns, released_at_ns; /* how long it has held the lock since its last pause, and until when */
+} st_index_writer;
+
+/* The ids that callers have removed since the last save, whether or not the index had them: the file may. */
+typedef struct st_removal_log {
+    int64_t *ids;
+    char *names; /* consecutive NUL-terminated strings */
+    size_t ids_bytes, names_bytes;
+    struct st_removal_extent {
+        size_t ids, names, text_bytes;
+        int64_t automatic_first, automatic_end; /* the latest run of unsaved automatic ids */
+    } used;
+} st_removal_log;
+
+typedef struct st_index_transaction st_index_transaction;
+
 struct st_index {
     st_context *context;
     const st_resources *resources; /* the context's resources */
     _Atomic uint32_t looking;      /* briefly locks `state`: 0, or the holder's fork count + 1 */
     st_index_state *state;
     int32_t is_snapshot;
-    int32_t checks;               /* as in st_index_options */
-    const st_index *origin;       /* itself, or the index that it is a snapshot of; only compared, since that may be closed */
-    pthread_mutex_t changing;     /* held for a whole change; guards all fields below */
-    uint32_t forks;               /* fork count of the process that owns the mutex */
-    int32_t is_changing, is_torn; /* is_torn: the process was forked during a change */
+    int32_t checks;                           /* as in st_index_options */
+    const st_index *origin;                   /* itself, or the index that it is a snapshot of; only compared, since that may be closed */
+    st_stops stops;                           /* as in st_index_options */
+    _Atomic(const void *) transaction_thread; /* identifies the thread that has a transaction open; or NULL */
+    pthread_mutex_t changing;                 /* held for a whole change or transaction; guards all fields below */
+    uint32_t forks;                           /* fork count of the process that owns the mutex */
+    int32_t is_changing, is_torn;             /* is_torn: the process was forked during a change */
+    uint64_t detach_as;                       /* unless 0, the state must be detached, and gets this as its `compactions` */
     st_index_file file;
+    st_index_writer writer;
+    st_removal_log removals;
+    st_index_transaction *transaction;          /* NULL if none is open */
+    void (*abort_transaction)(st_index *index); /* set with it, so that builds without files need not link it */
 };
 
 /* ---- index_blocks.c ----------------------------------------------------------------------------------------------------------- */
@@ -176,6 +227,9 @@ st_status st_index_block_create(const st_host *host, const st_row_shape *shape, 
 st_status st_index_block_create_scattered(const st_host *host, const st_row_shape *shape, int64_t rows, size_t text_bytes, int64_t runs,
                                           st_index_mapping *mapping, st_index_block **block);
 void st_index_block_release(const st_host *host, st_index_block *block); /* NULL is allowed */
+
+/* Creates a view of a span's rows, with a copy of their marks up to a change. Can return ST_E_MEMORY. */
+st_status st_index_block_create_view(const st_host *host, const st_index_span *span, uint64_t change, st_index_block **view);
 
 /* Allocates a block's marks if it has none. Can return ST_E_MEMORY. */
 st_status st_index_block_need_marks(const st_host *host, st_index_block *block);
@@ -238,10 +292,17 @@ st_index_state *st_index_state_make(const st_host *host, int32_t spans);
 /* Copies a state, sharing its blocks, with capacity for one more span. Can return ST_E_MEMORY. */
 st_status st_index_state_copy(const st_host *host, const st_index_state *state, st_index_state **copy);
 
-/* Begins a change by taking the writer lock. Returns ST_E_STATE if the index is read-only, or an error of st_index_check_mapping. */
+/*
+ * Begins a change by taking the writer lock, unless this thread's transaction holds it. Returns ST_E_STATE if the index is read-only,
+ * ST_E_MEMORY, or an error of st_index_check_mapping.
+ */
 st_status st_index_begin_change(st_index *index);
 st_status st_index_begin_reload(st_index *index); /* the same without that check */
 void st_index_end_change(st_index *index);
+
+/* During a change, makes this thread keep the writer lock after st_index_end_change, or ends that. */
+void st_index_set_in_transaction(st_index *index, int is_open);
+int st_index_is_in_transaction(const st_index *index); /* whether this thread is */
 
 /* During a change, publishes a new state, and takes ownership of it. */
 void st_index_set_state(st_index *index, st_index_state *state);
@@ -266,6 +327,9 @@ static inline int st_index_is_gone(const st_index_state *state, st_index_place p
 
 /* Creates or grows a state's lookup table, if it needs one, with capacity for `more` rows. Can return ST_E_MEMORY. */
 st_status st_index_need_table(const st_host *host, st_index_state *state, int64_t more);
+
+/* Lets the ids of an unpublished state be out of order from row `first` on. Replaces its tail. Can return ST_E_MEMORY. */
+st_status st_index_start_tail(const st_host *host, st_index_state *state, int64_t first, int64_t more);
 
 /* The key of a row in a table. */
 uint64_t st_index_key_of(const st_index_state *state, st_index_place place);
@@ -302,6 +366,17 @@ void st_index_drop(st_index *index, const st_index_state *state, st_index_place 
 /* At the end of a change, compacts the index if a quarter of its rows are removed. Does nothing if out of memory. */
 void st_index_compact_rows(st_index *index);
 
+/* ---- index_remove.c ---- */
+
+/* Notes that the ids in [first, end) were assigned automatically. */
+void st_removal_log_note_automatic(st_removal_log *log, int64_t first, int64_t end);
+
+/* Drops the entries of ids that a state has. If there are entries, the state must have its lookup table. */
+void st_removal_log_prune(st_removal_log *log, const st_index_state *state);
+void st_removal_log_clear(const st_host *host, st_removal_log *log);
+
+static inline size_t st_removal_log_count(const st_removal_log *log) { return log->used.ids + log->used.names; }
+
 /* ---- index_load.c ------------------------------------------------------------------------------------------------------------- */
 
 void st_index_mapping_release(const st_host *host, st_index_mapping *mapping); /* NULL is allowed */
@@ -332,6 +407,10 @@ void st_index_file_drop_base(const st_host *host, st_index_file *file);
 /* st_index_parse for the file at options->path. st_index_file_forget frees *file. Can also return ST_E_IO. */
 st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file);
 
+/* The same, and *mapping has the file that was read, whatever the path leads to by now. Release it even on failure. */
+st_status st_index_load_mapping(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state,
+                                st_index_file *file, st_index_mapping **mapping);
+
 /* Makes a path independent of the working directory. `target` is its realpath, or NULL if it has none. Can return ST_E_MEMORY. */
 st_status st_index_path_create(const st_host *host, const char *path, const char *target, st_index_path *made);
 
@@ -348,20 +427,41 @@ st_file_change st_index_compare_file(const st_index *index, const st_source *sou
 /* During a change, replaces the state and the file by what st_index_load gave, and takes ownership of both. */
 void st_index_adopt(st_index *index, st_index_state *state, st_index_file *file);
 
+/* During a change, replaces what is known of the file, but keeps the index's path. Takes ownership of *file. */
+void st_index_replace_file(st_index *index, const st_index_file *file);
+
 /* ---- index_rebase.c ---- */
 
 /*
- * Applies an index's unsaved changes to the *state and *file that st_index_load gave. The index is not changed, and the caller still owns
- * both, also on failure. `keep` is as in st_index_refresh_with. Can return ST_E_STATE for a conflict, or ST_E_MEMORY.
+ * Applies an index's unsaved changes to a newer *state and *file, which have none. The caller still owns both, and must publish them on
+ * success. `keep` is as in st_index_refresh_with. Can return ST_E_STATE for a conflict, or ST_E_MEMORY; the index is then unchanged.
  */
 st_status st_index_rebase(st_index *index, const char *name, int32_t keep, st_index_state **state, st_index_file *file);
 
-/* ---- index_refresh.c ---- */
+/* ---- index_replay.c ---- */
 
 /*
- * During a change, takes in what others have saved to the open file, and keeps the unsaved changes. With is_saving, the index keeps its
- * path, and the file is its target. Otherwise the path's links are followed again.
+ * During a change, takes in the complete and sound parts that follow the known ones in an open file, and keeps the unsaved changes. The
+ * errors are those of st_index_rebase, and ST_E_IO.
  */
-st_status st_index_catch_up(st_index *index, const st_source *source, int is_saving, int32_t keep);
+st_status st_index_replay(st_index *index, const st_source *source, int32_t keep);
+
+/* ---- index_refresh.c ---- */
+
+typedef enum st_catch_up_reason { ST_FOR_REFRESH, ST_FOR_TRANSACTION, ST_FOR_SAVE } st_catch_up_reason;
+
+/*
+ * During a change, takes in what others have saved to the open file, and keeps the unsaved changes. A refresh follows the path's links
+ * again. Otherwise the index keeps its path, and the file is its target.
+ */
+st_status st_index_catch_up(st_index *index, const st_source *source, st_catch_up_reason reason, int32_t keep);
+
+/* Whether the index has added or removed rows since its last save. */
+int st_index_has_unsaved_rows(const st_index *index);
+
+/* ---- index_save.c ---- */
+
+/* Atomically creates the file of an empty index, unless the path has one. Can return ST_E_ARGUMENT, ST_E_IO or ST_E_MEMORY. */
+st_status st_index_create_file(const st_host *host, const char *path, int32_t metric);
 
 #endif

@@ -238,16 +238,35 @@ static void put_rows(part_writer *writer, const part_plan *plan) {
     if (plan->state->shape.has_names) put_names(writer, plan->state, plan->first);
 }
 
+static int is_first_part(const st_index_file *file) { return file->end == (int64_t)sizeof(st_index_header); }
+
+static st_save_stamp own_stamp(const st_index_sink *sink) {
+    return sink->stamp_count > 0 ? sink->stamps[sink->stamp_count - 1] : (st_save_stamp){0};
+}
+
+static void put_stamps(part_writer *writer) {
+    for (int64_t i = 0; i < writer->sink->stamp_count; i++) {
+        const st_save_stamp stamp = writer->sink->stamps[i];
+        const uint64_t pair[2] = {(uint64_t)stamp.writer, 0 - stamp.number};
+        put(writer, pair, sizeof pair);
+    }
+}
+
 /* Writes a part whose head is sealed, and returns its record. */
 static st_part_record put_part(part_writer *writer, const part_plan *plan, const st_index_file *file) {
     const st_index_sink *sink = writer->sink;
     const int64_t begin = writer->at;
     st_part_record record = {.head = plan->head.check};
-    if (begin == (int64_t)sizeof(st_index_header)) record.earlier = file->format.history;
     st_hash64_begin(&writer->hash, 0);
     put(writer, &plan->head, sizeof plan->head);
     put_rows(writer, plan);
-    put(writer, file->dropped, (size_t)plan->head.removed * sizeof *file->dropped);
+    if (is_first_part(file)) {
+        record.earlier = file->format.history;
+        put_stamps(writer);
+    } else {
+        record.writer = own_stamp(sink).writer;
+        put(writer, file->dropped, (size_t)plan->head.removed * sizeof *file->dropped);
+    }
     align(writer);
     if (plan->has_codes) put_codes(writer, plan, (uint8_t *)writer->buffer + BUFFER);
     record.body = st_hash64_end(&writer->hash, writer->buffer, writer->used);
@@ -262,6 +281,7 @@ static st_part_record put_part(part_writer *writer, const part_plan *plan, const
 
 static st_status write_part(const st_host *host, const st_index_state *state, int recodes, const st_index_sink *sink, st_index_file *file) {
     part_plan plan = plan_part(state, file, recodes);
+    if (is_first_part(file)) plan.head.removed = 2 * sink->stamp_count;
     const size_t bytes = BUFFER + (plan.has_codes ? scratch_size(&state->shape) : 0);
     part_writer writer = {.sink = sink, .at = file->end, .buffer = st_allocate(host, bytes)};
     if (writer.buffer == NULL) return st_fail(ST_E_MEMORY, "%s: no memory to write it", sink->name);
@@ -278,6 +298,7 @@ static st_status write_part(const st_host *host, const st_index_state *state, in
     st_release(host, plan.centers, plan.centers_bytes);
     st_release(host, writer.buffer, bytes);
     if (writer.status != ST_OK) return writer.status;
+    file->stamp = own_stamp(sink);
     file->known = state->rows;
     file->dropped_count = 0;
     st_index_file_drop_base(host, file);

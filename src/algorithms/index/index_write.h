@@ -10,7 +10,9 @@ typedef struct st_index_sink {
     st_status (*write)(void *user, int64_t at, const void *bytes, size_t count);
     st_status (*sync)(void *user); /* called before and after a part's record is written; may be NULL */
     void *user;
-    const char *name; /* for messages */
+    const char *name;            /* for messages */
+    const st_save_stamp *stamps; /* the last is that of this save; only a first part stores the others */
+    int64_t stamp_count;
 } st_index_sink;
 
 /*

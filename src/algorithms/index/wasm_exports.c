@@ -20,6 +20,12 @@ st_status st_index_load(const st_host *host, const st_index_options *options, in
     return st_fail(ST_E_UNSUPPORTED, "options.path: this build has no files");
 }
 
+/* Stands in for index_save.c. */
+st_status st_index_create_file(const st_host *host, const char *path, int32_t metric) {
+    (void)host, (void)path, (void)metric;
+    return st_fail(ST_E_UNSUPPORTED, "options.path: this build has no files");
+}
+
 WEB_EXPORT(index_open) intptr_t web_index_open(st_context *context, int32_t metric, int32_t no_first_pass) {
     const st_index_options options = {.struct_size = sizeof options, .metric = metric, .no_first_pass = no_first_pass};
     st_index *index;

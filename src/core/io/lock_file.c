@@ -29,6 +29,8 @@ static int take(const char *path, int flags, int *file) {
 
 int st_lock_take(const char *path, int *file) { return take(path, O_RDWR | O_CREAT | O_NOFOLLOW, file); }
 
+int st_lock_take_existing(const char *path, int *file) { return take(path, O_RDWR | O_NOFOLLOW, file); }
+
 int st_lock_take_folder(const char *path, int64_t most_ns, int *file) {
     static const struct timespec pause = {.tv_nsec = 2000000};
     const int64_t until = st_clock_ns() + most_ns;

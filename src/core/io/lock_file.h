@@ -14,6 +14,9 @@
  */
 int st_lock_take(const char *path, int *file);
 
+/* The same for a file that must exist. */
+int st_lock_take_existing(const char *path, int *file);
+
 /* The same for an existing directory, waiting for up to most_ns nanoseconds. */
 int st_lock_take_folder(const char *path, int64_t most_ns, int *file);
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -189,14 +190,39 @@ static st_status fail_commit(const st_whole_file *whole, const char *what) {
     return st_fail_system(errno, "%s: cannot %s; any existing file is unchanged", whole->name, what);
 }
 
+/* Renames the temporary file as renameat does, but fails with EEXIST if the name is taken. */
+static int rename_exclusively(const st_whole_file *whole) {
+#ifdef _WIN32
+    return st_windows_rename_exclusively(whole->folder, whole->temporary_name, whole->final_name);
+#else
+    struct stat about;
+    if (linkat(whole->folder, whole->temporary_name, whole->folder, whole->final_name, 0) == 0) {
+        (void)unlinkat(whole->folder, whole->temporary_name, 0);
+        return 0;
+    }
+    /* On a file system without hard links, creators take turns by locking the folder. */
+    const int lacks_links = errno == EPERM || errno == ENOTSUP || errno == ENOSYS;
+    if (!lacks_links || flock(whole->folder, LOCK_EX) != 0) return -1;
+    const int exists = fstatat(whole->folder, whole->final_name, &about, AT_SYMLINK_NOFOLLOW) == 0;
+    const int result = exists ? -1 : renameat(whole->folder, whole->temporary_name, whole->folder, whole->final_name);
+    const int error = exists ? EEXIST : errno;
+    (void)flock(whole->folder, LOCK_UN);
+    errno = error;
+    return result;
+#endif
+}
+
 static st_status name_file(st_whole_file *whole, int64_t size) {
     /* What was never written reads as zero, the end included. */
     if (ftruncate(whole->file, (off_t)size) != 0) return fail_commit(whole, "set its size");
     /* Before the name: else a crash could leave the name with nothing behind it. */
     if (fsync(whole->file) != 0) return fail_commit(whole, "flush it to disk");
     if (!whole->named && !link_anonymous(whole)) return fail_commit(whole, "name the temporary file");
-    if (renameat(whole->folder, whole->temporary_name, whole->folder, whole->final_name) != 0)
-        return fail_commit(whole, "put it in place");
+    const int failed =
+        whole->is_exclusive ? rename_exclusively(whole) : renameat(whole->folder, whole->temporary_name, whole->folder, whole->final_name);
+    if (failed && whole->is_exclusive && errno == EEXIST)
+        return st_fail(ST_E_STATE, "%s: another program has just created it; try again", whole->name);
+    if (failed) return fail_commit(whole, "put it in place");
     whole->named = 0;
     /* The file is whole by now; a folder that cannot be synced only decides under which name a crash leaves it. */
     (void)fsync(whole->folder);

@@ -18,6 +18,7 @@ typedef struct st_whole_file {
     int locked; /* as temp_files.h has it */
     uint32_t forks; /* st_forks() where it was made */
     int mode;   /* permissions of the file that is replaced; -1: there is none */
+    int is_exclusive; /* the caller may set it: the commit then replaces nothing, and returns ST_E_STATE if the name is taken */
     char *final_name;
     size_t final_bytes;
     char temporary_name[ST_TEMPORARY_NAME_BYTES];

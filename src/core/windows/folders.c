@@ -134,6 +134,15 @@ int renameat(int from_folder, const char *from, int to_folder, const char *to) {
     return failed;
 }
 
+int st_windows_rename_exclusively(int folder, const char *from, const char *to) {
+    wchar_t *old_path = st_windows_path(folder, from, 0), *new_path = old_path == NULL ? NULL : st_windows_path(folder, to, 1);
+    int failed = -1;
+    if (new_path != NULL) failed = MoveFileExW(old_path, new_path, MOVEFILE_WRITE_THROUGH) ? 0 : st_windows_fail();
+    free(old_path);
+    free(new_path);
+    return failed;
+}
+
 int rename(const char *from, const char *to) { return renameat(ST_HERE, from, ST_HERE, to); }
 
 int unlinkat(int folder, const char *name, int flags) {

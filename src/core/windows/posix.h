@@ -135,6 +135,7 @@ char *realpath(const char *path, char resolved[PATH_MAX]);
 int st_windows_absolute_path(const char *path, char absolute[PATH_MAX]); /* keeps links; returns 0 on failure */
 int rename(const char *from, const char *to);
 int renameat(int from_folder, const char *from, int to_folder, const char *to);
+int st_windows_rename_exclusively(int folder, const char *from, const char *to); /* fails with EEXIST if `to` exists */
 int unlink(const char *path);
 int unlinkat(int folder, const char *name, int flags);
 

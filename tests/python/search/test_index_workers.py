@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Several indexes that write one file, with dictionaries as the reference."""
 import itertools
+import multiprocessing
+import os
 import random
 import shutil
 import threading
@@ -159,20 +161,97 @@ def test_a_save_waits_for_the_lock_of_a_file_that_is_then_replaced(tmp_path):
     assert list(st.Index.load(path)) == ["a", "b", "c"]
 
 
-def test_a_refresh_cannot_renumber_an_id_that_is_being_removed(tmp_path, monkeypatch):
-    st.Index([[0.0, 1.0]], ["old"]).save(tmp_path / "a.index")
-    other, index = (st.Index.load(tmp_path / "a.index") for _ in range(2))
-    other.add([1.0, 1.0], "theirs")
+@KINDS
+@pytest.mark.parametrize("keep", ["theirs", "ours"])
+@pytest.mark.parametrize("history", ["empty", "appended", "rewritten", "added here too"])
+def test_removing_an_id_that_only_the_file_has_is_a_conflict(tmp_path, key, keep, history):
+    path = tmp_path / "a.index"
+    (st.Index() if history == "empty" else st.Index([[0.0, 1.0]], [key(0)])).save(path)
+    other, index = st.Index.load(path), st.Index.load(path)
+    change(other, key(7), 1.0)
+    other.compact() if history == "rewritten" else other.save()
+    if history == "added here too":
+        change(index, key(7), 2.0)
+    index.remove([key(7), key(7), key(8)])
+    with pytest.raises(st.Error, match='both changed id "?7"?;'):
+        index.save()
+    index.refresh(keep=keep)
+    index.save()
+    assert (key(7) in st.Index.load(path)) == (keep == "theirs")
+    change(other, key(8), 1.0)
     other.save()
-    index.add([2.0, 1.0], "ours")
-    refreshing, remove = threading.Thread(target=index.refresh), st._engine.index_remove
+    index.save()
+    assert key(8) in index
 
-    def remove_later(*arguments):
-        refreshing.start()
-        refreshing.join(0.1)
-        return remove(*arguments)
 
-    monkeypatch.setattr(st._engine, "index_remove", remove_later)
-    index.remove("ours")
-    refreshing.join()
-    assert list(index) == ["old", "theirs"]
+@pytest.mark.parametrize("refreshes", [False, True])
+@pytest.mark.parametrize("successor", ["backup", "rebuild", "forked child"])
+def test_a_compacted_file_that_lacks_a_save_is_noticed(tmp_path, successor, refreshes):
+    def build(path):
+        index = st.Index([[0.0, 1.0]] * 20)
+        index.save(path)
+        change(index, 20, 1.0)
+        index.save()
+        return index
+
+    def go_on(index):
+        for name in range(30, 35):
+            change(index, name, 2.0)
+            index.compact()
+
+    path, copy = tmp_path / "a.index", tmp_path / "copy.index"
+    index, reader = build(path), st.Index.load(path)
+    shutil.copy(path, copy)
+    if successor == "forked child":  # its saves must not vouch for its parent's
+        if not hasattr(os, "fork"):
+            pytest.skip("needs fork")
+        child = multiprocessing.get_context("fork").Process(target=go_on, args=(index,))
+        child.start()
+        child.join()
+        assert child.exitcode == 0
+        backup, copy = copy, path.replace(tmp_path / "child.index")
+        backup.replace(path)
+    else:
+        go_on(build(copy) if successor == "rebuild" else st.Index.load(copy))
+    change(index, 3, None)
+    index.save()
+    reader.refresh()
+    copy.replace(path)
+    assert not refreshes or index.refresh()
+    for call in (index.save, index.compact, index.transaction().__enter__):
+        with pytest.raises(st.Error, match="may lack earlier saves"):
+            call()
+    index.refresh(keep="theirs")
+    for name, worker in enumerate((index, reader), 40):
+        with worker.transaction():
+            change(worker, name, 3.0)
+    assert list(st.Index.load(path)) == [*range(21), *range(30, 35), 40, 41]
+
+
+def test_the_history_grows_with_the_writers_and_not_with_the_saves(tmp_path):
+    path, sizes = tmp_path / "a.index", set()
+    idle, busy = st.Index.open(path), st.Index.open(path)
+    change(idle, 0, 0.0)
+    idle.save()
+    for step in range(30):
+        change(busy, 1, float(step))
+        busy.compact()
+        sizes.add(path.stat().st_size)
+    idle.save()
+    assert len(sizes) == 1 and contents(idle) == {0: 0.0, 1: 29.0}
+
+
+@KINDS
+def test_a_save_reads_only_the_new_segments(tmp_path, key):
+    """Loading the file again would notice the damage in its first segment."""
+    path = tmp_path / "a.index"
+    st.Index([[0.0, 1.0]] * 100, [key(i) for i in range(100)]).save(path)
+    workers = st.Index.load(path), st.Index.load(path)
+    with path.open("r+b") as file:
+        file.seek(200)
+        file.write(b"damage")
+    for step, index in enumerate(workers * 3):
+        change(index, key(step), None)
+        change(index, key(100 + step), 1.0)
+        index.save()
+        assert list(index) == [key(i) for i in range(step + 1, step + 101)]

@@ -213,11 +213,56 @@ static void test_a_forked_child_keeps_no_lock(void **state) {
     }
 }
 
+static void test_a_failed_commit_is_rolled_back(void **state) {
+    (void)state;
+    for (int working_calls = 0; working_calls < 2; working_calls++) {
+        st_index *index = saved_index();
+        assert_int_equal(st_index_begin(index), ST_OK);
+        add(index, 8);
+        calls_left = working_calls;
+        assert_int_equal(st_index_commit(index), ST_E_IO);
+        calls_left = NEVER;
+        save(index, NULL);
+        assert_false(st_index_get(index, 8, NULL));
+        expect_saved(index);
+        st_index_close(index);
+    }
+}
+
+/* After a failed save, an index counts as a new writer. That is faster than loading the file each time. */
+static void save_as_new_writers(st_index *index, int64_t first_id, int count) {
+    for (int i = 0; i < count; i++) {
+        add(index, first_id + i);
+        assert_int_equal(save_with_errors(index, 0), ST_E_IO);
+        save(index, NULL);
+    }
+    assert_int_equal(st_index_compact(index), ST_OK);
+}
+
+static void test_a_rewrite_remembers_4096_writers(void **state) {
+    (void)state;
+    st_index *busy = saved_index(), *idle = open_index(path);
+    add(idle, 8);
+    save(idle, NULL);
+    st_index *in_time = open_index(path);
+    save_as_new_writers(busy, 100, 4095);
+    save(in_time, NULL);
+    save_as_new_writers(busy, 10000, 1);
+    assert_int_equal(st_index_save(idle, NULL), ST_E_STATE);
+    assert_int_equal(st_index_refresh_with(idle, ST_INDEX_KEEP_OURS, NULL), ST_OK);
+    save(idle, NULL);
+    st_index_close(in_time);
+    st_index_close(idle);
+    st_index_close(busy);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_saving_after_disk_errors),
                                        cmocka_unit_test(test_a_save_after_a_failed_one_is_not_overwritten),
                                        cmocka_unit_test(test_merging_after_a_failed_save_was_read),
                                        cmocka_unit_test(test_saving_after_a_rewrite_was_extended_before_it_was_loaded),
+                                       cmocka_unit_test(test_a_failed_commit_is_rolled_back),
+                                       cmocka_unit_test(test_a_rewrite_remembers_4096_writers),
                                        cmocka_unit_test(test_a_forked_child_keeps_no_lock)};
     st_temporary_folder(folder);
     snprintf(path, sizeof path, "%s/notes.index", folder);

@@ -412,6 +412,87 @@ static void test_no_memory_to_refresh_or_compact(void **state) {
     }
 }
 
+/* Whichever allocation fails, a transaction saves all or nothing, and the index stays usable. */
+static void test_no_memory_in_transactions(void **state) {
+    (void)state;
+    for (int64_t fail_at = 1, failures = 1; failures > 0; fail_at++) {
+        st_failing_host failing;
+        st_failing_host_open(&failing, 0);
+        const st_context_options options = {
+            .struct_size = sizeof options, .host = &failing.host, .threads = 1, .wgpu_library = "none", .cuda_library = "none"};
+        const st_index_options from = {.struct_size = sizeof from, .path = path, .creates = 1};
+        const char *const names[] = {"name 0", "name 1", "name 100"};
+        st_context *context;
+        st_index *other = make(ST_NEAREST_L2), *index;
+        add(other, 1, SMALL, 0, 1);
+        save(other, path);
+        assert_int_equal(st_context_create(&options, &context), ST_OK);
+        assert_int_equal(st_index_open(context, &from, &index), ST_OK);
+        add(other, 2, 1, 100, 1);
+        save(other, NULL);
+        add(index, 3, 1, 5, 1);
+        failing.fail_at = failing.events + fail_at;
+        if (st_index_begin(index) == ST_OK) (void)st_index_remove_names(index, names, 1, NULL);
+        st_index_rollback(index);
+        const int is_saved =
+            st_index_begin(index) == ST_OK && st_index_remove_names(index, names + 1, 2, NULL) == ST_OK && st_index_commit(index) == ST_OK;
+        st_index_rollback(index);
+        failing.fail_at = 0;
+        save(index, NULL);
+        assert_int_equal(info_of(index).count, is_saved ? SMALL - 1 : SMALL + 1);
+        expect_saved(index);
+        st_index_close(index);
+        st_index_close(other);
+        failures = failing.failures;
+        st_context_destroy(context);
+        assert_true(st_failing_host_close(&failing));
+    }
+}
+
+static int32_t stop_at_third_call(void *calls) { return ++*(int *)calls == 3; }
+
+static void test_a_transaction_holds_the_lock_until_its_index_is_closed(void **state) {
+    (void)state;
+    int calls = 0;
+    const st_index_options options = {
+        .struct_size = sizeof options, .path = path, .creates = 1, .stops = stop_at_third_call, .user = &calls};
+    st_index *index;
+    unlink(path);
+    assert_int_equal(st_index_open(NULL, &options, &index), ST_OK);
+    st_index *holder = load(path);
+    assert_int_equal(st_index_begin(holder), ST_OK);
+    add(holder, 1, SMALL, 0, 0);
+    assert_int_equal(st_index_remove_names(holder, (const char *[]){"a"}, 1, NULL), ST_E_ARGUMENT);
+    assert_int_equal(st_index_begin(index), ST_E_STATE);
+    assert_int_equal(calls, 3);
+    assert_int_equal(st_index_commit(index), ST_E_STATE);
+    st_index_close(holder);
+    save(index, NULL);
+    assert_int_equal(info_of(index).count, 0);
+    st_index_close(index);
+}
+
+static void test_a_snapshot_outlasts_a_rollback(void **state) {
+    (void)state;
+    st_index *index = make(ST_NEAREST_L2), *expected = make(ST_NEAREST_L2), *snapshot;
+    for (int first = 0; first < SMALL; first++) { /* one by one, which leaves free rows in the block */
+        add(index, (uint64_t)first, 1, first, 1);
+        add(expected, (uint64_t)first, 1, first, 1);
+    }
+    save(index, path);
+    assert_int_equal(st_index_begin(index), ST_OK);
+    add(index, 100, 2, 0, 1);
+    add(expected, 100, 2, 0, 1);
+    assert_int_equal(st_index_snapshot(index, &snapshot), ST_OK);
+    st_index_rollback(index);
+    expect_saved(index);
+    add(index, 101, 2, 10, 1);
+    expect_same(snapshot, expected);
+    st_index_close(snapshot);
+    st_index_close(expected);
+    st_index_close(index);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_hash),
@@ -424,6 +505,9 @@ int main(void) {
         cmocka_unit_test(test_crashes_and_damage),
         cmocka_unit_test(test_no_memory_to_merge),
         cmocka_unit_test(test_no_memory_to_refresh_or_compact),
+        cmocka_unit_test(test_no_memory_in_transactions),
+        cmocka_unit_test(test_a_transaction_holds_the_lock_until_its_index_is_closed),
+        cmocka_unit_test(test_a_snapshot_outlasts_a_rollback),
     };
     return cmocka_run_group_tests(tests, make_folder, remove_folder);
 }

@@ -6,6 +6,7 @@ import _thread
 import array
 import operator
 import os
+from contextlib import contextmanager
 
 from .. import _engine
 from .._core.exports import set_module
@@ -89,6 +90,8 @@ class Index:
     (1, 2)
     """
 
+    _st_in_transaction = False
+
     def __init__(self, vectors: Any = None, ids: Any = None, metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *,
                  first_pass: bool = True, device: str | None = None) -> None:
         self._index = _engine.index_open(metric, first_pass)
@@ -113,11 +116,55 @@ class Index:
         To replace a file that is loaded, rename the new file over it (os.replace, mv). If a large file is overwritten in place (cp), the
         index raises Error, and a call in progress may crash the process.
         """
+        return cls._st_from_handle(_engine.index_load(path, check, first_pass, None), device)
+
+    @classmethod
+    def open(cls, path: str | os.PathLike[str], metric: Literal["l2", "dot", "cosine", "hamming"] | None = None, *, check: bool = False,
+             first_pass: bool = True, device: str | None = None) -> Index:
+        """Load an index, after creating an empty file if there is none. This is atomic: workers that start together get the same file.
+
+        metric: as for Index. Raises ValueError if the file has another. By default, it is the file's, or 'l2' for a new file.
+
+        The other arguments and errors are those of load.
+        """
+        if metric is None and not os.path.exists(path):
+            metric = "l2"
+        return cls._st_from_handle(_engine.index_load(path, check, first_pass, metric), device)
+
+    @classmethod
+    def _st_from_handle(cls, handle: Any, device: str | None) -> Index:
         index = cls.__new__(cls)
-        index._index = _engine.index_load(path, check, first_pass)
+        index._index = handle
         index._space = Space(_engine.index_info(index._index)[0])
         index._upload(device)
         return index
+
+    @contextmanager
+    def transaction(self) -> Iterator[Index]:
+        """Return a context manager that locks the index's file, refreshes the index, and saves it when the `with` block ends.
+
+        Changes in the block cannot conflict with other writers, and are saved atomically, together with earlier unsaved changes. If the
+        block or the save raises an exception, nothing is saved, and the block's changes are undone.
+
+        A transaction belongs to its thread, so do not `await` in it. Other threads' changes and refreshes wait for its end, and other
+        processes' saves wait for up to a minute. Searches of this index do not wait, and see each change at once.
+
+        Raises Error if the index has no file, and in the same cases as save. In the block, so do save, compact and transaction.
+        """
+        with self._st_writer_lock():
+            space, is_nested = self._space, self._st_in_transaction
+            try:
+                self._st_in_transaction = True
+                _engine.index_begin(self._index)  # inside the try, because Ctrl-C may arrive just as it returns
+                yield self
+                _engine.index_commit(self._index)
+            except BaseException:
+                if not is_nested:
+                    _engine.index_rollback(self._index)
+                    self._space = space
+                raise
+            finally:
+                self._st_in_transaction = is_nested
 
     def save(self, path: str | os.PathLike[str] | None = None) -> None:
         """Write the index to a file. The data is on disk when this returns.
@@ -126,9 +173,10 @@ class Index:
         rewrites the file instead, to merge small changes or to drop removed vectors.
 
         Several processes may save to one file. Each waits for the file's lock, for up to a minute, and takes in the others' changes as
-        refresh does. Raises Error in the same cases as refresh with unsaved changes, or if vectors would be copied from a corrupt file.
+        refresh does. Raises Error in the same cases as refresh with unsaved changes, if the file may lack this index's last save, or if
+        vectors would be copied from a corrupt file.
         """
-        with self._numbering_lock():
+        with self._st_writer_lock():
             _engine.index_save(self._index, path)
 
     def compact(self) -> None:
@@ -138,7 +186,7 @@ class Index:
 
         Raises Error if the index has no file, and in the same cases as save.
         """
-        with self._numbering_lock():
+        with self._st_writer_lock():
             _engine.index_compact(self._index)
 
     def refresh(self, *, keep: Literal["theirs", "ours"] | None = None) -> bool:
@@ -146,7 +194,8 @@ class Index:
 
         keep: resolves conflicts, which are ids that both sides have changed, and not both by removing them. 'theirs' takes the file's
             version of these ids, and 'ours' keeps the index's for the next save. By default, a conflict raises Error and changes nothing.
-            So does a file that another index has replaced, if there are unsaved changes; with keep, they are applied to the new file.
+            So does a file that another index or a backup has replaced, if there are unsaved changes. Otherwise the index follows that
+            file, but cannot save to it if it may lack the index's last save. keep accepts the file, and applies unsaved changes to it.
 
         Searches in other threads continue meanwhile, and each sees one complete save. Filters stay valid.
 
@@ -155,7 +204,7 @@ class Index:
         choices = (None, "theirs", "ours")
         if keep not in choices:
             raise ValueError(f"keep: {keep!r} is not 'theirs', 'ours' or None")
-        with self._numbering_lock():
+        with self._st_writer_lock():
             return _engine.index_refresh(self._index, choices.index(keep))
 
     def add(self, vectors: Any, ids: Any = None, replace: bool = False) -> Any:
@@ -176,15 +225,19 @@ class Index:
         given = None if ids is None else read_ids(read_row_ids(ids, "ids", rows), "ids")
         if _is_list(vectors) and not vectors and (given is None or len(given) == 0):
             return [] if _engine.index_info(self._index)[2] else as_array(array.array("q"))
-        added = _engine.index_add(self._index, self._vectors(vectors, "vectors"), given, replace)
-        self._space = space
+        elements = self._vectors(vectors, "vectors")
+        with self._st_writer_lock():
+            added = _engine.index_add(self._index, elements, given, replace)
+            self._space = space
         return given if isinstance(given, list) else as_array(added) if _is_list(vectors) else added
 
     def remove(self, ids: Any) -> int:
-        """Remove the vectors with the given id or ids, and return how many were removed. Unknown ids are ignored."""
-        with self._numbering_lock():
-            numbers = self._numbers(_engine.index_snapshot(self._index), ids, "ids")  # a snapshot checks the file that names are read from
-            return _engine.index_remove(self._index, numbers)
+        """Remove the vectors with the given id or ids, and return how many were removed.
+
+        Unknown ids are ignored. But if another process has saved one of them, the next save or refresh reports a conflict.
+        """
+        with self._st_writer_lock():
+            return _engine.index_remove(self._index, self._ids(self._index, ids, "ids"))
 
     def filter(self, ids: Any) -> IndexFilter:
         """Return a filter of ids to pass as `search` or `leave_out`. Unlike a list, it is not looked up again for every search.
@@ -327,8 +380,8 @@ class Index:
         filters = self._filter(index, search, "search", rows), self._filter(index, leave_out, "leave_out", rows)
         return index, has_names, queries, filters
 
-    def _numbering_lock(self) -> Any:
-        """Return the lock that keeps a merge from renumbering string ids between their lookup and their removal. A fork gets a new one."""
+    def _st_writer_lock(self) -> Any:
+        """Return the lock that changes take before the engine's, because Ctrl-C can end a wait for this one. A fork gets a new one."""
         return vars(self).setdefault(f"_lock_{os.getpid()}", _thread.RLock())
 
     def _upload(self, device: str | None) -> None:

@@ -8,6 +8,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/handles.h"
+#include "common/signals.h"
 #include "search/index_filter.h"
 #include "search/nearest_neighbors.h"
 
@@ -94,7 +95,7 @@ static st_index *read_index_and_ids(PyObject *arguments, PyObject **handle, id_l
 /* ---- changes ---------------------------------------------------------------------------------------------------------------------- */
 
 static PyObject *open_index(PyObject *module, PyObject *arguments) {
-    st_index_options options = {.struct_size = sizeof options};
+    st_index_options options = {.struct_size = sizeof options, .stops = st_py_hear_signals};
     st_index *index;
     PyObject *metric;
     int first_pass;
@@ -105,12 +106,17 @@ static PyObject *open_index(PyObject *module, PyObject *arguments) {
 }
 
 static PyObject *load(PyObject *module, PyObject *arguments) {
-    st_index_options options = {.struct_size = sizeof options};
-    PyObject *path;
+    st_index_options options = {.struct_size = sizeof options, .stops = st_py_hear_signals};
+    PyObject *path, *metric;
     st_index *index;
     int checks, first_pass;
     st_status status;
-    if (!PyArg_ParseTuple(arguments, "O&pp", PyUnicode_FSConverter, &path, &checks, &first_pass)) return NULL;
+    if (!PyArg_ParseTuple(arguments, "O&ppO", PyUnicode_FSConverter, &path, &checks, &first_pass, &metric)) return NULL;
+    options.creates = metric != Py_None;
+    if (options.creates && st_py_read_metric(metric, &options.metric) < 0) {
+        Py_DECREF(path);
+        return NULL;
+    }
     options.path = PyBytes_AsString(path);
     options.checks = checks;
     options.no_first_pass = !first_pass;
@@ -126,18 +132,31 @@ static PyObject *save(PyObject *module, PyObject *arguments) {
     st_index *index = st_py_handle_object(handle, type);
     if (index == NULL || (given != Py_None && !PyUnicode_FSConverter(given, &path))) return NULL;
     const char *name = path == NULL ? NULL : PyBytes_AsString(path);
+    st_py_signals_begin();
     Py_BEGIN_ALLOW_THREADS status = st_index_save(index, name);
     Py_END_ALLOW_THREADS Py_XDECREF(path);
     return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
 }
 
-static PyObject *compact(PyObject *module, PyObject *handle) {
+static PyObject *call_on_file(PyObject *module, PyObject *handle, st_status (*call)(st_index *index)) {
     st_index *index = st_py_handle_object(handle, type);
     if (index == NULL) return NULL;
+    st_py_signals_begin();
     PyThreadState *thread = PyEval_SaveThread();
-    const st_status status = st_index_compact(index);
+    const st_status status = call(index);
     PyEval_RestoreThread(thread);
     return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
+}
+
+static PyObject *compact(PyObject *module, PyObject *handle) { return call_on_file(module, handle, st_index_compact); }
+static PyObject *begin(PyObject *module, PyObject *handle) { return call_on_file(module, handle, st_index_begin); }
+static PyObject *commit(PyObject *module, PyObject *handle) { return call_on_file(module, handle, st_index_commit); }
+
+static PyObject *rollback(PyObject *module, PyObject *handle) {
+    st_index *index = st_py_handle_object(handle, type);
+    (void)module;
+    st_index_rollback(index);
+    return index == NULL ? NULL : Py_NewRef(Py_None);
 }
 
 static PyObject *refresh(PyObject *module, PyObject *arguments) {
@@ -215,9 +234,11 @@ static PyObject *remove_ids(PyObject *module, PyObject *arguments) {
     st_index *index = read_index_and_ids(arguments, &handle, &list);
     if (index != NULL) {
         int64_t removed = 0;
-        st_status status;
-        Py_BEGIN_ALLOW_THREADS status = st_index_remove(index, list.ids, list.count, &removed);
-        Py_END_ALLOW_THREADS result = status == ST_OK ? PyLong_FromLongLong(removed) : st_py_raise(st_py_state_of(module), status);
+        PyThreadState *thread = PyEval_SaveThread();
+        const st_status status = list.names != NULL ? st_index_remove_names(index, list.names, list.count, &removed)
+                                                    : st_index_remove(index, list.ids, list.count, &removed);
+        PyEval_RestoreThread(thread);
+        result = status == ST_OK ? PyLong_FromLongLong(removed) : st_py_raise(st_py_state_of(module), status);
     }
     drop_ids(&list);
     return result;
@@ -523,13 +544,16 @@ static PyObject *describe_index(PyObject *module, PyObject *handle) {
 
 PyMethodDef st_py_index_functions[] = {
     {"index_open", open_index, METH_VARARGS, "A handle of a new index for a metric."},
-    {"index_load", load, METH_VARARGS, "Load an index from a file, optionally verifying all of it."},
+    {"index_load", load, METH_VARARGS, "Load an index from a file, optionally verifying all of it. With a metric, create a missing file."},
     {"index_save", save, METH_VARARGS, "Saves to a path, or where the index was saved before."},
     {"index_compact", compact, METH_O, "Rewrite an index's file without its removed vectors."},
+    {"index_begin", begin, METH_O, "Begin a transaction: lock an index's file, and refresh the index."},
+    {"index_commit", commit, METH_O, "End this thread's transaction by saving."},
+    {"index_rollback", rollback, METH_O, "End this thread's transaction, if it has one, by undoing its changes."},
     {"index_refresh", refresh, METH_VARARGS, "Update an index from its file, and return whether it has changed."},
     {"index_snapshot", snapshot, METH_O, "Return an immutable snapshot of an index."},
     {"index_add", add, METH_VARARGS, "Add vectors with ids (None, int64 or a list of str), and return their integer ids."},
-    {"index_remove", remove_ids, METH_VARARGS, "Remove integer ids, and return how many were present."},
+    {"index_remove", remove_ids, METH_VARARGS, "Remove ids (int64 or a list of str), and return how many were present."},
     {"index_search", search, METH_VARARGS, "Return the values and ids of each query's k nearest vectors, with optional id filters."},
     {"index_within", search_within, METH_VARARGS, "Return the values, ids and counts of the vectors within a radius of each query."},
     {"index_filter", make_filter, METH_VARARGS, "Return a handle of a reusable filter of ids (int64 or a list of str)."},

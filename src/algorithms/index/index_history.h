@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * index_history.h - tells whether a file contains a save, or is a restored backup or another index.
+ *
+ * Until the file is rewritten, the save's record is in its place, and its checksum covers all bytes before it. Across rewrites, a version
+ * vector decides. Each writer has a random id, and stamps its saves with that. A rewrite keeps the last stamp of each writer:
+ *
+ *     save number   1    2    3    4    5            stamps of the rewrite
+ *     file          -    A    B    A    B rewrites   (A, 4) (B, 5)
+ *     backup        -    A    C    C    C rewrites   (A, 2) (C, 5)      copied after save 2
+ *
+ * A writer saves only to a file that contains its previous save, so (B, 5) proves (B, 3) and all saves before that. The backup proves
+ * neither (B, 3) nor (A, 4). A writer draws a new id whenever its saves might not form one chain: after a fork, a failed save, or a switch
+ * to another history. A missing stamp can cause a needless error, but never a wrong merge.
+ *
+ * A save to a new path has no stamp, so that equal indexes give equal files. Nor have the saves of releases up to 0.5.0. For these, a
+ * rewrite keeps the checksums of the first two saves, which must match, and the number of saves, which must not have decreased.
+ */
+#ifndef ST_INDEX_INDEX_HISTORY_H
+#define ST_INDEX_INDEX_HISTORY_H
+
+#include "index/index_format.h"
+
+/* Stamps, oldest first. Free them with st_release. */
+typedef struct st_stamp_list {
+    st_save_stamp *stamps;
+    int64_t count;
+    size_t bytes;
+} st_stamp_list;
+
+/* Returns the last known save of a file. */
+st_save_point st_save_point_of(const st_index_file *file);
+
+/* Whether an open file is the one that a save left, possibly with more appended. */
+int st_file_begins_with(const st_source *source, st_save_point save);
+
+/* Sets *contains to whether an open file, which `shape` and `file` describe, provably contains a save. Can return ST_E_MEMORY. */
+st_status st_file_contains(const st_host *host, const st_source *source, const st_row_shape *shape, const st_index_file *file,
+                           st_save_point save, int *contains);
+
+/* Returns the stamp of a writer's save that follows a history. */
+st_save_stamp st_next_stamp(st_index_writer *writer, const st_file_history *history);
+
+/* Fills an empty list with the stamps for a rewrite of the index's open file, which follows `history`. Can return ST_E_MEMORY. */
+st_status st_stamps_for_rewrite(st_index *index, const st_source *source, const st_file_history *history, st_stamp_list *list);
+
+/* Returns ST_E_STATE, with a message that the file may lack saves and how to go on. */
+st_status st_fail_missing_saves(const char *name);
+
+#endif
