@@ -9,17 +9,17 @@
 
 An embedding model finds candidates, a cross-encoder orders them, and a chat model answers from the best ones in server-sent events. The
 texts are stored in the SQLite database notes.db, and their vectors in notes.index, under the same names. A change goes to the database
-first, and a start repairs what a crash kept from reaching the index. There is no authentication or TLS.
+first, and a start repairs what a crash kept from reaching the index. Several servers with one embedding model can share these files.
+There is no authentication or TLS.
 
 The models, 450 MB, are downloaded once. Needs: pip install numpy huggingface_hub tokenizers jinja2, and spiraltorch.
 """
 import argparse
 import hashlib
 import json
-import os
 import sqlite3
 import threading
-from contextlib import closing, suppress
+from contextlib import closing, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Iterator, NamedTuple
 from urllib.parse import SplitResult, parse_qs, unquote, urlsplit
@@ -49,55 +49,66 @@ class Notes:
 
     def __init__(self, path: str, models: Models) -> None:
         self.table, self.path, self.models = path + ".db", path + ".index", models
-        self.changing = threading.Lock()  # guards the table and the index together; searches do not take it
         with closing(self.connect()) as table, table:
             table.execute("CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, text TEXT)")
             table.execute("CREATE TABLE IF NOT EXISTS indexed (name TEXT PRIMARY KEY, digest BLOB)")  # the texts whose vectors are saved
-            texts = dict(table.execute("SELECT name, text FROM notes"))
-            self.index = self.open_index(texts, dict(table.execute("SELECT name, digest FROM indexed")))
-            table.execute("DELETE FROM indexed")
-            table.executemany("INSERT INTO indexed VALUES (?, ?)", ((name, digest(text)) for name, text in texts.items()))
+            table.execute("BEGIN IMMEDIATE")  # so that only one of the servers that start together replaces the index
+            self.index = st.Index.open(self.path, "cosine")
+            if self.is_from_another_model(table):
+                self.index = st.Index(metric="cosine")
+                self.index.save(self.path)
+        self.repair()
 
     def connect(self) -> sqlite3.Connection:
         return sqlite3.connect(self.table, timeout=60)
 
-    def open_index(self, texts: dict[str, str], digests: dict[str, bytes]) -> st.Index:
-        """Load the index, and make it agree with the texts. Rebuild it if it comes from another model."""
-        index = st.Index.load(self.path) if os.path.exists(self.path) else st.Index(metric="cosine")
-        current = {name for name in index if name in texts and digests.get(name) == digest(texts[name])}
-        if not current or not self.has_vector(index, name := min(current), texts[name]):
-            index, current = st.Index(metric="cosine"), set()
-        index.remove([name for name in index if name not in current])
-        if missing := [name for name in texts if name not in current]:
-            index.add(self.models.embedder.embed([texts[name] for name in missing], progress=True), missing)
-        index.save(self.path)
-        return index
+    @contextmanager
+    def changing(self) -> Iterator[sqlite3.Connection]:
+        """Lock the index against other threads and servers. At the end, save the index, and then commit the database."""
+        with closing(self.connect()) as table, table, self.index.transaction():
+            yield table
 
-    def has_vector(self, index: st.Index, name: str, text: str) -> bool:
+    def indexed_texts(self, table: sqlite3.Connection) -> Iterator[tuple[str, str]]:
+        rows = table.execute("SELECT name, text, digest FROM notes JOIN indexed USING (name)").fetchall()
+        return ((name, text) for name, text, saved in rows if saved == digest(text) and name in self.index)
+
+    def is_from_another_model(self, table: sqlite3.Connection) -> bool:
+        name, text = next(self.indexed_texts(table), (None, "any text"))
         vector = self.models.embedder.embed(text)
-        return len(vector) == index.dim and bool(index.search(vector, 1, search=[name]).values[0] > 0.999)
+        if self.index.dim not in (None, len(vector)):
+            return True
+        return name is not None and not self.index.search(vector, 1, search=[name]).values[0] > 0.999
+
+    def repair(self) -> None:
+        """Make the index agree with the texts."""
+        with self.changing() as table:
+            table.execute("BEGIN IMMEDIATE")  # waits for the commit that follows the last save
+            current = dict(self.indexed_texts(table))
+            missing = {name: text for name, text in table.execute("SELECT name, text FROM notes") if name not in current}
+            self.index.remove([name for name in self.index if name not in current])
+            if missing:
+                self.index.add(self.models.embedder.embed(list(missing.values()), progress=True), list(missing))
+            table.executemany("INSERT OR REPLACE INTO indexed VALUES (?, ?)", ((name, digest(text)) for name, text in missing.items()))
 
     def put(self, name: str, text: str) -> None:
         vector = self.models.embedder.embed(text)
-        with self.changing, closing(self.connect()) as table:
-            with table:
-                table.execute("INSERT OR REPLACE INTO notes VALUES (?, ?)", (name, text))
-                table.execute("DELETE FROM indexed WHERE name = ?", (name,))
+        with self.changing() as table:
+            table.execute("INSERT OR REPLACE INTO notes VALUES (?, ?)", (name, text))
+            table.execute("DELETE FROM indexed WHERE name = ?", (name,))
+            table.commit()
             self.index.add(vector, name, replace=True)
-            self.index.save()
-            with table:
-                table.execute("INSERT INTO indexed VALUES (?, ?)", (name, digest(text)))
+            table.execute("INSERT INTO indexed VALUES (?, ?)", (name, digest(text)))
 
     def delete(self, name: str) -> bool:
-        with self.changing, closing(self.connect()) as table:
-            with table:
-                existed = table.execute("DELETE FROM notes WHERE name = ?", (name,)).rowcount > 0
-                table.execute("DELETE FROM indexed WHERE name = ?", (name,))
+        with self.changing() as table:
+            existed = table.execute("DELETE FROM notes WHERE name = ?", (name,)).rowcount > 0
+            table.execute("DELETE FROM indexed WHERE name = ?", (name,))
+            table.commit()
             self.index.remove(name)
-            self.index.save()
         return existed
 
     def search(self, query: str, k: int) -> list[dict[str, Any]]:
+        self.index.refresh()
         found = []
         similarities, names = self.index.search(self.models.embedder.embed(query), max(k, CANDIDATES))
         with closing(self.connect()) as table:

@@ -149,14 +149,17 @@ def test_a_start_repairs_what_a_crash_left(example, tmp_path, name, text, saves)
     notes = example.Notes(path, example.Models(embedder, None, None))
     for note in STAYING.items():
         notes.put(*note)
-    save = notes.index.save
+    transaction = notes.index.transaction
 
+    @contextlib.contextmanager
     def crash():
-        if saves:
-            save()
+        with transaction():
+            yield
+            if not saves:
+                raise SystemExit
         raise SystemExit
 
-    notes.index.save = crash
+    notes.index.transaction = crash
     with pytest.raises(SystemExit):
         notes.delete(name) if text is None else notes.put(name, text)
     embedded = []
@@ -174,6 +177,14 @@ def test_a_deleted_note_leaves_no_row(example, tmp_path):
     assert notes.delete("secret")
     with contextlib.closing(notes.connect()) as table:
         assert not any("secret" in line for line in table.iterdump())
+
+
+def test_servers_share_their_notes(example, tmp_path):
+    first, second, third = (example.Notes(str(tmp_path / "notes"), example.Models(Trigrams(), Trigrams(), None)) for _ in range(3))
+    first.put("secret", "some text")
+    first.put("kept", "other text")
+    assert second.delete("secret") and list(example.st.Index.load(first.path)) == ["kept"]
+    assert [note["name"] for note in third.search("text", 5)] == ["kept"]
 
 
 def test_a_query_may_be_unescaped_utf8(example, tmp_path):
