@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The commands that verify plans, on a driver that skips a dispatch after intact runs have left the right answer in its buffers."""
 
+import os
+import subprocess
+import sys
+
 import pytest
 from cli_program import run
 from mock_drivers import faulty, needs_mock_drivers
+from project_paths import BUILD
 
 pytestmark = needs_mock_drivers
 
@@ -31,3 +36,11 @@ def test_plans_that_all_do_nothing_do_not_confirm_each_other(tmp_path) -> None:
     large = ["--device", "wgpu:0", "--shapes", "64x2048", "-k", 4, "--kinds", "topk", "--dtypes", "f32"]
     done = run("tune", *large, "--out", tmp_path / "tuner.json", "--install", env=skipping(tmp_path, 1, 0), check=1)
     assert "wrong answer: wgpu/" in done.err and not (tmp_path / "home/tuner.json").exists()
+
+
+@pytest.mark.skipif(not (BUILD / "python").is_dir(), reason="needs the Python package")
+def test_python_names_a_wrong_plan(tmp_path) -> None:
+    source = "import spiraltorch as st; st.tune([(64, 2048)], [4], kinds=['topk'], dtypes=['float32'], device='wgpu:0')"
+    variables = {**os.environ, **skipping(tmp_path, 1, 0)}
+    done = subprocess.run([sys.executable, "-c", source], env=variables, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert "nothing could be measured (wrong answer: wgpu/" in done.stderr
