@@ -18,6 +18,7 @@
 #include "search/nearest_neighbors.h"
 #include "search/sampling.h"
 #include "select/banding.h"
+#include "select/checksums.h"
 #include "select/clipping.h"
 #include "select/explain.h"
 #include "select/filtering.h"
@@ -232,6 +233,7 @@ static PyMethodDef functions[] = {
     {"robust_statistic", st_py_robust_statistic, METH_VARARGS, "The MAD, IQR or trimmed mean along an axis."},
     {"weighted_quantiles", st_py_weighted_quantiles, METH_VARARGS, "Weighted quantiles of the rows of a matrix, into two buffers."},
     {"clip_rows", st_py_clip_rows, METH_VARARGS, "Sigma clipping of the rows of a matrix, into two buffers."},
+    {"_add_checksums", st_py_add_checksums, METH_VARARGS, "Add the hashes of each row's elements to its checksum."},
     {"quantile_places", st_py_quantile_places, METH_VARARGS, "Quantiles of so many elements as (rank below, rank above, way between them)."},
     {"set_num_threads", st_py_set_num_threads, METH_O, ST_PY_DOC_SET_NUM_THREADS},
     {"_swap_threads", st_py_swap_threads, METH_O, "Set the number of threads, or 0 for the default. Return the previous setting."},

@@ -123,6 +123,32 @@ def test_data_that_changes_between_its_readings():
         st.dask.quantile(x, 0.3).compute()
 
 
+def read_twice(first, second):
+    versions = iter([first, second])
+    return da.zeros(first.shape, chunks=-1).map_blocks(lambda _: next(versions), dtype=first.dtype, meta=first[:0])
+
+
+@pytest.mark.parametrize("dtype", ["f2", "f4", "f8", "i2", "i8", "u8", "M8[s]", "m8[ps]"])
+def test_one_changed_element_is_noticed(dtype):
+    x = np.arange(2000).astype(dtype)
+    for second in (np.append(x, x[:1]), x[1:], np.append(x[1:], x[-1:])):
+        with pytest.raises(st.Error, match="second pass"):
+            st.dask.median(read_twice(x, second)).compute(scheduler="sync")
+    assert st.dask.median(read_twice(x, x[::-1])).compute(scheduler="sync") == x[999]
+
+
+@pytest.mark.parametrize("first, second", [
+    (np.array([0.0, 1, 2]), np.array([0.0, 1, 2, np.nan])),
+    (np.array([0, 1, 2], "M8[s]"), np.array(["NaT", 1, 2], "M8[s]")),
+    (np.array([0, 1, 2**62]), np.array([0, 1, 2**62 + 1])),
+    (np.array([[0, 1], [4, 5], [8, 9]]), np.array([[1, 0], [4, 5], [8, 9]])),
+    (np.ones((3, 2)), np.ones((3, 3))),
+], ids=["NaN", "NaT", "beyond float64", "between columns", "more columns"])
+def test_subtle_changes_are_noticed(first, second):
+    with pytest.raises(st.Error, match="second pass"):
+        st.dask.median(read_twice(first, second), 0).compute(scheduler="sync")
+
+
 def test_chunks_that_are_not_aligned():
     def shifted(block):
         room = np.empty(block.nbytes + 1, "u1")[1:].view(block.dtype)

@@ -146,6 +146,20 @@ def test_parts_give_the_bits_of_the_whole():
         assert same(by_parts(parts, q, **words), st.quantile(whole, q, **words)), number
 
 
+def test_checksums_of_stored_messages():
+    p, part = st.PartialQuantile(0.5), np.arange(101.0)
+    assert p.sample([0.0]).checksums.tolist() == [0xE220A8397B1DCDAF]  # SplitMix64's first output; pickles depend on it
+    sample = p.sample(part)
+    bounds = p.bounds([sample])
+    with pytest.raises(st.Error, match="different elements"):
+        p.finish(bounds, [p.count(np.append(part[1:], 200), bounds)])
+    counts = p.count(part, bounds)
+    del sample.checksums  # as 0.5.0 pickled it
+    assert p.finish(p.bounds([sample]), [counts]) == 50
+    del counts.checksums
+    assert p.finish(bounds, [counts]) == 50
+
+
 def test_parts_that_do_not_belong_together():
     p, parts = st.PartialQuantile(0.5), [np.arange(100.0), np.arange(50.0)]
     bounds = p.bounds(map(p.sample, parts))

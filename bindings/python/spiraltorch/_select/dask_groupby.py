@@ -12,8 +12,9 @@ import numpy as np
 from .. import _engine
 from .._inputs.adapter import read
 from .._inputs.base import Input, NDArray
+from .checksums import CHANGED
 from .group_messages import KeyColumns, Message, merge, renumber, split
-from .partial_groups import CHANGED, GroupQuantiles, Partition, Result
+from .partial_groups import GroupQuantiles, Partition, Result
 from .partial_topk import top_rows
 from .shards import numbers_of, task, unified
 

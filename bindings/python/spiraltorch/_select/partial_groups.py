@@ -31,14 +31,13 @@ import numpy as np
 from .. import _engine
 from .._inputs.base import NDArray
 from .._inputs.columns import Column
+from .checksums import row_checksums
 from .group_messages import KeyColumns, Message, Table, merge, mixed, renumber
 from .group_operations import Groups, Quantiles
 from .partial_topk import sort_order
 from .two_pass_quantile import between, like_bounds, places_of, result_dtype
 
 MIN_SAMPLED = 512  # rows of a group in one partition, per quantile. From here on, two passes send less than a quarter of the bytes
-
-CHANGED = "the second pass read different elements than the first"
 
 
 class Partition(NamedTuple):
@@ -84,23 +83,12 @@ def _of_groups(table: Table, is_kept: NDArray) -> Table:
     return _rows(table, is_kept.take(table[0])) if is_kept.any() else tuple(column[:0].copy() for column in table)
 
 
-def _bits(values: Any) -> Any:
-    """Return a uint64 for each element. It does not depend on the dtype, which may differ by partition."""
-    if values.dtype.kind in "Mm":
-        nanoseconds = np.ones(1, values.dtype.str.replace("M", "m")).astype("m8[ns]").view("u8")  # per tick
-        return values.view("u8") * nanoseconds
-    floats = np.add(values, 0.0, dtype="f8")
-    if values.dtype.kind == "f":
-        return floats.view("u8")
-    return floats.view("u8") + np.where(abs(floats) >= 2.0**53, values, 0).astype("u8")  # what rounding has lost
-
-
 def _checksums(groups: NDArray, values: NDArray, count: int) -> NDArray:
     """Return a checksum of each group's elements that does not depend on their order."""
     sums = np.zeros(count, "u8")
     step = max(1 << 15, count)  # so that the temporary arrays stay in the cache
     for start in range(0, len(values), step):
-        sums += _sums(groups[start:start + step], mixed(_bits(values[start:start + step])), count)
+        sums += _sums(groups[start:start + step], row_checksums(values[start:start + step, None]), count)
     return sums
 
 

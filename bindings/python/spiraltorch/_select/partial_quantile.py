@@ -101,7 +101,7 @@ class PartialQuantile:
     def finish(self, bounds: Any, counts: Iterable[Any]) -> Any:
         """Return the quantiles, bit-identical to quantile of the concatenated parts: a scalar, or shape (len(q),).
 
-        Raises Error if the counts show that the second pass read different data.
+        Raises Error if a checksum shows that the second pass read different data.
         """
         cells = self._cells(counts)
         length = sum(each.region[0] for each in cells)

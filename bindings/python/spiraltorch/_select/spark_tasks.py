@@ -17,8 +17,9 @@ import numpy as np
 from .. import _engine
 from .._inputs.adapter import read
 from .._inputs.base import NDArray
+from .checksums import CHANGED
 from .group_messages import KeyColumns, Message, Table, merge, split
-from .partial_groups import CHANGED, GroupQuantiles, Partition, Result, fingerprint
+from .partial_groups import GroupQuantiles, Partition, Result, fingerprint
 from .partial_topk import candidates
 from .shards import run_task
 

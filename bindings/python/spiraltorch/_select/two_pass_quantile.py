@@ -20,7 +20,10 @@ from .. import _engine
 from .._core.exports import keep_old_module
 from .._engine import quantile, topk
 from . import datetimes
+from .checksums import CHANGED, row_checksums
 from .shards import cell, check_no_nan, counted, grid_of, in_rows, starts_of, unified, widened
+
+_KEEP_FIXED = "keep the data fixed, in Dask by x.persist()"
 
 # ---- the first pass -------------------------------------------------------------------------------------------
 
@@ -43,6 +46,7 @@ class Sketch:
     length: int
     batch: tuple[int, ...]  # the shape of the rows
     unit: object = None  # of a part that is a quantity
+    checksums: Any = None  # of each row; None in the pickles of 0.5.0 and earlier
 
 
 def sketch_of_chunk(x: Any, axes: tuple[int, ...], q: list[float]) -> Any:
@@ -61,7 +65,13 @@ def sketch_of_chunk(x: Any, axes: tuple[int, ...], q: list[float]) -> Any:
         shares = np.unique(np.clip([*shares, *near_q], 0, 1))
     values = quantile(rows, shares, -1, method="lower", nan="propagate" if is_whole else "omit") if length > 0 else np.empty(0, rows.dtype)
     ranks = np.floor(shares[:, None] * np.maximum(numbers - 1, 0)).astype("i8")  # as the method defines it
-    return cell(Sketch(values.reshape(len(shares), numbers.size), ranks, numbers, length, rows.shape[:-1]), x.ndim)
+    checksums = row_checksums(rows.reshape(numbers.size, length))
+    return cell(Sketch(values.reshape(len(shares), numbers.size), ranks, numbers, length, rows.shape[:-1], checksums=checksums), x.ndim)
+
+
+def total_checksums(chunks: list[Any]) -> Any:
+    """Return each row's checksum from the Sketch or Counts of all chunks, or None if one of them has none."""
+    return None if any(chunk.checksums is None for chunk in chunks) else sum(chunk.checksums for chunk in chunks)
 
 
 @dataclasses.dataclass
@@ -80,6 +90,7 @@ class Bounds:
     numbers: Any
     length: int
     batch: tuple[int, ...]
+    checksums: Any = None  # as in Sketch
 
 
 def count_upto(ascending: Any, ranks: Any) -> Any:
@@ -109,7 +120,7 @@ def bounds_of_cells(cells: Any, dims: int, q: Any, method: str) -> Any:
     first = count_upto(np.cumsum(more, axis=0) - more, below) - 1
     last = np.minimum(count_upto(np.cumsum(surely, axis=0), above), len(values) - 1)
     least, most = np.take_along_axis(values, first, 0), np.take_along_axis(values, last, 0)
-    return cell(Bounds(below, above, way, least, most, numbers, length, sketches[0].batch), dims)
+    return cell(Bounds(below, above, way, least, most, numbers, length, sketches[0].batch, total_checksums(sketches)), dims)
 
 
 # ---- the second pass ------------------------------------------------------------------------------------------
@@ -130,6 +141,7 @@ class Counts:
     inside: Any
     elements: list[Any]
     zeros: list[Zeros | None]
+    checksums: Any = None  # as in Sketch
 
 
 @dataclasses.dataclass
@@ -169,15 +181,17 @@ def zeros_of(row: Any, column: Any, values: Any, rows: int, region: tuple[int, .
 def like_bounds(values: Any, least: Any) -> Any:
     """Cast a chunk to the dtype of the bounds, which is that of all chunks in the first pass."""
     if values.size > 0 and least.size > 0 and not np.can_cast(values.dtype, least.dtype):
-        raise _engine.Error(f"x: the second pass read different elements than the first, of {values.dtype} instead of {least.dtype}; keep "
-                            "the data fixed, in Dask by x.persist()")
+        raise _engine.Error(f"x: {CHANGED}, of {values.dtype} instead of {least.dtype}; {_KEEP_FIXED}")
     return values.astype(least.dtype, copy=False)
 
 
 def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
     bounds = cells.item()
     rows = in_rows(x, axes)
-    rows = like_bounds(rows.reshape(bounds.numbers.size, rows.shape[-1]), bounds.least)
+    if rows.shape[:-1] != bounds.batch:
+        raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
+    uncast = rows.reshape(bounds.numbers.size, rows.shape[-1])
+    rows = like_bounds(uncast, bounds.least)
     region = tuple(x.shape[axis] for axis in axes) or (1,)
     counts = np.zeros((4, *bounds.below.shape), dtype="i8")
     elements, zeros = [], []
@@ -193,7 +207,7 @@ def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
         has_zero = rows.dtype.kind not in "iuMm" and bool(((least <= 0) & (most >= 0)).any())
         zeros.append(zeros_of(row, column, values, len(rows), region) if has_zero else None)
     below, equal, upto, inside = counts
-    return cell(Counts(region, below, equal, upto, inside, elements, zeros), x.ndim)
+    return cell(Counts(region, below, equal, upto, inside, elements, zeros, row_checksums(uncast)), x.ndim)
 
 
 def gathered(lengths: Any, elements: list[Any]) -> Any:
@@ -232,7 +246,7 @@ def at_ranks(ranks: Any, bounds: Bounds, i: int, counts: list[Counts], ordered: 
     """Return the element at the given rank in each row, for quantile i. ordered has the sorted elements between the bounds."""
     below, equal, upto, inside = (sum(getattr(one, name)[i] for one in counts) for name in ("below", "equal", "upto", "inside"))
     if (((ranks < below) | (ranks >= upto)) & (bounds.numbers > 0)).any():
-        raise _engine.Error("x: the second pass read different elements than the first; keep the data fixed, in Dask by x.persist()")
+        raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
     least, most = bounds.least[i], bounds.most[i]
     at = ranks - below - equal
     found = np.where(at < 0, least, most)
@@ -270,6 +284,9 @@ def quantiles_of_cells(cells: Any, bound: Any, holes: Any, probe: Any, axes: tup
     bounds = bound.item()
     grid = grid_of(cells, axes)
     counts = list(grid.flat)
+    checksums = total_checksums(counts)
+    if checksums is not None and bounds.checksums is not None and not np.array_equal(checksums, bounds.checksums):
+        raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
     result = result_dtype(widened(bounds.least, probe).dtype, method)
     found = np.empty(bounds.below.shape, result)
     for i in range(len(found)):
