@@ -6,6 +6,7 @@ argument raises ValueError. A value that is not finite or is out of bounds raise
 """
 from __future__ import annotations
 
+import importlib
 import os
 import typing
 
@@ -339,9 +340,15 @@ class FractalScheduler:
             raise ValueError(f"depth: {depth}; it is at least 0, and has 32 bits")
         _engine.fractal_push(self._held, elements(relation, "relation", "float32"), coherence, tension, depth)
 
-    async def push_async(self, relation: ArrayLike, coherence: float = 1.0, tension: float = 0.0, depth: int = 0) -> None:
-        """Awaitable form of push. A full buffer evicts its oldest patch, so this never suspends, and works in any event loop."""
+    async def push_async(self, relation: ArrayLike, coherence: float = 1.0, tension: float = 0.0, depth: int = 0, *,
+                         cooperative: bool = False) -> None:
+        """Awaitable form of push. A full buffer evicts its oldest patch, so by default this never suspends, and works in any event loop.
+
+        cooperative: yield to asyncio's event loop after the push. Without it, a producer that awaits nothing else starves its consumer.
+        """
         self.push(relation, coherence, tension, depth)
+        if cooperative:
+            await importlib.import_module("asyncio").sleep(0)  # importing asyncio with this module would slow down every other user
 
     def push_file(self, path: str | os.PathLike[str]) -> int:
         """Push all patches of a float32 .npy file, and return their number. Each row has coherence, tension, depth, then the relation."""

@@ -176,3 +176,22 @@ def test_push_async_evicts_the_oldest_patch():
     assert [ring.pop().depth for _ in range(2)] == [3, 4]
     with pytest.raises(ValueError, match="depth"):
         asyncio.run(ring.push_async([[0.0]], depth=-1))
+
+
+@pytest.mark.parametrize("options, wanted", [({}, [3, 4]), ({"cooperative": True}, [0, 1, 2, 3, 4])])
+def test_a_cooperative_push_lets_the_consumer_run(options, wanted):
+    ring, seen = zspace.FractalScheduler(2, 1, 1), []
+
+    async def consume():
+        while 4 not in seen:
+            seen.extend(patch.depth for patch in iter(ring.pop, None))
+            await asyncio.sleep(0)
+
+    async def produce():
+        consumer = asyncio.create_task(consume())
+        for depth in range(5):
+            await ring.push_async([[1.0]], depth=depth, **options)
+        await consumer
+
+    asyncio.run(produce())
+    assert seen == wanted
