@@ -201,7 +201,14 @@ def read(x: Tensor, index: object) -> Tensor:
 
 
 def _read_parts(x: Tensor, index: object) -> Tensor:
-    basic, advanced = _parse(x, index)
+    try:
+        basic, advanced = _parse(x, index)
+    except TypeError:
+        parts: _Index = index if isinstance(index, tuple) else (index,)
+        for part in parts:
+            if getattr(part, "_is_batched", False):  # inside vmap
+                return typing.cast(Tensor, part._look_up(x, parts))
+        raise
     if not advanced:
         return _basic_index(x, basic)
     return _engine.take(*_adjacent(x if basic.count(_ALL) == len(basic) else _basic_index(x, basic), advanced))

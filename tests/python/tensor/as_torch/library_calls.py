@@ -56,15 +56,82 @@ def test_masks_of_transformers_are_evaluated_on_a_grid():
         mask = on_grid(lambda batch, query, key: (key <= query) & is_token[batch, key])
         assert mask.int().tolist() == [[[0, 1, 0], [1, 1, 0]], [[0, 1, 1], [1, 1, 1]]]
         assert on_grid(lambda batch, query, key: key).shape == (2, 2, 3)
-        for not_elementwise in (lambda batch, query, key: key < is_token[batch].sum() - 2, lambda batch, query, key: is_token[batch]):
-            with pytest.raises(NotImplementedError, match="torch.vmap"):
-                on_grid(not_elementwise)
-        # Right in the first and the last corner, and wrong between them.
-        for reduces in (lambda batch, query, key: key <= query.max(), lambda batch, query, key: key < is_token[batch].sum()):
-            with pytest.raises(NotImplementedError, match="torch.vmap"):
-                on_grid(reduces)
+        with pytest.raises(IndexError):
+            on_grid(lambda batch, query, key: is_token[batch, key + 1])
+        with pytest.raises(NotImplementedError, match="return one tensor"):
+            on_grid(lambda batch, query, key: (query, key))
     with pytest.raises(NotImplementedError, match="torch.vmap"):
         on_grid(lambda batch, query, key: key)
+
+
+AT = torch.arange(12)
+FLAGS = torch.stack([AT == 2, AT == 5], 1)
+EDGES = torch.tensor([3, 7, 8])
+
+
+def mask_of(function):
+    from torch._dynamo._trace_wrapped_higher_order_op import TransformGetItemToIndex
+
+    with TransformGetItemToIndex():
+        return torch.vmap(torch.vmap(function, in_dims=(None, 0)), in_dims=(0, None))(AT, AT)
+
+
+def updates_in_place(q, k):
+    mask = alias = q > 2
+    mask &= k < q
+    return alias
+
+
+def updates_a_view(q, k):
+    total = q + 1
+    view = total.reshape(1)
+    total += k
+    return view
+
+
+BATCHED_MASKS = [
+    lambda q, k: (k <= q) | FLAGS[q].any(),
+    lambda q, k: (k <= q) & torch.all(~FLAGS[k]),
+    lambda q, k: k < FLAGS[q].sum() + q.max() - q.sum(),
+    lambda q, k: (FLAGS[q] == FLAGS[k]).all(dim=0),
+    lambda q, k: ((EDGES > q) & (k >= EDGES - 2)).any(-1, keepdim=True),
+    lambda q, k: FLAGS[q][k % 2] | FLAGS[k, 1] | FLAGS.T[:, q][0],
+    lambda q, k: q.new_ones((), dtype=torch.bool) & (abs(q - k) < 3).to(q.device),
+    lambda q, k: torch.where(k < 9, AT[k.clamp(max=8)], -1) == torch.div(q, 2, rounding_mode="trunc"),
+    lambda q, k: torch.bucketize(k, EDGES) <= torch.bucketize(q, EDGES),
+    lambda q, k: torch.stack([q, k]).flip(0).cumsum(0),
+    lambda q, k: torch.max(q, k) + q.ndim + len(FLAGS[k].shape),
+    lambda q, k: q.to(torch.uint8) * torch.tensor(100) + (torch.tensor(3) == k),
+    lambda q, k: EDGES.to(torch.uint8) * (q * k),
+    lambda q, k: EDGES,
+    updates_in_place,
+]
+LOOPED_MASKS = [
+    lambda q, k: k if FLAGS[q].any() else q,
+    lambda q, k: AT[:q].sum() > k.item(),
+    lambda q, k: AT.index_select(0, q.reshape(-1)) + k.add_(1),
+    lambda q, k: torch.tensor([q, k]).max(0).values,
+    lambda q, k: mask_of(lambda a, b: a * q > b + k).sum(),
+    updates_a_view,
+]
+
+
+@pytest.mark.parametrize("function", BATCHED_MASKS + LOOPED_MASKS)
+def test_vmap_equals_a_loop(function):
+    calls = []
+    found = mask_of(lambda q, k: calls.append(None) or function(q, k))
+    wanted = torch.stack([torch.stack([function(q.clone(), k.clone()) for k in AT]) for q in AT])
+    assert (found.dtype, found.tolist()) == (wanted.dtype, wanted.tolist())
+    assert (len(calls) == 1) == (function in BATCHED_MASKS)
+
+
+def test_svd_takes_the_default_driver():
+    """peft passes it when it merges adapters."""
+    x = torch.tensor([[3.0, 0.0], [0.0, -4.0]])
+    assert torch.linalg.svd(x, driver=None).S.tolist() == torch.linalg.svdvals(x, driver=None).tolist() == [4, 3]
+    for function in (torch.linalg.svd, torch.linalg.svdvals):
+        with pytest.raises(RuntimeError, match="driver: 'gesvd'"):
+            function(x, driver="gesvd")
 
 
 def test_decorators_keep_what_they_decorate():

@@ -131,19 +131,26 @@ def eigvalsh(x: Tensor, UPLO: str = "L") -> Tensor:
     return typing.cast("Tensor", lapack.call(numpy.linalg.eigvalsh, problem, x, UPLO=_triangle(UPLO)))
 
 
+def _check_no_driver(driver: str | None) -> None:
+    if driver is not None:
+        raise ArgumentError(f"driver: {driver!r} selects a method of cuSOLVER, which is not used here; pass None")
+
+
 @linalg_op
-def svd(x: Tensor, full_matrices: bool = True) -> typing.Any:
+def svd(x: Tensor, full_matrices: bool = True, *, driver: str | None = None) -> typing.Any:
     """Return ``U``, the descending singular values ``S``, and ``Vh``, with ``U @ diag(S) @ Vh == x``.
 
     ``U`` and ``Vh`` are square if `full_matrices`. Otherwise they have one vector per singular value. The sign of each pair of vectors is
-    arbitrary. Raises LinAlgError if `x` is not finite.
+    arbitrary. Raises LinAlgError if `x` is not finite. `driver` must be None, as on PyTorch's CPU.
     """
+    _check_no_driver(driver)
     return _Svd(*lapack.Svd.apply(check_matrices("svd", x), bool(full_matrices)))
 
 
 @linalg_op
-def svdvals(x: Tensor) -> Tensor:
-    """Return the singular values in descending order."""
+def svdvals(x: Tensor, *, driver: str | None = None) -> Tensor:
+    """Return the singular values in descending order. `driver` must be None."""
+    _check_no_driver(driver)
     return lapack.singular_values(check_matrices("svdvals", x))
 
 

@@ -115,6 +115,8 @@ def binary_function(primitive: str, compares: bool = False) -> typing.Callable[[
         try:
             return _map(code, x, other)
         except TypeError:
+            if getattr(other, "_is_batched", False):  # inside vmap
+                return typing.cast(Tensor, typing.cast(typing.Any, other)._as_right_operand(function, x))
             if getattr(other, "is_sparse", False) and primitive in ("add", "sub", "mul"):
                 return typing.cast(Tensor, getattr(other, f"__r{primitive}__")(x))
             return _map(code, *operands((x, other), compares, primitive))
