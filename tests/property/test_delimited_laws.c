@@ -37,9 +37,37 @@ static uint32_t draw(uint32_t below) {
 /* A first line that says how the others are written, and then anything. */
 static void make_text(law *it) {
     static const char *const first[] = {"1,2\n", "1\t2\n", "1 2\n", "3\n", "1,2\r\n", "\"1\",2,3\n", "1\t\"a b\"\r\n", "1,2\r"};
-    static const char *const parts[] = {"1",   "2",   "7",           ",",        "\t",  " ",    "\n",    "\r\n",   "\r",
-                                        "\"",  "\"",  "\"\"",        "#",        ",\"", "\"\n", "1,2\n", "1\t2\n", "\t\"1",
-                                        "\n1", "\n2", "\n1,\"a\"\n", "\n1\t\"2", "\n7", "\n",   "\n#",   "x"};
+    static const char *const parts[] = {"1",
+                                        "2",
+                                        "7",
+                                        ",",
+                                        "\t",
+                                        " ",
+                                        "\n",
+                                        "\r\n",
+                                        "\r",
+                                        "\"",
+                                        "\"",
+                                        "\"\"",
+                                        "#",
+                                        ",\"",
+                                        "\"\n",
+                                        "1,2\n",
+                                        "1\t2\n",
+                                        "\t\"1",
+                                        "\n1",
+                                        "\n2",
+                                        "\n1,\"a\"\n",
+                                        "\n1\t\"2",
+                                        "\n7",
+                                        "\n",
+                                        "\n#",
+                                        "\\\"",
+                                        "\n1,\"a\\\"\"\n",
+                                        "\n1,\"\\\\\\\",\n\"\n",
+                                        "\n1\t\"\\\"\t\"\n",
+                                        "\n1,\"a\\\"\n",
+                                        "x"};
     memset(it, 0, sizeof *it);
     const char *line = first[draw(sizeof first / sizeof first[0])];
     it->options.struct_size = sizeof it->options;

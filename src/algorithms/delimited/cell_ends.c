@@ -192,6 +192,19 @@ static int has_only_numbers(const st_first_lines *lines, const st_dialect *diale
     return 1;
 }
 
+/* Keeps the ranked timestamp, and the one that is cut into buckets, from extending into the next column. */
+static void limit_timestamps(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
+    uint8_t *const ranked = &dialect->takes[ST_DIALECT_COLUMNS], *const key = &dialect->takes[dialect->show_count];
+    if (options->cells == ST_CELLS_DATES && !dialect->has_time_column && *ranked != ST_TAKES_AS_IT_STANDS) {
+        dialect->ranked_time_words = st_timestamp_words_find(options, lines, dialect->column, dialect);
+        if (dialect->ranked_time_words > 0 && *ranked == ST_TAKES_REST) *ranked = ST_TAKES_MOMENT;
+    }
+    if (options->bucket != NULL && dialect->by_count > 0 && *key != ST_TAKES_AS_IT_STANDS) {
+        *key = ST_TAKES_BUCKET_TIME;
+        dialect->bucket_time_words = st_timestamp_words_find(options, lines, dialect->columns[dialect->show_count], dialect);
+    }
+}
+
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     const int count = dialect->show_count + dialect->by_count;
     if (dialect->delimiter != ' ' || dialect->place_count > 0) return;
@@ -216,8 +229,7 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
         if (may_be_spans(options->cells) && !dialect->has_header && position >= 0 && have_spans_of_words(lines, dialect))
             dialect->takes[at] = ST_TAKES_SPAN;
     }
-    if (options->bucket != NULL && dialect->by_count > 0 && dialect->takes[dialect->show_count] != ST_TAKES_AS_IT_STANDS)
-        dialect->takes[dialect->show_count] = ST_TAKES_MOMENT;
+    limit_timestamps(options, lines, dialect);
     if (dialect->column >= 0 && st_cells_are_numbers(options->cells) && options->cells != ST_CELLS_DATES) find_units(lines, dialect);
     if (st_cells_are_numbers(options->cells)) note_signs(lines, dialect);
     dialect->fields = fields;

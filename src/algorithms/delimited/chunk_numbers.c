@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* chunk_numbers.c - parses the numbers in one column of a chunk. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/memory.h"
+#include "base/min_max.h"
 #include "base/show_text.h"
 #include "delimited/first_lines.h"
 #include "delimited/log_chunk.h"
@@ -83,7 +85,10 @@ static int read_quoted(const st_record_rules *rules, const char *cell, size_t le
     char copy[128 + ST_CELL_SLACK];
     if (!st_number_unquote(rules->dialect, &cell, &length)) return ST_CELL_TEXT;
     if (length > 128) return ST_CELL_TEXT;
-    length = st_field_undouble(cell, length, copy);
+    if (memchr(cell, '"', length) != NULL)
+        length = st_field_unescape(cell, length, 0, copy);
+    else
+        memcpy(copy, cell, length);
     memset(copy + length, 0, ST_CELL_SLACK);
     return st_cell_read(&rules->dialect->cells, copy, length, value, rest);
 }
@@ -256,6 +261,28 @@ int st_text_chunk_reject(st_text_chunk *piece, const st_record_rules *rules, siz
     return 0;
 }
 
+/* Raises one of ST_DOUBTS_OF_RECORDS for the record at offset `at`, and returns the buffer for its example. */
+static char *doubt_record(st_text_chunk *piece, st_doubt doubt, size_t at) {
+    piece->watched_records = 0;
+    piece->doubts.set |= (st_doubt_set)1 << doubt;
+    piece->doubts.offsets[doubt] = at;
+    return piece->doubts.examples[doubt];
+}
+
+static void check_width(st_text_chunk *piece, const st_dialect *dialect, uint32_t width, size_t at) {
+    if (width >= dialect->min_width && width <= dialect->max_width) return;
+    const int64_t usual = width < dialect->min_width ? dialect->min_width : dialect->max_width;
+    snprintf(doubt_record(piece, ST_DOUBT_WIDTH, at), ST_DOUBT_EXAMPLE_BYTES, "has %u field%s instead of %u", width, width == 1 ? "" : "s",
+             (unsigned)usual);
+}
+
+static void check_addresses(st_text_chunk *piece, const st_dialect *dialect, size_t at, size_t length) {
+    const char *const record = (const char *)piece->text + at;
+    if (dialect->listed_addresses == 0 && memchr(record, ',', st_min(length, dialect->address_bytes)) == NULL) return;
+    if (st_count_listed_addresses(record, length, dialect->last_position) == dialect->listed_addresses) return;
+    snprintf(doubt_record(piece, ST_DOUBT_ADDRESSES, at), ST_DOUBT_EXAMPLE_BYTES, "field %lld", (long long)dialect->last_position + 1);
+}
+
 /* Reads the number of a record. Returns 0 where the record is wrong. */
 static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_t row) {
     const st_dialect *dialect = rules->dialect;
@@ -267,7 +294,8 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
     if (is_empty_line(rules, record, length)) return piece->column.record_count += dialect->counts_empty_lines, 1;
     if (st_is_comment(rules, record, length))
         return !changes_fields(rules, record, length) || (st_text_chunk_stop(piece, ST_TROUBLE_DIRECTIVE, at, 0), 0);
-    if (!rules->takes_wide && (int64_t)(piece->scan.ends[row + 1] - piece->scan.ends[row]) > dialect->fields) {
+    const uint32_t width = piece->scan.ends[row + 1] - piece->scan.ends[row];
+    if (!rules->takes_wide && width > dialect->fields) {
         const int64_t fields = count_fields(piece, rules, row);
         if (fields > dialect->fields && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;
         if (fields > dialect->fields && rules->skips_unread) return pass_over(piece, at);
@@ -278,7 +306,10 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
     uint32_t *rest = &column->rests[column->count];
     const int kind = st_text_chunk_number(piece, rules, row, &cell, &cell_length, value, rest);
     if (kind == ST_CELL_NUMBER) {
-        if (piece->inspects_all || st_is_extreme(*value)) inspect_number(piece, rules, row, cell, cell_length, *value);
+        const int is_extreme = st_is_extreme(*value) && dialect->cells.cells != ST_CELLS_NONE; /* a counted record has the value 0 */
+        if (piece->inspects_all || is_extreme) inspect_number(piece, rules, row, cell, cell_length, *value);
+        if (piece->watched_records == ST_DOUBT_BIT(WIDTH)) check_width(piece, dialect, width, at);
+        if (piece->watched_records == ST_DOUBT_BIT(ADDRESSES)) check_addresses(piece, dialect, at, length);
         st_column_append(column, row);
         return 1;
     }
@@ -294,8 +325,9 @@ st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules
     piece->units = (st_unit_counts){0};
     piece->counts_units = st_units_are_counted(dialect);
     piece->column = (st_column){.cells = &dialect->cells, .marks = scan->marks, .ends = scan->ends};
-    piece->column.watched = rules->watched;
-    piece->inspects_all = piece->counts_units || (rules->watched & ~(ST_DOUBT_BIT(RANGE) | ST_DOUBTS_OF_KEYS)) != 0;
+    piece->column.watched = rules->watched & ~ST_DOUBTS_OF_RECORDS;
+    piece->watched_records = rules->takes_wide ? 0 : rules->watched & ST_DOUBTS_OF_RECORDS;
+    piece->inspects_all = piece->counts_units || (piece->column.watched & ~(ST_DOUBT_BIT(RANGE) | ST_DOUBTS_OF_KEYS)) != 0;
     piece->doubts.set = 0;
     piece->may_be_cut = 0;
     piece->column.fields = (uint32_t)dialect->fields;
@@ -305,7 +337,10 @@ st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules
     const size_t rows = piece->scan.end_count - 1;
     piece->lines = piece->scan.has_quotes ? st_text_chunk_lines(piece, rules, piece->next) : (int64_t)rows;
     if (rules->log != NULL) return st_log_chunk_read(piece, rules, rows);
-    const int is_plain = dialect->delimiter != ST_DELIMITER_BLANKS && st_cells_are_numbers(dialect->cells.cells) &&
+    /* The kernel reads the records that have as many fields as line 1, without checking their width. */
+    const int is_line_1_unusual =
+        piece->watched_records == ST_DOUBT_BIT(WIDTH) && (dialect->fields < dialect->min_width || dialect->fields > dialect->max_width);
+    const int is_plain = !is_line_1_unusual && dialect->delimiter != ST_DELIMITER_BLANKS && st_cells_are_numbers(dialect->cells.cells) &&
                          !dialect->has_time_column && rules->comment_length == 0 && !rules->nulls.has_numbers &&
                          piece->length <= rules->limit;
     for (size_t row = 0; row < rows; row++) {

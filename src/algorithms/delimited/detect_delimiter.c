@@ -8,11 +8,12 @@
 
 /* How a character parts the first lines. */
 typedef struct parting {
-    int64_t fields; /* of line 1 */
-    int is_even;    /* all have as many; or, as in R's tables, all but line 1 have one more */
-    int is_loose;   /* none has more than line 1, and most have several */
-    int is_common;  /* most lines have it */
-    int is_present; /* some do */
+    int64_t fields;     /* of line 1 */
+    int is_even;        /* all have as many; or, as in R's tables, all but line 1 have one more */
+    int is_nearly_even; /* all but a few odd lines have as many */
+    int is_loose;       /* none has more than line 1, and most have several */
+    int is_common;      /* most lines have it */
+    int is_present;     /* some do */
     int64_t numbers, cells;
     int64_t numbers_with_comma, texts_with_comma;
     int has_quoted_comma; /* some field is quoted and has a comma */
@@ -64,6 +65,34 @@ static void count_numbers(const st_dialect *dialect, const st_first_lines *lines
     }
 }
 
+/* Whether so few lines are odd that they say nothing about the file's format. */
+static int are_few(int64_t odd_lines, int64_t lines) { return 2 * odd_lines < lines && (odd_lines <= 1 || 10 * odd_lines <= lines); }
+
+/* A wrong delimiter breaks the quoting of most lines that have quotes. Damage breaks that of a few. */
+static int are_bad_quotes_few(const st_dialect *dialect, st_plain_text text) {
+    int count = 0, bad = 0;
+    for (st_plain_record record; count < ST_FIRST_RECORDS; count++) {
+        const int found = st_plain_next(dialect, &text, &record);
+        if (found == ST_PLAIN_END || found == ST_PLAIN_CUT) break;
+        if (found == ST_PLAIN_RECORD) continue;
+        bad++;
+        st_plain_skip_line(dialect, &text);
+    }
+    return are_few(bad, count);
+}
+
+/* Line 1 may be among the odd lines only if it has a number. Otherwise it is a header, which decides the delimiter. */
+static int is_nearly_even(const st_dialect *dialect, const st_first_lines *lines) {
+    int frequency;
+    parting first = {0};
+    const int64_t usual = st_first_lines_usual_count(dialect, lines, 0, &frequency);
+    if (usual < 2 || !are_few(lines->count - frequency, lines->count)) return 0;
+    /* In "3 web" above "4 web,db", it is whitespace that splits all lines. */
+    if (dialect->fields == 1 && memchr(lines->text + lines->records[0].start, ' ', lines->records[0].length) != NULL) return 0;
+    count_numbers(dialect, lines, 0, &first);
+    return usual == dialect->fields || first.numbers > 0;
+}
+
 static parting part(st_dialect *dialect, const st_plain_text *text, char delimiter) {
     st_first_lines lines;
     parting found = {.fields = 1};
@@ -72,6 +101,12 @@ static parting part(st_dialect *dialect, const st_plain_text *text, char delimit
     dialect->delimiter = delimiter;
     dialect->quotes = ST_QUOTES_CSV;
     st_first_lines_read(dialect, text, &lines);
+    const int has_bad_quote = lines.stopped == ST_PLAIN_OPEN_QUOTE || lines.stopped == ST_PLAIN_TEXT_AFTER_QUOTE;
+    const int is_ruled_out = has_bad_quote && !are_bad_quotes_few(dialect, *text);
+    if (has_bad_quote && !is_ruled_out) { /* a damaged line must not hide the lines after it */
+        dialect->quotes = ST_QUOTES_LINE;
+        st_first_lines_read(dialect, text, &lines);
+    }
     for (int i = 0; i < lines.count; i++) {
         int64_t filled;
         const int64_t count = st_first_lines_count(dialect, &lines, i, &filled);
@@ -84,8 +119,9 @@ static parting part(st_dialect *dialect, const st_plain_text *text, char delimit
     }
     found.is_present = several > 0;
     found.is_common = 2 * several > lines.count;
-    if (lines.stopped == ST_PLAIN_OPEN_QUOTE || lines.stopped == ST_PLAIN_TEXT_AFTER_QUOTE) return found;
-    found.is_even = found.fields > 1 && (is_even || (is_short && lines.count > 1));
+    if (is_ruled_out) return found;
+    found.is_nearly_even = found.is_common && is_nearly_even(dialect, &lines);
+    found.is_even = !has_bad_quote && found.fields > 1 && (is_even || (is_short && lines.count > 1));
     found.is_loose = found.fields > 1 && is_loose && found.is_common;
     return found;
 }
@@ -147,10 +183,15 @@ static int parts_by_comma(st_dialect *dialect, const st_plain_text *text) {
     return found.is_even && (found.has_quoted_comma || has_commas_between_names(dialect, text));
 }
 
-/* Whether blanks part each line into numbers, some with a decimal comma, as in 1 2,5. */
+/* Whether blanks part nearly every line into numbers, some with a decimal comma, as in 1 2,5. */
 static int are_fractions(st_dialect *dialect, const st_plain_text *text) {
     const parting found = part(dialect, text, ' ');
-    return found.is_even && found.numbers == found.cells && found.numbers_with_comma > 0;
+    return (found.is_even || found.is_nearly_even) && are_few(found.cells - found.numbers, found.numbers_with_comma);
+}
+
+/* Whether line 1 is a number that has lost the tab and the further fields that the other lines have. */
+static int lacks_first_tab(st_dialect *dialect, const st_plain_text *text) {
+    return memchr(text->text + text->next, '\t', text->length - text->next) != NULL && part(dialect, text, '\t').is_nearly_even;
 }
 
 /* A list of numbers has no words to punctuate. With a numeric column, doubtful cases are left to st_blanks_try. */
@@ -172,6 +213,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     char chosen = 0, loosely = 0, doubted = 0;
     int is_parted = 0, is_log = 0, is_doubtful = 0;
     if (has_tab(dialect, text) && !has_lone_tab(dialect, text)) return '\t';
+    if (!is_list && lacks_first_tab(dialect, text)) return '\t';
     for (size_t i = 0; i < sizeof candidates; i++) {
         if (comma_in_numbers && is_list && candidates[i] == ',') continue;
         const parting found = part(dialect, text, candidates[i]);
@@ -179,10 +221,11 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
         is_log |= punctuation.is_punctuation && punctuation.is_log;
         if (punctuation.is_punctuation && punctuation.is_doubtful && doubted == 0) doubted = candidates[i];
         if (punctuation.is_punctuation) continue;
-        /* A comma yields to another mark between which all commas stand within numbers, as in 7,5;ann;2021-03-04. */
-        const int yields = chosen == ',' && (comma_in_numbers || (found.numbers_with_comma > 0 && found.texts_with_comma == 0));
+        /* A comma yields to another mark between which nearly all commas stand within numbers, as in 7,5;ann;2021-03-04. */
+        const int yields = chosen == ',' && (comma_in_numbers || are_few(found.texts_with_comma, found.numbers_with_comma));
         is_parted |= found.fields > 1 && found.is_common && !(comma_in_numbers && candidates[i] == ',');
-        if (found.is_even && (chosen == 0 || yields || found.numbers * best.cells > best.numbers * found.cells)) {
+        const int competes = found.is_even || found.is_nearly_even || (found.is_loose && chosen != 0 && found.fields > best.fields);
+        if (competes && (chosen == 0 || yields || found.numbers * best.cells > best.numbers * found.cells)) {
             best = found;
             chosen = candidates[i];
             is_doubtful = punctuation.is_doubtful;

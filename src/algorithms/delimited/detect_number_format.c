@@ -157,7 +157,7 @@ static int find_timestamp(const st_dialect *dialect, const st_first_lines *lines
     if (!st_first_lines_ranked(dialect, lines, at, cell)) return 0;
     st_trim_blanks(&cell->text, &cell->length);
     if (cell->is_quoted || (takes != ST_TAKES_OFFSET && takes != ST_TAKES_MOMENT)) return 1;
-    const char *const stop = st_cell_date_end(&dialect->cells, cell->text, cell->text + cell->length, end, takes == ST_TAKES_MOMENT);
+    const char *const stop = st_timestamp_end(dialect, takes, cell->text, cell->text + cell->length, end);
     cell->length = (size_t)(stop - cell->text);
     return 1;
 }

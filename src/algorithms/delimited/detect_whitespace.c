@@ -99,6 +99,14 @@ static int begins_field(const char *record, const st_plain_field *cell, char mar
     return is_first && position == 0;
 }
 
+/* The most fields that a record may have. If line 1 is the only one with another count, it is the odd one. */
+static int64_t max_fields(const st_dialect *dialect, const st_first_lines *lines) {
+    int frequency;
+    if (dialect->has_header || dialect->fields < 2) return dialect->fields;
+    const int64_t usual = st_first_lines_usual_count(dialect, lines, 0, &frequency);
+    return usual > dialect->fields && frequency == lines->count - 1 ? usual : dialect->fields;
+}
+
 static ranked_cells look_at_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from, char mark) {
     st_dialect dialect = *from;
     const int is_marked = dialect.delimiter != ' ';
@@ -107,7 +115,7 @@ static ranked_cells look_at_ranked(const st_delimited_options *options, const st
     st_number_marks_find(options, lines, &dialect);
     ranked_cells found = {
         .is_there = 1, .have_mark = 1, .have_names = dialect.has_header && has_names(&dialect, lines), .fields = dialect.fields};
-    const int64_t most = is_marked ? dialect.fields : INT64_MAX;
+    const int64_t most = is_marked ? max_fields(&dialect, lines) : INT64_MAX;
     if (!is_marked && (!dialect.has_header || dialect.column < 0)) dialect.fields = 0; /* text may follow the number */
     int too_short = 0;
     for (int at = dialect.has_header; at < lines->count; at++) {
@@ -210,6 +218,9 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     st_first_lines other = {0};
     own.delimiter = ST_DELIMITER_BLANKS;
     if (mark == 0 || mark == ' ' || options->column == NULL || !st_cells_are_numbers(options->cells) || options->thousands == ' ') return;
+    /* A bad quote hides the lines after it, so the two readings cannot be compared. The reader reports it. */
+    const int has_bad_quote = lines->stopped == ST_PLAIN_TEXT_AFTER_QUOTE || lines->stopped == ST_PLAIN_OPEN_QUOTE;
+    if (has_bad_quote && is_common(dialect, lines)) return;
     st_separator_find(&own, text, &blanks);
     st_first_lines_read(&blanks, text, &other);
     if (!may_be_ranked(options, &other, &blanks)) return;

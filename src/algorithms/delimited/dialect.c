@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/fail.h"
+#include "delimited/escaped_quotes.h"
 #include "delimited/first_lines.h"
 #include "delimited/time_format.h"
 
@@ -339,6 +340,16 @@ static void locate_records(const st_delimited_options *options, const st_first_l
         options->is_series && options->missing != ST_MISSING_REFUSED && dialect->fields == 1 && 5 * (span - records) <= records;
 }
 
+/* Whether the first lines would end early, at a field like "27\"", and leave too little evidence for the detection. */
+static int needs_more_for_escapes(const st_delimited_options *options, const st_plain_text *text, st_dialect dialect) {
+    st_first_lines lines;
+    const int exceeds_limit = options->line_limit > 0 && (int64_t)text->length > options->line_limit;
+    if (text->is_whole || text->length >= ST_MAX_READ_AHEAD || exceeds_limit || !st_has_backslash_quote(text->text, text->length)) return 0;
+    st_separator_find(options, text, &dialect);
+    st_first_lines_read(&dialect, text, &lines);
+    return st_first_lines_need_more(&lines) && !dialect.has_escapes;
+}
+
 st_cell_rules st_cell_rules_of(const st_delimited_options *options) {
     return (st_cell_rules){.cells = st_cells_are_numbers(options->cells) ? options->cells : ST_CELLS_NUMBERS,
                            .decimal = (char)(options->decimal != 0 ? options->decimal : '.'),
@@ -358,6 +369,8 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     dialect->line_end = find_line_end(content, length, is_whole);
     dialect->cells = st_cell_rules_of(options);
     for (int64_t i = 0; i < options->skip_lines; i++) st_plain_skip_line(dialect, &text);
+    if (needs_more_for_escapes(options, &text, *dialect))
+        return st_fail(ST_E_STATE, "%s: a quote does not close in the text read so far", file);
     st_comments comments;
     if (!st_comments_find(dialect, &text, &comments) && length < ST_MAX_READ_AHEAD)
         return st_fail(ST_E_STATE, "%s: the comments do not end in the text read so far", file);

@@ -36,9 +36,18 @@ static inline int st_is_negative_position(const char *text, size_t length) {
 /*
  * How much of the record a cell covers. FIELD: one field. REST: the rest of a whitespace-delimited line. AS_IT_STANDS: the rest verbatim,
  * with quotes. The others span several words: a time with its offset ([10/Oct/2000:13:55:36 -0700]), a date with its time and offset
- * (2024-05-06 10:00:00,123), a duration with its smaller units, or a number with its unit (900 ms).
+ * (2024-05-06 10:00:00,123), the same as the key of a bucket, a duration with its smaller units, or a number with its unit (900 ms).
  */
-enum { ST_TAKES_FIELD = 0, ST_TAKES_REST, ST_TAKES_AS_IT_STANDS, ST_TAKES_OFFSET, ST_TAKES_MOMENT, ST_TAKES_SPAN, ST_TAKES_UNIT };
+enum {
+    ST_TAKES_FIELD = 0,
+    ST_TAKES_REST,
+    ST_TAKES_AS_IT_STANDS,
+    ST_TAKES_OFFSET,
+    ST_TAKES_MOMENT,
+    ST_TAKES_BUCKET_TIME,
+    ST_TAKES_SPAN,
+    ST_TAKES_UNIT
+};
 
 enum { ST_DIALECT_COLUMNS = 64, ST_DIALECT_NAME_BYTES = 64, ST_DIALECT_UNIT_BYTES = 32, ST_DIALECT_NOTE_BYTES = 512 };
 
@@ -53,6 +62,7 @@ typedef struct st_dialect {
     char delimiter;      /* ' ' for runs of whitespace; 0 if a record is one field */
     char line_end;       /* '\n', including any carriage returns before it, or a lone '\r' */
     int32_t quotes;      /* ST_QUOTES_* */
+    int32_t has_escapes; /* the first lines escape a quote with a backslash; see escaped_quotes.h */
     const char *comment; /* prefix of lines to skip, borrowed from the options or static; or NULL */
     int64_t fields;      /* in line 1. More are an error, and fewer are missing cells. With whitespace, the last takes the rest */
     int32_t has_header;
@@ -65,7 +75,14 @@ typedef struct st_dialect {
     st_doubt_set watched; /* doubts that apply to this file, but that its first lines did not raise */
     double next_unit;     /* if a unit follows most ranked numbers as a separate word, st_unit_factor of the first; otherwise 0 */
 
-    int32_t quoted_blanks; /* for ST_DOUBT_SHIFT: st_count_quoted_blanks of the ranked cells in the first lines */
+    int32_t quoted_blanks;        /* for ST_DOUBT_SHIFT: st_count_quoted_blanks of the ranked cells in the first lines */
+    int32_t listed_addresses;     /* for ST_DOUBT_ADDRESSES: st_count_listed_addresses of the first lines, up to last_position */
+    int64_t last_position;        /* the largest position of a named column */
+    size_t address_bytes;         /* such a list has a comma within this many bytes from the start of its line */
+    int64_t min_width, max_width; /* for ST_DOUBT_WIDTH: the field counts that are usual in the first lines */
+
+    /* The most words of the ranked timestamp, and of the one that is cut into buckets. 0 means any number. */
+    int32_t ranked_time_words, bucket_time_words;
 
     /* Fixed-width tables whose names or cells contain spaces: the character at which each column starts. The count is 0 otherwise. */
     int32_t place_count;

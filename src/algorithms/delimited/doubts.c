@@ -37,6 +37,15 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
                      "positions count from the end",
                      example);
             break;
+        case ST_DOUBT_ADDRESSES:
+            snprintf(note, SIZE,
+                     "a list of addresses varies in length, so %s is not the same field in every line; count from the line's other end, "
+                     "where -1 is the last field",
+                     example);
+            break;
+        case ST_DOUBT_WIDTH:
+            snprintf(note, SIZE, "%s, so its values may be in the wrong columns; look for an extra or a missing delimiter", example);
+            break;
         case ST_DOUBT_KEY_ZONE: snprintf(note, SIZE, "%s has no time zone, so it was read as UTC", example); break;
         case ST_DOUBT_KEY_CLOCK: snprintf(note, SIZE, "%s has no time of day, so it was read as midnight", example); break;
         case ST_DOUBT_KEY_SECONDS:

@@ -38,10 +38,10 @@ static st_status table_text(const st_text_chunk *piece, const st_record_rules *r
     const int is_quoted =
         which == ST_TEXT_NUMBER ? st_number_unquote(dialect, text, length) : st_field_unquote(dialect->quotes, text, length);
     if (!is_quoted && dialect->is_padded) st_trim_blanks(text, length);
-    if (!is_quoted || memchr(*text, '"', *length) == NULL) return ST_OK;
+    if (!is_quoted || (!dialect->has_escapes && memchr(*text, '"', *length) == NULL)) return ST_OK;
     const st_status status = st_grow(rules->host, &copy->bytes, &copy->capacity, *length + 1);
     if (status != ST_OK) return status;
-    *length = st_field_undouble(*text, *length, copy->bytes);
+    *length = st_field_unescape(*text, *length, dialect->has_escapes, copy->bytes);
     *text = copy->bytes;
     return ST_OK;
 }

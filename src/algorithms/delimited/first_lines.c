@@ -8,7 +8,7 @@
 
 #include "delimited/unit_words.h"
 
-void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines) {
+static void read_records(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines) {
     st_plain_text text = *from;
     lines->text = text.text;
     lines->count = 0;
@@ -23,6 +23,15 @@ void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_firs
         int64_t filled;
         if (dialect->delimiter != ' ') dialect->fields = st_first_lines_count(dialect, lines, 0, &filled);
     }
+}
+
+void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines) {
+    dialect->has_escapes = 0;
+    read_records(dialect, from, lines);
+    for (int at = 0; at < lines->count; at++) dialect->has_escapes |= lines->records[at].has_escapes;
+    /* No quote within reach closes the field, so its last two quotes are not one doubled quote. */
+    if (st_first_lines_need_more(lines) && from->length - lines->mistake.start >= ST_QUOTES_REACH) dialect->has_escapes = 1;
+    if (dialect->has_escapes) read_records(dialect, from, lines);
 }
 
 st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_lines *lines, int at) {
@@ -44,6 +53,20 @@ int64_t st_first_lines_count(const st_dialect *dialect, const st_first_lines *li
         if (field.length > 0) *filled = fields.count;
     }
     return fields.count;
+}
+
+int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lines *lines, int first, int *frequency) {
+    int64_t counts[ST_FIRST_RECORDS], filled, usual = dialect->fields;
+    *frequency = 0;
+    for (int at = 0; at < lines->count; at++) counts[at] = st_first_lines_count(dialect, lines, at, &filled);
+    for (int at = 0; at < lines->count && 2 * *frequency <= lines->count; at++) {
+        int equal = 0;
+        for (int other = first; other < lines->count; other++) equal += counts[other] == counts[at];
+        if (equal <= *frequency) continue;
+        *frequency = equal;
+        usual = counts[at];
+    }
+    return usual;
 }
 
 int64_t st_first_lines_position(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position) {

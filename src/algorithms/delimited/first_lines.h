@@ -22,14 +22,22 @@ typedef struct st_first_lines {
     int64_t line_after_first;
 } st_first_lines;
 
-/* Also sets dialect->fields to the field count of record 0, or to 0 for whitespace-delimited text. */
+/* Also sets dialect->has_escapes, and dialect->fields to the field count of record 0, or to 0 for whitespace-delimited text. */
 void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines);
+
+/* Whether they stop at a record that may have escaped quotes, which only more text can tell. */
+static inline int st_first_lines_need_more(const st_first_lines *lines) {
+    return lines->stopped == ST_PLAIN_CUT && lines->mistake.has_escapes;
+}
 
 /* The fields of record `at`. */
 st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_lines *lines, int at);
 
 /* Returns their count. *filled is the count without trailing empty fields. */
 int64_t st_first_lines_count(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t *filled);
+
+/* Returns the most frequent field count of the records from `first` on, and how many have it. Of equally frequent ones, line 1's wins. */
+int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lines *lines, int first, int *frequency);
 
 /* The position from the front that a column has in record `at`; negative if a record is too short for one that counts from the end. */
 int64_t st_first_lines_position(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position);
@@ -173,5 +181,11 @@ st_status st_columns_find(const st_delimited_options *options, const char *file,
  * field count of a line that has all of these columns.
  */
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
+
+/* Returns the most words that the whitespace-delimited timestamp at `position` has, or 0 for no limit. Adds a note if that is a guess. */
+int32_t st_timestamp_words_find(const st_delimited_options *options, const st_first_lines *lines, int64_t position, st_dialect *dialect);
+
+/* Returns the end of such a timestamp, given the ends of its first word and of its line. `takes` is its column's ST_TAKES_*. */
+const char *st_timestamp_end(const st_dialect *dialect, int takes, const char *text, const char *word_end, const char *end);
 
 #endif

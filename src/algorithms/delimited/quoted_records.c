@@ -3,7 +3,8 @@
  * quoted_records.c - scans records with irregular quoting.
  *
  * CSV (RFC 4180): a quote at the start of a field opens it. The first undoubled quote closes it, and must precede a delimiter or a line
- * break. Any other quote is an ordinary character, except after leading spaces (see scalar_records.h).
+ * break. Any other quote is an ordinary character, except after leading spaces (see scalar_records.h). A record that breaks
+ * these rules may have escaped quotes (see escaped_quotes.h).
  *
  * TSV: quotes are often literal. A leading quote opens a field only if the next undoubled quote directly precedes a tab or a line break. If
  * that quote is on a later line, both may still be literal:
@@ -15,6 +16,8 @@
 
 #include <string.h>
 
+#include "base/min_max.h"
+#include "delimited/escaped_quotes.h"
 #include "delimited/scalar_records.h"
 
 /* How a field ends: at its mark, not in the text that is there yet, or wrongly. */
@@ -27,6 +30,7 @@ typedef struct st_cursor {
     int is_last;
     char separator, line_end;
     int64_t fields;
+    int may_have_escapes;
 } st_cursor;
 
 static int is_mark(const st_cursor *cursor, char c) { return c == cursor->separator || c == cursor->line_end; }
@@ -124,12 +128,35 @@ static int end_tsv_field(const st_cursor *cursor, size_t at, size_t *stop) {
     return ENDS;
 }
 
+/* st_record_escaping has validated the record, up to the limit of its length. */
+static int end_escaped_field(const st_dialect *dialect, const st_cursor *cursor, size_t at, size_t *stop) {
+    at = st_escaped_field_start(dialect, cursor->text, cursor->end, at);
+    if (at < cursor->end && cursor->text[at] == '"') at = st_unescaped_quote(cursor->text, cursor->end, at + 1);
+    return at == cursor->end && cursor->is_last ? NEVER_CLOSES : end_plain(cursor, at, stop);
+}
+
+static st_escaping find_escaping(const st_record_rules *rules, const st_cursor *cursor, size_t at) {
+    if (!cursor->may_have_escapes) return ST_ESCAPING_NONE;
+    /* A reading that exceeds the limit of a record is as wrong as one that the file ends in. */
+    const size_t length = st_min(cursor->end - at, rules->limit + 1);
+    const int is_final = cursor->is_last || length > rules->limit;
+    size_t record_length = 0;
+    const st_escaping escaping = st_record_escaping(rules->dialect, cursor->text + at, length, is_final, &record_length);
+    return record_length > rules->limit ? ST_ESCAPING_NONE : escaping;
+}
+
 /* Marks the fields of the record at `at`, and sets *stop to its end, or to what is wrong. */
 static st_status mark_record(st_text_chunk *piece, const st_record_rules *rules, const st_cursor *cursor, size_t at, int *how,
                              size_t *stop) {
     const int is_csv = rules->dialect->quotes == ST_QUOTES_CSV;
+    const st_escaping escaping = find_escaping(rules, cursor, at);
+    *how = NEEDS_MORE;
+    if (escaping == ST_ESCAPING_NEEDS_MORE) return ST_OK;
     for (;; at = *stop + 1) {
-        *how = is_csv ? end_csv_field(cursor, at, stop) : end_tsv_field(cursor, at, stop);
+        if (escaping == ST_ESCAPING_BACKSLASH)
+            *how = end_escaped_field(rules->dialect, cursor, at, stop);
+        else
+            *how = is_csv ? end_csv_field(cursor, at, stop) : end_tsv_field(cursor, at, stop);
         if (*how != ENDS) return ST_OK;
         if (piece->scan.mark_count * sizeof(uint32_t) == piece->mark_room) {
             const st_status status = st_text_chunk_reserve(piece, rules, 1);
@@ -141,7 +168,13 @@ static st_status mark_record(st_text_chunk *piece, const st_record_rules *rules,
 }
 
 st_status st_scan_quoted_records(st_text_chunk *piece, const st_record_rules *rules, size_t end) {
-    const st_cursor cursor = {piece->text, end, piece->is_last, piece->scan.separator, piece->scan.line_end, rules->dialect->fields};
+    const st_cursor cursor = {.text = piece->text,
+                              .end = end,
+                              .is_last = piece->is_last,
+                              .separator = piece->scan.separator,
+                              .line_end = piece->scan.line_end,
+                              .fields = rules->dialect->fields,
+                              .may_have_escapes = st_has_backslash_quote(piece->text, end)};
     st_status status = ST_OK;
     size_t at = piece->start;
     while (status == ST_OK && at < end) {

@@ -4,6 +4,9 @@
 
 #include <string.h>
 
+#include "delimited/escaped_quotes.h"
+#include "delimited/unquote.h"
+
 static int is_blank(char c) { return c == ' ' || c == '\t'; }
 
 static int separates(const st_dialect *dialect, char c) {
@@ -103,6 +106,10 @@ static size_t quoted_field_end(const st_dialect *dialect, const char *text, size
     *reach = open;
     if (dialect->quotes == ST_QUOTES_NONE) return open;
     if (dialect->quotes == ST_QUOTES_LINE) length = find_line_end(dialect, text, length, open);
+    if (dialect->quotes == ST_QUOTES_LINE && dialect->delimiter == ' ') {
+        while (text[length - 1] == '\r') length--;
+        return st_quoted_word_end(text, length, open);
+    }
     const int is_near = dialect->quotes == ST_QUOTES_TSV && length - open > ST_QUOTES_REACH;
     const size_t end = is_near ? open + ST_QUOTES_REACH : length, close = st_closing_quote(text, end, open + 1);
     *reach = close;
@@ -215,10 +222,15 @@ int st_plain_skip_empty(const st_dialect *dialect, st_plain_text *text) {
 
 int st_plain_next(const st_dialect *dialect, st_plain_text *text, st_plain_record *record) {
     const int is_there = st_plain_skip_empty(dialect, text);
-    *record = (st_plain_record){text->next, 0, text->line};
+    *record = (st_plain_record){.start = text->next, .line = text->line};
     if (!is_there) return text->is_whole ? ST_PLAIN_END : ST_PLAIN_CUT;
-    size_t end, reach;
-    const int found = find_record_end(dialect, text->text, text->length, text->next, &end, &reach);
+    size_t escaped_length = 0;
+    const st_escaping escaping =
+        st_record_escaping(dialect, text->text + text->next, text->length - text->next, text->is_whole, &escaped_length);
+    record->has_escapes = escaping != ST_ESCAPING_NONE;
+    if (escaping == ST_ESCAPING_NEEDS_MORE) return ST_PLAIN_CUT;
+    size_t end = text->next + escaped_length, reach = end;
+    const int found = record->has_escapes ? ST_PLAIN_RECORD : find_record_end(dialect, text->text, text->length, text->next, &end, &reach);
     record->length = end - record->start;
     const size_t after = end + line_end_at(dialect, text->text, text->length, end);
     /* What touches the end of the text may read otherwise once there is more. */
@@ -252,7 +264,10 @@ void st_placed_field(const st_dialect *dialect, int64_t position, const char **t
 st_plain_fields st_plain_fields_of(const st_dialect *dialect, const char *record, size_t length) {
     if (dialect->delimiter == ' ')
         while (length > 0 && is_blank(record[length - 1])) length--;
-    return (st_plain_fields){.dialect = dialect, .record = record, .length = length, .has_more = 1};
+    size_t unused;
+    const int has_escapes =
+        st_has_backslash_quote(record, length) && st_record_escaping(dialect, record, length, 1, &unused) == ST_ESCAPING_BACKSLASH;
+    return (st_plain_fields){.dialect = dialect, .record = record, .length = length, .has_more = 1, .has_escapes = has_escapes};
 }
 
 int st_plain_fields_next(st_plain_fields *fields, st_plain_field *field) {
@@ -269,12 +284,14 @@ int st_plain_fields_next(st_plain_fields *fields, st_plain_field *field) {
     }
     if (dialect->delimiter == ' ')
         while (at < length && is_blank(text[at])) at++;
+    if (fields->has_escapes) at = st_escaped_field_start(dialect, text, length, at);
     if (dialect->quotes == ST_QUOTES_CSV) at = st_skip_to_quote(dialect->delimiter, dialect->line_end, text, length, at);
     const int takes_rest = dialect->delimiter == ' ' && fields->count + 1 == dialect->fields;
     size_t close = at;
-    if (at < length && text[at] == '"') close = quoted_field_end(dialect, text, length, at, NULL);
+    if (at < length && text[at] == '"')
+        close = fields->has_escapes ? st_unescaped_quote(text, length, at + 1) : quoted_field_end(dialect, text, length, at, NULL);
     if (takes_rest && close + 1 != length) close = at;
-    *field = (st_plain_field){.text = text + at, .is_quoted = close > at};
+    *field = (st_plain_field){.text = text + at, .is_quoted = close > at, .has_escapes = dialect->has_escapes};
     size_t end = close > at ? close + 1 : at;
     while (end < length && (takes_rest || !separates(dialect, text[end]))) end++;
     field->length = end - at;
@@ -294,10 +311,7 @@ void st_trim_blanks(const char **text, size_t *length) {
 }
 
 size_t st_plain_field_copy(const st_plain_field *field, char *copy) {
-    size_t used = 0;
-    for (size_t i = 0; i < field->length; i++) {
-        copy[used++] = field->text[i];
-        if (field->is_quoted && field->text[i] == '"') i++; /* its double */
-    }
-    return used;
+    if (field->is_quoted) return st_field_unescape(field->text, field->length, field->has_escapes, copy);
+    memcpy(copy, field->text, field->length);
+    return field->length;
 }

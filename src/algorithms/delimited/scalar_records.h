@@ -36,6 +36,7 @@ typedef struct st_plain_text {
 typedef struct st_plain_record {
     size_t start, length; /* without its line end */
     int64_t line;
+    int has_escapes; /* see escaped_quotes.h. For ST_PLAIN_CUT: only more text can tell */
 } st_plain_record;
 
 /* Gets the next record, and returns ST_PLAIN_*. Only ST_PLAIN_RECORD advances `next` past the record. */
@@ -59,11 +60,12 @@ size_t st_closing_quote(const char *text, size_t length, size_t at);
  */
 size_t st_skip_to_quote(char separator, char line_end, const char *text, size_t length, size_t at);
 
-/* A field's text, between its quotes or its delimiters. Inner quotes are still doubled. */
+/* A field's text, between its quotes or its delimiters. Inner quotes are still doubled or escaped. */
 typedef struct st_plain_field {
     const char *text;
     size_t length;
     int is_quoted;
+    int has_escapes; /* as in its dialect */
 } st_plain_field;
 
 /* An iterator over a record's fields. With whitespace, field number dialect->fields takes the rest of the line, unless it is 0. */
@@ -73,6 +75,7 @@ typedef struct st_plain_fields {
     size_t length, at;
     int64_t count; /* fields returned so far */
     int has_more;
+    int has_escapes; /* as in its record */
 } st_plain_fields;
 
 st_plain_fields st_plain_fields_of(const st_dialect *dialect, const char *record, size_t length);
@@ -89,7 +92,7 @@ void st_placed_field(const st_dialect *dialect, int64_t position, const char **t
 /* Trims surrounding spaces and tabs. */
 void st_trim_blanks(const char **text, size_t *length);
 
-/* Copies a field, collapsing doubled quotes, and returns the bytes written. `copy` needs field->length bytes. */
+/* Copies a field, as st_field_unescape does if it is quoted, and returns the bytes written. `copy` needs field->length bytes. */
 size_t st_plain_field_copy(const st_plain_field *field, char *copy);
 
 #endif

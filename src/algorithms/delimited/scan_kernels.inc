@@ -118,6 +118,7 @@ INLINE size_t read_watching(st_column *column, const char *text, size_t row, siz
         const int is_short =
             cells.cells != ST_CELLS_DATES && read_short(text + from, end - from, cells.decimal, doubtful_places, &values[count]);
         if (!is_short) {
+            if (text[from] == '"') break; /* the caller unquotes it; trying every notation first would be slow */
             if (st_cell_read(&cells, text + from, end - from, &values[count], &rests[count]) != ST_CELL_NUMBER) break;
             if (__builtin_expect(st_is_extreme(values[count]), 0)) {
                 if (end - from > 4 && st_doubts_of_cell(column->watched, column->cells, text + from, end - from, values[count]) != 0) break;

@@ -2,8 +2,12 @@
 /* shifted_fields.c - see shifted_fields.h. */
 #include "delimited/shifted_fields.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+
+/* A list's first comma is looked for up to this far after the usual start of an address. IPv6 addresses have up to 45 characters. */
+enum { ADDRESS_MARGIN = 64 };
 
 int32_t st_count_quoted_blanks(const char *record, const char *cell, int32_t *quotes) {
     int32_t blanks = 0, count = 0;
@@ -47,11 +51,11 @@ static int note_shifts(const shifts *found, int64_t position, st_dialect *dialec
     return 1;
 }
 
-void st_shifted_fields_note(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
-    if (dialect->delimiter != ' ' || dialect->quotes != ST_QUOTES_NONE || dialect->place_count > 0) return;
+/* Returns whether it added the note. */
+static int note_quoted_texts(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     if (options->column != NULL && dialect->column >= 0) {
         const shifts found = find_shifts(lines, dialect, dialect->column);
-        if (note_shifts(&found, dialect->column, dialect)) return;
+        if (note_shifts(&found, dialect->column, dialect)) return 1;
         dialect->quoted_blanks = found.blanks;
         /* Watching takes time, and the first quoted text of an access log, its request, has three words in all valid lines. */
         if (found.most_closed > 1 && st_cells_are_numbers(options->cells)) st_dialect_doubt(dialect, ST_DOUBT_SHIFT, "");
@@ -59,6 +63,131 @@ void st_shifted_fields_note(const st_delimited_options *options, const st_first_
     for (int i = 0; i < dialect->show_count + dialect->by_count; i++) {
         if (dialect->columns[i] < 0) continue;
         const shifts found = find_shifts(lines, dialect, dialect->columns[i]);
-        if (note_shifts(&found, dialect->columns[i], dialect)) return;
+        if (note_shifts(&found, dialect->columns[i], dialect)) return 1;
     }
+    return 0;
+}
+
+/* ---- lists of addresses ---- */
+
+/* Whether text starts like an IPv4 or IPv6 address. A time of day has two colons. */
+static int starts_with_address(const char *text, const char *end) {
+    int dots = 0, colons = 0;
+    for (const char *at = text; at < end && (isxdigit((unsigned char)*at) || *at == '.' || *at == ':'); at++) {
+        if (*at == ':' && at > text && at[-1] == ':') return 1;
+        dots += *at == '.';
+        colons += *at == ':';
+    }
+    return dots == 3 || colons == 7;
+}
+
+int32_t st_count_listed_addresses(const char *record, size_t length, int64_t position) {
+    int32_t count = 0;
+    for (size_t at = 1; at + 1 < length && position > 0; at++) {
+        if (record[at] != ' ' || record[at - 1] == ' ') continue;
+        position--;
+        count += record[at - 1] == ',' && starts_with_address(record + at + 1, record + length);
+    }
+    return count;
+}
+
+/* Counts those between a field and the end of the line from which its position counts. */
+static int32_t count_addresses_passed(const st_first_lines *lines, const st_dialect *words, int at, int64_t position) {
+    const char *const record = lines->text + lines->records[at].start;
+    const size_t length = lines->records[at].length;
+    const int32_t before = st_count_listed_addresses(record, length, st_first_lines_position(words, lines, at, position));
+    return position >= 0 ? before : st_count_listed_addresses(record, length, INT64_MAX) - before;
+}
+
+/* Returns whether it added the note. */
+static int note_address_lists(const st_first_lines *lines, const st_dialect *words, int64_t position, st_dialect *dialect) {
+    const int32_t first = count_addresses_passed(lines, words, dialect->has_header, position);
+    for (int at = dialect->has_header + 1; at < lines->count; at++) {
+        char field[32];
+        if (count_addresses_passed(lines, words, at, position) == first) continue;
+        snprintf(field, sizeof field, "field %lld", (long long)position + (position >= 0));
+        st_dialect_doubt(dialect, ST_DOUBT_ADDRESSES, field);
+        return 1;
+    }
+    return 0;
+}
+
+/* Watching takes time, so it needs an address before a named column, in the last of the first lines. */
+static void watch_address_lists(const st_first_lines *lines, const st_dialect *words, st_dialect *dialect) {
+    st_plain_fields fields = st_first_lines_fields(words, lines, lines->count - 1);
+    st_plain_field word;
+    dialect->listed_addresses = st_count_listed_addresses(fields.record, fields.length, dialect->last_position);
+    while (fields.count < dialect->last_position && st_plain_fields_next(&fields, &word)) {
+        const char *const end = word.text + word.length;
+        if (word.length == 0 || !starts_with_address(word.text + (*word.text == '"'), end)) continue;
+        dialect->address_bytes = (size_t)(word.text - fields.record) + ADDRESS_MARGIN;
+        st_dialect_doubt(dialect, ST_DOUBT_ADDRESSES, "");
+    }
+}
+
+/* ---- numbers of fields ---- */
+
+/* Has the reader watch for records with another number of fields than most have. */
+static void watch_widths(const st_first_lines *lines, st_dialect *dialect) {
+    int frequency, short_records = 0;
+    int64_t filled;
+    const int64_t usual = st_first_lines_usual_count(dialect, lines, dialect->has_header, &frequency);
+    const int records = lines->count - dialect->has_header;
+    for (int at = dialect->has_header; frequency < records && at < lines->count; at++)
+        short_records += st_first_lines_count(dialect, lines, at, &filled) < dialect->fields;
+    /* Some writers leave out empty fields at the end of a record. Then there are many short records, and no clear majority. */
+    const int is_ragged = short_records > 2 && records - frequency > 2 && 4 * (records - frequency) > records;
+    const int may_be_full = is_ragged || dialect->has_header;
+    dialect->min_width = is_ragged ? 1 : usual;
+    dialect->max_width = may_be_full && usual < dialect->fields ? dialect->fields : usual;
+    st_dialect_doubt(dialect, ST_DOUBT_WIDTH, "");
+}
+
+static int ends_in_number(const st_first_lines *lines, const st_dialect *words, int at) {
+    st_plain_fields fields = st_first_lines_fields(words, lines, at);
+    st_plain_field last = {.text = ""};
+    while (st_plain_fields_next(&fields, &last)) continue;
+    return st_cell_classify(&words->cells, &last) <= ST_LOOKS_NUMBER;
+}
+
+/* Between whitespace, the number of words says something only if nearly all lines agree, and none ends in free text. */
+static void note_word_counts(const st_first_lines *lines, const st_dialect *words, st_dialect *dialect) {
+    int frequency;
+    for (int at = dialect->has_header; at < lines->count; at++)
+        if (!ends_in_number(lines, words, at)) return;
+    const int64_t usual = st_first_lines_usual_count(words, lines, dialect->has_header, &frequency);
+    if (4 * frequency < 3 * (lines->count - dialect->has_header)) return;
+    for (int at = dialect->has_header; at < lines->count; at++) {
+        char example[96];
+        int64_t filled;
+        const int64_t count = st_first_lines_count(words, lines, at, &filled);
+        if (count == usual || count <= dialect->last_position) continue;
+        snprintf(example, sizeof example, "line %lld: has %lld fields instead of %lld", (long long)lines->records[at].line,
+                 (long long)count, (long long)usual);
+        st_dialect_doubt(dialect, ST_DOUBT_WIDTH, example);
+        return;
+    }
+}
+
+void st_shifted_fields_note(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
+    if (dialect->delimiter == 0 || dialect->place_count > 0 || lines->count <= dialect->has_header) return;
+    if (dialect->delimiter != ' ') {
+        if (dialect->fields > 1) watch_widths(lines, dialect);
+        return;
+    }
+    st_dialect words = *dialect;
+    words.fields = 0; /* so that no field takes the rest of the line */
+    int64_t min_position = dialect->column;
+    dialect->last_position = dialect->column;
+    for (int i = 0; i < dialect->show_count + dialect->by_count; i++) {
+        const int64_t position = dialect->columns[i];
+        if (position > dialect->last_position) dialect->last_position = position;
+        if (position < min_position && position != ST_COLUMN_FILE) min_position = position;
+    }
+    if (dialect->quotes == ST_QUOTES_NONE) {
+        if (note_quoted_texts(options, lines, dialect) || note_address_lists(lines, &words, dialect->last_position, dialect)) return;
+        if (min_position < 0 && note_address_lists(lines, &words, min_position, dialect)) return;
+        watch_address_lists(lines, &words, dialect);
+    }
+    if (dialect->column > 0) note_word_counts(lines, &words, dialect);
 }

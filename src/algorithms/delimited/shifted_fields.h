@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * shifted_fields.h - notices whitespace-delimited fields that lie behind a quoted text of varying length, such as a user agent. Counted
- * from the front, such a position is another field in each line.
+ * shifted_fields.h - notices lines in which a position is another field than in the other lines:
+ *
+ *     "curl/8" 0.3           "Wget/1.21 (linux)" 0.3          a quoted text of varying length, between whitespace
+ *     192.0.2.1 200          192.0.2.1, 198.51.100.7 200      a list of forwarded addresses
+ *     Ely,900,               York,1,200,                      an extra or a missing delimiter
  */
 #ifndef ST_DELIMITED_SHIFTED_FIELDS_H
 #define ST_DELIMITED_SHIFTED_FIELDS_H
@@ -11,7 +14,10 @@
 /* Returns how many words of a record, up to the one at `cell`, continue a quoted text. *quotes gets the number of quotes before it. */
 int32_t st_count_quoted_blanks(const char *record, const char *cell, int32_t *quotes);
 
-/* Adds a note if the first lines shift a named column. Otherwise it may have the reader watch for ST_DOUBT_SHIFT. */
+/* Returns how many words of a record, up to the one at `position`, are an IP address that follows a comma. */
+int32_t st_count_listed_addresses(const char *record, size_t length, int64_t position);
+
+/* Adds a note if the first lines shift a named column. Otherwise it may have the reader watch the other lines. */
 void st_shifted_fields_note(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
 #endif

@@ -7,6 +7,8 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "delimited/durations.h"
+#include "delimited/escaped_quotes.h"
+#include "delimited/first_lines.h"
 #include "delimited/log_chunk.h"
 #include "delimited/quoted_records.h"
 #include "delimited/scalar_records.h"
@@ -73,6 +75,16 @@ static void stop_at_nul(st_text_chunk *piece) {
     piece->trouble_at = (size_t)(nul - text);
 }
 
+/* Whether the marks of the SIMD scan, which knows only regular quoting, may be wrong. */
+static int needs_scalar_scan(const st_text_chunk *piece, const st_record_rules *rules) {
+    const st_scan *scan = &piece->scan;
+    if (scan->needs_care || (piece->is_last && scan->inside != 0)) return 1;
+    if (!scan->has_quotes || scan->quotes != ST_QUOTES_CSV) return 0;
+    const int may_open_in_comment = rules->comment_length > 0;
+    const int may_prefer_escapes = rules->dialect->has_escapes || piece->length > rules->limit;
+    return may_open_in_comment || (may_prefer_escapes && st_has_backslash_quote(piece->text, piece->length));
+}
+
 st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules *rules) {
     char *text = piece->text;
     size_t end = piece->length;
@@ -86,8 +98,7 @@ st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules
         if (status == ST_OK) rules->kernels->scan(&piece->scan, text, at, end - at < SCANNED_AT_ONCE ? end : at + SCANNED_AT_ONCE);
     }
     if (status != ST_OK) return status;
-    const int may_open_in_comment = piece->scan.has_quotes && piece->scan.quotes == ST_QUOTES_CSV && rules->comment_length > 0;
-    if (piece->scan.needs_care || may_open_in_comment || (piece->is_last && piece->scan.inside != 0)) {
+    if (needs_scalar_scan(piece, rules)) {
         piece->scan.mark_count = piece->scan.end_count = 1;
         status = st_scan_quoted_records(piece, rules, end);
     }
@@ -139,21 +150,13 @@ int64_t st_text_chunk_lines(const st_text_chunk *piece, const st_record_rules *r
 
 /* ---- fields ---- */
 
-void st_text_chunk_record(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **text, size_t *length) {
-    const st_scan *scan = &piece->scan;
-    const uint32_t begin = scan->marks[scan->ends[row]] + 1, end = scan->marks[scan->ends[row + 1]];
-    *text = (const char *)piece->text + begin;
-    *length = end - begin;
-    while (*length > 0 && rules->dialect->line_end == '\n' && (*text)[*length - 1] == '\r') --*length;
-}
-
 static int is_blank(char c) { return c == ' ' || c == '\t'; }
 
 /* The top bits of the bytes of `word` that are spaces or tabs. */
 static uint64_t find_blanks(uint64_t word) {
-    const uint64_t ones = 0x0101010101010101u, most = 0x7f * ones;
-    const uint64_t spaces = word ^ ' ' * ones, tabs = word ^ '\t' * ones;
-    return ~((((spaces & most) + most) | spaces) & (((tabs & most) + most) | tabs)) & ~most;
+    typedef uint8_t eight_bytes __attribute__((vector_size(8)));
+    const eight_bytes bytes = (eight_bytes)word;
+    return (uint64_t)((bytes == ' ') | (bytes == '\t')) & 0x8080808080808080u;
 }
 
 /* Where word number `position` begins, from 0; `end` where there are fewer. Looks at eight characters at a time, also behind the end. */
@@ -179,9 +182,10 @@ static const char *find_word(const char *at, const char *end, int64_t position) 
 static const char *end_between_blanks(const st_dialect *dialect, const char *at, const char *end) {
     const char *stop = at;
     if (dialect->quotes != ST_QUOTES_NONE && *at == '"') {
-        const char *closing = at + 1;
-        while (closing < end && (*closing != '"' || (closing + 1 < end && closing[1] == '"'))) closing += *closing == '"' ? 2 : 1;
-        if (closing < end && (closing + 1 == end || is_blank(closing[1]))) return closing + 1;
+        const char *quote = at + 1;
+        while (quote < end && *quote != '"') quote++;
+        if (quote + 1 < end && quote[1] == ' ' && quote[-1] != '\\') return quote + 1; /* the usual case: no inner quote */
+        stop += st_quoted_word_end(at, (size_t)(end - at), 0);
     }
     while (stop < end && !is_blank(*stop)) stop++;
     return stop;
@@ -208,8 +212,9 @@ static int find_between_blanks(const st_dialect *dialect, int64_t position, int 
     *text = at;
     const int takes_rest = takes == ST_TAKES_REST || takes == ST_TAKES_AS_IT_STANDS;
     const char *stop = takes_rest ? end : end_between_blanks(dialect, at, end);
-    if (takes == ST_TAKES_OFFSET || takes == ST_TAKES_MOMENT)
-        stop = st_cell_date_end(&dialect->cells, at, stop, end, takes == ST_TAKES_MOMENT);
+    *length = (size_t)(stop - at);
+    if (takes < ST_TAKES_OFFSET) return 1;
+    if (takes <= ST_TAKES_BUCKET_TIME) stop = st_timestamp_end(dialect, takes, at, stop, end);
     if (takes == ST_TAKES_SPAN) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
     if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect->cells.cells, stop, end);
     *length = (size_t)(stop - at);

@@ -113,6 +113,7 @@ typedef struct st_text_chunk {
     int is_cut_in_quotes; /* the source ends within a quoted field of a line that was cut short, which is not among the records */
     int may_be_cut;       /* the file ends, without a line break, in a value that is read */
     st_raised_doubts doubts;
+    st_doubt_set watched_records; /* the one of ST_DOUBTS_OF_RECORDS that applies, until a record raises it */
     st_unit_counts units;
     int counts_units, inspects_all; /* the latter: each number needs a check of its unit or of a doubt */
     st_log_chunk log;
@@ -155,11 +156,17 @@ int st_is_comment(const st_record_rules *rules, const char *line, size_t length)
 /* How many lines begin before `place`, counted from the piece's first record on. */
 int64_t st_text_chunk_lines(const st_text_chunk *piece, const st_record_rules *rules, size_t place);
 
-/*
- * Get a record verbatim, or one of its fields with its quotes; the latter returns 0 if the field is absent. `row` is as in column.rows, and
- * `takes` is ST_TAKES_*.
- */
-void st_text_chunk_record(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **text, size_t *length);
+/* Gets a record verbatim. `row` is as in column.rows. */
+static inline void st_text_chunk_record(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **text,
+                                        size_t *length) {
+    const st_scan *scan = &piece->scan;
+    const uint32_t begin = scan->marks[scan->ends[row]] + 1, end = scan->marks[scan->ends[row + 1]];
+    *text = (const char *)piece->text + begin;
+    *length = end - begin;
+    while (*length > 0 && rules->dialect->line_end == '\n' && (*text)[*length - 1] == '\r') --*length;
+}
+
+/* Gets one of its fields with its quotes, or returns 0 if the field is absent. `takes` is ST_TAKES_*. */
 int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules, size_t row, int64_t position, int takes,
                         const char **text, size_t *length);
 

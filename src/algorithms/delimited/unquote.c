@@ -1,17 +1,23 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* unquote.c - strips the quotes around a field, and collapses the doubled quotes in it. */
+/* unquote.c - strips the quotes around a field, and decodes the doubled or escaped quotes in it. */
 #include "delimited/unquote.h"
+
+#include <string.h>
+
+#include "delimited/escaped_quotes.h"
+#include "delimited/scalar_records.h"
 
 int st_field_unquote(int32_t quotes, const char **text, size_t *length) {
     const char *open = *text, *const end = *text + *length;
     while (quotes == ST_QUOTES_CSV && open < end && *open == ' ') open++;
     if (quotes == ST_QUOTES_NONE || end - open < 2 || *open != '"' || end[-1] != '"') return 0;
-    /* The first undoubled quote must be the last character; in a CSV it is, unless blanks stand before the field. */
+    /* The closing quote must be the last character; in a CSV it is, unless blanks stand before the field. */
     const int is_sure = quotes == ST_QUOTES_CSV && open == *text;
-    for (const char *at = open + 1; !is_sure && at + 1 < end; at++)
-        if (*at == '"' && (++at + 1 >= end || *at != '"')) return 0;
+    const size_t size = (size_t)(end - open);
+    const int needs_check = !is_sure && memchr(open + 1, '"', size - 2) != NULL;
+    if (needs_check && st_closing_quote(open, size, 1) != size - 1 && st_unescaped_quote(open, size, 1) != size - 1) return 0;
     *text = open + 1;
-    *length = (size_t)(end - open) - 2;
+    *length = size - 2;
     return 1;
 }
 
@@ -19,11 +25,22 @@ int st_number_unquote(const st_dialect *dialect, const char **text, size_t *leng
     return st_field_unquote(dialect->quotes == ST_QUOTES_NONE ? ST_QUOTES_LINE : dialect->quotes, text, length);
 }
 
-size_t st_field_undouble(const char *text, size_t length, char *copy) {
+/* MySQL escapes line breaks too. Before any other character a backslash is kept, because some writers escape only quotes. */
+static size_t remove_escapes(const char *text, size_t length, char *copy) {
     size_t used = 0;
     for (size_t i = 0; i < length; i++) {
+        if (text[i] == '\\' && i + 1 < length && strchr("\"\\\r\n", text[i + 1]) != NULL) i++;
         copy[used++] = text[i];
-        i += text[i] == '"';
+    }
+    return used;
+}
+
+size_t st_field_unescape(const char *text, size_t length, int has_escapes, char *copy) {
+    size_t used = 0;
+    if (has_escapes && memchr(text, '"', length) == NULL) return remove_escapes(text, length, copy);
+    for (size_t i = 0; i < length; i++) {
+        copy[used++] = text[i];
+        if (text[i] == '"' && (++i == length || text[i] != '"')) return remove_escapes(text, length, copy);
     }
     return used;
 }

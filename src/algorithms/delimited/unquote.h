@@ -8,13 +8,16 @@
 
 #include "delimited/dialect.h"
 
-/* Whether a field is quoted. If so, narrows *text and *length to its contents, in which quotes are still doubled. */
+/* Whether a field is quoted. If so, narrows *text and *length to its contents, in which quotes are still doubled or escaped. */
 int st_field_unquote(int32_t quotes, const char **text, size_t *length);
 
 /* The same for a ranked cell. Quotes around a number are stripped even in a dialect without quoting. */
 int st_number_unquote(const st_dialect *dialect, const char **text, size_t *length);
 
-/* Copies quoted contents, collapsing doubled quotes. Returns the bytes written, at most `length`. */
-size_t st_field_undouble(const char *text, size_t length, char *copy);
+/*
+ * Copies quoted contents, collapsing doubled quotes or removing escapes. Their own quotes show which applies; if they have none, the
+ * dialect's has_escapes does. Returns the bytes written, at most `length`.
+ */
+size_t st_field_unescape(const char *text, size_t length, int has_escapes, char *copy);
 
 #endif
