@@ -5,7 +5,7 @@
 Times are the least CPU time of interleaved runs. The peers are SciPy, OpenCV and DIPlib; one that is not installed is skipped.
 SciPy and DIPlib are timed on a crop, and their times are scaled to the whole array. Every result is checked.
 
-usage: PYTHONPATH=build/release/python python3 bench/order_statistics/filters.py [squares] [others] [gaps] [colors]
+usage: PYTHONPATH=build/release/python python3 bench/order_statistics/filters.py [squares] [others] [gaps] [colors] [layouts]
 """
 from __future__ import annotations
 
@@ -189,15 +189,30 @@ def report_colors(repeats: int) -> None:
     print_table(["Input and window", "Time (ms)", "Three planes (ms)", "Speedup over OpenCV"], rows)
 
 
+def report_layouts(repeats: int) -> None:
+    rows: list[list[Cell]] = []
+    for dtype, size, colors in (("uint8", 3, 1), ("uint8", 3, 3), ("float32", 3, 1), ("float32", 5, 1), ("float64", 3, 1)):
+        image = noise((2048, 1024, colors), dtype)
+        views = [image, np.asfortranarray(image), np.fliplr(np.fliplr(image).copy()), np.rot90(np.rot90(image, -1).copy())]
+        calls: list[Callable[[], Any]] = [partial(st.median_filter, view, size, axes=(0, 1)) for view in views]
+        name = f"{dtype}{' RGB' if colors > 1 else ''}, {size}x{size}"
+        if len({call().tobytes() for call in calls}) > 1:
+            raise SystemExit(f"{name}: the results differ between layouts")
+        first, *rest = least_seconds(calls, 3 * repeats)
+        rows.append([name, 1000 * first, *(f"{number(each / first)}x" for each in rest)])
+    print_table(["Input and window", "C order (ms)", "Fortran order", "Mirrored", "Rotated"], rows)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(allow_abbrev=False, description=(__doc__ or "").rpartition("usage:")[0])
-    parser.add_argument("parts", nargs="*", metavar="PART", help="squares, others, gaps or colors; the default is all")
+    parser.add_argument("parts", nargs="*", metavar="PART", help="squares, others, gaps, colors or layouts; the default is all")
     parser.add_argument("--sizes", type=int, nargs="+", default=[3, 5, 7, 9, 15, 25, 51], help="odd sides of the square windows")
     parser.add_argument("--repeats", type=int, default=2)
     options = parser.parse_args()
     peers = [peer for peer in PEERS if is_installed(peer)]
     parts: dict[str, Callable[[int], None]] = {"squares": partial(report, squares(options.sizes), peers),
-                                               "others": partial(report, others(), peers), "gaps": report_gaps, "colors": report_colors}
+                                               "others": partial(report, others(), peers), "gaps": report_gaps, "colors": report_colors,
+                                               "layouts": report_layouts}
     if not set(options.parts) <= set(parts) or options.repeats < 1 or any(size < 3 or size % 2 == 0 for size in options.sizes):
         parser.error(f"the parts are {', '.join(parts)}, --repeats must be at least 1, and --sizes odd and at least 3")
     st.set_num_threads(1)

@@ -3,6 +3,7 @@
 #include <float.h>
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/checked.h"
@@ -12,12 +13,16 @@
 #include "base/overlap.h"
 #include "base/request_size.h"
 #include "filters/filter_plan.h"
+#include "filters/output_blocks.h"
 #include "rank/element_number.h"
 #include "rank/order.h"
 #include "rank/request.h"
 
 /* Positions in a tile have 31 bits. Lines shorter than MIN_LINE fill too few lanes. */
 enum { MAX_BOX = 1 << 26, MIN_LINE = 16 };
+
+/* Starting lines that are shorter than this takes longer than gathering their elements into long ones. */
+enum { MIN_TRANSPOSED_LINE = 64 };
 
 /* A line of a tile must hold several pixels. */
 enum { MAX_PIXEL_BYTES = 1024 };
@@ -122,14 +127,17 @@ static st_status check_arrays(const st_filter_request *request, st_filter_job *j
 
 /* ---- The order of the axes ---- */
 
-/* How far apart neighbors along an axis are in the two arrays. */
-static double spread_of(const st_job_axis *axis) { return fabs((double)axis->stride) + (double)axis->value_stride; }
+/* How far apart neighbors along an axis are in the input. If it is broadcast there, only the output matters. */
+static int64_t spread_of(const st_job_axis *axis) { return axis->stride == 0 ? axis->value_stride : llabs(axis->stride); }
 
 /* Lines should be long and contiguous. A long window along a single axis needs lines along that axis. */
 static int is_better_x(const st_filter_job *job, const st_job_axis *a, const st_job_axis *b) {
     if (job->count > ST_NETWORK_WINDOW && (a->size == job->count) != (b->size == job->count)) return a->size == job->count;
     if (a->extent < MIN_LINE || b->extent < MIN_LINE) return a->extent > b->extent;
-    return spread_of(a) < spread_of(b);
+    const int suits_input = spread_of(a) < spread_of(b), suits_output = a->value_stride < b->value_stride;
+    if (suits_input != suits_output && st_filter_min(a->extent, b->extent) < MIN_TRANSPOSED_LINE && a->extent != b->extent)
+        return a->extent > b->extent;
+    return suits_input;
 }
 
 static int is_better_y(const st_filter_job *job, const st_job_axis *a, const st_job_axis *b) {
@@ -173,13 +181,14 @@ static void arrange_axes(const st_filter_request *request, int32_t channel_axis,
     move_best(job, job->y, is_better_y);
 }
 
-/* Whether the pixels are adjacent in the output, and their channels would not make better lines by themselves. */
+/* Whether the pixels can be written in whole lines, and their channels would not make better lines by themselves. */
 static int profits_from_channels(const st_filter_job *job) {
     const st_job_axis *x = &job->axes[job->x], *y = &job->axes[job->y];
     const int64_t pixel = job->channels * job->size;
-    if (x->value_stride != job->channels) return 0;
+    const int is_interleaved = llabs(job->channel_stride) == 1; /* separate planes are faster to transpose than pixels */
+    if (x->value_stride != job->channels && !(is_interleaved && st_needs_output_blocks(job))) return 0;
     if (job->channels < MIN_LINE) return 1;
-    return x->size > 1 && y->size > 1 && pixel < (st_window_is_small_median(job) ? MAX_PIXEL_BYTES : ST_NETWORK_BLOCK);
+    return x->size > 1 && y->size > 1 && pixel < (st_window_is_small_median(job) ? MAX_PIXEL_BYTES : ST_NETWORK_WIDTH);
 }
 
 static void arrange(const st_filter_request *request, st_filter_job *job) {

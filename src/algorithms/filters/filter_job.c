@@ -3,6 +3,7 @@
 #include "filters/filter_job.h"
 
 #include "base/invariant.h"
+#include "cpu/quantiles/quantile_kernels.h"
 #include "rank/element_bits.h"
 #include "rolling/rolling_job.h"
 
@@ -40,18 +41,18 @@ void st_layout_complete(const st_filter_job *job, st_tile_layout *layout) {
     }
 }
 
-int64_t st_tiles_count(const st_filter_job *job, const st_tile_layout *layout, const st_filter_tile *region) {
+int64_t st_tiles_count(const st_filter_job *job, const int64_t *extents, const st_filter_tile *region) {
     int64_t count = 1;
-    for (int32_t i = 0; i < job->dimensions; i++) count *= st_filter_parts(region->extents[i], layout->extents[i]);
+    for (int32_t i = 0; i < job->dimensions; i++) count *= st_filter_parts(region->extents[i], extents[i]);
     return count;
 }
 
-st_filter_tile st_tile_at(const st_filter_job *job, const st_tile_layout *layout, const st_filter_tile *region, int64_t number) {
+st_filter_tile st_tile_at(const st_filter_job *job, const int64_t *extents, const st_filter_tile *region, int64_t number) {
     st_filter_tile tile = *region;
     for (int32_t i = job->x; i >= 0; i--) {
-        const int64_t parts = st_filter_parts(region->extents[i], layout->extents[i]), first = number % parts * layout->extents[i];
+        const int64_t parts = st_filter_parts(region->extents[i], extents[i]), first = number % parts * extents[i];
         tile.corner[i] += first;
-        tile.extents[i] = st_filter_min(layout->extents[i], region->extents[i] - first);
+        tile.extents[i] = st_filter_min(extents[i], region->extents[i] - first);
         number /= parts;
     }
     ST_INVARIANT(number == 0);
@@ -89,7 +90,7 @@ const char *st_line_input(const st_filter_job *job, const st_filter_tile *tile, 
 char *st_line_output(const st_filter_job *job, const st_filter_tile *tile, const int64_t *index) {
     int64_t offset = tile->corner[job->x] * job->axes[job->x].value_stride;
     for (int32_t i = 0; i < job->x; i++) offset += (tile->corner[i] + index[i]) * job->axes[i].value_stride;
-    return job->values + offset * job->size;
+    return job->values + (offset - job->first_value) * job->size;
 }
 
 /* Loads pixels outside the array, one element at a time. */
@@ -110,10 +111,15 @@ static int load_border(const st_filter_job *job, const char *line, int64_t first
 }
 
 static int load_inside(const st_filter_job *job, const char *from, int64_t count, char *keys) {
-    const int64_t size = job->size, stride = job->axes[job->x].stride;
     const int is_contiguous = st_line_is_contiguous(job);
-    for (int64_t channel = 0; channel < job->channels && !is_contiguous; channel++)
-        st_rolling_copy(size, count, from + channel * job->channel_stride * size, stride, keys + channel * size, job->channels);
+    if (!is_contiguous) {
+        const st_pixel_line line = {.first = from,
+                                    .count = (ptrdiff_t)count,
+                                    .stride = (ptrdiff_t)job->axes[job->x].stride,
+                                    .channels = (ptrdiff_t)job->channels,
+                                    .channel_stride = (ptrdiff_t)job->channel_stride};
+        job->kernels->gather_line((ptrdiff_t)job->size, &line, keys);
+    }
     return job->kernels->recode(&job->code, is_contiguous ? from : keys, keys, (size_t)(count * job->channels));
 }
 
@@ -148,4 +154,10 @@ void st_tile_store(const st_filter_job *job, const st_tile_layout *layout, const
         job->kernels->recode(&job->code, line, stride == 1 ? to : line, (size_t)count);
         if (stride != 1) st_rolling_copy(job->size, count, line, 1, to, stride);
     } while (st_filter_next(job->x, tile->extents, index));
+}
+
+void st_filter_transpose(const st_filter_job *job, const char *from, int64_t from_stride, int64_t rows, int64_t cols, char *to,
+                         int64_t to_stride) {
+    const st_quantile_kernels *kernels = st_quantile_kernels_for(job->resources->isa);
+    kernels->transpose[st_size_class(job->code.size)](from, (ptrdiff_t)from_stride, (size_t)rows, (size_t)cols, to, (ptrdiff_t)to_stride);
 }

@@ -28,7 +28,7 @@ typedef struct st_filter_job {
     const st_window_filter_kernels *kernels;
     int32_t dimensions, y, x; /* at least 2, and the last two */
     st_job_axis axes[ST_FILTER_DIMENSIONS];
-    int64_t channels;         /* at least 1. If there are more, they are the value_stride of x */
+    int64_t channels;         /* at least 1. If there are more, they are the value_stride of x when tiles run */
     int64_t channel_stride;   /* of the input */
     int64_t elements;         /* of the array; at least 1 */
     const uint8_t *footprint; /* NULL: the whole box of sizes */
@@ -41,6 +41,7 @@ typedef struct st_filter_job {
     char constant[8]; /* an element */
     const char *input;
     char *values;
+    int64_t first_value; /* the offset of the result that `values` points to; 0 unless that is the buffer of a block */
 } st_filter_job;
 
 /* A box of results. */
@@ -111,9 +112,9 @@ void st_window_offsets(const st_filter_job *job, const st_tile_layout *layout, u
 /* Sets the strides and the number of keys from the extents. */
 void st_layout_complete(const st_filter_job *job, st_tile_layout *layout);
 
-/* The number of tiles of a layout that cover a region, and the one with a given number. Tiles end where the region does. */
-int64_t st_tiles_count(const st_filter_job *job, const st_tile_layout *layout, const st_filter_tile *region);
-st_filter_tile st_tile_at(const st_filter_job *job, const st_tile_layout *layout, const st_filter_tile *region, int64_t number);
+/* The number of tiles of these extents that cover a region, and the one with a given number. Tiles end where the region does. */
+int64_t st_tiles_count(const st_filter_job *job, const int64_t *extents, const st_filter_tile *region);
+st_filter_tile st_tile_at(const st_filter_job *job, const int64_t *extents, const st_filter_tile *region, int64_t number);
 
 /* A line of a tile's keys has an index on the axes before x. Returns the input's element at x = 0 of it, or NULL if it is constant. */
 const char *st_line_input(const st_filter_job *job, const st_filter_tile *tile, const int64_t *index);
@@ -127,5 +128,9 @@ int st_tile_load(const st_filter_job *job, const st_tile_layout *layout, const s
 
 /* Writes a tile's results, which are keys, to the output. May overwrite them. */
 void st_tile_store(const st_filter_job *job, const st_tile_layout *layout, const st_filter_tile *tile, char *results);
+
+/* Sets to[c * to_stride + r] = from[r * from_stride + c] for r < rows and c < cols, in elements of the job's size. */
+void st_filter_transpose(const st_filter_job *job, const char *from, int64_t from_stride, int64_t rows, int64_t cols, char *to,
+                         int64_t to_stride);
 
 #endif

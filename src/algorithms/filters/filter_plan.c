@@ -4,6 +4,7 @@
 
 #include "base/fail.h"
 #include "engine/scratch.h"
+#include "filters/output_blocks.h"
 
 /* A second thread pays for its wake-up from this many cycles on. */
 enum { MIN_SHARED_CYCLES = 1 << 19 };
@@ -12,8 +13,10 @@ typedef struct tile_work {
     const st_filter_job *job;
     const st_filter_plan *plan;
     const st_filter_plan *for_few_nan, *for_nan; /* in this order, they take the tiles that `plan` rejects; may be NULL */
+    const st_output_blocks *blocks;              /* NULL if tiles write to the output directly */
+    const int64_t *item_extents;                 /* of a block if there are any, or else of a tile */
     st_filter_tile whole;
-    char *memory;
+    char *memory; /* for each worker: the buffer of a block, then the memory of a plan */
     int64_t worker_bytes;
     _Atomic st_status status;
 } tile_work;
@@ -30,17 +33,34 @@ static st_status run_plans(const tile_work *work, const st_filter_job *job, cons
     return status;
 }
 
-static void run_tile(void *argument, int64_t item, int32_t worker) {
-    tile_work *work = argument;
-    const st_filter_job *job = work->job;
-    if (atomic_load(&work->status) != ST_OK) return;
-    const st_filter_tile tile = st_tile_at(job, &work->plan->layout, &work->whole, item);
-    char *memory = work->memory + worker * work->worker_bytes;
-    st_status status = work->plan->takes_channels ? run_plans(work, job, &tile, memory) : ST_OK;
-    for (int64_t channel = 0; channel < job->channels && status == ST_OK && !work->plan->takes_channels; channel++) {
+static st_status run_tile(const tile_work *work, const st_filter_job *job, const st_filter_tile *tile, char *memory) {
+    if (work->plan->takes_channels) return run_plans(work, job, tile, memory);
+    st_status status = ST_OK;
+    for (int64_t channel = 0; channel < job->channels && status == ST_OK; channel++) {
         const st_filter_job plane = st_channel_job(job, channel);
-        status = run_plans(work, &plane, &tile, memory);
+        status = run_plans(work, &plane, tile, memory);
     }
+    return status;
+}
+
+static st_status run_block(const tile_work *work, const st_filter_tile *block, char *memory) {
+    const st_filter_job buffered = st_buffered_job(work->job, work->blocks, block, memory);
+    const int64_t *extents = work->plan->layout.extents;
+    for (int64_t i = 0, tiles = st_tiles_count(&buffered, extents, block); i < tiles; i++) {
+        const st_filter_tile tile = st_tile_at(&buffered, extents, block, i);
+        const st_status status = run_tile(work, &buffered, &tile, memory + work->blocks->bytes);
+        if (status != ST_OK) return status;
+    }
+    st_output_block_store(work->job, work->blocks, block, memory);
+    return ST_OK;
+}
+
+static void run_item(void *argument, int64_t item, int32_t worker) {
+    tile_work *work = argument;
+    if (atomic_load(&work->status) != ST_OK) return;
+    const st_filter_tile region = st_tile_at(work->job, work->item_extents, &work->whole, item);
+    char *memory = work->memory + worker * work->worker_bytes;
+    const st_status status = work->blocks != NULL ? run_block(work, &region, memory) : run_tile(work, work->job, &region, memory);
     if (status != ST_OK) atomic_store(&work->status, status);
 }
 
@@ -49,16 +69,18 @@ static int64_t bytes_of(const st_filter_plan *plan) { return plan == NULL ? 0 : 
 static st_status run_tiles(tile_work *work) {
     const st_filter_job *job = work->job;
     st_context *context = st_context_of(job->resources);
-    const int64_t tiles = st_tiles_count(job, &work->plan->layout, &work->whole);
+    work->item_extents = work->blocks != NULL ? work->blocks->extents : work->plan->layout.extents;
+    const int64_t items = st_tiles_count(job, work->item_extents, &work->whole);
     const int32_t workers =
-        work->plan->cycles * (double)job->elements < MIN_SHARED_CYCLES ? 1 : (int32_t)st_filter_min(job->threads, tiles);
+        work->plan->cycles * (double)job->elements < MIN_SHARED_CYCLES ? 1 : (int32_t)st_filter_min(job->threads, items);
     work->worker_bytes =
         st_filter_bytes(st_filter_max(work->plan->bytes, st_filter_max(bytes_of(work->for_few_nan), bytes_of(work->for_nan))), 1);
+    if (work->blocks != NULL) work->worker_bytes += work->blocks->bytes;
     const double bytes = (double)work->worker_bytes * workers + ST_WIDEST_VECTOR;
     char *scratch = bytes < (double)PTRDIFF_MAX ? st_scratch_acquire(context, (size_t)bytes) : NULL;
     if (scratch == NULL) return st_fail(ST_E_MEMORY, "no memory for %.0f bytes of scratch; use a smaller window or fewer threads", bytes);
     work->memory = scratch + -(uintptr_t)scratch % ST_WIDEST_VECTOR;
-    const int is_complete = st_pool_run_stoppable(job->resources->pool, workers, tiles, run_tile, work);
+    const int is_complete = st_pool_run_stoppable(job->resources->pool, workers, items, run_item, work);
     st_scratch_release(context, scratch);
     const st_status status = atomic_load(&work->status);
     if (!is_complete || status == ST_E_STATE) return st_stopped();
@@ -85,12 +107,21 @@ st_status st_filter_run(const st_filter_job *job) {
     st_network_plan network = {.segment = 0};
     st_ordinal_plan ordinal = {.inner = 0};
     st_repair_plan repair;
-    const st_filter_job plane = st_channel_job(job, 0);
+    st_output_blocks blocks;
     tile_work work = {.job = job, .status = ST_OK};
     for (int32_t i = 0; i < job->dimensions; i++) work.whole.extents[i] = job->axes[i].extent;
-    st_status status = choose(job, &simple, &network, &work.plan);
+    const int64_t *extents = work.whole.extents;
+    st_filter_job region = *job; /* what the tiles must divide evenly: the array, or a block */
+    if (st_needs_output_blocks(job)) {
+        st_plan_output_blocks(job, &blocks);
+        work.blocks = &blocks;
+        extents = blocks.extents;
+        for (int32_t i = 0; i < job->dimensions; i++) region.axes[i].extent = extents[i];
+    }
+    const st_filter_job plane = st_channel_job(&region, 0);
+    st_status status = choose(&region, &simple, &network, &work.plan);
     if (status == ST_OK && work.plan == NULL) {
-        status = st_plan_ordinal(&plane, work.whole.extents, &ordinal);
+        status = st_plan_ordinal(&plane, extents, &ordinal);
         work.plan = &ordinal.plan;
     } else if (status == ST_OK && job->code.infinity != 0 && job->nan != ST_QUANTILE_NAN_REFUSED) {
         status = st_plan_ordinal(&plane, work.plan->layout.extents, &ordinal);

@@ -137,7 +137,7 @@ static void prune(st_network *network, uint32_t *reads) {
 /* Replaces values by slots. A slot is reused after the last read of its value. */
 static void assign_slots(st_network *network, uint32_t *reads, uint32_t *slot_of, uint32_t *unused) {
     size_t unused_count = 0;
-    for (size_t i = 0; i < network->inputs; i++) slot_of[i] = (uint32_t)(i * ST_NETWORK_BLOCK);
+    for (size_t i = 0; i < network->inputs; i++) slot_of[i] = (uint32_t)(i * ST_NETWORK_WIDTH);
     network->slots = network->inputs;
     for (size_t i = 0; i < network->count; i++) {
         st_comparator *next = &network->comparators[i];
@@ -145,7 +145,7 @@ static void assign_slots(st_network *network, uint32_t *reads, uint32_t *slot_of
         for (int k = 0; k < 2; k++)
             if (--reads[operands[k]] == 0) unused[unused_count++] = slot_of[operands[k]];
         for (int k = 0; k < 2; k++)
-            slot_of[results[k]] = unused_count > 0 ? unused[--unused_count] : (uint32_t)(network->slots++ * ST_NETWORK_BLOCK);
+            slot_of[results[k]] = unused_count > 0 ? unused[--unused_count] : (uint32_t)(network->slots++ * ST_NETWORK_WIDTH);
         for (int k = 0; k < 2; k++)
             if (reads[results[k]] == 0) unused[unused_count++] = slot_of[results[k]];
         *next = (st_comparator){slot_of[operands[0]], slot_of[operands[1]], slot_of[results[0]], slot_of[results[1]]};

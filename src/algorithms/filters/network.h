@@ -10,7 +10,7 @@
 #include "spiraltorch/status.h"
 
 enum {
-    ST_NETWORK_BLOCK = 128, /* the bytes of a slot; each of its keys belongs to a separate problem */
+    ST_NETWORK_WIDTH = 128, /* the bytes of a slot; each of its keys belongs to a separate problem */
     ST_NETWORK_OUTPUTS = 64,
     ST_NETWORK_RUN = 8 /* the most inputs that are sorted in registers */
 };

@@ -8,7 +8,6 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "filters/filter_plan.h"
-#include "rolling/rolling_job.h"
 
 enum {
     TILE_LINES = 32,
@@ -19,7 +18,7 @@ enum {
     CACHED_BYTES = 1 << 15 /* of the L1 cache */
 };
 
-static int64_t lanes_of(const st_filter_job *job) { return ST_NETWORK_BLOCK / job->size; }
+static int64_t lanes_of(const st_filter_job *job) { return ST_NETWORK_WIDTH / job->size; }
 
 static st_status run_blocks(const st_filter_job *job, const st_filter_plan *plan, const st_filter_tile *tile, char *memory) {
     const st_network *network = &((const st_network_plan *)plan)->network;
@@ -33,7 +32,7 @@ static st_status run_blocks(const st_filter_job *job, const st_filter_plan *plan
         strides[i] = layout->strides[i] * step * job->size;
     }
     blocks[job->x] = st_filter_parts(st_line_length(job, tile), lanes_of(job));
-    strides[job->x] = ST_NETWORK_BLOCK;
+    strides[job->x] = ST_NETWORK_WIDTH;
     do {
         const int64_t at = st_filter_offset(job->dimensions, strides, index);
         job->kernels->run_network(job->code.size, network, memory + at, slots, results + at, (size_t)(layout->strides[job->y] * job->size));
@@ -47,14 +46,12 @@ static st_status run_folded(const st_filter_job *job, const st_filter_plan *plan
     const st_network *network = &((const st_network_plan *)plan)->network;
     const int64_t size = job->size, lanes = lanes_of(job), segment = ((const st_network_plan *)plan)->segment;
     const int64_t lines = segment + job->axes[job->x].size - 1;
-    char *folded = memory + st_filter_bytes(plan->layout.keys, size), *slots = folded + lines * ST_NETWORK_BLOCK;
+    char *folded = memory + st_filter_bytes(plan->layout.keys, size), *slots = folded + lines * ST_NETWORK_WIDTH;
     if (st_tile_load(job, &plan->layout, tile, memory)) return ST_E_NAN;
-    for (int64_t lane = 0; lane < lanes; lane++)
-        st_rolling_copy(size, lines, memory + lane * segment * size, 1, folded + lane * size, lanes);
-    for (char *at = folded; at < folded + segment * ST_NETWORK_BLOCK; at += network->outputs * ST_NETWORK_BLOCK)
-        job->kernels->run_network(job->code.size, network, at, slots, at, ST_NETWORK_BLOCK);
-    for (int64_t lane = 0; lane < lanes; lane++)
-        st_rolling_copy(size, segment, folded + lane * size, lanes, memory + lane * segment * size, 1);
+    st_filter_transpose(job, memory, segment, lanes, lines, folded, lanes);
+    for (char *at = folded; at < folded + segment * ST_NETWORK_WIDTH; at += network->outputs * ST_NETWORK_WIDTH)
+        job->kernels->run_network(job->code.size, network, at, slots, at, ST_NETWORK_WIDTH);
+    st_filter_transpose(job, folded, lanes, segment, lanes, memory, segment);
     st_tile_store(job, &plan->layout, tile, memory);
     return ST_OK;
 }
@@ -96,7 +93,7 @@ static void lay_out_folded(const st_filter_job *job, st_network_plan *plan) {
     st_layout_complete(job, layout);
     plan->network.outputs = (size_t)group;
     plan->plan.run = run_folded;
-    plan->plan.bytes = st_filter_bytes(layout->keys, job->size) + (plan->segment + size - 1) * ST_NETWORK_BLOCK;
+    plan->plan.bytes = st_filter_bytes(layout->keys, job->size) + (plan->segment + size - 1) * ST_NETWORK_WIDTH;
 }
 
 /* Lists the keys that a group of windows covers, and which of the windows have each. */
@@ -112,7 +109,7 @@ static void list_inputs(const st_filter_job *job, st_network_plan *plan) {
         if (members == 0) continue;
         const int64_t offset = st_filter_offset(job->dimensions, plan->plan.layout.strides, index);
         network->input[network->inputs++] =
-            (st_network_input){.windows = members, .source = (uint32_t)(offset * (plan->segment > 0 ? ST_NETWORK_BLOCK : job->size))};
+            (st_network_input){.windows = members, .source = (uint32_t)(offset * (plan->segment > 0 ? ST_NETWORK_WIDTH : job->size))};
     } while (st_filter_next(job->dimensions, box, index));
 }
 
@@ -122,7 +119,7 @@ static double cycles_of(const st_filter_job *job, const st_network_plan *plan) {
     const int64_t group = (int64_t)network->outputs, lines = job->axes[job->y].extent;
     const int64_t columns = job->axes[job->x].extent * (plan->plan.takes_channels ? job->channels : 1);
     const double stores = (double)(2 * network->inputs + 2 * network->count + network->outputs) / (double)group;
-    const double per_store = network->slots * ST_NETWORK_BLOCK > CACHED_BYTES ? 1.5 : 1;
+    const double per_store = network->slots * ST_NETWORK_WIDTH > CACHED_BYTES ? 1.5 : 1;
     const double cycles = per_store * stores * (double)job->size / (double)job->kernels->vector_bytes;
     if (plan->segment > 0) return (cycles + 4) * (double)st_filter_round_up(columns, plan->plan.layout.extents[job->x]) / (double)columns;
     const double computed = (double)st_filter_round_up(columns, lanes_of(job)) * (double)st_filter_round_up(lines, group);
@@ -146,7 +143,7 @@ st_status st_plan_network(const st_filter_job *job, st_network_plan *plan) {
     if (plan->network.input == NULL) return st_fail(ST_E_MEMORY, "no memory to build a selection network");
     list_inputs(job, plan);
     const st_status status = st_network_build(host, (size_t)job->count, (size_t)job->rank, &plan->network);
-    plan->plan.bytes += (int64_t)plan->network.slots * ST_NETWORK_BLOCK;
+    plan->plan.bytes += (int64_t)plan->network.slots * ST_NETWORK_WIDTH;
     plan->plan.cycles = cycles_of(job, plan);
     return status;
 }

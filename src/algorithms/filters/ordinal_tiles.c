@@ -141,8 +141,8 @@ static st_status run_tile(const st_filter_job *job, const st_ordinal_plan *plan,
 static st_status run(const st_filter_job *job, const st_filter_plan *plan, const st_filter_tile *region, char *memory) {
     const tile_memory arrays = divide_memory(job, &plan->layout, memory);
     st_status status = ST_OK;
-    for (int64_t i = 0, tiles = st_tiles_count(job, &plan->layout, region); i < tiles && status == ST_OK; i++) {
-        const st_filter_tile tile = st_tile_at(job, &plan->layout, region, i);
+    for (int64_t i = 0, tiles = st_tiles_count(job, plan->layout.extents, region); i < tiles && status == ST_OK; i++) {
+        const st_filter_tile tile = st_tile_at(job, plan->layout.extents, region, i);
         status = run_tile(job, (const st_ordinal_plan *)plan, &tile, &arrays);
     }
     return status;

@@ -24,6 +24,13 @@ typedef struct st_key_code {
     uint64_t infinity; /* the bits of +inf; 0 for integers */
 } st_key_code;
 
+/* `count` pixels of `channels` elements each. Strides are in elements. */
+typedef struct st_pixel_line {
+    const char *first;
+    ptrdiff_t count, stride;
+    ptrdiff_t channels, channel_stride;
+} st_pixel_line;
+
 /* Adjacent lines of a median filter: four of a 3 x 3 filter, or two of a 5 x 5 filter. */
 typedef struct st_median_lines {
     const char *keys[ST_MEDIAN_KEY_LINES]; /* each with side - 1 more pixels than there are results */
@@ -65,6 +72,8 @@ typedef struct st_ordinal_window {
 
 typedef struct st_window_filter_kernels {
     size_t vector_bytes;
+    /* Copies a line's elements without gaps, pixel by pixel. */
+    void (*gather_line)(ptrdiff_t size, const st_pixel_line *line, char *to);
     /* Converts elements to keys or back; `to` may equal `from`. Returns whether the source, if it has elements, contains NaN. */
     int (*recode)(const st_key_code *code, const char *from, char *to, size_t count);
     /* Sets bit i % 64 of marks[i / 64] to whether key i is that of a NaN. Reads 64 * words keys of floats. */

@@ -2,6 +2,7 @@
 /* window_filter_kernels.inc - the kernels for one instruction set. Include a vector_*.h first. KERNELS is the table's name. */
 #include "cpu/kernels/networks.h"
 #include "filters/window_filter_kernels.h"
+#include "rolling/rolling_job.h"
 
 /* ---- Keys ---- */
 
@@ -83,25 +84,25 @@ INLINE void compare_pairs(st_dtype type, vec *items, size_t length, const uint8_
 
 INLINE void sort_run(size_t size, size_t length, const st_network_input *input, const char *keys, char *slots) {
 #pragma GCC unroll 1
-    for (size_t at = 0; at < ST_NETWORK_BLOCK; at += VECTOR_BYTES) {
+    for (size_t at = 0; at < ST_NETWORK_WIDTH; at += VECTOR_BYTES) {
         vec items[ST_NETWORK_RUN];
 #pragma GCC unroll 8
         for (size_t i = 0; i < length; i++) items[i] = v_load(keys + at + input[i].source);
         APPLY(st_network_8, signed_lane(size), items, length);
 #pragma GCC unroll 8
-        for (size_t i = 0; i < length; i++) v_store(slots + i * ST_NETWORK_BLOCK + at, items[i]);
+        for (size_t i = 0; i < length; i++) v_store(slots + i * ST_NETWORK_WIDTH + at, items[i]);
     }
 }
 
 INLINE void copy_block(const char *from, char *to) {
 #pragma GCC unroll 8
-    for (size_t at = 0; at < ST_NETWORK_BLOCK; at += VECTOR_BYTES) v_store(to + at, v_load(from + at));
+    for (size_t at = 0; at < ST_NETWORK_WIDTH; at += VECTOR_BYTES) v_store(to + at, v_load(from + at));
 }
 
 INLINE void compare_blocks(size_t size, const st_network *network, const char *keys, char *slots) {
     for (size_t i = 0; i < network->inputs; i += network->input[i].run) {
         const st_network_input *input = network->input + i;
-        char *sorted = slots + i * ST_NETWORK_BLOCK;
+        char *sorted = slots + i * ST_NETWORK_WIDTH;
         switch (input->run) {
             case 1: copy_block(keys + input->source, sorted); break;
             case 2: sort_run(size, 2, input, keys, sorted); break;
@@ -119,7 +120,7 @@ INLINE void compare_blocks(size_t size, const st_network *network, const char *k
         const char *first = slots + next->first, *second = slots + next->second;
         char *low = slots + next->low, *high = slots + next->high;
 #pragma GCC unroll 8
-        for (size_t at = 0; at < ST_NETWORK_BLOCK; at += VECTOR_BYTES) {
+        for (size_t at = 0; at < ST_NETWORK_WIDTH; at += VECTOR_BYTES) {
             const vec a = v_load(first + at), b = v_load(second + at);
             v_store(low + at, v_min(signed_lane(size), a, b));
             v_store(high + at, v_max(signed_lane(size), a, b));
@@ -137,8 +138,10 @@ static void run_network(size_t size, const st_network *network, const char *keys
     for (size_t i = 0; i < network->outputs; i++) copy_block(slots + network->results[i], results + i * pitch);
 }
 
+#include "filters/gather_kernel.inc"
 #include "filters/histogram_kernel.inc"
 #include "filters/median_kernel.inc"
 #include "filters/ordinal_kernel.inc"
 
-const st_window_filter_kernels KERNELS = {VECTOR_BYTES, recode, mark_nan, median_lines, run_network, slide_histogram, slide_ordinal};
+const st_window_filter_kernels KERNELS = {VECTOR_BYTES, gather_line, recode,          mark_nan,
+                                          median_lines, run_network, slide_histogram, slide_ordinal};

@@ -142,19 +142,25 @@ static void fill_input(st_random *random, st_dtype dtype, char *elements, int64_
     for (int64_t i = count - 1 - count / 8; i < count; i++) st_element_store(dtype, elements + i * size, NAN); /* and the constant */
 }
 
+/* For arrays in C order. Returns their number of elements. */
+static int64_t random_request(st_random *random, filter_case given, st_filter_request *request) {
+    int64_t total = 1;
+    st_filter_request_init(request, given.dimensions, given.shape, 1);
+    request->dtype = given.dtype != 0 ? given.dtype : (st_dtype)st_random_between(random, ST_F32, ST_U64);
+    request->nan = st_random_chance(random, 1, 2) ? ST_QUANTILE_NAN_OMITTED : ST_QUANTILE_NAN_PROPAGATES;
+    for (int32_t i = 0; i < given.dimensions; i++) {
+        request->axes[i].size = given.sizes[i];
+        request->axes[i].origin = st_random_between(random, -(given.sizes[i] / 2), (given.sizes[i] - 1) / 2);
+        request->axes[i].mode = (int32_t)st_random_between(random, ST_BORDER_REFLECT, ST_BORDER_WRAP);
+        total *= given.shape[i];
+    }
+    return total;
+}
+
 /* Compares a sample of the results with the reference, or all of a small case, and all results between the instruction sets. */
 static void check_case(st_context **contexts, st_random *random, filter_case given) {
     st_filter_request request;
-    int64_t total = 1;
-    st_filter_request_init(&request, given.dimensions, given.shape, 1);
-    request.dtype = given.dtype != 0 ? given.dtype : (st_dtype)st_random_between(random, ST_F32, ST_U64);
-    request.nan = st_random_chance(random, 1, 2) ? ST_QUANTILE_NAN_OMITTED : ST_QUANTILE_NAN_PROPAGATES;
-    for (int32_t i = 0; i < given.dimensions; i++) {
-        request.axes[i].size = given.sizes[i];
-        request.axes[i].origin = st_random_between(random, -(given.sizes[i] / 2), (given.sizes[i] - 1) / 2);
-        request.axes[i].mode = (int32_t)st_random_between(random, ST_BORDER_REFLECT, ST_BORDER_WRAP);
-        total *= given.shape[i];
-    }
+    const int64_t total = random_request(random, given, &request);
     const int64_t size = st_dtype_size(request.dtype), box = box_of(&request);
     const int64_t percent = given.is_ordinary                ? 50
                             : st_random_chance(random, 1, 5) ? 100 * st_random_between(random, 0, 1)
@@ -254,6 +260,87 @@ static void test_large_cases(void **state) {
     st_random random;
     st_random_seed(&random, 1);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) check_case(*state, &random, cases[i]);
+}
+
+/* ---- Layouts ---- */
+
+typedef struct array_layout {
+    int64_t strides[ST_FILTER_DIMENSIONS];
+    int64_t first, span; /* the offset of index 0, and the elements to allocate */
+} array_layout;
+
+/* Any order of the axes, sometimes with gaps. An input may also have reversed and broadcast axes. */
+static array_layout random_layout(st_random *random, const filter_case *given, int is_input) {
+    int32_t order[ST_FILTER_DIMENSIONS] = {0};
+    for (int32_t i = 0; i < given->dimensions; i++) {
+        const int64_t other = st_random_between(random, 0, i);
+        order[i] = order[other];
+        order[other] = i;
+    }
+    array_layout layout = {.span = 1};
+    int64_t stride = st_random_chance(random, 1, 6) ? st_random_between(random, 2, 4) : 1;
+    for (int32_t i = 0; i < given->dimensions; i++) {
+        if (is_input && st_random_chance(random, 1, 16)) continue;
+        const int64_t reach = (given->shape[order[i]] - 1) * stride;
+        const int is_reversed = is_input && st_random_chance(random, 1, 3);
+        layout.strides[order[i]] = is_reversed ? -stride : stride;
+        layout.first += is_reversed ? reach : 0;
+        layout.span += reach;
+        stride += reach + st_random_chance(random, 1, 8);
+    }
+    return layout;
+}
+
+static int64_t offset_in(const array_layout *layout, const filter_case *given, int64_t position) {
+    int64_t offset = layout->first;
+    for (int32_t i = given->dimensions - 1; i >= 0; position /= given->shape[i--])
+        offset += position % given->shape[i] * layout->strides[i];
+    return offset;
+}
+
+/* Every result must have the same bits as in C order, and the gaps of the output must stay untouched. */
+static void check_layout(st_context **contexts, st_random *random, const filter_case *given) {
+    st_filter_request request;
+    const int64_t total = random_request(random, *given, &request), size = st_dtype_size(request.dtype);
+    const array_layout in = random_layout(random, given, 1), out = random_layout(random, given, 0);
+    const size_t out_bytes = (size_t)(out.span * size);
+    char *input = malloc((size_t)(in.span * size)), *values = malloc(out_bytes), *expected = malloc(out_bytes);
+    char *packed = malloc((size_t)(total * size));
+    fill_input(random, request.dtype, input, in.span);
+    for (int64_t i = 0; i < total; i++) memcpy(packed + i * size, input + offset_in(&in, given, i) * size, (size_t)size);
+    assert_int_equal(st_quantile_filter(contexts[0], &request, packed, 0.5, values), ST_OK);
+    memset(expected, 0xA5, out_bytes);
+    for (int64_t i = 0; i < total; i++) memcpy(expected + offset_in(&out, given, i) * size, values + i * size, (size_t)size);
+    for (int32_t i = 0; i < given->dimensions; i++) {
+        request.axes[i].stride = in.strides[i];
+        request.axes[i].value_stride = out.strides[i];
+    }
+    for (int i = 0; i < CONTEXTS; i++) {
+        if (contexts[i] == NULL) continue;
+        memset(values, 0xA5, out_bytes);
+        assert_int_equal(st_quantile_filter(contexts[i], &request, input + in.first * size, 0.5, values), ST_OK);
+        assert_true(memcmp(values, expected, out_bytes) == 0);
+    }
+    free(input);
+    free(values);
+    free(expected);
+    free(packed);
+}
+
+static void test_layouts_keep_the_bits(void **state) {
+    static const struct {
+        int repeats;
+        filter_case given;
+    } cases[] = {{8, {2, {270, 261}, {3, 3}, 0, 1}},          {6, {2, {140, 131}, {4, 6}, 0, 1}},
+                 {6, {2, {600, 70}, {21, 1}, 0, 1}},          {4, {2, {200, 190}, {24, 25}, ST_U8, 1}},
+                 {4, {2, {70, 80}, {9, 10}, ST_F64, 1}},      {8, {2, {3000, 7}, {5, 1}, 0, 1}},
+                 {8, {3, {66, 9, 70}, {2, 3, 2}, 0, 1}},      {12, {4, {65, 2, 3, 67}, {3, 1, 1, 3}, 0, 1}},
+                 {100, {3, {6, 70, 3}, {3, 3, 1}, ST_U8, 1}}, {100, {3, {6, 70, 3}, {3, 3, 1}, ST_I16, 1}},
+                 {300, {3, {17, 17, 3}, {3, 3, 1}, 0, 1}},    {100, {3, {17, 17, 5}, {2, 3, 1}, ST_F64, 1}}};
+    st_random random;
+    st_random_seed(&random, 1);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        for (int repeat = 0; repeat < cases[i].repeats; repeat++) check_layout(*state, &random, &cases[i].given);
 }
 
 /* ---- Errors ---- */
@@ -365,6 +452,7 @@ int main(void) {
                                        cmocka_unit_test(test_small_medians),
                                        cmocka_unit_test(test_interleaved_channels),
                                        cmocka_unit_test(test_large_cases),
+                                       cmocka_unit_test(test_layouts_keep_the_bits),
                                        cmocka_unit_test(test_invalid_arguments),
                                        cmocka_unit_test(test_refused_nan),
                                        cmocka_unit_test(test_failing_allocations),
