@@ -149,7 +149,8 @@ if(TARGET spiraltorch_python)
         set_tests_properties(setup/newest_bytecode PROPERTIES FIXTURES_SETUP newest_bytecode)
         # `ci` leaves out slow files that mostly exercise the C library, other programs, or what other files cover too.
         set(slow causal examples index_store indexes install_as_torch interrupts kernel_switching planning search_server selection_benchmark
-            without_jansson archive_limits damaged_models large_checkpoints prefix_cache save_round_trip on_cuda nvrtc_versions)
+            without_jansson archive_limits damaged_models large_checkpoints prefix_cache save_round_trip on_cuda nvrtc_versions
+            random_workloads)
         list(JOIN slow "|" slow)
         set(slow_files ${python_files})
         list(FILTER slow_files INCLUDE REGEX "/test_(${slow})\\.py$")

@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Verifies a case against its peers, and times it."""
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+import cores
+import numpy as np
+import polars as pl
+
+from random_workloads.case import Call, Case
+
+OURS = "SpiralTorch"
+BATCH_SECONDS = 0.001  # shorter calls are timed in batches
+MIN_ROUNDS, MAX_ROUNDS = 2, 6
+CASE_SECONDS = 0.08  # no optional round starts after this time
+
+
+@dataclass
+class Outcome:
+    number: int
+    elements: int
+    traits: dict[str, Any]
+    failure: str = ""  # why our result does not count
+    seconds: dict[str, float] = field(default_factory=dict)  # ours, and those of the peers that agree
+    excluded: dict[str, str] = field(default_factory=dict)  # the other peers, with the reason
+
+    @property
+    def best_peer(self) -> str:
+        return min((name for name in self.seconds if name != OURS), key=self.seconds.__getitem__)
+
+    @property
+    def speedup(self) -> float:
+        return self.seconds[self.best_peer] / self.seconds[OURS]
+
+
+def agree(ours: Any, theirs: Any, tolerance: float) -> bool:
+    """Shapes are not compared, because the libraries keep different axes of length 1."""
+    ours, theirs = np.ravel(ours), np.ravel(theirs)
+    return bool(ours.size == theirs.size and np.allclose(ours, theirs, rtol=0, atol=tolerance, equal_nan=True))
+
+
+def verify(number: int, case: Case) -> Outcome:
+    """Call every library once. The case fails unless a peer confirms our result."""
+    outcome = Outcome(number, case.elements, case.traits)
+    try:
+        outcome.seconds[OURS], ours = cores.timed(case.ours)
+    except Exception as error:
+        outcome.failure = f"raised {error!r}"
+        return outcome
+    for name, peer in case.peers.items():
+        try:
+            seconds, theirs = cores.timed(peer.call)
+        except (Exception, pl.exceptions.PanicException) as error:
+            outcome.excluded[name] = f"raised {error!r:.200}"
+            continue
+        read_ours = peer.read_ours or case.read
+        if agree(read_ours(ours), peer.read(theirs), case.tolerance):
+            outcome.seconds[name] = seconds
+        else:
+            outcome.excluded[name] = "has another result"
+    if len(outcome.excluded) == len(case.peers):
+        outcome.failure = f"no peer agrees: {outcome.excluded}"
+    elif not case.is_valid(ours):
+        outcome.failure = "wrong indices"
+    return outcome
+
+
+def time_batch(calls: Sequence[Call], first: int, expected_seconds: float) -> float:
+    """Return the seconds per call, going through the variants from `first` on."""
+    count = max(1, int(BATCH_SECONDS / max(expected_seconds, 5e-6)))
+    batch = [calls[(first + i) % len(calls)] for i in range(count)]
+    if expected_seconds < BATCH_SECONDS:
+        calls[(first - 1) % len(calls)]()  # the previous library has evicted this one's code from the caches
+
+    def run() -> None:
+        for call in batch:
+            call()
+
+    return cores.timed(run)[0] / count
+
+
+def refine_times(outcome: Outcome, variants: Sequence[Case]) -> None:
+    """Lower a verified outcome's times to the best of several interleaved rounds. Peers that are far behind drop out."""
+    best, elapsed = outcome.seconds, 0.0
+    for round_number in range(MAX_ROUNDS):
+        if round_number >= MIN_ROUNDS and elapsed > CASE_SECONDS:
+            return
+        limit = 1.6 * best[outcome.best_peer]
+        if round_number == 0:
+            limit += 0.003  # the times so far are those of cold calls
+        for name in best:
+            if name != OURS and best[name] > limit:
+                continue
+            calls = [case.ours if name == OURS else case.peers[name].call for case in variants]
+            seconds = time_batch(calls, round_number, best[name])
+            best[name] = min(best[name], seconds)
+            elapsed += seconds

@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Seeded random calls agree with other libraries, and bench/random_workloads notices when they do not."""
+import importlib
+import importlib.util
+import json
+import os
+import subprocess
+import sys
+from unittest import mock
+
+import pytest
+from project_paths import ROOT
+
+pytest.importorskip("numpy", minversion="2")
+for peer in ("scipy", "bottleneck", "pandas", "polars", "pyarrow", "torch", "xarray", "astropy"):
+    if importlib.util.find_spec(peer) is None:
+        pytest.skip(f"{peer} is not installed", allow_module_level=True)
+
+
+@pytest.fixture
+def bench(monkeypatch):
+    monkeypatch.syspath_prepend(ROOT / "bench")
+    with mock.patch.dict(os.environ):  # the benchmark sets thread counts when it is imported
+        importlib.import_module("random_workloads.run")
+    return sys.modules["random_workloads"]
+
+
+def test_results_agree_with_the_peers(bench, tmp_path):
+    log = tmp_path / "cases.jsonl"
+    options = ["--check", "--seed", "7", "--cases", "400", "--max-elements", "100000", "--log", log]
+    done = subprocess.run([sys.executable, bench.run.__file__, *options], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert "confirmed 400 of 400" in done.stdout
+    assert {json.loads(line)["traits"]["call"] for line in log.read_text(encoding="utf-8").splitlines()} == set(bench.run.NAMES)
+
+
+def draw(bench, family, variant=0):
+    case = bench.case.Case(seed=1, number=0, variant=variant, min_elements=500, max_elements=500)
+    family(case)
+    return case
+
+
+@pytest.mark.filterwarnings("ignore")
+def test_the_result_for_other_data_fails(bench):
+    for family in bench.run.WEIGHTS:
+        case, other = draw(bench, family), draw(bench, family, variant=1)
+        assert case.traits == other.traits
+        assert not bench.measure.verify(0, case).failure
+        case.ours = other.ours
+        assert "no peer agrees" in bench.measure.verify(0, case).failure, family.__name__
+
+
+@pytest.mark.filterwarnings("ignore")
+def test_wrong_indices_and_errors_fail(bench):
+    case = draw(bench, bench.ordering.sort)
+    values, indices = case.ours()
+    case.ours = lambda: (values, indices * 0)
+    assert bench.measure.verify(0, case).failure == "wrong indices"
+    case.ours = lambda: 1 / 0
+    assert "ZeroDivisionError" in bench.measure.verify(0, case).failure
+
+
+def test_the_report_names_the_kind_that_loses(bench, capsys):
+    outcomes = []
+    for call, dtype, speedup in [("sort", "int64", 0.5), ("sort", "uint8", 4), ("topk", "int64", 2), ("topk", "uint8", 4)] * 3:
+        seconds = {bench.measure.OURS: 1.0, "fast": speedup, "slow": 100.0}
+        outcomes.append(bench.measure.Outcome(len(outcomes), 100, {"call": call, "dtype": dtype}, seconds=seconds))
+    bench.summary.print_report(outcomes, worst=1)
+    report = capsys.readouterr().out
+    assert "25.0% are slower" in report and "mean is **2.00**" in report
+    assert f"| 0.5 to 1 | 3 | {'█' * 15} |" in report
+    assert "| sort, int64 | 3 | 3 | 0.50 | `fast` |\n\n" in report
