@@ -126,6 +126,13 @@ static void mark_block(const dense_job *job, stripe *own, int64_t first, const u
     if (count > 0 && !own->has_cells) own->has_cells = 1;
 }
 
+/* Whether all keys of a block are equal, as in most blocks of sorted keys. The comparison ends at the first difference. */
+static int is_one_run(const st_key_column *keys, size_t first, size_t count) {
+    const size_t size = (size_t)keys->item_size;
+    const char *items = (const char *)keys->items + first * size;
+    return keys->validity == NULL && memcmp(items, items + size, (count - 1) * size) == 0;
+}
+
 /* Marks the rows of a stripe, or numbers those of the prefix if it is NULL. */
 static st_status read_rows(const dense_job *job, stripe *own, int64_t first, int64_t end) {
     uint32_t cells[BLOCK];
@@ -133,12 +140,15 @@ static st_status read_rows(const dense_job *job, stripe *own, int64_t first, int
         if (st_is_stopped()) return st_stopped();
         const st_key_column keys = st_key_slice(job->source, first, end - first < ROWS_PER_POLL ? end : first + ROWS_PER_POLL);
         for (size_t at = 0; at < (size_t)keys.length; at += BLOCK) {
-            const size_t count = st_min((size_t)keys.length - at, BLOCK);
+            const size_t rows = st_min((size_t)keys.length - at, BLOCK), count = is_one_run(&keys, at, rows) ? 1 : rows;
             if (!load_block(&keys, at, count, job->range, cells)) return ST_E_RANGE;
             if (own == NULL)
                 number_block(job, first + (int64_t)at, cells, count);
             else
                 mark_block(job, own, first + (int64_t)at, cells, count);
+            int32_t *const codes = job->result->codes + first + at;
+            const int32_t first_code = codes[0];
+            for (size_t i = count; i < rows; i++) codes[i] = first_code;
         }
         first += keys.length;
     }

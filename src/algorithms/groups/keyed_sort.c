@@ -206,7 +206,55 @@ static void flag_groups_with_nulls(void *argument, const st_keyed_block *block) 
     }
 }
 
+/* ---- Rows that are in group order already ---- */
+
+enum { ROWS_PER_CHECK = 1 << 16, FIRST_CHECKED = 64 };
+
+static int codes_ascend(const int32_t *codes, int64_t count) {
+    int descends = 0;
+    for (int64_t i = 1; i < count; i++) descends |= codes[i] < codes[i - 1];
+    return !descends;
+}
+
+static st_status check_order(void *argument, int64_t item, int32_t worker) {
+    const st_keyed_rows *rows = argument;
+    const int64_t first = item * ROWS_PER_CHECK, left = rows->count - first;
+    (void)worker;
+    return codes_ascend(rows->codes + first, left > ROWS_PER_CHECK ? ROWS_PER_CHECK + 1 : left) ? ST_OK : ST_E_RANGE;
+}
+
+/* Whether the input itself is the partition: one contiguous chunk with nothing to skip or to reject, and valid codes that ascend. */
+static int is_partition(st_keyed_rows rows) {
+    if (rows.codes == NULL || rows.count < FIRST_CHECKED || rows.chunk_count != 1 || rows.rejects_nan) return 0;
+    if (rows.chunks->stride != 1 || rows.chunks->validity != NULL) return 0;
+    if (rows.codes[0] < 0 || (size_t)rows.codes[rows.count - 1] >= rows.groups || !codes_ascend(rows.codes, FIRST_CHECKED)) return 0;
+    return st_run_tasks(rows.workers, (rows.count - 1) / ROWS_PER_CHECK + 1, check_order, &rows) == ST_OK;
+}
+
+/* Returns the first row from `row` on whose code exceeds a group's. The last few are counted, which has no branch to mispredict. */
+static int64_t end_of_group(const st_keyed_rows *rows, int64_t row, int32_t group) {
+    enum { SHORT_STEP = 8, LONG_STEP = 256 };
+    while (row + LONG_STEP < rows->count && rows->codes[row + LONG_STEP] <= group) row += LONG_STEP;
+    while (row + SHORT_STEP < rows->count && rows->codes[row + SHORT_STEP] <= group) row += SHORT_STEP;
+    int64_t end = row;
+    for (int64_t i = row; i < row + SHORT_STEP && i < rows->count; i++) end += rows->codes[i] <= group;
+    return end;
+}
+
+static st_status borrow_partition(const st_keyed_rows *rows, st_partition *partition) {
+    st_keyed_rows without_elements = *rows;
+    without_elements.count = 0;
+    const st_status status = allocate_partition(&without_elements, rows->groups + 1, 0, partition);
+    if (status != ST_OK) return status;
+    partition->elements = (char *)(uintptr_t)rows->chunks->data;
+    partition->offsets[0] = 0;
+    for (size_t group = 0; group < rows->groups; group++)
+        partition->offsets[group + 1] = end_of_group(rows, partition->offsets[group], (int32_t)group);
+    return ST_OK;
+}
+
 st_status st_partition_rows(const st_keyed_rows *rows, st_null_use nulls, int with_row_numbers, st_partition *partition) {
+    if (!with_row_numbers && is_partition(*rows)) return borrow_partition(rows, partition);
     st_keyed_rows kept = *rows;
     kept.skips_nulls = nulls == ST_NULL_DROPPED;
     st_status status = allocate_partition(rows, rows->groups + 1, with_row_numbers, partition);

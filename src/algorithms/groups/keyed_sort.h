@@ -12,8 +12,8 @@ typedef enum st_null_use { ST_NULL_KEPT, ST_NULL_DROPPED, ST_NULL_EMPTIES_GROUP 
 typedef struct st_partition {
     int64_t *offsets;     /* one more than there are groups */
     int64_t *row_numbers; /* of each element; NULL unless requested */
-    char *elements;
-    size_t bytes; /* of the one allocation, which starts at offsets */
+    char *elements;       /* without row numbers, these may be the input itself, and must not be changed */
+    size_t bytes;         /* of the one allocation, which starts at offsets */
 } st_partition;
 
 /* A stable sort by group, on all workers. Call st_partition_free afterward, even after an error. Errors: those of a pass, ST_E_MEMORY. */
