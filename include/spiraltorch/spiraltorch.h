@@ -75,6 +75,7 @@
 #include "table.h"
 #include "tensor.h"
 #include "tensor_dtype.h"
+#include "times.h"
 #include "topos.h"
 #include "trace.h"
 #include "tune.h"

@@ -61,7 +61,7 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     names += ("spiraltorch._tensor.self_check.passes", "spiraltorch._select.weighted._jitter", "spiraltorch.tuning.Tuning",
               "spiraltorch._accelerate.torch_patch._float32_rank_dtype", "spiraltorch._select.numpy_functions._dtypes",
               "spiraltorch.cuda._suggest_webgpu_once", "spiraltorch._accelerate.numpy_patch._functions",
-              "spiraltorch._inputs.adapter._reader", "spiraltorch._inputs.entry._implementation",
+              "spiraltorch._inputs.adapter._reader", "spiraltorch._inputs.entry.implementation",
               "spiraltorch._tensor.subclasses._intercepting_base", "spiraltorch._accelerate.scipy_stats._rank_dtype",
               "spiraltorch._select.numpy_functions._model")
     # A call that is a property, an attribute that a subclass sets in its constructor, and an alias of a Literal.

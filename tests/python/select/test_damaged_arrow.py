@@ -7,6 +7,7 @@ stay within them when they are read as offsets, indices or views of any width.
 import ctypes
 
 import numpy as np
+import pytest
 from damage import generators
 
 import spiraltorch as st
@@ -56,11 +57,21 @@ class RandomArray:
         return tuple(NEW_CAPSULE(struct, name, None) for struct, name in zip(self.structs, NAMES, strict=True))
 
 
-def test_random_arrays():
+class RandomColumn(RandomArray):
+    """The extension's reader takes only the columns of known libraries."""
+
+    __module__ = "nanoarrow"
+
+    def __len__(self):
+        return 3
+
+
+@pytest.mark.parametrize("cls", [RandomArray, RandomColumn])
+def test_random_arrays(cls):
     calls = (st.median, lambda x: st.topk(x, 1), lambda x: st.topk(np.arange(3.0), 1, by=x), lambda x: st.median(x, by=np.arange(3)))
     accepted, total = [0] * len(calls), 0
     for generator in generators(300):
-        array, total = RandomArray(generator), total + 1
+        array, total = cls(generator), total + 1
         for number, call in enumerate(calls):
             try:
                 call(array)

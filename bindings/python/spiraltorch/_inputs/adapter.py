@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import functools
 import importlib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from typing import Any, cast
 
 import numpy as np
 
 from .. import _engine
 from . import kinds, plain
-from .base import Input
+from .base import Input, NDArray, ResultKind
 
 
 @functools.lru_cache(256)
@@ -28,3 +29,43 @@ def read(x: object, name: str = "x") -> Input:
     An Arrow stream is consumed. Raises TypeError for an object that is no array. Dtypes are checked only when the elements are used.
     """
     return x if isinstance(x, Input) else _reader(type(x))(x, name)  # type: ignore[arg-type] # types are hashable
+
+
+class Common(Input):
+    """A container that the extension has read. Its labels and its unit are looked up only if they are needed."""
+
+    dims = property(lambda self: read(self.source).dims if hasattr(type(self.source), "dims") else None)
+    is_table = property(lambda self: self.ndim == 2 and read(self.source).is_table)
+    unit = property(lambda self: None if type(self.source) is np.ndarray else read(self.source).unit)
+
+    @property
+    def labels(self) -> Sequence[Any]:
+        cls = type(self.source)
+        if self.ndim > 1 or hasattr(cls, "dims"):
+            return read(self.source).labels
+        return (self.source.index if hasattr(cls, "iloc") else None,)
+
+
+class Numbers(Common):
+    """Integers or floats without nulls or a mask. Neither they nor their results need a conversion."""
+
+    values = shape = ndim = dtype = nulls = mask = cast(Any, None)  # attributes, in place of the slower properties
+    is_time = False
+
+    def __init__(self, source: object, name: str, values: NDArray) -> None:
+        self.source, self.name = source, name
+        self.values, self.shape, self.ndim, self.dtype = values, values.shape, values.ndim, values.dtype
+
+    def numbers(self) -> Any:
+        return self.values
+
+    array = complete = numbers
+
+    def wrap(self, result: Any, kind: ResultKind = "value", missing: NDArray | None = None) -> Any:
+        return result if result.ndim else result[()]
+
+
+def read_values(x: object, name: str = "x", keeps_integers: bool = False, max_copied: int = 0) -> Input:
+    """Like `read`, but faster: nulls may have become NaN, and a table one matrix. src/arrays/reader.h describes the options."""
+    values = _engine.read_values(x, keeps_integers, max_copied)
+    return read(x, name) if values is None or values.dtype.kind in "Mm" else Numbers(x, name, values)

@@ -7,7 +7,6 @@ from typing import Any
 
 import numpy as np
 
-from .. import _engine
 from . import arrow, arrow_values, kinds
 from .arrow import Array
 from .base import Input, NDArray
@@ -63,12 +62,6 @@ class ArrowColumn(Input):
             raise TypeError(f"{self.name}: is an ordered dictionary whose order is not that of its values; rank its indices, or decode "
                             "it to rank the values")
 
-    def array(self) -> Any:
-        if self.is_list or self._is_nested or self.dtype.itemsize < 4:
-            return super().array()
-        self.check_order()
-        return self.column().to_numpy(self.name)  # one copy at most
-
 
 class ArrowTable(Table):
     cast = "{name}.cast(schema)"
@@ -103,6 +96,5 @@ def read(x: Any, name: str) -> Input:
 
 
 def view_of(cls: type) -> Callable[[Any], object] | None:
-    """Only columns in memory have a view, because others may not be exported twice."""
-    is_column = hasattr(cls, "__len__") and not hasattr(cls, "columns")
-    return _engine.arrow_numbers if is_column and kinds.packages_of(cls)[0] in ("pyarrow", "nanoarrow") else None
+    """Only columns and tables in memory have a view, because others may not be exported twice."""
+    return kinds.itself if hasattr(cls, "__len__") and kinds.packages_of(cls)[0] in ("pyarrow", "nanoarrow") else None

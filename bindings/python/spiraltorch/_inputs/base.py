@@ -7,22 +7,23 @@ from typing import Any, Literal
 
 import numpy as np
 
+from .. import _engine
 from . import times
 from .arrow import Array
-from .columns import Column, rounding_error
+from .columns import Column, are_below
 
 NDArray = np.ndarray[Any, Any]
 ResultKind = Literal["element", "value", "spread", "plain"]
 
 
 def native(array: NDArray) -> NDArray:
-    return array if array.dtype.isnative else array.astype(array.dtype.newbyteorder("="))
+    converted: NDArray | None = array if array.dtype.isnative else _engine.read_values(array)
+    return array.astype(array.dtype.newbyteorder("=")) if converted is None else converted
 
 
 def fits(integers: NDArray, floats: np.dtype[Any], ignored: NDArray | None = None) -> bool:
     """Return whether a float dtype holds all integers exactly, except those that are ignored."""
-    limit = 2 ** (np.finfo(floats).nmant + 1)
-    if integers.size == 0 or np.iinfo(integers.dtype).max < limit or (-limit < int(integers.min()) and int(integers.max()) < limit):
+    if floats.itemsize > integers.itemsize or are_below(integers, 2 ** (np.finfo(floats).nmant + 1)):
         return True
     return ignored is not None and fits(integers[~ignored], floats)
 
@@ -38,11 +39,17 @@ def fits_unit(times: NDArray, dtype: np.dtype[Any], ignored: NDArray | None = No
 
 def with_nan(values: NDArray, is_missing: NDArray, of_integers: str = "f8") -> NDArray:
     """Return a copy in the same memory order, with NaN or NaT for the missing elements. Integers become floats."""
-    if values.dtype.kind in "Mm":
-        return np.where(is_missing, np.array("NaT", values.dtype), values)
-    floats = values.astype(of_integers) if values.dtype.kind in "iu" else values
-    bits = floats.view(f"i{floats.itemsize}")
-    return np.asarray(bits | np.negative(is_missing, dtype="i1")).view(floats.dtype)  # all ones is a NaN; np.where would branch
+    if values.ndim > 8:  # more than the extension takes
+        return with_nan(values.ravel(), is_missing.ravel(), of_integers).reshape(values.shape)
+    numbers = values.astype(of_integers) if of_integers != "f8" and values.dtype.kind in "iu" else values
+    return np.asarray(_engine.filled(np.asarray(numbers), np.asarray(is_missing, bool)))
+
+
+def with_mask(result: NDArray, is_masked: Any) -> Any:
+    """Return a masked array, or its only element if it has no axes."""
+    if result.ndim > 0:
+        return np.ma.MaskedArray(result, is_masked)
+    return np.ma.masked if is_masked else result[()]
 
 
 class Input:
@@ -149,7 +156,8 @@ class Input:
 
     def _filled(self, values: NDArray, is_missing: NDArray) -> NDArray:
         if values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), is_missing):
-            raise rounding_error(self.name, self.type_name)
+            raise ValueError(f"{self.name}: its {self.type_name} became float64 because of nulls, which rounds integers from 2**53 on; "
+                             f"drop or fill the nulls ({self.name}.dropna() in pandas, {self.name}.drop_nulls() in polars)")
         return with_nan(values, is_missing, self.small_float if values.itemsize < 4 else "f8")
 
     def array(self) -> Any:
@@ -188,7 +196,7 @@ class Input:
         if self.is_time:
             self._ticks = times.Ticks(values if is_missing is None else with_nan(values, is_missing), self.name)
             return self._ticks.floats
-        values = values.astype("f4") if values.dtype.name == "bfloat16" else values
+        values = values.astype("f4") if values.dtype.type.__name__ == "bfloat16" else values
         if self.mask is not None and values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), is_missing):
             raise ValueError(f"{self.name}: in this function, masked integers require magnitudes below 2**53; subtract an offset first")
         return values if is_missing is None else self._filled(values, is_missing)
@@ -201,7 +209,7 @@ class Input:
 
     def scalar(self, value: Any, name: str) -> Any:
         """Convert a bound or a fill value to this input's terms: a quantity to its unit, a time to datetime64 or timedelta64."""
-        if self.unit is not None and hasattr(value, "to_value"):
+        if hasattr(value, "to_value") and self.unit is not None:
             try:
                 return value.to_value(self.unit)
             except (TypeError, ValueError):
@@ -220,12 +228,12 @@ class Input:
         """
         result = np.asarray(result)
         is_masked = False if self.mask is None else result != result if missing is None else missing
-        if kind == "spread" and self.is_time:
+        if kind == "spread" and self.is_time and result.dtype.kind == "f":
             result = times.durations(result, self.dtype)
         elif kind != "plain" and self._ticks is not None:
             result = self._ticks.times(result)
-        elif kind != "plain" and self.dtype.name == "bfloat16":
+        elif kind != "plain" and self.dtype.type.__name__ == "bfloat16":
             result = result.astype(self.dtype)
         elif kind == "element" and self.mask is not None and self.dtype.kind in "iu" and self.nulls is None:
             result = np.nan_to_num(result).astype(self.dtype)
-        return (result if self.mask is None else np.ma.MaskedArray(result, is_masked))[()]
+        return result[()] if self.mask is None else with_mask(result, is_masked)

@@ -7,18 +7,24 @@ from typing import Any
 
 import numpy as np
 
+from .. import _engine
 from .arrow import Chunk, with_nulls
 
 _BLOCK = 1 << 16  # rows that are converted at a time
 
 
-def rounding_error(name: str, type_name: str) -> ValueError:
-    return ValueError(f"{name}: its {type_name} became float64 because of nulls, which rounds integers from 2**53 on; drop or fill the "
-                      f"nulls ({name}.dropna() in pandas, {name}.drop_nulls() in polars)")
+def are_below(integers: Any, limit: int) -> bool:
+    """Return whether the magnitudes of all integers are below a limit. The library finds their extremes on all threads."""
+    flat = integers if integers.ndim <= 8 else integers.ravel()
+    return bool(flat.size == 0 or max(map(abs, _engine.quantile(flat, (0, 1), method="lower", device="cpu").tolist())) < limit)
 
 
-def is_exact_as_float(integers: Any) -> bool:
-    return integers.size == 0 or (int(integers.min()) > -2**53 and int(integers.max()) < 2**53)
+def has_nan(values: Any) -> bool:
+    """Return whether an array has NaN or NaT, which its minimum propagates."""
+    if values.size == 0 or values.dtype.kind in "iu":
+        return False
+    least = _engine.quantile(values if values.ndim < 8 else values.ravel(), 0.0, method="lower", device="cpu")
+    return bool(least != least)
 
 
 class Column:
@@ -38,7 +44,7 @@ class Column:
     @classmethod
     def of_array(cls, values: Any, nulls: Any, mask: Any) -> Column:
         """Return the column of a 1-D NumPy array. nulls and mask are boolean arrays or None."""
-        if values.dtype.kind in "Mm":
+        if values.dtype.kind in "Mm" and has_nan(values):
             nulls = np.isnat(values) if nulls is None else np.isnat(values) | nulls
         return cls([Chunk(values) if nulls is None else with_nulls(values, nulls)], mask)
 
@@ -49,7 +55,7 @@ class Column:
     def fits_floats(self) -> bool:
         """Return whether NaN can replace the nulls without rounding any element."""
         return not self.has_integer_nulls or self.chunks[0].data.itemsize < 8 or all(
-            is_exact_as_float(chunk.data) or is_exact_as_float(chunk.data[~chunk.nulls()]) for chunk in self.chunks)
+            are_below(chunk.data, 2**53) or are_below(chunk.data[~chunk.nulls()], 2**53) for chunk in self.chunks)
 
     def blocks(self) -> Iterator[Any]:
         """Yield the numbers in order. If there are nulls, they become NaN and integers become float64, one block at a time."""
@@ -59,28 +65,10 @@ class Column:
                 continue
             for start in range(0, len(chunk.data), _BLOCK):
                 block = chunk.slice(start, start + _BLOCK)
-                floats = block.data.astype("f8" if self.has_integer_nulls else block.data.dtype)
-                floats[np.flatnonzero(block.nulls())] = np.nan
-                yield floats
-
-    def to_numpy(self, name: str) -> Any:
-        """Return one array, with NaN or NaT for nulls. It is a view if there is a single chunk without nulls."""
-        if self.time_dtype is not None:
-            if len(self.chunks) == 1 and not self.has_nulls:
-                return self.chunks[0].data.view(self.time_dtype)
-            return self.restore(np.concatenate([chunk.data for chunk in self.chunks]), self.nulls_at(slice(-1)))
-        if not self.fits_floats():
-            raise rounding_error(name, self.chunks[0].data.dtype.name)
-        if len(self.chunks) == 1 and not self.has_nulls:
-            return self.chunks[0].data
-        array, start = np.empty(self.length, "f8" if self.has_integer_nulls else self.chunks[0].data.dtype), 0
-        for block in self.blocks():
-            array[start:start + len(block)] = block
-            start += len(block)
-        return array
+                yield _engine.filled(block.data, block.nulls())
 
     def restore(self, values: Any, is_missing: Any) -> Any:
         """Convert integer results, of which some may be missing: to times with NaT, to floats with NaN if exact, or else masked."""
         if self.time_dtype is not None:
             return np.where(is_missing, np.iinfo("i8").min, values).view(self.time_dtype)
-        return np.where(is_missing, np.nan, values) if is_exact_as_float(values) else np.ma.MaskedArray(values, is_missing)
+        return np.where(is_missing, np.nan, values) if are_below(values, 2**53) else np.ma.MaskedArray(values, is_missing)

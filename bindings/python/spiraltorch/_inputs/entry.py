@@ -2,7 +2,6 @@
 """Everything that C asks of the adapter; see src/arrays/adapter.h. Importing this module does not import NumPy."""
 from __future__ import annotations
 
-import array
 import functools
 import sys
 from importlib import import_module
@@ -12,16 +11,23 @@ from . import kinds
 
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable
     from typing import Any
 
-# The calls that C hands over, and where they are implemented: "module", or "module:function" if the name differs.
+# The calls that need NumPy, and where they are implemented: "module", or "module:function" if the name differs.
 FUNCTIONS = {
     "select": "_select.ranks",
     "merge": "_select.ranks",
     "band_compact": "_select.bands",
     "quantile": "_select.quantile_nd",
     "trimmed_mean": "_select.spreads",
+    "spread_of": "_select.spreads",
+    "clip_input": "_select.clipping",
+    "filter_input": "_select.filter_inputs",
+    "read_values": "_inputs.adapter",
+    "codes_along": "_select.groups",
+    "axes_named": "_select.rows",
+    "factorize": "_select.keys",
     "rolling_quantile": "_select.rolling",
     "stream_topk": "_select.streams",
     "stream_quantile": "_select.streams",
@@ -35,14 +41,14 @@ FUNCTIONS = {
 
 
 @functools.cache
-def _implementation(function: str) -> Callable[..., object]:
+def implementation(function: str) -> Callable[..., Any]:
     module, _, name = FUNCTIONS[function].partition(":")
-    found: Callable[..., object] = getattr(import_module(f"spiraltorch.{module}"), name or function)
+    found: Callable[..., Any] = getattr(import_module(f"spiraltorch.{module}"), name or function)
     return found
 
 
 def call(function: str, arguments: tuple[object, ...], options: dict[str, object] | None) -> object:
-    return _implementation(function)(*arguments, **options or {})
+    return implementation(function)(*arguments, **options or {})
 
 
 def has_numpy() -> bool:
@@ -53,24 +59,20 @@ def has_numpy() -> bool:
         return False
 
 
-def _list_without_numpy(items: Sequence[Any]) -> array.array[Any] | None:
-    types = set(map(type, items))
-    if types == {int}:
-        return array.array("q", items) if -2**63 <= min(items) and max(items) < 2**63 else None
-    return array.array("d", items) if types <= {int, float} and all(type(item) is float or abs(item) < 2**53 for item in items) else None
-
-
 def route(cls: type) -> Callable[[Any], object] | bool | None:
     """Return how C reads a type.
 
-    True: by itself. None: by itself if the object is a buffer or on a GPU. False: not at all. A function: that view returns a plain array
-    with the same numbers, or None if the call must be handed over after all.
+    True: by itself. None: by itself if the object is a buffer or on a GPU. False: not at all. A function: that view returns the storage
+    for the reader, or None if the call must be handed over after all.
     """
     kind = kinds.kind_of(cls)
     if kind in (kinds.PLAIN, kinds.VIEWED):
         return True if kind == kinds.PLAIN else None
-    if not has_numpy():
-        return _list_without_numpy if kind == "lists" else kinds.exports_arrow(cls) and _engine.arrow_numbers
+    lacks_numpy = not has_numpy()  # imports NumPy, whose arrays the reader then returns
+    if kind == "lists":
+        return kinds.itself if cls is list else list
+    if lacks_numpy:
+        return kinds.exports_arrow(cls) and kinds.itself
     module = import_module(f".{kind}", __package__)
     return (module.view_of(cls) if hasattr(module, "view_of") else None) or False
 

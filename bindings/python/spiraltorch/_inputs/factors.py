@@ -16,11 +16,13 @@ import numpy as np
 
 from .. import _engine
 from . import arrow, arrow_values
+from .adapter import Common, read
 from .arrow import Array, Chunk
 from .base import Input, NDArray
 
 _FIXED, _OFFSETS, _VIEWS = range(3)  # ST_KEYS_*
 _TEXT, _BYTES = ("u", "U", "vu"), ("z", "Z", "vz")
+_EXACT = {str, bytes, int, type(None)}  # types of keys that need no normalization
 _KEY_TYPES = "an integer, string, timestamp or duration type"
 
 
@@ -28,6 +30,7 @@ class Factors(NamedTuple):
     keys: NDArray  # the entry of the null key is arbitrary
     null_code: int  # -1 if no key is null
     codes: NDArray
+    may_repeat: bool = False  # the extension's result, in which several keys may be null or equal; see _merged
 
     def keys_with_null(self) -> NDArray:
         """Return the keys. The null key is NaN or NaT if the dtype has one, and otherwise None in an object array."""
@@ -48,18 +51,29 @@ def _objects(items: Collection[object]) -> NDArray:
     return np.fromiter(items, object, len(items))
 
 
+def _by_bytes(chunks: list[Chunk]) -> Factors:
+    pieces = [(_FIXED, len(data), np.ascontiguousarray(data).view("u1"), data.itemsize, (), *nulls) for data, *nulls in chunks]
+    return Factors(*_engine.factorize(tuple(pieces), chunks[0].data))
+
+
+def _merged(found: Factors, name: str = "by") -> Factors:
+    """Make one key of all nulls, NaNs and NaTs, and of -0 and +0. The rows are read again only if that joins two groups."""
+    if not found.may_repeat:
+        return found
+    keys = found.keys
+    if keys.dtype.kind == "O":
+        distinct = _by_hash(keys if set(map(type, keys)) <= _EXACT else _objects([_normalized(key, name) for key in keys]), name)
+    else:
+        keys, is_null = keys + keys.dtype.type(0) if keys.dtype.kind == "f" else keys, np.isnan(keys)
+        if not np.count_nonzero(is_null) and np.count_nonzero(keys) >= len(keys) - 1:
+            return Factors(keys, found.null_code, found.codes)
+        distinct = _by_bytes([arrow.with_nulls(keys, is_null | (np.arange(len(keys)) == found.null_code))])
+    return Factors(distinct.keys, distinct.null_code, found.codes if len(distinct.keys) == len(keys) else distinct.codes.take(found.codes))
+
+
 def of_fixed(chunks: list[Chunk]) -> Factors:
-    """Factorize NumPy arrays of one dtype by their bytes."""
-    dtype, pieces, rows = chunks[0].data.dtype, [], 0
-    for chunk in chunks:
-        if dtype.kind in "fMm":  # NaN and NaT are null, and -0 equals +0
-            chunk = arrow.with_nulls(chunk.data + dtype.type(0) if dtype.kind == "f" else chunk.data, chunk.nulls() | np.isnan(chunk.data))
-        items = np.ascontiguousarray(chunk.data, dtype).view("u1")
-        pieces.append((_FIXED, len(chunk.data), items, dtype.itemsize, (), chunk.validity, chunk.first_bit))
-        rows += len(chunk.data)
-    codes = np.empty(rows, "i4")
-    keys, null_code = _engine.factorize(tuple(pieces), codes, False)
-    return Factors(np.frombuffer(keys, dtype), null_code, codes)
+    """Factorize NumPy arrays of one dtype."""
+    return _merged(_by_bytes(chunks))
 
 
 def _of_categories(chunks: list[Chunk], categories: NDArray) -> Factors:
@@ -121,9 +135,7 @@ def _string_piece(array: Array) -> tuple[object, ...]:
 
 
 def _of_strings(arrays: list[Array]) -> Factors:
-    codes = np.empty(sum(array.length for array in arrays), "i4")
-    keys, null_code = _engine.factorize(tuple(map(_string_piece, arrays)), codes, arrays[0].format in _TEXT)
-    return Factors(_objects(keys), null_code, codes)
+    return Factors(*_engine.factorize(tuple(map(_string_piece, arrays)), str if arrays[0].format in _TEXT else bytes))
 
 
 def _of_entries(entries: list[Array], positions: list[Chunk]) -> Factors:
@@ -222,26 +234,29 @@ def _with_none(key: object) -> object:
     return None if type(key).__name__ == "NAType" or key != key else key
 
 
-def _is_array_type(cls: type) -> bool:
-    """NumPy's types, and subclasses such as quantities, are hashed by value if at all."""
-    return hasattr(cls, "ndim") and hasattr(cls, "item") and not issubclass(cls, (np.generic, np.ndarray))
+def _normalized(key: Any, name: str) -> object:
+    """Tensors are hashed by their address. NumPy's types, and subclasses such as quantities, are hashed by value if at all."""
+    if type(key) in _EXACT:
+        return key
+    is_tensor = hasattr(key, "ndim") and hasattr(type(key), "item") and not isinstance(key, (np.generic, np.ndarray))
+    if is_tensor and key.ndim > 0:
+        raise TypeError(f"{name}: has arrays as keys; convert them to tuples, or pass a list of key columns")
+    return _with_none(key.item() if is_tensor else key)
+
+
+def _by_hash(column: object, name: str) -> Any:
+    """Return the Factors of the extension's reader, or None if it declines the column. It takes every vector of objects."""
+    try:
+        found = _engine.read_keys(column, name)
+    except TypeError as error:
+        raise TypeError(f"{name}: expected one hashable key per row ({error}); convert lists to tuples, or pass a list of key "
+                        "columns") from None
+    return found and Factors(*found)
 
 
 def _of_objects(items: Sequence[Any], name: str) -> Factors:
     """Factorize Python objects by their own hash and equality."""
-    try:
-        code_of: dict[object, Any] = dict.fromkeys(items)
-    except TypeError as error:
-        raise TypeError(f"{name}: expected one hashable key per row ({error}); convert lists to tuples, or pass a list of key "
-                        "columns") from None
-    if any(map(_is_array_type, set(map(type, code_of)))):  # tensors are hashed by their address
-        if any(_is_array_type(type(item)) and item.ndim > 0 for item in items):
-            raise TypeError(f"{name}: has arrays as keys; convert them to tuples, or pass a list of key columns")
-        return _of_objects([item.item() if _is_array_type(type(item)) else item for item in items], name)
-    distinct: dict[object, int] = {}
-    for key in code_of:
-        code_of[key] = distinct.setdefault(_with_none(key), len(distinct))
-    return Factors(_objects(distinct), distinct.get(None, -1), np.fromiter(map(code_of.__getitem__, items), "i4", len(items)))
+    return _merged(_by_hash(_objects(items), name), name)
 
 
 def of_list(items: Sequence[object], name: str) -> Factors:
@@ -253,6 +268,32 @@ def of_list(items: Sequence[object], name: str) -> Factors:
 
 
 # ---- Inputs ----
+
+
+class KeyColumn(Common):
+    """A column that the extension has factorized."""
+
+    ndim, is_table = 1, False
+
+    def __init__(self, source: object, name: str, found: Factors) -> None:
+        self.source, self.name, self.factors = source, name, _merged(found, name)
+
+
+def read_keys(column: object, name: str) -> KeyColumn | None:
+    """Return None unless the column is of a common kind."""
+    found = None if hasattr(type(column), "columns") else _by_hash(column, name)
+    return found and KeyColumn(column, name, found)
+
+
+def _of_categorical(codes: NDArray, categories: Input) -> Factors:
+    """Many categories are converted only as far as they are used."""
+    found = _by_bytes([Chunk(codes)])
+    is_null, positions = found.keys < 0, found.keys
+    if categories.shape[0] > 2 * len(positions) + 256:
+        categories, positions = read(categories.source.take(positions), categories.name), np.arange(len(positions))
+    entries = of_input(categories)
+    keys = entries.keys[entries.codes[positions]] if len(entries.codes) else np.zeros(len(positions), entries.keys.dtype)
+    return Factors(keys, int(is_null.argmax()) if np.count_nonzero(is_null) else -1, found.codes)
 
 
 def has_columns(data: Input) -> bool:
@@ -280,6 +321,8 @@ def elements_of(data: Input) -> NDArray:
 
 def of_input(data: Input) -> Factors:
     """Factorize a column, or the rows of a table. Nulls, NaN, NaT and masked elements are one key."""
+    if common := data if isinstance(data, KeyColumn) else read_keys(data.source, data.name):
+        return common.factors
     if has_columns(data):
         return _of_table([of_input(column) for column in data.columns()], data.name)
     if data.arrow is not None:
@@ -287,8 +330,7 @@ def of_input(data: Input) -> Factors:
     if data.ndim != 1:
         raise ValueError(f"{data.name}: has {data.ndim} axes; expected one key per row, or a list of such columns")
     if (categorical := data.categorical) is not None:
-        categories = of_input(categorical[1])
-        return _of_categories([arrow.with_nulls(categorical[0], categorical[0] < 0)], categories.keys[categories.codes])
+        return _of_categorical(*categorical)
     if hasattr(data.source, "factorize") and data.type_name.startswith(("period", "interval")):  # pandas would make an object of each row
         codes, distinct = data.source.factorize()
         return _of_categories([arrow.with_nulls(codes, codes < 0)], np.asarray(distinct, object))

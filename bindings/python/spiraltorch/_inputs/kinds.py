@@ -22,6 +22,11 @@ def exports_arrow(cls: type) -> bool:
     return hasattr(cls, "__arrow_c_stream__") or hasattr(cls, "__arrow_c_array__")
 
 
+def itself(x: object) -> object:
+    """The view of a container that is its own storage."""
+    return x
+
+
 def kind_of(cls: type) -> str:
     """Return the name of the module. The order matters, because containers have several protocols, and some of these lose information."""
     packages = packages_of(cls)

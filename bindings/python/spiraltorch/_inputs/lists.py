@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
@@ -149,13 +149,3 @@ class Stack(Input):
 
 def read(x: Sequence[Any], name: str) -> Input:
     return Stack(x, name) if len(x) > 0 and _is_array(x[0]) else _Scalars(x, name)
-
-
-def _view(x: Sequence[Any]) -> object:
-    types = set(map(type, x))
-    values = np.array(x) if types in ({float}, {int}) else None
-    return values if values is not None and values.dtype.kind == ("f" if types == {float} else "i") else None
-
-
-def view_of(_cls: type) -> Callable[[Any], object]:
-    return _view

@@ -25,7 +25,7 @@ class Array(Input):
         if type(source) is not np.ndarray:
             self.unit = unit_of(source)
             if type(array) is not np.ndarray and (np.ma.isMaskedArray(array) or hasattr(array, "unmasked")):
-                self._mask = np.broadcast_to(array.mask, self.stored.shape)
+                self._mask = mask if np.shape(mask := array.mask) == array.shape else np.broadcast_to(mask, array.shape)
         if self.stored.dtype.isnative:
             self._contents = self.stored, None
 
@@ -49,10 +49,5 @@ def read(x: object, name: str) -> Input:
     return Array(x, name, x)
 
 
-def numbers_or_none(array: object) -> object:
-    """Return what a view returns for a library's own array."""
-    return array if type(array) is np.ndarray and array.dtype.kind in "fiu" else None
-
-
 def view_of(cls: type) -> Callable[[Any], object] | None:
-    return None if hasattr(cls, "mask") else lambda x: numbers_or_none(np.asarray(x))
+    return None if hasattr(cls, "mask") else np.asarray

@@ -7,14 +7,11 @@ from typing import Any
 
 import numpy as np
 
-from .. import _engine
 from . import arrow, arrow_inputs, kinds
-from .base import Input, NDArray
-from .numpy_inputs import numbers_or_none
+from .base import Input, NDArray, fits
 from .tables import Table
 from .viewed import converted
 
-_MAX_COPIED = 1 << 14  # rows of a column with nulls that a view converts
 _CASTS = {"period": "{name}.dt.to_timestamp()", "interval": "{name}.array.mid"}
 
 
@@ -113,25 +110,29 @@ def read(x: Any, name: str) -> Input:
     return _Column(x, name)
 
 
-def _nullable_view(values: NDArray, nulls: NDArray) -> object:
-    if values.dtype.kind not in "fiu" or not np.count_nonzero(nulls):
-        return numbers_or_none(values)
-    if len(values) > _MAX_COPIED:
-        return None
-    floats = values.astype(values.dtype if values.dtype.kind == "f" else "f8")
-    floats[nulls] = np.nan
-    return None if values.dtype.kind != "f" and np.count_nonzero(np.abs(floats) >= 2.0**53) else floats
-
-
-def _view(x: Any) -> object:
-    """The public accessors take longer than the median of a short column. Without these private ones, `read` takes over."""
+def _column_storage(x: Any) -> object:
     storage = x._values
     if type(storage) is np.ndarray:
-        return storage if storage.dtype.kind in "fiu" else None
-    if type(storage).__name__ in ("FloatingArray", "IntegerArray") and hasattr(storage, "_data") and hasattr(storage, "_mask"):
-        return _nullable_view(storage._data, storage._mask)
-    return None if (column := _arrow_column(storage)) is None else _engine.arrow_numbers(column)
+        return storage
+    if type(storage).__name__ in ("FloatingArray", "IntegerArray"):
+        return getattr(storage, "_data", None), getattr(storage, "_mask", None)
+    if type(storage).__name__ in ("DatetimeArray", "TimedeltaArray"):
+        return getattr(storage, "_ndarray", None)
+    return _arrow_column(storage)
+
+
+def _frame_storage(x: Any) -> object:
+    blocks: Any = getattr(getattr(x, "_mgr", None), "blocks", ())
+    if len(blocks) == 1:
+        return x._values if type(blocks[0].values) is np.ndarray else None
+    if not blocks or not all(type(block.values) is np.ndarray and block.values.dtype.kind in "fiu" for block in blocks):
+        return None
+    matrix = x._values
+    integers = [block.values for block in blocks if block.values.dtype.kind != "f" and matrix.dtype.kind == "f"]
+    return matrix if all(fits(each, matrix.dtype) for each in integers) else None
 
 
 def view_of(cls: type) -> Callable[[Any], object] | None:
-    return _view if hasattr(cls, "_values") and not hasattr(cls, "columns") and kinds.packages_of(cls)[0] == "pandas" else None
+    """The public accessors take longer than the median of a short column. Without these private ones, `read` takes over."""
+    view = _frame_storage if hasattr(cls, "columns") else _column_storage
+    return view if hasattr(cls, "_values") and kinds.packages_of(cls)[0] == "pandas" else None

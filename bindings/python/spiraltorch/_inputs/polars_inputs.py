@@ -7,8 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from .. import _engine
-from . import arrow_inputs
+from . import arrow_inputs, kinds
 from .base import Input, NDArray
 from .tables import Table
 
@@ -44,4 +43,4 @@ def read(x: Any, name: str) -> Input:
 
 
 def view_of(cls: type) -> Callable[[Any], object] | None:
-    return None if hasattr(cls, "columns") else _engine.arrow_numbers
+    return (lambda x: x.clone()) if hasattr(cls, "columns") else kinds.itself  # the export of a frame merges its chunks in place

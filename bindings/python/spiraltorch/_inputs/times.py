@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import functools
 from fractions import Fraction
 from typing import Any
 
@@ -16,6 +17,7 @@ SECONDS = {"W": Fraction(604800), "D": Fraction(86400), "h": Fraction(3600), "m"
 _MAX_TIMEDELTA = datetime.timedelta(microseconds=2**63 - 1)  # NumPy's conversion of a longer one wraps around
 
 
+@functools.lru_cache(64)
 def seconds_per_tick(dtype: np.dtype[Any]) -> Fraction | None:
     """Return the length of one step of a time dtype, or None for months, years and the generic unit."""
     unit, steps = np.datetime_data(dtype)
@@ -71,10 +73,15 @@ class Ticks:
         return np.asarray(np.where(is_valid & ~has_wrapped, ticks, NAT).view(self.dtype))
 
 
+@functools.lru_cache(64)
+def duration_dtype(dtype: np.dtype[Any]) -> np.dtype[Any]:
+    return np.dtype(dtype.str.replace("M8", "m8"))
+
+
 def durations(floats: NDArray, dtype: np.dtype[Any]) -> NDArray:
     """Round numbers of ticks to durations in the unit of a time dtype. NaN and what is out of range become NaT."""
     ticks = np.where(np.abs(floats) < 2.0**63, np.rint(floats), NAT).astype("i8")
-    return np.asarray(ticks.view(dtype.str.replace("M8", "m8")))
+    return np.asarray(ticks.view(duration_dtype(dtype)))
 
 
 def scalar(value: Any, dtype: np.dtype[Any], name: str) -> np.datetime64 | np.timedelta64:

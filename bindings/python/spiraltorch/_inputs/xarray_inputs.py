@@ -9,7 +9,7 @@ import numpy as np
 
 from . import adapter
 from .base import Input
-from .numpy_inputs import Array, numbers_or_none, unit_of
+from .numpy_inputs import Array, unit_of
 from .viewed import converted
 
 
@@ -35,4 +35,4 @@ def read(x: Any, name: str) -> Input:
 
 
 def view_of(cls: type) -> Callable[[Any], object] | None:
-    return (lambda x: numbers_or_none(x.data)) if hasattr(cls, "data") else None
+    return (lambda x: data if type(data := x.data) is np.ndarray else None) if hasattr(cls, "data") else None

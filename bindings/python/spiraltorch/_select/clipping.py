@@ -8,10 +8,13 @@ import numpy as np
 
 from .. import _engine
 from .._inputs.adapter import read
-from .._inputs.base import Input, ResultKind
+from .._inputs.arrow import Chunk
+from .._inputs.arrow_values import joined
+from .._inputs.base import Input, NDArray, ResultKind
 from .._inputs.columns import Column
+from .._inputs.times import Ticks
 from . import groups
-from .group_operations import Groups, Reduction, Results, as_numbers
+from .group_operations import Groups, Reduction, Results
 from .rows import axes_of, reduced_shape, rows_of
 
 
@@ -38,24 +41,35 @@ class Rule(NamedTuple):
 
 def clip(a: Any, axes: tuple[int, ...], rule: Rule) -> Outcome:
     """Clip a NumPy array along ascending axes."""
-    rows = rows_of(a, axes)
-    by_columns = len(rows) > 1 and abs(rows.strides[0]) < abs(rows.strides[1])  # the mask is written as the input is read
-    bounds, mask = np.empty((2, *reduced_shape(a.shape, axes))), np.empty(rows.shape[::-1] if by_columns else rows.shape, bool)
-    iterations, non_finite = _engine.clip_rows(rows, rule, by_columns, bounds, mask)
-    others = tuple(each for each in range(a.ndim) if each not in axes)
-    order = axes + others if by_columns else others + axes
-    mask = mask.reshape([a.shape[each] for each in order]).transpose([order.index(each) for each in range(a.ndim)])
-    return Outcome(mask, bounds[0], bounds[1], iterations, non_finite)
+    if a.ndim <= 8:
+        return Outcome(*_engine.clip_axes(np.asarray(a), rule, axes or None))
+    found, batch = clip(rows_of(a, axes), (1,), rule), reduced_shape(a.shape, axes)
+    mask = np.moveaxis(found.mask.reshape(*batch, *(a.shape[each] for each in axes)), range(len(batch), a.ndim), axes)
+    return found._replace(mask=mask, lower=found.lower.reshape(batch), upper=found.upper.reshape(batch))
 
 
-def clip_input(x: Any, dim: Any, axis: Any, keepdim: bool, rule: Rule) -> tuple[Any, Any, Any]:
+def clip_input(x: Any, dim: Any, axis: Any, keepdim: bool, rule: Rule, by: object) -> tuple[Any, Any, Any]:
     """Clip any container, and return the mask and the two bounds as the caller gets them."""
+    if by is not None:
+        return _clip_by_keys(x, dim, axis, keepdim, rule, by)
     data = read(x, "x")
     axes = axes_of(dim, axis, data.ndim)
     found, shape = clip(data.numbers(), axes, rule), reduced_shape(data.shape, axes, keepdim)
-    mask = data.wrap(found.mask, "plain") if data.mask is None else found.mask  # it already marks the masked elements
+    mask = data.wrap(found.mask, "plain") if data.mask is None else np.asarray(found.mask)  # it already marks the masked elements
     kind: ResultKind = "value" if data.is_time else "plain"  # which stays float64 for bfloat16 too
     return mask, data.wrap(np.reshape(found.lower, shape), kind), data.wrap(np.reshape(found.upper, shape), kind)
+
+
+class _GroupTicks(Ticks):
+    """Times as ticks since the earliest of their group, so that no group's result depends on another."""
+
+    def __init__(self, column: Column, groups: Groups) -> None:
+        (ticks, nulls), self.dtype = joined(column.chunks), column.time_dtype
+        self._anchors = _engine.group_quantiles(tuple(column.chunks), groups.rows, groups.count, 0, "lower", "omit")[0]
+        self.floats = np.where(False if nulls is None else nulls, np.nan, (ticks - self._anchors[groups.rows]).view("u8"))
+
+    def _anchored(self, floats: NDArray) -> tuple[NDArray, NDArray]:
+        return self._anchors, np.rint(floats)
 
 
 class _GroupBounds(Reduction):
@@ -70,15 +84,16 @@ class _GroupBounds(Reduction):
 
     def run(self, column: Column, groups: Groups) -> Results:
         groups = groups.without(column.mask)
-        numbers, ticks = as_numbers(column, groups)
+        ticks = None if column.time_dtype is None else _GroupTicks(column, groups)
+        chunks = column.chunks if ticks is None else [Chunk(ticks.floats)]
         mask, self._unfilled = np.split(self._unfilled, [column.length])
-        bounds = _engine.group_clip(tuple(numbers.chunks), groups.rows, groups.count, self._rule, mask)[0]
+        bounds = _engine.group_clip(tuple(chunks), groups.rows, groups.count, self._rule, mask)[0]
         return self.masked(bounds if ticks is None else ticks.times(bounds), column, groups), None
 
 
-def clip_by_keys(x: Any, dim: Any, axis: Any, keepdim: bool, rule: Rule, by: object) -> tuple[Any, Any, Any]:
+def _clip_by_keys(x: Any, dim: Any, axis: Any, keepdim: bool, rule: Rule, by: object) -> tuple[Any, Any, Any]:
     """Like clip_input, with a Grouped for each bound."""
-    data, operation = read(x, "x"), _GroupBounds(rule)
+    data, operation = groups.read_column(x), _GroupBounds(rule)
     found = groups.reduce_floats(operation, data, dim, axis, keepdim, by)
     mask, lower, upper = (groups.wrap_floats(data, each, "plain") for each in (operation.mask, *found.values))
     return mask, found._replace(values=lower), found._replace(values=upper)

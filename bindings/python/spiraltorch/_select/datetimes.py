@@ -72,7 +72,12 @@ def merge(parts: Any, k: int, largest: bool = True, nan: Any = "greatest", **opt
 
 
 def between(below: Any, above: Any, way: Any) -> Any:
-    """Interpolate linearly by the fraction `way`. Like numpy.quantile, start from the nearer end and round toward it."""
-    low, high = below.view("u8"), above.view("u8")  # the span of two may be more than int64 holds
-    step = ((high - low) * sys.modules["numpy"].minimum(way, 1 - way)).astype("u8")
-    return sys.modules["numpy"].where(way < 0.5, low + step, high - step).view(below.dtype)
+    """Interpolate by the fraction `way`, which is the library's linear quantile of each pair."""
+    np = sys.modules["numpy"]
+    pairs, way = np.stack([below, above], -1), np.broadcast_to(way, below.shape)
+    order = np.argsort(way, None)
+    weights, starts = np.unique(way.ravel()[order], return_index=True)
+    found = np.empty(below.size, below.dtype)
+    for weight, some in zip(weights, np.split(order, starts[1:]), strict=False):
+        found[some] = _engine.quantile(pairs.reshape(-1, 2)[some], weight, 1, device="cpu")
+    return found.reshape(below.shape)

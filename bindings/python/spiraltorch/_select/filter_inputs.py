@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from .._inputs.adapter import read
+from .._inputs.adapter import read, read_values
 from .._inputs.base import Input, NDArray, with_nan
 from .filter_windows import Window, constant_of, window_of
 
@@ -25,6 +25,8 @@ def _constant(data: Input, cval: Any, dtype: np.dtype[Any]) -> NDArray:
         return np.array(np.nan, dtype)
     if data.is_time:
         raise ValueError("cval: must be NaT for times; or use another mode than 'constant'")
+    if type(cval) is int and cval == 0:  # the default, which every dtype holds
+        return np.zeros((), dtype)
     own = data.dtype if data.dtype.kind in "biu" else dtype
     exact = constant_of(data.scalar(cval, "cval"), own)
     if own.kind != "f" and exact.astype(dtype).item() != exact.item():
@@ -48,11 +50,11 @@ def _filter_masked(x: NDArray, mask: NDArray, q: float, window: Window, constant
 def filter_input(x: object, q: float, size: object, footprint: object, mode: object, cval: object, origin: object, axes: object,
                  nan: str) -> Any:
     """The implementation of spiraltorch.quantile_filter."""
-    if not isinstance(q, numbers.Real):
+    if not isinstance(q, (float, numbers.Real)):
         raise TypeError(f"q: must be one number between 0 and 1, got {q!r}")
     if not 0 <= q <= 1:
         raise ValueError(f"q: must be between 0 and 1, got {q!r}; divide a percentile by 100")
-    data = read(x)
+    data = read_values(x, "x", True)
     values = _numbers_of(data)
     window = window_of(values.ndim, size, None if footprint is None else read(footprint, "footprint").complete(), mode, origin, axes)
     constant = _constant(data, cval, values.dtype) if window.uses_constant else None

@@ -2,6 +2,7 @@
 """The window of a quantile filter, from the arguments that scipy.ndimage has for it."""
 from __future__ import annotations
 
+import functools
 import math
 import numbers
 import operator
@@ -21,10 +22,7 @@ class Window(NamedTuple):
     axes: tuple[tuple[int, int, int], ...]  # the size, the origin and ST_BORDER_* for every axis of the array
     footprint: bytes | None  # None if it has no holes
     elements: int
-
-    @property
-    def uses_constant(self) -> bool:
-        return any(mode == MODES["constant"] for _, _, mode in self.axes)
+    uses_constant: bool
 
     def apply(self, x: NDArray, q: float, constant: NDArray | None, nan: str) -> NDArray:
         """Filter an array of numbers in native byte order. `constant` is one element of its dtype."""
@@ -84,8 +82,7 @@ def _check_order(axes: list[int], sizes: list[int], origins: list[int], footprin
                          f"axes={tuple(sorted(axes))}, and those arguments in the same order")
 
 
-def window_of(ndim: int, size: object, footprint: object, mode: object, origin: object, axes: object) -> Window:
-    """Validate the arguments of quantile_filter for an array with ndim axes."""
+def _window_of(ndim: int, size: object, footprint: object, mode: object, origin: object, axes: object) -> Window:
     filtered = _axes_of(axes, ndim)
     flags = None if footprint is None else np.asarray(footprint, dtype=bool)
     sizes = _sizes_of(size, flags, len(filtered))
@@ -98,9 +95,21 @@ def window_of(ndim: int, size: object, footprint: object, mode: object, origin: 
         if not 0 <= length // 2 + shift < length:
             raise ValueError(f"origin: must be between {-(length // 2)} and {(length - 1) // 2} for a size of {length}, got {shift}")
         every[axis] = (length, shift, MODES[word])
+    uses_constant = any(border == MODES["constant"] for _, _, border in every)
     if flags is None or flags.all():
-        return Window(tuple(every), None, math.prod(sizes))
-    return Window(tuple(every), flags.tobytes(), int(np.count_nonzero(flags)))
+        return Window(tuple(every), None, math.prod(sizes), uses_constant)
+    return Window(tuple(every), flags.tobytes(), int(np.count_nonzero(flags)), uses_constant)
+
+
+_cached_window = functools.lru_cache(64)(_window_of)
+
+
+def window_of(ndim: int, size: Any, footprint: object, mode: object, origin: object, axes: object) -> Window:
+    """Validate the arguments of quantile_filter for an array with ndim axes. That takes longer than filtering a short signal."""
+    is_box = footprint is axes is None and type(mode) is str and type(origin) is int
+    if is_box and (type(size) is int or (type(size) in (list, tuple) and set(map(type, size)) == {int})):
+        return _cached_window(ndim, size if type(size) is int else tuple(size), None, mode, origin, None)
+    return _window_of(ndim, size, footprint, mode, origin, axes)
 
 
 def constant_of(cval: object, dtype: np.dtype[Any]) -> NDArray:

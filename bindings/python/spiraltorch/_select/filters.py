@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from .._core.exports import set_module
+from .._inputs.entry import implementation
 
 if TYPE_CHECKING:
     from .._engine import _NanUse
@@ -34,9 +35,7 @@ def quantile_filter(x: Any, q: float, size: int | Sequence[int] | None = None, *
     >>> spiraltorch.quantile_filter(numpy.array([7, 2, 5, 9, 1]), 0.25, 5, mode="nearest").tolist()
     [5, 5, 2, 1, 1]
     """
-    from .filter_inputs import filter_input  # it imports NumPy
-
-    return filter_input(x, q, size, footprint, mode, cval, origin, axes, nan)
+    return implementation("filter_input")(x, q, size, footprint, mode, cval, origin, axes, nan)
 
 
 def median_filter(x: Any, size: int | Sequence[int] | None = None, *, footprint: Any = None, mode: str | Sequence[str] = "reflect",
@@ -54,7 +53,7 @@ def median_filter(x: Any, size: int | Sequence[int] | None = None, *, footprint:
     >>> spiraltorch.median_filter(image, 3, nan="omit").tolist()
     [[2.0, 3.0, 3.0], [4.0, 6.0, 6.0], [7.0, 7.0, 9.0]]
     """
-    return quantile_filter(x, 0.5, size, footprint=footprint, mode=mode, cval=cval, origin=origin, axes=axes, nan=nan)
+    return implementation("filter_input")(x, 0.5, size, footprint, mode, cval, origin, axes, nan)
 
 
 set_module("spiraltorch", median_filter, quantile_filter)

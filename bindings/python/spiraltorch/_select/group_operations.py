@@ -8,10 +8,8 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._inputs.arrow import Chunk
 from .._inputs.base import Input, NDArray
 from .._inputs.columns import Column
-from .._inputs.times import Ticks
 
 Results = tuple[Any, Any]  # values, and indices or None
 
@@ -80,52 +78,21 @@ class Reduction:
         return values
 
 
-class _GroupTicks(Ticks):
-    """Times as ticks since the earliest of their group, so that no group's result depends on another."""
-
-    def __init__(self, column: Column, groups: Groups) -> None:
-        times, self.dtype = column.to_numpy("x"), column.time_dtype
-        self._anchors = _engine.group_quantiles(tuple(column.chunks), groups.rows, groups.count, 0, "lower", "omit")[0]
-        self.floats = np.where(np.isnat(times), np.nan, (times.view("i8") - self._anchors[groups.rows]).view("u8"))
-
-    def _anchored(self, floats: NDArray) -> tuple[NDArray, NDArray]:
-        return self._anchors, np.rint(floats)
-
-
-def as_numbers(column: Column, groups: Groups) -> tuple[Column, Ticks | None]:
-    """Return a column of times as floats, and what converts results back. Numbers are returned as they are."""
-    if column.time_dtype is None:
-        return column, None
-    ticks = _GroupTicks(column, groups)
-    return Column([Chunk(ticks.floats)]), ticks
-
-
 class Quantiles(Reduction):
     """Computes quantiles of each group. A scalar q has no axis."""
 
     def __init__(self, q: Any, method: Any, nan: Any) -> None:
         self._q, self._method, self.nan = q, method, nan
 
-    def _interpolate_times(self, column: Column, groups: Groups, shape: tuple[int, ...]) -> NDArray:
-        """Floats would round times. So the groups of each length become the rows of a matrix, for the exact quantiles without groups."""
-        times, lengths = column.to_numpy("x"), groups.lengths
-        rows = np.argsort(groups.rows)[column.length - lengths.sum():]  # without code -1
-        starts, values = np.cumsum(lengths) - lengths, np.full(shape, "NaT", times.dtype)
-        for length in np.unique(lengths[lengths > 0]):
-            some = np.flatnonzero(lengths == length)
-            matrix = times[rows[starts[some, None] + np.arange(length)]]
-            values[..., some] = _engine.quantile(matrix, self._q, 1, method=self._method, nan=self.nan, device="cpu")
-        return values
-
     def _select(self, column: Column, groups: Groups) -> Results:
         return _engine.group_quantiles(tuple(column.chunks), groups.rows, groups.count, self._q, self._method, self.nan,
-                                       None if column.has_integer_nulls else groups.sorted_codes)
+                                       None if column.has_integer_nulls else groups.sorted_codes, None, column.time_dtype is not None)
 
     def run(self, column: Column, groups: Groups) -> Results:
         groups = groups.without(column.mask)
         values, indices = self._select(column, groups)
         if column.time_dtype is not None and indices is None:
-            values = self._interpolate_times(column, groups, values.shape)
+            values = values.view(column.time_dtype)
         if indices is not None and (column.has_integer_nulls or column.time_dtype is not None):
             values = column.restore(values, indices < 0)
         return self.masked(values, column, groups), indices

@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._inputs import arrow, arrow_values, factors
-from .._inputs.adapter import read
+from .._inputs import arrow, arrow_values
+from .._inputs.adapter import Numbers, read, read_values
 from .._inputs.base import Input, ResultKind
 from .._inputs.columns import Column
 from .._inputs.plain import Plain
@@ -21,7 +21,7 @@ from .weighted import WeightedQuantiles
 
 
 def _column_of(data: Input) -> Column:
-    if not isinstance(data, Plain):  # which the engine checks in place
+    if not isinstance(data, (Plain, Numbers)):  # which the engine checks in place
         data.check_rankable()
     return data.column()
 
@@ -74,17 +74,6 @@ def _by_keys(operation: Operation, data: Input, dim: Any, by: object) -> Any:
         operation.prepare(data, axis)
     results = group_columns.run(operation, data, axis, groups) if column is None else operation.run(column, groups)
     return _engine.Grouped(distinct, *results)
-
-
-def _are_plain_vectors(x: Any, by: Any) -> bool:
-    """Return whether the values and keys are arrays that need no adapter, which takes longer than ranking hundreds of rows."""
-    return (type(x) is type(by) is np.ndarray and x.ndim == 1 and x.shape == by.shape and x.dtype.char in "bBhHiIlLqQefd"
-            and by.dtype.kind in "iubSU" and by.itemsize > 0 and x.dtype.isnative and by.dtype.isnative)
-
-
-def _by_plain_keys(operation: Operation, x: Any, by: Any) -> Any:
-    distinct, _, codes = factors.of_fixed([arrow.Chunk(by)])
-    return _engine.Grouped(distinct, *operation.run(Column([arrow.Chunk(x)]), Groups(codes, len(distinct))))
 
 
 # ---- Offsets and lists ----
@@ -163,8 +152,14 @@ def _check_options(what: str, dim: Any, dims: tuple[Any, ...], options: dict[str
         raise ValueError(f"{name}: cannot be combined with {what}, which selects within each group on the CPU; leave it at its default")
 
 
+def read_column(x: object) -> Input:
+    """The columns of a table keep their dtypes, and a long column its chunks and nulls, which the library reads in place."""
+    data = read(x) if hasattr(type(x), "columns") else read_values(x, "x", True, 1 << 14)
+    return read(x) if type(data) is Numbers and data.ndim > 1 else data
+
+
 def _read_values(x: object) -> Input:
-    data = read(x)
+    data = x if isinstance(x, Input) else read_column(x)
     is_column = data.is_table and data.shape[1] == 1 and data.labels[0] is None  # of Arrow or polars, as a query's result would be
     return data.columns()[0] if is_column else data
 
@@ -180,8 +175,6 @@ def _run(operation: Operation, x: Any, dim: Any, offsets: Any, by: Any, options:
     dim = None if dim is ... else dim
     if offsets is None:
         _check_options("by", None, (None,), options)
-        if dim is None and _are_plain_vectors(x, by):
-            return _by_plain_keys(operation, x, by)
         return _by_keys(operation, _read_values(x), dim, by)
     _check_options("offsets", dim, (None, -1, 0), options)
     return _by_offsets(operation, _column_of(_read_values(x)), offsets)
@@ -225,12 +218,13 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, nan: Any = 
     dim = _alias(dim, None, axis, ("dim", "axis"))
     options["keepdim"] = _alias(keepdim, False, keepdims, ("keepdim", "keepdims"))
     if by is not None and options.get("weights") is not None:
-        return _run(WeightedQuantiles(q, method, nan, options.pop("weights")), read(x), dim, offsets, by, options)
+        return _run(WeightedQuantiles(q, method, nan, options.pop("weights")), x, dim, offsets, by, options)
     return _run(Quantiles(q, "linear" if method is None else method, nan), x, dim, offsets, by, options)
 
 
 def _needs_conversion(data: Input) -> bool:
-    return isinstance(data, Plain) or (getattr(getattr(data.source, "dtype", None), "name", "") == "bfloat16" and data.mask is None)
+    dtype = None if type(data) is Numbers else getattr(data.source, "dtype", None)
+    return isinstance(data, Plain) or (getattr(dtype, "name", "") == "bfloat16" and data.mask is None)
 
 
 def reduce_floats(operation: Reduction, data: Input, dim: Any, axis: Any, keepdim: Any, by: object, device: Any = None) -> Any:

@@ -25,12 +25,12 @@ def _is_column(item: object) -> bool:
 
 
 def _read(column: object, name: str) -> _Source:
-    if type(column) is np.ndarray:
-        return read(column, name)
     if isinstance(column, (str, bytes)):
         raise TypeError(f"{name}: expected a column of keys, got the string {column!r}; pass table[{column!r}]")
     if isinstance(column, (list, tuple)):
         return column
+    if common := factors.read_keys(column, name):
+        return common
     if isinstance(column, (int, float, Sequence)) and not kinds.exports_arrow(type(column)):  # such as a range or a deque
         return read(np.asanyarray(column), name)
     return read(column.detach() if hasattr(column, "detach") else column, name)

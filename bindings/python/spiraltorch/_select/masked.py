@@ -2,7 +2,8 @@
 """Selection on masked arrays. Masked elements are omitted, and a result that has no element to come from is masked.
 
 In general, the unmasked elements are moved to the front of each row, which then has a length of its own. Where floats can hold the
-elements exactly, quantiles take a shortcut: masked elements become NaN, which is omitted.
+elements exactly, statistics take a shortcut: masked elements become NaN or NaT, which is omitted.
+In a top-k, they become the worst value.
 """
 from __future__ import annotations
 
@@ -13,8 +14,10 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._inputs.base import with_nan
-from .rows import axes_of, by_length, lengths_of, reduced_shape, rows_of
+from .._inputs.base import with_mask, with_nan
+from .._inputs.columns import has_nan
+from .robust import interpolates
+from .rows import axes_of, by_length, lengths_of, pooled, reduced_shape, rows_of
 
 
 def _compact(rows: Any, mask: Any, lengths: Any) -> Any:
@@ -40,23 +43,30 @@ def with_lengths(mask: Any, lengths: Any) -> Any:
     return mask | (np.arange(mask.shape[1]) >= lengths[:, None])
 
 
-def fits_floats(dtype: Any) -> bool:
-    """Whether NaN can stand for masked elements without rounding the others."""
-    return bool(dtype.kind == "f" or (dtype.kind in "iu" and dtype.itemsize <= 4))
+def empty_slices(found: Any, mask: Any, axes: tuple[int, ...], keepdim: Any) -> Any:
+    """Return which results, computed with NaN for masked elements, come from a slice that is all masked."""
+    is_nan = found != found
+    return is_nan & mask.all(axes, keepdims=keepdim) if np.count_nonzero(is_nan) else is_nan
 
 
-def _as_result(found: Any, dtype: Any, method: Any) -> Any:
-    """Convert quantiles of with_nan(data) to the dtype that quantiles of the data have."""
-    result = _engine.quantile(np.zeros(1, dtype), 0.5, method=method).dtype
-    return found if found.dtype == result else np.nan_to_num(found, copy=False).astype(result)
+def propagate_nan(found: Any, values: Any, mask: Any, axes: tuple[int, ...], keepdim: Any) -> bool:
+    """Set the results of slices with an unmasked NaN or NaT to that, and return whether there are any."""
+    is_nan = has_nan(values) and (np.isnan(values) & ~mask).any(axes, keepdims=keepdim)
+    np.copyto(found, np.array("NaT" if found.dtype.kind in "Mm" else np.nan, found.dtype), where=is_nan)
+    return bool(np.count_nonzero(is_nan))
 
 
-def quantiles_by_nan(rows: Any, mask: Any, q: list[float], method: Any, nan: str, device: Any) -> Any:
-    """Return the quantiles of rows whose dtype fits floats, with the shape (quantiles, rows)."""
-    found = _engine.quantile(with_nan(rows, mask), q, 1, method=method, nan="omit", device=device)
-    if nan == "propagate" and rows.dtype.kind == "f":
-        found[:, (np.isnan(rows) & ~mask).any(axis=1)] = np.nan
-    return _as_result(found, rows.dtype, method)
+def quantiles_by_nan(values: Any, mask: Any, axes: tuple[int, ...], q: Any, keepdim: Any, method: Any, nan: str, device: Any) -> Any:
+    """Return the masked quantiles of floats, times, or integers that floats hold."""
+    array, dim = pooled(with_nan(values, mask), axes)
+    found = np.asarray(_engine.quantile(array, q, dim, method=method, nan="omit", device=device))
+    found = found.reshape(q.shape + reduced_shape(values.shape, axes, keepdim))
+    is_empty = empty_slices(found, mask, axes, keepdim)
+    if nan != "omit" and propagate_nan(found, values, mask, axes, keepdim) and nan == "error":
+        reject_nan(rows_of(values, axes), rows_of(mask, axes))
+    if values.dtype.kind in "iu" and not interpolates(method):
+        found = np.asarray(np.nan_to_num(found), values.dtype)
+    return with_mask(found, is_empty)
 
 
 def reduce_unmasked(reduce: Callable[[Any, Any], Any], rows: Any, mask: Any, weights: Any = None) -> Any:
@@ -65,15 +75,29 @@ def reduce_unmasked(reduce: Callable[[Any, Any], Any], rows: Any, mask: Any, wei
     return by_length(reduce, _compact(rows, mask, lengths), lengths, None if weights is None else _compact(weights, mask, lengths))
 
 
-def mask_empty_rows(found: Any, mask: Any) -> Any:
-    """Mask the (results, rows) of fully masked rows."""
-    return np.ma.MaskedArray(found, np.repeat(mask.all(axis=1)[None], len(found), axis=0))
-
-
 def _select_rows(rows: Any, kind: str, descending: bool, options: dict[str, Any]) -> Any:
     if kind == "window":
         return _engine.rank_window(rows, descending=descending, **options)
     return _engine.midk(rows, **options) if kind == "midk" else _engine.topk(rows, largest=descending, **options)
+
+
+def _select_unmasked(rows: Any, mask: Any, kind: str, descending: bool, options: dict[str, Any]) -> Any:
+    counts = _counts(mask)
+    values, indices = _select_rows(_compact(rows, mask, counts), kind, descending, {**options, "lengths": counts})
+    unmasked = (indices + (np.cumsum(counts) - counts)[:, None])[indices >= 0]  # numbered across all rows
+    indices[indices >= 0] = np.flatnonzero(~mask)[unmasked] % max(mask.shape[1], 1)
+    return values, indices
+
+
+def _select_best(rows: Any, mask: Any, kind: str, descending: bool, options: dict[str, Any]) -> Any:
+    """A row's top-k is right whatever its masked elements hold, unless it has one of them."""
+    limits = (-np.inf, np.inf) if rows.dtype.kind == "f" else (np.iinfo(rows.dtype).min, np.iinfo(rows.dtype).max)
+    worst = np.array(limits[0 if descending else 1], rows.dtype).view(f"u{rows.itemsize}").item()
+    values, indices = _select_rows(_engine.filled(rows, mask, worst), kind, descending, options)
+    wrong = np.flatnonzero(mask[np.arange(len(mask))[:, None], indices].any(axis=1))
+    if len(wrong) > 0:
+        values[wrong], indices[wrong] = _select_unmasked(rows[wrong], mask[wrong], kind, descending, options)
+    return values, indices
 
 
 def select(data: Any, mask: Any, kind: str, descending: bool, required_ndim: int, *, dim: Any = -1, lengths: Any = None, out: Any = None,
@@ -89,13 +113,8 @@ def select(data: Any, mask: Any, kind: str, descending: bool, required_ndim: int
         mask = with_lengths(mask, lengths_of(lengths, (data.size,) if dim is None else data.shape, (0,) if dim is None else axes))
     if options.get("nan") == "error":
         reject_nan(rows, mask)
-    counts = _counts(mask)
-    values, indices = _select_rows(_compact(rows, mask, counts), kind, descending, {**options, "lengths": counts})
-    is_missing = indices < 0
-    unmasked = (indices + (np.cumsum(counts) - counts)[:, None])[~is_missing]  # numbered across all rows
-    indices[~is_missing] = np.flatnonzero(~mask)[unmasked] % max(mask.shape[1], 1)
-
-    def restore(array: Any) -> Any:
-        return np.moveaxis(array.reshape(*reduced_shape(data.shape, axes), indices.shape[1]), -1, 0 if dim is None else axes[0])
-
-    return _engine.TopK(np.ma.MaskedArray(restore(values), restore(is_missing)), restore(indices))
+    select_rows = _select_best if kind in ("topk", "bottomk") and rows.dtype.kind in "fiu" else _select_unmasked
+    batch = reduced_shape(data.shape, axes)
+    values, indices = (np.rollaxis(each.reshape(*batch, each.shape[1]), -1, 0 if dim is None else axes[0])
+                       for each in select_rows(rows, mask, kind, descending, options))
+    return _engine.TopK(np.ma.MaskedArray(values, indices < 0), indices)

@@ -1,38 +1,19 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The cases of spiraltorch.quantile that need NumPy: containers, several axes, weights and lengths."""
+"""The cases of spiraltorch.quantile that need NumPy: masks, rare containers, labeled weights and lengths."""
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
 import numpy as np
 
 from .. import _engine
-from .._inputs.adapter import read
+from .._inputs.adapter import Numbers, read, read_values
 from .._inputs.base import Input
 from .._inputs.lists import Stack
 from . import datetimes, frames, groups, masked, weighted
 from .rows import axes_of, by_length, is_simple, lengths_of, read_lengths, reduced_shape, rows_of
-from .two_pass_quantile import places_of
 
 _MAX_COPIED = 1 << 23  # rows; a longer column takes several passes over its chunks, which is slower but needs no copy
-
-
-def _of_times(rows: Any, q: Any, method: str, nan: Any, device: Any) -> Any:
-    """Return datetime quantiles of shape (quantiles, rows). NaT sorts last, and rows with equal non-NaT counts share one call."""
-    numbers, length = np.count_nonzero(rows == rows, axis=1), rows.shape[1]
-    below, above, way = places_of(q, method, numbers)
-    keys, found = rows.view("i8") - 1, np.empty((2, *below.shape), "i8")
-    for count in np.unique(numbers):
-        some = np.flatnonzero(numbers == count)
-        ranks = np.concatenate([below[:, some[0]], above[:, some[0]]])
-        those = keys if len(some) == len(keys) else keys[some]
-        at = _engine.quantile(those, (ranks + 0.5) / length, 1, method="inverted_cdf", device=device)
-        found[:, :, some] = at.reshape(2, len(q), len(some))
-    earlier, later = (found + 1).view(rows.dtype)
-    made = datetimes.between(earlier, later, way)
-    made[:, numbers < (1 if nan == "omit" else length)] = "NaT"
-    return made
 
 
 def _weights_of(given: Any, shape: tuple[int, ...], named: Any, axes: tuple[int, ...]) -> Any:
@@ -44,30 +25,35 @@ def _weights_of(given: Any, shape: tuple[int, ...], named: Any, axes: tuple[int,
     return (rows_of(given, axes) if given.shape == shape else given.transpose(np.argsort(order)).reshape(1, -1)).astype("f8", copy=False)
 
 
-def _reducer(q: list[float], method: Any, is_weighted: bool, nan: Any, device: Any) -> Callable[[Any, Any], Any]:
-    """Return a function of 2-D rows and their weights, whose result has the shape (quantiles, rows)."""
-    if is_weighted:
-        weighted.check_method(method, q)
+def _takes_nan(data: Input) -> bool:
+    """Return whether NaN or NaT can stand for masked elements without rounding the others."""
+    return data.dtype.kind in "fMm" or (data.dtype.kind in "iu" and data.dtype.itemsize <= 4)
 
-    def reduce(rows: Any, weights: Any) -> Any:
-        if is_weighted:
-            return weighted.quantiles(rows, q, weights, nan, device)
-        if datetimes.is_time(rows):
-            return _of_times(rows, q, method or "linear", nan, device)
-        return _engine.quantile(rows, q, 1, method=method or "linear", nan=nan, device=device)
 
-    return reduce
+def _has_plain_floats(x: Any) -> bool:
+    """Return whether x is a CPU tensor of float32 or float64 without a gradient."""
+    return hasattr(x, "permute") and x.device.type == "cpu" and not x.requires_grad and x.is_floating_point() and x.element_size() >= 4
 
 
 def _of_array(x: Any, q: list[float], dim: Any, axis: Any, method: Any, nan: Any, device: Any, weights: Any, lengths: Any) -> Any:
-    """Return quantiles with the shape (quantiles, rows)."""
+    """Return the quantiles along a first axis. Reshape the others."""
     data = read(x)
     x, mask = data.array(), data.mask
     if not isinstance(x, np.ndarray) and not hasattr(x, "permute"):
         x = data.values
     shape = tuple(x.shape)
     axes = axes_of(dim, axis, len(shape))
-    rows, reduce = rows_of(x, axes), _reducer(q, method, weights is not None, nan, device)
+    if mask is not None and weights is lengths is None and _takes_nan(data):
+        return masked.quantiles_by_nan(x, mask, axes, np.array(q), False, method, nan, device)
+    if mask is weights is lengths is None and len(shape) < 8 and _has_plain_floats(x):  # as an array, it is read in memory order
+        return read(x).wrap(_engine.quantile(read(x).values, q, axes, method=method, nan=nan, device=device))
+
+    def reduce(some: Any, own_weights: Any) -> Any:
+        if own_weights is None:
+            return _engine.quantile(some, q, 1, method=method, nan=nan, device=device)
+        return weighted.quantiles(some, q, own_weights, nan, device)
+
+    rows = rows_of(x, axes)
     if rows.shape[1] == 0 and rows.shape[0] > 0:
         raise ValueError("x: has no elements to rank")
     weights = None if weights is None else _weights_of(weights, shape, dim if axis is ... else axis, axes)
@@ -78,9 +64,7 @@ def _of_array(x: Any, q: list[float], dim: Any, axis: Any, method: Any, nan: Any
         mask = rows_of(mask, axes) if lengths is None else masked.with_lengths(rows_of(mask, axes), lengths)
         if nan == "error":
             masked.reject_nan(rows, mask)
-        if weights is None and masked.fits_floats(rows.dtype):
-            return masked.mask_empty_rows(masked.quantiles_by_nan(rows, mask, q, method or "linear", nan, device), mask)
-        return masked.mask_empty_rows(masked.reduce_unmasked(reduce, rows, mask, weights), mask)
+        return np.ma.MaskedArray(masked.reduce_unmasked(reduce, rows, mask, weights), np.repeat(mask.all(axis=1)[None], len(q), axis=0))
     if nan == "error" and rows.shape[1] > 0:
         _engine.topk(rows, 1, 1, nan=nan, lengths=lengths)
     if lengths is None:
@@ -105,19 +89,26 @@ def _of_column(data: Input, q: Any, method: Any, nan: Any) -> Any:
 def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: Any = False, nan: Any = "propagate", device: Any = "auto",
              axis: Any = ..., keepdims: Any = ..., weights: Any = None, lengths: Any = None, offsets: None = None, by: None = None) -> Any:
     """The fallback of spiraltorch.quantile, which has already validated all arguments except x, the axes, weights and lengths."""
-    data, named, keepdim = read(x), dim if axis is ... else axis, keepdim if keepdims is ... else keepdims
+    named, keepdim = dim if axis is ... else axis, bool(keepdim if keepdims is ... else keepdims)
+    data, method = (read(x), method or "linear") if weights is None else (read_values(x), method or "inverted_cdf")
     options = {"keepdim": keepdim, "device": device, "weights": weights, "lengths": lengths}
     if data.is_list:
-        return groups.quantile(data, q, named, method=method or "linear", nan=nan, **options)
+        return groups.quantile(data, q, named, method=method, nan=nan, **options)
     is_stack = isinstance(data, Stack)
     if weights is lengths is None and not (is_stack or isinstance(named, (tuple, list)) or data.mask is not None or data.is_time):
-        found = _of_column(data, q, method or "linear", nan) if data.ndim == 1 and is_simple(named, options) else None
-        return found if found is not None else _engine.quantile(data.array(), q, dim, method=method or "linear", keepdim=keepdim, nan=nan,
+        found = _of_column(data, q, method, nan) if data.ndim == 1 and is_simple(named, options) else None
+        return found if found is not None else _engine.quantile(data.array(), q, dim, method=method, keepdim=keepdim, nan=nan,
                                                                 device=device, axis=axis)
     points = np.asarray(q, "f8")
     wanted = points.reshape(-1).tolist()
     axes = axes_of(dim, axis, data.ndim)
-    weights = None if weights is None else weighted.read_weights(data, weights, named, axes)
+    if weights is not None:
+        given, weights = weights, weighted.read_weights(data, weights, named, axes)
+        if type(data) is Numbers and type(given) is not np.ndarray and lengths is None:  # only their labels were in the extension's way
+            return _engine.quantile(data.values, q, named, method=method, keepdim=keepdim, nan=nan, device=device, weights=weights)
+        weighted.check_method(method, wanted)
+    elif lengths is None and not is_stack and data.mask is not None and _takes_nan(data):
+        return masked.quantiles_by_nan(data.array(), data.mask, axes, points, keepdim, method, nan, device)
     lengths = None if lengths is None else read_lengths(data, lengths, axes)
     # Other arguments are shaped like the whole stack, and the error for NaN names a row of it.
     if isinstance(data, Stack) and axes == (0,) and lengths is None and np.ndim(weights) <= 1 and nan != "error":

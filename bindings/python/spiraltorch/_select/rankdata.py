@@ -2,20 +2,17 @@
 """`rankdata` of any container. Plain arrays without keys need no NumPy, so the modules that do are imported on demand."""
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from typing import TYPE_CHECKING, Any, Literal
 
 from .. import _engine
 from .._core.exports import set_module
+from .._inputs.entry import implementation
+from .robust import named_dim
 
 if TYPE_CHECKING:
     from .._inputs.base import Input, NDArray
 
-
-class _Rule(NamedTuple):
-    method: str
-    descending: bool
-    pct: bool
-    nan: str
+_Rule = tuple[str, bool, bool, str]  # method, descending, pct, nan
 
 
 def _rank_array(x: Any, dim: Any, name: str, rule: _Rule, codes: NDArray | None = None) -> Any:
@@ -25,21 +22,21 @@ def _rank_array(x: Any, dim: Any, name: str, rule: _Rule, codes: NDArray | None 
 
 def _comparable(data: Input) -> NDArray:
     """Return numbers in the exact order of the elements, with NaN for nulls and NaT."""
-    import numpy as np
-
-    from .._inputs.base import fits, with_nan
-
     if data.is_list:
         data.numbers()  # raises the TypeError for columns of lists
     data.check_rankable()
     values, nulls = data.values, data.nulls
     if data.is_time:
-        is_nat, values = np.isnat(values), values.view("i8")
+        is_nat, values = values != values, values.view("i8")
         nulls = is_nat if nulls is None else nulls | is_nat
     if nulls is None or not nulls.any():
         return values
+    import numpy as np
+
+    from .._inputs.base import fits, with_nan
+
     if values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), nulls):
-        values = np.asarray(_rank_array(values, None, "dim", _Rule("dense", False, False, "propagate")))
+        values = np.asarray(_rank_array(values, None, "dim", ("dense", False, False, "propagate")))
     return with_nan(values, nulls)
 
 
@@ -58,25 +55,14 @@ def _rank_unmasked(values: NDArray, mask: NDArray, axis: int | None, rule: _Rule
     return np.asarray(_rank_array(values, None, "dim", rule, np.where(mask, np.int32(-1), groups.astype("i4")).ravel()))
 
 
-def _axis_of(data: Input, given: Any, name: str) -> int | None:
-    from .rows import axes_of
-
+def _rank_container(x: Any, given: Any, name: str, rule: _Rule, by: Any) -> Any:
+    data, codes = implementation("read_values")(x), None
     if isinstance(given, (tuple, list)):
         raise TypeError(f"{name}: expected an integer or None, got {given!r}; reshape x to rank along several axes")
-    if given is None:
-        return None
-    return (axes_of(given, ..., data.ndim) if name == "dim" else axes_of(None, given, data.ndim))[0]
-
-
-def _rank_container(x: Any, given: Any, name: str, rule: _Rule, by: Any) -> Any:
-    from .._inputs.adapter import read
-    from .groups import codes_along
-
-    data, codes = read(x, "x"), None
-    axis = _axis_of(data, given, name)
+    axis = None if given is None else implementation("axes_named")(given, name, data.ndim)[0]
     if by is not None:
-        axis, codes = codes_along(data, axis, by)
-    elif axis is None and data.is_table and data.ndim == 2 and data.shape[1] > 1:
+        axis, codes = implementation("codes_along")(data, axis, by)
+    elif axis is None and data.ndim == 2 and data.is_table and data.shape[1] > 1:
         raise ValueError("dim: is required for a data frame; give dim=0 to rank each column, as pandas and polars do, or dim=1 to rank "
                          "each row")
     values = _comparable(data)
@@ -111,10 +97,8 @@ def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min"
     >>> spiraltorch.rankdata([20, 10, 20, 30], method="min", ascending=False, by=["a", "a", "b", "b"]).tolist()
     [1.0, 2.0, 2.0, 1.0]
     """
-    if dim is not None and axis is not ...:
-        raise TypeError("axis: is another name for dim; give one of them")
-    name, given = ("dim", dim) if axis is ... else ("axis", axis)
-    rule = _Rule(method, not ascending, pct, nan)
+    given, name = named_dim(dim, axis)
+    rule = method, not ascending, pct, nan
     if by is None and _engine.is_plain(x):
         return _rank_array(x, given, name, rule)
     return _rank_container(x, given, name, rule, by)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from .. import _engine
 from .._core.exports import set_module
+from .._inputs.entry import implementation
 
 if TYPE_CHECKING:
     from .._engine import _Method, _NanUse
@@ -33,11 +34,18 @@ def _keeps(keepdim: bool, keepdims: Any) -> bool:
     return bool(keepdim if keepdims is ... else keepdims)
 
 
+def named_dim(dim: Any, axis: Any) -> tuple[Any, str]:
+    """Return either dim (PyTorch's name) or axis (NumPy's), and its name."""
+    if dim is not None and axis is not ...:
+        raise TypeError("axis: is another name for dim; give one of them")
+    return (dim, "dim") if axis is ... else (axis, "axis")
+
+
 def divisor_of(scale: float | str, normal: float) -> float:
     """Validate the argument `scale`, and return it as a number."""
     if isinstance(scale, str) and scale == "normal":
         return normal
-    if not isinstance(scale, (str, numbers.Real)):
+    if not isinstance(scale, (float, str, numbers.Real)):
         raise TypeError(f"scale: expected a number or 'normal', got {type(scale).__name__}")
     if isinstance(scale, str) or not 0 < scale < math.inf:
         raise ValueError(f"scale: expected a positive number or 'normal', got {scale!r}")
@@ -47,6 +55,14 @@ def divisor_of(scale: float | str, normal: float) -> float:
 def interpolates(method: _Method) -> bool:
     """Return whether a quantile method can give a value between two elements."""
     return not isinstance(_engine.quantile(array.array("b", [0]), 0.5, method=method), int)
+
+
+def _spread(statistic: tuple[Any, ...], x: Any, dim: Any, axis: Any, keepdim: bool, by: Any) -> Any:
+    """statistic has the fields of spreads.Statistic."""
+    if statistic[1] not in ("propagate", "omit", "error"):
+        raise ValueError(f"nan: expected 'propagate', 'omit' or 'error', got {statistic[1]!r}")
+    found = _engine.robust_statistic(x, statistic, *named_dim(dim, axis), keepdim) if by is None else None
+    return implementation("spread_of")(statistic, x, dim, axis, keepdim, by) if found is None else found
 
 
 def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, scale: float | Literal["normal"] = 1.0,
@@ -64,9 +80,8 @@ def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     >>> spiraltorch.mad(numpy.array([[1, 2, 4, 7, 1000], [5, 5, 5, 6, 9]]), dim=1).tolist()
     [3.0, 0.0]
     """
-    from .spreads import Statistic, spread_of
-
-    return spread_of(Statistic("mad", nan), x, dim, axis, _keeps(keepdim, keepdims), divisor_of(scale, NORMAL_MAD), by)
+    statistic = "mad", nan, "linear", (0.5, 0.5), False, 0.0, divisor_of(scale, NORMAL_MAD)
+    return _spread(statistic, x, dim, axis, _keeps(keepdim, keepdims), by)
 
 
 def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, q: Sequence[float] = (0.25, 0.75),
@@ -85,17 +100,16 @@ def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     >>> float(spiraltorch.iqr(numpy.array([1, 2, 4, 7, 1000])))
     5.0
     """
-    from .spreads import Statistic, spread_of
-
     try:
-        low, high = sorted(map(float, q))
+        low, high = map(float, q)
     except (TypeError, ValueError):
         raise ValueError(f"q: expected two quantiles, such as (0.25, 0.75), got {q!r}") from None
-    return spread_of(Statistic("iqr", nan, method, (low, high)), x, dim, axis, _keeps(keepdim, keepdims), divisor_of(scale, NORMAL_IQR), by)
+    statistic = "iqr", nan, method, (low, high) if low < high else (high, low), False, 0.0, divisor_of(scale, NORMAL_IQR)
+    return _spread(statistic, x, dim, axis, _keeps(keepdim, keepdims), by)
 
 
 def _sigma(value: float, name: str) -> float:
-    if not isinstance(value, numbers.Real):
+    if not isinstance(value, (float, int, numbers.Real)):
         raise TypeError(f"{name}: expected a number, got {type(value).__name__}")
     if not value > 0:
         raise ValueError(f"{name}: must be positive, got {value}")
@@ -140,14 +154,13 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
     >>> spiraltorch.sigma_clip(numpy.array([10, 11, 9, 10, 12, 500]), stdfunc="mad_std").mask.tolist()
     [False, False, False, False, False, True]
     """
-    from .clipping import Rule, clip_by_keys, clip_input
-
     sigma = _sigma(sigma, "sigma")
-    rule = Rule(sigma if sigma_lower is None else _sigma(sigma_lower, "sigma_lower"),
-                sigma if sigma_upper is None else _sigma(sigma_upper, "sigma_upper"), _iterations(maxiters),
-                _is_second(cenfunc, "cenfunc", ("median", "mean")), _is_second(stdfunc, "stdfunc", ("std", "mad_std")))
+    rule = (sigma if sigma_lower is None else _sigma(sigma_lower, "sigma_lower"),
+            sigma if sigma_upper is None else _sigma(sigma_upper, "sigma_upper"), _iterations(maxiters),
+            _is_second(cenfunc, "cenfunc", ("median", "mean")), _is_second(stdfunc, "stdfunc", ("std", "mad_std")), False)
     keepdim = _keeps(keepdim, keepdims)
-    return Clipped(*(clip_input(x, dim, axis, keepdim, rule) if by is None else clip_by_keys(x, dim, axis, keepdim, rule, by)))
+    found = _engine.clip_axes(x, rule, *named_dim(dim, axis), keepdim) if by is None else None
+    return Clipped._make(found[:3] if found else implementation("clip_input")(x, dim, axis, keepdim, rule, by))
 
 
 set_module("spiraltorch", Clipped, iqr, mad, sigma_clip)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from .. import _engine
 from .._core.exports import set_module
+from .._inputs.entry import implementation
 from ..statistics import _LAST_AXIS
 from .robust import NORMAL_MAD, divisor_of, interpolates
 
@@ -61,7 +62,7 @@ def _named_axis(dim: Any, axis: Any) -> tuple[str, Any]:
 
 
 def _axis_of(data: Input, name: str, given: Any) -> int:
-    if given is _LAST_AXIS and data.is_table and data.ndim == 2:
+    if given is _LAST_AXIS and data.ndim == 2 and data.is_table:
         raise ValueError("dim: is required for a data frame; give dim=0 to move the window down each column, as pandas and polars do, "
                          "or dim=1 to move it along each row")
     if data.ndim == 0:
@@ -130,9 +131,7 @@ def _placement(windows: _Windows, data: Input | None = None, axis: int = -1) -> 
 
 
 def _groups(by: Any, data: Input, axis: int) -> dict[str, Any]:
-    from .keys import factorize
-
-    codes = factorize(by, data, axis)[1]
+    codes = implementation("factorize")(by, data, axis)[1]
     if len(codes) != data.shape[axis]:
         raise ValueError(f"by: has {len(codes)} keys; expected one for each of the {data.shape[axis]} rows")
     return {"groups": codes, "group_count": int(codes.max(initial=-1)) + 1}
@@ -144,9 +143,7 @@ def _roll(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[Any, 
     is_plain = _engine.is_plain(x)
     if windows.times is None and windows.by is None and is_plain:
         return _engine.moving(x, given, statistic, dim_name=name, **_placement(windows))
-    from .._inputs.adapter import read
-
-    data = read(x, "x")
+    data = implementation("read_values")(x, "x", statistic[0] == "mad")
     along = _axis_of(data, name, given)
     arguments = _placement(windows, data, along) | ({} if windows.by is None else _groups(windows.by, data, along))
     if is_plain:

@@ -14,15 +14,19 @@ from .._inputs.base import Input
 from .._inputs.labels import check_labels
 from .._inputs.plain import tensor_library
 from . import datetimes
+from .robust import named_dim
 
 
 def axes_of(dim: Any, axis: Any, ndim: int) -> tuple[int, ...]:
     """Return the reduced axes, non-negative and ascending, from either dim (PyTorch's name) or axis (NumPy's)."""
-    if dim is not None and axis is not ...:
-        raise TypeError("axis: is another name for dim; give one of them")
-    name, given = ("dim", dim) if axis is ... else ("axis", axis)
+    return axes_named(*named_dim(dim, axis), ndim)
+
+
+def axes_named(given: Any, name: str, ndim: int) -> tuple[int, ...]:
     if given is None:
         return tuple(range(ndim))
+    if type(given) is int and -ndim <= given < ndim:
+        return (given % ndim,)
     try:
         numbers = [operator.index(one) for one in (given if isinstance(given, (tuple, list)) else [given])]
     except TypeError:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import functools
 import math
 import numbers
 import operator
@@ -35,6 +36,7 @@ def _is_astropy(value: object, module: str, name: str) -> bool:
     return isinstance(value, getattr(sys.modules.get(f"astropy.{module}"), name, ()))
 
 
+@functools.lru_cache(64)
 def _parse(text: str) -> Fraction:
     terms = "1" + text if text in _UNITS else text
     found = _TERM.findall(terms)

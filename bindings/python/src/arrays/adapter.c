@@ -4,6 +4,7 @@
 
 #include "arrays/arrow.h"
 #include "arrays/layout.h"
+#include "arrays/numpy_arrays.h"
 #include "common/callbacks.h"
 
 static const char entry[] = "spiraltorch._inputs.entry";
@@ -23,7 +24,7 @@ static PyObject *route_of(st_py_state *state, PyObject *object) {
     return route;
 }
 
-static int has_times(PyObject *array) { return st_py_numpy_kind(array) == 'M' || st_py_numpy_kind(array) == 'm'; }
+static int has_times(PyObject *array) { return st_py_is_time_kind(st_py_ndarray_of(array).kind); }
 
 /* Like st_py_is_plain. If it returns 0, *view is a new reference to the type's view, or NULL. */
 static int classify(st_py_state *state, PyObject *object, PyObject **view) {
@@ -63,9 +64,11 @@ int st_py_are_plain(st_py_state *state, PyObject *items) {
     return is_plain;
 }
 
-/* Imports an array that the adapter made, and takes it over. It may be NULL with an exception. Returns 1 or -1. */
-static int import_converted(st_py_state *state, PyObject *converted, const char *name, st_py_array *array) {
-    const int found = converted == NULL ? -1 : st_py_plain_import(state, converted, name, 0, array);
+/* Imports an array that the reader or the adapter made, and takes it over. It may be NULL with an exception. Returns 1 or -1. */
+static int import_converted(st_py_state *state, PyObject *converted, const char *name, int takes_times, st_py_array *array) {
+    if (converted == NULL) return -1;
+    const int found =
+        takes_times ? st_py_import_with_times(state, converted, name, array) : st_py_plain_import(state, converted, name, 0, array);
     if (found == 0) st_py_refuse_object(name, converted);
     if (found == 1 && array->view == NULL)
         array->view = converted;
@@ -78,27 +81,44 @@ static int convert(st_py_state *state, PyObject *object, const char *name, st_py
     PyObject *arguments = Py_BuildValue("(Os)", object, name);
     PyObject *converted = arguments == NULL ? NULL : st_py_call_in(entry, "as_array", arguments, NULL);
     Py_XDECREF(arguments);
-    return import_converted(state, converted, name, array);
+    return import_converted(state, converted, name, 0, array);
 }
 
-int st_py_input_open(st_py_state *state, PyObject *object, const char *name, st_py_array *array) {
+PyObject *st_py_storage_of(st_py_state *state, PyObject *object) {
     PyObject *view;
-    const int is_plain = classify(state, object, &view);
-    if (is_plain == 1) {
-        const int found = st_py_plain_import(state, object, name, 0, array);
-        return found != 0 ? found : convert(state, object, name, array); /* by __array__, if DLPack has failed */
-    }
-    st_py_array_start(object, array);
-    if (view == NULL) return is_plain;
-    PyObject *numbers = PyObject_CallFunctionObjArgs(view, object, NULL);
+    if (classify(state, object, &view) < 0) return NULL;
+    if (view == NULL) return Py_NewRef(Py_TYPE(object) == state->numpy.type ? object : Py_None);
+    PyObject *storage = PyObject_CallFunctionObjArgs(view, object, NULL);
     Py_DECREF(view);
-    if (numbers != Py_None) return import_converted(state, numbers, name, array);
-    Py_DECREF(numbers);
+    return storage;
+}
+
+static PyObject *read_object(st_py_state *state, PyObject *object, const char *name, st_py_reading how) {
+    PyObject *storage = st_py_storage_of(state, object);
+    PyObject *values = storage == NULL ? NULL : st_py_read_storage(state, storage, name, how);
+    Py_XDECREF(storage);
+    return values;
+}
+
+int st_py_common_open(st_py_state *state, PyObject *object, const char *name, st_py_reading how, st_py_array *array) {
+    st_py_array_start(object, array);
+    PyObject *values = read_object(state, object, name, how);
+    if (values != Py_None) return import_converted(state, values, name, how.takes_times, array);
+    Py_DECREF(values);
     return 0;
 }
 
+int st_py_input_open(st_py_state *state, PyObject *object, const char *name, st_py_reading how, st_py_array *array) {
+    const int is_plain = st_py_is_plain(state, object);
+    st_py_array_start(object, array);
+    if (is_plain != 1) return is_plain < 0 ? -1 : st_py_common_open(state, object, name, how, array);
+    const int found = st_py_plain_import(state, object, name, 0, array);
+    return found != 0 ? found : convert(state, object, name, array); /* by __array__, if DLPack has failed */
+}
+
 int st_py_array_import(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
-    int found = writable ? st_py_plain_import(state, object, name, 1, array) : st_py_input_open(state, object, name, array);
+    int found =
+        writable ? st_py_plain_import(state, object, name, 1, array) : st_py_input_open(state, object, name, (st_py_reading){0}, array);
     if (found == 0) found = writable ? st_py_refuse_object(name, object) : convert(state, object, name, array);
     return found == 1 ? 0 : -1;
 }
@@ -124,6 +144,21 @@ PyObject *st_py_hand_over_vector(const char *function, PyObject *const *argument
 static PyObject *is_plain(PyObject *module, PyObject *object) {
     const int answer = st_py_is_plain(st_py_state_of(module), object);
     return answer < 0 ? NULL : PyBool_FromLong(answer);
+}
+
+/* read_values(x, keeps_integers, max_copied) */
+static PyObject *read_values(PyObject *module, PyObject *arguments) {
+    PyObject *given;
+    st_py_reading how = {.takes_times = 1};
+    st_py_array x;
+    long long max_copied = 0;
+    if (!PyArg_ParseTuple(arguments, "O|pL:read_values", &given, &how.keeps_integers, &max_copied)) return NULL;
+    how.max_copied = max_copied;
+    const int found = st_py_common_open(st_py_state_of(module), given, "x", how, &x);
+    if (found <= 0) return found < 0 ? NULL : Py_NewRef(Py_None);
+    PyObject *values = Py_NewRef(x.object);
+    st_py_array_release(&x);
+    return values;
 }
 
 static PyObject *as_numpy(PyObject *module, PyObject *arguments) {
@@ -164,7 +199,8 @@ int st_py_add_adapter_functions(PyObject *module) {
         {"as_numpy", as_numpy, METH_VARARGS, "Return what a call would rank as a NumPy array, given an object and its argument's name."},
         {"array_like", array_like, METH_VARARGS, "Return a copy of the second array in the library of the first."},
         {"arrow_import", st_py_arrow_import, METH_VARARGS, "Return the owner and the chunks of an Arrow array or stream."},
-        {"arrow_numbers", st_py_arrow_numbers, METH_O, "Return a copy of a short Arrow column of numbers, or None."},
+        {"read_values", read_values, METH_VARARGS, "Return a common container as a NumPy array in native byte order, and otherwise None."},
+        {"filled", st_py_filled, METH_VARARGS, "Return a copy of an array with NaN, NaT or the given bits in place of masked elements."},
         {NULL, NULL, 0, NULL}};
     return PyModule_AddFunctions(module, functions);
 }

@@ -3,12 +3,12 @@
  * adapter.h - the one way from C to the input adapter, spiraltorch/_inputs.
  *
  * A plain array is one that C reads in place: numbers without nulls, masks, labels or units. The adapter classifies each other type once,
- * and may give it a view: a function that returns a plain array of the same numbers if there is a cheap one.
+ * and may give it a view: a function that returns an object's storage for the reader, or None. See reader.h.
  */
 #ifndef ST_PY_ADAPTER_H
 #define ST_PY_ADAPTER_H
 
-#include "arrays/arrays.h"
+#include "arrays/reader.h"
 
 /* Returns 1 unless the adapter must read the object, 0 if it must, or -1. NULL and objects that are no arrays at all give 1. */
 int st_py_is_plain(st_py_state *state, PyObject *object);
@@ -20,7 +20,13 @@ int st_py_are_plain(st_py_state *state, PyObject *items);
  * Like st_py_array_import for reading, but without a conversion in Python. Returns 1, -1, or 0 if the call must be handed over. A view
  * drops labels and units, so a call with an argument that must match them is handed over unless st_py_is_plain.
  */
-int st_py_input_open(st_py_state *state, PyObject *object, const char *name, st_py_array *array);
+int st_py_input_open(st_py_state *state, PyObject *object, const char *name, st_py_reading how, st_py_array *array);
+
+/* The same for a function whose Python side takes everything else: it opens only what the reader returns as a NumPy array. */
+int st_py_common_open(st_py_state *state, PyObject *object, const char *name, st_py_reading how, st_py_array *array);
+
+/* Returns the storage of a container, a NumPy array itself, or None for an object without a view. */
+PyObject *st_py_storage_of(st_py_state *state, PyObject *object);
 
 /* Calls the Python implementation of `function`, which FUNCTIONS in _inputs/entry.py names. words may be NULL. */
 PyObject *st_py_hand_over(const char *function, PyObject *arguments, PyObject *words);
@@ -28,7 +34,7 @@ PyObject *st_py_hand_over(const char *function, PyObject *arguments, PyObject *w
 /* The same with the arguments of a vectorcall. keywords may be NULL. */
 PyObject *st_py_hand_over_vector(const char *function, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords);
 
-/* is_plain, as_numpy, array_like, arrow_import and arrow_numbers: what the adapter needs from C. */
+/* Adds what the adapter needs from C. */
 int st_py_add_adapter_functions(PyObject *module);
 
 #endif

@@ -79,7 +79,7 @@ int st_py_refuse_device(const st_py_state *state, const char *name, const char *
 }
 
 /* What every kind must fulfil: strides that stay in the address space, and elements where the processor can read them. */
-static int check(st_py_array *array, const char *name) {
+int st_py_array_check(st_py_array *array, const char *name) {
     const int64_t size = st_dtype_size(array->dtype), elements = st_py_array_elements(array, name);
     int64_t span = 0;
     if (elements < 0) return -1;
@@ -188,7 +188,7 @@ int st_py_plain_import(st_py_state *state, PyObject *object, const char *name, i
     if (found == 0) found = st_py_buffer_import(object, name, writable, array);
     if (found == 0) found = st_py_torch_refuse_stand_in(state, object, name, array);
     if (found == 0) found = st_py_cuda_refuse(state, object, name, array);
-    if (found == 1 && check(array, name) == 0) return 1;
+    if (found == 1 && st_py_array_check(array, name) == 0) return 1;
     st_py_array_release(array);
     return found == 0 ? 0 : -1;
 }

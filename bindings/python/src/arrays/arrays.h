@@ -73,13 +73,11 @@ int st_py_torch_refuse_stand_in(const st_py_state *state, PyObject *object, cons
 int st_py_torch_note_write(const st_py_state *state, const st_py_array *array);
 int st_py_cuda_refuse(const st_py_state *state, PyObject *object, const char *name, st_py_array *array);
 
-/* Whether an object is a NumPy array, of a subclass too; and the `kind` of such an array's dtype. Neither raises. */
+/* Whether an object is a NumPy array, of a subclass too. It does not raise. */
 int st_py_numpy_is_array(st_py_state *state, PyObject *object);
-char st_py_numpy_kind(PyObject *array);
-int st_py_numpy_dims(PyObject *array);
 
-/* A new NumPy array of one axis, not filled. NULL without an exception: NumPy has not been imported. */
-PyObject *st_py_numpy_vector(st_py_state *state, st_dtype dtype, int64_t length, char **data);
+/* The last step of an import: ValueError for strides or an address that cannot be read. */
+int st_py_array_check(st_py_array *array, const char *name);
 
 /* Tries all of these kinds in turn, and checks the array; st_py_array_import, in adapter.c, adds the containers. */
 int st_py_plain_import(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array);

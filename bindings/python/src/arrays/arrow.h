@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * arrow.h - imports arrays through the Arrow PyCapsule interface. _inputs/arrow.py interprets their buffers. The structs follow the
+ * arrow.h - imports arrays through the Arrow PyCapsule interface, for the reader and _inputs/arrow.py. The structs follow the
  * specifications of the Arrow C data interface and C stream interface.
  */
 #ifndef ST_PY_ARROW_H
@@ -32,11 +32,6 @@ typedef struct arrow_stream {
     void *private_data;
 } arrow_stream;
 
-#define ST_PY_ARROW_EXTENSION "ARROW:extension:name"
-
-/* Returns the value of a key in a schema's metadata, which is not terminated, and its size; or NULL and 0. */
-const char *st_py_arrow_metadata(const arrow_schema *schema, const char *key, Py_ssize_t *size);
-
 /*
  * arrow_import(object, name) -> (owner, chunks). There is at least one chunk. Each is a tuple (format, length, null count, offset, buffer
  * addresses, children, dictionary or None, field name or None, extension name or None, extension metadata, whether the dictionary is
@@ -44,10 +39,26 @@ const char *st_py_arrow_metadata(const arrow_schema *schema, const char *key, Py
  */
 PyObject *st_py_arrow_import(PyObject *module, PyObject *arguments);
 
-/*
- * arrow_numbers(column) -> a copy of a short column of integers or floats as a NumPy array, with NaN for nulls; None for any other column,
- * which must then be exported again. If NumPy is not loaded, the copy is a memoryview, and may be of any length.
- */
-PyObject *st_py_arrow_numbers(PyObject *module, PyObject *column);
+/* The schema and all chunks of an array or a stream. The structure of each chunk matches the schema. */
+typedef struct st_py_arrow {
+    arrow_schema schema;
+    arrow_array *chunks;
+    int64_t count;
+    PyObject *capsules; /* of a single array, which own it; NULL for a stream */
+} st_py_arrow;
+
+/* Exports an object, which consumes a stream. Returns the owner of *arrow and of all its buffers. name is that of the argument. */
+PyObject *st_py_arrow_open(const st_py_state *state, PyObject *object, const char *name, const st_py_arrow **arrow);
+
+int st_py_arrow_is_extension(const arrow_schema *schema);
+
+/* Returns the dtype of a format of integers or floats, ST_I64 for timestamps and durations, and otherwise 0. */
+st_dtype st_py_arrow_dtype(const arrow_schema *schema);
+
+/* Returns NumPy's dtype object for such a format. */
+PyObject *st_py_arrow_descr(const st_py_state *state, const arrow_schema *schema);
+
+/* Returns the validity bitmap of a chunk if one of the rows [first, first + count) is null, and otherwise NULL. */
+const uint8_t *st_py_arrow_validity(const arrow_array *chunk, int64_t first, int64_t count);
 
 #endif

@@ -1,144 +1,129 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* arrow_numbers.c - the view of short Arrow columns: copying them takes less time than describing their buffers to Python. */
-#include <math.h>
+/* arrow_numbers.c - the reader of Arrow columns and tables of numbers or times. A table becomes a matrix in Fortran order. */
+#include <stdlib.h>
 #include <string.h>
 
-#include "arrays/arrays.h"
 #include "arrays/arrow.h"
+#include "arrays/conversion.h"
+#include "arrays/numpy_arrays.h"
+#include "arrays/reader.h"
+#include "common/narrow.h"
 
-enum { MAX_ROWS = 1 << 14, MAX_CHUNKS = 64 };
+static const int64_t max_elements = (int64_t)1 << 48;
 
-/* Returns the dtype of a schema of plain numbers, else 0. */
-static st_dtype dtype_of(const arrow_schema *schema) {
-    static const char letters[] = "cCsSiIlLefg";
-    static const st_dtype dtypes[] = {ST_I8, ST_U8, ST_I16, ST_U16, ST_I32, ST_U32, ST_I64, ST_U64, ST_F16, ST_F32, ST_F64};
-    Py_ssize_t size;
-    if (schema->format == NULL || schema->format[0] == '\0' || schema->format[1] != '\0' || schema->dictionary != NULL) return 0;
-    const char *letter = strchr(letters, schema->format[0]);
-    return letter == NULL || st_py_arrow_metadata(schema, ST_PY_ARROW_EXTENSION, &size) != NULL ? 0 : dtypes[letter - letters];
+typedef struct table {
+    const st_py_arrow *arrow;
+    int has_fields; /* otherwise it is a single column */
+    int64_t columns, elements;
+    st_py_conversion *pieces; /* the chunks that are not empty, column by column */
+    int64_t piece_count;
+    int has_nulls, is_contiguous;
+} table;
+
+static const arrow_schema *schema_of(const table *given, int64_t column) {
+    return given->has_fields ? given->arrow->schema.children[column] : &given->arrow->schema;
 }
 
-static int is_null(const arrow_array *chunk, int64_t row) {
-    const uint8_t *validity = chunk->buffers[0];
-    const int64_t bit = chunk->offset + row;
-    return validity != NULL && (validity[bit / 8] >> bit % 8 & 1) == 0;
-}
+static int is_time(const arrow_schema *schema) { return schema->format[0] == 't'; }
 
-static int has_nulls(const arrow_array *chunk) {
-    for (int64_t row = 0; chunk->null_count < 0 && row < chunk->length; row++) /* not counted yet */
-        if (is_null(chunk, row)) return 1;
-    return chunk->null_count > 0;
-}
-
-/* Converts integers of 32 or 64 bits. Returns 0 if one that is not null would be rounded. */
-static int convert_integers(const arrow_array *chunk, st_dtype dtype, double *to) {
-    const int64_t size = st_dtype_size(dtype), limit = (int64_t)1 << 53;
-    for (int64_t row = 0; row < chunk->length; row++) {
-        const char *from = (const char *)chunk->buffers[1] + (chunk->offset + row) * size;
-        int64_t value;
-        if (size == 8) {
-            memcpy(&value, from, sizeof value);
-        } else {
-            int32_t narrow;
-            memcpy(&narrow, from, sizeof narrow);
-            value = dtype == ST_U32 ? (int64_t)(uint32_t)narrow : narrow;
-        }
-        if (is_null(chunk, row))
-            to[row] = NAN;
-        else if (value < limit && value > (dtype == ST_U64 ? -1 : -limit))
-            to[row] = (double)value;
-        else
-            return 0;
+/* Returns the dtype of all columns if they have one, ST_F64 if NumPy promotes them to that, and otherwise 0. */
+static st_dtype common_dtype(const table *given) {
+    int is_uniform = 1, has_times = 0, has_floats = 0, needs_doubles = 0;
+    for (int64_t column = 0; column < given->columns; column++) {
+        const arrow_schema *schema = schema_of(given, column);
+        const st_dtype dtype = st_py_arrow_dtype(schema);
+        if (dtype == 0 || schema->dictionary != NULL) return 0;
+        is_uniform &= strcmp(schema->format, schema_of(given, 0)->format) == 0;
+        has_times |= is_time(schema);
+        has_floats |= st_py_is_float(dtype);
+        needs_doubles |= dtype != ST_F32 && st_dtype_size(dtype) >= 4;
     }
+    if (is_uniform) return st_py_arrow_dtype(schema_of(given, 0));
+    return has_floats && needs_doubles && !has_times ? ST_F64 : 0;
+}
+
+/* Appends one chunk of a column. Returns 0 if it is invalid, or if whole rows of a table are null. */
+static int add_piece(table *given, int64_t column, const arrow_array *chunk) {
+    const arrow_array *values = given->has_fields ? chunk->children[column] : chunk;
+    const int64_t first = given->has_fields ? chunk->offset : 0, length = chunk->length;
+    if (length == 0) return 1;
+    if (values == NULL || values->buffer_count != 2 || values->buffers[1] == NULL || first > values->length - length) return 0;
+    if (length > max_elements - given->elements || values->offset > max_elements - first) return 0;
+    if (given->has_fields && column == 0 && st_py_arrow_validity(chunk, 0, length) != NULL) return 0;
+    const st_dtype dtype = st_py_arrow_dtype(schema_of(given, column));
+    const int64_t size = st_dtype_size(dtype);
+    st_py_conversion *piece = &given->pieces[given->piece_count++];
+    *piece = (st_py_conversion){.from = (const char *)values->buffers[1] + (values->offset + first) * size,
+                                .from_dtype = dtype,
+                                .dims = 1,
+                                .axes = {{.length = length, .from_step = size}},
+                                .validity = st_py_arrow_validity(values, first, length),
+                                .first_bit = values->offset + first};
+    const uintptr_t distance = (uintptr_t)piece->from - (uintptr_t)given->pieces->from;
+    given->is_contiguous &= dtype == given->pieces->from_dtype && distance == (uintptr_t)(given->elements * size);
+    given->has_nulls |= piece->validity != NULL;
+    given->elements += length;
     return 1;
 }
 
-/* Nulls occur only in float32 and float64. */
-static void copy_chunk(const arrow_array *chunk, st_dtype dtype, char *to) {
-    static const float narrow_nan = NAN;
-    static const double wide_nan = NAN;
-    const int64_t size = st_dtype_size(dtype);
-    if (chunk->length > 0) memcpy(to, (const char *)chunk->buffers[1] + chunk->offset * size, (size_t)(chunk->length * size));
-    for (int64_t row = 0; chunk->null_count != 0 && row < chunk->length; row++)
-        if (is_null(chunk, row)) memcpy(to + row * size, dtype == ST_F32 ? (const void *)&narrow_nan : &wide_nan, (size_t)size);
-}
-
-static PyObject *new_vector(st_py_state *state, st_dtype dtype, int64_t length, char **data) {
-    PyObject *vector = st_py_numpy_vector(state, dtype, length, data);
-    if (vector != NULL || PyErr_Occurred()) return vector;
-    vector = st_py_own_make(state, dtype, 1, &length, data);
-    PyObject *view = vector == NULL ? NULL : PyMemoryView_FromObject(vector);
-    Py_XDECREF(vector);
-    return view;
-}
-
-static PyObject *copy_of(st_py_state *state, st_dtype dtype, const arrow_array *chunks, int count) {
-    const int64_t max_rows = state->numpy.type != NULL ? MAX_ROWS : (int64_t)1 << 48;
-    int64_t rows = 0;
-    int nulls = 0;
-    for (const arrow_array *chunk = chunks; chunk < chunks + count; chunk++) {
-        if (chunk->length < 0 || chunk->length > max_rows - rows || chunk->offset < 0 || chunk->buffer_count != 2 ||
-            chunk->buffers == NULL || (chunk->length > 0 && chunk->buffers[1] == NULL))
-            Py_RETURN_NONE;
-        rows += chunk->length;
-        nulls = nulls || has_nulls(chunk);
+/* Takes over the new array that `layout` describes, and returns it filled, or None if integers were rounded. */
+static PyObject *copy_pieces(st_py_state *state, const table *given, PyObject *copy, const st_py_array *layout) {
+    if (copy == NULL) return NULL;
+    char *to = layout->data;
+    for (st_py_conversion *piece = given->pieces; piece < given->pieces + given->piece_count; piece++) {
+        piece->to = to;
+        piece->to_dtype = layout->dtype;
+        piece->axes->to_step = st_dtype_size(layout->dtype);
+        piece->fill = st_py_missing_bits(layout->dtype);
+        to += piece->axes->length * piece->axes->to_step;
     }
-    if (nulls && st_dtype_size(dtype) < 4) Py_RETURN_NONE; /* libraries differ in the floats that these become */
-    const st_dtype result = nulls && dtype != ST_F32 ? ST_F64 : dtype;
-    char *data;
-    PyObject *copy = new_vector(state, result, rows, &data);
-    for (const arrow_array *chunk = chunks; copy != NULL && chunk < chunks + count; chunk++) {
-        if (result == dtype) {
-            copy_chunk(chunk, dtype, data);
-        } else if (!convert_integers(chunk, dtype, (double *)(void *)data)) {
-            Py_DECREF(copy);
-            Py_RETURN_NONE;
-        }
-        data += chunk->length * st_dtype_size(result);
+    const int is_exact = st_py_convert(state, given->pieces, given->piece_count);
+    if (is_exact == 1) return copy;
+    Py_DECREF(copy);
+    return is_exact < 0 ? NULL : Py_NewRef(Py_None);
+}
+
+static PyObject *join_pieces(st_py_state *state, table *given, st_dtype dtype, PyObject *owner, st_py_reading how) {
+    for (int64_t column = 0; column < given->columns; column++)
+        for (int64_t i = 0; i < given->arrow->count; i++)
+            if (!add_piece(given, column, &given->arrow->chunks[i])) Py_RETURN_NONE;
+    const arrow_schema *schema = schema_of(given, 0);
+    const int has_numpy = state->numpy.type != NULL;
+    const int64_t rows = given->elements / given->columns;
+    st_py_array layout = {.dtype = dtype, .dims = 1 + given->has_fields, .shape = {rows, given->columns}, .strides = {1, rows}};
+    if (has_numpy && given->piece_count > 0 && given->is_contiguous && !given->has_nulls) {
+        layout.data = (char *)(uintptr_t)given->pieces->from;
+        return st_py_numpy_new(state, st_py_arrow_descr(state, schema), &layout, owner);
     }
-    return copy;
-}
-
-static PyObject *of_array(st_py_state *state, PyObject *capsules) {
-    if (!PyTuple_Check(capsules) || PyTuple_Size(capsules) != 2) Py_RETURN_NONE;
-    const arrow_schema *schema = PyCapsule_GetPointer(PyTuple_GetItem(capsules, 0), "arrow_schema");
-    const arrow_array *array = schema == NULL ? NULL : PyCapsule_GetPointer(PyTuple_GetItem(capsules, 1), "arrow_array");
-    if (array == NULL) return NULL;
-    const st_dtype dtype = schema->release != NULL && array->release != NULL ? dtype_of(schema) : 0;
-    return dtype == 0 ? Py_NewRef(Py_None) : copy_of(state, dtype, array, 1);
-}
-
-/* A stream that fails gives None, so that the general reader reports the error. */
-static PyObject *of_stream(st_py_state *state, PyObject *capsule) {
-    arrow_stream *stream = PyCapsule_GetPointer(capsule, "arrow_array_stream");
-    arrow_schema schema = {.release = NULL};
-    arrow_array chunks[MAX_CHUNKS];
-    if (stream == NULL) return NULL;
-    if (stream->release == NULL || stream->get_schema(stream, &schema) != 0 || schema.release == NULL) Py_RETURN_NONE;
-    const st_dtype dtype = dtype_of(&schema);
-    schema.release(&schema);
-    int count = 0, has_ended = 0;
-    while (dtype != 0 && !has_ended && count < MAX_CHUNKS && stream->get_next(stream, &chunks[count]) == 0) {
-        has_ended = chunks[count].release == NULL;
-        count += !has_ended;
+    if (has_numpy && !given->has_fields && !st_py_may_copy(how, rows)) Py_RETURN_NONE;
+    if (is_time(schema)) return copy_pieces(state, given, st_py_numpy_new(state, st_py_arrow_descr(state, schema), &layout, NULL), &layout);
+    if (given->has_nulls && !st_py_is_float(dtype)) {
+        if (how.keeps_integers || st_dtype_size(dtype) < 4) Py_RETURN_NONE; /* libraries differ in the floats that small integers become */
+        layout.dtype = ST_F64;
     }
-    PyObject *copy = has_ended ? copy_of(state, dtype, chunks, count) : Py_NewRef(Py_None), *type, *value, *traceback;
-    PyErr_Fetch(&type, &value, &traceback); /* releasing may run Python code */
-    for (int i = 0; i < count; i++) chunks[i].release(&chunks[i]);
-    PyErr_Restore(type, value, traceback);
-    return copy;
+    return copy_pieces(state, given, st_py_new_numbers(state, &layout), &layout);
 }
 
-PyObject *st_py_arrow_numbers(PyObject *module, PyObject *column) {
-    st_py_state *state = st_py_state_of(module);
-    PyObject *const stream_method = ST_PY_INTERNED(state, __arrow_c_stream__), *type, *value, *traceback;
-    (void)st_py_numpy_is_array(state, column); /* finds NumPy if it has been imported */
-    const int is_stream = PyObject_HasAttr(column, stream_method);
-    PyObject *exported = PyObject_CallMethodObjArgs(column, is_stream ? stream_method : ST_PY_INTERNED(state, __arrow_c_array__), NULL);
-    if (exported == NULL) return NULL;
-    PyObject *copy = is_stream ? of_stream(state, exported) : of_array(state, exported);
-    PyErr_Fetch(&type, &value, &traceback);
-    Py_DECREF(exported);
-    PyErr_Restore(type, value, traceback);
-    return copy;
+static PyObject *read_table(st_py_state *state, const st_py_arrow *arrow, PyObject *owner, st_py_reading how) {
+    table given = {.arrow = arrow, .has_fields = strcmp(arrow->schema.format, "+s") == 0, .columns = 1, .is_contiguous = 1};
+    const int has_numpy = state->numpy.type != NULL;
+    if (given.has_fields) given.columns = arrow->schema.child_count;
+    if (given.has_fields && (given.columns < 1 || !has_numpy || st_py_arrow_is_extension(&arrow->schema))) Py_RETURN_NONE;
+    const st_dtype dtype = common_dtype(&given);
+    if (dtype == 0 || (is_time(schema_of(&given, 0)) && !(how.takes_times && has_numpy))) Py_RETURN_NONE;
+    given.pieces = malloc((size_t)(given.columns * arrow->count + 1) * sizeof *given.pieces);
+    PyObject *array = given.pieces == NULL ? PyErr_NoMemory() : join_pieces(state, &given, dtype, owner, how);
+    free(given.pieces);
+    return array;
+}
+
+PyObject *st_py_read_arrow(st_py_state *state, PyObject *exporter, const char *name, st_py_reading how) {
+    const st_py_arrow *arrow;
+    PyObject *owner = st_py_arrow_open(state, exporter, name, &arrow);
+    if (owner == NULL) return NULL;
+    /* Unless its library calls it a matrix, a table of one column is that column, as a query's result is. */
+    const int is_wrapped = arrow->schema.child_count == 1 && !PyObject_HasAttr(exporter, ST_PY_INTERNED(state, __array__));
+    PyObject *array = is_wrapped ? Py_NewRef(Py_None) : read_table(state, arrow, owner, how);
+    Py_DECREF(owner);
+    return array;
 }

@@ -6,9 +6,12 @@
  * versions that the table's first entry names. Both are tried on an array, and compared with what the buffer protocol says
  * of it, before they are used; a NumPy that fails this is read like any other library, by DLPack and buffers.
  */
+#include "arrays/numpy_arrays.h"
+
 #include <string.h>
 
-#include "arrays/arrays.h"
+#include "arrays/conversion.h"
+#include "common/callbacks.h"
 
 /* The head of a dtype, and of an array. */
 struct descr {
@@ -139,30 +142,28 @@ static int is_swapped(const struct descr *descr) {
     return descr->byteorder == (*(const char *)&one == 1 ? '>' : '<');
 }
 
-/* Returns a copy in native byte order. ndarray's own method is called, because a subclass may override it. */
-static PyObject *native_copy(const st_py_state *state, PyObject *object, const char *name, int writable) {
-    if (writable) return PyErr_Format(PyExc_ValueError, "%s: cannot be written to, because its byte order is not native", name);
-    PyObject *native = PyObject_CallMethod((PyObject *)((const struct ndarray *)object)->descr, "newbyteorder", "s", "=");
-    return native == NULL ? NULL : PyObject_CallMethod((PyObject *)state->numpy.type, "astype", "ONssO", object, native, "K", "equiv", Py_False);
+/* Replaces an imported array by a copy in native byte order. */
+static int make_native(st_py_state *state, st_py_array *array) {
+    st_py_array native = *array;
+    st_py_strides_like(array, native.strides);
+    PyObject *copy = st_py_numpy_new(state, PyObject_CallMethod(array->held, "newbyteorder", "s", "="), &native, NULL);
+    if (copy == NULL) return -1;
+    st_py_conversion swap = st_py_conversion_of(array, array->dtype, native.data, native.strides);
+    swap.is_swapped = 1;
+    const int status = st_py_convert(state, &swap, 1);
+    st_py_array_release(array);
+    array->object = array->view = copy;
+    array->held = Py_NewRef(st_py_ndarray_of(copy).descr);
+    array->data = native.data;
+    memcpy(array->strides, native.strides, sizeof array->strides);
+    return status;
 }
 
-int st_py_numpy_import(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
-    if (state->numpy.type == NULL && !learn(state)) return 0;
-    if (Py_TYPE(object) != state->numpy.type) {
-        if (!PyType_IsSubtype(Py_TYPE(object), state->numpy.type)) return 0;
-        if (PyObject_HasAttr((PyObject *)Py_TYPE(object), ST_PY_INTERNED(state, mask))) {
-            PyErr_Format(PyExc_TypeError, "%s: is a masked array, whose mask would be ignored; give %s.filled(...)", name, name);
-            return -1;
-        }
-    }
-    const struct ndarray *given = (const struct ndarray *)object;
-    if (find_dtype(state, given->descr, name, &array->dtype) < 0) return -1;
-    if (is_swapped(given->descr)) {
-        PyObject *copy = native_copy(state, object, name, writable);
-        if (copy == NULL) return -1;
-        Py_XDECREF(array->view);
-        array->object = array->view = copy;
-        given = (const struct ndarray *)copy;
+/* array->dtype is set. */
+static int import_elements(st_py_state *state, const struct ndarray *given, const char *name, int writable, st_py_array *array) {
+    if (writable && is_swapped(given->descr)) {
+        PyErr_Format(PyExc_ValueError, "%s: cannot be written to, because its byte order is not native", name);
+        return -1;
     }
     array->library = ST_PY_NUMPY;
     array->held = (PyObject *)given->descr;
@@ -184,16 +185,71 @@ int st_py_numpy_import(st_py_state *state, PyObject *object, const char *name, i
         array->strides[i] = given->strides[i] / size;
         is_aligned = is_aligned && (given->strides[i] % size == 0 || given->shape[i] <= 1);
     }
-    return is_aligned ? 1 : st_py_array_align(array, name, writable, given->strides);
+    if (!is_aligned && st_py_array_align(array, name, writable, given->strides) < 0) return -1;
+    return is_swapped(given->descr) ? make_native(state, array) : 1;
+}
+
+int st_py_numpy_import(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
+    if (state->numpy.type == NULL && !learn(state)) return 0;
+    if (Py_TYPE(object) != state->numpy.type) {
+        if (!PyType_IsSubtype(Py_TYPE(object), state->numpy.type)) return 0;
+        if (PyObject_HasAttr((PyObject *)Py_TYPE(object), ST_PY_INTERNED(state, mask))) {
+            PyErr_Format(PyExc_TypeError, "%s: is a masked array, whose mask would be ignored; give %s.filled(...)", name, name);
+            return -1;
+        }
+    }
+    const struct ndarray *given = (const struct ndarray *)object;
+    if (find_dtype(state, given->descr, name, &array->dtype) < 0) return -1;
+    return import_elements(state, given, name, writable, array);
+}
+
+int st_py_numpy_import_times(st_py_state *state, PyObject *object, const char *name, st_py_array *array) {
+    st_py_array_start(object, array);
+    array->dtype = ST_I64;
+    if (import_elements(state, (const struct ndarray *)object, name, 0, array) == 1 && st_py_array_check(array, name) == 0) return 1;
+    st_py_array_release(array);
+    return -1;
+}
+
+int st_py_has_times(const st_py_array *array) {
+    return array->library == ST_PY_NUMPY && st_py_is_time_kind(((const struct descr *)array->held)->kind);
 }
 
 int st_py_numpy_is_array(st_py_state *state, PyObject *object) {
     return (state->numpy.type != NULL || learn(state)) && PyObject_TypeCheck(object, state->numpy.type);
 }
 
-char st_py_numpy_kind(PyObject *array) { return ((const struct ndarray *)array)->descr->kind; }
+st_py_ndarray st_py_ndarray_of(PyObject *array) {
+    const struct ndarray *given = (const struct ndarray *)array;
+    const char kind = given->descr->kind;
+    return (st_py_ndarray){.data = given->data,
+                           .dims = given->dims,
+                           .shape = given->shape,
+                           .steps = given->strides,
+                           .descr = (PyObject *)given->descr,
+                           .kind = kind,
+                           .dtype = st_py_is_time_kind(kind) ? ST_I64 : dtype_of(given->descr->number),
+                           .is_swapped = is_swapped(given->descr)};
+}
 
-int st_py_numpy_dims(PyObject *array) { return ((const struct ndarray *)array)->dims; }
+/* NumPy 2 has moved this field of a dtype. */
+Py_ssize_t st_py_numpy_item_size(PyObject *array) {
+    const st_py_ndarray header = st_py_ndarray_of(array);
+    if (header.dtype != 0) return (Py_ssize_t)st_dtype_size(header.dtype);
+    PyObject *name = PyUnicode_InternFromString("itemsize"), *size = name == NULL ? NULL : PyObject_GetAttr(header.descr, name);
+    const Py_ssize_t bytes = size == NULL ? -1 : PyLong_AsSsize_t(size);
+    Py_XDECREF(size);
+    Py_XDECREF(name);
+    return bytes;
+}
+
+PyObject *st_py_numpy_object_at(PyObject *array, Py_ssize_t row) {
+    const struct ndarray *now = (const struct ndarray *)array;
+    PyObject *item;
+    if (now->dims != 1 || row >= now->shape[0] || now->descr->kind != 'O') return PyErr_Format(PyExc_ValueError, "by: changed during the call");
+    memcpy(&item, now->data + row * now->strides[0], sizeof item);
+    return Py_NewRef(item != NULL ? item : Py_None);
+}
 
 int st_py_numpy_is_same(const st_py_array *array) {
     const struct ndarray *now = (const struct ndarray *)array->object;
@@ -225,9 +281,42 @@ PyObject *st_py_numpy_make(st_py_state *state, const st_py_array *like, st_dtype
     return made;
 }
 
-PyObject *st_py_numpy_vector(st_py_state *state, st_dtype dtype, int64_t length, char **data) {
-    const st_py_array none = {.dtype = 0};
-    return state->numpy.type != NULL || learn(state) ? st_py_numpy_make(state, &none, dtype, 1, &length, data) : NULL;
+PyObject *st_py_numpy_descr(const st_py_state *state, st_dtype dtype) { return state->numpy.descr_from_type(number_of(dtype)); }
+
+PyObject *st_py_numpy_descr_of_code(const st_py_state *state, char code) { return state->numpy.descr_from_type(code); }
+
+PyObject *st_py_numpy_duration_descr(PyObject *times) {
+    if (((const struct descr *)times)->kind == 'm') return Py_NewRef(times);
+    return st_py_forward("spiraltorch._inputs.times", "duration_dtype", &times, 1, NULL);
+}
+
+PyObject *st_py_numpy_new(const st_py_state *state, PyObject *descr, st_py_array *layout, PyObject *owner) {
+    Py_ssize_t sizes[ST_PY_MOST_DIMS], steps[ST_PY_MOST_DIMS];
+    for (int32_t i = 0; i < layout->dims; i++) {
+        sizes[i] = (Py_ssize_t)layout->shape[i];
+        steps[i] = (Py_ssize_t)(layout->strides[i] * st_dtype_size(layout->dtype));
+    }
+    char *data = owner != NULL ? layout->data : NULL;
+    PyObject *made = descr == NULL ? NULL : state->numpy.new_from_descr(state->numpy.type, descr, layout->dims, sizes, steps, data, 0, NULL);
+    if (made == NULL) return NULL;
+    ((struct ndarray *)made)->base = Py_XNewRef(owner);
+    layout->data = ((struct ndarray *)made)->data;
+    return made;
+}
+
+PyObject *st_py_numpy_vector(const st_py_state *state, PyObject *descr, int64_t length, char **data) {
+    const Py_ssize_t size = (Py_ssize_t)length;
+    PyObject *made = descr == NULL ? NULL : state->numpy.new_from_descr(state->numpy.type, descr, 1, &size, NULL, NULL, 0, NULL);
+    if (made != NULL) *data = ((struct ndarray *)made)->data;
+    return made;
+}
+
+PyObject *st_py_new_numbers(st_py_state *state, st_py_array *layout) {
+    if (state->numpy.type != NULL || learn(state)) return st_py_numpy_new(state, st_py_numpy_descr(state, layout->dtype), layout, NULL);
+    PyObject *own = st_py_own_make(state, layout->dtype, layout->dims, layout->shape, &layout->data);
+    PyObject *view = own == NULL ? NULL : PyMemoryView_FromObject(own);
+    Py_XDECREF(own);
+    return view;
 }
 
 /* ---- floats and complex numbers, for transforms -------------------------------------------------------------------------- */

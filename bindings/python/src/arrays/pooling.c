@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "arrays/conversion.h"
+#include "arrays/numpy_arrays.h"
 #include "common/arguments.h"
 
 static int read_several(PyObject *given, const char *name, int32_t dims, st_py_axes *axes) {
@@ -87,29 +88,27 @@ static int merge_axes(const st_py_array *array, st_py_axes axes, int64_t *length
     return is_regular;
 }
 
-/* Replaces the rows, whose shape is set, by a contiguous copy. */
-static int gather(st_py_state *state, const st_py_array *array, st_py_axes axes, st_dtype dtype, st_py_rows *rows) {
+/* Replaces the rows, whose shape is set, by a contiguous copy. NumPy allocates it, because it asks for huge pages. */
+static PyObject *gather(st_py_state *state, const st_py_array *array, st_py_axes axes, st_dtype dtype, st_py_rows *rows) {
     int64_t strides[ST_PY_MOST_DIMS], within_row = 1, between_rows = rows->cols;
     for (int32_t i = array->dims - 1; i >= 0; i--) {
         int64_t *next = st_py_has_axis(axes, i) ? &within_row : &between_rows;
         strides[i] = *next;
         *next *= array->shape[i];
     }
-    rows->data = rows->gathered = malloc((size_t)(between_rows * st_dtype_size(dtype)) + 1);
-    if (rows->gathered == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    st_py_array bytes = {.dtype = ST_U8, .dims = 1, .shape = {between_rows * st_dtype_size(dtype)}, .strides = {1}};
+    PyObject *owner = st_py_new_numbers(state, &bytes);
+    if (owner == NULL) return NULL;
+    rows->data = bytes.data;
     rows->col_stride = 1;
     st_py_packed_strides(rows->dims, rows->shape, rows->strides);
     for (int32_t i = 0; i < rows->dims; i++) rows->strides[i] *= rows->cols;
-    const st_py_conversion copy = st_py_conversion_of(array, dtype, rows->gathered, strides);
-    if (st_py_convert(state, &copy, 1) >= 0) return 0;
-    st_py_rows_close(rows);
-    return -1;
+    const st_py_conversion copy = st_py_conversion_of(array, dtype, bytes.data, strides);
+    if (st_py_convert(state, &copy, 1) < 0) Py_CLEAR(owner);
+    return owner;
 }
 
-int st_py_pool(st_py_state *state, const st_py_array *array, st_py_axes axes, st_py_rows *rows) {
+PyObject *st_py_pool(st_py_state *state, const st_py_array *array, st_py_axes axes, st_py_rows *rows) {
     rows->data = array->data;
     rows->gathered = NULL;
     rows->dims = 0;
@@ -118,12 +117,12 @@ int st_py_pool(st_py_state *state, const st_py_array *array, st_py_axes axes, st
         rows->shape[rows->dims] = array->shape[i];
         rows->strides[rows->dims++] = array->strides[i];
     }
-    return merge_axes(array, axes, &rows->cols, &rows->col_stride) ? 0 : gather(state, array, axes, array->dtype, rows);
+    return merge_axes(array, axes, &rows->cols, &rows->col_stride) ? Py_NewRef(Py_None) : gather(state, array, axes, array->dtype, rows);
 }
 
-int st_py_pool_matrix(st_py_state *state, const st_py_array *array, st_py_axes axes, st_dtype dtype, st_py_rows *rows) {
+PyObject *st_py_pool_matrix(st_py_state *state, const st_py_array *array, st_py_axes axes, st_dtype dtype, st_py_rows *rows) {
     *rows = (st_py_rows){.data = array->data, .dims = 1};
     const int has_col_stride = merge_axes(array, axes, &rows->cols, &rows->col_stride);
     const int has_row_stride = merge_axes(array, ~axes, &rows->shape[0], &rows->strides[0]);
-    return has_col_stride && has_row_stride && dtype == array->dtype ? 0 : gather(state, array, axes, dtype, rows);
+    return has_col_stride && has_row_stride && dtype == array->dtype ? Py_NewRef(Py_None) : gather(state, array, axes, dtype, rows);
 }

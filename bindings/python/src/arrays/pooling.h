@@ -22,10 +22,10 @@ int32_t st_py_reduced_shape(const st_py_array *array, st_py_axes axes, int keeps
  */
 int st_py_sort_axes(st_py_array *array, st_py_axes axes);
 
-/* Sets the rows, whose elements are those of the axes in C order. After a success, call st_py_rows_close. */
-int st_py_pool(st_py_state *state, const st_py_array *array, st_py_axes axes, st_py_rows *rows);
+/* Sets the rows, whose elements are those of the axes in C order. Returns a new reference to the owner of their copy or to None. */
+PyObject *st_py_pool(st_py_state *state, const st_py_array *array, st_py_axes axes, st_py_rows *rows);
 
 /* The same with exactly one batch axis, and with elements of dtype, which is the array's or ST_F64. */
-int st_py_pool_matrix(st_py_state *state, const st_py_array *array, st_py_axes axes, st_dtype dtype, st_py_rows *rows);
+PyObject *st_py_pool_matrix(st_py_state *state, const st_py_array *array, st_py_axes axes, st_dtype dtype, st_py_rows *rows);
 
 #endif

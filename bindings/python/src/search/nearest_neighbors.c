@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "arrays/adapter.h"
+#include "arrays/numpy_arrays.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
@@ -144,7 +145,7 @@ static int are_plain(st_py_state *state, PyObject *const *objects, int count) {
     for (int i = 0; i < count && is_plain == 1; i++) {
         const int is_filter = count == ARRAYS && i >= SEARCH;
         is_plain = is_filter && is_list_of_integers(objects[i]) ? 1 : st_py_is_plain(state, objects[i]);
-        if (is_plain == 1 && Py_TYPE(objects[i]) == state->numpy.type) is_plain = st_py_numpy_kind(objects[i]) != 'O';
+        if (is_plain == 1 && Py_TYPE(objects[i]) == state->numpy.type) is_plain = st_py_ndarray_of(objects[i]).kind != 'O';
     }
     return is_plain;
 }

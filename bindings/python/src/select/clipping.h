@@ -10,9 +10,9 @@
 int st_py_read_clip_rule(PyObject *given, st_clip_request *request);
 
 /*
- * clip_rows(rows, rule, by_columns, bounds, clipped). rows is a matrix. bounds is a writable buffer for the lower and then the upper bound
- * of each row, as float64. clipped receives a byte for each element, row by row or by_columns. Returns (iterations, non-finite elements).
+ * clip_axes(x, rule, dim, dim_name="dim", keepdim=False) -> (mask, lower, upper, iterations, non-finite elements), or None if the reader
+ * declines x. The bounds are float64.
  */
-PyObject *st_py_clip_rows(PyObject *module, PyObject *arguments);
+PyObject *st_py_clip_axes(PyObject *module, PyObject *arguments);
 
 #endif

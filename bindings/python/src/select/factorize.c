@@ -3,9 +3,12 @@
  * factorize.c - numbers the distinct keys of a column. A chunk of keys is a tuple of the fields of st_key_column:
  * (layout, length, items, item size, tuple of buffers, validity bitmap or None, first bit).
  */
+#include "select/factorize.h"
+
 #include <stdlib.h>
 #include <string.h>
 
+#include "arrays/numpy_arrays.h"
 #include "common/handles.h"
 #include "select/grouping.h"
 
@@ -55,67 +58,15 @@ static void close_keys(held_keys *held) {
     free(held->sizes);
 }
 
-/* A column and its codes. Zero-initialize it. */
-typedef struct encoded_keys {
-    held_keys *held;
-    st_key_column *chunks;
-    Py_ssize_t chunk_count; /* of those that need closing */
-    int64_t *first_rows;
-    int64_t count; /* of distinct keys */
-    /* The chunk of the key that was read last, and its first row: */
-    const st_key_column *chunk;
-    int64_t chunk_first;
-} encoded_keys;
-
-static int open_chunks(PyObject *chunks, const Py_buffer *codes, encoded_keys *keys) {
-    const size_t count = (size_t)PyTuple_Size(chunks), capacity = (size_t)codes->len / sizeof(int32_t);
-    size_t rows = 0;
-    keys->held = calloc(count + 1, sizeof *keys->held);
-    keys->chunk = keys->chunks = calloc(count + 1, sizeof *keys->chunks);
-    keys->first_rows = capacity < SIZE_MAX / sizeof(int64_t) ? malloc((capacity + 1) * sizeof(int64_t)) : NULL;
-    if (keys->held == NULL || keys->chunks == NULL || keys->first_rows == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (open_keys(PyTuple_GetItem(chunks, keys->chunk_count++), &keys->held[i], &keys->chunks[i]) < 0) return -1;
-        if ((rows += (size_t)keys->chunks[i].length) <= capacity) continue;
-        PyErr_SetString(PyExc_ValueError, "codes: is too short");
-        return -1;
-    }
-    return 0;
-}
-
-static void close_chunks(encoded_keys *keys) {
-    for (Py_ssize_t i = 0; i < keys->chunk_count; i++) close_keys(&keys->held[i]);
-    free(keys->held);
-    free(keys->chunks);
-    free(keys->first_rows);
-}
-
 /* Leaves a context after a call, and returns 0, or -1 with an exception. */
 static int end_call(const st_py_state *state, st_py_context *context, st_status status) {
     if (status != ST_OK) st_py_raise(state, status);
     return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
 }
 
-static int encode(st_py_state *state, encoded_keys *keys, int32_t *codes) {
-    int64_t count = 0;
-    st_py_context *context = st_py_context_enter_here(state);
-    if (context == NULL) return -1;
-    PyThreadState *thread = PyEval_SaveThread();
-    const st_status status =
-        st_encode_keys(st_py_context_engine(context), keys->chunks, keys->chunk_count, codes, keys->first_rows, &count);
-    PyEval_RestoreThread(thread);
-    keys->count = count;
-    return end_call(state, context, status);
-}
-
-/* Moves to the chunk of a code's first row, and returns the row within it, or -1 if the key is null. Codes must ascend. */
-static int64_t seek(encoded_keys *keys, int32_t code) {
-    while (keys->first_rows[code] >= keys->chunk_first + keys->chunk->length) keys->chunk_first += (keys->chunk++)->length;
-    const int64_t row = keys->first_rows[code] - keys->chunk_first, bit = keys->chunk->validity_offset + row;
-    return keys->chunk->validity == NULL || (keys->chunk->validity[bit / 8] >> bit % 8 & 1) != 0 ? row : -1;
+static int is_null(const st_key_column *chunk, int64_t row) {
+    const int64_t bit = chunk->validity_offset + row;
+    return chunk->validity != NULL && (chunk->validity[bit / 8] >> bit % 8 & 1) == 0;
 }
 
 static int64_t integer_at(const void *integers, int64_t size, int64_t index) {
@@ -125,9 +76,11 @@ static int64_t integer_at(const void *integers, int64_t size, int64_t index) {
     return size == 4 ? narrow : wide;
 }
 
-/* Returns a key of Arrow's offset or view layout. Its bounds are checked again, because another thread may have changed it. */
-static PyObject *string_at(const st_key_column *chunk, int64_t row, int is_text) {
+/* The bounds are checked here too: another thread may have changed the key, and the library never reads a dictionary. */
+PyObject *st_py_string_at(const st_key_column *chunk, int64_t row, PyObject *type) {
     enum { MAX_INLINE = 12 };
+    if (is_null(chunk, row)) Py_RETURN_NONE;
+    const int is_text = type == (PyObject *)&PyUnicode_Type;
     const char *const item = (const char *)chunk->items + row * chunk->item_size, *bytes = item + 4;
     const int is_view = chunk->layout == ST_KEYS_VIEWS;
     const int64_t buffer = is_view ? integer_at(item, 4, 2) : 0;
@@ -136,57 +89,93 @@ static PyObject *string_at(const st_key_column *chunk, int64_t row, int is_text)
     if (size > (is_view ? MAX_INLINE : 0)) {
         const int64_t end = buffer >= 0 && buffer < chunk->buffer_count ? chunk->buffer_sizes[buffer] : -1;
         if (start < 0 || start > end || size > (uint64_t)(end - start))
-            return PyErr_Format(PyExc_ValueError, "by: changed during the call");
+            return PyErr_Format(PyExc_ValueError, "by: has a key outside its buffers, or changed during the call");
         bytes = (const char *)chunk->buffers[buffer] + start;
     }
     return is_text ? PyUnicode_DecodeUTF8(bytes, (Py_ssize_t)size, "surrogateescape") : PyBytes_FromStringAndSize(bytes, (Py_ssize_t)size);
 }
 
-/* Returns (the keys of `size` bytes in one bytearray, the code of the null key or -1). The null key is stored as zeros. */
-static PyObject *fixed_keys(encoded_keys *encoded, size_t size) {
-    PyObject *keys = PyByteArray_FromStringAndSize(NULL, (Py_ssize_t)((size_t)encoded->count * size));
-    if (keys == NULL) return NULL;
-    char *to = PyByteArray_AsString(keys);
-    int32_t null_code = -1;
-    for (int32_t code = 0; code < encoded->count; code++, to += size) {
-        const int64_t row = seek(encoded, code);
-        if (row < 0) {
-            null_code = code;
+/* Sets the distinct keys from their first rows, which ascend. */
+static int collect_keys(const st_py_state *state, const st_key_column *chunk, const int64_t *first_rows, int64_t count, PyObject *type,
+                        st_py_factors *found) {
+    const int is_fixed = chunk->layout == ST_KEYS_FIXED;
+    const size_t size = is_fixed ? (size_t)chunk->item_size : sizeof(PyObject *);
+    char *to;
+    found->keys = st_py_numpy_vector(state, is_fixed ? Py_NewRef(type) : st_py_numpy_descr_of_code(state, 'O'), count, &to);
+    if (found->keys == NULL) return -1;
+    found->null_code = -1;
+    found->may_repeat = strchr("fMm", st_py_ndarray_of(found->keys).kind) != NULL;
+    int64_t chunk_first = 0;
+    for (int32_t code = 0; code < count; code++, to += size) {
+        while (first_rows[code] >= chunk_first + chunk->length) chunk_first += (chunk++)->length;
+        const int64_t row = first_rows[code] - chunk_first;
+        if (is_null(chunk, row)) found->null_code = code;
+        if (!is_fixed) {
+            if ((*(PyObject **)(void *)to = st_py_string_at(chunk, row, type)) == NULL) return -1;
+        } else if (found->null_code == code) {
             memset(to, 0, size);
         } else if (size == sizeof(int64_t)) { /* the usual size, without a call */
-            memcpy(to, (const char *)encoded->chunk->items + (size_t)row * size, sizeof(int64_t));
+            memcpy(to, (const char *)chunk->items + (size_t)row * size, sizeof(int64_t));
         } else {
-            memcpy(to, (const char *)encoded->chunk->items + (size_t)row * size, size);
+            memcpy(to, (const char *)chunk->items + (size_t)row * size, size);
         }
     }
-    return Py_BuildValue("Ni", keys, null_code);
+    return 0;
 }
 
-/* Returns (a list of str or bytes, the code of the null key or -1). The null key is None. */
-static PyObject *variable_keys(encoded_keys *encoded, int is_text) {
-    PyObject *keys = PyList_New((Py_ssize_t)encoded->count);
-    int32_t null_code = -1;
-    for (int32_t code = 0; code < encoded->count && keys != NULL; code++) {
-        const int64_t row = seek(encoded, code);
-        if (row < 0) null_code = code;
-        PyObject *item = row < 0 ? Py_NewRef(Py_None) : string_at(encoded->chunk, row, is_text);
-        if (item == NULL || PyList_SetItem(keys, code, item) < 0) Py_CLEAR(keys);
+int st_py_encode_keys(st_py_state *state, const st_key_column *chunks, int64_t count, PyObject *type, st_py_factors *found) {
+    int64_t rows = 0, key_count = 0;
+    char *codes;
+    for (int64_t i = 0; i < count; i++) rows += chunks[i].length;
+    if ((found->codes = st_py_numpy_vector(state, st_py_numpy_descr(state, ST_I32), rows, &codes)) == NULL) return -1;
+    int64_t *first_rows = malloc((size_t)rows * sizeof *first_rows + 1);
+    if (first_rows == NULL) {
+        PyErr_NoMemory();
+        return -1;
     }
-    return keys == NULL ? NULL : Py_BuildValue("Ni", keys, null_code);
+    int outcome = -1;
+    st_py_context *context = st_py_context_enter_here(state);
+    if (context != NULL) {
+        PyThreadState *thread = PyEval_SaveThread();
+        const st_status status = st_encode_keys(st_py_context_engine(context), chunks, count, (void *)codes, first_rows, &key_count);
+        PyEval_RestoreThread(thread);
+        if (end_call(state, context, status) == 0) outcome = collect_keys(state, chunks, first_rows, key_count, type, found);
+    }
+    free(first_rows);
+    return outcome;
 }
 
-/* (at least one chunk, int32 output for the codes, whether keys that are not fixed are UTF-8) */
+PyObject *st_py_factors_finish(st_py_factors *found, int status) {
+    if (status == 0) return Py_BuildValue("NiNi", found->keys, (int)found->null_code, found->codes, found->may_repeat);
+    Py_XDECREF(found->keys);
+    Py_XDECREF(found->codes);
+    return NULL;
+}
+
+/* (at least one chunk, model). The model is str or bytes, or for keys of a fixed size, an array of their dtype. */
 static PyObject *factorize(PyObject *module, PyObject *arguments) {
-    PyObject *chunks, *result = NULL;
-    Py_buffer codes;
-    int is_text;
-    encoded_keys keys = {.count = 0};
-    if (!PyArg_ParseTuple(arguments, "O!w*p", &PyTuple_Type, &chunks, &codes, &is_text)) return NULL;
-    if (open_chunks(chunks, &codes, &keys) == 0 && encode(st_py_state_of(module), &keys, codes.buf) == 0)
-        result = keys.chunks->layout == ST_KEYS_FIXED ? fixed_keys(&keys, (size_t)keys.chunks->item_size) : variable_keys(&keys, is_text);
-    close_chunks(&keys);
-    PyBuffer_Release(&codes);
-    return result;
+    st_py_state *state = st_py_state_of(module);
+    PyObject *given, *model;
+    st_py_factors found = {.keys = NULL};
+    if (!PyArg_ParseTuple(arguments, "O!O", &PyTuple_Type, &given, &model)) return NULL;
+    const Py_ssize_t count = PyTuple_Size(given);
+    if (count < 1) return PyErr_Format(PyExc_ValueError, "by: has no chunks");
+    held_keys *held = calloc((size_t)count + 1, sizeof *held);
+    st_key_column *chunks = calloc((size_t)count + 1, sizeof *chunks);
+    int status = held == NULL || chunks == NULL ? -1 : 0;
+    if (status < 0) PyErr_NoMemory();
+    for (Py_ssize_t i = 0; i < count && status == 0; i++) status = open_keys(PyTuple_GetItem(given, i), &held[i], &chunks[i]);
+    const int is_array = st_py_numpy_is_array(state, model);
+    if (status == 0 && (state->numpy.type == NULL ||
+                        (chunks->layout == ST_KEYS_FIXED && (!is_array || st_py_numpy_item_size(model) != chunks->item_size)))) {
+        PyErr_SetString(PyExc_ValueError, "the model does not match the keys");
+        status = -1;
+    }
+    if (status == 0) status = st_py_encode_keys(state, chunks, count, is_array ? st_py_ndarray_of(model).descr : model, &found);
+    for (Py_ssize_t i = 0; held != NULL && i < count; i++) close_keys(&held[i]);
+    free(held);
+    free(chunks);
+    return st_py_factors_finish(&found, status);
 }
 
 /* (codes, their count, other codes, their count, output for the pairs, rows). The first codes are replaced by the combined ones. */
@@ -304,5 +293,6 @@ static PyObject *key_tuples(PyObject *module, PyObject *arguments) {
 PyMethodDef st_py_key_functions[] = {
     {"key_tuples", key_tuples, METH_VARARGS, "Fill an object array with tuples of the keys at each row of positions."},
     {"combine_codes", combine_codes, METH_VARARGS, "Number the distinct pairs of two columns of codes, and return how many there are."},
-    {"factorize", factorize, METH_VARARGS, "Write the code of each key, and return the distinct keys and the code of null."},
+    {"factorize", factorize, METH_VARARGS, "Like read_keys, for chunks that Python has decoded."},
+    {"read_keys", st_py_read_keys, METH_VARARGS, "Return (distinct keys, code of null, codes, whether keys may repeat), or None."},
     {NULL, NULL, 0, NULL}};

@@ -11,6 +11,7 @@
 #include "common/arguments.h"
 #include "common/handles.h"
 #include "select/clipping.h"
+#include "select/reduction.h"
 #include "select/robust_rows.h"
 #include "select/statistics.h"
 
@@ -37,7 +38,7 @@ typedef struct grouped_call {
     Py_buffer grouping;  /* codes or offsets */
     st_grouping *sorted; /* of the codes, or NULL */
     Py_buffer by_row;    /* the weights of quantiles, or the mask that clipping writes */
-    int has_offsets;
+    int has_offsets, has_times;
     int64_t groups;
     st_py_outcome values, indices;
     st_py_context *context;
@@ -205,6 +206,22 @@ static st_status compute_quantiles(const grouped_call *call, const st_quantile_r
     return st_keyed_quantiles(engine, request, call->chunks, call->count, call->grouping.buf, q, values, indices);
 }
 
+/* Treats int64 as times, and returns ticks. lead is as for run_quantiles. */
+static PyObject *run_times(st_py_state *state, grouped_call *call, const st_py_job *work, int64_t lead) {
+    const int64_t shape[] = {lead, call->groups};
+    double range[2];
+    st_time_request request = st_py_time_request(work, range);
+    request.rows = request.value_stride = call->groups;
+    request.value_row_stride = 1;
+    if (call->has_offsets || call->held->array.dtype != ST_I64) return PyErr_Format(PyExc_ValueError, "times must be int64, with codes");
+    if (begin_run(state, call, ST_I64, lead < 0 ? 1 : 2, shape + (lead < 0), 0) < 0) return NULL;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = st_keyed_time_statistic(st_py_context_engine(call->context), &request, call->chunks, call->count,
+                                                     call->grouping.buf, (void *)call->values.array.data);
+    PyEval_RestoreThread(thread);
+    return end_run(state, call, status);
+}
+
 /* lead: the number of quantiles if they are an axis of the result, otherwise -1. */
 static PyObject *run_quantiles(st_py_state *state, grouped_call *call, st_quantile_request *request, const double *q, int64_t lead) {
     const int64_t shape[] = {lead, call->groups};
@@ -212,6 +229,8 @@ static PyObject *run_quantiles(st_py_state *state, grouped_call *call, st_quanti
     request->rows = request->value_stride = call->groups;
     request->value_row_stride = 1;
     request->count = lead < 0 ? 1 : lead;
+    if (call->has_times && !has_indices) /* a method that interpolates */
+        return run_times(state, call, &(st_py_job){.method = request->method, .nan = request->nan, .count = request->count, .q = q}, lead);
     request->dtype = call->held->array.dtype;
     request->col_stride = call->chunks->length > 1 ? call->chunks->stride : 1;
     if (begin_run(state, call, st_quantile_dtype(request->dtype, request->method), lead < 0 ? 1 : 2, shape + (lead < 0), has_indices) < 0)
@@ -229,12 +248,12 @@ static PyObject *group_quantiles(PyObject *module, PyObject *arguments) {
     long long groups;
     double *q = NULL;
     int64_t lead;
-    if (!PyArg_ParseTuple(arguments, "O!OLOOO|OO", &PyTuple_Type, &chunks, &grouping, &groups, &quantiles, &method, &nan, &sorted,
-                          &weights))
+    grouped_call call = {.count = 0};
+    if (!PyArg_ParseTuple(arguments, "O!OLOOO|OOp", &PyTuple_Type, &chunks, &grouping, &groups, &quantiles, &method, &nan, &sorted,
+                          &weights, &call.has_times))
         return NULL;
     st_quantile_request request;
     st_quantile_request_init(&request, 0, 0, 0);
-    grouped_call call = {.count = 0};
     if (sorted != Py_None && (call.sorted = st_py_handle_object(sorted, grouping_type)) == NULL) return NULL;
     if (st_py_read_method(method, &request.method) == 0 && st_py_read_nan_use(nan, &request.nan) == 0 &&
         st_py_read_quantiles(quantiles, &q, &lead) == 0 && open_call(state, chunks, grouping, groups, &call) == 0 &&
@@ -245,24 +264,37 @@ static PyObject *group_quantiles(PyObject *module, PyObject *arguments) {
     return result;
 }
 
-/* (chunks, codes, groups, statistic) */
+static PyObject *run_robust(st_py_state *state, grouped_call *call, st_robust_request *request, double scale) {
+    const st_py_job work = {.result = st_quantile_dtype(call->held->array.dtype, ST_QUANTILE_LINEAR), .robust = request, .scale = scale};
+    if (call->has_times) return run_times(state, call, &work, -1);
+    if (request->rounds_integers == ST_PY_ROUNDS_IF_SMALL) {
+        request->rounds_integers = 1;
+        for (Py_ssize_t i = 0; i < call->count && request->rounds_integers == 1; i++)
+            request->rounds_integers = st_py_has_small_integers(state, &call->held[i].array);
+    }
+    if (request->rounds_integers < 0 || begin_run(state, call, work.result, 1, &call->groups, 0) < 0) return NULL;
+    request->dtype = call->held->array.dtype;
+    request->rows = call->has_offsets ? -1 : call->groups; /* the library rejects offsets that way */
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = st_keyed_robust_statistic(st_py_context_engine(call->context), request, call->chunks, call->count,
+                                                       call->grouping.buf, call->values.array.data);
+    if (status == ST_OK) st_py_scale_results(&work, call->groups, call->values.array.data);
+    PyEval_RestoreThread(thread);
+    return end_run(state, call, status);
+}
+
+/* (chunks, codes, groups, statistic, whether the values are times) */
 static PyObject *group_robust_statistic(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
     PyObject *chunks, *codes, *statistic, *result = NULL;
     long long groups;
+    double scale;
     st_robust_request request;
     grouped_call call = {.count = 0};
-    if (!PyArg_ParseTuple(arguments, "O!OLO!", &PyTuple_Type, &chunks, &codes, &groups, &PyTuple_Type, &statistic)) return NULL;
-    if (st_py_read_statistic(statistic, &request) == 0 && open_call(state, chunks, codes, groups, &call) == 0 &&
-        begin_run(state, &call, st_quantile_dtype(call.held->array.dtype, ST_QUANTILE_LINEAR), 1, &call.groups, 0) == 0) {
-        request.dtype = call.held->array.dtype;
-        request.rows = groups;
-        PyThreadState *thread = PyEval_SaveThread();
-        const st_status status = st_keyed_robust_statistic(st_py_context_engine(call.context), &request, call.chunks, call.count,
-                                                           call.grouping.buf, call.values.array.data);
-        PyEval_RestoreThread(thread);
-        result = end_run(state, &call, status);
-    }
+    if (!PyArg_ParseTuple(arguments, "O!OLO!p", &PyTuple_Type, &chunks, &codes, &groups, &PyTuple_Type, &statistic, &call.has_times))
+        return NULL;
+    if (st_py_read_statistic(statistic, &request, &scale) == 0 && open_call(state, chunks, codes, groups, &call) == 0)
+        result = run_robust(state, &call, &request, scale);
     close_call(&call);
     return result;
 }

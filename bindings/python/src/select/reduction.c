@@ -12,12 +12,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arrays/numpy_arrays.h"
 #include "common/narrow.h"
 
 /* Releasing the GIL would take a tenth of a call with this few elements. */
 enum { FEW_ELEMENTS = 1024 };
 
 static int adds_floats(const st_py_job *work) {
+    if (work->weights != NULL) return 1;
     return work->robust != NULL && work->robust->statistic == ST_ROBUST_TRIMMED_MEAN && st_py_is_float(work->dtype);
 }
 
@@ -70,9 +72,9 @@ static int run_on_rows(st_py_state *state, const st_py_job *work, const st_py_ro
 
 static int run_on_axes(st_py_state *state, const st_py_job *work, const st_py_array *x, st_py_axes axes, int is_reordered, char *results) {
     st_py_rows rows;
-    if (st_py_pool(state, x, axes, &rows) < 0) return -1;
-    const int outcome = run_on_rows(state, work, &rows, is_reordered, results);
-    st_py_rows_close(&rows);
+    PyObject *copy = work->weights != NULL ? st_py_pool_matrix(state, x, axes, x->dtype, &rows) : st_py_pool(state, x, axes, &rows);
+    const int outcome = copy == NULL ? -1 : run_on_rows(state, work, &rows, is_reordered, results);
+    Py_XDECREF(copy);
     return outcome;
 }
 
@@ -94,7 +96,19 @@ static int has_no_elements(int32_t dims, const int64_t *shape) {
     return 0;
 }
 
-PyObject *st_py_reduce(st_py_state *state, const st_py_job *work, const st_py_array *x, st_py_reduction reduction) {
+int st_py_has_small_integers(st_py_state *state, const st_py_array *x) {
+    static const double ends[] = {0, 1};
+    const st_py_job work = {
+        .dtype = x->dtype, .result = ST_F64, .device = "cpu", .count = 2, .q = ends, .compute = st_py_compute_quantiles};
+    double extremes[2] = {0, 0};
+    if (x->dtype != ST_I64 && x->dtype != ST_U64) return 0;
+    if (!has_no_elements(x->dims, x->shape) && run(state, &work, x, (1U << x->dims) - 1, (char *)extremes) < 0) return -1;
+    return extremes[0] > -0x1p50 && extremes[1] < 0x1p50;
+}
+
+/* `like` gives the result its library. */
+static PyObject *reduce(st_py_state *state, const st_py_job *work, const st_py_array *x, const st_py_array *like,
+                        st_py_reduction reduction) {
     int64_t shape[ST_PY_MOST_DIMS + 1] = {reduction.lead};
     const int32_t has_lead = reduction.lead >= 0;
     const int32_t dims = has_lead + st_py_reduced_shape(x, reduction.axes, reduction.keeps_axes, shape + has_lead);
@@ -103,10 +117,23 @@ PyObject *st_py_reduce(st_py_state *state, const st_py_job *work, const st_py_ar
     if (!is_empty && has_no_elements(x->dims, x->shape)) return PyErr_Format(PyExc_ValueError, "x: has no elements to rank");
     if (dims == 0 && x->library == ST_PY_NUMPY && work->result != ST_BF16) { /* one number needs no array around it */
         uint64_t element;
-        return run(state, work, x, reduction.axes, (char *)&element) < 0 ? NULL : st_py_numpy_scalar(state, x, work->result, &element);
+        return run(state, work, x, reduction.axes, (char *)&element) < 0 ? NULL : st_py_numpy_scalar(state, like, work->result, &element);
     }
     char *results;
-    PyObject *made = st_py_array_make(state, x, work->result, dims, shape, &results);
+    PyObject *made = st_py_array_make(state, like, work->result, dims, shape, &results);
     if (made != NULL && !is_empty && run(state, work, x, reduction.axes, results) < 0) Py_CLEAR(made);
-    return made == NULL ? NULL : st_py_array_finish(state, x, made, dims);
+    return made == NULL ? NULL : st_py_array_finish(state, like, made, dims);
+}
+
+PyObject *st_py_reduce(st_py_state *state, const st_py_job *work, const st_py_array *x, st_py_reduction reduction) {
+    if (!st_py_has_times(x)) return reduce(state, work, x, x, reduction);
+    st_py_job of_times = *work;
+    of_times.result = ST_I64;
+    of_times.compute = st_py_compute_times;
+    const int is_spread = work->robust != NULL && work->robust->statistic != ST_ROBUST_TRIMMED_MEAN;
+    st_py_array like = {
+        .library = ST_PY_NUMPY, .dtype = ST_I64, .held = is_spread ? st_py_numpy_duration_descr(x->held) : Py_NewRef(x->held)};
+    PyObject *result = like.held == NULL ? NULL : reduce(state, &of_times, x, &like, reduction);
+    st_py_array_release(&like);
+    return result;
 }

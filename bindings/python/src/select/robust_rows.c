@@ -5,18 +5,19 @@
 #include <stdlib.h>
 
 #include "common/arguments.h"
+#include "common/narrow.h"
 #include "select/quantile_blocks.h"
 #include "select/selecting.h"
 #include "select/statistics.h"
 
-int st_py_read_statistic(PyObject *given, st_robust_request *request) {
+int st_py_read_statistic(PyObject *given, st_robust_request *request, double *scale) {
     static const char *const names[] = {"mad", "iqr", "trimmed_mean", NULL}; /* in the order of ST_ROBUST_* */
     PyObject *name, *nan, *method, *range;
     double *q = NULL;
     int64_t count = 0;
     int rounds;
     st_robust_request_init(request, ST_ROBUST_MAD, 0, 0);
-    if (!PyArg_ParseTuple(given, "OOOOpd", &name, &nan, &method, &range, &rounds, &request->proportion)) return -1;
+    if (!PyArg_ParseTuple(given, "OOOOpdd", &name, &nan, &method, &range, &rounds, &request->proportion, scale)) return -1;
     request->rounds_integers = rounds;
     const int is_read = st_py_read_word(name, "statistic", names, &request->statistic) == 0 &&
                         st_py_read_nan_use(nan, &request->nan) == 0 && st_py_read_method(method, &request->method) == 0 &&
@@ -27,6 +28,7 @@ int st_py_read_statistic(PyObject *given, st_robust_request *request) {
     } else if (is_read) {
         PyErr_SetString(PyExc_ValueError, "q: expected two quantiles");
     }
+    if (request->statistic == ST_ROBUST_IQR && !rounds) request->rounds_integers = ST_PY_ROUNDS_IF_SMALL;
     free(q);
     return is_read && count == 2 ? 0 : -1;
 }
@@ -37,6 +39,7 @@ typedef struct statistics {
     st_context *engine;
     const st_py_job *work;
     char *to;
+    int64_t rows; /* in all */
 } statistics;
 
 static st_status visit(const st_py_block *block, void *argument) {
@@ -54,13 +57,91 @@ static st_status visit(const st_py_block *block, void *argument) {
     return status == ST_E_NAN ? st_py_place_nan(block->first) : status;
 }
 
+void st_py_scale_results(const st_py_job *work, int64_t count, char *results) {
+    const int64_t size = st_dtype_size(work->result);
+    if (work->scale == 1) return;
+    if (work->result == ST_F64) {
+        for (int64_t i = 0; i < count; i++) ((double *)(void *)results)[i] /= work->scale;
+    } else if (work->result == ST_F32) {
+        for (int64_t i = 0; i < count; i++) ((float *)(void *)results)[i] /= (float)work->scale;
+    } else {
+        uint16_t scale;
+        st_py_store(work->result, &scale, work->scale);
+        for (char *at = results; at < results + count * size; at += size)
+            st_py_store(work->result, at, st_py_load(work->result, at) / st_py_load(work->result, &scale));
+    }
+}
+
 st_status st_py_compute_robust(st_context *engine, const st_py_job *work, const st_py_rows *rows, char *to) {
-    statistics all = {engine, work, to};
+    statistics all = {engine, work, to, st_py_rows_count(rows)};
     const st_py_cut cut = {.most_rows = INT64_MAX, .is_ordered = work->robust->nan == ST_QUANTILE_NAN_REFUSED};
-    return st_py_visit_blocks(rows, work->dtype, &cut, visit, &all);
+    const st_status status = st_py_visit_blocks(rows, work->dtype, &cut, visit, &all);
+    if (status == ST_OK) st_py_scale_results(work, all.rows, to);
+    return status;
+}
+
+/* ---- Times ---- */
+
+st_time_request st_py_time_request(const st_py_job *work, double range[2]) {
+    static const int32_t names[] = {
+        [ST_ROBUST_MAD] = ST_TIME_MAD, [ST_ROBUST_IQR] = ST_TIME_IQR, [ST_ROBUST_TRIMMED_MEAN] = ST_TIME_TRIMMED_MEAN};
+    st_time_request request = {.struct_size = sizeof request,
+                               .method = work->method,
+                               .nan = work->nan,
+                               .count = work->count,
+                               .q = work->q,
+                               .device = work->device};
+    if (work->robust == NULL) return request;
+    range[0] = work->robust->q_lower;
+    range[1] = work->robust->q_upper;
+    request.statistic = names[work->robust->statistic];
+    request.method = work->robust->method;
+    request.nan = work->robust->nan;
+    request.q = range;
+    request.scale = work->scale;
+    request.proportion = work->robust->proportion;
+    return request;
+}
+
+static st_status visit_times(const st_py_block *block, void *argument) {
+    const statistics *all = argument;
+    double range[2];
+    st_time_request request = st_py_time_request(all->work, range);
+    request.rows = block->rows;
+    request.cols = block->cols;
+    request.row_stride = block->row_stride;
+    request.col_stride = block->col_stride;
+    request.value_row_stride = block->step;
+    request.value_stride = all->rows;
+    const st_status status = st_time_statistic(all->engine, &request, (const void *)block->data, (int64_t *)(void *)all->to + block->first);
+    return status == ST_E_NAN ? st_py_place_nan(block->first) : status;
+}
+
+st_status st_py_compute_times(st_context *engine, const st_py_job *work, const st_py_rows *rows, char *to) {
+    statistics all = {engine, work, to, st_py_rows_count(rows)};
+    const int32_t nan = work->robust != NULL ? work->robust->nan : work->nan;
+    const st_py_cut cut = {.most_rows = INT64_MAX, .is_ordered = nan == ST_QUANTILE_NAN_REFUSED};
+    return st_py_visit_blocks(rows, ST_I64, &cut, visit_times, &all);
 }
 
 /* ---- Weighted quantiles ---- */
+
+st_status st_py_compute_weighted(st_context *engine, const st_py_job *work, const st_py_rows *rows, char *to) {
+    const st_py_rows *weights = work->weights;
+    st_quantile_request request;
+    st_quantile_request_init(&request, rows->shape[0], rows->cols, work->count);
+    request.dtype = work->dtype;
+    request.method = ST_QUANTILE_INVERTED_CDF;
+    request.nan = work->nan;
+    request.device = work->device;
+    request.row_stride = rows->strides[0];
+    request.col_stride = rows->col_stride;
+    request.value_row_stride = 1;
+    request.value_stride = request.rows;
+    const int64_t row_stride = weights->shape[0] > 1 ? weights->strides[0] : 0; /* a single row is shared */
+    return st_weighted_quantiles(engine, &request, rows->data, (const void *)weights->data, row_stride, weights->col_stride, work->q, to,
+                                 NULL);
+}
 
 typedef struct weighted_call {
     st_quantile_request request;

@@ -156,7 +156,13 @@ PyObject *st_py_rolling_quantile(PyObject *module, PyObject *arguments, PyObject
         st_py_read_word(closed, "closed", closed_words, &request.closed) < 0 || st_py_read_alias(&dim, &axis_name, alias, "axis") < 0)
         return NULL;
     request.center = center;
-    const int found = st_py_read_quantiles(quantiles, &quantile.q, &quantile.lead) < 0 ? -1 : st_py_input_open(state, given, "x", &x);
+    int found = -1;
+    if (st_py_read_quantiles(quantiles, &quantile.q, &quantile.lead) == 0)
+        found = st_py_input_open(state, given, "x", (st_py_reading){0}, &x);
+    if (found == 1 && dim == NULL && x.dims == 2) { /* a data frame has no default axis, and only Python knows whether this is one */
+        found = st_py_is_plain(state, given);
+        if (found != 1) st_py_array_release(&x);
+    }
     if (found == 1) {
         if (read_moving_axis(dim, axis_name, &x, &axis) == 0) result = answer(state, &request, &quantile, &x, axis);
         st_py_array_release(&x);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "arrays/adapter.h"
+#include "arrays/numpy_arrays.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/narrow.h"
@@ -127,13 +128,57 @@ static int read_options(const st_py_state *state, PyObject *method, PyObject *na
     return device == ST_PY_INTERNED(state, auto) ? 0 : st_py_read_device(device, &work->device);
 }
 
-/* lead: as for answer. Releases x. */
-static PyObject *answer_quantiles(st_py_state *state, st_py_job *work, st_py_array *x, const place *where, const double *q, int64_t lead) {
+/* A longer column is read in several passes over its chunks, which is slower but needs no copy. */
+static const st_py_reading quantile_reading = {.takes_times = 1, .max_copied = 1 << 23};
+
+static int has_shape(const st_py_array *array, int32_t dims, const int64_t *shape) {
+    return array->dims == dims && memcmp(array->shape, shape, (size_t)dims * sizeof *shape) == 0;
+}
+
+/* Returns None unless there is a weight for each element, or for each position along a single axis. */
+static PyObject *answer_weighted(st_py_state *state, st_py_job work, const st_py_array *x, const st_py_array *weights, st_py_reduction reduction) {
+    st_py_axes axes = reduction.axes;
+    if (!has_shape(weights, x->dims, x->shape)) {
+        if (__builtin_popcount(axes) != 1 || !has_shape(weights, 1, x->shape + __builtin_ctz(axes))) Py_RETURN_NONE;
+        axes = 1;
+    }
+    st_py_rows rows;
+    PyObject *copy = st_py_pool_matrix(state, weights, axes, ST_F64, &rows);
+    work.weights = &rows;
+    work.result = x->dtype;
+    work.compute = st_py_compute_weighted;
+    PyObject *result = copy == NULL ? NULL : st_py_reduce(state, &work, x, reduction);
+    Py_XDECREF(copy);
+    return result;
+}
+
+/* Returns None for the calls that Python must check: with times, another method, or weights that may have labels. */
+static PyObject *answer_with_weights(st_py_state *state, const st_py_job *work, const st_py_array *x, PyObject *given, const place *where,
+                                     int64_t lead) {
+    st_py_reduction reduction = {.keeps_axes = where->keeps, .lead = lead};
+    st_py_array weights;
+    const int is_median = work->method == ST_QUANTILE_LOWER && work->count == 1 && work->q[0] == 0.5;
+    if (st_py_has_times(x) || Py_TYPE(given) != state->numpy.type || !(is_median || work->method == ST_QUANTILE_INVERTED_CDF)) Py_RETURN_NONE;
+    if (st_py_read_axes(where->dim, where->name, x->dims, &reduction.axes) < 0) return NULL;
+    const int found = st_py_common_open(state, given, "weights", (st_py_reading){0}, &weights);
+    if (found <= 0) return found < 0 ? NULL : Py_NewRef(Py_None);
+    PyObject *result = answer_weighted(state, *work, x, &weights, reduction);
+    st_py_array_release(&weights);
+    return result;
+}
+
+/* lead: as for answer. weights may be NULL or None. Releases x. Returns None if the call must be handed over. */
+static PyObject *answer_quantiles(st_py_state *state, st_py_job *work, st_py_array *x, PyObject *weights, const place *where, const double *q,
+                                  int64_t lead) {
     work->dtype = x->dtype;
     work->result = st_quantile_dtype(x->dtype, work->method);
     work->q = q;
     work->count = lead < 0 ? 1 : lead;
-    PyObject *result = answer(state, work, x, where, lead);
+    PyObject *result;
+    if (x->dims == ST_PY_MOST_DIMS && (is_given(weights) || is_list(where->dim) || st_py_has_times(x))) /* the result may have one more */
+        result = Py_NewRef(Py_None);
+    else
+        result = is_given(weights) ? answer_with_weights(state, work, x, weights, where, lead) : answer(state, work, x, where, lead);
     st_py_array_release(x);
     return result;
 }
@@ -150,9 +195,9 @@ PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ss
     st_py_job work = {.compute = st_py_compute_quantiles};
     st_py_array x;
     if (read_place(&where) < 0 || read_options(state, arguments[METHOD], arguments[NAN_USE], arguments[DEVICE], &work) < 0) return NULL;
-    const int found = st_py_input_open(state, arguments[X], "x", &x);
+    const int found = st_py_input_open(state, arguments[X], "x", quantile_reading, &x);
     if (found == 0) Py_RETURN_NONE;
-    return found < 0 ? NULL : answer_quantiles(state, &work, &x, &where, &half, -1);
+    return found < 0 ? NULL : answer_quantiles(state, &work, &x, NULL, &where, &half, -1);
 }
 
 PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -182,13 +227,15 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
     if (!is_wider && st_py_is_tensor(state, given)) return st_py_forward(ST_PY_TENSOR_SELECTION, "_quantile", arguments, count, keywords);
     if (read_place(&where) < 0 || read_options(state, values[METHOD], values[NAN_USE], values[DEVICE], &work) < 0) return NULL;
     const int has_q = (PyFloat_CheckExact(values[Q]) ? read_one(values[Q], &one) : st_py_read_quantiles(values[Q], &q, &lead)) == 0;
-    const int has_several_axes = is_wider && !is_given(values[WEIGHTS]) && !is_given(values[LENGTHS]);
-    const int is_handed_over = is_wider && !(has_several_axes && st_py_numpy_is_array(state, given) && st_py_numpy_dims(given) < ST_PY_MOST_DIMS);
-    const int found = !has_q ? -1 : is_handed_over ? 0 : st_py_input_open(state, given, "x", &x);
+    if (is_given(values[WEIGHTS]) && values[METHOD] == NULL) work.method = ST_QUANTILE_INVERTED_CDF;
+    int found = has_q ? 0 : -1;
+    if (has_q && !is_given(values[LENGTHS])) found = (is_wider ? st_py_common_open : st_py_input_open)(state, given, "x", quantile_reading, &x);
     if (has_q && found < 0 && x.is_on_gpu) {
         result = st_py_answer_on_gpu(quantile_on_gpu, &(call){arguments, count, keywords});
     } else if (found == 1) {
-        result = answer_quantiles(state, &work, &x, &where, q != NULL ? q : &one, lead);
+        result = answer_quantiles(state, &work, &x, values[WEIGHTS], &where, q != NULL ? q : &one, lead);
+        found = result != Py_None;
+        if (!found) Py_DECREF(result);
     }
     free(q);
     return found == 0 ? st_py_hand_over_vector("quantile", arguments, count, keywords) : result;
@@ -216,11 +263,12 @@ PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments) {
 }
 
 /* Releases x. */
-static PyObject *answer_robust(st_py_state *state, const st_robust_request *request, const char *device, st_py_array *x,
+static PyObject *answer_robust(st_py_state *state, st_robust_request *request, double scale, const char *device, st_py_array *x,
                                const place *where) {
-    st_py_job work = {.compute = st_py_compute_robust, .robust = request, .device = device, .count = 1, .dtype = x->dtype};
+    st_py_job work = {.compute = st_py_compute_robust, .robust = request, .scale = scale, .device = device, .count = 1, .dtype = x->dtype};
     work.result = st_py_is_float(x->dtype) ? x->dtype : ST_F64;
-    PyObject *result = answer(state, &work, x, where, -1);
+    if (request->rounds_integers == ST_PY_ROUNDS_IF_SMALL) request->rounds_integers = st_py_has_times(x) ? 0 : st_py_has_small_integers(state, x);
+    PyObject *result = request->rounds_integers < 0 ? NULL : answer(state, &work, x, where, -1);
     st_py_array_release(x);
     return result;
 }
@@ -242,14 +290,14 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
     if (!(request.proportion >= 0 && request.proportion < 0.5))
         return PyErr_Format(PyExc_ValueError, "proportiontocut: the fraction cut from each end must be at least 0 and below 0.5");
     if (st_py_read_nan_use(nan, &request.nan) < 0 || st_py_read_device(device_name, &device) < 0) return NULL;
-    const int found = is_given(by) ? 0 : st_py_input_open(state, given, "x", &x);
+    const int found = is_given(by) ? 0 : st_py_input_open(state, given, "x", (st_py_reading){.takes_times = 1}, &x);
     if (found <= 0) return found == 0 ? st_py_hand_over("trimmed_mean", arguments, words) : NULL;
     int32_t axis;
     if (is_list(where.dim) && st_py_read_axis(where.dim, where.name, x.dims, &axis) < 0) { /* as for tensors, it takes one axis or all */
         st_py_array_release(&x);
         return NULL;
     }
-    return answer_robust(state, &request, device, &x, &where);
+    return answer_robust(state, &request, 1, device, &x, &where);
 }
 
 PyObject *st_py_robust_statistic(PyObject *module, PyObject *arguments) {
@@ -258,7 +306,11 @@ PyObject *st_py_robust_statistic(PyObject *module, PyObject *arguments) {
     place where = {.name = "dim"};
     st_py_array x;
     st_robust_request request;
-    if (!PyArg_ParseTuple(arguments, "OOO!:robust_statistic", &given, &where.dim, &PyTuple_Type, &statistic)) return NULL;
-    if (st_py_read_statistic(statistic, &request) < 0 || st_py_array_import(state, given, "x", 0, &x) < 0) return NULL;
-    return answer_robust(state, &request, "cpu", &x, &where);
+    double scale;
+    if (!PyArg_ParseTuple(arguments, "OO!O|sp:robust_statistic", &given, &PyTuple_Type, &statistic, &where.dim, &where.name, &where.keeps) ||
+        st_py_read_statistic(statistic, &request, &scale) < 0)
+        return NULL;
+    const int found = st_py_common_open(state, given, "x", (st_py_reading){.takes_times = 1}, &x);
+    if (found <= 0) return found < 0 ? NULL : Py_NewRef(Py_None);
+    return answer_robust(state, &request, scale, "cpu", &x, &where);
 }

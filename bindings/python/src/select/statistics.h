@@ -11,7 +11,7 @@ PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ss
 /* Between which ranks of so many elements quantiles lie, for spiraltorch.dask, which finds the elements itself. */
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments);
 PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *words);
-/* robust_statistic(x, dim, statistic) of a plain array; see st_py_read_statistic. */
+/* robust_statistic(x, statistic, dim, dim_name="dim", keepdim=False); see st_py_read_statistic. None if the reader declines x. */
 PyObject *st_py_robust_statistic(PyObject *module, PyObject *arguments);
 
 /* Reads q, one quantile or a sequence of them: *lead is their number, or -1 for one alone. *q is for free(), after a failure too. */

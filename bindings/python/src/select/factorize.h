@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* factorize.h - numbers the distinct keys of a column in order of first appearance. See _inputs/factors.py. */
+#ifndef ST_PY_FACTORIZE_H
+#define ST_PY_FACTORIZE_H
+
+#include "common/binding.h"
+
+/* The distinct keys and the int32 code of each row, as NumPy arrays that it owns. Zero-initialize it. */
+typedef struct st_py_factors {
+    PyObject *keys, *codes;
+    int32_t null_code; /* -1 if no key is null. The null key is None, or has zero bits */
+    int may_repeat;    /* some keys may be equal or null all the same: floats, times, objects, or the entries of a dictionary */
+} st_py_factors;
+
+/* Encodes at least one chunk. `type` is the NumPy dtype of keys of a fixed size, and otherwise str or bytes. */
+int st_py_encode_keys(st_py_state *state, const st_key_column *chunks, int64_t count, PyObject *type, st_py_factors *found);
+
+/* Encodes a NumPy vector of objects by their own hash and equality. */
+int st_py_encode_objects(st_py_state *state, PyObject *objects, st_py_factors *found);
+
+/* Returns (keys, null_code, codes, may_repeat) if status is 0, and otherwise NULL. It takes over the arrays. */
+PyObject *st_py_factors_finish(st_py_factors *found, int status);
+
+/* Returns a key of Arrow's offset or view layout as `type`, which is str or bytes; or None if it is null. */
+PyObject *st_py_string_at(const st_key_column *chunk, int64_t row, PyObject *type);
+
+/* read_keys(column, name): the reader of keys. It returns the tuple of st_py_factors_finish, or None as the reader of values does. */
+PyObject *st_py_read_keys(PyObject *module, PyObject *arguments);
+
+#endif

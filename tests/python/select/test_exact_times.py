@@ -1,0 +1,85 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Statistics of times against rational arithmetic, for spans that float64 cannot hold."""
+import math
+from fractions import Fraction
+
+import numpy as np
+import pytest
+
+import spiraltorch as st
+
+NAT = -2**63
+
+
+def at(ordered, q):
+    place = Fraction(q) * (len(ordered) - 1)
+    below, above = ordered[math.floor(place)], ordered[math.ceil(place)]
+    return below + (above - below) * (place % 1)
+
+
+def quantile(ordered, q):
+    return (math.floor if q * (len(ordered) - 1) % 1 < 0.5 else math.ceil)(at(ordered, q))
+
+
+def mad(ordered):
+    twice_median = int(2 * at(ordered, 0.5))
+    return at(sorted(abs(2 * each - twice_median) for each in ordered), 0.5) / 2
+
+
+def trimmed_mean(ordered):
+    kept = ordered[len(ordered) // 4:len(ordered) - len(ordered) // 4]
+    return ordered[0] + round(Fraction(sum(kept), len(kept)) - ordered[0])
+
+
+STATISTICS = {
+    "median": (lambda x, **options: st.median(x, method="linear", **options), lambda ordered: quantile(ordered, 0.5), "M"),
+    "quartile": (lambda x, **options: st.quantile(x, 0.75, **options), lambda ordered: quantile(ordered, 0.75), "M"),
+    "mad": (st.mad, lambda ordered: round(mad(ordered)), "m"),
+    "scaled mad": (lambda x, **options: st.mad(x, scale=0.375, **options), lambda ordered: round(mad(ordered) * 8 / 3), "m"),
+    "iqr": (st.iqr, lambda ordered: round(at(ordered, 0.75) - at(ordered, 0.25)), "m"),
+    "trimmed_mean": (lambda x, **options: st.trimmed_mean(x, 0.25, **options), trimmed_mean, "M"),
+}
+
+
+def expected(reference, row, nan):
+    known = sorted(row[row != NAT].tolist())
+    result = reference(known) if known and (nan == "omit" or len(known) == len(row)) else NAT
+    return result if result < 2**63 else NAT
+
+
+@pytest.mark.parametrize("name", STATISTICS)
+@pytest.mark.parametrize("limit", [50, 2**58, 2**63 - 1])
+@pytest.mark.parametrize("nan", ["propagate", "omit"])
+def test_rows_groups_and_masks(name, limit, nan):
+    call, reference, kind = STATISTICS[name]
+    random = np.random.default_rng(0)
+    for cols in (1, 2, 3, 6, 12, 13, 70):
+        ticks = np.where(random.random((20, cols)) < 0.5 / cols, NAT, random.integers(-limit, limit, (20, cols)))
+        x, keys = ticks.view("M8[ns]"), np.indices(ticks.shape)[0]
+        results = [call(x, dim=1, nan=nan), call(x.T.astype(">M8[ns]", order="C"), dim=0, nan=nan),
+                   call(x.ravel(), by=keys.ravel(), nan=nan).values, call(x.ravel("F"), by=keys.ravel("F"), nan=nan).values]
+        if nan == "omit":
+            masked = call(np.ma.array(np.where(ticks == NAT, 7, ticks).view(x.dtype), mask=ticks == NAT), dim=1)
+            results.append(masked.filled(np.array("NaT", masked.dtype)))
+        for found in results:
+            assert found.dtype == f"{kind}8[ns]" and found.view("i8").tolist() == [expected(reference, row, nan) for row in ticks]
+
+
+@pytest.mark.parametrize("name", ["quartile", "mad", "trimmed_mean"])
+def test_a_row_that_threads_share(name):
+    call, reference, _ = STATISTICS[name]
+    ticks = np.random.default_rng(1).integers(-2**62, 2**62, 270_002)
+    ticks[5::1000] = NAT
+    x, wanted = ticks.view("m8[ns]"), expected(reference, ticks[1:], "omit")
+    assert call(x[1:], nan="omit").astype("i8") == call(x, by=np.arange(len(x)) > 0, nan="omit").values[1].astype("i8") == wanted
+
+
+@pytest.mark.parametrize("method", ["linear", "midpoint", "hazen", "weibull", "averaged_inverted_cdf", "nearest"])
+def test_quantiles_are_numpys_if_floats_hold_the_gaps(method):
+    x, q = np.random.default_rng(2).integers(0, 10**12, (5, 31)).view("m8[us]"), [0.9, 0.1, 0.11, 0.1, 1, 0]
+    assert np.array_equal(st.quantile(x, q, 1, method=method), np.quantile(x, q, 1, method=method))
+
+
+def test_a_stream_interpolates_alike():
+    x = np.array([0, 2**62 + 2], "m8[ns]")
+    assert st.stream_quantile([x], 0.5) == st.quantile(x, 0.5) == np.timedelta64(2**61 + 1, "ns")

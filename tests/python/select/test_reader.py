@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The extension's reader of values and keys: long inputs, the ownership of Arrow's structs, and reference leaks."""
+import contextlib
+import gc
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pytest
+from arrow_streams import Stream
+
+import spiraltorch as st
+from spiraltorch import _engine
+
+
+def assert_read_as(x, expected):
+    found = _engine.read_values(x)
+    assert found.dtype == expected.dtype and np.array_equal(found, expected, equal_nan=True)
+
+
+@pytest.mark.parametrize("dtype", ["f8", "f4", "i8", "u4", "M8[us]"])
+@pytest.mark.parametrize("rows", [61, 150_001])
+def test_nulls_chunks_and_byte_order(dtype, rows):
+    pa, random = pytest.importorskip("pyarrow"), np.random.default_rng(rows)
+    values, nulls = random.integers(0, 999, rows).astype(dtype), random.random(rows) < 0.3
+    expected = np.where(nulls, np.array("NaT", dtype) if dtype[0] == "M" else np.nan, values)
+    column = pa.array(values, mask=nulls)
+    chunks = pa.chunked_array([column[:3], column[3:3], column[3:50], column[50:]])
+    assert_read_as(chunks, expected)
+    assert_read_as(pa.table({"a": chunks, "b": column})[5:], np.stack([expected[5:]] * 2, 1))
+    assert_read_as(values.astype(values.dtype.newbyteorder())[::-1], values[::-1])
+    assert_read_as(_engine.filled(values, nulls), expected)
+    assert_read_as(_engine.filled(values[1:].reshape(3, -1).T, nulls[1:].reshape(3, -1).T.copy()), expected[1:].reshape(3, -1).T)
+    assert np.shares_memory(_engine.read_values(pa.array(values)), values)
+
+
+def test_lists():
+    assert_read_as([[1, 2], (3, 4)], np.array([[1, 2], [3, 4]]))
+    assert_read_as((1, None, 2.5), np.array([1, np.nan, 2.5]))
+    for rare in ([1, 2**63], [0.5, 2**53 + 1], [[1], [2, 3]], [1, True], [1, [2]], ["1"]):
+        assert _engine.read_values(rare) is None
+
+
+def test_a_polars_frame_keeps_its_chunks():
+    pl = pytest.importorskip("polars")
+    frame = pl.concat([pl.DataFrame({"a": [1.5, 2.5], "b": [7, None]})] * 2, rechunk=False)
+    assert st.median(frame, 0, nan="omit").tolist() == [1.5, 7] and frame.n_chunks() == 2
+
+
+def test_a_long_stream_without_numpy():
+    code = ("import sys; sys.modules['numpy'] = None; import spiraltorch as st; from arrow_streams import Stream\n"
+            "stream = Stream(201); print(st.median(stream), stream.open)")
+    folders = os.pathsep.join(map(str, (Path(__file__).parents[1], Path(st.__file__).parents[1])))
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, env={**os.environ, "PYTHONPATH": folders})
+    assert done.stdout.split() == ["100.0", "0"], done.stderr
+
+
+def test_a_failed_stream_is_released_and_keeps_its_error():
+    stream = Stream(3, fails=True)
+    with pytest.raises(OSError, match="x: its Arrow stream failed"):
+        st.median(stream)
+    assert stream.open == 0
+
+
+@pytest.mark.parametrize("groups", [3, 400, 70_000])
+@pytest.mark.parametrize("is_sorted", [True, False])
+def test_keys_in_runs(groups, is_sorted):
+    random = np.random.default_rng(groups)
+    x, keys, order = random.random(140_000), np.sort(random.integers(0, groups, 140_000)), random.permutation(140_000)
+    if not is_sorted:
+        keys[1 << 16] = keys[0]  # where two parts of the check meet
+    for call in (st.median, st.mad):
+        shuffled = call(x[order], by=keys[order])
+        for found in (call(x, by=keys), call(x, by=keys.astype(object))):
+            assert np.array_equal(found.keys, np.unique(keys)) and np.array_equal(found.values, shuffled.values[shuffled.keys.argsort()])
+
+
+def test_unused_categories():
+    pd, pa = pytest.importorskip("pandas"), pytest.importorskip("pyarrow")
+    keys = pd.Categorical.from_codes([700, -1, 3, 700, 999], [f"user {i}" for i in range(1000)])
+    for by in (keys, pa.array(keys)):
+        found = st.median([5, 6, 7, 4, 9], by=by)
+        assert found.keys.tolist() == ["user 700", None, "user 3", "user 999"] and found.values.tolist() == [4, 6, 7, 9]
+
+
+def test_a_key_that_shrinks_its_column():
+    class Shrinking:
+        def __hash__(self):
+            keys.resize(1, refcheck=False)
+            return 0
+
+    keys = np.array(["a", Shrinking(), "b"])
+    with pytest.raises(ValueError, match="by: changed during the call"):
+        st.median([1, 2, 3], by=keys)
+
+
+def test_a_masked_topk_with_the_worst_values():
+    x = np.ma.array([[9, -np.inf, 9, -np.inf], [1, 2, 3, 4], [5, 6, 7, 8]], mask=[[1, 0, 1, 0], [0, 0, 0, 1], [1, 1, 0, 1]])
+    assert st.topk(x, 2).indices.tolist() == st.bottomk(-x, 2).indices.tolist() == [[1, 3], [2, 1], [2, -1]]
+
+
+def test_no_reference_leaks():
+    pd, pa = pytest.importorskip("pandas"), pytest.importorskip("pyarrow")
+    x, codes, word = np.arange(6.0), np.arange(6) % 2, "".join(["a ", "key"])
+    times, words = codes.view("M8[s]"), [word, None] * 3
+    inputs = [x, x.astype(">f8"), times, np.ones((6, 4))[:, :3], x.tolist(), [1, 2**70] * 3, np.ma.array(x, mask=codes), pd.Series(x),
+              pd.Series([2**60, None] * 3, dtype="Int64"), np.array(words), [word, {}] * 3]
+    calls = [st.median, st.iqr, st.sigma_clip, lambda a: st.mad(a, 7), lambda a: st.median(a, 0, weights=codes),
+             lambda a: st.median(a, weights=x[:2]), lambda a: st.quantile(a, 0.3, by=codes), lambda a: st.median(x, by=a)]
+    watched = [*inputs, codes, word, x.dtype, times.dtype, *map(np.dtype, "iO?B"), None, str]
+
+    def counts(repeats):
+        columns = [*map(pa.array, (x.tolist(), times, [1, None] * 3, words)), pa.array(words).dictionary_encode(),
+                   pa.table([x, x], ["a", "b"])]
+        for each in (inputs + columns) * repeats:
+            for call in calls:
+                with contextlib.suppress(TypeError, ValueError):
+                    call(each)
+        del columns, each
+        gc.collect()
+        sys._clear_type_cache()
+        return np.array([sys.getallocatedblocks(), pa.total_allocated_bytes(), *map(sys.getrefcount, watched)])
+
+    before = counts(20)
+    assert np.abs(counts(60) - before).max() < 60
