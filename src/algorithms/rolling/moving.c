@@ -113,11 +113,15 @@ static st_status check_complete(const st_moving_job *job) {
 
 static st_status run_windows(const st_moving_job *job) {
     const st_rolling_job *rolling = &job->rolling;
-    const st_status status = st_is_float(rolling->result) ? ST_OK : check_complete(job);
+    st_status status = st_is_float(rolling->result) ? ST_OK : check_complete(job);
     if (status != ST_OK) return status;
-    if (rolling->request.min_count <= rolling->request.cols) return st_moving_blocks(job);
-    st_rolling_clear_all(rolling);
-    return ST_OK;
+    if (rolling->request.min_count > rolling->request.cols) {
+        st_rolling_clear_all(rolling);
+        return ST_OK;
+    }
+    int is_done;
+    status = st_moving_lanes(job, &is_done);
+    return status != ST_OK || is_done ? status : st_moving_blocks(job);
 }
 
 /* Returns the fields that st_rolling_request has too. */

@@ -43,6 +43,17 @@ struct st_moving_job {
 
 extern const st_moving_statistic st_quantile_statistic, st_mad_statistic, st_rank_statistic;
 
+/* Where a rank lies among the ascending ranks of its ties, from 0 to 1. */
+static inline double st_upper_share(const st_moving_job *job) {
+    return job->ties == ST_TIES_AVERAGE ? 0.5 : (job->ties == ST_TIES_MAX) != job->descending;
+}
+
+/*
+ * Ranks and deviations of short windows of one size. *is_done is 0 for other jobs, and for numbers too large to be exact in this way. The
+ * results are then unspecified. Errors: ST_E_STATE.
+ */
+st_status st_moving_lanes(const st_moving_job *job, int *is_done);
+
 /* Cuts the windows into blocks, sorts these, and evaluates the statistic. cols is at least 1. Errors: ST_E_MEMORY, ST_E_STATE. */
 st_status st_moving_blocks(const st_moving_job *job);
 

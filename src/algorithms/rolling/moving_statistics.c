@@ -173,7 +173,7 @@ static void pick_ranked(const st_moving_job *job, const st_moving_block *block, 
 
 /* The tied elements have the ranks below + 1 to above, counted from the smallest. */
 static void store_ranks(const st_moving_job *job, int64_t count, st_slide_chunk *chunk) {
-    const double upper_share = job->ties == ST_TIES_AVERAGE ? 0.5 : (job->ties == ST_TIES_MAX) != job->descending;
+    const double upper_share = st_upper_share(job);
     const int32_t min_count = (int32_t)job->rolling.request.min_count, descending = job->descending, as_fraction = job->as_fraction;
     for (int64_t i = 0; i < count; i++) {
         const int32_t below = (int32_t)chunk->below[i], tied = (int32_t)chunk->above[i] - below, numbers = (int32_t)chunk->counts[i];

@@ -316,6 +316,26 @@ static void test_several_blocks(void **state) { check_cases(state, 300, 2, 2500,
 static void test_several_tiles(void **state) { check_cases(state, 15, 2, 60000, 40, 40); }
 static void test_long_windows(void **state) { check_cases(state, 18, 1, 60000, 20000, 12); }
 
+/* Each length has its own networks. The longest ones are beyond those that take a lane each. */
+static void test_every_short_length(void **state) {
+    enum { COLS = 300 };
+    double input[COLS], values[COLS];
+    st_random random;
+    st_random_seed(&random, 3);
+    for (int round = 0; round < 2 * 100; round++) {
+        struct call call = {.input = (const char *)input, .statistic = round % 2 ? MAD : RANK, .scale = 1};
+        st_moving_request_init(&call.request, 1, COLS, round / 2 + 1);
+        call.request.dtype = ST_F64;
+        call.request.center = st_random_chance(&random, 1, 2);
+        st_random_fill(&random, ST_F64, ST_DATA_NORMAL, input, COLS);
+        st_random_fill(&random, ST_F64, ST_DATA_NAN, input, COLS / 3);
+        for (int i = 0; i < CONTEXTS; i++) {
+            assert_int_equal(run_call(((st_context **)*state)[i], &call, values), ST_OK);
+            check_results(&random, &call, (const char *)values, 60);
+        }
+    }
+}
+
 static void test_extreme_times(void **state) {
     const int64_t times[] = {INT64_MIN, -2, 0, INT64_MAX - 1, INT64_MAX};
     const float x[] = {1, 2, 3, 4, 5};
@@ -512,6 +532,7 @@ int main(void) {
                                        cmocka_unit_test(test_several_blocks),
                                        cmocka_unit_test(test_several_tiles),
                                        cmocka_unit_test(test_long_windows),
+                                       cmocka_unit_test(test_every_short_length),
                                        cmocka_unit_test(test_extreme_times),
                                        cmocka_unit_test(test_float_times),
                                        cmocka_unit_test(test_a_window_below_the_precision_of_float_times),
