@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * multiselect.inc - multiselect (quickselect for several ranks), instantiated per instruction set and key width. The including file defines
- * PICK (the function name) and the macros of partition.inc.
+ * PICK (the function name) and the macros of partition.inc; and SORTS_WORDS if keys have 32 bits and a vector_*.h is included.
  *
  * Keys are partitioned around a pivot from a sorted sample, and only parts that contain a requested rank are processed further. Example:
  * the quartiles of 16 keys are ranks 3, 7 and 11. A pivot between ranks 7 and 11 puts 3 and 7 in the lower part, and 11 in the upper. In
@@ -113,6 +113,46 @@ static struct part rest_of(const struct part *part, size_t count, size_t wanted,
                          part->wanted - wanted, part->found + wanted, part->samples + known,        part->known - known};
 }
 
+#if defined(SORTS_WORDS)
+#include "cpu/sort/word_networks.h"
+
+/* Keys of 32 bits are words already. A network sorts this many vectors of them for each rank sooner than they are partitioned. */
+enum { VECTORS_PER_RANK = 48, MAX_WORDS = 4096 };
+
+/* Whether a sample has as many equal pairs as a dozen distinct keys give. A network gains nothing from ties, but partitions remove them. */
+static int has_many_ties(const struct part *part) {
+    enum { SAMPLES = 16, MIN_EQUAL_PAIRS = 10 };
+    KEY sample[SAMPLES];
+    for (size_t i = 0; i < SAMPLES; i++) sample[i] = part->keys[i * (part->count / SAMPLES)];
+    vec equal = v_zero();
+    for (size_t i = 0; i < SAMPLES; i++)
+        for (size_t j = 0; j < SAMPLES; j += LANES) equal = v_sub(4, equal, v_same_bits(4, v_splat(4, sample[i]), v_load(sample + j)));
+    return v_sum(4, equal) >= SAMPLES + 2 * MIN_EQUAL_PAIRS; /* each key equals itself, and each pair is met twice */
+}
+
+static int is_sorted_whole(const struct part *part) {
+    if (part->count <= SORTED) return 1;
+    return part->count <= MAX_WORDS && part->count <= VECTORS_PER_RANK * LANES * part->wanted && !has_many_ties(part);
+}
+
+/* Not inlined, so that the words are on the stack only once. */
+NOT_INLINE void sort_part(const struct part *part, const st_picks *picks) {
+    ST_INVARIANT(part->count <= MAX_WORDS && contains_its_ranks(part));
+    const uint32_t rows = (uint32_t)network_rows((part->count + LANES - 1) / LANES);
+    vec words[MAX_WORDS / LANES];
+    (void)picks;
+    for (size_t i = part->count / LANES; i < rows; i++) words[i] = ~v_zero(); /* padding, which ranks last */
+    memcpy(words, part->keys, part->count * sizeof(KEY));
+    for (size_t i = 0; i < rows; i++) words[i] ^= v_splat(4, sign_bit(4)); /* the networks compare signed words */
+    sort_matrix(words, rows);
+    for (size_t i = 0; i < part->wanted; i++) {
+        const uint32_t rank = (uint32_t)(part->ranks[i] - part->start);
+        part->found[i] = load_lane(4, (const char *)&words[rank % rows] + sizeof(KEY) * (rank / rows)) ^ sign_bit(4);
+    }
+}
+#else
+static int is_sorted_whole(const struct part *part) { return part->count <= SORTED; }
+
 static void sort_part(const struct part *part, const st_picks *picks) {
     ST_INVARIANT(part->count <= SORTED && contains_its_ranks(part));
     uint64_t sorted[SORTED];
@@ -120,6 +160,7 @@ static void sort_part(const struct part *part, const st_picks *picks) {
     picks->sort(sorted, part->count);
     for (size_t i = 0; i < part->wanted; i++) part->found[i] = sorted[part->ranks[i] - part->start];
 }
+#endif
 
 /* Divisions around samples, after which the range of keys is halved instead: at most as often as a key has bits. */
 static int budget_of(size_t count) {
@@ -130,7 +171,7 @@ static int budget_of(size_t count) {
 
 static void pick_part(struct part part, const st_picks *picks, int budget) {
     uint64_t taken[MOST_SAMPLES];
-    while (part.wanted > 0 && part.count > SORTED) {
+    while (part.wanted > 0 && !is_sorted_whole(&part)) {
         if (part.count >= ST_MANY_ENTRIES && st_is_stopped()) return;
         size_t before = 0, equals = 0; /* samples below the pivot, and equal to it */
         KEY pivot;

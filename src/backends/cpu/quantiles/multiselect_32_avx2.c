@@ -2,8 +2,10 @@
 /* multiselect_32_avx2.c - multiselect.inc for 32-bit keys with AVX2. */
 #if defined(__x86_64__)
 #include "cpu/vector/partition_avx2_32.h"
+#include "cpu/vector/vector_avx2.h"
 
 typedef uint32_t KEY;
+#define SORTS_WORDS
 #define PICK st_pick_32_avx2
 #include "cpu/quantiles/multiselect.inc"
 #endif

@@ -4,5 +4,8 @@
 #include "cpu/vector/partition_simd128.h"
 
 typedef uint32_t KEY;
+#if !defined(__wasm__) /* where a second copy of the networks is not worth its download */
+#define SORTS_WORDS
+#endif
 #define PICK st_pick_32_simd128
 #include "cpu/quantiles/multiselect.inc"
