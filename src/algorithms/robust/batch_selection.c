@@ -3,8 +3,8 @@
 #include "robust/batch_selection.h"
 
 #include "cpu/quantiles/row_statistics.h"
+#include "engine/statistic_job.h"
 #include "spiraltorch/groups.h"
-#include "spiraltorch/order_statistics.h"
 #include "spiraltorch/rank.h"
 
 /* Rows of this many elements are worth a call of their own. */
@@ -32,16 +32,28 @@ st_status st_batch_find_quantiles(const st_row_batch *batch, const st_batch_quan
     return st_quantiles(context, &request, set->input, quantiles->q, values);
 }
 
-st_status st_batch_order_statistics(const st_row_batch *batch, const int64_t *ranks, int64_t count, int64_t ranks_stride, void *values) {
+static st_statistic_job ranks_job(const st_row_batch *batch, const int64_t *ranks, int64_t count, void *values) {
     st_order_statistics_request request;
     st_order_statistics_request_init(&request, (int64_t)batch->set.rows, (int64_t)batch->set.cols, count);
     request.dtype = batch->job->dtype;
     request.threads = batch->threads;
     request.row_stride = batch->set.row_stride;
     request.col_stride = batch->set.col_stride;
-    request.ranks_stride = ranks_stride;
     request.device = device_of(batch);
-    return st_order_statistics(st_context_of(batch->job->resources), &request, batch->set.input, ranks, values);
+    return st_order_statistics_job(&request, batch->set.input, ranks, values);
+}
+
+st_status st_batch_find_shared_ranks(const st_row_batch *batch, size_t numbers, const int64_t *ranks, int64_t count, void *values) {
+    st_statistic_job job = ranks_job(batch, ranks, count, values);
+    job.skips_nan_rows = numbers == batch->set.cols;
+    if (job.skips_nan_rows) job.request.nan = ST_QUANTILE_NAN_PROPAGATES; /* which ends a row's search early */
+    return st_statistic_run(st_context_of(batch->job->resources), &job);
+}
+
+static st_status find_own_ranks(const st_row_batch *batch, const int64_t *ranks, void *values) {
+    st_statistic_job job = ranks_job(batch, ranks, 2, values);
+    job.ranks_stride = 2;
+    return st_statistic_run(st_context_of(batch->job->resources), &job);
 }
 
 static st_status find_row_by_row(const st_row_batch *batch, const int64_t *counts, const int64_t *ranks, char *values) {
@@ -64,7 +76,7 @@ static st_status find_row_by_row(const st_row_batch *batch, const int64_t *count
                                       .keys = keys,
                                       .values = values};
         if (one.set.cols >= MIN_SEPARATE)
-            status = st_batch_order_statistics(&one, ranks, 2, 0, values);
+            status = st_batch_find_shared_ranks(&one, (size_t)counts[row], ranks, 2, values);
         else if (!st_row_ranker_run(&ranker, &ranked))
             status = st_stopped();
     }
@@ -74,7 +86,6 @@ static st_status find_row_by_row(const st_row_batch *batch, const int64_t *count
 st_status st_batch_find_ranks(const st_row_batch *batch, const int64_t *counts, const int64_t *ranks, void *values) {
     int is_shared = batch->set.offsets == NULL && counts[0] > 0;
     for (size_t row = 1; row < batch->set.rows && is_shared; row++) is_shared = counts[row] == counts[0];
-    if (is_shared) return st_batch_order_statistics(batch, ranks, 2, 0, values);
-    return batch->job->device != NULL ? st_batch_order_statistics(batch, ranks, 2, 2, values)
-                                      : find_row_by_row(batch, counts, ranks, values);
+    if (is_shared) return st_batch_find_shared_ranks(batch, (size_t)counts[0], ranks, 2, values);
+    return batch->job->device != NULL ? find_own_ranks(batch, ranks, values) : find_row_by_row(batch, counts, ranks, values);
 }

@@ -17,8 +17,11 @@ typedef struct st_batch_quantiles {
 /* Writes `count` contiguous results per row, unless they are planar. Errors: those of st_quantiles. */
 st_status st_batch_find_quantiles(const st_row_batch *batch, const st_batch_quantiles *quantiles, void *values);
 
-/* st_order_statistics for a batch without offsets. NaN ranks last. */
-st_status st_batch_order_statistics(const st_row_batch *batch, const int64_t *ranks, int64_t count, int64_t ranks_stride, void *values);
+/*
+ * Writes the elements at `count` ascending ranks of each row of a nonempty matrix. All rows have `numbers` elements that are not NaN. If
+ * that is their length, a NaN makes a row's values unspecified. Errors: those of st_order_statistics.
+ */
+st_status st_batch_find_shared_ranks(const st_row_batch *batch, size_t numbers, const int64_t *ranks, int64_t count, void *values);
 
 /*
  * Writes the elements at two ascending ranks of each row. ranks and values have two entries per row. counts[r] is the number of elements

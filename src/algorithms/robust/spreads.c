@@ -30,7 +30,7 @@ static st_status find_middle_two(const st_row_batch *batch, st_dtype dtype, void
     const st_row_set *set = &batch->set;
     if (set->offsets == NULL && !st_is_float(dtype)) {
         const int64_t ranks[] = {((int64_t)set->cols - 1) / 2, (int64_t)set->cols / 2};
-        return st_batch_order_statistics(batch, ranks, 2, 0, pairs);
+        return st_batch_find_shared_ranks(batch, set->cols, ranks, 2, pairs);
     }
     /* With groups or NaN, each row has a count of its own. These quantiles select the middle two for any count up to the longest. */
     const double step = 0.25 / (double)st_max(set->offsets != NULL ? st_row_start(set, set->rows) : set->cols, 1);

@@ -296,7 +296,7 @@ static st_status select_with_equal_weights(const search *state) {
         const double q = state->job->q[i], almost = q * total * (1 - 0x1p-50); /* spares most divisions */
         size_t rank = 0;
         for (double sum = weight; sum < almost || sum / total < q; rank++) sum += weight;
-        status = st_batch_order_statistics(row, &(int64_t){(int64_t)rank}, 1, 0, st_weighted_value(row, 0, i));
+        status = st_batch_find_shared_ranks(row, count, &(int64_t){(int64_t)rank}, 1, st_weighted_value(row, 0, i));
     }
     return status;
 }

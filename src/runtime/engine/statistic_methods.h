@@ -39,11 +39,12 @@ typedef struct st_statistic_job {
     st_quantile_request request; /* with its threads resolved */
     const void *input;
     void *values;
-    const double *q;      /* NULL for order statistics, which have the next three fields instead */
+    const double *q;      /* NULL for order statistics, which have the next four fields instead */
     const int64_t *ranks; /* as in st_order_statistics_request */
     int64_t ranks_stride;
     int32_t nan_rule;
-    unsigned declined; /* a bit for each method that must not be chosen */
+    int skips_nan_rows; /* the results of rows with NaN may be anything */
+    unsigned declined;  /* a bit for each method that must not be chosen */
 } st_statistic_job;
 
 /* For a job on the CPU. May read a few of its elements. */
