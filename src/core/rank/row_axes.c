@@ -123,7 +123,7 @@ static void move_axis(st_row_axes *rows, int from, int to) {
 
 /* Sorts the axes by their input strides. If the first gives matrices too small to repay their setup, a longer one takes its place. */
 static void order_axes(st_row_axes *rows, int64_t cols) {
-    enum { MIN_MATRIX_ELEMENTS = 128, MIN_MATRIX_ROWS = 16 };
+    enum { MIN_MATRIX_ELEMENTS = 128, MIN_MATRIX_ROWS = 16, FEW_ROWS = 4 };
     for (int i = 1; i < rows->count; i++) {
         int position = i;
         while (position > 0 && llabs(rows->axes[position - 1].strides.input) > llabs(rows->axes[i].strides.input)) position--;
@@ -131,7 +131,9 @@ static void order_axes(st_row_axes *rows, int64_t cols) {
     }
     for (int i = 1; i < rows->count; i++) {
         const int64_t extent = rows->axes[0].extent;
-        if (extent < MIN_MATRIX_ROWS && extent * cols < MIN_MATRIX_ELEMENTS && rows->axes[i].extent > extent) move_axis(rows, i, 0);
+        /* Each of its rows then takes a pass of its own through the cache, which costs little if they are few. */
+        const int64_t min_elements = extent <= FEW_ROWS ? 4 * MIN_MATRIX_ELEMENTS : MIN_MATRIX_ELEMENTS;
+        if (extent < MIN_MATRIX_ROWS && extent * cols < min_elements && rows->axes[i].extent > extent) move_axis(rows, i, 0);
     }
 }
 

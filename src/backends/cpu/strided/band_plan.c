@@ -58,16 +58,24 @@ static int suits_blocks(const st_rank_request *request, const st_choice *choice)
     return st_max(cols / block, candidates_of(request, block, 1)) <= MAX_COPY_BYTES / size;
 }
 
+/* Whether the argmax kernel, which takes any strides, is faster than the blocks, or without these faster than a copy. */
+static int suits_argmax(const st_rank_request *request, size_t matrix_rows, int has_blocks) {
+    enum { TINY_ELEMENTS = 256, MIN_GATHERED_COLS = 64, WIDE_BYTES = 256, MIN_LANES = 12, CALL_ELEMENTS = 512 };
+    const size_t size = (size_t)st_dtype_size(request->dtype);
+    if (request->rows * request->cols <= TINY_ELEMENTS) return 1;
+    /* It gathers separate rows in L1. Blocks need no copy of reversed ones. */
+    if (!is_interleaved(request)) return request->cols >= MIN_GATHERED_COLS && !(has_blocks && request->col_stride == -1);
+    /* Adjacent rows get a lane each, in which 64-bit comparisons are slow. Each matrix takes a call. */
+    if (request->row_stride != 1) return 0;
+    if (has_blocks) return size < 8 && matrix_rows >= WIDE_BYTES / size;
+    return matrix_rows >= MIN_LANES && matrix_rows * (size_t)request->cols >= CALL_ELEMENTS;
+}
+
 st_band_method st_band_method_of(const st_rank_request *request, const st_choice *choice, size_t matrix_rows, int has_lists) {
-    enum { WIDE_BYTES = 256, MIN_LANES = 12, TINY_ELEMENTS = 256, CALL_ELEMENTS = 512 };
     if (request->col_stride == 1 || request->rows == 0 || st_request_width(request) == 0) return ST_BANDS_IN_PLACE;
-    /* The argmax kernel gives each adjacent row a lane. With many lanes it even beats the blocks, except for 64-bit comparisons. */
-    const int has_argmax = !has_lists && st_cpu_uses_argmax(request, choice);
-    const size_t lanes = request->row_stride == 1 ? matrix_rows : 0, size = (size_t)st_dtype_size(request->dtype);
-    if (has_argmax && size < 8 && lanes >= WIDE_BYTES / size) return ST_BANDS_IN_PLACE;
-    if (suits_blocks(request, choice)) return ST_BANDS_BY_BLOCKS;
-    const int repays_call = matrix_rows * (size_t)request->cols >= CALL_ELEMENTS; /* in place, each matrix takes one */
-    if (has_argmax && ((lanes >= MIN_LANES && repays_call) || request->rows * request->cols <= TINY_ELEMENTS)) return ST_BANDS_IN_PLACE;
+    const int has_blocks = suits_blocks(request, choice);
+    if (!has_lists && st_cpu_uses_argmax(request, choice) && suits_argmax(request, matrix_rows, has_blocks)) return ST_BANDS_IN_PLACE;
+    if (has_blocks) return ST_BANDS_BY_BLOCKS;
     return request->cols <= MAX_COPY_BYTES / st_dtype_size(request->dtype) ? ST_BANDS_COPIED : ST_BANDS_IN_PLACE;
 }
 

@@ -8,7 +8,7 @@
 #include "base/processor.h"
 #include "rank/order.h"
 
-enum { ST_MAX_FAN_IN = 8 };
+enum { ST_MAX_FAN_IN = 8, ST_MAX_SHUFFLED_STRIDE = 4 };
 
 /* Groups of `fan_in` consecutive lines. A line has contiguous elements. */
 typedef struct st_line_groups {
@@ -24,7 +24,7 @@ typedef struct st_strided_kernels {
      * Lines shorter than a vector are read and written as a whole vector.
      */
     void (*best_lines)(const st_order *order, const st_line_groups *from, char *to);
-    /* st_copy_strided, which is vectorized for the most common strides. */
+    /* st_copy_strided, which is vectorized for a from_stride of -1 to ST_MAX_SHUFFLED_STRIDE. */
     void (*copy_line)(size_t size, const char *from, ptrdiff_t from_stride, size_t count, char *to, ptrdiff_t to_stride);
 } st_strided_kernels;
 

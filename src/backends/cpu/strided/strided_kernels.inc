@@ -81,6 +81,8 @@ static void copy_line(size_t size, const char *from, ptrdiff_t from_stride, size
         WITH_SIZE(size, gather_line, from, 2, count, to);
     else if (to_stride == 1 && from_stride == 3) /* points, or color channels */
         WITH_SIZE(size, gather_line, from, 3, count, to);
+    else if (to_stride == 1 && from_stride == 4 && size < 4) /* a vector has too few wider elements to gain */
+        WITH_NARROW_SIZE(size, gather_line, from, 4, count, to);
     else
         st_copy_strided(size, from, from_stride, count, to, to_stride);
 }
