@@ -13,6 +13,7 @@
 #include "cpu/quantiles/sample_select.h"
 #include "cpu/strided/matrix_copy.h"
 #include "engine/small_quantiles.h"
+#include "rank/element_number.h"
 
 /* Each search by sampling takes its own passes, so other methods are faster for more than these. */
 enum { MAX_SAMPLED = 6 };
@@ -129,16 +130,24 @@ static int suits_window(const facts *of) {
     return greatest - least < MAX_WIDTH;
 }
 
+/* Ranks at an end of the row are a top-k. Where NaN ranks first, networks and sampling would leave every row with NaN to multiselect. */
+static int prefers_window(const facts *of) {
+    enum { MAX_DEPTH = 32, MIN_COLS_PER_RANK = 16 };
+    const st_statistic_job *job = of->job;
+    if (job->ranks == NULL || job->ranks_stride != 0 || of->request->col_stride != 1) return 0;
+    const size_t depth = st_min((size_t)job->ranks[of->request->count - 1] + 1, of->cols - (size_t)job->ranks[0]);
+    const int is_at_end = depth <= MAX_DEPTH && depth <= of->cols / MIN_COLS_PER_RANK;
+    return (is_at_end || (job->nan_rule == ST_NAN_LEAST && st_is_float(of->request->dtype))) && suits_window(of);
+}
+
+/* The headers' memory bounds allow each thread a few MiB for quantiles, and less for order statistics. */
 size_t st_statistic_copied_rows(const st_statistic_job *job) {
-    enum { THREAD_BYTES = 1 << 20, MAX_BYTES = 32 << 20, CACHE_LINE = 64 };
+    enum { CACHED_BYTES = 1 << 20, MAX_QUANTILE_BYTES = 4 << 20, CACHE_LINE = 64 };
     const st_quantile_request *request = &job->request;
-    const size_t size = (size_t)st_dtype_size(request->dtype), cols = (size_t)request->cols, threads = (size_t)request->threads;
-    size_t rows = THREAD_BYTES / size / cols * threads;
-    /* Order statistics have a memory bound. Quantiles take more, to read whole cache lines, unless that leaves threads without a row. */
-    const size_t affordable = MAX_BYTES / size / cols;
-    if (job->ranks == NULL && affordable >= st_min(threads, (size_t)request->rows))
-        rows = st_max(rows, st_min(st_max(CACHE_LINE / size, threads), affordable));
-    return st_min(rows, (size_t)request->rows);
+    const size_t size = (size_t)st_dtype_size(request->dtype), cols = (size_t)request->cols;
+    size_t rows = CACHED_BYTES / size / cols;
+    if (job->ranks == NULL) rows = st_max(rows, st_min(CACHE_LINE, MAX_QUANTILE_BYTES / cols) / size); /* to use more of each line */
+    return st_min(rows * (size_t)request->threads, (size_t)request->rows);
 }
 
 static int suits_copy(const facts *of) { return ST_HAS_BANDS && of->request->col_stride != 1 && st_statistic_copied_rows(of->job) > 0; }
@@ -161,6 +170,7 @@ st_statistic_method st_statistic_method_of(const st_statistic_job *job, st_isa i
     if (allows(job, ST_METHOD_SMALL) && suits_small(&of)) return ST_METHOD_SMALL;
     of.searches = count_searches(job);
     of.has_dominant_value = has_dominant_value(&of);
+    if (allows(job, ST_METHOD_WINDOW) && prefers_window(&of)) return ST_METHOD_WINDOW;
     if (allows(job, ST_METHOD_BUCKET_FILTER) && suits_bucket_filter(&of)) return ST_METHOD_BUCKET_FILTER;
     if (allows(job, ST_METHOD_NETWORK) && suits_network(&of, isa)) return ST_METHOD_NETWORK;
     if (allows(job, ST_METHOD_SAMPLING) && suits_sampling(&of)) return ST_METHOD_SAMPLING;

@@ -93,6 +93,15 @@ static void test_every_method_has_the_bits_of_a_stable_sort(void **state) {
     }
 }
 
+static void test_the_last_ranks_are_a_window(void **state) {
+    const st_order_statistics_request request = request_of((example){.rows = 100, .cols = 256, .count = 2});
+    ranks[0] = 250, ranks[1] = 255;
+    st_random_fill(&rng, ST_F64, ST_DATA_NAN, input, (size_t)100 * 256);
+    const st_statistic_job job = st_order_statistics_job(&request, input, ranks, found);
+    assert_int_equal(st_statistic_method_of(&job, st_resources_of(*state)->isa), ST_METHOD_WINDOW);
+    check_against_sort(*state, &request);
+}
+
 static void test_a_nan_in_a_later_copy_is_named(void **state) {
     st_order_statistics_request request = request_of((example){.rows = 100, .cols = 3000, .count = 20, .is_table = 1});
     request.nan_rule = ST_NAN_ERROR;
@@ -137,8 +146,8 @@ static int tear_down(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_method_has_the_bits_of_a_stable_sort),
-                                       cmocka_unit_test(test_a_nan_in_a_later_copy_is_named),
-                                       cmocka_unit_test(test_columns_keep_the_memory_bound)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_method_has_the_bits_of_a_stable_sort), cmocka_unit_test(test_the_last_ranks_are_a_window),
+        cmocka_unit_test(test_a_nan_in_a_later_copy_is_named), cmocka_unit_test(test_columns_keep_the_memory_bound)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
