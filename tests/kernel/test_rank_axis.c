@@ -199,7 +199,7 @@ static void test_listed_columns_with_nan_last(void **state) {
     request.col_stride = WIDE;
     request.nan_rule = ST_NAN_LAST;
     request.outputs = ST_OUT_INDICES;
-    const int64_t list[] = {19, 7, 19}, expected[] = {5019, 5020, LONG - 1, 5007, 5019, 5020};
+    const int64_t list[] = {19, 7, 8}, expected[] = {5019, 5020, LONG - 1, 5007, 5008, 5009};
     const st_rank_buffers buffers = {sizeof buffers, table, .row_list = list, .row_list_count = 3, .indices = row_indices};
     st_trace trace = {.struct_size = sizeof trace};
     assert_int_equal(st_trace_begin(&trace), ST_OK);
@@ -207,6 +207,26 @@ static void test_listed_columns_with_nan_last(void **state) {
     st_trace_end();
     assert_non_null(strstr(trace.kernel, "/blocks"));
     assert_memory_equal(row_indices, expected, sizeof expected);
+}
+
+/* Interleaved channels whose last frame is incomplete, and separate rows of which the last is short. */
+static void test_memory_may_end_with_the_lengths(void **state) {
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        const int64_t cols = i % 2 ? 65536 : 64, is_interleaved = i / 2, own[] = {cols, is_interleaved ? cols - 1 : 10};
+        st_rank_request request;
+        st_rank_request_init(&request, ST_TOPK, 2, cols, 2);
+        request.row_stride = is_interleaved ? 1 : 2 * cols;
+        request.col_stride = 2;
+        request.outputs = ST_OUT_INDICES;
+        const size_t count = (size_t)(is_interleaved ? 2 * cols - 1 : 2 * cols + 19);
+        float *x = st_guarded_place(&input.pages, count * sizeof *x, 1);
+        for (size_t j = 0; j < count; j++) x[j] = (float)j;
+        const st_rank_buffers buffers = {sizeof buffers, x, .lengths = own, .indices = row_indices};
+        const int64_t expected[] = {own[0] - 1, own[0] - 2, own[1] - 1, own[1] - 2};
+        assert_int_equal(st_rank(NULL, &request, &buffers), ST_OK);
+        assert_memory_equal(row_indices, expected, sizeof expected);
+    }
 }
 
 static void assert_refused(st_rank_arrays arrays, const char *words) {
@@ -286,6 +306,7 @@ int main(void) {
                                        {"avx2", test_random_arrays, .initial_state = (void *)(intptr_t)ST_ISA_AVX2},
                                        {"avx512", test_random_arrays, .initial_state = (void *)(intptr_t)ST_ISA_AVX512},
                                        cmocka_unit_test(test_listed_columns_with_nan_last),
+                                       cmocka_unit_test(test_memory_may_end_with_the_lengths),
                                        cmocka_unit_test(test_c_order_and_bad_arguments),
                                        cmocka_unit_test(test_failing_allocations)};
     return cmocka_run_group_tests(tests, set_up, tear_down);

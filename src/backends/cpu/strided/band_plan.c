@@ -44,14 +44,14 @@ static size_t block_of(const st_rank_request *request) {
 
 /* The winning blocks, and the columns after the last whole block. Rows with lengths may have up to a block of those. */
 static size_t candidates_of(const st_rank_request *request, size_t block, int has_lists) {
-    return last_rank(request) * block + (has_lists ? block - 1 : (size_t)request->cols % block);
+    return last_rank(request) * block + (has_lists ? block : (size_t)request->cols % block);
 }
 
 static int suits_blocks(const st_rank_request *request, const st_choice *choice) {
     enum { MIN_COLS_PER_RANK = 64, MIN_COLS = 512, MIN_ELEMENTS = 1 << 15, MIN_SEPARATE_BYTES = 64 << 10 };
     const size_t cols = (size_t)request->cols, size = (size_t)st_dtype_size(request->dtype);
     const st_cpu_family family = st_cpu_family_of(choice);
-    if (family != ST_CPU_LANES && family != ST_CPU_FILTER) return 0; /* only these bound their candidates */
+    if (family == ST_CPU_BITONIC || family == ST_CPU_RADIX) return 0; /* only the others bound their candidates */
     if (cols / MIN_COLS_PER_RANK < last_rank(request) || cols < MIN_COLS || request->rows * request->cols < MIN_ELEMENTS) return 0;
     if (!is_interleaved(request) && cols < MIN_SEPARATE_BYTES / size) return 0; /* its copy is cheap */
     const size_t block = block_of(request);

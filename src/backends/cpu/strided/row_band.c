@@ -28,11 +28,21 @@ enum { PIECE_BYTES = 256 << 10, TILE = 64 };
 
 /* ---- Where the rows are ---- */
 
-st_row_run st_band_run_at(const st_row_band *band, size_t row) {
+/* Returns the row at an entry of the list, and lowers *rows to the entries that count up from it. Another thread may change the list. */
+static int64_t listed_run(const st_row_band *band, int64_t entry, size_t *rows) {
+    const volatile int64_t *list = band->buffers->row_list + entry;
+    const size_t all = (size_t)band->plan->request->rows, first = st_min((size_t)list[0], all - 1);
+    size_t count = 1;
+    while (count < st_min(*rows, all - first) && (size_t)list[count] == first + count) count++;
+    *rows = count;
+    return (int64_t)first;
+}
+
+st_row_run st_band_run_at(const st_row_band *band, size_t row, size_t max_rows) {
     const st_rank_request *request = band->plan->request;
     const st_row_axes *all = band->plan->rows;
     st_row_offsets at = {0};
-    size_t rows = band->rows - row;
+    size_t rows = st_min(band->rows - row, max_rows);
     int64_t rest = (int64_t)(band->first + row);
     for (int i = 0; i < all->count; i++) {
         const st_row_axis *axis = &all->axes[i];
@@ -44,11 +54,7 @@ st_row_run st_band_run_at(const st_row_band *band, size_t row) {
         }
         at.values += coordinate * axis->strides.values;
         at.indices += coordinate * axis->strides.indices;
-        if (band->buffers->row_list != NULL) { /* it was checked, but another thread may have changed it since */
-            coordinate = *(const volatile int64_t *)&band->buffers->row_list[coordinate];
-            if (coordinate < 0 || coordinate >= request->rows) coordinate = 0;
-            rows = 1;
-        }
+        if (band->buffers->row_list != NULL) coordinate = listed_run(band, coordinate, &rows);
         at.input += coordinate * axis->strides.input;
         at.number += coordinate * axis->strides.number;
     }
@@ -73,7 +79,7 @@ static void copy_lengths(st_row_band *band) {
     band->lengths = integers_at(band, band->plan->memory.lengths);
     band->longest = 0;
     for (size_t row = 0; row < band->rows;) {
-        const st_row_run run = st_band_run_at(band, row);
+        const st_row_run run = st_band_run_at(band, row, SIZE_MAX);
         for (size_t i = 0; i < run.input.rows; i++, row++) {
             const size_t length = st_band_length_of(band, run.offsets.number + (int64_t)i * stride);
             band->lengths[row] = (int64_t)length;
@@ -83,6 +89,15 @@ static void copy_lengths(st_row_band *band) {
 }
 
 static size_t row_length(const st_row_band *band, size_t row) { return band->lengths != NULL ? (size_t)band->lengths[row] : band->longest; }
+
+/*
+ * The columns of a row that are read together with its neighbors, in multiples of `unit`, which is a power of two. With lengths, that is
+ * never its last one: the memory may end there.
+ */
+static size_t shared_columns(const st_row_band *band, size_t length, size_t unit) {
+    if (band->lengths != NULL && length > 0) length--;
+    return length & ~(unit - 1);
+}
 
 /* ---- Passes over the columns ---- */
 
@@ -96,26 +111,40 @@ typedef struct piece {
 typedef struct pass {
     const st_row_band *band;
     void (*visit)(const st_row_band *band, const piece *part);
-    size_t cols, piece_cols;
+    size_t unit; /* of the input's columns; 0 for a pass over the results */
+    size_t cols, piece_cols, max_rows;
 } pass;
+
+/* The columns of a run that a pass visits. */
+static size_t visited_columns(const pass *job, const piece *part) {
+    if (job->unit == 0 || job->band->lengths == NULL) return job->cols;
+    size_t longest = 0;
+    for (size_t i = 0; i < part->run.input.rows; i++) longest = st_max(longest, row_length(job->band, part->row + i));
+    return shared_columns(job->band, longest, job->unit);
+}
 
 static void visit_piece(void *argument, int64_t item, int32_t worker) {
     const pass *job = argument;
-    piece part = {.first = (size_t)item * job->piece_cols, .thread = worker};
-    part.count = st_min(job->piece_cols, job->cols - part.first);
-    for (; part.row < job->band->rows; part.row += part.run.input.rows) {
-        part.run = st_band_run_at(job->band, part.row);
+    for (piece part = {.first = (size_t)item * job->piece_cols, .thread = worker}; part.row < job->band->rows;
+         part.row += part.run.input.rows) {
+        part.run = st_band_run_at(job->band, part.row, job->max_rows);
+        const size_t end = visited_columns(job, &part);
+        if (end <= part.first) continue;
+        part.count = st_min(job->piece_cols, end - part.first);
         job->visit(job->band, &part);
     }
 }
 
-/* Visits the first `cols` columns of all runs, in multiples of `unit`. */
-static st_status run_pass(const st_row_band *band, size_t cols, size_t unit, void (*visit)(const st_row_band *band, const piece *part)) {
-    /* Runs and rows that share no cache lines are read faster in long pieces. */
-    const st_strided_matrix first = st_band_run_at(band, 0).input;
-    const size_t line_rows = st_stride_length(first.row_stride) < st_stride_length(first.col_stride) ? first.rows : 1;
-    pass job = {band, visit, cols, st_round_up(PIECE_BYTES / (line_rows * band->size) + 1, unit)};
-    const size_t pieces = (cols + job.piece_cols - 1) / job.piece_cols;
+static st_status run_pass(pass job) {
+    const st_row_band *band = job.band;
+    const st_rank_request *request = band->plan->request;
+    const int is_interleaved = st_stride_length((ptrdiff_t)request->row_stride) < st_stride_length((ptrdiff_t)request->col_stride);
+    /* Rows that share no cache lines are read in long pieces, and only up to their own lengths. */
+    const size_t line_rows = is_interleaved ? st_min(band->rows, (size_t)band->plan->rows->axes[0].extent) : 1;
+    job.max_rows = !is_interleaved && job.unit != 0 && band->lengths != NULL ? 1 : SIZE_MAX;
+    job.cols = job.unit != 0 ? shared_columns(band, band->longest, job.unit) : (size_t)st_request_width(request);
+    job.piece_cols = st_round_up(PIECE_BYTES / (line_rows * band->size) + 1, TILE * st_max(job.unit, 1));
+    const size_t pieces = (job.cols + job.piece_cols - 1) / job.piece_cols;
     return st_pool_run_stoppable(band->pool, band->plan->shape.band.threads, (int64_t)pieces, visit_piece, &job) ? ST_OK : ST_E_STATE;
 }
 
@@ -134,6 +163,17 @@ static st_matrix_target copies_for(const st_row_band *band, const st_rank_reques
 
 static void copy_piece(const st_row_band *band, const piece *part) {
     st_matrix_copy(band->kernels->isa, input_of(part), copies_for(band, &band->plan->shape.band, part->row, part->first));
+}
+
+static st_status copy_rows(const st_row_band *band) {
+    for (size_t row = 0; band->lengths != NULL && row < band->rows; row++) { /* the last columns, which are not shared */
+        if (band->lengths[row] == 0) continue;
+        const st_strided_matrix from = st_band_run_at(band, row, 1).input;
+        const size_t last = row_length(band, row) - 1;
+        st_store_bits(band->size, st_load_bits(band->size, st_matrix_at(&from, 0, last)),
+                      copies_for(band, &band->plan->shape.band, row, last).data);
+    }
+    return run_pass((pass){band, copy_piece, .unit = 1});
 }
 
 static void scan_piece(const st_row_band *band, const piece *part) {
@@ -186,7 +226,7 @@ static st_status run_selection(const st_row_band *band, st_rank_request request,
 
 static st_status select_results(const st_row_band *band, const int64_t *lengths) {
     const st_band_plan *plan = band->plan;
-    const st_row_run first = st_band_run_at(band, 0);
+    const st_row_run first = st_band_run_at(band, 0, SIZE_MAX);
     st_rank_buffers buffers = outputs_of(band, &first);
     if (plan->stages_results) {
         buffers.values = band->memory + plan->memory.values;
@@ -210,7 +250,7 @@ typedef struct candidates {
 
 static candidates candidates_of(const st_row_band *band, size_t row) {
     const size_t block = band->plan->shape.block, wanted = (size_t)band->plan->of_blocks.k, length = row_length(band, row);
-    const size_t blocks = length >> __builtin_ctzll(block);
+    const size_t blocks = shared_columns(band, length, block) >> __builtin_ctzll(block);
     return (candidates){.winners = integers_at(band, band->plan->memory.winners) + row * wanted,
                         .count = st_min(wanted, blocks),
                         .tail_start = blocks * block,
@@ -230,7 +270,7 @@ INLINE void gather_row(size_t size, const char *from, ptrdiff_t stride, size_t b
 
 static void gather_candidates(void *argument, int64_t item, int32_t worker) {
     const st_row_band *band = argument;
-    const st_strided_matrix from = st_band_run_at(band, (size_t)item).input;
+    const st_strided_matrix from = st_band_run_at(band, (size_t)item, 1).input;
     const candidates row = candidates_of(band, (size_t)item);
     const size_t block = band->plan->shape.block;
     char *to = copies_for(band, &band->plan->shape.band, (size_t)item, 0).data;
@@ -264,12 +304,13 @@ static st_status select_by_blocks(st_row_band *band) {
     const size_t block = plan->shape.block;
     const int has_lists = band->lengths != NULL || band->buffers->row_list != NULL;
     int64_t *lengths = has_lists ? integers_at(band, plan->memory.stage_lengths) : NULL;
-    for (size_t row = 0; has_lists && row < band->rows; row++) lengths[row] = (int64_t)(row_length(band, row) / block);
+    for (size_t row = 0; has_lists && row < band->rows; row++)
+        lengths[row] = (int64_t)(shared_columns(band, row_length(band, row), block) / block);
     const st_rank_buffers of_blocks = {.input = band->memory + plan->memory.copies,
                                        .lengths = lengths,
                                        .indices = band->memory + plan->memory.winners,
                                        .indices_stride = plan->of_blocks.k};
-    st_status status = run_pass(band, band->longest / block * block, TILE * block, scan_piece);
+    st_status status = run_pass((pass){band, scan_piece, .unit = block});
     if (status == ST_OK) status = run_selection(band, plan->of_blocks, &plan->blocks_choice, of_blocks);
     if (status != ST_OK) return status;
     /* A canceled selection may return ST_OK, and leave the winners unwritten. */
@@ -285,8 +326,8 @@ st_status st_band_rank(st_row_band *band) {
     st_status status = ST_OK;
     band->longest = (size_t)plan->request->cols;
     if (band->buffers->lengths != NULL) copy_lengths(band);
-    if (plan->shape.method == ST_BANDS_COPIED) status = run_pass(band, band->longest, TILE, copy_piece);
+    if (plan->shape.method == ST_BANDS_COPIED) status = copy_rows(band);
     if (status == ST_OK) status = plan->shape.method == ST_BANDS_BY_BLOCKS ? select_by_blocks(band) : select_results(band, band->lengths);
-    if (status == ST_OK && plan->stages_results) status = run_pass(band, (size_t)st_request_width(plan->request), TILE, scatter_piece);
+    if (status == ST_OK && plan->stages_results) status = run_pass((pass){band, scatter_piece, .unit = 0});
     return status;
 }

@@ -26,7 +26,7 @@ typedef struct st_row_run {
 } st_row_run;
 
 /* The run that starts at a row of the band. */
-st_row_run st_band_run_at(const st_row_band *band, size_t row);
+st_row_run st_band_run_at(const st_row_band *band, size_t row, size_t max_rows);
 
 /* The length of the row with this number. It is read once and kept in range, since another thread may have changed it. */
 size_t st_band_length_of(const st_row_band *band, int64_t number);

@@ -59,7 +59,7 @@ static st_status refuse_nan(const st_row_band *all) {
     int64_t first_row = INT64_MAX;
     size_t first_column = 0;
     for (size_t row = 0; row < all->rows && !st_is_stopped(); row++) {
-        const st_row_run run = st_band_run_at(all, row);
+        const st_row_run run = st_band_run_at(all, row, 1);
         if (run.offsets.number >= first_row) continue;
         const size_t length = st_band_length_of(all, run.offsets.number);
         const size_t column = all->kernels->find_nan(&order, run.input.data, run.input.col_stride, length);
