@@ -115,6 +115,45 @@ INLINE void filter_lines(st_dtype type, const char *elements, line_order lines, 
 }
 #endif
 
+#if defined(HAS_MASK_REGISTERS)
+/* Reads the lanes that have a bit in `valid`. Here `lower` counts what is at least low, and `upper` what is in the range, for every type.
+ */
+INLINE void filter_lanes(st_dtype type, int copies, const char *from, unsigned valid, filter_state *state, char *to) {
+    const size_t size = lane_size(type);
+    const vmask lanes = {.of_4 = (__mmask16)valid, .of_8 = (__mmask8)valid};
+    const vec v = size == 4 ? _mm512_maskz_loadu_epi32(lanes.of_4, from) : _mm512_maskz_loadu_epi64(lanes.of_8, from);
+    const vmask reached = m_also_at_most(type, lanes, state->low, v), within = m_also_at_most(type, reached, v, state->high);
+    state->lower = m_count(size, state->lower, reached);
+    if (is_float_lane(type)) state->nans = m_count(size, state->nans, m_unordered(type, v, v));
+    if (!copies) state->upper = m_count(size, state->upper, within);
+    if (!copies) return;
+    v_store(to + state->copied * size, v_compressed(size, v, within));
+    state->copied += (size_t)__builtin_popcount(size == 4 ? _cvtmask16_u32(within.of_4) : _cvtmask8_u32(within.of_8));
+}
+
+/* A first partial vector aligns the others: NumPy's arrays start anywhere, and each load would touch two cache lines. */
+INLINE st_range_counts filter(st_dtype type, int copies, const char *elements, size_t count, st_key_range range, char *to) {
+    const size_t size = lane_size(type), head = st_min(-(uintptr_t)elements % LINE / size, count), bytes = (count - head) * size;
+    filter_state state = {.low = element_of_key(type, range.low), .high = element_of_key(type, range.high)};
+    if (head > 0) filter_lanes(type, copies, elements, (1U << head) - 1, &state, to);
+    elements += head * size;
+    const line_order lines = line_order_of(bytes);
+    for (size_t first = 0; lines.step > LINE && first < lines.step; first += LINE) {
+        UNROLL for (size_t i = 0; i < ST_STREAMS; i++) {
+            prefetch(elements + first + i * lines.step, lines.ahead);
+            filter_lanes(type, copies, elements + first + i * lines.step, ~0U, &state, to);
+        }
+    }
+    size_t at = lines.step > LINE ? lines.bytes : 0;
+    for (; at + LINE <= bytes; at += LINE) {
+        prefetch(elements + at, lines.ahead);
+        filter_lanes(type, copies, elements + at, ~0U, &state, to);
+    }
+    filter_lanes(type, copies, elements + at, (1U << (bytes - at) / size) - 1, &state, to);
+    const size_t nans = is_float_lane(type) && v_any(state.nans) ? v_sum(size, state.nans) : 0;
+    return (st_range_counts){count - nans - v_sum(size, state.lower), copies ? state.copied : v_sum(size, state.upper), nans};
+}
+#else
 INLINE st_range_counts filter(st_dtype type, int copies, const char *elements, size_t count, st_key_range range, char *to) {
     const size_t size = lane_size(type), bytes = count * size, rest = bytes % VECTOR_BYTES;
     const line_order lines = line_order_of(bytes);
@@ -140,6 +179,7 @@ INLINE st_range_counts filter(st_dtype type, int copies, const char *elements, s
     const size_t below = is_float_lane(type) ? count - nans - lower : lower, up_to_high = is_float_lane(type) ? upper : count - upper;
     return (st_range_counts){below, copies ? state.copied : up_to_high - below, nans};
 }
+#endif
 
 /* ---- A few elements ---- */
 
@@ -177,7 +217,7 @@ INLINE st_picked pick(st_dtype type, const char *elements, size_t count, size_t 
             for (size_t j = 0; j < UNROLLED; j++) {
                 const vec key = v_splat(size, load_lane(size, (const char *)keys + other + j * size));
 #pragma GCC unroll 4
-                for (int i = 0; i < GROUP; i++) smaller[i] = v_sub(size, smaller[i], v_less(key_type, key, v[i]));
+                for (int i = 0; i < GROUP; i++) smaller[i] = m_count(size, smaller[i], m_less(key_type, key, v[i]));
             }
         }
 #pragma GCC unroll 4

@@ -24,7 +24,11 @@ typedef struct loader {
 
 INLINE void NAME(order_pair)(vec *low, vec *high) {
     const vec min = v_min(TYPE, *low, *high);
+#if defined(HAS_OWN_OTHER) /* for integer lanes of any size, since it works bit by bit */
+    *high = TYPE == ST_F64 ? v_max(TYPE, *low, *high) : v_other(*low, *high, min);
+#else
     *high = v_max(TYPE, *low, *high);
+#endif
     *low = min;
 }
 

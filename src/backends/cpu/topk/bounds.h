@@ -159,7 +159,7 @@ INLINE void read_blocks_as(size_t size, comparison how, block_pass pass) {
     const vec last = v_splat(size, sign_bit(size) - 1);
     const vec worst_number = v_comparable(size, TURNED_FLOATS, &pass.by, v_worst(size, how, pass.order));
     const size_t stream = st_is_streamed(pass.blocks * pass.block_bytes) ? (pass.blocks + ST_STREAMS - 1) / ST_STREAMS : 1;
-    const int is_nan_first = pass.order->nan_key == 0;
+    const int is_nan_first = pass.order->nan_key == 0, prefetches = stream == 1 || PREFETCHES_STREAMS;
     int has_nan = 0;
     for (size_t first = 0; first < stream; first++) {
         for (size_t b = first; b < pass.blocks; b += stream) {
@@ -169,8 +169,8 @@ INLINE void read_blocks_as(size_t size, comparison how, block_pass pass) {
             if (is_native(how) && (!FLOAT_MAX_KEEPS_NAN || has_nan))
                 has_nan = 1;
             else
-                has_nan = best_of_block(size, how, 0, &pass, from, stream == 1, best);
-            if (is_native(how) && has_nan) has_nan = best_of_block(size, how, 1, &pass, from, stream == 1, best);
+                has_nan = best_of_block(size, how, 0, &pass, from, prefetches, best);
+            if (is_native(how) && has_nan) has_nan = best_of_block(size, how, 1, &pass, from, prefetches, best);
             UNROLL for (size_t i = 0; i < LINE_VECTORS; i++) {
                 vec least = is_native(how) ? v_comparable(size, TURNED_FLOATS, &pass.by, best[i]) : best[i];
                 if (is_native(how) && !is_nan_first) {

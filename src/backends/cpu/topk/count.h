@@ -90,7 +90,7 @@ INLINE rank_pair pick_ranks(size_t size, const char *numbers, size_t count, size
         for (const char *others = numbers; others < numbers + count * size; others += UNROLLED * size) {
             UNROLL for (size_t i = 0; i < UNROLLED * VECTORS; i++) {
                 const vec other = v_splat(size, load_lane(size, others + i / VECTORS * size));
-                below[i % VECTORS] = v_sub(size, below[i % VECTORS], v_less(type, other, v_load(line + i % VECTORS * VECTOR_BYTES)));
+                below[i % VECTORS] = m_count(size, below[i % VECTORS], m_less(type, other, v_load(line + i % VECTORS * VECTOR_BYTES)));
             }
         }
         UNROLL for (size_t i = 0; i < VECTORS; i++) {

@@ -20,6 +20,9 @@
 /* A span of up to SPAN_MASKS masks is scanned at once. Their columns are listed a chunk at a time. */
 enum { MASK_BITS = 64, SPAN_MASKS = 1024, SPAN = SPAN_MASKS * MASK_BITS, CHUNK_MASKS = 64, CHUNK = CHUNK_MASKS * MASK_BITS };
 
+/* Intel reads streams a tenth faster with prefetches, and Zen 3 slower. */
+enum { PREFETCHES_STREAMS = VECTOR_BYTES == 64 };
+
 /* A list may take so many more columns than its capacity. */
 enum { LIST_SLACK = MASK_BITS + LANES };
 
@@ -50,7 +53,7 @@ INLINE uint64_t scan_as(size_t size, st_comparison comparison_used, st_hit_test 
     const size_t bytes = MASK_BITS * size;
     /* Each round takes one mask from every stream, or else all masks of one block. */
     const size_t step = job.numbers == NULL && st_is_streamed(job.count * bytes) ? (job.count + ST_STREAMS - 1) / ST_STREAMS : 1;
-    const int prefetches = NEEDS_PREFETCH && job.numbers == NULL && step == 1;
+    const int prefetches = NEEDS_PREFETCH && job.numbers == NULL && (step == 1 || PREFETCHES_STREAMS);
     uint64_t any = 0;
     for (size_t round = 0; round < st_max(step, job.blocks); round++) {
         const char *at = job.elements + (job.numbers == NULL ? round : job.numbers[round] * job.count) * bytes;

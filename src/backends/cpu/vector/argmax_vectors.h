@@ -36,17 +36,21 @@ INLINE vec load_partial(const char *from, size_t bytes, size_t readable) {
 #endif
 }
 
-/* The mask of the first `bytes` bytes. */
-INLINE vec leading_bytes(size_t bytes) {
-    static const int64_t ramp[16] = {-1, -1, -1, -1, -1, -1, -1, -1};
-    return v_load((const char *)ramp + 64 - bytes);
-}
-
 INLINE vec greater(format f, vec a, vec b) { return v_less(lane_type(f), b, a); }
 
 INLINE vec equal(format f, vec a, vec b) {
     if (f.compared != AS_FLOAT) return v_same_bits(f.size, a, b);
     return f.size == 4 ? (vec)((vec_f32)a == (vec_f32)b) : (vec)((vec_f64)a == (vec_f64)b);
+}
+
+/* One bit for each equal lane of 4 or 8 bytes. */
+INLINE uint64_t equal_bits(format f, vec a, vec b) {
+#if defined(HAS_MASK_REGISTERS)
+    if (f.compared != AS_FLOAT) return f.size == 4 ? _mm512_cmpeq_epi32_mask(a, b) : _mm512_cmpeq_epi64_mask(a, b);
+    return f.size == 4 ? _mm512_cmp_ps_mask((__m512)a, (__m512)b, _CMP_EQ_OQ) : _mm512_cmp_pd_mask((__m512d)a, (__m512d)b, _CMP_EQ_OQ);
+#else
+    return v_lane_bits(f.size, equal(f, a, b));
+#endif
 }
 
 /* The lanes in which a or b is NaN. */

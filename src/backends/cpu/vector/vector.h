@@ -30,6 +30,7 @@
  *   m_less, m_at_most, m_unordered
  *                                like v_less for signed integers and floats, and v_at_most and v_unordered for floats
  *   m_select(size, mask, a, b)   like v_select
+ *   m_count(size, counts, mask)  adds 1 to the lanes of the mask
  *   m_bits_of_64(size, masks)    one bit for each of 64 lanes of `size` bytes, from as many masks as that takes. Overwrites them
  *   m_compressor(size, mask, &count)
  *                                a `vcompressor` for the set lanes of 4 or 8 bytes
@@ -142,6 +143,12 @@ INLINE vec v_same_bits(size_t size, vec a, vec b) {
 
 INLINE vec v_select(vec mask, vec if_set, vec if_clear) { return (mask & if_set) | (~mask & if_clear); }
 
+/* The mask of the first `bytes` bytes. */
+INLINE vec leading_bytes(size_t bytes) {
+    static const int64_t ramp[16] = {-1, -1, -1, -1, -1, -1, -1, -1};
+    return v_load((const char *)ramp + 64 - bytes);
+}
+
 /* Lane i holds i. For lanes of 4 or 8 bytes. */
 INLINE vec v_lane_numbers(size_t size) {
     static const uint32_t narrow[16] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15};
@@ -173,6 +180,7 @@ typedef vec vmask;
 INLINE vmask m_less(st_dtype type, vec a, vec b) { return v_less(type, a, b); }
 INLINE vmask m_at_most(st_dtype type, vec a, vec b) { return v_at_most(type, a, b); }
 #define m_unordered v_unordered
+#define m_count v_sub
 #endif
 
 #if VECTOR_BYTES == 16

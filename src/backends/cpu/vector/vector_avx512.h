@@ -99,6 +99,25 @@ INLINE vec m_select(size_t size, vmask mask, vec a, vec b) {
     return size == 4 ? _mm512_mask_blend_epi32(mask.of_4, b, a) : _mm512_mask_blend_epi64(mask.of_8, b, a);
 }
 
+INLINE vec m_count(size_t size, vec counts, vmask mask) {
+    if (size == 1) return _mm512_mask_sub_epi8(counts, mask.of_bytes, counts, ~v_zero());
+    if (size == 2) return _mm512_mask_sub_epi16(counts, mask.of_2, counts, ~v_zero());
+    if (size == 4) return _mm512_mask_sub_epi32(counts, mask.of_4, counts, ~v_zero());
+    return _mm512_mask_sub_epi64(counts, mask.of_8, counts, ~v_zero());
+}
+
+/* The lanes of `among` in which a <= b, for lanes of 4 or 8 bytes. */
+INLINE vmask m_also_at_most(st_dtype type, vmask among, vec a, vec b) {
+    switch (type) {
+        case ST_F32: return (vmask){.of_4 = _mm512_mask_cmp_ps_mask(among.of_4, (__m512)a, (__m512)b, _CMP_LE_OQ)};
+        case ST_F64: return (vmask){.of_8 = _mm512_mask_cmp_pd_mask(among.of_8, (__m512d)a, (__m512d)b, _CMP_LE_OQ)};
+        case ST_I32: return (vmask){.of_4 = _mm512_mask_cmple_epi32_mask(among.of_4, a, b)};
+        case ST_U32: return (vmask){.of_4 = _mm512_mask_cmple_epu32_mask(among.of_4, a, b)};
+        case ST_U64: return (vmask){.of_8 = _mm512_mask_cmple_epu64_mask(among.of_8, a, b)};
+        default: return (vmask){.of_8 = _mm512_mask_cmple_epi64_mask(among.of_8, a, b)};
+    }
+}
+
 INLINE vec v_unordered(st_dtype type, vec a, vec b) {
     const vmask mask = m_unordered(type, a, b);
     return type == ST_F32 ? _mm512_movm_epi32(mask.of_4) : _mm512_movm_epi64(mask.of_8);
