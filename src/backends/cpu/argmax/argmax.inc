@@ -22,6 +22,7 @@
 #include "cpu/argmax/argmax.h"
 #include "cpu/fetch.h"
 #include "cpu/vector/argmax_vectors.h"
+#include "cpu/vector/lanes.h"
 
 /* A span is the part of a row whose chunk numbers fit in a signed 8-bit lane. */
 enum { CHUNK_VECTORS = 4, CHUNK_BYTES = CHUNK_VECTORS * VECTOR_BYTES, SPAN_BYTES = 128 * CHUNK_BYTES };

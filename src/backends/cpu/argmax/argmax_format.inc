@@ -46,8 +46,14 @@ INLINE vec NAME(lane_maxima)(const chunk *c) {
 
 INLINE int NAME(has_nan)(const chunk *c) {
     if (COMPARED != AS_FLOAT) return 0;
+#if defined(HAS_MASK_REGISTERS)
+    const vmask a = m_unordered(lane_type(FORMAT), c->scores[0], c->scores[c->vectors > 1]);
+    const vmask b = c->vectors <= 2 ? a : m_unordered(lane_type(FORMAT), c->scores[2], c->scores[3]);
+    return SIZE == 4 ? !_kortestz_mask16_u8(a.of_4, b.of_4) : !_kortestz_mask8_u8(a.of_8, b.of_8);
+#else
     const vec front = unordered(SIZE, c->scores[0], c->scores[c->vectors > 1]);
     return v_any(c->vectors <= 2 ? front : front | unordered(SIZE, c->scores[2], c->scores[3]));
+#endif
 }
 
 /* The offset of the first score that equals *wanted, or of the first NaN if wanted is NULL. */
@@ -58,7 +64,7 @@ INLINE size_t NAME(search)(const chunk *c, const vec *wanted) {
     for (size_t i = 0; i < c->vectors; i++) {
         const vec found = wanted != NULL ? equal(FORMAT, c->scores[i], *wanted) : unordered(SIZE, c->scores[i], c->scores[i]);
         if (SIZE >= 4) {
-            lanes |= (uint64_t)v_lane_bits(SIZE, found) << offset_in(c, i) / SIZE;
+            lanes |= (wanted != NULL ? equal_bits(FORMAT, c->scores[i], *wanted) : v_lane_bits(SIZE, found)) << offset_in(c, i) / SIZE;
         } else {
             const size_t at = first_set(found);
             first = smaller(first, offset_in(c, i) + at + (c->vectors > 1 ? (at & VECTOR_BYTES) * CHUNK_VECTORS : 0));
@@ -186,12 +192,54 @@ static size_t NAME(streams)(const st_order *order, const char *from) {
     return at + NAME(span)(order, from + at, TURN_BYTES, 0);
 }
 
+/*
+ * Packed rows of one or two vectors, as many at a time as there are lanes, which share one reduction. Returns the rows that it has done: it
+ * leaves the last ones, whose vectors would reach beyond the input, and stops at a NaN.
+ */
+INLINE size_t NAME(row_groups)(const scoring *s, const st_argmax_rows *job, size_t vectors) {
+    const size_t lanes = VECTOR_BYTES / (SIZE < 4 ? 4 : SIZE), bytes = job->columns * SIZE, read = vectors == 1 ? VECTOR_BYTES : bytes;
+    const vec valid = leading_bytes(smaller(bytes, VECTOR_BYTES));
+    size_t first = 0;
+    for (; first + 2 * lanes <= job->rows; first += lanes) {
+        const char *const from = (const char *)job->elements + first * bytes, *row = from;
+        vec best[LANES], nans = v_zero();
+        for (size_t at = 0; at < lanes * bytes; at += VECTOR_BYTES) {
+            st_fetch_ahead(from + at, 1);
+            if (COMPARED == AS_FLOAT) nans = v_mark_nans(lane_type(FORMAT), nans, v_load(from + at), v_load(from + at));
+        }
+        if (v_any(nans)) break;
+        UNROLL for (size_t r = 0; r < lanes; r++, row += bytes) { /* each row's maxima, by lane */
+            const chunk c = NAME(load_chunk)(s, row, read, vectors);
+            best[r] = vectors == 1 ? v_select(valid, c.scores[0], s->lowest) : NAME(lane_maxima)(&c);
+        }
+        UNROLL for (int level = 0; level < LANE_BITS; level++) { /* which leaves the maximum of row r in lane r */
+            UNROLL for (size_t i = 0; i < LANES / 2; i++) {
+                if (i >= lanes / 2 >> level) continue;
+                const vec a = best[2 * i], b = best[2 * i + 1];
+                best[i] = maximum(FORMAT, v_fold(SIZE, level, a, b, 0), v_fold(SIZE, level, a, b, 1));
+            }
+        }
+        const vec bests = best[0];
+        row = from;
+        for (size_t r = 0; r < lanes; r++, row += bytes) {
+            const chunk c = NAME(load_chunk)(s, row, read, vectors);
+            const vec wanted = v_splat(SIZE, load_lane(SIZE, (const char *)&bests + r * SIZE));
+            const size_t at = smaller(NAME(search)(&c, &wanted), bytes - SIZE); /* even if the row has changed */
+            write_result(SIZE, job, (ptrdiff_t)(first + r), row + at, at / SIZE);
+        }
+    }
+    return first;
+}
+
 /* Contiguous rows of at most one span each. */
 static void NAME(short_rows)(const st_argmax_rows *given) {
     const st_argmax_rows job = *given; /* a copy, which the outputs cannot alias */
     const scoring s = NAME(scoring_of)(job.order);
     const size_t bytes = job.columns * SIZE, packed_bytes = job.row_stride == (ptrdiff_t)job.columns ? bytes : 0;
-    for (size_t r = 0; r < job.rows; r++) {
+    size_t r = 0;
+    if (SIZE >= 4 && packed_bytes > 0 && bytes <= 2 * VECTOR_BYTES)
+        r = bytes <= VECTOR_BYTES ? NAME(row_groups)(&s, &job, 1) : NAME(row_groups)(&s, &job, 2);
+    for (; r < job.rows; r++) {
         const char *row = (const char *)job.elements + (ptrdiff_t)r * job.row_stride * (ptrdiff_t)SIZE;
         const size_t readable = (job.rows - r) * packed_bytes;
         size_t at = NAME(best_in_span)(&s, row, bytes, readable);

@@ -178,6 +178,13 @@ INLINE const char *row_of(const st_batch *job, size_t r) {
     return (const char *)job->elements + (ptrdiff_t)r * job->row_stride * (ptrdiff_t)element_size(job->order);
 }
 
+/* On Intel, each store that misses the cache holds up those behind it. So a batch's outputs are requested before it is ranked. */
+INLINE void prefetch_outputs(const void *to, ptrdiff_t stride, size_t size, size_t width, size_t first) {
+    if (!NEEDS_PREFETCH || to == NULL || stride != (ptrdiff_t)width) return;
+    const uintptr_t start = (uintptr_t)to + first * width * size;
+    for (size_t at = 0; at < LANES * width * size; at += 64) __builtin_prefetch((const void *)(start + at + 63), 1);
+}
+
 /* The job's rows from `first` on. */
 INLINE void open_lanes(const st_batch *job, size_t first, lane_rows *batch) {
     enum { PREFETCH_BYTES = 2048 };
@@ -190,6 +197,9 @@ INLINE void open_lanes(const st_batch *job, size_t first, lane_rows *batch) {
     batch->words = job->room;
     const char *const row = row_of(job, first);
     for (size_t r = 0; r < batch->count; r++) batch->rows[r] = row + (ptrdiff_t)r * pitch;
+    if (batch->count < LANES) return;
+    prefetch_outputs(job->to.values, job->values_stride, element_size(job->order), job->hi - job->lo, first);
+    prefetch_outputs(job->to.indices, job->indices_stride, job->to.index_size, job->hi - job->lo, first);
 }
 
 /* Transposes LANES ranks at a time, so that indices are written as vectors. The last ones may overlap others. */
@@ -214,25 +224,41 @@ INLINE void write_tiles(size_t size, st_batch job, size_t first, size_t count, u
     }
 }
 
+/* Ranks [done, done + width) of the usual call: both outputs, 64-bit indices, and no failed row. Nothing needs testing for each row. */
+INLINE void write_both_outputs(size_t size, st_batch job, size_t first, size_t count, size_t done, size_t width) {
+    const vec *const words = (const vec *)job.room + done;
+    ST_INVARIANT(width < LANES && count <= LANES);
+    const char *row = row_of(&job, first);
+    char *values = (char *)job.to.values + ((ptrdiff_t)first * job.values_stride + (ptrdiff_t)done) * (ptrdiff_t)size;
+    int64_t *indices = (int64_t *)job.to.indices + (ptrdiff_t)first * job.indices_stride + done;
+    for (size_t r = 0;;) {
+        UNROLL for (size_t j = 0; j < LANES - 1; j++) {
+            if (j == width) break;
+            const size_t column = word_at(words, j, r);
+            indices[j] = (int64_t)column;
+            memcpy(values + j * size, row + column * size, size);
+        }
+        if (++r == count) return; /* the stride of a single row may be anything */
+        row += job.row_stride * (ptrdiff_t)size;
+        values += job.values_stride * (ptrdiff_t)size;
+        indices += job.indices_stride;
+    }
+}
+
 INLINE void write_rows_of_size(size_t size, const st_batch *given, size_t first, size_t count, uint32_t failed) {
     const st_batch job = *given; /* a copy, which the outputs cannot alias */
     const size_t all = job.hi - job.lo, width = all > LANES && all % LANES > LANES / 2 ? 0 : all % LANES;
     const vec *const words = (const vec *)job.room + (all - width);
     if (all > width) write_tiles(size, job, first, count, failed, all - width);
+    if (width > 0 && job.to.values != NULL && job.to.indices != NULL && job.to.index_size == 8 && failed == 0) {
+        write_both_outputs(size, job, first, count, all - width, width);
+        return;
+    }
     for (size_t r = 0; width > 0 && r < count; r++) {
         const ptrdiff_t at = (ptrdiff_t)(first + r), done = (ptrdiff_t)(all - width);
         const ptrdiff_t value = at * job.values_stride + done, index = at * job.indices_stride + done;
         const char *const row = (const char *)job.elements + at * job.row_stride * (ptrdiff_t)size;
         if (failed >> r & 1) continue;
-        if (job.to.values != NULL && job.to.indices != NULL && job.to.index_size == 8) { /* as in Python */
-            UNROLL for (ptrdiff_t j = 0; j < LANES - 1; j++) {
-                if (j == (ptrdiff_t)width) break;
-                const size_t column = word_at(words, (size_t)j, r);
-                ((int64_t *)job.to.indices)[index + j] = (int64_t)column;
-                memcpy((char *)job.to.values + (value + j) * (ptrdiff_t)size, row + column * size, size);
-            }
-            continue;
-        }
         for (ptrdiff_t j = 0; j < (ptrdiff_t)width; j++) {
             const uint32_t column = word_at(words, (size_t)j, r);
             if (job.to.values != NULL) memcpy((char *)job.to.values + (value + j) * (ptrdiff_t)size, row + column * size, size);

@@ -153,13 +153,18 @@ static int find_least_words(const lane_rows *batch, network_plan plan) {
     for (vec *block = words; block < words + blocks * LANES; block += LANES) {
         const size_t offset = (size_t)(block - words) * size;
         vec held[LANES];
-        for (size_t r = 0; prefetches && offset % 64 == 0 && r < batch->count; r++) prefetch_next(batch, r, offset, LANES * size);
+        for (size_t line = st_round_up(offset, 64); prefetches && batch->count == LANES && line < offset + LANES * size; line += 64) {
+            UNROLL for (size_t r = 0; r < LANES; r++) prefetch_next(batch, r, line, 64);
+        }
         for (size_t r = batch->count; r < LANES; r++) block[r] = block[0];
         UNROLL for (size_t r = 0; r < LANES; r++) held[r] = block[r];
         v_transpose(held);
         /* The padding of an overlapping last vector is in front, and the network may end within it. */
-        const int is_reversed = is_overlapped && block == words + (blocks - 1) * LANES;
-        UNROLL for (size_t r = 0; r < LANES; r++) block[is_reversed ? LANES - 1 - r : r] = held[r];
+        if (is_overlapped && block == words + (blocks - 1) * LANES) {
+            UNROLL for (size_t r = 0; r < LANES; r++) block[LANES - 1 - r] = held[r];
+        } else {
+            UNROLL for (size_t r = 0; r < LANES; r++) block[r] = held[r];
+        }
     }
     for (size_t i = blocks * LANES; i < plan.vectors; i++) words[i] = last_words();
     keep_least_words(words, &plan);

@@ -100,6 +100,19 @@ INLINE void store_words_as(size_t size, word_format format, const lane_rows *bat
     const uint32_t mask = column_mask(columns);
     const st_order order = *batch->order; /* a copy, which the words cannot alias */
     const vec last_columns = v_add(4, v_lane_numbers(4), v_splat(4, last)), is_new = last_lanes(4, columns, whole * LANES);
+    if (layout.row_step == 1 && batch->count == LANES && whole <= 4) { /* a loop over so few vectors costs more than they do */
+        for (size_t i = 0; i < layout.vectors; i++) {
+            const size_t first = st_min(i * LANES, last);
+            const vec at = v_add(4, v_lane_numbers(4), v_splat(4, first)), kept = i < whole ? ~v_zero() : is_new;
+            const vec rest = v_select(kept, at, last_words());
+            vec *const to = batch->words + i * LANES;
+            _Pragma("GCC unroll 2") for (size_t r = 0; r < LANES; r++) {
+                const vec center = v_splat(size, batch->centers[r]);
+                to[r] = (coarse_keys(size, format, &order, scale, center, mask, batch->rows[r] + first * size) & kept) | rest;
+            }
+        }
+        return;
+    }
     for (size_t r = 0, count = batch->count; r < count; r++) {
         const char *const row = batch->rows[r];
         const vec center = v_splat(size, batch->centers[r]);
