@@ -166,7 +166,7 @@ static void draw_shape(batch_case *test) {
         test->columns = spread_between(ST_MIN_THRESHOLD_COLUMNS, ST_MAX_THRESHOLD_COLUMNS >> below(2) * 3);
         max_ranks = st_min(test->columns / 2, ST_MAX_THRESHOLD_RANKS);
     }
-    test->dtype = dtypes[below(test->kind == SHORT_ROWS ? DTYPES : WIDE_DTYPES)];
+    test->dtype = dtypes[below(test->kind == SHORT_ROWS || test->kind == THRESHOLD ? DTYPES : WIDE_DTYPES)];
     test->hi = below(8) == 0 ? max_ranks : 1 + below(((max_ranks - 1) >> below(4)) + 1);
     test->lo = below(4) == 0 ? below(test->hi) : 0;
     test->rows = 1 + below(st_min(ST_BATCH_ROWS, st_max(MAX_ELEMENTS / 4 / (test->columns + MAX_GAP), 2)));
@@ -194,7 +194,7 @@ static void test_any_rows(void **state) {
         for (size_t round = 0; round < rounds[kind] / ST_SLOWER; round++) {
             draw_shape(&test);
             const size_t pending = check(&test);
-            assert_true(pending == 0 || st_dtype_size(test.dtype) >= 4); /* narrow keys fit their words */
+            assert_true(pending == 0 || test.kind == THRESHOLD || st_dtype_size(test.dtype) >= 4); /* narrow keys fit their words */
             left += pending;
             rows += test.rows;
         }

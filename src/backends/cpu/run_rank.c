@@ -221,7 +221,7 @@ static void rank_pending(const struct job *job, int64_t position, uint64_t pendi
 static st_batch_kernel *batch_kernel(const struct job *job, struct worker own) {
     const st_batch_kernels *batch = job->kernels->batch;
     if (job->batching == ST_BATCH_SHORT) return batch->short_rows;
-    const int do_rows_differ = own.history != NULL && own.history->batch.pause > 0;
+    const int do_rows_differ = job->size >= 4 && own.history != NULL && own.history->batch.pause > 0;
     const int takes_blocks = job->batching == ST_BATCH_BLOCKS || (do_rows_differ && st_best_blocks_take((size_t)job->request->cols, job->room.hi));
     return takes_blocks ? batch->best_blocks : batch->threshold;
 }

@@ -62,7 +62,7 @@ typedef uint64_t st_batch_kernel(const st_batch *job);
 typedef struct st_batch_kernels {
     st_batch_kernel *short_rows;  /* short_rows.h; any dtype */
     st_batch_kernel *best_blocks; /* best_blocks.h; elements of 4 or 8 bytes */
-    st_batch_kernel *threshold;   /* threshold_rows.h; the same, and at most half of a row */
+    st_batch_kernel *threshold;   /* threshold_rows.h; any dtype, and at most half of a row */
     size_t lanes;                 /* rows that take as long as one */
 } st_batch_kernels;
 

@@ -38,7 +38,7 @@ _Static_assert(sizeof(hit_list) <= (ST_SHORT_COLUMNS + 64) * 8, "st_batch_bytes 
 /* Writes the best element of each group. It only has to be nearly right, so NaN is skipped. */
 INLINE void store_group_bests_as(size_t size, comparison how, const st_order *order, const char *row, size_t columns, size_t groups,
                                  char *bests) {
-    const turn by = {.flip = order->flip ^ sign_bit(size)};
+    const turn by = how == TURNED_FLOATS ? turn_of(order) : (turn){.flip = order->flip ^ sign_bit(size)};
     const size_t step = GROUP_VECTORS * VECTOR_BYTES, bytes = columns * size;
     for (size_t first = 0; first < groups * size; first += step) {
         vec best[GROUP_VECTORS];
@@ -58,12 +58,17 @@ INLINE void store_group_bests_as(size_t size, comparison how, const st_order *or
     for (size_t at = bytes / step * step; at < bytes; at += VECTOR_BYTES) {
         char *const to = bests + at % (groups * size);
         vec v = v_comparable(size, how, &by, v_load(row + st_min(at, bytes - VECTOR_BYTES)));
-        if (at + VECTOR_BYTES > bytes) v = v_select(last_lanes(size, columns, at / size), v, v_worst(size, how, order));
+        if (at + VECTOR_BYTES > bytes) /* no element may count for two groups */
+            v = v_select(leading_bytes(at + VECTOR_BYTES - bytes), v_worst(size, how, order), v);
         v_store(to, v_elements(size, how, &by, v_better(size, how, v_comparable(size, how, &by, v_load(to)), v)));
     }
 }
 
 INLINE void store_group_bests(size_t size, const st_order *order, const char *row, size_t columns, size_t groups, char *bests) {
+    if (size < 4) { /* turning leaves integers in order too, so one instance serves both */
+        store_group_bests_as(size, TURNED_FLOATS, order, row, columns, groups, bests);
+        return;
+    }
     switch (comparison_of(order)) {
         case GREATEST_FLOATS: store_group_bests_as(size, GREATEST_FLOATS, order, row, columns, groups, bests); break;
         case LEAST_FLOATS: store_group_bests_as(size, LEAST_FLOATS, order, row, columns, groups, bests); break;
@@ -87,7 +92,7 @@ NOT_INLINE uint32_t find_own_hits(const st_batch *job, const lane_rows *rows, ui
     lane_rows batch = {.order = job->order, .columns = groups, .words = job->room};
     for (uint32_t left = wanted; left != 0; left &= left - 1) {
         const int r = __builtin_ctz(left);
-        WITH_WIDE_SIZE(size, store_group_bests, job->order, rows->rows[r], job->columns, groups, (char *)lists[r].distances);
+        WITH_SIZE(size, store_group_bests, job->order, rows->rows[r], job->columns, groups, (char *)lists[r].distances);
         batch.rows[batch.count++] = (const char *)lists[r].distances;
     }
     const lane_window last = window_of(batch.count, groups, job->hi - 1, job->hi, 0);
@@ -96,7 +101,7 @@ NOT_INLINE uint32_t find_own_hits(const st_batch *job, const lane_rows *rows, ui
     for (size_t lane = 0; wanted != 0; wanted &= wanted - 1, lane++) {
         const int r = __builtin_ctz(wanted);
         const uint64_t threshold =
-            st_key_of(job->order, WITH_WIDE_SIZE(size, load_lane, batch.rows[lane] + word_at(batch.words, 0, lane) * size));
+            st_key_of(job->order, WITH_SIZE(size, load_lane, batch.rows[lane] + word_at(batch.words, 0, lane) * size));
         st_hit_test test;
         if (!st_hit_test_of(job->order, 0, threshold, &test) || !find_hits(job, rows->rows[r], threshold, &test, lists + r))
             failed |= 1U << r;
@@ -135,16 +140,19 @@ INLINE void note_last_key(st_batch_history *history, uint64_t key) {
 INLINE void store_distances(size_t size, const st_order *order, const char *row, hit_list *hits, size_t padded) {
     char *const distances = (char *)hits->distances;
     const vec threshold = v_splat(size, hits->threshold);
-    gather_elements(size, row, 1, hits->columns, hits->count, distances);
-    store_keys(order, distances, hits->count, distances);
+    /* The keys of narrow elements are wider than they, and so cannot replace them in place. They take only the first half. */
+    char *const elements = distances + (element_size(order) < 4 ? sizeof hits->distances / 2 : 0);
+    gather_elements(element_size(order), row, 1, hits->columns, hits->count, elements);
+    store_keys(order, elements, hits->count, distances);
     vec left = v_splat(size, hits->count);
     for (size_t at = 0; at < padded * size; at += VECTOR_BYTES, left = v_sub(size, left, v_splat(size, VECTOR_BYTES / size)))
         v_store(distances + at, v_sub(size, threshold, v_load(distances + at)) & v_less(signed_lane(size), v_lane_numbers(size), left));
 }
 
 static uint64_t rank_by_threshold(const st_batch *job) {
-    const size_t size = element_size(job->order);
-    const st_order by_distance = {.bits = job->order->bits, .mask = job->order->mask, .flip = job->order->mask, .infinity = UINT64_MAX};
+    const size_t size = key_size(element_size(job->order));
+    const uint64_t all = job->order->mask | UINT32_MAX;
+    const st_order by_distance = {.bits = 8 * (uint32_t)size, .mask = all, .flip = all, .infinity = UINT64_MAX};
     hit_list *const lists = (hit_list *)(void *)((char *)job->room + st_word_bytes(ST_SHORT_COLUMNS, job->hi));
     uint64_t pending = 0;
     lane_rows rows;
