@@ -62,7 +62,8 @@ static void test_byte_select(void **state) {
         size_t missed = 0; /* of normal rows, in their middle half */
         for (int round = 0; choose_isa(isa) && round < ROUNDS; round++) {
             const int is_common = round % 3 == 0;
-            const st_cpu_row row = draw_row(below(2) == 0 ? ST_F32 : ST_F64, is_common ? ST_DATA_NORMAL : (st_data)below(ST_DATA_COUNT));
+            const st_cpu_row row =
+                draw_row((st_dtype)(ST_F32 + below(below(2) == 0 ? 2 : 12)), is_common ? ST_DATA_NORMAL : (st_data)below(ST_DATA_COUNT));
             const size_t rank = is_common ? row.length / 4 + below(row.length / 2) : below(row.length);
             const size_t bytes = row.length + ST_BYTE_PADDING;
             void *scratch = st_guarded_place(&scratch_pages, bytes, 1);

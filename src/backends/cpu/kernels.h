@@ -75,8 +75,8 @@ typedef struct st_cpu_kernels {
      */
     size_t (*collect_blocks)(const st_collection *job, size_t block, const uint32_t *numbers, size_t blocks, void *out);
     /*
-     * The column of a rank of contiguous float32 or float64 elements, whatever the job's range. Returns SIZE_MAX if the data does not suit
-     * it, as with many ties. `next` is a row to prefetch, or NULL. The portable table has no such kernel.
+     * The column of a rank of contiguous elements, whatever the job's range. Returns SIZE_MAX if the data does not suit
+     * it, as with many infinities. `next` is a row to prefetch, or NULL. The portable table has no such kernel.
      */
     size_t (*rank_by_bytes)(const st_collection *job, size_t rank, const void *next, void *room);
     /* Writes the first job->limit contiguous elements in the range, and their indices without the mask. Returns how many there are. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * byte_select.h - finds one rank of a row of floats, by way of one byte per element.
+ * byte_select.h - finds one rank of a row, by way of one byte per element.
  *
  * One pass maps a range of values, which a sample suggests, to the bytes, in order, and clamps the rest. A vector holds many bytes, so
  * counting those below a bound is cheap, and a bisection finds the byte of the rank in at most eight passes. For rank 4 and the range
@@ -10,7 +10,8 @@
  *     digits     3    0    9    6    0    3    8    0      three are below 3, and five below 4
  *                ^                        ^                so the rank is the second of these two
  *
- * The few elements that remain are compared with each other. The sample affects only how many they are.
+ * The few elements that remain are compared with each other. The sample affects only how many they are. If they are many, they are
+ * usually equal, and the rank is found by counting the copies of that one value.
  */
 #ifndef ST_CPU_TOPK_BYTE_SELECT_H
 #define ST_CPU_TOPK_BYTE_SELECT_H
@@ -30,11 +31,36 @@ enum { RANGE_BYTES = 200 };
 /* A float's low bits count integers from here on, so no conversion instruction is needed. */
 static const float ROUNDING_BIAS = 0x1.8p23F;
 
-/* The byte is (element - center) * scale, or the least for NaN. */
 typedef struct byte_map {
+    /* For float32 and float64, the byte is (element - center) * scale, or the least for NaN. */
     double center;
     float scale;
+    /* Other dtypes clamp their signed keys to [first, last], and shift the distance from `first`. */
+    uint64_t first, last;
+    int shift;
+    int has_ties; /* whether a third of the sample has tied_key */
+    uint64_t tied_key;
 } byte_map;
+
+/* Digits from 0 to 255, in the lanes of the keys. */
+INLINE vec key_digits(size_t size, int is_float, const key_map *keys, byte_map map, const char *from) {
+    const size_t lane = key_size(size);
+    const vec first = v_splat(lane, map.first), key = v_keys(size, is_float, keys, v_load_elements(size, from));
+    const vec distance = v_sub(lane, v_min(signed_lane(lane), v_max(signed_lane(lane), key, first), v_splat(lane, map.last)), first);
+    return lane == 4 ? (vec)((vec_u32)distance >> map.shift) : (vec)((vec_u64)distance >> map.shift);
+}
+
+INLINE vec bytes_of_keys(size_t size, int is_float, const key_map *keys, byte_map map, const char *from) {
+    vec lanes[4];
+    UNROLL for (size_t i = 0; i < 4; i++, from += LANES * size) {
+        lanes[i] = key_digits(size, is_float, keys, map, from);
+        if (size == 8) lanes[i] = v_halves(lanes[i], key_digits(size, is_float, keys, map, from + VECTOR_BYTES), 0);
+        lanes[i] = v_sub(4, lanes[i], v_splat(4, 128));
+    }
+    return v_saturate_to_bytes(lanes);
+}
+
+INLINE int is_mapped_by_keys(size_t size, const st_order *order) { return size < 4 || !has_floats(order); }
 
 INLINE vec bytes_of(size_t size, byte_map map, const char *from) {
     vec lanes[4];
@@ -50,10 +76,17 @@ INLINE vec bytes_of(size_t size, byte_map map, const char *from) {
 }
 
 /* Pads them with the greatest byte, to a multiple of COUNTED_BYTES. */
-INLINE void store_bytes(size_t size, byte_map map, const char *row, size_t count, char *bytes) {
+INLINE void store_bytes(size_t size, const st_order *order, byte_map map, const char *row, size_t count, char *bytes) {
+    const key_map keys = key_map_of(size, order, 1);
+    const int is_float = size > 1 && has_floats(order);
     for (size_t next = 0; next < count; next += BYTE_GROUP) {
         const size_t at = st_min(next, count - BYTE_GROUP);
-        v_store(bytes + at, bytes_of(size, map, row + at * size));
+        if (!is_float)
+            v_store(bytes + at, bytes_of_keys(size, 0, &keys, map, row + at * size));
+        else if (size < 4)
+            v_store(bytes + at, bytes_of_keys(size, 1, &keys, map, row + at * size));
+        else
+            v_store(bytes + at, bytes_of(size, map, row + at * size));
     }
     UNROLL for (size_t at = 0; at < COUNTED_BYTES; at += VECTOR_BYTES) v_store(bytes + count + at, v_splat(1, INT8_MAX));
 }
@@ -64,14 +97,13 @@ INLINE size_t count_bytes_below(const char *bytes, size_t count, int bound, uint
     const vec bounds = v_splat(1, (uint64_t)bound);
     size_t below = 0;
     for (size_t start = 0; start < count; start += MAX_RUN) {
-        vec_u8 counts = {0};
+        vec counts[2] = {0};
         for (const char *at = bytes + start, *end = bytes + st_min(start + MAX_RUN, count); at < end; at += COUNTED_BYTES) {
-            vec_u8 masks[4];
-            UNROLL for (size_t i = 0; i < 4; i++) masks[i] = (vec_u8)v_less(ST_I8, v_load(at + i * VECTOR_BYTES), bounds);
-            counts -= (masks[0] + masks[1]) + (masks[2] + masks[3]);
+            UNROLL for (size_t i = 0; i < 4; i++) counts[i % 2] =
+                m_count(1, counts[i % 2], m_less(ST_I8, v_load(at + i * VECTOR_BYTES), bounds));
             UNROLL for (size_t i = 0; i < lines; i++, *ahead += 64) __builtin_prefetch((const void *)*ahead, 0, 2);
         }
-        below += v_sum_bytes((vec)counts);
+        below += v_sum_bytes((vec)((vec_u8)counts[0] + (vec_u8)counts[1]));
     }
     return below;
 }
@@ -79,11 +111,12 @@ INLINE size_t count_bytes_below(const char *bytes, size_t count, int bound, uint
 /* Replaces elements by their signed keys, and pads them for pick_ranks. */
 INLINE void store_signed_keys(size_t size, const st_order *order, char *elements, size_t count) {
     const key_map map = key_map_of(size, order, 1);
-    vec left = v_splat(size, count);
-    for (size_t at = 0; at < st_round_up(count * size, 64);
-         at += VECTOR_BYTES, left = v_sub(size, left, v_splat(size, VECTOR_BYTES / size))) {
-        const vec keys = v_keys(size, 1, &map, v_load(elements + at));
-        v_store(elements + at, v_select(v_less(signed_lane(size), v_lane_numbers(size), left), keys, v_splat(size, sign_bit(size) - 1)));
+    const size_t lane = key_size(size);
+    for (size_t at = st_round_up(count, 64 / lane); at > 0;) { /* backward, as keys may be wider */
+        at -= VECTOR_BYTES / lane;
+        const vec keys = v_keys(size, has_floats(order), &map, v_load_elements(size, elements + at * size));
+        const vec is_valid = v_less(signed_lane(lane), v_lane_numbers(lane), v_splat(lane, count - at));
+        v_store(elements + at * lane, v_select(is_valid, keys, v_splat(lane, sign_bit(lane) - 1)));
     }
 }
 
@@ -99,7 +132,19 @@ INLINE size_t count_equal(size_t size, const char *keys, size_t count, uint64_t 
     return v_sum(size, equal);
 }
 
-/* Sets the map to two deviations of the rank on either side, in a sample. Returns 0 unless these are finite numbers without many ties. */
+/* Maps a range of unsigned keys, widened on both sides in case the rank is just outside of it. */
+INLINE void map_keys(size_t size, uint64_t low, uint64_t high, byte_map *map) {
+    const uint64_t sign = sign_bit(key_size(size)), greatest = sign | (sign - 1);
+    const uint64_t slack = (high - low) / 4 + ((uint64_t)4 << spare_bits(size));
+    const uint64_t start = low > slack ? low - slack : 0;
+    const uint64_t end = greatest - high > slack ? high + slack : greatest;
+    map->first = start ^ sign;
+    map->last = end ^ sign;
+    map->shift = 56 - __builtin_clzll((end - start) | 128);
+    ST_INVARIANT(low <= high && (end - start) >> map->shift <= UINT8_MAX);
+}
+
+/* Sets the map to two deviations of the rank on either side, in a sample. Returns 0 for floats that are equal or not finite. */
 INLINE int guess_map(size_t size, const st_order *order, const char *row, size_t count, size_t rank, byte_map *map) {
     _Alignas(VECTOR_BYTES) char sample[MAX_SAMPLE * 8];
     int bits = __builtin_ctz(MIN_SAMPLE);
@@ -113,11 +158,45 @@ INLINE int guess_map(size_t size, const st_order *order, const char *row, size_t
     store_signed_keys(size, order, sample, drawn);
     const float fraction = (float)rank / (float)count, center = fraction * (float)drawn;
     const size_t margin = (size_t)(2 * sqrtf(center * (1 - fraction))) + 1, middle = st_min((size_t)center, drawn - 1);
-    const rank_pair keys = pick_ranks(size, sample, drawn, middle - st_min(margin, middle), st_min(middle + margin, drawn - 1));
+    const size_t lane = key_size(size);
+    const rank_pair keys = pick_ranks(lane, sample, drawn, middle - st_min(margin, middle), st_min(middle + margin, drawn - 1));
+    const size_t low_ties = count_equal(lane, sample, drawn, keys.low), high_ties = count_equal(lane, sample, drawn, keys.high);
+    const uint64_t low = keys.low ^ sign_bit(lane), high = keys.high ^ sign_bit(lane), commoner = low_ties > high_ties ? low : high;
+    *map = (byte_map){.has_ties = st_max(low_ties, high_ties) > drawn / 3, .tied_key = commoner >> spare_bits(size)};
+    if (is_mapped_by_keys(size, order)) {
+        map_keys(size, low, high, map);
+        return 1;
+    }
     const double first = number_of_key(size, order, keys.low), last = number_of_key(size, order, keys.high), width = last - first;
     if (!(fabs(width) > 1e-30 && fabs(width) < 1e30)) return 0;
-    *map = (byte_map){first + width / 2, RANGE_BYTES / (float)width};
-    return count <= MAX_LEFT || count_equal(size, sample, drawn, keys.low) + count_equal(size, sample, drawn, keys.high) < 2 + drawn / 5;
+    map->center = first + width / 2;
+    map->scale = RANGE_BYTES / (float)width;
+    return 1;
+}
+
+/* The column of the rank if it has this key, else SIZE_MAX. */
+NOT_INLINE size_t rank_among_ties(const st_collection *job, uint64_t key, size_t rank) {
+    const size_t size = element_size(job->order), below = key == 0 ? 0 : count_keys(job->order, job->elements, 1, job->count, 0, key - 1);
+    st_hit_test test;
+    if (rank < below || !st_hit_test_of(job->order, key, key, &test)) return SIZE_MAX;
+    size_t skipped = rank - below;
+    /* From the far end, the last copy ranks first. If there are too few, this wraps around, and the loop finds nothing. */
+    if (job->mask != 0) skipped = count_keys(job->order, job->elements, 1, job->count, key, key) - 1 - skipped;
+    for (size_t first = 0; first < job->count; first += CHUNK) {
+        const size_t count = st_min(CHUNK, job->count - first);
+        uint64_t masks[CHUNK_MASKS];
+        scan(size, &test, (const char *)job->elements + first * size, count, masks);
+        for (size_t i = 0; i < masks_for(count); i++) {
+            const size_t copies = (size_t)__builtin_popcountll(masks[i]);
+            if (skipped < copies) {
+                uint32_t columns[LIST_SLACK];
+                list_dense(masks[i], (uint32_t)(first + i * MASK_BITS), columns);
+                return columns[skipped];
+            }
+            skipped -= copies;
+        }
+    }
+    return SIZE_MAX;
 }
 
 /* The column of a rank among the elements at some columns, in ascending order. */
@@ -126,6 +205,7 @@ INLINE size_t pick_column(size_t size, const st_collection *job, const uint32_t 
     v_store(keys + count * size + 64 - VECTOR_BYTES, v_zero());
     gather_of_size(size, job->elements, 1, columns, count, keys);
     store_signed_keys(size, job->order, keys, count);
+    size = key_size(size);                                                      /* from here on there are only keys */
     const uint64_t first = load_lane(size, keys), padding = sign_bit(size) - 1; /* which is also the key of a NaN that ranks last */
     const int are_equal = count > FEW_LEFT && first != padding && count_equal(size, keys, count, first) == count;
     if (are_equal) return columns[job->mask == 0 ? rank : count - 1 - rank];
@@ -148,12 +228,15 @@ INLINE size_t pick_column(size_t size, const st_collection *job, const uint32_t 
 
 INLINE size_t rank_by_bytes_of_size(size_t size, const st_collection *job, size_t rank, const void *next, char *bytes) {
     /* NaN gets the least byte. If it ranks last, the bytes descend with the rank. */
-    const int is_reversed = job->order->nan_key != 0;
+    const int is_reversed = !is_mapped_by_keys(size, job->order) && job->order->nan_key != 0;
     const size_t count = job->count, wanted = is_reversed ? count - 1 - rank : rank;
     byte_map map;
-    if (!guess_map(size, job->order, job->elements, count, rank, &map)) return SIZE_MAX;
+    const int has_map = guess_map(size, job->order, job->elements, count, rank, &map);
+    /* A value that common near the rank probably has it, and then no bytes are needed. */
+    size_t tied = map.has_ties ? rank_among_ties(job, map.tied_key, rank) : SIZE_MAX;
+    if (tied != SIZE_MAX || !has_map) return tied;
     if (is_reversed) map.scale = -map.scale;
-    store_bytes(size, map, job->elements, count, bytes);
+    store_bytes(size, job->order, map, job->elements, count, bytes);
     uintptr_t ahead = next != NULL ? (uintptr_t)next : (uintptr_t)job->elements;
     int first = INT8_MIN, span = 1 << 8;
     size_t below = 0, up_to = count;
@@ -165,7 +248,12 @@ INLINE size_t rank_by_bytes_of_size(size_t size, const st_collection *job, size_
         below += (counted - below) & is_above;
         up_to -= (up_to - counted) & ~is_above;
     }
-    if (up_to - below > MAX_LEFT) return SIZE_MAX;
+    if (up_to - below > MAX_LEFT / 2) { /* so many with one byte are probably equal */
+        ST_INVARIANT(span == 1);
+        const size_t column = (size_t)((const char *)memchr(bytes, first, count) - bytes);
+        tied = rank_among_ties(job, st_key_of(job->order, load_lane(size, element_at(size, job->elements, 1, column))), rank);
+    }
+    if (tied != SIZE_MAX || up_to - below > MAX_LEFT) return tied;
     uint32_t columns[MAX_LEFT + LIST_SLACK];
     const st_hit_test test = {.start = (uint8_t)first, .width = (uint64_t)span - 1};
     const size_t found = find_columns(1, &test, bytes, count, up_to - below, MAX_LEFT, columns);
@@ -174,7 +262,7 @@ INLINE size_t rank_by_bytes_of_size(size_t size, const st_collection *job, size_
 }
 
 static size_t rank_by_bytes(const st_collection *job, size_t rank, const void *next, void *room) {
-    return WITH_WIDE_SIZE(element_size(job->order), rank_by_bytes_of_size, job, rank, next, room);
+    return WITH_SIZE(element_size(job->order), rank_by_bytes_of_size, job, rank, next, room);
 }
 
 #endif

@@ -16,9 +16,13 @@ enum { TIE_BLOCK = 512, MIN_COUNTED_TIES = 16 };
 /* Columns that are copied between two checks for cancellation. */
 enum { COPIED_COLUMNS = 1 << 22 };
 
+/* The sampler is faster than the bytes on longer rows of 32- and 64-bit integers. */
+enum { MAX_INTEGER_COLUMNS = 8192 };
+
 st_value_search st_value_search_of(st_dtype dtype, int has_bytes, size_t length) {
-    const int is_float = dtype == ST_F32 || dtype == ST_F64;
-    if (has_bytes && is_float && length >= ST_MIN_BYTE_COLUMNS && length <= ST_MAX_BYTE_COLUMNS) return ST_SEARCH_BY_BYTES;
+    const int is_wide_integer = st_dtype_size(dtype) >= 4 && dtype != ST_F32 && dtype != ST_F64;
+    const size_t max_length = is_wide_integer ? MAX_INTEGER_COLUMNS : ST_MAX_BYTE_COLUMNS;
+    if (has_bytes && length >= ST_MIN_BYTE_COLUMNS && length <= max_length) return ST_SEARCH_BY_BYTES;
     return st_dtype_size(dtype) >= 4 || length <= ST_SAMPLER_SHORT_ROW ? ST_SEARCH_BY_SAMPLER : ST_SEARCH_WIDENED;
 }
 
