@@ -27,7 +27,8 @@ st_index_header st_index_header_of(const st_row_shape *shape, st_file_format for
                               .metric = shape->metric,
                               .has_names = shape->has_names,
                               .cols = shape->cols,
-                              .has_codes = format.has_codes};
+                              .has_codes = format.has_codes,
+                              .salt = shape->dtype == 0 ? format.history.first_saves[0] : 0};
     memcpy(header.magic, file_magic, sizeof header.magic);
     header.check = check_of(&header);
     return header;
@@ -42,7 +43,9 @@ st_row_shape st_row_shape_of(const st_index_header *header) {
 }
 
 st_file_format st_file_format_of(const st_index_header *header) {
-    return (st_file_format){.version = header->version, .has_codes = header->has_codes != 0};
+    st_file_format format = {.version = header->version, .has_codes = header->has_codes != 0};
+    if (header->dtype == 0 && header->salt != 0) st_file_history_add(&format.history, header->salt);
+    return format;
 }
 
 /* Whether vectors of this kind can be searched. */

@@ -41,7 +41,8 @@ typedef struct st_index_header {
     int32_t has_names;
     int64_t cols;
     int64_t has_codes;
-    int64_t zeros[2];
+    uint64_t salt; /* if dtype is 0, since there is no record to hold it: see index_history.h. Otherwise 0 */
+    int64_t zero;
     uint64_t check;
 } st_index_header;
 

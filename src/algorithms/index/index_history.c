@@ -94,6 +94,32 @@ st_status st_fail_missing_saves(const char *name) {
         name);
 }
 
+/* ---- starting a history ---- */
+
+/* Whether a file, or one that it has replaced, could pass for a successor of a new index. Any file with vectors can follow an empty one. */
+static int needs_salt(const st_source *replaced, int is_empty) {
+    const st_file_reader reader = st_file_reader_of(replaced);
+    char bytes[sizeof(st_index_header)];
+    const int64_t header_size = sizeof bytes;
+    st_index_header header;
+    st_part_view first;
+    if (reader.size < header_size || !reader.read(reader.user, 0, bytes, sizeof bytes)) return 0;
+    if (st_index_header_read(replaced->name, bytes, header_size, &header) != ST_OK) return 0;
+    if (header.dtype == 0) return header.salt != 0;
+    const st_row_shape shape = st_row_shape_of(&header);
+    if (is_empty || st_part_find_frame(&shape, st_file_format_of(&header), &reader, header_size, header.check, &first) != ST_PART_WHOLE)
+        return 1;
+    const int is_rewritten_or_salted = first.record.earlier.first_saves[0] != 0;
+    return is_rewritten_or_salted || reader.size > header_size + first.record.size;
+}
+
+st_file_history st_history_for_replacement(const st_source *replaced, const st_row_shape *shape) {
+    const int is_empty = shape->dtype == 0;
+    if (!needs_salt(replaced, is_empty)) return (st_file_history){0};
+    /* The first record's checksum takes the place of the salt. An empty index has no record, so the salt itself counts as its save. */
+    return (st_file_history){.first_saves = {st_fresh_seed() | 1}, .saves = is_empty ? 1 : 0};
+}
+
 /* ---- writing stamps ---- */
 
 st_save_stamp st_next_stamp(st_index_writer *writer, const st_file_history *history) {

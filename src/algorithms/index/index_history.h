@@ -15,6 +15,9 @@
  *
  * A save to a new path has no stamp, so that equal indexes give equal files. Nor have the saves of releases up to 0.5.0. For these, a
  * rewrite keeps the checksums of the first two saves, which must match, and the number of saves, which must not have decreased.
+ *
+ * A rebuild from the same source would thus pass for the first save of the file that it replaces, and a backup of that file for its
+ * successor. So it gets a random salt, which changes its checksum. Files that are only ever replaced need none, and stay reproducible.
  */
 #ifndef ST_INDEX_INDEX_HISTORY_H
 #define ST_INDEX_INDEX_HISTORY_H
@@ -37,6 +40,9 @@ int st_file_begins_with(const st_source *source, st_save_point save);
 /* Sets *contains to whether an open file, which `shape` and `file` describe, provably contains a save. Can return ST_E_MEMORY. */
 st_status st_file_contains(const st_host *host, const st_source *source, const st_row_shape *shape, const st_index_file *file,
                            st_save_point save, int *contains);
+
+/* Returns the history that an index of this shape starts with when it replaces another index's open file. */
+st_file_history st_history_for_replacement(const st_source *replaced, const st_row_shape *shape);
 
 /* Returns the stamp of a writer's save that follows a history. */
 st_save_stamp st_next_stamp(st_index_writer *writer, const st_file_history *history);

@@ -89,6 +89,7 @@ static st_status try_lock(st_index_lock *lock, int *is_busy) {
     if (taken < 0) return lock->is_own && errno != ENOENT ? st_fail_system(errno, "%s: cannot be written to", lock->source.name) : ST_OK;
     lock->taken_at_ns = st_clock_ns();
     *is_busy = taken == 0 || !is_at(lock->path, lock->source.file, &about); /* its last holder may have replaced it */
+    lock->source.size = about.st_size;
     return ST_OK;
 }
 

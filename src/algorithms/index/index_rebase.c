@@ -80,7 +80,8 @@ static st_status plan_logged_removals(rebase *plan, const st_removal_log *log) {
     row other = {.state = plan->theirs};
     const st_status status = st_key_table_create(plan->host, plan->conflicts + (int64_t)st_removal_log_count(log), &plan->unseen);
     if (status != ST_OK) return status;
-    for (size_t i = 0; i < log->used.ids; i++)
+    const int are_ids_unrelated = log->used.ids_predate_vectors && plan->theirs->shape.has_names;
+    for (size_t i = 0; i < log->used.ids && !are_ids_unrelated; i++)
         if (st_index_find_id(plan->theirs, log->ids[i], &other.place)) plan_logged_removal(plan, other);
     for (size_t at = 0; at < log->used.text_bytes; at += strlen(log->names + at) + 1)
         if (st_index_find_name(plan->theirs, log->names + at, &other.place)) plan_logged_removal(plan, other);

@@ -4,8 +4,11 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "base/hash64.h"
 #include "base/memory.h"
 #include "index/index_state.h"
+
+enum { MIN_DEDUPLICATED_ENTRIES = 256 };
 
 /* ---- the log ---- */
 
@@ -27,6 +30,53 @@ static st_status log_name(const st_host *host, st_removal_log *log, const char *
     log->used.text_bytes += bytes;
     log->used.names++;
     return ST_OK;
+}
+
+static st_status drop_duplicate_ids(const st_host *host, st_removal_log *log) {
+    const size_t count = log->used.ids;
+    st_key_table *seen;
+    const st_status status = st_key_table_create(host, (int64_t)count, &seen);
+    if (status != ST_OK) return status;
+    log->used.ids = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (st_key_table_newest(seen, (uint64_t)log->ids[i]) >= 0) continue;
+        st_key_table_add(seen, (uint64_t)log->ids[i], (int64_t)log->used.ids);
+        log->ids[log->used.ids++] = log->ids[i];
+    }
+    st_key_table_release(host, seen);
+    return ST_OK;
+}
+
+static st_status drop_duplicate_names(const st_host *host, st_removal_log *log) {
+    const struct st_removal_extent before = log->used;
+    st_key_table *seen = NULL;
+    size_t *offsets = st_allocate(host, before.names * sizeof *offsets); /* of the names that are kept */
+    if (offsets == NULL) return st_fail(ST_E_MEMORY, "no memory for the removed ids of an index");
+    const st_status status = st_key_table_create(host, (int64_t)before.names, &seen);
+    if (status == ST_OK) log->used.names = log->used.text_bytes = 0;
+    for (size_t at = 0, bytes; status == ST_OK && at < before.text_bytes; at += bytes) {
+        const char *name = log->names + at;
+        bytes = strlen(name) + 1;
+        const uint64_t hash = st_hash64_of(name, bytes, 0);
+        const int64_t earlier = st_key_table_newest(seen, hash);
+        if (earlier >= 0 && strcmp(name, log->names + offsets[earlier]) == 0) continue;
+        st_key_table_add(seen, hash, (int64_t)log->used.names);
+        offsets[log->used.names++] = log->used.text_bytes;
+        memmove(log->names + log->used.text_bytes, name, bytes);
+        log->used.text_bytes += bytes;
+    }
+    st_key_table_release(host, seen);
+    st_release(host, offsets, before.names * sizeof *offsets);
+    return status;
+}
+
+/* A reader may remove the same ids after every refresh, and never save. Waiting until the log has doubled keeps the total time linear. */
+static st_status drop_duplicates_if_due(const st_host *host, st_removal_log *log) {
+    if (st_removal_log_count(log) < 2 * log->distinct + MIN_DEDUPLICATED_ENTRIES) return ST_OK;
+    st_status status = log->used.ids > 0 ? drop_duplicate_ids(host, log) : ST_OK;
+    if (status == ST_OK && log->used.names > 0) status = drop_duplicate_names(host, log);
+    if (status == ST_OK) log->distinct = st_removal_log_count(log);
+    return status;
 }
 
 void st_removal_log_note_automatic(st_removal_log *log, int64_t first, int64_t end) {
@@ -74,6 +124,7 @@ static st_status log_request(st_index *index, const removal *request, int64_t i,
     st_removal_log *log = &index->removals;
     if (request->names != NULL) return log_name(host, log, request->names[i]);
     const int64_t id = request->ids[i];
+    if (index->state->shape.dtype == 0) log->used.ids_predate_vectors = 1;
     if (place == NULL) return id == -1 ? ST_OK : log_id(host, log, id);
     const st_index_span *span = &index->state->spans[place->span];
     if (index->state->shape.has_names) return log_name(host, log, st_index_block_name(span->block, place->at));
@@ -121,8 +172,10 @@ static st_status remove_rows(st_index *index, const removal *request, int64_t *r
     if (request->count < 0) return st_fail(ST_E_ARGUMENT, "count is %lld", (long long)request->count);
     st_status status = st_index_begin_change(index);
     if (status != ST_OK) return status;
+    /* A rollback truncates the log, so its entries must stay in place during a transaction. */
+    if (index->transaction == NULL) status = drop_duplicates_if_due(&index->resources->host, &index->removals);
     const struct st_removal_extent logged = index->removals.used;
-    status = prepare(index, request, &next);
+    if (status == ST_OK) status = prepare(index, request, &next);
     if (status == ST_OK) {
         const int64_t count = next != NULL ? apply(index, request, next) : 0;
         if (removed != NULL) *removed = count;

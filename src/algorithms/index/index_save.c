@@ -109,6 +109,7 @@ static st_status replace_file(st_index *index, st_index_lock *lock, rewrite_kind
     const int old = lock->is_own ? lock->source.file : -1; /* the file whose history continues */
     st_file_format format = old >= 0 ? index->file.format : (st_file_format){0};
     if (old >= 0 && index->file.failed_check != 0) st_file_history_add(&format.history, index->file.failed_check); /* others may know it */
+    if (!lock->is_own && lock->source.file >= 0) format.history = st_history_for_replacement(&lock->source, &state->shape);
     if (kind != MERGE) {
         format.version = ST_INDEX_VERSION;
         format.has_codes = st_index_has_codes(&state->shape);

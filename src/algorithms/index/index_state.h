@@ -185,9 +185,11 @@ typedef struct st_removal_log {
     int64_t *ids;
     char *names; /* consecutive NUL-terminated strings */
     size_t ids_bytes, names_bytes;
+    size_t distinct; /* the number of entries when duplicates were last dropped */
     struct st_removal_extent {
         size_t ids, names, text_bytes;
         int64_t automatic_first, automatic_end; /* the latest run of unsaved automatic ids */
+        int32_t ids_predate_vectors;            /* if so, they cannot be the numbers of string ids */
     } used;
 } st_removal_log;
 

@@ -228,6 +228,42 @@ def test_a_compacted_file_that_lacks_a_save_is_noticed(tmp_path, successor, refr
     assert list(st.Index.load(path)) == [*range(21), *range(30, 35), 40, 41]
 
 
+@pytest.mark.parametrize("rows", [[], [[0.0, 1.0]] * 20], ids=["empty", "same source"])
+@pytest.mark.parametrize("rebuilds", [1, 2])
+@pytest.mark.parametrize("call", [st.Index.save, st.Index.compact])
+def test_a_backup_from_before_a_rebuild_is_noticed(tmp_path, rows, rebuilds, call):
+    path = tmp_path / "a.index"
+    st.Index(rows).save(path)
+    worker = st.Index.load(path)
+    change(worker, 77, 1.0)
+    call(worker)
+    backup = shutil.copy(path, tmp_path / "backup.index")
+    for _ in range(rebuilds):
+        index = st.Index(rows)
+        index.save(path)
+    rebuilt = shutil.copy(path, tmp_path / "rebuilt.index")
+    os.replace(backup, path)
+    change(index, 99, 2.0)
+    with pytest.raises(st.Error, match="may lack earlier saves"):
+        index.save()
+
+    os.replace(rebuilt, path)
+    worker = st.Index.load(path)
+    call(worker)
+    change(worker, 88, 3.0)
+    call(worker)
+    index.save()
+    assert list(st.Index.load(path, check=True)) == [*range(len(rows)), 88, 99]
+
+
+def test_a_file_that_is_only_ever_replaced_is_reproducible(tmp_path):
+    path, files = tmp_path / "a.index", []
+    for value in (1.0, 1.0, 2.0, 1.0):
+        st.Index([[value]]).save(path)
+        files.append(path.read_bytes())
+    assert files[0] == files[1] == files[3] != files[2]
+
+
 def test_the_history_grows_with_the_writers_and_not_with_the_saves(tmp_path):
     path, sizes = tmp_path / "a.index", set()
     idle, busy = st.Index.open(path), st.Index.open(path)
@@ -255,3 +291,27 @@ def test_a_save_reads_only_the_new_segments(tmp_path, key):
         change(index, key(100 + step), 1.0)
         index.save()
         assert list(index) == [key(i) for i in range(step + 1, step + 101)]
+
+
+def test_removing_a_number_from_an_empty_index_spares_string_ids(tmp_path):
+    index, other = (st.Index.open(tmp_path / "a.index") for _ in range(2))
+    index.remove(0)
+    change(other, "letter", 1.0)
+    other.save()
+    index.refresh(keep="ours")
+    assert list(index) == ["letter"]
+
+
+@KINDS
+def test_repeated_removals_are_all_remembered(tmp_path, key):
+    index, other = (st.Index.open(tmp_path / "a.index") for _ in range(2))
+    for start in range(0, 500, 10):
+        index.remove([key(i) for i in range(start, start + 100)])
+    with pytest.raises(KeyError), index.transaction():
+        for _ in range(30):
+            index.remove([key(i) for i in range(500, 600)])
+        raise KeyError
+    other.add([[0.0, 1.0]] * 600, [key(i) for i in range(600)])
+    other.save()
+    index.refresh(keep="ours")
+    assert list(index) == [key(i) for i in range(590, 600)]

@@ -449,6 +449,29 @@ static void test_no_memory_in_transactions(void **state) {
     }
 }
 
+static void test_repeated_removals_take_bounded_memory(void **state) {
+    (void)state;
+    st_failing_host failing;
+    st_failing_host_open(&failing, 0);
+    const st_context_options options = {
+        .struct_size = sizeof options, .host = &failing.host, .threads = 1, .wgpu_library = "none", .cuda_library = "none"};
+    const st_index_options from = {.struct_size = sizeof from, .path = path, .creates = 1};
+    st_context *context;
+    st_index *index;
+    unlink(path);
+    assert_int_equal(st_context_create(&options, &context), ST_OK);
+    assert_int_equal(st_index_open(context, &from, &index), ST_OK);
+    const int64_t before = failing.live_bytes;
+    for (int i = 0; i < 20000; i++) {
+        assert_int_equal(st_index_remove(index, (int64_t[]){1, 2}, 2, NULL), ST_OK);
+        assert_int_equal(st_index_remove_names(index, (const char *[]){"letter", "memo"}, 2, NULL), ST_OK);
+    }
+    assert_in_range(failing.live_bytes - before, 0, 1 << 14);
+    st_index_close(index);
+    st_context_destroy(context);
+    assert_true(st_failing_host_close(&failing));
+}
+
 static int32_t stop_at_third_call(void *calls) { return ++*(int *)calls == 3; }
 
 static void test_a_transaction_holds_the_lock_until_its_index_is_closed(void **state) {
@@ -506,6 +529,7 @@ int main(void) {
         cmocka_unit_test(test_no_memory_to_merge),
         cmocka_unit_test(test_no_memory_to_refresh_or_compact),
         cmocka_unit_test(test_no_memory_in_transactions),
+        cmocka_unit_test(test_repeated_removals_take_bounded_memory),
         cmocka_unit_test(test_a_transaction_holds_the_lock_until_its_index_is_closed),
         cmocka_unit_test(test_a_snapshot_outlasts_a_rollback),
     };
