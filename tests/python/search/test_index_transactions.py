@@ -134,3 +134,38 @@ def test_a_signal_ends_the_wait_for_the_lock(path, call):
     assert caught.value.__context__ is None  # it did not wait for the timeout
     index.save()
     assert list(st.Index.load(path)) == ["from the handler"]
+
+
+@needs_fork
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_child_that_is_forked_during_a_wait_can_roll_back(path):
+    def roll_back():
+        with pytest.raises(KeyError), index.transaction():
+            index.add([1.0], "undone")
+            raise KeyError
+        assert "undone" not in index
+
+    def fork(*_):
+        child.start()
+        raise KeyboardInterrupt
+
+    index, child = st.Index.open(path), multiprocessing.get_context("fork").Process(target=roll_back)
+    previous = signal.signal(signal.SIGUSR1, fork)
+    try:
+        with st.Index.open(path).transaction(), pytest.raises(KeyboardInterrupt):
+            threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGUSR1)).start()
+            count_up(index)
+    finally:
+        signal.signal(signal.SIGUSR1, previous)
+    child.join()
+    assert child.exitcode == 0
+
+
+def test_open_takes_the_metric_of_a_faster_creator(path, monkeypatch):
+    def create_after_the_check(_):
+        monkeypatch.undo()
+        st.Index.open(path, "cosine")
+        return False
+
+    monkeypatch.setattr(os.path, "exists", create_after_the_check)
+    assert st.Index.open(path).metric == "cosine"

@@ -90,8 +90,6 @@ class Index:
     (1, 2)
     """
 
-    _st_in_transaction = False
-
     def __init__(self, vectors: Any = None, ids: Any = None, metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *,
                  first_pass: bool = True, device: str | None = None) -> None:
         self._index = _engine.index_open(metric, first_pass)
@@ -128,7 +126,11 @@ class Index:
         The other arguments and errors are those of load.
         """
         if metric is None and not os.path.exists(path):
-            metric = "l2"
+            try:
+                _engine.index_load(path, False, False, "l2")
+            except ValueError:
+                if not os.path.exists(path):  # otherwise another worker has just created it, with another metric
+                    raise
         return cls._st_from_handle(_engine.index_load(path, check, first_pass, metric), device)
 
     @classmethod
@@ -148,23 +150,22 @@ class Index:
 
         A transaction belongs to its thread, so do not `await` in it. Other threads' changes and refreshes wait for its end, and other
         processes' saves wait for up to a minute. Searches of this index do not wait, and see each change at once.
+        A process that is forked in the block can only search the index. If its parent is killed there, it keeps the lock until it exits.
 
         Raises Error if the index has no file, and in the same cases as save. In the block, so do save, compact and transaction.
         """
         with self._st_writer_lock():
-            space, is_nested = self._space, self._st_in_transaction
+            space, has_begun = self._space, False
             try:
-                self._st_in_transaction = True
                 _engine.index_begin(self._index)  # inside the try, because Ctrl-C may arrive just as it returns
+                has_begun = True
                 yield self
                 _engine.index_commit(self._index)
-            except BaseException:
-                if not is_nested:
+            except BaseException as error:
+                if has_begun or not isinstance(error, _engine.Error):  # refusing a nested transaction must not end the outer one
                     _engine.index_rollback(self._index)
                     self._space = space
                 raise
-            finally:
-                self._st_in_transaction = is_nested
 
     def save(self, path: str | os.PathLike[str] | None = None) -> None:
         """Write the index to a file. The data is on disk when this returns.
