@@ -58,6 +58,7 @@ class Notes:
                 self.index = st.Index(metric="cosine")
                 self.index.save(self.path)
         self.repair()
+        self.reader = st.Index.load(self.path)  # refreshing self.index would wait for its transactions, and so for other servers
 
     def connect(self) -> sqlite3.Connection:
         return sqlite3.connect(self.table, timeout=60)
@@ -108,9 +109,9 @@ class Notes:
         return existed
 
     def search(self, query: str, k: int) -> list[dict[str, Any]]:
-        self.index.refresh()
+        self.reader.refresh()
         found = []
-        similarities, names = self.index.search(self.models.embedder.embed(query), max(k, CANDIDATES))
+        similarities, names = self.reader.search(self.models.embedder.embed(query), max(k, CANDIDATES))
         with closing(self.connect()) as table:
             for similarity, name in zip(similarities, names, strict=True):
                 row = table.execute("SELECT text FROM notes WHERE name = ?", (name,)).fetchone()

@@ -10,6 +10,7 @@ import socket
 import threading
 import types
 import zlib
+from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 from urllib.parse import quote
 
@@ -185,6 +186,13 @@ def test_servers_share_their_notes(example, tmp_path):
     first.put("kept", "other text")
     assert second.delete("secret") and list(example.st.Index.load(first.path)) == ["kept"]
     assert [note["name"] for note in third.search("text", 5)] == ["kept"]
+
+
+def test_a_search_does_not_wait_for_a_change(example, tmp_path):
+    notes = example.Notes(str(tmp_path / "notes"), example.Models(Trigrams(), Trigrams(), None))
+    notes.put("kept", "text")
+    with ThreadPoolExecutor(1) as pool, notes.changing():
+        assert pool.submit(notes.search, "text", 1).result(60)[0]["name"] == "kept"
 
 
 def test_a_query_may_be_unescaped_utf8(example, tmp_path):
