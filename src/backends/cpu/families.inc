@@ -110,15 +110,22 @@ static size_t NAME(blocks)(const st_cpu_row *row, size_t hi, size_t block, size_
     size_t listed = row->kernels->promising_blocks(&row->order, row->elements, block, blocks, hi, &high, list, room);
     fetch_next(row, 0);
     if (listed > 2 * hi + 2 || high == 0) at_once = short_block(row, at_once, CROWDED_PARTS); /* they tie, or hold many candidates each */
-    if (listed <= blocks / 2 + 1) return NAME(from_listed)(row, hi, high, block, list, listed, at_once, most, entries);
+    const int is_run = listed > 2 && list[listed - 1] - list[0] == listed - 1 && listed > blocks / 8; /* such as a fill value */
+    if (listed <= blocks / 2 + 1 && !(is_run && high > 0 && high < row->order.mask))
+        return NAME(from_listed)(row, hi, high, block, list, listed, at_once, most, entries);
     /*
-     * Most blocks are listed, often because they tie with the bound. If few have a strictly better key, those keys are collected first.
-     * The search for ties then stops as soon as it has enough, instead of reading the row again.
+     * Most blocks, or a long run of them, are listed, often because they tie with the bound. If few have a strictly better key, those keys
+     * are collected first. The search for ties then stops as soon as it has enough, instead of reading the row again.
      */
+    const size_t start = row->mask == 0 ? list[0] * block : 0; /* nothing before it reaches the bound */
+    st_cpu_row rest = *row;
+    rest.elements = (const char *)row->elements + start * (row->order.bits / 8);
+    rest.first += start;
+    rest.length -= start;
     listed = high > 0 && high < row->order.mask ? row->kernels->blocks_up_to(&row->order, blocks, high - 1, list, room) : blocks;
-    if (listed > blocks / 4) return NAME(filter)(row, hi, 0, high, at_once, most, entries);
+    if (listed > blocks / 4) return NAME(filter)(&rest, hi, 0, high, at_once, most, entries);
     const size_t held = NAME(from_listed)(row, hi, high - 1, block, list, listed, at_once, most, entries);
-    return held >= hi ? held : held + NAME(filter)(row, hi - held, high, high, at_once, most - held, entries + held);
+    return held >= hi ? held : held + NAME(filter)(&rest, hi - held, high, high, at_once, most - held, entries + held);
 }
 
 /*
