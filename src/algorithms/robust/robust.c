@@ -93,6 +93,12 @@ static st_status check_weights(const call *all, int64_t rows, int64_t cols, int6
 
 /* ---- Running ---- */
 
+static int reads_by_row(const call *all, const st_row_set *set) {
+    if (all->run == st_batch_mad) return !st_mad_reads_columns(all->layout.dtype, set);
+    if (all->run == st_batch_trimmed_means) return !st_trims_in_lanes(set);
+    return all->run != st_batch_iqr;
+}
+
 static st_status run(call *all, st_row_set set) {
     const st_quantile_request *layout = &all->layout;
     const st_resources *resources = st_resources_of(all->context);
@@ -108,7 +114,7 @@ static st_status run(call *all, st_row_set set) {
                       .threads = layout->threads,
                       .dtype = layout->dtype,
                       .set = set,
-                      .packs = all->run == st_batch_mad ? !st_mad_reads_columns(layout->dtype, &set) : all->run != st_batch_iqr,
+                      .packs = reads_by_row(all, &set),
                       .run = all->run,
                       .argument = robust};
     if (!st_is_for_cpu(all->context, layout->device)) job.device = layout->device != NULL ? layout->device : "auto";

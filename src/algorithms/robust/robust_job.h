@@ -61,4 +61,7 @@ static inline const double *st_robust_load(const st_row_batch *batch, const st_r
     return st_robust_job_of(batch)->kernels->load(batch->job->dtype, first, batch->set.col_stride, chunk->count, origin, buffer);
 }
 
+/* Whether trimmed means give each row a SIMD lane. They then read the rows by column. */
+static inline int st_trims_in_lanes(const st_row_set *set) { return set->offsets == NULL && set->cols <= ST_MAX_LANE_COLS; }
+
 #endif

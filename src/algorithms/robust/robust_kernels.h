@@ -25,6 +25,17 @@ typedef struct st_trimmed_sum {
     int64_t at_most_low, below_high, nans;
 } st_trimmed_sum;
 
+/* Rows of up to ST_MAX_LANE_COLS elements, by column. Each column is padded with zeros to a multiple of four rows. */
+enum { ST_MAX_LANE_COLS = 15, ST_LANE_ROWS = 64 };
+
+typedef struct st_short_rows {
+    double columns[ST_MAX_LANE_COLS][ST_LANE_ROWS];
+    size_t rows, cols;
+    double proportion;
+    double limit; /* of the magnitudes */
+    int omits_nan;
+} st_short_rows;
+
 typedef struct st_weight_summary {
     double total;  /* of the elements that are not NaN */
     double common; /* the weight that all elements have, or NaN */
@@ -49,6 +60,9 @@ typedef struct st_robust_kernels {
     void (*distances)(const double *x, size_t count, const double *centers, int is_shared, st_dtype dtype, void *to);
     /* Each term of the sum is multiplied by `scale`. */
     st_trimmed_sum (*sum_between)(const double *x, size_t count, double low, double high, double scale);
+    /* Trimmed means, one row per lane, with the bits of sum_between's. Returns 0 if an element reaches the limit. Writes the padding too.
+     */
+    int (*trim_short_rows)(const st_short_rows *rows, double *means);
 
     /* These two take whole runs. `weigh` writes the weight of each run, without its NaNs. */
     st_weight_summary (*weigh)(const double *x, const double *weights, size_t runs, double *run_weights);

@@ -122,6 +122,79 @@ static st_trimmed_sum sum_between(const double *x, size_t count, double low, dou
     return total;
 }
 
+/* ---- Trimmed means of short rows. Each lane takes the steps of sum_between and trimmed_means.c, in their order ---- */
+
+_Static_assert((int)ST_MAX_LANE_COLS < (int)MIN_STRIPED, "a short row has one accumulator");
+
+typedef struct lane_sums {
+    vec_f64 sum, error;
+} lane_sums;
+
+INLINE void add_terms(lane_sums *total, vec_f64 term) {
+    const vec_f64 next = total->sum + term, added = next - total->sum;
+    total->error += (total->sum - (next - added)) + (term - added);
+    total->sum = next;
+}
+
+INLINE vec_f64 fused_multiply_add(vec_f64 a, vec_f64 b, vec_f64 c) {
+    UNROLL for (int lane = 0; lane < LANES; lane++) c[lane] = fma(a[lane], b[lane], c[lane]);
+    return c;
+}
+
+INLINE void add_copies(lane_sums *total, vec_f64 value, vec_f64 copies) {
+    add_terms(total, value * copies);
+    if (v_any((vec)(copies > 2))) total->error += fused_multiply_add(value, copies, -(value * copies)); /* fewer are exact */
+}
+
+INLINE vec_f64 ones_where(vec mask) { return masked(mask, broadcast(1)); }
+
+/* The element of a rank is the greatest one that has no more than so many below it. */
+INLINE void find_bounds(const vec_f64 *x, size_t cols, const vec_f64 ranks[2], vec_f64 bounds[2]) {
+    bounds[0] = bounds[1] = broadcast(-HUGE_VAL);
+    for (size_t i = 0; i < cols; i++) {
+        vec below = (vec)broadcast(0x1p52); /* whose low bits count */
+        for (size_t j = 0; j < cols; j++) below -= (vec)(x[j] < x[i]);
+        UNROLL for (int side = 0; side < 2; side++) {
+            const vec is_beyond = (vec)((vec_f64)below - 0x1p52 > ranks[side]); /* all ones is a NaN, which is skipped */
+            bounds[side] = (vec_f64)v_best_float(ST_F64, 1, (vec)bounds[side], (vec)x[i] | is_beyond);
+        }
+    }
+}
+
+INLINE vec trimmed_means(const vec_f64 *x, size_t cols, vec_f64 numbers, double proportion) {
+    const vec_f64 share = numbers * proportion, nearest = share + 0x1p52 - 0x1p52, cut = nearest - ones_where((vec)(nearest > share));
+    const vec_f64 ranks[2] = {cut, numbers - 1 - cut}, count = numbers - 2 * cut;
+    vec_f64 bounds[2], at_most_low = {0}, below_high = {0};
+    lane_sums total = {{0}, {0}};
+    find_bounds(x, cols, ranks, bounds);
+    for (size_t i = 0; i < cols; i++) {
+        const vec is_at_most_low = (vec)(x[i] <= bounds[0]), is_below_high = (vec)(x[i] < bounds[1]);
+        add_terms(&total, masked(is_below_high & ~is_at_most_low, x[i]));
+        at_most_low += ones_where(is_at_most_low);
+        below_high += ones_where(is_below_high);
+    }
+    add_copies(&total, bounds[0], at_most_low - ranks[0]);
+    add_copies(&total, bounds[1], ranks[1] + 1 - below_high);
+    const vec_f64 quotient = (total.sum + total.error) / count, remainder = fused_multiply_add(-quotient, count, total.sum) + total.error;
+    return v_select((vec)(bounds[0] == bounds[1]), (vec)(bounds[0] + 0.0), (vec)(quotient + remainder / count));
+}
+
+static int trim_short_rows(const st_short_rows *rows, double *means) {
+    const double min_numbers = rows->omits_nan ? 1 : (double)rows->cols;
+    vec is_large = v_zero();
+    for (size_t first = 0; first < rows->rows; first += LANES) {
+        vec_f64 x[ST_MAX_LANE_COLS], numbers = {0};
+        for (size_t i = 0; i < rows->cols; i++) {
+            x[i] = doubles_at(rows->columns[i] + first);
+            numbers += ones_where(~v_is_nan(ST_F64, (vec)x[i]));
+            is_large |= (vec)(masked(v_splat(8, INT64_MAX), x[i]) >= rows->limit);
+        }
+        const vec found = trimmed_means(x, rows->cols, numbers, rows->proportion);
+        v_store(means + first, v_select((vec)(numbers >= min_numbers), found, (vec)broadcast((double)NAN)));
+    }
+    return !v_any(is_large);
+}
+
 /* ---- Weights. These sums only guide a search that allows for any order of addition ---- */
 
 INLINE double sum_lanes(vec_f64 v) {
@@ -170,4 +243,4 @@ static st_weight_split split(const double *x, const double *weights, size_t runs
     return (st_weight_split){sum_lanes(below), sum_lanes(at_low), sum_lanes(at_high), v_lane_bits(8, (vec)(is_negative_zero != 0)) != 0};
 }
 
-const st_robust_kernels KERNELS = {load, count_nans, distances, sum_between, weigh, split};
+const st_robust_kernels KERNELS = {load, count_nans, distances, sum_between, trim_short_rows, weigh, split};

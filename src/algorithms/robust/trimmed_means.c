@@ -14,6 +14,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/min_max.h"
 #include "rank/integer_interpolation.h"
 #include "robust/batch_selection.h"
 #include "robust/robust_job.h"
@@ -137,7 +138,30 @@ static st_status find_ranks(const trimming *job, int64_t *counts, int64_t *ranks
     return status;
 }
 
-st_status st_batch_trimmed_means(const st_row_batch *batch) {
+/* Gives each row a SIMD lane. Returns 0 if a sum could overflow, or round an integer. */
+static int trim_in_lanes(const st_row_batch *batch, double *means) {
+    const st_robust_job *robust = st_robust_job_of(batch);
+    const st_row_set *set = &batch->set;
+    st_short_rows some;
+    some.cols = set->cols;
+    some.proportion = robust->request->proportion;
+    some.limit = st_is_float(batch->job->dtype) ? 0x1p1000 : 0x1p48;
+    some.omits_nan = robust->omits_nan;
+    for (size_t first = 0; first < set->rows; first += ST_LANE_ROWS) {
+        some.rows = st_min(ST_LANE_ROWS, set->rows - first);
+        for (size_t col = 0; col < set->cols; col++) {
+            double *column = some.columns[col];
+            const double *x =
+                robust->kernels->load(batch->job->dtype, st_row_element(batch, first, col), set->row_stride, some.rows, 0, column);
+            if (x != column) memcpy(column, x, some.rows * sizeof *x);
+            for (size_t row = some.rows; row % 4 != 0; row++) column[row] = 0;
+        }
+        if (!robust->kernels->trim_short_rows(&some, means + first)) return 0;
+    }
+    return 1;
+}
+
+static st_status trim_by_selection(const st_row_batch *batch) {
     const size_t rows = batch->set.rows;
     const st_dtype dtype = batch->job->dtype;
     trimming job = {.batch = batch, .scale = 1};
@@ -161,4 +185,13 @@ st_status st_batch_trimmed_means(const st_row_batch *batch) {
     }
     if (status == ST_OK) st_robust_store(batch, means);
     return status;
+}
+
+st_status st_batch_trimmed_means(const st_row_batch *batch) {
+    if (!st_trims_in_lanes(&batch->set) || batch->job->device != NULL) return trim_by_selection(batch);
+    double *means = st_row_scratch(batch, ST_SLOT_COPY, st_round_up(batch->set.rows, 4), sizeof *means);
+    if (means == NULL) return ST_E_MEMORY;
+    if (!trim_in_lanes(batch, means)) return trim_by_selection(batch);
+    st_robust_store(batch, means);
+    return ST_OK;
 }

@@ -196,3 +196,18 @@ def test_spreads_of_such_times_are_exact_with_missing_ones(spread, steps, step):
     assert np.isnat(spread(np.ma.MaskedArray(with_nat[0], [0, 1, 0, 0, 0, 0])))
     with pytest.raises(st.Error, match="row 0, column 5 is NaN"):
         spread(with_nat, 1, nan="error")
+
+
+@pytest.mark.parametrize("dtype", ["f8", "f4", "f2", "i8", "u1"])
+@pytest.mark.parametrize("nan", ["propagate", "omit"])
+def test_trimmed_means_of_short_rows_have_the_bits_of_groups(dtype: str, nan: str) -> None:
+    """Rows take a SIMD lane each, and groups a selection."""
+    rng = np.random.default_rng(4)
+    for cols in range(1, 18):
+        x = (rng.integers(0, 3 * cols, (67, cols)) * (1e12 if dtype == "i8" else 1.1)).astype(dtype)
+        if x.dtype.kind == "f":
+            x *= rng.choice([1, 1, 1, 1, 1, -1, -1, 1e-3, 1e-3, np.nan], x.shape).astype(dtype)
+        for proportion in 0, 0.2, 0.45:
+            expected = st.trimmed_mean(x.ravel(), proportion, by=np.arange(x.size) // cols, nan=nan)[1].tobytes()
+            assert st.trimmed_mean(x, proportion, 1, nan=nan).tobytes() == expected
+            assert st.trimmed_mean(x.T.copy(), proportion, 0, nan=nan).tobytes() == expected
