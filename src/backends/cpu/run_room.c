@@ -59,7 +59,7 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
     if (family != ST_CPU_LANES || request->rows < LEAST_FEW_ROWS) return ST_UNBATCHED;
     if (cols < ST_MIN_THRESHOLD_COLUMNS || cols > (lanes == 4 ? ST_MAX_THRESHOLD_COLUMNS : LONGEST_WIDE_BATCH)) return ST_UNBATCHED;
     /* The first batch has no threshold to share, and reads its rows twice. */
-    if (lanes > 4 && request->rows < FEW_LONG_ROWS && cols * (size_t)st_dtype_size(request->dtype) > CACHED_ROW_BYTES) return ST_UNBATCHED;
+    if (lanes > 4 && request->rows < FEW_LONG_ROWS && cols * st_max((size_t)st_dtype_size(request->dtype), 4) > CACHED_ROW_BYTES) return ST_UNBATCHED;
     /* The winning blocks are few elements for the fewest ranks, and few vectors where these are wide. */
     const int has_few_winners = window.hi <= 2 || (lanes > 4 && cols <= LONGEST_WITH_BLOCKS);
     if (has_few_winners && st_dtype_size(request->dtype) >= 4 && st_best_blocks_take(cols, window.hi)) return ST_BATCH_BLOCKS;

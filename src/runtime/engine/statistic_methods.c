@@ -69,23 +69,30 @@ static int suits_sampling(const facts *of) {
     return of->searches <= MAX_SAMPLED;
 }
 
-/*
- * Whether nearly all elements of a row are the same, such as NaN or 0, judging by pseudorandom pairs. A network gains nothing from that.
- * Sampling only counts the value, in each search, and multiselect removes it in one step. Only shapes for which it matters are examined.
- */
-static int has_dominant_value(const facts *of) {
-    enum { MIN_ROWS = 8, MIN_COLS = 513, MIN_COLS_PER_SEARCH = 64, PAIRS = 32, MAX_DIFFERENT = 6 };
-    if (of->searches < 2 || of->rows < MIN_ROWS || of->request->col_stride != 1 || of->size < 4) return 0;
-    if (of->cols < MIN_COLS || of->cols > ST_SAMPLER_SHORT_ROW || of->searches > of->cols / MIN_COLS_PER_SEARCH) return 0;
-    const ptrdiff_t row_step = (ptrdiff_t)of->request->row_stride * (ptrdiff_t)of->size;
+/* Whether at least so many of PAIRS pseudorandom pairs of elements, each from one contiguous row, are equal. */
+enum { PAIRS = 32 };
+
+static int has_equal_pairs(const facts *of, int min_equal) {
+    const ptrdiff_t row_step = of->rows > 1 ? (ptrdiff_t)of->request->row_stride * (ptrdiff_t)of->size : 0;
     uint64_t random = 0;
-    int different = 0;
-    for (uint32_t i = 0; i < PAIRS && different <= MAX_DIFFERENT; i++) {
+    int possible = PAIRS;
+    for (int i = 0; i < PAIRS && possible >= min_equal; i++) {
         const char *row = (const char *)of->job->input + (ptrdiff_t)st_sample_offset(&random, of->rows) * row_step;
         const size_t first = st_sample_offset(&random, of->cols), second = st_sample_offset(&random, of->cols);
-        different += memcmp(row + first * of->size, row + second * of->size, of->size) != 0;
+        possible -= memcmp(row + first * of->size, row + second * of->size, of->size) != 0;
     }
-    return different <= MAX_DIFFERENT;
+    return possible >= min_equal;
+}
+
+/*
+ * Whether nearly all elements of a row are the same, such as NaN or 0. A network gains nothing from that. Sampling only counts the value,
+ * in each search, and multiselect removes it in one step. Only shapes for which it matters are examined.
+ */
+static int has_dominant_value(const facts *of) {
+    enum { MIN_ROWS = 8, MIN_COLS = 513, MIN_COLS_PER_SEARCH = 64, MIN_EQUAL = 26 };
+    if (of->searches < 2 || of->rows < MIN_ROWS || of->request->col_stride != 1 || of->size < 4) return 0;
+    if (of->cols < MIN_COLS || of->cols > ST_SAMPLER_SHORT_ROW || of->searches > of->cols / MIN_COLS_PER_SEARCH) return 0;
+    return has_equal_pairs(of, MIN_EQUAL);
 }
 
 /* ---- Buckets ---- */
@@ -99,11 +106,19 @@ static int suits_buckets(const facts *of) {
     return of->searches <= MAX_SEARCHES && (of->request->count >= FEW_RANKS || of->cols >= (of->size == 8 ? LONG_WIDE_ROW : LONG_ROW));
 }
 
+/* Buckets only count narrow elements. That takes as long as two searches, and for 16 bits, one more of TABLE_COLS for the table. */
+static int suits_counting(const facts *of) {
+    enum { TABLE_COLS = 280000 };
+    const size_t spared = of->searches - 2 + (size_t)st_is_float(of->request->dtype); /* searches of floats are slower */
+    if (of->size == 2 && (spared < 2 || of->cols < TABLE_COLS / spared)) return 0;    /* smooth data would lose what one gains */
+    return !has_equal_pairs(of, PAIRS / 4);                                           /* increments of one count wait for each other */
+}
+
 /* The passes of sampling are quick while the row is in cache, and they read the columns of a table together. */
 static int suits_bucket_filter(const facts *of) {
     if (of->searches < 3 || of->searches > MAX_SAMPLED || of->request->col_stride != 1 || !suits_buckets(of)) return 0;
+    if (of->size < 4) return suits_counting(of);
     const size_t bytes = of->cols * of->size;
-    if (of->size == 1) return 1;
     if (of->size == 8) return bytes >= 4 << 20;
     return bytes >= (size_t)(of->searches > 3 ? 8 : 32) << 20;
 }
