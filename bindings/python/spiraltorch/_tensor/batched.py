@@ -11,6 +11,8 @@ function is then called in a loop.
 from __future__ import annotations
 
 import functools
+import math
+import sys
 import threading
 import typing
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -24,12 +26,13 @@ _Keywords = Mapping[str, typing.Any]
 
 _ARITHMETIC = "add sub mul truediv floordiv mod pow and or xor lshift rshift".split()
 _OPERATORS = [f"__{name}__" for name in (*_ARITHMETIC, *(f"r{name}" for name in _ARITHMETIC), *"lt le gt ge eq ne neg abs invert".split())]
-_CONVERSIONS = frozenset("to bool int long float double contiguous".split())
+_CONVERSIONS = frozenset("to type_as bool byte short int long half bfloat16 float double contiguous cpu".split())
 _ELEMENTWISE = frozenset((*_OPERATORS, *"""
     abs add bitwise_and bitwise_not bitwise_or bitwise_xor ceil clamp clamp_max clamp_min clip clone cos div eq exp floor floor_divide fmod
-    ge gt le log log2 logical_and logical_not logical_or logical_xor lt masked_fill maximum minimum mul ne neg ones_like pow remainder
-    round sign sin sqrt square sub tanh zeros_like""".split()))
+    ge greater greater_equal gt le less less_equal log log1p log2 logical_and logical_not logical_or logical_xor lt masked_fill maximum
+    minimum mul ne neg not_equal ones_like pow relu remainder round sigmoid sign sin sqrt square sub tanh trunc zeros_like""".split()))
 _ELEMENTWISE_BY_ARITY = {"where": 3, "max": 2, "min": 2}
+_SEARCHES = frozenset(("isin", "bucketize"))  # elementwise in their first argument
 _REDUCTIONS = frozenset("all any sum amax amin".split())
 _SAME_AT_ALL_POINTS = frozenset("dtype device is_floating_point new_ones new_zeros new_full new_tensor".split())
 
@@ -53,6 +56,21 @@ class Batched:
     @classmethod
     def __torch_function__(cls, func: _Function, types: object, args: Sequence[object], kwargs: _Keywords) -> object:
         return _apply(func, *args, **kwargs)
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        """Make ``isinstance(index, Tensor)`` true in the mapped function. This package's own code must not take it for a Tensor."""
+        caller = sys._getframe(1).f_globals.get("__name__", "")
+        return Batched if caller.partition(".")[0] == "spiraltorch" else Tensor
+
+    def dim(self) -> int:
+        return self.ndim
+
+    def size(self, dim: int | None = None) -> object:
+        return self.shape if dim is None else self.shape[dim]
+
+    def numel(self) -> int:
+        return math.prod(self.shape)
 
     def __getattr__(self, name: str) -> typing.Any:
         if name in _SAME_AT_ALL_POINTS:
@@ -195,6 +213,8 @@ def _apply(function: _Function, /, *args: typing.Any, **keywords: typing.Any) ->
     has_dim = name != "where" and isinstance(args[-1], int)
     if name in _ELEMENTWISE or (len(args) == _ELEMENTWISE_BY_ARITY.get(name) and not has_dim):
         return _elementwise(function, args, keywords)
+    if name in _SEARCHES and len(args) == 2 and isinstance(args[0], Batched) and isinstance(args[1], Tensor):
+        return Batched(function(args[0]._values, args[1], **keywords), args[0]._grid_ndim, may_have_alias=False)
     if name in _REDUCTIONS:
         return _reduce(function, *args, **keywords)
     if name in _CONVERSIONS and isinstance(x := args[0], Batched):

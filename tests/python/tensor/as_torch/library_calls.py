@@ -104,6 +104,8 @@ BATCHED_MASKS = [
     lambda q, k: q.to(torch.uint8) * torch.tensor(100) + (torch.tensor(3) == k),
     lambda q, k: EDGES.to(torch.uint8) * (q * k),
     lambda q, k: EDGES,
+    lambda q, k: k <= q if isinstance(q, torch.Tensor) else k >= 0,
+    lambda q, k: torch.isin(q - k, EDGES).type_as(q) + q.dim() + FLAGS[k].size(0) * FLAGS[k].numel(),
     updates_in_place,
 ]
 LOOPED_MASKS = [
@@ -112,6 +114,7 @@ LOOPED_MASKS = [
     lambda q, k: AT.index_select(0, q.reshape(-1)) + k.add_(1),
     lambda q, k: torch.tensor([q, k]).max(0).values,
     lambda q, k: mask_of(lambda a, b: a * q > b + k).sum(),
+    lambda q, k: (k <= q) | (q in EDGES),
     updates_a_view,
 ]
 

@@ -104,8 +104,8 @@ def __invert__(x: Tensor) -> Tensor:
 
 @op(function=False)
 def __contains__(x: Tensor, element: Operand) -> bool:
-    matches: object = x == element
-    return isinstance(matches, Tensor) and bool(matches.any())
+    matches: Tensor | bool = x == element
+    return not isinstance(matches, bool) and bool(matches.any())
 
 
 op("__getitem__", function=False)(indexing.read)
