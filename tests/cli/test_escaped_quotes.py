@@ -50,6 +50,8 @@ def test_random_titles_round_trip(tmp_path, threads):
     ('title\tsize\tn\n"C:\\dir\\"\t27"\t1\n', "C:\\dir\\"),
     ('title,n\n"\\\\host\\share",1\n', "\\\\host\\share"),
     ('title,n\n"MySQL\'s \\"two\\\nlines\\"",1', 'MySQL\'s "two\nlines"'),
+    ('title,size,n\n"\\\\host\\share","a 27\\" screen",1\n', "\\\\host\\share"),
+    ('title,n\n"copy \\"\\\\host\\share\\" here",1\n', 'copy "\\\\host\\share" here'),
     ('"size in \\"",title,n\n3,a,1\n', "a"),
     ('"title" "n"\n"R\'s 27\\" 4 K" 1\n', "R's 27\" 4 K"),
     ('"title" "to" "n"\n"C:\\a b\\" "x" 1\n', "C:\\a b\\"),

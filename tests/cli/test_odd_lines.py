@@ -44,6 +44,35 @@ def test_a_line_of_another_width_gets_one_note(header, usual, odd, note, before)
     assert run("quantile", "--column", 2, input=header + f"{usual}\n" * 20, check=0).err == ""
 
 
+@pytest.mark.parametrize("text", [
+    "30,75;a\n1,5 box no 2\n2,5;c\n",
+    "30,75;a\n1,5\n2,5;c\n3,5\n4,5;e\n",
+    "30,75;Doe, Jo\n1,5;Doe, Al;x\n2,5;Roe, Jo\n3,5;Roe, Al;x\n4,5;Poe, Ed\n",
+])
+def test_most_lines_decide_that_commas_are_decimal(text):
+    done = run("quantile", "-p", "max", "--column", 1, "--missing", "any", input=text, check=0)
+    assert done.out == "30.75\n" and "--delimiter" in done.err
+
+
+def test_a_header_keeps_commas_that_may_be_decimal_with_a_note():
+    done = run("quantile", "-p", "max", "--column", 1, input="id,parts\n30,75;2\n1,5;3\n", check=0)
+    assert done.out == "30\n" and "may be part of the numbers" in done.err
+
+
+@pytest.mark.parametrize("text, column", [
+    ("1\t7\n2\t30\ta b\n3\t9\tc d\n", 2),
+    ('7 a,b\n9 c,d\n30 ["e","f"]\n', 1),
+    ("2026-01-05 10:00\t30\tx\nend\n2026-01-05 11:00\t9\ty\n", 2),
+])
+def test_whitespace_reads_an_irregular_file_only_if_it_finds_the_column(text, column):
+    assert run("quantile", "-p", "max", "--column", column, input=text, check=0).out == "30\n"
+
+
+def test_a_list_of_keys_is_counted_with_a_note():
+    done = run("topk", "-k", 1, "--by", 1, "--each", "count", input="red;blue\nred;blue\nred;tan;blue\nred;blue\n", check=0)
+    assert done.out == "0\t0\tred;blue\t3\n" and "--delimiter" in done.err
+
+
 def test_whitespace_in_every_line_wins_over_a_comma_in_most():
     assert run("topk", "-k", 1, "--by", 1, "--each", "count", input="3 kg\n3 web,db\n3 db,web\n", check=0).out == "0\t0\t3\t3\n"
 
@@ -57,7 +86,12 @@ def test_an_extra_word_in_a_table_of_numbers_gets_a_note():
 
 
 @pytest.mark.parametrize("before", [3, 3000])
-@pytest.mark.parametrize("usual, odd", [("192.0.2.1", "192.0.2.1, 198.51.100.7"), ("2001:db8::1, ::1", "2001:db8::1")])
+@pytest.mark.parametrize("usual, odd", [
+    ("192.0.2.1", "192.0.2.1, 198.51.100.7"),
+    ("2001:db8::1, ::1", "2001:db8::1"),
+    ("-", "192.0.2.1, unknown"),
+    ("[::1]:80", "unknown, [::1]:80"),
+])
 def test_a_list_of_forwarded_addresses_gets_a_note(usual, odd, before):
     rest = ' - - [05/Jan/2026:06:00:00 +0000] "GET /a HTTP/1.1" 200 7850 "-" "curl/8"\n'
     text = (usual + rest) * before + odd + rest

@@ -50,12 +50,16 @@ static int has_tab(const st_dialect *dialect, const st_plain_text *from) {
     return 0;
 }
 
+static int looks_like_number(const st_dialect *dialect, const st_plain_field *field) {
+    const int kind = st_cell_classify(&dialect->cells, field);
+    return kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
+}
+
 static void count_numbers(const st_dialect *dialect, const st_first_lines *lines, int at, parting *found) {
     st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
     st_plain_field field;
     while (fields.count < ST_FIRST_COLUMNS && st_plain_fields_next(&fields, &field)) {
-        const int kind = st_cell_classify(&dialect->cells, &field);
-        const int is_number = kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
+        const int is_number = looks_like_number(dialect, &field);
         const int has_comma = memchr(field.text, ',', field.length) != NULL;
         found->numbers += is_number;
         found->cells++;
@@ -203,6 +207,10 @@ static st_punctuation find_punctuation(const st_delimited_options *options, cons
     return has_numbers && found.is_doubtful ? (st_punctuation){0} : found;
 }
 
+static void note_unsplit(st_dialect *dialect, char mark) {
+    st_dialect_note(dialect, "\"%c\" was taken as part of the values; options.delimiter %c splits lines at it", mark, mark);
+}
+
 static char choose(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
     static const char candidates[] = {',', ';', '|'};
     const int is_list = options->column == NULL;
@@ -242,8 +250,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
         if (is_doubtful) st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", chosen);
         return chosen;
     }
-    if (doubted != 0)
-        st_dialect_note(dialect, "\"%c\" was taken as part of the values; options.delimiter %c splits lines at it", doubted, doubted);
+    if (doubted != 0) note_unsplit(dialect, doubted);
     if (is_log && !is_parted) return ' ';
     const int may_be_blanks = !is_parted && !(is_list && is_list_of_cells(dialect, text));
     if (may_be_blanks && options->thousands != ' ' && has_blanks_within(dialect, text)) return ' ';
@@ -252,8 +259,67 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     return comma_in_numbers && is_list ? 0 : ',';
 }
 
+/* ---- files with odd lines ---- */
+
+/* Whether a line has several fields, a number with a comma, and other commas only before a space, as in 7,5;Doe, Jo. */
+static int has_decimal_commas(const st_dialect *dialect, const st_first_lines *lines, int at) {
+    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
+    st_plain_field field;
+    int has_number = 0;
+    while (fields.count < ST_FIRST_COLUMNS && st_plain_fields_next(&fields, &field)) {
+        const char *const comma = memchr(field.text, ',', field.length);
+        if (comma == NULL || (comma + 1 < field.text + field.length && comma[1] == ' ')) continue;
+        if (!looks_like_number(dialect, &field)) return 0;
+        has_number = 1;
+    }
+    return has_number && fields.count > 1;
+}
+
+/* Whether most lines have decimal commas, and equally many fields, if they are split at `delimiter`. */
+static int keeps_numbers_whole(st_dialect *dialect, const st_plain_text *text, char delimiter) {
+    st_first_lines lines;
+    int frequency, votes = 0;
+    if (memchr(text->text + text->next, delimiter, text->length - text->next) == NULL) return 0;
+    dialect->delimiter = delimiter;
+    dialect->quotes = ST_QUOTES_LINE;
+    st_first_lines_read(dialect, text, &lines);
+    st_first_lines_usual_count(dialect, &lines, 0, &frequency);
+    for (int at = 0; at < lines.count; at++) votes += has_decimal_commas(dialect, &lines, at);
+    return 2 * votes > lines.count && 2 * frequency > lines.count;
+}
+
+/* Commas may split a file more evenly than its real delimiter, and read 30,75 as 30. Each line votes, and only a header overrules them. */
+static char reconsider_comma(const st_plain_text *text, st_dialect *dialect) {
+    for (const char *other = "\t;|"; *other != '\0'; other++) {
+        if (!keeps_numbers_whole(dialect, text, *other)) continue;
+        if (!parts_by_comma(dialect, text)) {
+            st_dialect_note(dialect, "commas were taken as part of the numbers; options.delimiter , splits lines at them");
+            return *other;
+        }
+        st_dialect_note(dialect, "fields were split at commas, which may be part of the numbers; options.delimiter overrides this");
+        break;
+    }
+    return ',';
+}
+
+/* Whether column 1 is counted in what may be a list of words like "red;blue". As a table, it has a line that is too wide. */
+static int may_be_list_of_keys(const st_delimited_options *options, const st_plain_text *text, char delimiter, st_dialect *dialect) {
+    const int counts_first_column = options->column == NULL && options->by != NULL && strcmp(options->by, "1") == 0;
+    if (!counts_first_column || options->missing == ST_MISSING_ANY || (delimiter != ';' && delimiter != '|')) return 0;
+    const parting found = part(dialect, text, delimiter);
+    return !found.is_even && !found.is_loose && !part(dialect, text, ',').is_present;
+}
+
+static char detect(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
+    const char chosen = choose(options, text, dialect);
+    if (chosen == ',' && options->decimal != '.') return reconsider_comma(text, dialect);
+    if (!may_be_list_of_keys(options, text, chosen, dialect)) return chosen;
+    note_unsplit(dialect, chosen);
+    return ',';
+}
+
 void st_separator_find(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
-    const char delimiter = options->delimiter != ST_DELIMITER_AUTO ? (char)options->delimiter : choose(options, text, dialect);
+    const char delimiter = options->delimiter != ST_DELIMITER_AUTO ? (char)options->delimiter : detect(options, text, dialect);
     dialect->delimiter = delimiter;
     dialect->quotes = delimiter == '\t' ? ST_QUOTES_TSV : ST_QUOTES_CSV;
     if (delimiter != ' ') return;

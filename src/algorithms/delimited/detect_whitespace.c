@@ -17,6 +17,7 @@
 typedef struct ranked_cells {
     int is_there, are_short;
     int count, numbers;
+    int is_damaged;  /* one line has another number of fields, and all others have a number */
     int have_mark;   /* all, as 12,050 and 06:53:53,123Z have it: before three digits */
     int are_whole;   /* and some show that it is within one value: by a 0 behind it, or a Z at the end */
     int have_names;  /* the columns, in a header */
@@ -99,12 +100,11 @@ static int begins_field(const char *record, const st_plain_field *cell, char mar
     return is_first && position == 0;
 }
 
-/* The most fields that a record may have. If line 1 is the only one with another count, it is the odd one. */
-static int64_t max_fields(const st_dialect *dialect, const st_first_lines *lines) {
+/* Whether a single record has another number of fields than the rest. */
+static int has_one_odd_line(const st_dialect *dialect, const st_first_lines *lines) {
     int frequency;
-    if (dialect->has_header || dialect->fields < 2) return dialect->fields;
     const int64_t usual = st_first_lines_usual_count(dialect, lines, 0, &frequency);
-    return usual > dialect->fields && frequency == lines->count - 1 ? usual : dialect->fields;
+    return dialect->fields > 1 && frequency > 1 && frequency == lines->count - 1 && (!dialect->has_header || usual == dialect->fields);
 }
 
 static ranked_cells look_at_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from, char mark) {
@@ -115,9 +115,9 @@ static ranked_cells look_at_ranked(const st_delimited_options *options, const st
     st_number_marks_find(options, lines, &dialect);
     ranked_cells found = {
         .is_there = 1, .have_mark = 1, .have_names = dialect.has_header && has_names(&dialect, lines), .fields = dialect.fields};
-    const int64_t most = is_marked ? max_fields(&dialect, lines) : INT64_MAX;
+    const int64_t most = is_marked ? dialect.fields : INT64_MAX;
     if (!is_marked && (!dialect.has_header || dialect.column < 0)) dialect.fields = 0; /* text may follow the number */
-    int too_short = 0;
+    int too_short = 0, numbers_at_any_width = 0;
     for (int at = dialect.has_header; at < lines->count; at++) {
         st_plain_field cell;
         int64_t filled;
@@ -128,12 +128,16 @@ static ranked_cells look_at_ranked(const st_delimited_options *options, const st
         if (!is_there) continue;
         st_first_lines_count(&dialect, lines, at, &filled);
         const char *group = find_group(&cell, mark);
-        found.numbers += filled <= most && (group != NULL || !has_character(&cell, mark)) && is_number(&dialect.cells, &cell);
+        const int has_number = (group != NULL || !has_character(&cell, mark)) && is_number(&dialect.cells, &cell);
+        numbers_at_any_width += has_number;
+        found.numbers += has_number && filled <= most;
         found.are_moved |= !begins_field(lines->text + lines->records[at].start, &cell, mark, dialect.column);
         found.follow_sign |= follows_sign(lines->text + lines->records[at].start, &cell, mark);
         found.have_mark = found.have_mark && group != NULL;
         found.are_whole |= group != NULL && (group[1] == '0' || cell.text[cell.length - 1] == 'Z');
     }
+    const int lacks_one_at_most = numbers_at_any_width > 1 && numbers_at_any_width >= found.count - 1;
+    found.is_damaged = is_marked && lacks_one_at_most && has_one_odd_line(&dialect, lines);
     found.are_short = 2 * too_short > lines->count;
     return found;
 }
@@ -211,6 +215,14 @@ static int are_indented(const st_first_lines *lines) {
     return 1;
 }
 
+/* A bad quote hides the lines after it, so the two readings cannot be compared. If those before it fit, the reader reports it. */
+static int is_table_up_to_bad_quote(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
+    const int has_bad_quote = lines->stopped == ST_PLAIN_TEXT_AFTER_QUOTE || lines->stopped == ST_PLAIN_OPEN_QUOTE;
+    if (!has_bad_quote || !is_common(dialect, lines)) return 0;
+    const ranked_cells marked = look_at_ranked(options, lines, dialect, dialect->delimiter);
+    return marked.is_there && (marked.count == 0 || marked.numbers > 0);
+}
+
 void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     const char mark = dialect->delimiter;
     st_delimited_options own = *options;
@@ -218,9 +230,7 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     st_first_lines other = {0};
     own.delimiter = ST_DELIMITER_BLANKS;
     if (mark == 0 || mark == ' ' || options->column == NULL || !st_cells_are_numbers(options->cells) || options->thousands == ' ') return;
-    /* A bad quote hides the lines after it, so the two readings cannot be compared. The reader reports it. */
-    const int has_bad_quote = lines->stopped == ST_PLAIN_TEXT_AFTER_QUOTE || lines->stopped == ST_PLAIN_OPEN_QUOTE;
-    if (has_bad_quote && is_common(dialect, lines)) return;
+    if (is_table_up_to_bad_quote(options, lines, dialect)) return;
     st_separator_find(&own, text, &blanks);
     st_first_lines_read(&blanks, text, &other);
     if (!may_be_ranked(options, &other, &blanks)) return;
@@ -240,7 +250,8 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     const int are_clean = between_marks.cells == between_marks.all || between_marks.cells > between_blanks.values;
     const int are_marks = mark == '\t' || marked.have_names || parted.follow_sign || (is_beside && !has_more) || are_clean;
     const int are_blanks = (has_more && !is_beside) || (parted.have_mark && parted.are_whole);
-    if (has_numbers(&marked) && (are_marks || !are_blanks)) {
+    /* Whitespace may get a damaged file read, but not by taking the numbers from another place. */
+    if ((has_numbers(&marked) || (marked.is_damaged && parted.are_moved)) && (are_marks || !are_blanks)) {
         if (!are_marks && marked.fields > 1)
             st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", mark);
         return;

@@ -73,6 +73,7 @@ static int note_quoted_texts(const st_delimited_options *options, const st_first
 /* Whether text starts like an IPv4 or IPv6 address. A time of day has two colons. */
 static int starts_with_address(const char *text, const char *end) {
     int dots = 0, colons = 0;
+    if (text < end && *text == '[') text++; /* as in [::1]:80 */
     for (const char *at = text; at < end && (isxdigit((unsigned char)*at) || *at == '.' || *at == ':'); at++) {
         if (*at == ':' && at > text && at[-1] == ':') return 1;
         dots += *at == '.';
@@ -81,12 +82,16 @@ static int starts_with_address(const char *text, const char *end) {
     return dots == 3 || colons == 7;
 }
 
+/* One address beside a comma is enough, because proxies also write "unknown" and host names. */
 int32_t st_count_listed_addresses(const char *record, size_t length, int64_t position) {
+    const char *word = record, *const end = record + length;
     int32_t count = 0;
     for (size_t at = 1; at + 1 < length && position > 0; at++) {
         if (record[at] != ' ' || record[at - 1] == ' ') continue;
+        const char *const next = record + at + 1;
         position--;
-        count += record[at - 1] == ',' && starts_with_address(record + at + 1, record + length);
+        count += record[at - 1] == ',' && (starts_with_address(word, end) || starts_with_address(next, end));
+        word = next;
     }
     return count;
 }
@@ -119,7 +124,8 @@ static void watch_address_lists(const st_first_lines *lines, const st_dialect *w
     dialect->listed_addresses = st_count_listed_addresses(fields.record, fields.length, dialect->last_position);
     while (fields.count < dialect->last_position && st_plain_fields_next(&fields, &word)) {
         const char *const end = word.text + word.length;
-        if (word.length == 0 || !starts_with_address(word.text + (*word.text == '"'), end)) continue;
+        const int is_empty_list = fields.count == 1 && word.length == 1 && *word.text == '-'; /* the request came through no proxy */
+        if (word.length == 0 || !(is_empty_list || starts_with_address(word.text + (*word.text == '"'), end))) continue;
         dialect->address_bytes = (size_t)(word.text - fields.record) + ADDRESS_MARGIN;
         st_dialect_doubt(dialect, ST_DOUBT_ADDRESSES, "");
     }

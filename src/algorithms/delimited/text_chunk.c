@@ -179,7 +179,7 @@ static const char *find_word(const char *at, const char *end, int64_t position) 
 }
 
 /* The end of a field that begins at `at`, of a record that ends at `end`: a blank in quotes is a character. */
-static const char *end_between_blanks(const st_dialect *dialect, const char *at, const char *end) {
+static inline const char *end_between_blanks(const st_dialect *dialect, const char *at, const char *end) {
     const char *stop = at;
     if (dialect->quotes != ST_QUOTES_NONE && *at == '"') {
         const char *quote = at + 1;
@@ -213,8 +213,8 @@ static int find_between_blanks(const st_dialect *dialect, int64_t position, int 
     const int takes_rest = takes == ST_TAKES_REST || takes == ST_TAKES_AS_IT_STANDS;
     const char *stop = takes_rest ? end : end_between_blanks(dialect, at, end);
     *length = (size_t)(stop - at);
-    if (takes < ST_TAKES_OFFSET) return 1;
-    if (takes <= ST_TAKES_BUCKET_TIME) stop = st_timestamp_end(dialect, takes, at, stop, end);
+    if (takes == ST_TAKES_FIELD || takes_rest) return 1;
+    if (takes != ST_TAKES_SPAN && takes != ST_TAKES_UNIT) stop = st_timestamp_end(dialect, takes, at, stop, end);
     if (takes == ST_TAKES_SPAN) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
     if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect->cells.cells, stop, end);
     *length = (size_t)(stop - at);

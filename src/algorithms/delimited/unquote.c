@@ -25,11 +25,19 @@ int st_number_unquote(const st_dialect *dialect, const char **text, size_t *leng
     return st_field_unquote(dialect->quotes == ST_QUOTES_NONE ? ST_QUOTES_LINE : dialect->quotes, text, length);
 }
 
-/* MySQL escapes line breaks too. Before any other character a backslash is kept, because some writers escape only quotes. */
+/* Whether every backslash is an escape. MySQL also escapes line breaks, and writes NUL as \0. */
+static int has_only_escapes(const char *text, size_t length) {
+    for (size_t i = 0; i < length; i++)
+        if (text[i] == '\\' && (++i == length || strchr("\"\\\r\n0", text[i]) == NULL)) return 0;
+    return 1;
+}
+
+/* Some writers escape only quotes. The single backslash in \\host\share shows that, so the first two are kept as well. */
 static size_t remove_escapes(const char *text, size_t length, char *copy) {
+    const char *const escaped = has_only_escapes(text, length) ? "\"\\\r\n" : "\"";
     size_t used = 0;
     for (size_t i = 0; i < length; i++) {
-        if (text[i] == '\\' && i + 1 < length && strchr("\"\\\r\n", text[i + 1]) != NULL) i++;
+        if (text[i] == '\\' && i + 1 < length && strchr(escaped, text[i + 1]) != NULL) i++;
         copy[used++] = text[i];
     }
     return used;
