@@ -1,18 +1,20 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Writes the type stubs of the operator table: functions.pyi and methods.pyi in bindings/python/spiraltorch/_tensor.
+"""Writes the type stubs of the operator table, _tensor/functions.pyi and _tensor/methods.pyi, and those of selection_stubs.py.
 
     PYTHONPATH=build/release/python python3 tools/write_stubs.py [--check]
 
-Run it after adding an operator or changing a signature. With --check, it only reports whether the stubs are up to date.
+Run it after adding an operator or changing a signature or a docstring. With --check, it only reports stale stubs.
 """
 import argparse
 import inspect
 import re
 import sys
 import typing
-from pathlib import Path
 
-FOLDER = Path(__file__).resolve().parents[1] / "bindings/python/spiraltorch/_tensor"
+from selection_stubs import FOLDER, engine_stub, statistics_stub, with_docstring
+
+import spiraltorch
+
 HEADER = '''# SPDX-License-Identifier: AGPL-3.0-or-later
 # Generated from the operator table by tools/write_stubs.py. Do not edit.
 # ruff: noqa: E501, F401
@@ -63,17 +65,17 @@ def stub(name: str, function: typing.Callable[..., typing.Any], is_method: bool)
 
 def stubs() -> dict[str, str]:
     """Return the text of each stub file."""
-    import spiraltorch
-
     table = spiraltorch._moved.load("_tensor.operators.table")
     names = sorted(table.FUNCTIONS)
-    functions = "".join(stub(name, table.FUNCTIONS[name], False) for name in names)
+    lines = {name: stub(name, table.FUNCTIONS[name], False) for name in names}
+    functions = "".join(with_docstring(line) if name in ("nanmedian", "nanquantile") else line for name, line in lines.items())
     methods = "".join("    " + stub(name, each, True) for name, each in sorted(table.METHODS.items()))
-    return {"functions.pyi": HEADER + functions, "methods.pyi": f"{HEADER}class TensorMethods(TensorBase):\n{methods}"}
+    return {"_engine.pyi": engine_stub(), "_statistics.pyi": statistics_stub(), "_tensor/functions.pyi": HEADER + functions,
+            "_tensor/methods.pyi": f"{HEADER}class TensorMethods(TensorBase):\n{methods}"}
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Write the type stubs of the operator table.")
+    parser = argparse.ArgumentParser(description="Write the generated type stubs.")
     parser.add_argument("--check", action="store_true", help="write nothing, and fail if a stub is out of date")
     is_check = parser.parse_args().check
     stale = {name: text for name, text in stubs().items() if not (FOLDER / name).exists() or (FOLDER / name).read_text("utf-8") != text}

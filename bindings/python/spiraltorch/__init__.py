@@ -66,7 +66,6 @@ from ._engine import (
     within,
 )
 from .planning import Device, Plan, devices, explain, plan
-from .statistics import median, rolling_median
 from .tuning import Tuning, tune
 
 TYPE_CHECKING = False  # typing's own would have it imported
@@ -77,7 +76,8 @@ if TYPE_CHECKING:
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
         distributions as distributions, fft as fft, func as func, hub as hub, linalg as linalg, lorentz as lorentz, models as models,
         mps as mps, multiprocessing as multiprocessing, nn as nn, ops as ops, optim as optim, overrides as overrides,
-        poincare as poincare, random as random,
+        poincare as poincare, random as random, numpy as numpy, statistics as statistics, autograd as autograd, bilevel as bilevel,
+        capi as capi, causal as causal, mesh as mesh,
         serialization as serialization, spark as spark, sparse as sparse, special as special, testing as testing, torch as torch,
         transformers as transformers, utils as utils, xarray as xarray, zspace as zspace,
     )
@@ -102,13 +102,13 @@ if TYPE_CHECKING:
     from ._hyperbolic.embedding import Embedding, embed, load_embedding
     from ._io.serialization import load as load, save as save
     from ._search.index import Index, IndexFilter, Matches, Neighbours
-    from ._select.filters import median_filter, quantile_filter
     from ._select.partial_quantile import PartialQuantile
-    from ._select.rankdata import rankdata
-    from ._select.robust import Clipped, iqr, mad, sigma_clip
-    from ._select.rolling import rolling_mad, rolling_rank
+    from ._select.robust import Clipped
     from ._select.sketch import QuantileSketch
     from ._select.sparse import sparse_topk
+    from ._statistics import (
+        iqr, mad, median, median_filter, quantile_filter, rankdata, rolling_mad, rolling_median, rolling_rank, sigma_clip,
+    )
     from ._tensor.base import Size as Size
     from ._tensor.creation import e as e, inf as inf, nan as nan, newaxis as newaxis, pi as pi
     from ._tensor.functions import *  # noqa: F403
@@ -136,6 +136,8 @@ if TYPE_CHECKING:
     )
 
     cdouble, cfloat, double, float, half, long, short = complex128, complex64, float64, float32, float16, int64, int16
+else:
+    from .statistics import median, rolling_median
 del TYPE_CHECKING
 
 
@@ -334,3 +336,5 @@ __all__ = [
     "tune",
     "within",
 ]
+# Unless the list is computed, pyright takes it for complete, and rejects the names that are loaded on demand, such as nanmedian.
+__all__.sort()

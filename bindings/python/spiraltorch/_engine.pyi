@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable, Sequence
 from os import PathLike
 from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, Protocol, TypeVar, final, overload
 
+import numpy as np
+from numpy.typing import NDArray
 from typing_extensions import Buffer, disjoint_base
 
 class _Viewed(Protocol):
@@ -24,6 +26,16 @@ class _Exporter(Protocol):
     def __dlpack__(self, *, stream: Any = ...) -> Any: ...
     def __dlpack_device__(self) -> tuple[Any, Any]: ...
 
+class _AnyTensor(Protocol):
+    def permute(self, *dims: Any, **words: Any) -> Any: ...
+
+class _Labeled(Protocol):
+    def to_numpy(self) -> Any: ...
+
+_T = TypeVar("_T", bound=_AnyTensor)
+_F = TypeVar("_F", bound=np.floating[Any])
+_Masked = np.ma.MaskedArray[Any, Any]
+_GivesNumPy = NDArray[Any] | _Labeled | list[float] | list[int] | range
 _Buffer = Buffer
 _V = TypeVar("_V", covariant=True)
 _X = TypeVar("_X", bound=_Exporter | Value)
@@ -91,7 +103,40 @@ def topk(
     x: _X, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
     offsets: Any = None, by: None = None,
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The k largest elements along an axis, and where they are.
+
+    x: an array of 1 to 8 axes, of NumPy, torch or a library with DLPack, a buffer, a list, or a column or table of pandas,
+        polars, Arrow or xarray, which give NumPy results; floats, integers of 8 to 64 bits or times; any strides. It is read
+        where it lies, and rows whose elements do not lie side by side by way of a block of at most some MiB.
+        Masked elements are omitted; if a row has fewer than k others, the rest of its values are masked, with index -1.
+    k: how many, at most the length of the axis. dim, or axis: the axis; None takes x as one row, in C order.
+    largest=False: the smallest. sorted=False: the same elements by ascending index.
+    nan: where NaN ranks: 'greatest' (as torch), 'least', 'last' (after all numbers, as NumPy) or 'error'.
+    lengths: how many elements of each row count: integers, of the shape of x without the axis. A row of fewer
+        than k ends in index -1 and value 0.
+    offsets: selects from each group x[offsets[i]:offsets[i + 1]] of 1-D values. The results have shape (groups, k), are
+        padded as with lengths, and indices count within the group. An Arrow list column is treated the same way.
+    by: one key per element, in any order, or a list of such columns. Returns Grouped(keys, values, indices): the distinct
+        keys in order of first appearance (a tuple of arrays for a list), and results of shape (groups, k) whose indices are
+        positions in x. For the rows of a table, or the axis dim of an array, (groups, k) takes the place of that axis.
+    device: where it runs: 'auto', or an id of devices(). out: a pair of arrays to fill, (values, indices).
+
+    Returns TopK(values, indices), new arrays of x's library, or of NumPy for what it views: x's dtype and int64, with
+    k in place of the axis.
+    Equal values come lowest index first, the same on every device and for every number of threads.
+
+    ValueError and TypeError name the argument; Error: a NaN under nan='error', or a device that cannot run.
+    Thread-safe; other Python threads run meanwhile.
+
+    >>> import numpy, spiraltorch
+    >>> x = numpy.array([[3., 1., 4., 1.], [5., 9., 2., 6.]])
+    >>> values, indices = spiraltorch.topk(x, 2)
+    >>> values.tolist(), indices.tolist()
+    ([[4.0, 3.0], [9.0, 6.0]], [[2, 0], [1, 3]])
+    >>> spiraltorch.topk(x, 1, dim=0, largest=False).values.tolist()
+    [[3.0, 1.0, 2.0, 1.0]]
+    """
 @overload
 def topk(
     x: _Buffer, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
@@ -116,7 +161,16 @@ def topk(
 def top_k(
     x: _X, k: int, /, *, axis: int | None = -1, mode: Literal["largest", "smallest"] = "largest", sorted: bool = True,
     nan: _NanRule = "greatest",
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """topk as the draft of the Array API standard spells it, which may still change: mode is 'largest' or 'smallest'.
+    sorted and nan are those of topk.
+
+    Returns TopK(values, indices) as topk does, with its errors; axis=None takes x as one row.
+
+    >>> import array, spiraltorch
+    >>> spiraltorch.top_k(array.array('d', [2, 7, 1, 8]), 2, mode='smallest').indices.tolist()
+    [2, 0]
+    """
 @overload
 def top_k(
     x: _Buffer, k: int, /, *, axis: int | None = -1, mode: Literal["largest", "smallest"] = "largest", sorted: bool = True,
@@ -131,7 +185,17 @@ def top_k(
 def midk(
     x: _X, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: _Lengths = None,
     device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The k middle elements along an axis, ascending: those from rank (n - k) // 2 on. k=1 is the lower median.
+
+    n counts NaN, but not masked elements or those beyond lengths. All arguments are as in topk.
+
+    Returns TopK(values, indices), with k in place of the axis, and raises what topk raises.
+
+    >>> import array, spiraltorch
+    >>> spiraltorch.midk(array.array('i', [40, 10, 30, 20]), 2).values.tolist()
+    [20, 30]
+    """
 @overload
 def midk(
     x: _Buffer, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: _Lengths = None,
@@ -146,7 +210,15 @@ def midk(
 def bottomk(
     x: _X, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: _Lengths = None,
     device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ..., offsets: Any = None, by: None = None,
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The k smallest elements along an axis, ascending. It is topk with largest=False, which documents the arguments.
+
+    Returns TopK(values, indices), or Grouped with by, and raises what topk raises.
+
+    >>> import array, spiraltorch
+    >>> spiraltorch.bottomk(array.array('i', [40, 10, 30, 20]), 2).indices.tolist()
+    [1, 3]
+    """
 @overload
 def bottomk(
     x: _Buffer, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: _Lengths = None,
@@ -167,7 +239,18 @@ def bottomk(
 def topk2d(
     x: _X, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The k largest elements of each row.
+
+    x: two axes, rows and columns; k: at most the columns. All else as in topk.
+
+    Returns TopK(values, indices) of rows x k, and raises what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> x = numpy.array([[5, 3, 8, 1, 9], [2, 2, 7, 0, 4]], dtype='int32')
+    >>> spiraltorch.topk2d(x, k=2).indices.tolist()
+    [[4, 2], [2, 4]]
+    """
 @overload
 def topk2d(
     x: _Buffer, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
@@ -182,7 +265,18 @@ def topk2d(
 def midk2d(
     x: _X, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The k middle elements of each row, ascending: ranks (n - k) // 2 and on; k=1 is the lower median.
+
+    x: two axes, rows and columns; k: at most the columns. All else as in topk.
+
+    Returns TopK(values, indices) of rows x k, and raises what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> x = numpy.array([[5, 3, 8, 1, 9], [2, 2, 7, 0, 4]], dtype='int32')
+    >>> spiraltorch.midk2d(x, k=1).values.tolist()
+    [[5], [2]]
+    """
 @overload
 def midk2d(
     x: _Buffer, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
@@ -197,7 +291,18 @@ def midk2d(
 def bottomk2d(
     x: _X, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The k smallest elements of each row, ascending.
+
+    x: two axes, rows and columns; k: at most the columns. All else as in topk.
+
+    Returns TopK(values, indices) of rows x k, and raises what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> x = numpy.array([[5, 3, 8, 1, 9], [2, 2, 7, 0, 4]], dtype='int32')
+    >>> spiraltorch.bottomk2d(x, k=2).values.tolist()
+    [[1, 3], [0, 2]]
+    """
 @overload
 def bottomk2d(
     x: _Buffer, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
@@ -213,7 +318,17 @@ def rank_window(
     x: _X, lo: int, hi: int, dim: int | None = -1, descending: bool = False, sorted: bool = True, *, nan: _NanRule = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
     offsets: Any = None, by: None = None,
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The elements of ranks lo to hi, hi left out, along an axis, as a sort would place them.
+
+    lo, hi: 0 <= lo <= hi <= the length of the axis; descending=True counts ranks from the largest. All else as in topk.
+
+    Returns TopK(values, indices), with hi - lo in place of the axis, and raises what topk raises.
+
+    >>> import array, spiraltorch
+    >>> spiraltorch.rank_window(array.array('i', [40, 10, 30, 20]), 1, 3).values.tolist()
+    [20, 30]
+    """
 @overload
 def rank_window(
     x: _Buffer, lo: int, hi: int, dim: int | None = -1, descending: bool = False, sorted: bool = True, *,
@@ -239,7 +354,21 @@ def rank_window(
 @overload
 def band_compact(
     x: _X, lower: float, upper: float, dim: int | None = -1, *, device: str | None = "auto", axis: int | None = ...,
-) -> Band[_X]: ...
+) -> Band[_X]:
+    """The elements with lower <= x <= upper along an axis, in index order.
+
+    x, dim, axis, device: as in topk. lower, upper: numbers, or times for times (UTC if they have no zone);
+    infinities leave an end open, NaN is a ValueError, and for lower above upper nothing matches. NaN in x never matches. The bounds of float dtypes are rounded to them.
+
+    Returns Band(values, indices, counts): counts have the shape of x without the axis; values and indices (along the
+    axis) have one axis, with the rows one after the other. Raises what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> x = numpy.array([[1., 5., 3.], [7., 2., 9.]], dtype='float32')
+    >>> band = spiraltorch.band_compact(x, 2, 5)
+    >>> band.values.tolist(), band.indices.tolist(), band.counts.tolist()
+    ([5.0, 3.0, 2.0], [1, 2, 1], [2, 1])
+    """
 @overload
 def band_compact(
     x: _Buffer, lower: float, upper: float, dim: int | None = -1, *, device: str | None = "auto", axis: int | None = ...,
@@ -251,7 +380,20 @@ def band_compact(
 @overload
 def stream_topk(
     chunks: Iterable[_X], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The k largest elements of a row that comes in chunks, in memory for k elements.
+
+    chunks: an iterable of arrays with one axis and one dtype, of any lengths; each is let go before the next is
+        asked for, but the first. k: at most the elements of all chunks. All else as in topk.
+
+    Returns TopK(values, indices) of k elements, of the first chunk's library, as topk of all chunks in one would;
+    indices count from the first element of the first chunk. Raises what topk raises.
+
+    >>> import array, spiraltorch
+    >>> chunks = (array.array('q', range(start, start + 1000)) for start in range(0, 5000, 1000))
+    >>> spiraltorch.stream_topk(chunks, 3).values.tolist()
+    [4999, 4998, 4997]
+    """
 @overload
 def stream_topk(
     chunks: Iterable[_Buffer], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
@@ -264,23 +406,140 @@ def stream_topk(
 def merge(
     parts: Iterable[tuple[_X, Any]], k: int, largest: bool = True, sorted: bool = True, nan: _NanRule = "greatest", *,
     offsets: Iterable[int] | None = None,
-) -> TopK[_X]: ...
+) -> TopK[_X]:
+    """The k largest elements of a whole, from selections of its parts; in any order, at once or one after the other.
+
+    parts: pairs (values, indices) such as topk gives. They lie along the last axis, and may differ in its length. Index -1
+        is a missing place. At least one pair. Those on one GPU are merged there, and the result is sorted.
+    offsets: where each part begins in the whole, which is added to its indices; None: they are those of the whole.
+    k: how many; where the parts have fewer, the rest is index -1 and value 0.
+    largest, sorted, nan: as in topk, and as the parts were selected with.
+
+    Returns TopK(values, indices), of the first part's library and dtype: what topk of the whole gives, where each part has
+    its k largest elements, or all of them. Raises what topk raises.
+
+    >>> import array, spiraltorch
+    >>> here, there = array.array('d', [4.0, 9.0]), array.array('d', [7.0, 5.0])
+    >>> found = [spiraltorch.topk(part, 1) for part in (here, there)]
+    >>> spiraltorch.merge(found, 2, offsets=[0, 1000]).indices.tolist()
+    [1, 1000]
+    """
 @overload
 def merge(
     parts: Iterable[Sequence[Any]], k: int, largest: bool = True, sorted: bool = True, nan: _NanRule = "greatest", *,
     offsets: Iterable[int] | None = None,
 ) -> TopK[Any]: ...
+@overload
 def quantile(
-    x: _Exporter | _Buffer | _Container | Sequence[Any], q: Any, dim: int | Sequence[int] | None = None, *,
-    method: _Method = "linear",
+    x: _T, q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear", keepdim: bool = False, nan: _NanUse = "propagate",
+    device: str | None = "auto", axis: int | Sequence[int] | None = ..., keepdims: bool = ..., weights: Any = None, lengths: Any = None,
+    offsets: Any = None, by: None = None,
+) -> _T:
+    """Quantiles along an axis, by selection in place of a sort.
+
+    x: as in topk. q: a number in 0 to 1, or a sequence or an array of them. dim, or axis: the axis, or a tuple of axes;
+        None, as in NumPy and torch, takes all elements. keepdim=True, or keepdims=True, leaves 1 in place of each.
+        x may also be a list of equally shaped arrays, which counts as axis 0. Masked elements are omitted.
+    lengths: as in topk, the number of leading elements to use in each row. An empty row gives NaN.
+    offsets, by: groups, as in topk. In the result, they take the place of the axis that is ranked. With by, returns
+        Grouped(keys, values, indices); indices has the first position of each value, or is None if method interpolates.
+    weights: numbers from 0 on, shaped as x or as what is ranked. A quantile is then the least element up to which at
+        least q of the weight lies: the method inverted_cdf, and no other.
+    method: NumPy's names: linear, lower, higher, midpoint, nearest, inverted_cdf, averaged_inverted_cdf,
+        closest_observation, interpolated_inverted_cdf, hazen, weibull, median_unbiased, normal_unbiased.
+    nan: a row with NaN gives NaN ('propagate'), is ranked without them ('omit'), or is an 'error'.
+
+    Returns an array of x's library, with an axis for q before the others where q is a sequence: of x's dtype, or
+    float64 where x has integers and the method can lie between two; rounded once, from double precision. Half-way
+    between -inf and inf is nan. Raises what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> x = numpy.array([[4., 1., 3., 2.], [0., 8., 2., 6.]])
+    >>> spiraltorch.quantile(x, [0.25, 0.5], dim=1).tolist()
+    [[1.75, 1.5], [2.5, 4.0]]
+    >>> spiraltorch.quantile(x, 0.5, dim=1, method='higher').tolist()
+    [3.0, 6.0]
+    """
+@overload
+def quantile(
+    x: _Masked, q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear", keepdim: bool = False,
+    nan: _NanUse = "propagate", device: str | None = "auto", axis: int | Sequence[int] | None = ..., keepdims: bool = ...,
+    weights: Any = None, lengths: Any = None, offsets: Any = None, by: None = None,
+) -> Any: ...
+@overload
+def quantile(
+    x: NDArray[_F], q: float, dim: None = None, *, method: _Method = "linear", keepdim: Literal[False] = False, nan: _NanUse = "propagate",
+    device: str | None = "auto", axis: None = ..., keepdims: Literal[False] = ..., weights: Any = None, lengths: Any = None,
+    offsets: None = None, by: None = None,
+) -> _F: ...
+@overload
+def quantile(
+    x: _GivesNumPy, q: float, dim: None = None, *, method: _Method = "linear", keepdim: Literal[False] = False, nan: _NanUse = "propagate",
+    device: str | None = "auto", axis: None = ..., keepdims: Literal[False] = ..., weights: Any = None, lengths: Any = None,
+    offsets: None = None, by: None = None,
+) -> np.float64 | Any: ...
+@overload
+def quantile(
+    x: _GivesNumPy, q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear", keepdim: bool = False,
+    nan: _NanUse = "propagate", device: str | None = "auto", axis: int | Sequence[int] | None = ..., keepdims: bool = ...,
+    weights: Any = None, lengths: Any = None, offsets: Any = None, by: None = None,
+) -> NDArray[Any]: ...
+@overload
+def quantile(
+    x: _Exporter | _Buffer | _Container | Sequence[Any], q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear",
+    keepdim: bool = False, nan: _NanUse = "propagate", device: str | None = "auto", axis: int | Sequence[int] | None = ...,
+    keepdims: bool = ..., weights: Any = None, lengths: Any = None, offsets: Any = None, by: None = None,
+) -> Any: ...
+@overload
+def quantile(
+    x: _Exporter | _Buffer | _Container | Sequence[Any], q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear",
     keepdim: bool = False, nan: _NanUse = "propagate", device: str | None = "auto", axis: int | Sequence[int] | None = ...,
     keepdims: bool = ..., weights: Any = None, lengths: Any = None, offsets: Any = None, by: Any = None,
-) -> Any: ...
+) -> Grouped: ...
 def moving(
     x: object, dim: int, statistic: tuple[object, ...], min_count: int, *, window: int = 0, center: bool = False, closed: str = "right",
     times: object = None, groups: object = None, group_count: int = 0, starts: object = None, ends: object = None, dim_name: str = "dim",
     float_window: float = 0,
 ) -> Any: ...
+@overload
+def rolling_quantile(
+    x: _T, q: Any, window: Any, dim: int = -1, *, min_count: int | None = None, center: bool = False, method: _Method = "linear",
+    axis: int = ..., closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+) -> _T:
+    """Quantiles of a window that moves along an axis, like pandas' rolling(window).quantile(q).
+
+    x: as in topk, on the CPU. q, method: as in quantile. Several quantiles share most of the work.
+    dim, or axis: the axis to move along. It is required for a data frame: 0 moves down its columns.
+    window: the number of elements. A window ends at its element or, with center=True, (window - 1) // 2 elements later.
+        With times, it is a duration such as '5min' or a timedelta, or a number for numeric times. 'expanding' takes
+        all elements so far. A tuple (starts, ends) gives one result for each slice x[start:end].
+    times: the time t of each element, sorted within each group. A window has the elements up to its own with a time in
+        (t - window, t], or with center=True all in (t - window / 2, t + window / 2]. For floats, the ends are rounded to
+        float64. An astropy Time is rounded to nanoseconds, and a Quantity as window is converted.
+    closed: which ends of that interval are included: 'right', 'left', 'both' or 'neither'.
+    by: a key for each element, as in quantile. A window has only elements with its own key.
+    min_count, or min_periods: NaN and masked elements are omitted, and a window with fewer remaining elements gives NaN.
+        The default is window for a number of elements, else 1. If the results are integers, all windows need that many.
+
+    Returns an array of x's library and shape, with a leading axis for q if that is a sequence. Each value equals
+    quantile(window, q, nan='omit') bit for bit. Raises ValueError for an invalid window or min_count, or for unsorted
+    times, and what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> spiraltorch.rolling_quantile(numpy.array([7., 2., 5., 9., 1.]), 0.75, 3).tolist()
+    [nan, nan, 6.0, 7.0, 7.0]
+    """
+@overload
+def rolling_quantile(
+    x: _Masked, q: Any, window: Any, dim: int = -1, *, min_count: int | None = None, center: bool = False, method: _Method = "linear",
+    axis: int = ..., closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+) -> _Masked: ...
+@overload
+def rolling_quantile(
+    x: _GivesNumPy, q: Any, window: Any, dim: int = -1, *, min_count: int | None = None, center: bool = False, method: _Method = "linear",
+    axis: int = ..., closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+) -> NDArray[Any]: ...
+@overload
 def rolling_quantile(
     x: _Exporter | _Buffer | _Container, q: Any, window: Any, dim: int = -1, *, min_count: int | None = None, center: bool = False,
     method: _Method = "linear", axis: int = ..., closed: _Closed = "right", times: Any = None, by: Any = None,
@@ -309,7 +568,22 @@ def filter_windows(
 def stream_quantile(
     chunks: Iterable[Any] | _Exporter | _Buffer | _Container | Callable[[], Any], q: Any, *, method: _Method = "linear",
     nan: _NanUse = "propagate",
-) -> Any: ...
+) -> Any:
+    """Quantiles of all elements of some chunks, in memory for a few MiB of them.
+
+    chunks: arrays of one dtype, each of any shape: a list or another iterable that can be iterated several times, an
+        array itself, such as a memmap, or a function that opens the chunks anew for each time. A generator cannot.
+    q, method, nan: as in quantile.
+
+    Returns what quantile gives for all elements in one array, of the first chunk's library. Raises what topk raises;
+    Error where a later pass meets other elements. QuantileSketch needs one pass alone, and is not exact.
+
+    >>> import numpy, spiraltorch
+    >>> def read():
+    ...     return (numpy.arange(start, start + 1000.0) for start in range(0, 5000, 1000))
+    >>> spiraltorch.stream_quantile(read, [0.5, 0.99]).tolist()
+    [2499.5, 4949.01]
+    """
 def group_rank(
     chunks: tuple[Any, ...], grouping: Any, groups: int, lo: int, hi: int, descending: bool, sorted: bool, nan: str, /,
 ) -> TopK[Any]: ...
@@ -328,40 +602,211 @@ def _add_checksums(rows: object, kind: str, sums: object, /) -> None: ...
 def quantile_places(q: Sequence[float], method: str, length: int, /) -> list[tuple[int, int, float]]: ...
 def rank_elements(x: Any, dim: Any, dim_name: str, method: str, descending: bool, pct: bool, nan: str, groups: Any, count: int, /) -> Any: ...
 def clip_axes(x: Any, rule: tuple[Any, ...], dim: Any, dim_name: str = "dim", keepdim: bool = False, /) -> Any: ...
-def robust_statistic(x: Any, statistic: tuple[Any, ...], dim: Any, dim_name: str = "dim", keepdim: bool = False, /) -> Any: ...
+def robust_statistic(x: Any, statistic: tuple[Any, ...], dim: Any, dim_name: str = "dim", keepdim: bool = False, by: Any = None, /) -> Any: ...
 def weighted_quantiles(rows: Any, weights: Any, q: Sequence[float], nan: str, device: str | None, values: Any, indices: Any, /) -> None: ...
 def attempt_or_call(
     attempt: Callable[[tuple[Any, ...], dict[str, Any]], Any], original: Callable[..., Any], /, *args: Any, **kwargs: Any,
 ) -> Any: ...
+@overload
+def trimmed_mean(
+    x: _T, proportiontocut: float, dim: int | None = None, *, keepdim: bool = False, nan: _NanUse = "propagate",
+    device: str | None = "auto", axis: int | None = ..., keepdims: bool = ..., by: None = None,
+) -> _T:
+    """The mean along an axis without a share of the smallest and of the largest elements.
+
+    proportiontocut: the share that goes at each end, at least 0 and below 0.5; of n elements int(share * n) go, as in
+        scipy.stats.trim_mean. x: as in topk. dim: one axis, or None for all elements. keepdim, nan, by: as in quantile.
+        Sums are compensated in double precision, and exact for integers.
+
+    Returns an array of x's library and dtype, float64 for integers. Raises what topk raises.
+
+    >>> import array, spiraltorch
+    >>> spiraltorch.trimmed_mean(array.array('d', [1, 2, 3, 4, 1000]), 0.2)
+    3.0
+    """
+@overload
+def trimmed_mean(
+    x: _Masked, proportiontocut: float, dim: int | None = None, *, keepdim: bool = False, nan: _NanUse = "propagate",
+    device: str | None = "auto", axis: int | None = ..., keepdims: bool = ..., by: None = None,
+) -> Any: ...
+@overload
+def trimmed_mean(
+    x: NDArray[_F], proportiontocut: float, dim: None = None, *, keepdim: Literal[False] = False, nan: _NanUse = "propagate",
+    device: str | None = "auto", axis: None = ..., keepdims: Literal[False] = ..., by: None = None,
+) -> _F: ...
+@overload
+def trimmed_mean(
+    x: _GivesNumPy, proportiontocut: float, dim: None = None, *, keepdim: Literal[False] = False, nan: _NanUse = "propagate",
+    device: str | None = "auto", axis: None = ..., keepdims: Literal[False] = ..., by: None = None,
+) -> np.float64 | Any: ...
+@overload
+def trimmed_mean(
+    x: _GivesNumPy, proportiontocut: float, dim: int | None = None, *, keepdim: bool = False, nan: _NanUse = "propagate",
+    device: str | None = "auto", axis: int | None = ..., keepdims: bool = ..., by: None = None,
+) -> NDArray[Any]: ...
+@overload
+def trimmed_mean(
+    x: _Exporter | _Buffer | _Container, proportiontocut: float, dim: int | None = None, *, keepdim: bool = False,
+    nan: _NanUse = "propagate", device: str | None = "auto", axis: int | None = ..., keepdims: bool = ..., by: None = None,
+) -> Any: ...
+@overload
 def trimmed_mean(
     x: _Exporter | _Buffer | _Container, proportiontocut: float, dim: int | None = None, *, keepdim: bool = False,
     nan: _NanUse = "propagate", device: str | None = "auto", axis: int | None = ..., keepdims: bool = ..., by: Any = None,
-) -> Any: ...
+) -> Grouped: ...
 def nearest(
     queries: _Vectors, database: _Vectors, k: int,
     metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *, search: Any = None, leave_out: Any = None, device: str | None = None,
-) -> TopK[Any]: ...
+) -> TopK[Any]:
+    """Find the exact k nearest rows of a database for each query.
+
+    queries, database: floats, or integers of up to 32 bits, with one row per vector; arrays as in topk, or lists of numbers,
+        which are read as float64 (as bytes for 'hamming'). A single query may have one axis. Data frames and columns of
+        embeddings work too; their column labels must agree, and for 'l2' their units.
+    metric: 'l2' (squared distance, smallest first), 'dot' or 'cosine' (similarity, largest first; 0 for a zero vector), or
+        'hamming' (differing bits, smallest first) for bits that are packed into uint8 or int8, as by numpy.packbits.
+    search: the rows to search, or None for all. leave_out: the rows to exclude. Both take indices, a boolean mask, a list
+        with one of these per query, or a CSR matrix of shape (queries, rows), whose stored entries name the rows.
+        leave_out=numpy.arange(n)[:, None] excludes each query itself when a database is searched for its own rows.
+    device: a GPU, such as 'cuda' or 'wgpu:0', that filters the rows; the results do not change. Each call uploads the
+        database; an Index keeps it on the device. None, 'cpu' and 'auto' use only the CPU.
+
+    Returns TopK(values, indices), float64 and int64, k per query, nearest first. Rows are ranked by sums in double
+    precision. Ties go to the lowest index, and NaN ranks last, on every machine and for any number of threads. If fewer than
+    k rows match, results are padded with index -1 and value NaN. The distance matrix is never stored. Errors are as in topk.
+
+    >>> import numpy, spiraltorch
+    >>> database = numpy.array([[0, 0], [3, 4], [1, 1], [3, 4]], dtype='float32')
+    >>> values, indices = spiraltorch.nearest(database[1], database, 3)
+    >>> values.tolist(), indices.tolist()
+    ([0.0, 0.0, 13.0], [1, 3, 2])
+    """
 def within(
     queries: _Vectors, database: _Vectors, radius: float,
     metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *, search: Any = None, leave_out: Any = None,
-) -> Band[Any]: ...
+) -> Band[Any]:
+    """All rows of a database that are near enough to each query.
+
+    radius: the farthest value, itself included: for 'l2' a squared distance, and for 'dot' and 'cosine' the least
+        similarity. All else as in nearest, which alone has device.
+
+    Returns Band(values, indices, counts): counts have a number for each query; values and indices have one axis, with the
+    queries one after the other, each by ascending index. Raises what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> database = numpy.array([[0, 0], [3, 4], [1, 1]], dtype='float32')
+    >>> found = spiraltorch.within(database[:2], database, 2)
+    >>> found.values.tolist(), found.indices.tolist(), found.counts.tolist()
+    ([0.0, 2.0, 0.0], [0, 2, 1], [2, 1])
+    """
 def product_topk(
     x: _Vectors, weights: _Vectors, k: int, bias: _Vectors | None = None,
-) -> TopK[Any]: ...
+) -> TopK[Any]:
+    """The k greatest elements of each row of x @ weights.T + bias, without the others.
+
+    x, weights: as queries and database in nearest; weights has a row for each output, as layers of torch keep it. bias: a
+        number for each output, of the same dtype.
+
+    Returns TopK(values, indices), float64 and int64, as nearest does with metric='dot'. Raises what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> weights = numpy.array([[1, 0], [0, 1], [1, 1]], dtype='float32')
+    >>> spiraltorch.product_topk(numpy.array([2, 3], dtype='float32'), weights, 2).indices.tolist()
+    [2, 1]
+    """
 def sample(
     logits: _Exporter | _Buffer | _Viewed, temperature: Any = 1, top_k: Any = 0, top_p: Any = 1, min_p: Any = 0, seed: Any = None,
     step: Any = 0, *, leave_out: Any = None, min_p_last: bool = False, temperature_last: bool = False, prompt: Any = None,
     generated: Any = None, logit_bias: Any = None, repetition_penalty: Any = 1, frequency_penalty: Any = 0, presence_penalty: Any = 0,
-) -> Sample: ...
+) -> Sample:
+    """Draws the next token of each row of a language model's logits.
+
+    logits: floats of 1 to 8 axes, of which the last is the vocabulary; arrays as in topk.
+    temperature: the logits are divided by it; 0 takes the largest, lowest token first. Of the tokens by rank,
+    min_p keeps those at least min_p times as likely as the first; top_k the first top_k (0, -1: all); top_p then the
+        fewest that make up this share of what is left. min_p_last=True has min_p come last, as transformers does.
+    temperature_last=True: the filters see temperature 1, as in llama.cpp.
+    seed: an integer, with which row i draws by (seed, i, step), or one for each row, which then draws the same in any
+        batch; None, for all or for one row, draws afresh. step: how many tokens were drawn before.
+    leave_out: tokens that are not to be drawn, or a list of them for each row. Booleans are a mask: one for each token,
+        True where it is not to be drawn.
+    prompt, generated: the tokens of each row so far, -1 for a missing place, for the penalties. logit_bias: a dict {token:
+        number}, or a list of one for each row. These come first, in the order of vLLM: a logit gets its bias; where its
+        token was in the prompt or generated, it is divided by repetition_penalty, or multiplied if it is not above 0; and
+        frequency_penalty is taken off for each time that it was generated, presence_penalty once.
+    Each option is a number, or an array with one for each row.
+
+    Returns Sample(tokens, logprobs), int64 and float64 of the shape of logits without the last axis. logprobs are of
+    the distribution that is drawn from. The same on every machine and for every number of threads.
+    Error: a row has a NaN, or no token left to draw. Raises what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> logits = numpy.log([[0.5, 0.3, 0.15, 0.05], [0.1, 0.1, 0.2, 0.6]])
+    >>> spiraltorch.sample(logits, temperature=0).tokens.tolist()
+    [0, 3]
+    >>> tokens, logprobs = spiraltorch.sample(logits, top_p=0.8, seed=7)
+    >>> tokens.shape, logprobs.dtype
+    ((2,), dtype('float64'))
+    """
 def candidates(
     logits: _Exporter | _Buffer | _Viewed, temperature: Any = 1, top_k: Any = 0, top_p: Any = 1, min_p: Any = 0, *,
     leave_out: Any = None, min_p_last: bool = False, temperature_last: bool = False, prompt: Any = None,
     generated: Any = None, logit_bias: Any = None, repetition_penalty: Any = 1, frequency_penalty: Any = 0, presence_penalty: Any = 0,
-) -> Candidates: ...
-def logprobs(logits: _Exporter | _Buffer | _Viewed, tokens: Any) -> Any: ...
-def set_num_threads(threads: int, /) -> None: ...
-def get_num_threads() -> int: ...
-def reload() -> None: ...
+) -> Candidates:
+    """What sample draws from: the tokens of each row that its filters keep, likeliest first, and their probabilities.
+
+    All arguments are those of sample.
+
+    Returns Candidates(tokens, probabilities, counts): counts have the shape of logits without the last axis; tokens and
+    probabilities have one axis, with the rows one after the other. Errors are those of sample.
+
+    >>> import numpy, spiraltorch
+    >>> logits = numpy.log([[0.5, 0.3, 0.15, 0.05], [0.1, 0.1, 0.2, 0.6]])
+    >>> kept = spiraltorch.candidates(logits, top_p=0.75)
+    >>> kept.tokens.tolist(), kept.probabilities.round(3).tolist(), kept.counts.tolist()
+    ([0, 1, 3, 2], [0.625, 0.375, 0.75, 0.25], [2, 2])
+    """
+def logprobs(logits: _Exporter | _Buffer | _Viewed, tokens: Any) -> Any:
+    """The natural logarithm of the probability that a model gives to tokens, by all of its logits, without any option.
+
+    logits: as in sample. tokens: one for each row, of the shape of logits without the last axis, or several, in place of
+        that axis; -1 is a missing place.
+
+    Returns float64 of the shape of tokens, with nan where one is missing. Errors are those of sample.
+
+    >>> import numpy, spiraltorch
+    >>> logits = numpy.log([[0.5, 0.3, 0.2], [0.1, 0.8, 0.1]])
+    >>> numpy.exp(spiraltorch.logprobs(logits, [0, 1])).round(3).tolist()
+    [0.5, 0.8]
+    >>> likeliest = spiraltorch.topk(logits, 2).indices
+    >>> numpy.exp(spiraltorch.logprobs(logits, likeliest)).round(3).tolist()
+    [[0.5, 0.3], [0.8, 0.1]]
+    """
+def set_num_threads(threads: int, /) -> None:
+    """The most threads that one call uses, 1 to 4096, for calls that begin from now on.
+
+    The default is ST_NUM_THREADS, or else the CPUs that the process may use, at most OMP_NUM_THREADS.
+    Results do not depend on it.
+
+    >>> import spiraltorch
+    >>> spiraltorch.set_num_threads(2)
+    >>> spiraltorch.get_num_threads()
+    2
+    """
+def get_num_threads() -> int:
+    """The most threads that one call uses.
+
+    >>> import spiraltorch
+    >>> spiraltorch.get_num_threads() >= 1
+    True
+    """
+def reload() -> None:
+    """Reads the rules and the measured table again, SPIRAL_HEUR_K and its like and the state folder, for calls that begin
+    from now on.
+
+    >>> import spiraltorch
+    >>> spiraltorch.reload()
+    """
 def features() -> str: ...
 def plan(
     kind: str, rows: int, cols: int, k: int, lo: int, hi: int, descending: bool, dtype: str, sorted: bool, nan: str,

@@ -26,7 +26,7 @@ _WITH_INDICES: type[Value] | tuple[()] = Value  # the inputs whose median along 
 
 def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int | Sequence[int] | None = None, keepdim: bool = False,
            *, method: _Method = "lower", nan: _NanUse = "propagate", device: str | None = "auto", axis: Any = ...,
-           keepdims: Any = ..., weights: Any = None, lengths: Any = None, offsets: Any = None, by: Any = None) -> Any:
+           keepdims: Any = ..., weights: Any = None, lengths: Any = None, offsets: Any = None, by: Any = None, **unknown: object) -> Any:
     """The median along an axis, by selection in place of a sort.
 
     x, lengths, offsets, by: as in quantile. dim, or axis: the axis, or a tuple of axes; None, as in NumPy and torch, takes all
@@ -48,6 +48,10 @@ def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int |
     >>> spiraltorch.median(x, dim=1, method="linear").tolist()
     [2.5, 7.5]
     """
+    if unknown:
+        from ._core.keywords import check_keywords
+
+        check_keywords("median", unknown)
     found = plain_median(x, dim, keepdim, method, nan, device, axis, keepdims, weights, lengths, offsets, by)
     if found is not None:
         return found
@@ -66,7 +70,7 @@ def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int |
 
 def rolling_median(x: _Exporter | _Buffer | _Container, window: Any, dim: int = _LAST_AXIS, *,
                    min_count: int | None = None, center: bool = False, method: _Method = "linear", axis: Any = ...,
-                   closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None) -> Any:
+                   closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None, **unknown: object) -> Any:
     """The median of a window that moves along an axis, like pandas' rolling(window).median().
 
     This is rolling_quantile with q=0.5, which documents the arguments. By default, an even number of elements gives the mean of the
@@ -84,6 +88,10 @@ def rolling_median(x: _Exporter | _Buffer | _Container, window: Any, dim: int = 
     >>> spiraltorch.rolling_median(x, "5min", times=numpy.array([0, 1, 2, 9, 10], "timedelta64[m]")).tolist()
     [7.0, 4.5, 5.0, 9.0, 5.0]
     """
+    if unknown:
+        from ._core.keywords import check_keywords
+
+        check_keywords("rolling_median", unknown)
     dims = () if dim is _LAST_AXIS else (dim,)
     if times is by is min_periods is None and closed == "right":  # fewer keywords make a small call faster
         return rolling_quantile(x, 0.5, window, *dims, min_count=min_count, center=center, method=method, axis=axis)

@@ -4,6 +4,7 @@
 
 #include "arrays/adapter.h"
 #include "arrays/dlpack.h"
+#include "common/arguments.h"
 #include "common/grad_mode.h"
 #include "common/handles.h"
 #include "common/hooking.h"
@@ -187,7 +188,9 @@ static PyObject *after_fork(PyObject *module, PyObject *unused) {
 /* Only a list shows beforehand that all chunks are plain. Any other stream passes through the adapter. */
 static PyObject *stream(const char *name, PyCFunctionWithKeywords of_plain, PyObject *module, PyObject *arguments, PyObject *words) {
     const int is_plain = PyTuple_Size(arguments) > 0 ? st_py_are_plain(st_py_state_of(module), PyTuple_GetItem(arguments, 0)) : 0;
-    return is_plain < 0 ? NULL : is_plain ? of_plain(module, arguments, words) : st_py_hand_over(name, arguments, words);
+    if (is_plain < 0) return NULL;
+    PyObject *result = is_plain ? of_plain(module, arguments, words) : st_py_hand_over(name, arguments, words);
+    return result != NULL ? result : st_py_explain_keywords(name, words);
 }
 
 static PyObject *stream_topk(PyObject *module, PyObject *arguments, PyObject *words) {
@@ -213,7 +216,7 @@ static PyMethodDef functions[] = {
     {"stream_topk", FAST(stream_topk), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_STREAM_TOPK},
     {"merge", FAST(st_py_merge), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_MERGE},
     {"quantile", FAST(st_py_quantile), METH_FASTCALL | METH_KEYWORDS, ST_PY_DOC_QUANTILE},
-    {"plain_median", FAST(st_py_plain_median), METH_FASTCALL, "median of a plain NumPy array, or None."},
+    {"plain_median", FAST(st_py_plain_median), METH_FASTCALL, "median of what the reader takes, or None."},
     {"rolling_quantile", FAST(st_py_rolling_quantile), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_ROLLING_QUANTILE},
     {"moving", FAST(st_py_moving), METH_VARARGS | METH_KEYWORDS, "A statistic of windows with any bounds."},
     {"stream_quantile", FAST(stream_quantile), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_STREAM_QUANTILE},

@@ -80,6 +80,11 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     names += (r"spiraltorch\._search\.index\.(_attribute(\..*)?|Index\.(dim|dtype|metric))",
               r"spiraltorch\._tensor\.subclasses\.Subclass@\d+", "spiraltorch.distributed.ReduceOp.RedOpType",
               r"spiraltorch\._core\.thread_limits\.Controller@\d+")
+    # More cached functions, more calls of property, and a stub without a module.
+    names += (r"spiraltorch\._\w+\.\w+\.(duration_dtype|seconds_per_tick|_label_kind|_parse|_keywords_of|may_have_gpu)",
+              r"spiraltorch\._inputs\.adapter\.Numbers\.(dims|is_table|labels|unit)", "spiraltorch._statistics")
+    # The operators of batched tensors are made at run time.
+    names += (r"spiraltorch\._tensor\.batched\.Batched\.__\w+__",)
     # An override has the signature of the function that it replaces.
     names += (r"spiraltorch\._legacy\.\w+\.\w+",)
     # An alias that is a string at run time, and the classes that mypy invents for callable(x).

@@ -236,6 +236,7 @@ def test_duckdb():
 
 def test_the_examples_of_the_guide(tmp_path, monkeypatch):
     pytest.importorskip("polars", reason="polars is not installed")
+    pytest.importorskip("pandas", reason="pandas is not installed")
     monkeypatch.chdir(tmp_path)
     failed, attempted = run_examples(page_examples("groups"))
     assert failed == 0 and attempted > 0

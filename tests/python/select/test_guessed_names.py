@@ -8,7 +8,7 @@ import pytest
 import spiraltorch as st
 from spiraltorch._core.exports import _ALTERNATIVES
 
-pytest.importorskip("numpy")
+np = pytest.importorskip("numpy")
 
 
 def test_percentile_points_to_quantile():
@@ -21,3 +21,31 @@ def test_every_alternative_exists():
         with pytest.raises(AttributeError, match="; use spiraltorch") as caught:
             getattr(st, name)
         assert all(callable(operator.attrgetter(path)(st)) for path in re.findall(r"spiraltorch\.([\w.]+)", str(caught.value)))
+
+
+@pytest.mark.parametrize("name", ["median", "mad", "iqr", "rankdata", "quantile", "trimmed_mean", "topk", "median_filter"])
+@pytest.mark.parametrize("keyword", ["skipna", "nan_policy"])
+def test_other_names_for_the_nan_policy(name, keyword):
+    with pytest.raises(TypeError, match=rf"{name}\(\) got an unexpected keyword argument '{keyword}'; use nan="):
+        getattr(st, name)([1.0, 2.0], 0, **{keyword: True})
+
+
+@pytest.mark.parametrize(("call", "ending"), [
+    (lambda x: st.topk(x, 1, ascending=True), "; use largest="), (lambda x: st.top_k(x, 1, ascending=True), "; use mode="),
+    (lambda x: st.rank_window(x, 0, 1, ascending=True), "; use descending="), (lambda x: st.rankdata(x, descending=1), "; use ascending="),
+    (lambda x: st.quantile(x, 0.5, interpolation="lower"), "; use method="), (lambda x: st.iqr(x, rng=(25, 75)), "; use q="),
+    (lambda x: st.rolling_quantile(x, 0.5, 2, min_samples=1), "; use min_count="),
+    (lambda x: st.rolling_median(x, 2, skipna=True), "; it always omits NaN"), (lambda x: st.sigma_clip(x, color=1), "'color'$")])
+def test_other_keywords_of_peers(call, ending):
+    with pytest.raises(TypeError, match=ending):
+        call([1.0, 2.0])
+
+
+@pytest.mark.parametrize("make", [list, np.array, st.tensor])
+def test_nanmedian_and_nanquantile_take_a_method(make):
+    x = make([4.0, 1.0, np.nan, 3.0, 2.0])
+    assert [float(st.nanmedian(x, method=method)) for method in ("lower", "linear", "higher", "hazen")] == [2, 2.5, 3, 2.5]
+    assert float(st.nanquantile(x, 0.5, method="higher")) == float(st.nanmedian(x, 0, interpolation="higher")) == 3
+    assert float(st.nanquantile(x, 0.25, method="hazen")) == 1.5
+    with pytest.raises(TypeError, match="give one of them"):
+        st.nanquantile(x, 0.5, method="higher", interpolation="lower")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import importlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, cast
 
 import numpy as np
@@ -31,26 +31,15 @@ def read(x: object, name: str = "x") -> Input:
     return x if isinstance(x, Input) else _reader(type(x))(x, name)  # type: ignore[arg-type] # types are hashable
 
 
-class Common(Input):
-    """A container that the extension has read. Its labels and its unit are looked up only if they are needed."""
-
-    dims = property(lambda self: read(self.source).dims if hasattr(type(self.source), "dims") else None)
-    is_table = property(lambda self: self.ndim == 2 and read(self.source).is_table)
-    unit = property(lambda self: None if type(self.source) is np.ndarray else read(self.source).unit)
-
-    @property
-    def labels(self) -> Sequence[Any]:
-        cls = type(self.source)
-        if self.ndim > 1 or hasattr(cls, "dims"):
-            return read(self.source).labels
-        return (self.source.index if hasattr(cls, "iloc") else None,)
-
-
-class Numbers(Common):
-    """Integers or floats without nulls or a mask. Neither they nor their results need a conversion."""
+class Numbers(Input):
+    """An array from the extension's reader. The labels and the unit of its container are looked up only if they are needed."""
 
     values = shape = ndim = dtype = nulls = mask = cast(Any, None)  # attributes, in place of the slower properties
-    is_time = False
+    is_numbers, is_time = True, False
+    dims = property(lambda self: read(self.source).dims if hasattr(type(self.source), "dims") else None)
+    is_table = property(lambda self: self.ndim == 2 and read(self.source).is_table)
+    labels = property(lambda self: read(self.source).labels)
+    unit = property(lambda self: read(self.source).unit)
 
     def __init__(self, source: object, name: str, values: NDArray) -> None:
         self.source, self.name = source, name

@@ -62,6 +62,7 @@ class Input:
     unit: Any = None
     time_zone: str | None = None
     is_table = False
+    is_numbers = False  # the values are integers or floats without nulls or a mask, and results need no conversion
     is_list = False  # a column of lists whose lengths may differ
     arrow: list[Array] | None = None  # the undecoded chunks of a column that Arrow backs
     small_float = "f8"  # what integers of 8 or 16 bits become if they have nulls

@@ -25,7 +25,7 @@ FUNCTIONS = {
     "clip_input": "_select.clipping",
     "filter_input": "_select.filter_inputs",
     "read_values": "_inputs.adapter",
-    "codes_along": "_select.groups",
+    "groups_along": "_select.groups",
     "axes_named": "_select.rows",
     "factorize": "_select.keys",
     "rolling_quantile": "_select.rolling",

@@ -16,7 +16,7 @@ import numpy as np
 
 from .. import _engine
 from . import arrow, arrow_values
-from .adapter import Common, read
+from .adapter import read
 from .arrow import Array, Chunk
 from .base import Input, NDArray
 
@@ -30,7 +30,7 @@ class Factors(NamedTuple):
     keys: NDArray  # the entry of the null key is arbitrary
     null_code: int  # -1 if no key is null
     codes: NDArray
-    may_repeat: bool = False  # the extension's result, in which several keys may be null or equal; see _merged
+    may_repeat: bool = False  # the extension's result, in which several keys may be null or equal; see merged
 
     def keys_with_null(self) -> NDArray:
         """Return the keys. The null key is NaN or NaT if the dtype has one, and otherwise None in an object array."""
@@ -56,13 +56,13 @@ def _by_bytes(chunks: list[Chunk]) -> Factors:
     return Factors(*_engine.factorize(tuple(pieces), chunks[0].data))
 
 
-def _merged(found: Factors, name: str = "by") -> Factors:
+def merged(found: Factors, name: str = "by") -> Factors:
     """Make one key of all nulls, NaNs and NaTs, and of -0 and +0. The rows are read again only if that joins two groups."""
     if not found.may_repeat:
         return found
     keys = found.keys
     if keys.dtype.kind == "O":
-        distinct = _by_hash(keys if set(map(type, keys)) <= _EXACT else _objects([_normalized(key, name) for key in keys]), name)
+        distinct = by_hash(keys if set(map(type, keys)) <= _EXACT else _objects([_normalized(key, name) for key in keys]), name)
     else:
         keys, is_null = keys + keys.dtype.type(0) if keys.dtype.kind == "f" else keys, np.isnan(keys)
         if not np.count_nonzero(is_null) and np.count_nonzero(keys) >= len(keys) - 1:
@@ -73,7 +73,7 @@ def _merged(found: Factors, name: str = "by") -> Factors:
 
 def of_fixed(chunks: list[Chunk]) -> Factors:
     """Factorize NumPy arrays of one dtype."""
-    return _merged(_by_bytes(chunks))
+    return merged(_by_bytes(chunks))
 
 
 def _of_categories(chunks: list[Chunk], categories: NDArray) -> Factors:
@@ -244,7 +244,7 @@ def _normalized(key: Any, name: str) -> object:
     return _with_none(key.item() if is_tensor else key)
 
 
-def _by_hash(column: object, name: str) -> Any:
+def by_hash(column: object, name: str) -> Any:
     """Return the Factors of the extension's reader, or None if it declines the column. It takes every vector of objects."""
     try:
         found = _engine.read_keys(column, name)
@@ -254,35 +254,15 @@ def _by_hash(column: object, name: str) -> Any:
     return found and Factors(*found)
 
 
-def _of_objects(items: Sequence[Any], name: str) -> Factors:
-    """Factorize Python objects by their own hash and equality."""
-    return _merged(_by_hash(_objects(items), name), name)
-
-
 def of_list(items: Sequence[object], name: str) -> Factors:
     """Factorize a list of keys. They stay Python objects unless all are integers: NumPy would turn mixed keys into strings or floats."""
-    found = _of_objects(items, name)
+    found = merged(by_hash(_objects(items), name), name)
     are_integers = all(isinstance(key, (int, np.integer)) and not isinstance(key, np.timedelta64) for key in found.keys)
     integers = np.array(found.keys.tolist()) if are_integers else found.keys
     return found._replace(keys=integers) if integers.dtype.kind in "iub" else found
 
 
 # ---- Inputs ----
-
-
-class KeyColumn(Common):
-    """A column that the extension has factorized."""
-
-    ndim, is_table = 1, False
-
-    def __init__(self, source: object, name: str, found: Factors) -> None:
-        self.source, self.name, self.factors = source, name, _merged(found, name)
-
-
-def read_keys(column: object, name: str) -> KeyColumn | None:
-    """Return None unless the column is of a common kind."""
-    found = None if hasattr(type(column), "columns") else _by_hash(column, name)
-    return found and KeyColumn(column, name, found)
 
 
 def _of_categorical(codes: NDArray, categories: Input) -> Factors:
@@ -321,10 +301,10 @@ def elements_of(data: Input) -> NDArray:
 
 def of_input(data: Input) -> Factors:
     """Factorize a column, or the rows of a table. Nulls, NaN, NaT and masked elements are one key."""
-    if common := data if isinstance(data, KeyColumn) else read_keys(data.source, data.name):
-        return common.factors
     if has_columns(data):
         return _of_table([of_input(column) for column in data.columns()], data.name)
+    if found := by_hash(data.source, data.name):
+        return merged(found, data.name)
     if data.arrow is not None:
         return _of_arrow(data.arrow)
     if data.ndim != 1:
@@ -337,4 +317,4 @@ def of_input(data: Input) -> Factors:
     values, is_missing = data.values, data.missing
     if values.dtype.kind in "iubfMmSU" and 0 < values.itemsize and values.dtype.type is not np.longdouble:
         return of_fixed([Chunk(values) if is_missing is None else arrow.with_nulls(values, is_missing)])
-    return _of_objects(_with_none_at(values, is_missing).tolist(), data.name)
+    return merged(by_hash(_objects(_with_none_at(values, is_missing).tolist()), data.name), data.name)

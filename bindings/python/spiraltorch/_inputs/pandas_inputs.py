@@ -8,7 +8,8 @@ from typing import Any
 import numpy as np
 
 from . import arrow, arrow_inputs, kinds
-from .base import Input, NDArray, fits
+from .base import Input, NDArray
+from .columns import are_below
 from .tables import Table
 from .viewed import converted
 
@@ -88,6 +89,9 @@ class _ArrowColumn(arrow_inputs.ArrowColumn):
 
 
 class _DataFrame(Table):
+    def is_uniform(self) -> bool:
+        return len(getattr(getattr(self.source, "_mgr", None), "blocks", ())) == 1
+
     def _read_columns(self) -> list[Input]:
         return [read(column, self.name) for _, column in self.source.items()]
 
@@ -123,13 +127,13 @@ def _column_storage(x: Any) -> object:
 
 def _frame_storage(x: Any) -> object:
     blocks: Any = getattr(getattr(x, "_mgr", None), "blocks", ())
-    if len(blocks) == 1:
-        return x._values if type(blocks[0].values) is np.ndarray else None
-    if not blocks or not all(type(block.values) is np.ndarray and block.values.dtype.kind in "fiu" for block in blocks):
-        return None
-    matrix = x._values
-    integers = [block.values for block in blocks if block.values.dtype.kind != "f" and matrix.dtype.kind == "f"]
-    return matrix if all(fits(each, matrix.dtype) for each in integers) else None
+    for block in blocks:
+        if type(values := block.values) is not np.ndarray:
+            return None
+        kind = values.dtype.kind  # of several blocks, only 64-bit integers may be rounded
+        if len(blocks) > 1 and kind != "f" and (kind not in "iu" or (values.itemsize == 8 and not are_below(values, 2**53))):
+            return None
+    return x._values if blocks else None
 
 
 def view_of(cls: type) -> Callable[[Any], object] | None:

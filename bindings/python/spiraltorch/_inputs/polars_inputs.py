@@ -34,6 +34,9 @@ def _read_series(x: Any, name: str) -> Input:
 class _DataFrame(Table):
     small_float, cast = "f4", _CAST
 
+    def is_uniform(self) -> bool:
+        return len(set(map(type, self.source.dtypes))) == 1
+
     def _read_columns(self) -> list[Input]:
         return [_read_series(column, self.name) for column in self.source.get_columns()]
 
@@ -42,5 +45,12 @@ def read(x: Any, name: str) -> Input:
     return _DataFrame(x, name, x.shape, None, x.columns) if hasattr(type(x), "columns") else _read_series(x, name)
 
 
+def _frame_storage(x: Any) -> object:
+    """The export of many columns takes longer than polars' own conversion. It would also merge the frame's chunks in place."""
+    if x.width > 24 and [cls.__name__ for cls in set(map(type, x.dtypes))] in (["Float32"], ["Float64"]):
+        return x.to_numpy()
+    return x.clone()
+
+
 def view_of(cls: type) -> Callable[[Any], object] | None:
-    return (lambda x: x.clone()) if hasattr(cls, "columns") else kinds.itself  # the export of a frame merges its chunks in place
+    return _frame_storage if hasattr(cls, "columns") else kinds.itself

@@ -42,7 +42,8 @@ def _converted(a: Any) -> NDArray:
         return a
     if hasattr(type(a), "__array_function__"):
         raise _unsupported(a)
-    converted: NDArray = np.asanyarray(a)
+    stored = getattr(a, "_values", None) if type(a).__module__.partition(".")[0] == "pandas" else None  # asanyarray takes much longer
+    converted: NDArray = stored if type(stored) is np.ndarray else np.asanyarray(a)
     return converted
 
 

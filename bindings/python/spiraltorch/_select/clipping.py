@@ -12,7 +12,7 @@ from .._inputs.arrow import Chunk
 from .._inputs.arrow_values import joined
 from .._inputs.base import Input, NDArray, ResultKind
 from .._inputs.columns import Column
-from .._inputs.times import Ticks
+from .._inputs.times import NAT, Ticks
 from . import groups
 from .group_operations import Groups, Reduction, Results
 from .rows import axes_of, reduced_shape, rows_of
@@ -66,7 +66,7 @@ class _GroupTicks(Ticks):
     def __init__(self, column: Column, groups: Groups) -> None:
         (ticks, nulls), self.dtype = joined(column.chunks), column.time_dtype
         self._anchors = _engine.group_quantiles(tuple(column.chunks), groups.rows, groups.count, 0, "lower", "omit")[0]
-        self.floats = np.where(False if nulls is None else nulls, np.nan, (ticks - self._anchors[groups.rows]).view("u8"))
+        self.floats = np.where((ticks == NAT) | (False if nulls is None else nulls), np.nan, (ticks - self._anchors[groups.rows]).view("u8"))
 
     def _anchored(self, floats: NDArray) -> tuple[NDArray, NDArray]:
         return self._anchors, np.rint(floats)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from .._core.exports import set_module
+from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
 
 if TYPE_CHECKING:
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
 
 def quantile_filter(x: Any, q: float, size: int | Sequence[int] | None = None, *, footprint: Any = None,
                     mode: str | Sequence[str] = "reflect", cval: Any = 0, origin: int | Sequence[int] = 0,
-                    axes: int | Sequence[int] | None = None, nan: _NanUse = "propagate") -> Any:
+                    axes: int | Sequence[int] | None = None, nan: _NanUse = "propagate", **unknown: object) -> Any:
     """Replace each element by a quantile of the window around it, like scipy.ndimage.percentile_filter with 100 * q.
 
     x: an array of numbers, booleans or times with up to 8 axes. Masked elements are omitted, and nulls count as NaN.
@@ -35,12 +36,14 @@ def quantile_filter(x: Any, q: float, size: int | Sequence[int] | None = None, *
     >>> spiraltorch.quantile_filter(numpy.array([7, 2, 5, 9, 1]), 0.25, 5, mode="nearest").tolist()
     [5, 5, 2, 1, 1]
     """
+    if unknown:
+        check_keywords("quantile_filter", unknown)
     return implementation("filter_input")(x, q, size, footprint, mode, cval, origin, axes, nan)
 
 
 def median_filter(x: Any, size: int | Sequence[int] | None = None, *, footprint: Any = None, mode: str | Sequence[str] = "reflect",
                   cval: Any = 0, origin: int | Sequence[int] = 0, axes: int | Sequence[int] | None = None,
-                  nan: _NanUse = "propagate") -> Any:
+                  nan: _NanUse = "propagate", **unknown: object) -> Any:
     """Replace each element by the median of the window around it, like scipy.ndimage.median_filter.
 
     This is quantile_filter with q=0.5, which documents the arguments. As in SciPy, an even number of elements gives the upper of the
@@ -53,6 +56,8 @@ def median_filter(x: Any, size: int | Sequence[int] | None = None, *, footprint:
     >>> spiraltorch.median_filter(image, 3, nan="omit").tolist()
     [[2.0, 3.0, 3.0], [4.0, 6.0, 6.0], [7.0, 7.0, 9.0]]
     """
+    if unknown:
+        check_keywords("median_filter", unknown)
     return implementation("filter_input")(x, 0.5, size, footprint, mode, cval, origin, axes, nan)
 
 

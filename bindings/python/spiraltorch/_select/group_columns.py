@@ -10,9 +10,10 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
+from .._inputs.adapter import read_values
 from .._inputs.base import Input, NDArray, fits, fits_unit
 from .._inputs.columns import Column
-from .._inputs.factors import has_columns
+from .._inputs.tables import Table
 from .group_operations import Groups, Operation, Results
 
 _SLAB = 1 << 16  # elements
@@ -100,6 +101,11 @@ def _of_slices(operation: Operation, data: Input, axis: int, groups: Groups) -> 
 
 
 def _of_table(operation: Operation, data: Input, groups: Groups) -> Iterator[Results]:
+    is_short = isinstance(data, Table) and 0 < data.shape[0] < _SLAB // 16 and data.is_uniform()  # a call for each column would be slower
+    if is_short and (matrix := read_values(data.source, data.name, True)).is_numbers:
+        for values, indices in _of_slices(operation, matrix, 0, groups):
+            yield values.copy(), None if indices is None else indices.copy()  # in C order, as below
+        return
     shared = Groups(groups.rows, groups.count, is_shared=data.shape[1] > 1)
     for column in data.columns():
         column.check_rankable()
@@ -118,7 +124,7 @@ def _in_place_of_axis(result: NDArray, shape: tuple[int, ...], axis: int, group_
 
 def run(operation: Operation, data: Input, axis: int, groups: Groups) -> Results:
     """Run an operation on each slice along a non-negative axis. The codes have no -1. Indices are positions along that axis."""
-    by_column = axis == 0 and has_columns(data) and data.shape[1] > 0
+    by_column = axis == 0 and isinstance(data, Table) and data.shape[1] > 0
     parts = list(_of_table(operation, data, groups) if by_column else _of_slices(operation, data, axis, groups))
     values, indices = (None if arrays[0] is None else _in_place_of_axis(_join(arrays), data.shape, axis, operation.group_axis)
                        for arrays in zip(*parts, strict=True))

@@ -9,19 +9,19 @@ import numpy as np
 
 from .. import _engine
 from .._inputs import arrow, arrow_values
-from .._inputs.adapter import Numbers, read, read_values
+from .._inputs.adapter import read, read_values
 from .._inputs.base import Input, ResultKind
 from .._inputs.columns import Column
 from .._inputs.plain import Plain
 from . import group_columns
 from .group_operations import Groups, Operation, Quantiles, Rank, Reduction
-from .keys import Keys
+from .keys import Keys, factorize
 from .rows import axes_of
 from .weighted import WeightedQuantiles
 
 
 def _column_of(data: Input) -> Column:
-    if not isinstance(data, (Plain, Numbers)):  # which the engine checks in place
+    if not isinstance(data, Plain):  # which the engine checks in place
         data.check_rankable()
     return data.column()
 
@@ -50,26 +50,23 @@ def _length_error(by: object, count: int, data: Input, axis: int) -> ValueError:
     return ValueError(f"by: has {count} keys, but x has {data.shape[axis]} elements{f' along axis {axis}' * (data.ndim > 1)}{hint}")
 
 
-def codes_along(data: Input, dim: Any, by: object) -> tuple[int, Any]:
-    """Return the axis that the keys run along, and the code of each key."""
-    keys = Keys(by)
-    axis = _axis_of(data, dim, keys)
-    keys.check_labels(data, axis)
-    codes = keys.factorize()[1]
+def groups_along(data: Input, dim: Any, by: object) -> tuple[int, Any, Groups]:
+    """Return the axis that the keys run along, the distinct keys, and their groups."""
+    if data.ndim == 1 and (dim is None or (type(dim) is int and dim == 0)):
+        axis, (distinct, codes) = 0, factorize(by, data)
+    else:
+        keys = Keys(by)
+        axis = _axis_of(data, dim, keys)
+        keys.check_labels(data, axis)
+        distinct, codes = keys.factorize()
     if len(codes) != data.shape[axis]:
         raise _length_error(by, len(codes), data, axis)
-    return axis, codes
+    return axis, distinct, Groups(codes, len(distinct[0] if isinstance(distinct, tuple) else distinct))
 
 
 def _by_keys(operation: Operation, data: Input, dim: Any, by: object) -> Any:
-    keys = Keys(by)
-    axis = _axis_of(data, dim, keys)
     column = _column_of(data) if data.ndim == 1 else None
-    keys.check_labels(data, axis)
-    distinct, codes = keys.factorize()
-    if len(codes) != data.shape[axis]:
-        raise _length_error(by, len(codes), data, axis)
-    groups = Groups(codes, len(distinct[0] if isinstance(distinct, tuple) else distinct))
+    axis, distinct, groups = groups_along(data, dim, by)
     if isinstance(operation, Reduction):
         operation.prepare(data, axis)
     results = group_columns.run(operation, data, axis, groups) if column is None else operation.run(column, groups)
@@ -155,7 +152,7 @@ def _check_options(what: str, dim: Any, dims: tuple[Any, ...], options: dict[str
 def read_column(x: object) -> Input:
     """The columns of a table keep their dtypes, and a long column its chunks and nulls, which the library reads in place."""
     data = read(x) if hasattr(type(x), "columns") else read_values(x, "x", True, 1 << 14)
-    return read(x) if type(data) is Numbers and data.ndim > 1 else data
+    return read(x) if data.is_numbers and data.ndim > 1 else data
 
 
 def _read_values(x: object) -> Input:
@@ -223,7 +220,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, nan: Any = 
 
 
 def _needs_conversion(data: Input) -> bool:
-    dtype = None if type(data) is Numbers else getattr(data.source, "dtype", None)
+    dtype = None if data.is_numbers else getattr(data.source, "dtype", None)
     return isinstance(data, Plain) or (getattr(dtype, "name", "") == "bfloat16" and data.mask is None)
 
 

@@ -2,6 +2,7 @@
 """The argument by=: one column of keys, a table, or a list of columns."""
 from __future__ import annotations
 
+import functools
 from collections.abc import Sequence
 from typing import Any
 
@@ -25,12 +26,12 @@ def _is_column(item: object) -> bool:
 
 
 def _read(column: object, name: str) -> _Source:
+    if type(column) is np.ndarray:
+        return read(column, name)
     if isinstance(column, (str, bytes)):
         raise TypeError(f"{name}: expected a column of keys, got the string {column!r}; pass table[{column!r}]")
     if isinstance(column, (list, tuple)):
         return column
-    if common := factors.read_keys(column, name):
-        return common
     if isinstance(column, (int, float, Sequence)) and not kinds.exports_arrow(type(column)):  # such as a range or a deque
         return read(np.asanyarray(column), name)
     return read(column.detach() if hasattr(column, "detach") else column, name)
@@ -81,6 +82,27 @@ class Keys:
 
 def factorize(by: object, x: object = None, axis: int = 0) -> tuple[Any, NDArray]:
     """Return Keys(by).factorize(), after checking the labels of the keys against those of an axis of x, if that is given."""
+    if isinstance(x, Input) and are_aligned_columns(x.source, by) and (found := factors.by_hash(by, "by")):
+        return keys_and_codes(found)
     keys = Keys(by)
     keys.check_labels(None if x is None else read(x), axis)
     return keys.factorize()
+
+
+def are_aligned_columns(x: Any, by: Any) -> bool:
+    """Return whether the extension may read two arguments as columns, because they are no tables and their labels cannot differ."""
+    own, other = _label_kind(type(x)), _label_kind(type(by))  # type: ignore[arg-type] # types are hashable
+    if own == other == "iloc":
+        return bool(x.index.equals(by.index))
+    return not (own and other) and "columns" not in (own, other)
+
+
+@functools.lru_cache(256)
+def _label_kind(cls: type) -> str:
+    return next((name for name in ("columns", "iloc", "dims") if hasattr(cls, name)), "")
+
+
+def keys_and_codes(found: tuple[Any, ...]) -> tuple[NDArray, NDArray]:
+    """Complete a result of the extension's reader of keys."""
+    merged = factors.merged(factors.Factors._make(found))
+    return merged.keys_with_null(), merged.codes

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._inputs.adapter import Numbers, read, read_values
+from .._inputs.adapter import read, read_values
 from .._inputs.base import Input
 from .._inputs.lists import Stack
 from . import datetimes, frames, groups, masked, weighted
@@ -104,7 +104,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
     axes = axes_of(dim, axis, data.ndim)
     if weights is not None:
         given, weights = weights, weighted.read_weights(data, weights, named, axes)
-        if type(data) is Numbers and type(given) is not np.ndarray and lengths is None:  # only their labels were in the extension's way
+        if data.is_numbers and type(given) is not np.ndarray and lengths is None:  # only their labels were in the extension's way
             return _engine.quantile(data.values, q, named, method=method, keepdim=keepdim, nan=nan, device=device, weights=weights)
         weighted.check_method(method, wanted)
     elif lengths is None and not is_stack and data.mask is not None and _takes_nan(data):

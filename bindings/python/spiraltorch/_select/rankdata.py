@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from .. import _engine
 from .._core.exports import set_module
+from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
 from .robust import named_dim
 
@@ -15,8 +16,7 @@ if TYPE_CHECKING:
 _Rule = tuple[str, bool, bool, str]  # method, descending, pct, nan
 
 
-def _rank_array(x: Any, dim: Any, name: str, rule: _Rule, codes: NDArray | None = None) -> Any:
-    count = 0 if codes is None else int(codes.max(initial=-1)) + 1
+def _rank_array(x: Any, dim: Any, name: str, rule: _Rule, codes: NDArray | None = None, count: int = 0) -> Any:
     return _engine.rank_elements(x, dim, name, *rule, codes, count)
 
 
@@ -52,16 +52,18 @@ def _rank_unmasked(values: NDArray, mask: NDArray, axis: int | None, rule: _Rule
             groups = groups * (int(codes.max(initial=0)) + 1) + codes.reshape(-1, *(1,) * (values.ndim - axis - 1))
     if groups.max(initial=0) >= 2**31 - 1:
         raise ValueError("x: is a masked array with 2**31 slices or more; rank it in parts")
-    return np.asarray(_rank_array(values, None, "dim", rule, np.where(mask, np.int32(-1), groups.astype("i4")).ravel()))
+    codes = np.where(mask, np.int32(-1), groups.astype("i4")).ravel()
+    return np.asarray(_rank_array(values, None, "dim", rule, codes, int(groups.max(initial=0)) + 1))
 
 
-def _rank_container(x: Any, given: Any, name: str, rule: _Rule, by: Any) -> Any:
-    data, codes = implementation("read_values")(x), None
+def _rank_container(data: Input, given: Any, name: str, rule: _Rule, by: Any) -> Any:
+    codes, count = None, 0
     if isinstance(given, (tuple, list)):
         raise TypeError(f"{name}: expected an integer or None, got {given!r}; reshape x to rank along several axes")
     axis = None if given is None else implementation("axes_named")(given, name, data.ndim)[0]
     if by is not None:
-        axis, codes = implementation("codes_along")(data, axis, by)
+        axis, _, groups = implementation("groups_along")(data, axis, by)
+        codes, count = groups.rows, groups.count
     elif axis is None and data.ndim == 2 and data.is_table and data.shape[1] > 1:
         raise ValueError("dim: is required for a data frame; give dim=0 to rank each column, as pandas and polars do, or dim=1 to rank "
                          "each row")
@@ -69,13 +71,13 @@ def _rank_container(x: Any, given: Any, name: str, rule: _Rule, by: Any) -> Any:
     if data.mask is not None:
         return data.wrap(_rank_unmasked(values, data.mask, axis, rule, codes), "plain", data.mask.copy())
     if axis is not None and values.ndim > 1 and values.flags.f_contiguous:  # so the ranks are written in the order of the elements
-        return data.wrap(_rank_array(values.T, values.ndim - 1 - axis, name, rule, codes).T, "plain")
-    return data.wrap(_rank_array(values, axis, name, rule, codes), "plain")
+        return data.wrap(_rank_array(values.T, values.ndim - 1 - axis, name, rule, codes, count).T, "plain")
+    return data.wrap(_rank_array(values, axis, name, rule, codes, count), "plain")
 
 
 def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min", "max", "dense", "ordinal"] = "average",
              ascending: bool = True, pct: bool = False, nan: Literal["propagate", "omit", "error", "greatest", "least"] = "propagate",
-             by: Any = None, axis: Any = ...) -> Any:
+             by: Any = None, axis: Any = ..., **unknown: object) -> Any:
     """The rank of each element, from 1, like scipy.stats.rankdata and pandas' rank.
 
     x: as in median. Masked elements are not ranked, and stay masked.
@@ -97,11 +99,16 @@ def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min"
     >>> spiraltorch.rankdata([20, 10, 20, 30], method="min", ascending=False, by=["a", "a", "b", "b"]).tolist()
     [1.0, 2.0, 2.0, 1.0]
     """
+    if unknown:
+        check_keywords("rankdata", unknown)
     given, name = named_dim(dim, axis)
     rule = method, not ascending, pct, nan
     if by is None and _engine.is_plain(x):
         return _rank_array(x, given, name, rule)
-    return _rank_container(x, given, name, rule, by)
+    data = implementation("read_values")(x)
+    if by is None and data.is_numbers and data.ndim == 1:
+        return _rank_array(data.values, given, name, rule)
+    return _rank_container(data, given, name, rule, by)
 
 
 set_module("spiraltorch", rankdata)

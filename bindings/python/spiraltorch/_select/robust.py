@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from .. import _engine
 from .._core.exports import set_module
+from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
 
 if TYPE_CHECKING:
@@ -61,12 +62,12 @@ def _spread(statistic: tuple[Any, ...], x: Any, dim: Any, axis: Any, keepdim: bo
     """statistic has the fields of spreads.Statistic."""
     if statistic[1] not in ("propagate", "omit", "error"):
         raise ValueError(f"nan: expected 'propagate', 'omit' or 'error', got {statistic[1]!r}")
-    found = _engine.robust_statistic(x, statistic, *named_dim(dim, axis), keepdim) if by is None else None
+    found = _engine.robust_statistic(x, statistic, *named_dim(dim, axis), keepdim, by) if by is None or axis is ... else None
     return implementation("spread_of")(statistic, x, dim, axis, keepdim, by) if found is None else found
 
 
 def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, scale: float | Literal["normal"] = 1.0,
-        nan: _NanUse = "propagate", axis: Any = ..., keepdims: Any = ..., by: Any = None) -> Any:
+        nan: _NanUse = "propagate", axis: Any = ..., keepdims: Any = ..., by: Any = None, **unknown: object) -> Any:
     """The median absolute deviation from the median, like scipy.stats.median_abs_deviation.
 
     x, dim (or axis), keepdim (or keepdims), nan, by: as in quantile. By default, all elements count, where SciPy takes axis 0. Both medians
@@ -80,13 +81,15 @@ def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     >>> spiraltorch.mad(numpy.array([[1, 2, 4, 7, 1000], [5, 5, 5, 6, 9]]), dim=1).tolist()
     [3.0, 0.0]
     """
+    if unknown:
+        check_keywords("mad", unknown)
     statistic = "mad", nan, "linear", (0.5, 0.5), False, 0.0, divisor_of(scale, NORMAL_MAD)
     return _spread(statistic, x, dim, axis, _keeps(keepdim, keepdims), by)
 
 
 def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, q: Sequence[float] = (0.25, 0.75),
         scale: float | Literal["normal"] = 1.0, method: _Method = "linear", nan: _NanUse = "propagate", axis: Any = ...,
-        keepdims: Any = ..., by: Any = None) -> Any:
+        keepdims: Any = ..., by: Any = None, **unknown: object) -> Any:
     """The interquartile range, or the distance between two other quantiles, like scipy.stats.iqr.
 
     x, dim (or axis), keepdim (or keepdims), method, nan, by: as in quantile.
@@ -100,6 +103,8 @@ def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     >>> float(spiraltorch.iqr(numpy.array([1, 2, 4, 7, 1000])))
     5.0
     """
+    if unknown:
+        check_keywords("iqr", unknown)
     try:
         low, high = map(float, q)
     except (TypeError, ValueError):
@@ -135,7 +140,7 @@ def _is_second(value: str, name: str, words: tuple[str, str]) -> bool:
 def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = None, *, sigma_lower: float | None = None,
                sigma_upper: float | None = None, maxiters: int | None = 5, cenfunc: Literal["median", "mean"] = "median",
                stdfunc: Literal["std", "mad_std"] = "std", keepdim: bool = False, axis: Any = ..., keepdims: Any = ...,
-               by: Any = None) -> Clipped:
+               by: Any = None, **unknown: object) -> Clipped:
     """Find the outliers along one or more axes, like astropy.stats.sigma_clip.
 
     Each slice starts with its finite, unmasked elements. An iteration rejects those that are more than sigma spreads from their center.
@@ -154,6 +159,8 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
     >>> spiraltorch.sigma_clip(numpy.array([10, 11, 9, 10, 12, 500]), stdfunc="mad_std").mask.tolist()
     [False, False, False, False, False, True]
     """
+    if unknown:
+        check_keywords("sigma_clip", unknown)
     sigma = _sigma(sigma, "sigma")
     rule = (sigma if sigma_lower is None else _sigma(sigma_lower, "sigma_lower"),
             sigma if sigma_upper is None else _sigma(sigma_upper, "sigma_upper"), _iterations(maxiters),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from .. import _engine
 from .._core.exports import set_module
+from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
 from ..statistics import _LAST_AXIS
 from .robust import NORMAL_MAD, divisor_of, interpolates
@@ -131,10 +132,10 @@ def _placement(windows: _Windows, data: Input | None = None, axis: int = -1) -> 
 
 
 def _groups(by: Any, data: Input, axis: int) -> dict[str, Any]:
-    codes = implementation("factorize")(by, data, axis)[1]
+    keys, codes = implementation("factorize")(by, data, axis)
     if len(codes) != data.shape[axis]:
         raise ValueError(f"by: has {len(codes)} keys; expected one for each of the {data.shape[axis]} rows")
-    return {"groups": codes, "group_count": int(codes.max(initial=-1)) + 1}
+    return {"groups": codes, "group_count": len(keys[0] if isinstance(keys, tuple) else keys)}
 
 
 def _roll(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[Any, ...], kind: Any) -> Any:
@@ -165,7 +166,7 @@ def rolling_quantile(x: Any, q: Any, window: Any, dim: Any = _LAST_AXIS, *, min_
 
 def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Literal["normal"] = 1.0, min_count: int | None = None,
                 center: bool = False, closed: _Closed = "right", times: Any = None, by: Any = None, axis: Any = ...,
-                min_periods: int | None = None) -> Any:
+                min_periods: int | None = None, **unknown: object) -> Any:
     """The median absolute deviation of a window that moves along an axis: median(abs(w - median(w))) / scale for each window w.
 
     scale: a positive number, or "normal" to estimate the standard deviation of normally distributed data, as in SciPy.
@@ -179,13 +180,15 @@ def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Li
     >>> spiraltorch.rolling_mad(numpy.array([7., 2., 5., 9., 1.]), 3).tolist()
     [nan, nan, 2.0, 3.0, 4.0]
     """
+    if unknown:
+        check_keywords("rolling_mad", unknown)
     divisor = divisor_of(scale, NORMAL_MAD)
     return _roll(x, dim, axis, _Windows(window, min_count, min_periods, center, closed, times, by), ("mad", divisor), "spread")
 
 
 def rolling_rank(x: Any, window: Any, dim: int = _LAST_AXIS, *, method: Literal["average", "min", "max"] = "average",
                  ascending: bool = True, pct: bool = False, min_count: int | None = None, center: bool = False, closed: _Closed = "right",
-                 times: Any = None, by: Any = None, axis: Any = ..., min_periods: int | None = None) -> Any:
+                 times: Any = None, by: Any = None, axis: Any = ..., min_periods: int | None = None, **unknown: object) -> Any:
     """The rank of each element within its window, from 1, like pandas' rolling(window).rank().
 
     method: equal values get the mean of their ranks, the lowest or the highest. ascending=False gives the largest value rank 1.
@@ -201,6 +204,8 @@ def rolling_rank(x: Any, window: Any, dim: int = _LAST_AXIS, *, method: Literal[
     >>> spiraltorch.rolling_rank(numpy.array([7., 2., 5., 5., 9.]), 3).tolist()
     [nan, nan, 2.0, 2.5, 3.0]
     """
+    if unknown:
+        check_keywords("rolling_rank", unknown)
     return _roll(x, dim, axis, _Windows(window, min_count, min_periods, center, closed, times, by), ("rank", method, not ascending, pct),
                  "plain")
 

@@ -28,6 +28,13 @@ int st_py_common_open(st_py_state *state, PyObject *object, const char *name, st
 /* Returns the storage of a container, a NumPy array itself, or None for an object without a view. */
 PyObject *st_py_storage_of(st_py_state *state, PyObject *object);
 
+/* Returns whether a result is None, which asks for the call to be handed over, and releases it then. result may be NULL. */
+static inline int st_py_is_declined(PyObject *result) {
+    if (result != Py_None) return 0;
+    Py_DECREF(result);
+    return 1;
+}
+
 /* Calls the Python implementation of `function`, which FUNCTIONS in _inputs/entry.py names. words may be NULL. */
 PyObject *st_py_hand_over(const char *function, PyObject *arguments, PyObject *words);
 

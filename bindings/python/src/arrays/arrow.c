@@ -142,9 +142,9 @@ static int read_chunk(arrow_stream *stream, const char *name, st_py_arrow *arrow
     }
     arrow_array *chunk = &arrow->chunks[arrow->count];
     *chunk = (arrow_array){.release = NULL};
-    PyThreadState *thread = PyEval_SaveThread(); /* a query engine's threads may need the GIL to produce the array */
+    PyThreadState *thread = arrow->may_wait ? PyEval_SaveThread() : NULL;
     const int code = stream->get_next(stream, chunk);
-    PyEval_RestoreThread(thread);
+    if (thread != NULL) PyEval_RestoreThread(thread);
     if (code != 0) return fail_stream(stream, name, code);
     if (chunk->release == NULL) return 0;
     arrow->count++;
@@ -158,9 +158,9 @@ static int import_stream(PyObject *capsule, const char *name, st_py_arrow *arrow
         PyErr_Format(PyExc_ValueError, "%s: its Arrow stream was released", name);
         return -1;
     }
-    PyThreadState *thread = PyEval_SaveThread();
+    PyThreadState *thread = arrow->may_wait ? PyEval_SaveThread() : NULL;
     const int code = stream->get_schema(stream, &arrow->schema);
-    PyEval_RestoreThread(thread);
+    if (thread != NULL) PyEval_RestoreThread(thread);
     if (code != 0) {
         arrow->schema.release = NULL;
         return fail_stream(stream, name, code);
@@ -171,7 +171,7 @@ static int import_stream(PyObject *capsule, const char *name, st_py_arrow *arrow
     return status == 0 && arrow->count == 0 ? check(name, &arrow->schema, NULL, 0) : status;
 }
 
-PyObject *st_py_arrow_open(const st_py_state *state, PyObject *object, const char *name, const st_py_arrow **arrow) {
+PyObject *st_py_arrow_open(const st_py_state *state, PyObject *object, const char *name, int may_wait, const st_py_arrow **arrow) {
     st_py_arrow *made = calloc(1, sizeof *made);
     if (made == NULL) return PyErr_NoMemory();
     PyObject *owner = PyCapsule_New(made, owner_name, release_all), *type, *value, *traceback;
@@ -180,6 +180,7 @@ PyObject *st_py_arrow_open(const st_py_state *state, PyObject *object, const cha
         return NULL;
     }
     *arrow = made;
+    made->may_wait = may_wait;
     /* An object with both methods may be in chunks, which only a stream can export. */
     PyObject *const stream_method = ST_PY_INTERNED(state, __arrow_c_stream__);
     const int is_array = !PyObject_HasAttr((PyObject *)Py_TYPE(object), stream_method);
@@ -196,7 +197,7 @@ PyObject *st_py_arrow_import(PyObject *module, PyObject *arguments) {
     const char *name;
     const st_py_arrow *arrow = NULL;
     if (!PyArg_ParseTuple(arguments, "Os:arrow_import", &object, &name)) return NULL;
-    PyObject *owner = st_py_arrow_open(st_py_state_of(module), object, name, &arrow);
+    PyObject *owner = st_py_arrow_open(st_py_state_of(module), object, name, 1, &arrow);
     if (owner == NULL || arrow == NULL) return NULL;
     PyObject *chunks = PyList_New(0);
     for (int64_t i = 0; chunks != NULL && i < Py_MAX(arrow->count, 1); i++)

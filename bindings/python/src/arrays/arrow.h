@@ -44,11 +44,12 @@ typedef struct st_py_arrow {
     arrow_schema schema;
     arrow_array *chunks;
     int64_t count;
+    int may_wait;       /* the producer may be a query engine, whose threads need the GIL */
     PyObject *capsules; /* of a single array, which own it; NULL for a stream */
 } st_py_arrow;
 
 /* Exports an object, which consumes a stream. Returns the owner of *arrow and of all its buffers. name is that of the argument. */
-PyObject *st_py_arrow_open(const st_py_state *state, PyObject *object, const char *name, const st_py_arrow **arrow);
+PyObject *st_py_arrow_open(const st_py_state *state, PyObject *object, const char *name, int may_wait, const st_py_arrow **arrow);
 
 int st_py_arrow_is_extension(const arrow_schema *schema);
 

@@ -119,7 +119,8 @@ static PyObject *read_table(st_py_state *state, const st_py_arrow *arrow, PyObje
 
 PyObject *st_py_read_arrow(st_py_state *state, PyObject *exporter, const char *name, st_py_reading how) {
     const st_py_arrow *arrow;
-    PyObject *owner = st_py_arrow_open(state, exporter, name, &arrow);
+    const int may_be_query = state->numpy.type == NULL; /* with NumPy, only data in memory has a view */
+    PyObject *owner = st_py_arrow_open(state, exporter, name, may_be_query, &arrow);
     if (owner == NULL) return NULL;
     /* Unless its library calls it a matrix, a table of one column is that column, as a query's result is. */
     const int is_wrapped = arrow->schema.child_count == 1 && !PyObject_HasAttr(exporter, ST_PY_INTERNED(state, __array__));

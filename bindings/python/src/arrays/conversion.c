@@ -43,7 +43,30 @@ static void copy_line(st_py_copied_axis line, int64_t size, const char *restrict
     }
 }
 
+enum { VECTOR_BYTES = 16 };
+
+typedef uint16_t halves __attribute__((vector_size(VECTOR_BYTES)));
+typedef uint32_t words __attribute__((vector_size(VECTOR_BYTES)));
+typedef uint64_t double_words __attribute__((vector_size(VECTOR_BYTES)));
+
+/* Swaps ever larger halves by rotations, because SSE2 has no shuffle of bytes. */
+static void swap_vector(int64_t size, const char *from, char *to) {
+    halves v;
+    memcpy(&v, from, sizeof v);
+    v = v << 8 | v >> 8;
+    if (size >= 4) v = (halves)((words)v << 16 | (words)v >> 16);
+    if (size == 8) v = (halves)((double_words)v << 32 | (double_words)v >> 32);
+    memcpy(to, &v, sizeof v);
+}
+
 static void swap_line(st_py_copied_axis line, int64_t size, const char *restrict from, char *restrict to) {
+    if (size > 1 && line.from_step == size && line.to_step == size) {
+        const int64_t bytes = line.length * size / VECTOR_BYTES * VECTOR_BYTES;
+        for (int64_t at = 0; at < bytes; at += VECTOR_BYTES) swap_vector(size, from + at, to + at);
+        from += bytes;
+        to += bytes;
+        line.length -= bytes / size;
+    }
     switch (size) {
         case 1: copy_line(line, size, from, to); break;
         case 2: MAP_LINE(uint16_t, uint16_t, __builtin_bswap16(value)); break;

@@ -5,6 +5,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "common/callbacks.h"
+
 const char *const st_py_nan_words[] = {"greatest", "least", "last", "error", NULL};
 
 /* Keywords mostly come in the order of the signature, so the search begins at `first`, after the previous one. */
@@ -17,6 +19,23 @@ static int find(const st_py_state *state, const st_py_signature *signature, PyOb
     for (int i = signature->positional_only; i < signature->count; i++)
         if (PyUnicode_Compare(state->names[signature->names[i]], keyword) == 0) return i;
     return -1;
+}
+
+PyObject *st_py_explain_keywords(const char *function, PyObject *keywords) {
+    PyObject *type, *value, *traceback;
+    if (keywords == NULL || !PyErr_ExceptionMatches(PyExc_TypeError)) return NULL;
+    PyErr_Fetch(&type, &value, &traceback);
+    PyObject *arguments = Py_BuildValue("(sO)", function, keywords);
+    Py_XDECREF(arguments == NULL ? NULL : st_py_call_in("spiraltorch._core.keywords", "check_keywords", arguments, NULL));
+    Py_XDECREF(arguments);
+    if (PyErr_Occurred() == NULL) {
+        PyErr_Restore(type, value, traceback);
+        return NULL;
+    }
+    Py_XDECREF(type);
+    Py_XDECREF(value);
+    Py_XDECREF(traceback);
+    return NULL;
 }
 
 int st_py_read_arguments(const st_py_state *state, const st_py_signature *signature, PyObject *const *arguments, Py_ssize_t count,

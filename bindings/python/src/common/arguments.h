@@ -18,6 +18,9 @@ typedef struct st_py_signature {
 int st_py_read_arguments(const st_py_state *state, const st_py_signature *signature, PyObject *const *arguments, Py_ssize_t count,
                          PyObject *keywords, PyObject **values);
 
+/* Call after the arguments of a public function were rejected: names our keyword if one is that of another library. Returns NULL. */
+PyObject *st_py_explain_keywords(const char *function, PyObject *keywords);
+
 /* An integer, or anything with __index__; ValueError where it does not fit 64 bits. */
 int st_py_read_integer(PyObject *value, const char *name, int64_t *number);
 

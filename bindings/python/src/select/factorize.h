@@ -26,5 +26,6 @@ PyObject *st_py_string_at(const st_key_column *chunk, int64_t row, PyObject *typ
 
 /* read_keys(column, name): the reader of keys. It returns the tuple of st_py_factors_finish, or None as the reader of values does. */
 PyObject *st_py_read_keys(PyObject *module, PyObject *arguments);
+PyObject *st_py_keys_of(st_py_state *state, PyObject *column, const char *name);
 
 #endif

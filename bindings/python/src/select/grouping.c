@@ -7,10 +7,13 @@
 
 #include <stdlib.h>
 
+#include "arrays/adapter.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/callbacks.h"
 #include "common/handles.h"
 #include "select/clipping.h"
+#include "select/factorize.h"
 #include "select/reduction.h"
 #include "select/robust_rows.h"
 #include "select/statistics.h"
@@ -42,6 +45,7 @@ typedef struct grouped_call {
     int64_t groups;
     st_py_outcome values, indices;
     st_py_context *context;
+    PyObject *keys; /* the distinct ones, if the call has read them itself */
 } grouped_call;
 
 static int open_chunk(st_py_state *state, PyObject *item, grouped_call *call) {
@@ -121,6 +125,7 @@ static PyObject *end_run(st_py_state *state, grouped_call *call, st_status statu
 }
 
 static void close_call(grouped_call *call) {
+    Py_XDECREF(call->keys);
     st_py_outcome_drop(&call->indices);
     st_py_outcome_drop(&call->values);
     PyBuffer_Release(&call->grouping);
@@ -320,6 +325,101 @@ static PyObject *group_clip(PyObject *module, PyObject *arguments) {
     }
     close_call(&call);
     return result;
+}
+
+/* ---- Columns that the readers take. Each step returns 1, 0 if Python must take over, or -1. ---- */
+
+static const char key_module[] = "spiraltorch._select.keys";
+
+static int are_aligned_columns(const st_py_state *state, PyObject *x, PyObject *dim, PyObject *by) {
+    if (dim != NULL && dim != Py_None) {
+        int overflows = 0;
+        const long axis = PyLong_CheckExact(dim) ? PyLong_AsLongAndOverflow(dim, &overflows) : 1;
+        if (overflows || (axis != 0 && axis != -1)) return 0;
+    }
+    if (Py_TYPE(x) == state->numpy.type && Py_TYPE(by) == state->numpy.type) return 1;
+    PyObject *answer = st_py_forward(key_module, "are_aligned_columns", (PyObject *[]){x, by}, 2, NULL);
+    const int are_aligned = answer == NULL ? -1 : PyObject_IsTrue(answer);
+    Py_XDECREF(answer);
+    return are_aligned;
+}
+
+/* Sets call->keys and *codes, which are new references. Python merges and represents null keys, and words the error for unhashable ones. */
+static int read_codes(st_py_state *state, PyObject *by, grouped_call *call, PyObject **codes) {
+    PyObject *found = st_py_keys_of(state, by, "by"), *keys, *own_codes;
+    int null_code = -1, may_repeat = 0;
+    if (found == Py_None || (found == NULL && PyErr_ExceptionMatches(PyExc_TypeError))) {
+        Py_XDECREF(found);
+        PyErr_Clear();
+        return 0;
+    }
+    int is_read = found != NULL && PyArg_ParseTuple(found, "OiOi", &keys, &null_code, &own_codes, &may_repeat);
+    if (is_read && (null_code >= 0 || may_repeat)) {
+        PyObject *merged = st_py_forward(key_module, "keys_and_codes", &found, 1, NULL);
+        Py_DECREF(found);
+        is_read = (found = merged) != NULL && PyArg_ParseTuple(found, "OO", &keys, &own_codes);
+    }
+    if (is_read) {
+        call->keys = Py_NewRef(keys);
+        *codes = Py_NewRef(own_codes);
+    }
+    Py_XDECREF(found);
+    return is_read ? 1 : -1;
+}
+
+static int open_columns(st_py_state *state, PyObject *x, PyObject *dim, PyObject *by, grouped_call *call) {
+    const st_py_reading how = {.keeps_integers = 1, .max_copied = 1 << 14}; /* the library reads the chunks of a longer column in place */
+    st_py_array values;
+    PyObject *codes = NULL;
+    int status = are_aligned_columns(state, x, dim, by);
+    if (status != 1 || (status = st_py_common_open(state, x, "x", how, &values)) != 1) return status;
+    status = values.dims == 1 ? read_codes(state, by, call, &codes) : 0;
+    if (status == 1 && PyObject_Size(codes) != values.shape[0]) status = 0;
+    if (status == 1) {
+        PyObject *chunks = Py_BuildValue("((OOi))", values.object, Py_None, 0);
+        if (chunks == NULL || open_call(state, chunks, codes, PyObject_Size(call->keys), call) < 0) status = -1;
+        if (status == 1 && call->held->array.view == NULL) call->held->array.view = Py_NewRef(values.object);
+        Py_XDECREF(chunks);
+    }
+    Py_XDECREF(codes);
+    st_py_array_release(&values);
+    return status;
+}
+
+/* Closes the call, and takes over its (values, indices), which may be NULL. */
+static PyObject *finish_grouped(PyObject *module, grouped_call *call, int status, PyObject *pair) {
+    PyObject *type = pair == NULL ? NULL : PyDict_GetItemString(PyModule_GetDict(module), "Grouped");
+    PyObject *result = status == 0 ? Py_NewRef(Py_None) : NULL;
+    if (type != NULL) result = PyObject_CallFunctionObjArgs(type, call->keys, PyTuple_GetItem(pair, 0), PyTuple_GetItem(pair, 1), NULL);
+    Py_XDECREF(pair);
+    close_call(call);
+    return result;
+}
+
+PyObject *st_py_rank_by_key(PyObject *module, PyObject *x, PyObject *dim, PyObject *by, st_rank_request *request) {
+    st_py_state *state = st_py_state_of(module);
+    grouped_call call = {.count = 0};
+    const int status = open_columns(state, x, dim, by, &call);
+    return finish_grouped(module, &call, status, status == 1 ? run_rank(state, &call, request) : NULL);
+}
+
+static PyObject *run_job(st_py_state *state, grouped_call *call, const st_py_job *work, int64_t lead) {
+    if (work->robust != NULL) {
+        st_robust_request robust = *work->robust;
+        return run_robust(state, call, &robust, work->scale);
+    }
+    st_quantile_request request;
+    st_quantile_request_init(&request, 0, 0, 0);
+    request.method = work->method;
+    request.nan = work->nan;
+    return run_quantiles(state, call, &request, work->q, lead);
+}
+
+PyObject *st_py_reduce_by_key(PyObject *module, PyObject *x, PyObject *dim, PyObject *by, const st_py_job *work, int64_t lead) {
+    st_py_state *state = st_py_state_of(module);
+    grouped_call call = {.count = 0};
+    const int status = open_columns(state, x, dim, by, &call);
+    return finish_grouped(module, &call, status, status == 1 ? run_job(state, &call, work, lead) : NULL);
 }
 
 PyMethodDef st_py_group_functions[] = {

@@ -144,7 +144,7 @@ static int read_storage(st_py_state *state, PyObject *storage, const char *name,
     if (st_py_numpy_is_array(state, storage)) return Py_TYPE(storage) == state->numpy.type ? read_vector(state, storage, found) : DECLINED;
     if (state->numpy.type == NULL || storage == Py_None || PyTuple_Check(storage) || PyList_Check(storage)) return DECLINED;
     const st_py_arrow *arrow;
-    PyObject *owner = st_py_arrow_open(state, storage, name, &arrow);
+    PyObject *owner = st_py_arrow_open(state, storage, name, 0, &arrow);
     if (owner == NULL) return -1;
     int status = DECLINED;
     if (arrow->count > 0)
@@ -153,15 +153,17 @@ static int read_storage(st_py_state *state, PyObject *storage, const char *name,
     return status;
 }
 
-PyObject *st_py_read_keys(PyObject *module, PyObject *arguments) {
-    st_py_state *state = st_py_state_of(module);
-    PyObject *column;
-    const char *name;
+PyObject *st_py_keys_of(st_py_state *state, PyObject *column, const char *name) {
     st_py_factors found = {.keys = NULL};
-    if (!PyArg_ParseTuple(arguments, "Os:read_keys", &column, &name)) return NULL;
     PyObject *storage = st_py_storage_of(state, column);
     const int status = storage == NULL ? -1 : read_storage(state, storage, name, &found);
     Py_XDECREF(storage);
     PyObject *result = st_py_factors_finish(&found, status);
     return status == DECLINED ? Py_NewRef(Py_None) : result;
+}
+
+PyObject *st_py_read_keys(PyObject *module, PyObject *arguments) {
+    PyObject *column;
+    const char *name;
+    return PyArg_ParseTuple(arguments, "Os:read_keys", &column, &name) ? st_py_keys_of(st_py_state_of(module), column, name) : NULL;
 }

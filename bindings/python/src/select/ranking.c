@@ -206,6 +206,19 @@ static PyObject *answer(PyObject *module, const question *asked) {
     return result;
 }
 
+/* Returns None if the call must be handed over, which also words the errors for k. */
+static PyObject *answer_by_key(PyObject *module, const question *asked, PyObject *by) {
+    st_py_selection selection;
+    int overflows = 0;
+    const long long k = PyLong_CheckExact(asked->k) ? PyLong_AsLongLongAndOverflow(asked->k, &overflows) : -1;
+    if (k < 0 || k > INT32_MAX || asked->lengths != NULL || asked->device != NULL || asked->out != NULL) Py_RETURN_NONE;
+    st_rank_request_init(&selection.request, asked->kind, 0, 0, k);
+    selection.request.lo = 0;
+    selection.request.hi = k;
+    selection.request.descending = asked->kind == ST_TOPK;
+    return read_options(asked, &selection) < 0 ? NULL : st_py_rank_by_key(module, asked->x, asked->dim, by, &selection.request);
+}
+
 /* ---- the functions ------------------------------------------------------------------------------------------------------- */
 
 #define NAME(name) ST_PY_NAME_##name
@@ -219,12 +232,15 @@ PyObject *st_py_topk(PyObject *module, PyObject *const *arguments, Py_ssize_t co
     PyObject *v[ST_PY_MOST_ARGUMENTS];
     const char *axis_name = "dim";
     int is_largest;
-    if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0) return NULL;
-    if (st_py_has_groups(v[10], v[11])) return st_py_hand_over_vector("grouped_topk", arguments, count, keywords);
+    if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0)
+        return st_py_explain_keywords(signature.function, keywords);
+    if (st_py_has_groups(v[10], NULL)) return st_py_hand_over_vector("grouped_topk", arguments, count, keywords);
     if (st_py_read_alias(&v[2], &axis_name, v[9], "axis") < 0 || st_py_read_flag(v[3], 1, &is_largest) < 0) return NULL;
     const question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2],
                             .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7], .out = v[8]};
-    return answer(module, &asked);
+    if (!st_py_has_groups(NULL, v[11])) return answer(module, &asked);
+    PyObject *result = answer_by_key(module, &asked, v[11]);
+    return st_py_is_declined(result) ? st_py_hand_over_vector("grouped_topk", arguments, count, keywords) : result;
 }
 
 PyObject *st_py_explain(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -233,7 +249,8 @@ PyObject *st_py_explain(PyObject *module, PyObject *const *arguments, Py_ssize_t
     PyObject *v[ST_PY_MOST_ARGUMENTS];
     const char *axis_name = "dim";
     int is_largest;
-    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0) return NULL;
+    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
+        return st_py_explain_keywords(signature.function, keywords);
     if (st_py_read_alias(&v[2], &axis_name, v[8], "axis") < 0 || st_py_read_flag(v[3], 1, &is_largest) < 0) return NULL;
     const question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .is_explained = 1, .axis_name = axis_name, .x = v[0], .k = v[1],
                             .dim = v[2], .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7]};
@@ -245,7 +262,8 @@ PyObject *st_py_top_k(PyObject *module, PyObject *const *arguments, Py_ssize_t c
     static const char *const modes[] = {"largest", "smallest", NULL};
     PyObject *v[ST_PY_MOST_ARGUMENTS];
     int32_t mode;
-    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0) return NULL;
+    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
+        return st_py_explain_keywords(signature.function, keywords);
     if (st_py_read_word(v[3], "mode", modes, &mode) < 0) return NULL;
     const question asked = {.kind = mode == 0 ? ST_TOPK : ST_BOTTOMK, .axis_name = "axis", .x = v[0], .k = v[1], .dim = v[2],
                             .sorted = v[4], .nan = v[5]};
@@ -260,12 +278,15 @@ static PyObject *answer_ascending(PyObject *module, int32_t kind, PyObject *cons
         {NAME(x), NAME(k), NAME(dim), NAME(sorted), NAME(nan), NAME(lengths), NAME(device), NAME(out), NAME(axis), NAME(offsets), NAME(by)}};
     PyObject *v[ST_PY_MOST_ARGUMENTS];
     const char *axis_name = "dim";
-    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0) return NULL;
-    if (has_groups && st_py_has_groups(v[9], v[10])) return st_py_hand_over_vector("grouped_bottomk", arguments, count, keywords);
+    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
+        return st_py_explain_keywords(signature.function, keywords);
+    if (has_groups && st_py_has_groups(v[9], NULL)) return st_py_hand_over_vector("grouped_bottomk", arguments, count, keywords);
     if (st_py_read_alias(&v[2], &axis_name, v[8], "axis") < 0) return NULL;
     const question asked = {.kind = kind, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2], .sorted = v[3], .nan = v[4],
                             .lengths = v[5], .device = v[6], .out = v[7]};
-    return answer(module, &asked);
+    if (!has_groups || !st_py_has_groups(NULL, v[10])) return answer(module, &asked);
+    PyObject *result = answer_by_key(module, &asked, v[10]);
+    return st_py_is_declined(result) ? st_py_hand_over_vector("grouped_bottomk", arguments, count, keywords) : result;
 }
 
 PyObject *st_py_midk(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -280,7 +301,8 @@ static PyObject *answer_2d(PyObject *module, const char *function, int32_t kind,
                            PyObject *keywords) {
     const st_py_signature signature = {function, 0, 2, 2, 7, {NAME(x), NAME(k), NAME(sorted), NAME(nan), NAME(lengths), NAME(device), NAME(out)}};
     PyObject *v[ST_PY_MOST_ARGUMENTS];
-    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0) return NULL;
+    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
+        return st_py_explain_keywords(signature.function, keywords);
     const question asked = {.kind = kind, .is_2d = 1, .x = v[0], .k = v[1], .sorted = v[2], .nan = v[3], .lengths = v[4], .device = v[5],
                             .out = v[6]};
     return answer(module, &asked);
@@ -307,7 +329,8 @@ PyObject *st_py_rank_window(PyObject *module, PyObject *const *arguments, Py_ssi
     PyObject *v[ST_PY_MOST_ARGUMENTS];
     const char *axis_name = "dim";
     int is_descending;
-    if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0) return NULL;
+    if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0)
+        return st_py_explain_keywords(signature.function, keywords);
     if (st_py_has_groups(v[11], v[12])) return st_py_hand_over_vector("grouped_rank_window", arguments, count, keywords);
     if (st_py_read_alias(&v[3], &axis_name, v[10], "axis") < 0 || st_py_read_flag(v[4], 0, &is_descending) < 0) return NULL;
     const question asked = {.kind = ST_WINDOW, .descending = is_descending, .axis_name = axis_name, .x = v[0], .lo = v[1], .hi = v[2],

@@ -149,7 +149,7 @@ PyObject *st_py_rolling_quantile(PyObject *module, PyObject *arguments, PyObject
     st_moving_request_init(&request, 1, 0, 1);
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O$OpOOOOOO:rolling_quantile", names, &given, &quantiles, &window, &dim,
                                      &min_count, &center, &method, &alias, &closed, &times, &by, &min_periods))
-        return NULL;
+        return st_py_explain_keywords("rolling_quantile", words);
     if (times != Py_None || by != Py_None || min_periods != Py_None || !is_number(window))
         return st_py_hand_over("rolling_quantile", arguments, words);
     if (read_window(window, min_count, &request) < 0 || st_py_read_method(method, &quantile.method) < 0 ||

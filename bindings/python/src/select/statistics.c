@@ -188,14 +188,14 @@ PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ss
     static const double half = 0.5;
     if (count != COUNT) return PyErr_Format(PyExc_TypeError, "plain_median() takes %d arguments, %zd were given", COUNT, count);
     st_py_state *state = st_py_state_of(module);
-    if (Py_TYPE(arguments[X]) != state->numpy.type || is_list(arguments[DIM]) || is_list(arguments[AXIS])) Py_RETURN_NONE;
+    if (st_py_is_tensor(state, arguments[X]) || is_list(arguments[DIM]) || is_list(arguments[AXIS])) Py_RETURN_NONE;
     for (int i = WEIGHTS; i < COUNT; i++)
         if (arguments[i] != Py_None) Py_RETURN_NONE;
     place where = {.dim = arguments[DIM], .axis = arguments[AXIS], .keepdim = arguments[KEEPDIM], .keepdims = arguments[KEEPDIMS]};
     st_py_job work = {.compute = st_py_compute_quantiles};
     st_py_array x;
     if (read_place(&where) < 0 || read_options(state, arguments[METHOD], arguments[NAN_USE], arguments[DEVICE], &work) < 0) return NULL;
-    const int found = st_py_input_open(state, arguments[X], "x", quantile_reading, &x);
+    const int found = st_py_common_open(state, arguments[X], "x", quantile_reading, &x);
     if (found == 0) Py_RETURN_NONE;
     return found < 0 ? NULL : answer_quantiles(state, &work, &x, NULL, &where, &half, -1);
 }
@@ -212,21 +212,29 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
     st_py_state *state = st_py_state_of(module);
     PyObject *values[COUNT], *result = NULL;
     if (st_py_read_arguments(state, &signature, arguments, count, keywords, values) < 0) {
-        if (count == 0 || !st_py_is_tensor(state, arguments[0])) return NULL;
+        if (count == 0 || !st_py_is_tensor(state, arguments[0])) return st_py_explain_keywords("quantile", keywords);
         PyErr_Clear(); /* the arguments may be those of torch.quantile */
         return st_py_forward(ST_PY_TENSOR_SELECTION, "_torch_quantile", arguments, count, keywords);
     }
     PyObject *given = values[X];
-    if (st_py_has_groups(values[OFFSETS], values[BY])) return st_py_hand_over_vector("grouped_quantile", arguments, count, keywords);
+    const int has_keys = is_given(values[BY]), has_rare_options = is_given(values[WEIGHTS]) || is_given(values[LENGTHS]) ||
+                         values[METHOD] == Py_None || (is_given(values[DEVICE]) && values[DEVICE] != ST_PY_INTERNED(state, auto));
+    if (is_given(values[OFFSETS]) || (has_keys && has_rare_options)) return st_py_hand_over_vector("grouped_quantile", arguments, count, keywords);
     place where = {.dim = values[DIM], .axis = values[AXIS], .keepdim = values[KEEPDIM], .keepdims = values[KEEPDIMS]};
     st_py_array x;
     st_py_job work = {.compute = st_py_compute_quantiles};
     double one = 0, *q = NULL;
     int64_t lead = -1;
     const int is_wider = is_given(values[WEIGHTS]) || is_given(values[LENGTHS]) || is_list(where.dim) || is_list(where.axis);
-    if (!is_wider && st_py_is_tensor(state, given)) return st_py_forward(ST_PY_TENSOR_SELECTION, "_quantile", arguments, count, keywords);
+    if (!is_wider && !has_keys && st_py_is_tensor(state, given)) return st_py_forward(ST_PY_TENSOR_SELECTION, "_quantile", arguments, count, keywords);
     if (read_place(&where) < 0 || read_options(state, values[METHOD], values[NAN_USE], values[DEVICE], &work) < 0) return NULL;
     const int has_q = (PyFloat_CheckExact(values[Q]) ? read_one(values[Q], &one) : st_py_read_quantiles(values[Q], &q, &lead)) == 0;
+    if (has_q && has_keys) {
+        work.q = q != NULL ? q : &one;
+        result = where.keeps ? Py_NewRef(Py_None) : st_py_reduce_by_key(module, given, where.dim, values[BY], &work, lead);
+        free(q);
+        return st_py_is_declined(result) ? st_py_hand_over_vector("grouped_quantile", arguments, count, keywords) : result;
+    }
     if (is_given(values[WEIGHTS]) && values[METHOD] == NULL) work.method = ST_QUANTILE_INVERTED_CDF;
     int found = has_q ? 0 : -1;
     if (has_q && !is_given(values[LENGTHS])) found = (is_wider ? st_py_common_open : st_py_input_open)(state, given, "x", quantile_reading, &x);
@@ -234,8 +242,7 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
         result = st_py_answer_on_gpu(quantile_on_gpu, &(call){arguments, count, keywords});
     } else if (found == 1) {
         result = answer_quantiles(state, &work, &x, values[WEIGHTS], &where, q != NULL ? q : &one, lead);
-        found = result != Py_None;
-        if (!found) Py_DECREF(result);
+        found = !st_py_is_declined(result);
     }
     free(q);
     return found == 0 ? st_py_hand_over_vector("quantile", arguments, count, keywords) : result;
@@ -284,12 +291,16 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
     st_robust_request_init(&request, ST_ROBUST_TRIMMED_MEAN, 0, 0);
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOO:trimmed_mean", names, &given, &cut, &where.dim, &where.keepdim, &nan,
                                      &device_name, &where.axis, &where.keepdims, &by))
-        return NULL;
+        return st_py_explain_keywords("trimmed_mean", words);
     if (!is_given(by) && st_py_is_tensor(state, given)) return st_py_call_for_tensors("_trimmed_mean", arguments, words);
     if (read_place(&where) < 0 || st_py_read_number(cut, "proportiontocut", &request.proportion) < 0) return NULL;
     if (!(request.proportion >= 0 && request.proportion < 0.5))
         return PyErr_Format(PyExc_ValueError, "proportiontocut: the fraction cut from each end must be at least 0 and below 0.5");
     if (st_py_read_nan_use(nan, &request.nan) < 0 || st_py_read_device(device_name, &device) < 0) return NULL;
+    if (is_given(by) && !where.keeps && device == NULL) {
+        PyObject *result = st_py_reduce_by_key(module, given, where.dim, by, &(st_py_job){.robust = &request, .scale = 1}, -1);
+        if (!st_py_is_declined(result)) return result;
+    }
     const int found = is_given(by) ? 0 : st_py_input_open(state, given, "x", (st_py_reading){.takes_times = 1}, &x);
     if (found <= 0) return found == 0 ? st_py_hand_over("trimmed_mean", arguments, words) : NULL;
     int32_t axis;
@@ -302,14 +313,16 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
 
 PyObject *st_py_robust_statistic(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
-    PyObject *given, *statistic;
+    PyObject *given, *statistic, *by = NULL;
     place where = {.name = "dim"};
     st_py_array x;
     st_robust_request request;
     double scale;
-    if (!PyArg_ParseTuple(arguments, "OO!O|sp:robust_statistic", &given, &PyTuple_Type, &statistic, &where.dim, &where.name, &where.keeps) ||
+    if (!PyArg_ParseTuple(arguments, "OO!O|spO:robust_statistic", &given, &PyTuple_Type, &statistic, &where.dim, &where.name, &where.keeps, &by) ||
         st_py_read_statistic(statistic, &request, &scale) < 0)
         return NULL;
+    if (is_given(by) && where.keeps) Py_RETURN_NONE;
+    if (is_given(by)) return st_py_reduce_by_key(module, given, where.dim, by, &(st_py_job){.robust = &request, .scale = scale}, -1);
     const int found = st_py_common_open(state, given, "x", (st_py_reading){.takes_times = 1}, &x);
     if (found <= 0) return found < 0 ? NULL : Py_NewRef(Py_None);
     return answer_robust(state, &request, scale, "cpu", &x, &where);

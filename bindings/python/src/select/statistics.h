@@ -6,12 +6,12 @@
 #include "common/binding.h"
 
 PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords);
-/* spiraltorch.median of a plain NumPy array, given all its arguments by position. Returns None for any other call. */
+/* spiraltorch.median of what the reader takes, given all its arguments by position. Returns None for any other call. */
 PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ssize_t count);
 /* Between which ranks of so many elements quantiles lie, for spiraltorch.dask, which finds the elements itself. */
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments);
 PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *words);
-/* robust_statistic(x, statistic, dim, dim_name="dim", keepdim=False); see st_py_read_statistic. None if the reader declines x. */
+/* robust_statistic(x, statistic, dim, dim_name="dim", keepdim=False, by=None), or None if the reader declines x. */
 PyObject *st_py_robust_statistic(PyObject *module, PyObject *arguments);
 
 /* Reads q, one quantile or a sequence of them: *lead is their number, or -1 for one alone. *q is for free(), after a failure too. */

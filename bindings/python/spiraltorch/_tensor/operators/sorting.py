@@ -107,6 +107,10 @@ def _middle(x: Tensor, dim: int | None, keepdim: bool, omits_nan: bool) -> typin
     if dim is None and not x.numel() and x.is_floating_point():
         return x.sum() * math.nan
     x = rankable(x)
+    if dim is None and x._device is None and x._kind in _KERNEL_DTYPES and not tracks_grad(x) and x.numel() >= _MIN_KERNEL_ELEMENTS:
+        found = _engine.quantile(x._elements(), 0.5, method="lower", nan="omit" if omits_nan else "propagate", device="cpu")
+        if found != 0 or not x.is_floating_point():  # this reads in memory order; see _middle_on_cpu for the sign of zero
+            return ops._wrap(numpy.asarray(found), x.dtype)
     rows, axis = (x.data.flatten(), 0) if dim is None else (x.data, dim)
     length, has_nan = _length("median", rows, axis), x.is_floating_point() and x.numel() > 0
     if x._device is None and x.numel() >= _MIN_KERNEL_ELEMENTS and x._kind in _KERNEL_DTYPES:
@@ -150,13 +154,34 @@ def _tensor_or_none(x: object, dim: object, *others: object) -> Tensor | None:
         return None
 
 
+def _method_of(method: str | None, interpolation: str, default: str) -> str:
+    if method is not None and interpolation not in (default, method):
+        raise TypeError("method: is another name for interpolation; give one of them")
+    return interpolation if method is None else method
+
+
+def _is_float_array(x: typing.Any) -> bool:
+    """Return whether the engine's quantiles of x are those of the tensor that it counts as, so that only the result need become one."""
+    return type(x) is numpy.ndarray and x.dtype.char in "fd" and x.size > 1 and x.ndim < 8 and x.dtype.isnative
+
+
+def _as_tensor(found: typing.Any) -> typing.Any:
+    return _engine.value(found.dtype.type.__name__, found.shape, found.ravel(), False)
+
+
 @op(takes_containers=True)
-def nanmedian(x: typing.Any, dim: int | None = None, keepdim: bool = False) -> typing.Any:
+def nanmedian(x: typing.Any, dim: int | None = None, keepdim: bool = False, *, interpolation: str = "lower",
+              method: str | None = None) -> typing.Any:
     """Return the median of the elements that are not NaN. See ``Tensor.median``.
 
     A NumPy array of numbers counts as a tensor, so with `dim` it gives values and indices, and a warning. Any other container gives what
     ``spiraltorch.median(x, dim, keepdim, nan="omit")`` does. ``spiraltorch.numpy.nanmedian`` has NumPy's results.
+    With another `method` (or `interpolation`) than "lower", this is ``nanquantile(x, 0.5)``, which has no indices.
     """
+    if (method := _method_of(method, interpolation, "lower")) != "lower":
+        return nanquantile(x, 0.5, dim, keepdim, method=method)
+    if dim is None and _is_float_array(x):
+        return _as_tensor(_engine.quantile(x, 0.5, method="lower", nan="omit"))
     tensor = _tensor_or_none(x, dim)
     if tensor is None:
         return _engine.quantile(x, 0.5, dim, keepdim=keepdim, method="lower", nan="omit")
@@ -209,16 +234,22 @@ def quantile(x: Tensor, q: typing.Any, dim: int | None = None, keepdim: bool = F
 
 @op(takes_containers=True)
 def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = None, keepdim: bool = False, *,
-                interpolation: str = "linear") -> typing.Any:
+                interpolation: str = "linear", method: str | None = None) -> typing.Any:
     """Return the quantiles `q` of the elements that are not NaN.
 
     `interpolation` is "linear", "lower", "higher", "midpoint" or "nearest". For a vector `q`, the result has a new first axis.
+    `method` is the same, and takes all methods of ``spiraltorch.quantile``.
     A NumPy array of numbers counts as a tensor. Any other container gives what ``spiraltorch.quantile`` does with ``nan="omit"``.
     """
     engine = typing.cast(typing.Any, _engine)  # its quantile selects, and is exact next to infinities
+    interpolation = _method_of(method, interpolation, "linear")
+    if dim is None and type(q) is float and 0 <= q <= 1 and interpolation in INTERPOLATIONS and _is_float_array(x):
+        return _as_tensor(engine.quantile(x, q, keepdim=keepdim, method=interpolation, nan="omit"))
     if (tensor := _tensor_or_none(x, dim, q)) is None:
         return engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
     x = tensor
+    if method is not None and method not in INTERPOLATIONS:
+        return engine.quantile(x, q, dim, keepdim=keepdim, method=method, nan="omit")
     if interpolation in INTERPOLATIONS and stays_on_gpu(x, q, dim):
         return gpu_quantiles(x, q, dim, keepdim, interpolation, True)
     has_axis = x.numel() > 0 and (dim is None or (type(dim) is int and -x.ndim <= dim < x.ndim))
