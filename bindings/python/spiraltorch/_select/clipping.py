@@ -66,7 +66,8 @@ class _GroupTicks(Ticks):
     def __init__(self, column: Column, groups: Groups) -> None:
         (ticks, nulls), self.dtype = joined(column.chunks), column.time_dtype
         self._anchors = _engine.group_quantiles(tuple(column.chunks), groups.rows, groups.count, 0, "lower", "omit")[0]
-        self.floats = np.where((ticks == NAT) | (False if nulls is None else nulls), np.nan, (ticks - self._anchors[groups.rows]).view("u8"))
+        is_missing = (ticks == NAT) | (False if nulls is None else nulls)
+        self.floats = np.where(is_missing, np.nan, (ticks - self._anchors[groups.rows]).view("u8"))
 
     def _anchored(self, floats: NDArray) -> tuple[NDArray, NDArray]:
         return self._anchors, np.rint(floats)
