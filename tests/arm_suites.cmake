@@ -23,6 +23,7 @@ st_add_arm(cortex-a72 kernel kernels)          # topk_kernels_simd128.c
 st_add_arm(cortex-a72 kernel one_rank)         # its byte select and ordered copy
 st_add_arm(cortex-a72 kernel batch_kernels)    # batch_kernels_simd128.c
 st_add_arm(cortex-a72 kernel word_sort)        # narrow_sorter_simd128.c
+st_add_arm(cortex-a72 kernel row_sort)         # its kernels for 64-bit rows
 st_add_arm(cortex-a72 kernel run_statistics)   # multiselect_*_simd128.c
 st_add_arm(cortex-a72 kernel run_rank)         # argmax_simd128.c, entry_sort_simd128.c
 st_add_arm(cortex-a72 kernel rank_axis)        # strided_kernels_simd128.c

@@ -26,7 +26,7 @@ FORBIDDEN = re.compile(r"src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)
 AVX2 = "avx2,bmi,bmi2,fma,f16c,lzcnt,popcnt"
 TARGETS = {"simd128": "sse4.2,popcnt", "avx2": AVX2, "avx512": f"{AVX2},avx512f,avx512bw,avx512dq,avx512vl,avx512cd"}
 # Files whose loops need the vectorizer of -O3. Using it everywhere would make the bundle slower to compile.
-VECTORIZED = re.compile(r"/cpu/(sort/entry_sort_\w+|output)\.c$")
+VECTORIZED = re.compile(r"/cpu/(sort/entry_sort_\w+|sort/row_sort|output)\.c$")
 
 COMMENT_OR_STRING = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"', re.DOTALL)
 NAME = re.compile(r"\bst_\w+")

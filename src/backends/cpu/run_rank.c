@@ -5,6 +5,7 @@
 #include "base/cancellation.h"
 #include "base/pool.h"
 #include "cpu/sort/entry_sort.h"
+#include "cpu/sort/row_sort.h"
 #include "cpu/topk/key_ranges.h"
 #include "cpu/output.h"
 #include "cpu/rank_job.h"
@@ -156,8 +157,22 @@ static void close_row(const struct job *job, int64_t position, const st_cpu_row 
     fill_rest(job, position, count);
 }
 
+/* Ranks a row without entries, if that suits it. A split row needs the pool. Returns whether it did. */
+static int sort_row(const struct job *job, int64_t position, const st_cpu_row *row, st_pool *pool, void *scratch) {
+    if (!ST_HAS_ROW_SORT || !job->room.sorts_rows) return 0;
+    const st_window window = st_window_of(job->request, row->length);
+    if (!st_suits_row_sort(row->length, window)) return 0;
+    const st_row_sort whole = {.kernels = job->kernels, .order = &job->near_order, .elements = row->elements, .length = row->length,
+                               .window = window, .to = outputs_at(job, position, 0), .pool = pool,
+                               .workers = job->room.splits ? job->room.workers : 1, .scratch = scratch};
+    if (!st_sort_row(&whole)) return 0;
+    fill_rest(job, position, window.hi - window.lo);
+    return 1;
+}
+
 static void rank_row(const struct job *job, int64_t position, const st_cpu_row *row, const st_cpu_selection *selection, struct worker own) {
     void *window = NULL;
+    if (sort_row(job, position, row, NULL, own.scratch)) return;
     if (selection->by_copy) {
         const st_cpu_outputs to = outputs_at(job, position, 0);
         const size_t copied = st_copy_window(row, selection, own.history, own.scratch, &to);
@@ -425,6 +440,7 @@ static int rank_split_row(struct job *job, int64_t position, st_pool *pool) {
     size_t count = open_row(job, elements, length, &job->row, &job->lo, &job->hi);
     st_key_ranges ranges;
     job->position = position;
+    if (sort_row(job, position, &job->row, pool, job->workspace)) return !st_is_stopped();
     if (count > 0 && job->room.by_ranges && st_key_ranges_find(&job->row, count, pool, job->room.workers, job->workspace, &ranges)) {
         job->row.ascending = 1;
         job->ranges = &ranges;
@@ -526,6 +542,7 @@ st_status st_cpu_run_in_place(const st_cpu_kernels *table, const st_rank_request
     job.trace = groups == NULL ? st_current_trace() : NULL;
     if (buffers->row_list_count == 1 && groups == NULL && request->nan_rule != ST_NAN_ERROR && !st_two_passes(request, choice)) {
         job.room.wide = st_cpu_is_wide(request);
+        job.room.sorts_rows = job.room.wide && st_cpu_sorts_rows(request, job.shape.family);
         job.room.hi = st_window_kept(whole, cols);
         settle_ways(&job);
         rank_alone(&job);

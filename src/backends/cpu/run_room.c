@@ -4,6 +4,7 @@
 
 #include "base/checked.h"
 #include "base/min_max.h"
+#include "cpu/sort/row_sort.h"
 #include "cpu/topk/key_ranges.h"
 #include "cpu/topk/row_history.h"
 #include "cpu/run.h"
@@ -77,6 +78,13 @@ st_cpu_shape st_cpu_one_row(size_t hi) {
     return (st_cpu_shape){hi <= FEW ? ST_CPU_HEAP : ST_CPU_FILTER, hi <= FEW ? PART : ST_SHORT_COLUMNS, 1};
 }
 
+int st_cpu_sorts_rows(const st_rank_request *request, st_cpu_family family) {
+    const size_t cols = (size_t)request->cols;
+    if (!ST_HAS_ROW_SORT || family == ST_CPU_HEAP || family == ST_CPU_BITONIC) return 0; /* these sort in their own ways */
+    if (st_dtype_size(request->dtype) != 8 || request->col_stride != 1 || request->order == ST_UNSORTED) return 0;
+    return st_suits_row_sort(cols, st_window_of(request, cols));
+}
+
 static size_t round_up(size_t bytes, size_t unit) { return bytes > SIZE_MAX - unit ? SIZE_MAX : (bytes + unit - 1) / unit * unit; }
 
 st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choice) {
@@ -93,14 +101,17 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
     room.workers = (int)(request->threads < shares ? request->threads : shares);
     room.piece = room.segments == 1 ? cols : (cols + (size_t)room.segments - 1) / (size_t)room.segments;
     room.piece_hi = room.hi < room.piece ? room.hi : room.piece;
+    room.sorts_rows = (room.by_keys || !room.splits) && st_cpu_sorts_rows(request, shape.family);
+    size_t sort_bytes = 0;
+    if (ST_HAS_ROW_SORT && room.sorts_rows) sort_bytes = st_row_sort_bytes(cols, window, request->outputs, room.splits ? room.workers : 1);
     if (room.by_keys) {
         room.split = st_cpu_split_of(room.wide, cols, window.hi - window.lo, room.workers);
         const size_t bytes = window.lo == 0 && request->order != ST_UNSORTED ? st_key_ranges_bytes(room.wide, room.hi, room.workers) : 0;
         room.by_ranges = bytes > 0;
-        room.bytes = bytes > room.split.bytes ? bytes : room.split.bytes;
+        room.bytes = st_max(st_max(bytes, room.split.bytes), sort_bytes);
         return room;
     }
-    room.scratch_bytes = round_up(st_cpu_select_bytes(&shape, room.wide, room.piece, room.piece_hi), 64);
+    room.scratch_bytes = st_max(round_up(st_cpu_select_bytes(&shape, room.wide, room.piece, room.piece_hi), 64), sort_bytes);
     /* The workspace serves any instruction set. The narrowest vectors batch all rows that the others do, and longer ones. */
     const st_batching batching = st_cpu_batching(request, shape.family, ST_MIN_LANES);
     if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) {

@@ -20,6 +20,7 @@ typedef struct st_cpu_room {
     size_t hi, piece_hi; /* most candidates that a row must keep, and a piece */
     int by_keys;  /* split rows: whether the window is searched for by its keys */
     int by_ranges; /* by_keys: whether rows may be divided into key ranges instead */
+    int sorts_rows; /* st_cpu_sorts_rows */
     st_cpu_split split;
     size_t scratch_bytes;
     size_t survivors_at, counts_at, bytes;
@@ -29,6 +30,9 @@ typedef struct st_cpu_room {
 static inline int st_cpu_is_wide(const st_rank_request *request) {
     return st_dtype_size(request->dtype) == 8 || request->cols > UINT32_MAX;
 }
+
+/* Whether the workspace provides for sort/row_sort.h. */
+int st_cpu_sorts_rows(const st_rank_request *request, st_cpu_family family);
 
 st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choice);
 

@@ -11,3 +11,7 @@
 #include "cpu/kernels/sort_buckets.inc"
 
 const st_narrow_sorter SORTER = {select_entries, sort_entries, sort_first_entries, sort_first_apart};
+
+#if !defined(__wasm__)
+#include "cpu/sort/row_sort_kernels.inc"
+#endif

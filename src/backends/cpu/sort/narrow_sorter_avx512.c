@@ -5,5 +5,6 @@
 #include "cpu/vector/vector_avx512.h"
 
 #define SORTER st_narrow_sorter_avx512
+#define ROW_SORT_KERNELS st_row_sort_kernels_avx512
 #include "cpu/sort/narrow_sorter.inc"
 #endif

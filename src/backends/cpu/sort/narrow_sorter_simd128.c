@@ -4,4 +4,5 @@
 #include "cpu/vector/partition_simd128.h"
 
 #define SORTER st_narrow_sorter_simd128
+#define ROW_SORT_KERNELS st_row_sort_kernels_simd128
 #include "cpu/sort/narrow_sorter.inc"

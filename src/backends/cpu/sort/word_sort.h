@@ -221,6 +221,9 @@ INLINE size_t insert_from(st_narrow *entries, size_t count, size_t at) {
     return at;
 }
 
+/* One copy of the networks, which row_sort_kernels.inc shares. */
+static void sort_all_words(vec *words, size_t rows) { sort_matrix(words, rows); }
+
 /* Sorts all but some long runs, and returns their number. It is not inline, so that the words are gone before any recursion. */
 NOT_INLINE size_t sort_coarsely(const st_narrow *from, st_narrow *to, size_t count, st_narrow *room, entry_run *runs) {
     const size_t rows = network_rows((count + LANES - 1) / LANES);
@@ -229,7 +232,7 @@ NOT_INLINE size_t sort_coarsely(const st_narrow *from, st_narrow *to, size_t cou
     word_scale scale = copy_entries(from, count, room);
     if (count >= MIN_GAP_ENTRIES && scale.key_bits >= MIN_GAP_BITS) find_gaps(room, count, &scale);
     make_words(&scale, room, count, position_mask, words, rows);
-    sort_matrix(words, rows);
+    sort_all_words(words, rows);
     gather_entries(words, rows, position_mask, room, to, count);
     size_t found = 0, done = 0;
     for (size_t first = 0; first + 1 < count; first = st_max(first + 64, done)) {
