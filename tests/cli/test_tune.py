@@ -196,6 +196,14 @@ def test_a_short_budget_covers_everything(tmp_path, home, patience=1):
     assert said["cells"] > len({(e["rows"], e["cols_min"]) for e in entries}) / 4
 
 
+@pytest.mark.skipif(SANITIZER is not None, reason="a grid's cells take too long under a sanitizer")
+def test_the_budget_ends_a_run(tmp_path, home):
+    """On one thread, CPU time is at most the elapsed time, whatever the machine's load."""
+    before = os.times().children_user
+    tune(tmp_path, home, "tune", "--budget", 1, "--threads", 1, check=None)
+    assert os.times().children_user - before < 30
+
+
 @with_growing_patience
 def test_an_interrupt_keeps_what_was_measured(tmp_path, home, patience=1):
     many = [str(shape) for shape in range(3000, 3060)]
