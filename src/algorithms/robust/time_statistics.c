@@ -14,7 +14,9 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "cpu/quantiles/sample_select.h"
 #include "engine/quantiles.h"
+#include "engine/statistic_methods.h"
 #include "groups/keyed_sort.h"
 #include "rank/quantile_math.h"
 #include "rank/quantile_points.h"
@@ -55,6 +57,7 @@ typedef struct batch {
     int64_t located; /* the number of times that points and ranks are set for */
     point *points;
     int64_t width, *ranks; /* two per point, nondecreasing */
+    st_sampler *sampler;   /* of row_ranks, or NULL */
     /* For each row: */
     int64_t *nats, *row_ranks, *selected, *selected_distances, *distances;
 } batch;
@@ -71,12 +74,15 @@ typedef struct row_pass {
     st_ticks *sums; /* of each stripe */
 } row_pass;
 
+/* Only NaT and its negation are both negative. This is vectorized for SSE2, which cannot compare 64-bit integers. */
+static uint64_t is_nat(int64_t time) { return ((uint64_t)time & -(uint64_t)time) >> 63; }
+
 static st_ticks count_nats(const row_pass *pass, int64_t first, int64_t end) {
     uint64_t count = 0;
-    for (int64_t i = first; i < end; i++) {
-        const uint64_t bits = (uint64_t)pass->times[i * pass->stride];
-        count += (bits & -bits) >> 63; /* only NaT and its negation are both negative. SSE2 cannot compare 64-bit integers */
-    }
+    if (pass->stride == 1)
+        for (int64_t i = first; i < end; i++) count += is_nat(pass->times[i]);
+    else
+        for (int64_t i = first; i < end; i++) count += is_nat(pass->times[i * pass->stride]);
     return (st_ticks){(double)count, 0};
 }
 
@@ -210,6 +216,8 @@ static st_status select_ranks(const batch *own, const matrix *from, int64_t *sel
         select_by_insertion(own, from, selected);
         return ST_OK;
     }
+    if (own->sampler != NULL && st_sampler_run(own->sampler, from->data, 1, (size_t)from->cols, selected, 1) == ST_SAMPLER_DONE)
+        return ST_OK;
     st_order_statistics_request request;
     st_order_statistics_request_init(&request, from->rows, from->cols, own->width);
     request.dtype = ST_I64;
@@ -305,7 +313,33 @@ static int64_t length_of(const time_job *job, int64_t row) {
     return job->offsets != NULL ? job->offsets[row + 1] - job->offsets[row] : job->request.cols;
 }
 
-/* Computes the rows [first, end) that have at most max_length elements. Each group is a matrix of its own. */
+/* Each group is a matrix of its own. Those of a task share a sampler, as in st_group_quantiles, which saves a call of the engine each. */
+static st_status compute_groups(batch *own, int64_t first, int64_t end, int64_t max_length) {
+    enum { ALIGNMENT = 64 };
+    const time_job *job = own->job;
+    const st_resources *resources = st_resources_of(job->context);
+    const st_sampler_spec spec = {.isa = resources->isa,
+                                  .dtype = ST_I64,
+                                  .method = ST_QUANTILE_LOWER,
+                                  .max_cols = (size_t)max_length,
+                                  .count = (size_t)own->width,
+                                  .workers = 1,
+                                  .ranks = own->row_ranks};
+    const int samples = max_length > MAX_INSERTED && max_length <= LONG_ROW && st_group_method(job->point_count) == ST_METHOD_SAMPLING;
+    const size_t bytes = ALIGNMENT + (samples ? st_sampler_bytes(&spec) : 0);
+    char *scratch = st_allocate(&resources->host, bytes);
+    if (scratch == NULL) return st_fail(ST_E_MEMORY, "no memory for groups of %lld times", (long long)max_length);
+    if (samples) own->sampler = st_sampler_init(&spec, scratch + ALIGNMENT - (uintptr_t)scratch % ALIGNMENT);
+    st_status status = ST_OK;
+    for (int64_t group = first; group < end && status == ST_OK; group++) {
+        const matrix times = {job->input + job->offsets[group], .rows = 1, .cols = length_of(job, group), .col_stride = 1};
+        if (times.cols <= max_length) status = compute_matrix(own, &times, group);
+    }
+    st_release(&resources->host, scratch, bytes);
+    return status;
+}
+
+/* Computes the rows [first, end) that have at most max_length elements. */
 static st_status compute_rows(const time_job *job, int64_t first, int64_t end, int64_t max_length, st_workers workers) {
     const st_time_request *request = &job->request;
     const st_host *host = &st_resources_of(job->context)->host;
@@ -323,10 +357,11 @@ static st_status compute_rows(const time_job *job, int64_t first, int64_t end, i
     own.selected_distances = own.selected + rows * width;
     if (distances > 0) own.distances = own.selected_distances + rows * width;
     st_status status = ST_OK;
-    for (int64_t row = first; row < end && status == ST_OK; row += rows) {
-        const int64_t start = job->offsets != NULL ? job->offsets[row] : row * request->row_stride;
-        const matrix times = {job->input + start, rows, length_of(job, row), request->row_stride, request->col_stride};
-        if (times.cols <= max_length) status = compute_matrix(&own, &times, row);
+    if (job->offsets != NULL) {
+        status = compute_groups(&own, first, end, max_length);
+    } else if (request->cols <= max_length) {
+        const matrix times = {job->input + first * request->row_stride, rows, request->cols, request->row_stride, request->col_stride};
+        status = compute_matrix(&own, &times, first);
     }
     st_release(host, own.points, (size_t)words * sizeof(int64_t));
     return status;

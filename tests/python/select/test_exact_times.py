@@ -74,6 +74,16 @@ def test_a_row_that_threads_share(name):
     assert call(x[1:], nan="omit").astype("i8") == call(x, by=np.arange(len(x)) > 0, nan="omit").values[1].astype("i8") == wanted
 
 
+@pytest.mark.parametrize("limit", [3, 2**62])
+def test_groups_of_many_lengths(limit):
+    random = np.random.default_rng(3)
+    keys = (300 ** random.random(60_000)).astype(int)
+    x = np.where(random.random(60_000) < keys % 3 * 0.4, NAT, random.integers(0, limit, 60_000)).view("m8[ns]")
+    for call in (*(each[0] for each in STATISTICS.values()), lambda x, **options: st.quantile(x, [1, 0.5, 0.501, 0], **options)):
+        found = call(x, by=keys, nan="omit")
+        assert np.array_equal(found.values.T, [call(x[keys == key], nan="omit") for key in found.keys], equal_nan=True)
+
+
 @pytest.mark.parametrize("method", ["linear", "midpoint", "hazen", "weibull", "averaged_inverted_cdf", "nearest"])
 def test_quantiles_are_numpys_if_floats_hold_the_gaps(method):
     x, q = np.random.default_rng(2).integers(0, 10**12, (5, 31)).view("m8[us]"), [0.9, 0.1, 0.11, 0.1, 1, 0]
