@@ -243,14 +243,6 @@ Py_ssize_t st_py_numpy_item_size(PyObject *array) {
     return bytes;
 }
 
-PyObject *st_py_numpy_object_at(PyObject *array, Py_ssize_t row) {
-    const struct ndarray *now = (const struct ndarray *)array;
-    PyObject *item;
-    if (now->dims != 1 || row >= now->shape[0] || now->descr->kind != 'O') return PyErr_Format(PyExc_ValueError, "by: changed during the call");
-    memcpy(&item, now->data + row * now->strides[0], sizeof item);
-    return Py_NewRef(item != NULL ? item : Py_None);
-}
-
 int st_py_numpy_is_same(const st_py_array *array) {
     const struct ndarray *now = (const struct ndarray *)array->object;
     int same = now->data == array->data && now->dims == array->dims && (PyObject *)now->descr == array->held;

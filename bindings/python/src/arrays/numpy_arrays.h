@@ -21,9 +21,6 @@ st_py_ndarray st_py_ndarray_of(PyObject *array);
 /* Returns the bytes of an element, or -1 with an exception. */
 Py_ssize_t st_py_numpy_item_size(PyObject *array);
 
-/* Returns a new reference to an item of a vector of objects. ValueError if the array is no longer such a vector with that row. */
-PyObject *st_py_numpy_object_at(PyObject *array, Py_ssize_t row);
-
 static inline int st_py_is_time_kind(char kind) { return kind == 'M' || kind == 'm'; }
 
 /* Imports an array of times as ST_I64. Results of that dtype are times again. Returns 1 or -1. */
