@@ -31,7 +31,9 @@ typedef struct st_row_sort {
 
 /* Whether sorting is faster than selecting the window first. Columns must fit 32 bits. */
 static inline int st_suits_row_sort(size_t length, st_window window) {
-    return ST_HAS_ROW_SORT && length >= ST_MIN_ROW_SORT && length <= INT32_MAX && window.hi - window.lo >= length - length / 4;
+    enum { MAX_CACHED = 4096 }; /* shorter rows gain the most, so that even half of one is found sooner */
+    const size_t min_width = length <= MAX_CACHED ? length / 2 : length - length / 4;
+    return ST_HAS_ROW_SORT && length >= ST_MIN_ROW_SORT && length <= INT32_MAX && window.hi - window.lo >= min_width;
 }
 
 /* Scratch bytes, a multiple of 64. They also serve shorter rows. `outputs` has ST_OUT_VALUES, ST_OUT_INDICES or both. */

@@ -28,7 +28,7 @@ typedef struct st_row_sort_kernels {
     /* Unlike memcpy, it avoids `rep movsb`, which is ten times slower on Zen 3 between nearly equal offsets in a page. */
     void (*copy)(const st_bits64 *from, size_t count, st_bits64 *to);
     st_sort_bounds (*find_bounds)(const st_order *order, const st_bits64 *elements, size_t count);
-    /* Writes the first `bits` <= 16 bits of each coarse key. */
+    /* Scales each coarse key to a digit of `bits` <= 16 bits, keeping their order. */
     void (*find_digits)(const st_order *order, st_sort_bounds bounds, const st_bits64 *elements, size_t count, int bits, uint16_t *digits);
     /*
      * Writes sorted words: coarse keys with the element's position in the bits of the mask. `words` and the scratch `matrix` are aligned

@@ -142,7 +142,9 @@ static void find_digits(const st_order *order, st_sort_bounds bounds, const st_b
     for (size_t next = 0; next < count; next += LANES) {
         const size_t at = st_min(next, count - LANES);
         const vec_u32 keys = (vec_u32)(coarse_keys(&scale, elements + at) ^ v_splat(4, sign_bit(4)));
-        const digit_vector narrowed = __builtin_convertvector(keys >> (32 - bits), digit_vector);
+        /* Round numbers have digits a power of two apart, whose counters would all share one cache set. */
+        const vec_u32 skewed = keys - (keys >> 7);
+        const digit_vector narrowed = __builtin_convertvector(skewed >> (32 - bits), digit_vector);
         memcpy(digits + at, &narrowed, sizeof narrowed);
     }
 }
