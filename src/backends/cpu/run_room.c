@@ -2,6 +2,7 @@
 /* run_room.c - pieces of rows, and what the workspace holds. */
 #include "cpu/run_room.h"
 
+#include "base/code_size.h"
 #include "base/checked.h"
 #include "base/min_max.h"
 #include "cpu/sort/row_sort.h"
@@ -58,6 +59,7 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
         return cols <= longest ? ST_BATCH_SHORT : ST_UNBATCHED;
     }
     if (family != ST_CPU_LANES || request->rows < LEAST_FEW_ROWS) return ST_UNBATCHED;
+    if (ST_SAVES_CODE && st_dtype_size(request->dtype) < 4) return ST_UNBATCHED;
     if (cols < ST_MIN_THRESHOLD_COLUMNS || cols > (lanes == 4 ? ST_MAX_THRESHOLD_COLUMNS : LONGEST_WIDE_BATCH)) return ST_UNBATCHED;
     /* The first batch has no threshold to share, and reads its rows twice. */
     if (lanes > 4 && request->rows < FEW_LONG_ROWS && cols * st_max((size_t)st_dtype_size(request->dtype), 4) > CACHED_ROW_BYTES) return ST_UNBATCHED;

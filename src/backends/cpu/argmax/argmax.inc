@@ -18,6 +18,7 @@
  * along axis 0 of a matrix, are instead processed one per lane.
  */
 #include "base/cancellation.h"
+#include "base/code_size.h"
 #include "base/streams.h"
 #include "cpu/argmax/argmax.h"
 #include "cpu/fetch.h"

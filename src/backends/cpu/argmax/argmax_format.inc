@@ -237,7 +237,7 @@ static void NAME(short_rows)(const st_argmax_rows *given) {
     const scoring s = NAME(scoring_of)(job.order);
     const size_t bytes = job.columns * SIZE, packed_bytes = job.row_stride == (ptrdiff_t)job.columns ? bytes : 0;
     size_t r = 0;
-    if (SIZE >= 4 && packed_bytes > 0 && bytes <= 2 * VECTOR_BYTES)
+    if (!ST_SAVES_CODE && SIZE >= 4 && packed_bytes > 0 && bytes <= 2 * VECTOR_BYTES)
         r = bytes <= VECTOR_BYTES ? NAME(row_groups)(&s, &job, 1) : NAME(row_groups)(&s, &job, 2);
     for (; r < job.rows; r++) {
         const char *row = (const char *)job.elements + (ptrdiff_t)r * job.row_stride * (ptrdiff_t)SIZE;

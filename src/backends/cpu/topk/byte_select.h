@@ -18,6 +18,7 @@
 
 #include <math.h>
 
+#include "base/code_size.h"
 #include "base/sample_offset.h"
 #include "cpu/topk/count.h"
 
@@ -60,7 +61,7 @@ INLINE vec bytes_of_keys(size_t size, int is_float, const key_map *keys, byte_ma
     return v_saturate_to_bytes(lanes);
 }
 
-INLINE int is_mapped_by_keys(size_t size, const st_order *order) { return size < 4 || !has_floats(order); }
+INLINE int is_mapped_by_keys(size_t size, const st_order *order) { return !ST_SAVES_CODE && (size < 4 || !has_floats(order)); }
 
 INLINE vec bytes_of(size_t size, byte_map map, const char *from) {
     vec lanes[4];
@@ -78,7 +79,7 @@ INLINE vec bytes_of(size_t size, byte_map map, const char *from) {
 /* Pads them with the greatest byte, to a multiple of COUNTED_BYTES. */
 INLINE void store_bytes(size_t size, const st_order *order, byte_map map, const char *row, size_t count, char *bytes) {
     const key_map keys = key_map_of(size, order, 1);
-    const int is_float = size > 1 && has_floats(order);
+    const int is_float = ST_SAVES_CODE || (size > 1 && has_floats(order));
     for (size_t next = 0; next < count; next += BYTE_GROUP) {
         const size_t at = st_min(next, count - BYTE_GROUP);
         if (!is_float)
@@ -114,7 +115,7 @@ INLINE void store_signed_keys(size_t size, const st_order *order, char *elements
     const size_t lane = key_size(size);
     for (size_t at = st_round_up(count, 64 / lane); at > 0;) { /* backward, as keys may be wider */
         at -= VECTOR_BYTES / lane;
-        const vec keys = v_keys(size, has_floats(order), &map, v_load_elements(size, elements + at * size));
+        const vec keys = v_keys(size, ST_SAVES_CODE || has_floats(order), &map, v_load_elements(size, elements + at * size));
         const vec is_valid = v_less(signed_lane(lane), v_lane_numbers(lane), v_splat(lane, count - at));
         v_store(elements + at * lane, v_select(is_valid, keys, v_splat(lane, sign_bit(lane) - 1)));
     }
@@ -262,6 +263,7 @@ INLINE size_t rank_by_bytes_of_size(size_t size, const st_collection *job, size_
 }
 
 static size_t rank_by_bytes(const st_collection *job, size_t rank, const void *next, void *room) {
+    if (ST_SAVES_CODE) return WITH_WIDE_SIZE(element_size(job->order), rank_by_bytes_of_size, job, rank, next, room); /* only floats */
     return WITH_SIZE(element_size(job->order), rank_by_bytes_of_size, job, rank, next, room);
 }
 

@@ -3,6 +3,7 @@
 #include "cpu/topk/one_rank.h"
 
 #include "base/cancellation.h"
+#include "base/code_size.h"
 #include "base/min_max.h"
 #include "cpu/quantiles/sample_select.h"
 #include "cpu/topk/row_history.h"
@@ -20,6 +21,7 @@ enum { COPIED_COLUMNS = 1 << 22 };
 enum { MAX_INTEGER_COLUMNS = 8192 };
 
 st_value_search st_value_search_of(st_dtype dtype, int has_bytes, size_t length) {
+    if (ST_SAVES_CODE && dtype != ST_F32 && dtype != ST_F64) has_bytes = 0;
     const int is_wide_integer = st_dtype_size(dtype) >= 4 && dtype != ST_F32 && dtype != ST_F64;
     const size_t max_length = is_wide_integer ? MAX_INTEGER_COLUMNS : ST_MAX_BYTE_COLUMNS;
     if (has_bytes && length >= ST_MIN_BYTE_COLUMNS && length <= max_length) return ST_SEARCH_BY_BYTES;

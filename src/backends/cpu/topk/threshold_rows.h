@@ -16,6 +16,7 @@
 #ifndef ST_CPU_TOPK_THRESHOLD_ROWS_H
 #define ST_CPU_TOPK_THRESHOLD_ROWS_H
 
+#include "base/code_size.h"
 #include "cpu/topk/mask_scan.h"
 #include "cpu/topk/short_rows.h"
 
@@ -66,7 +67,7 @@ INLINE void store_group_bests_as(size_t size, comparison how, const st_order *or
 
 INLINE void store_group_bests(size_t size, const st_order *order, const char *row, size_t columns, size_t groups, char *bests) {
     if (size < 4) { /* turning leaves integers in order too, so one instance serves both */
-        store_group_bests_as(size, TURNED_FLOATS, order, row, columns, groups, bests);
+        if (!ST_SAVES_CODE) store_group_bests_as(size, TURNED_FLOATS, order, row, columns, groups, bests);
         return;
     }
     switch (comparison_of(order)) {
