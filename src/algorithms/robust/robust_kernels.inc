@@ -125,6 +125,7 @@ static st_trimmed_sum sum_between(const double *x, size_t count, double low, dou
 /* ---- Trimmed means of short rows. Each lane takes the steps of sum_between and trimmed_means.c, in their order ---- */
 
 _Static_assert((int)ST_MAX_LANE_COLS < (int)MIN_STRIPED, "a short row has one accumulator");
+_Static_assert(LANES <= 4, "columns are padded to four rows");
 
 typedef struct lane_sums {
     vec_f64 sum, error;

@@ -138,8 +138,8 @@ static st_status find_ranks(const trimming *job, int64_t *counts, int64_t *ranks
     return status;
 }
 
-/* Gives each row a SIMD lane. Returns 0 if a sum could overflow, or round an integer. */
-static int trim_in_lanes(const st_row_batch *batch, double *means) {
+/* Gives each of up to ST_LANE_ROWS rows a SIMD lane. Returns 0 instead if a sum could overflow, or round an integer. */
+static int trim_in_lanes(const st_row_batch *batch) {
     const st_robust_job *robust = st_robust_job_of(batch);
     const st_row_set *set = &batch->set;
     st_short_rows some;
@@ -147,17 +147,16 @@ static int trim_in_lanes(const st_row_batch *batch, double *means) {
     some.proportion = robust->request->proportion;
     some.limit = st_is_float(batch->job->dtype) ? 0x1p1000 : 0x1p48;
     some.omits_nan = robust->omits_nan;
-    for (size_t first = 0; first < set->rows; first += ST_LANE_ROWS) {
-        some.rows = st_min(ST_LANE_ROWS, set->rows - first);
-        for (size_t col = 0; col < set->cols; col++) {
-            double *column = some.columns[col];
-            const double *x =
-                robust->kernels->load(batch->job->dtype, st_row_element(batch, first, col), set->row_stride, some.rows, 0, column);
-            if (x != column) memcpy(column, x, some.rows * sizeof *x);
-            for (size_t row = some.rows; row % 4 != 0; row++) column[row] = 0;
-        }
-        if (!robust->kernels->trim_short_rows(&some, means + first)) return 0;
+    some.rows = set->rows;
+    for (size_t col = 0; col < set->cols; col++) {
+        double *column = some.columns[col];
+        const double *x = robust->kernels->load(batch->job->dtype, st_row_element(batch, 0, col), set->row_stride, some.rows, 0, column);
+        if (x != column) memcpy(column, x, some.rows * sizeof *x);
+        for (size_t row = some.rows; row % 4 != 0; row++) column[row] = 0;
     }
+    double means[ST_LANE_ROWS];
+    if (!robust->kernels->trim_short_rows(&some, means)) return 0;
+    st_robust_store(batch, means);
     return 1;
 }
 
@@ -189,9 +188,14 @@ static st_status trim_by_selection(const st_row_batch *batch) {
 
 st_status st_batch_trimmed_means(const st_row_batch *batch) {
     if (!st_trims_in_lanes(&batch->set) || batch->job->device != NULL) return trim_by_selection(batch);
-    double *means = st_row_scratch(batch, ST_SLOT_COPY, st_round_up(batch->set.rows, 4), sizeof *means);
-    if (means == NULL) return ST_E_MEMORY;
-    if (!trim_in_lanes(batch, means)) return trim_by_selection(batch);
-    st_robust_store(batch, means);
+    for (size_t first = 0; first < batch->set.rows; first += ST_LANE_ROWS) {
+        st_row_batch some = *batch;
+        some.first += first;
+        some.set.input = st_row_element(batch, first, 0);
+        some.set.rows = st_min(ST_LANE_ROWS, batch->set.rows - first);
+        if (trim_in_lanes(&some)) continue;
+        some.set.rows = batch->set.rows - first; /* the next rows probably have such elements too */
+        return trim_by_selection(&some);
+    }
     return ST_OK;
 }

@@ -6,6 +6,7 @@
 #include "rolling/lane_kernels.h"
 
 enum { LANES = VECTOR_BYTES / 8 };
+_Static_assert(LANES <= 4, "the longest windows of lane_windows.c grow with the lanes");
 
 INLINE vec splat(double value) { return (vec)(value - (vec_f64){0}); }
 INLINE vec magnitude(vec v) { return v & v_splat(8, INT64_MAX); }

@@ -32,7 +32,7 @@ typedef struct lanes_job {
     const st_lane_kernels *kernels;
     st_lane_kernel *kernel;
     st_lane_windows windows;
-    double limit; /* the magnitude from which on doubles do not give the exact result; 0 if there is none */
+    double limit; /* not 0: the pass only looks for a magnitude that reaches it */
     int64_t tiles_per_row, tiles_per_item;
     atomic_int declines;
 } lanes_job;
@@ -75,8 +75,8 @@ static void run_tile(lanes_job *job, int64_t row, int64_t first) {
     for (int64_t i = 0; i < start - origin; i++) x[i] = (double)NAN;
     load_doubles(rolling, st_rolling_input(rolling, row, start), end - start, x + (start - origin));
     for (size_t i = (size_t)(end - origin); i < padded; i++) x[i] = (double)NAN;
-    if (job->limit != 0 && job->kernels->reaches(x, padded, job->limit)) {
-        atomic_store(&job->declines, 1);
+    if (job->limit != 0) {
+        if (job->kernels->reaches(x, padded, job->limit)) atomic_store(&job->declines, 1);
         return;
     }
     job->kernel(&job->windows, x, windows, results);
@@ -121,7 +121,7 @@ static void build_bitonic_merge(size_t length, st_lane_network *network) {
 
 /* ---- The call ---- */
 
-/* Halves of the differences of integers must be exact, and differences of floats finite. Ranks only compare. */
+/* The magnitude that lanes cannot take, or 0. Halves of differences of integers must be exact, and differences of floats finite. */
 static double limit_of(const st_moving_job *job) {
     if (st_is_float(job->rolling.request.dtype)) return job->statistic == &st_mad_statistic ? 0x1p1021 : 0;
     if (job->rolling.size < 8) return 0;
@@ -161,7 +161,11 @@ st_status st_moving_lanes(const st_moving_job *moving, int *is_done) {
         build_bitonic_merge(length, &job.windows.merge);
     }
     const int64_t items = st_rolling_parts(rolling->request.rows * job.tiles_per_row, job.tiles_per_item);
-    if (!st_pool_run_stoppable(rolling->resources->pool, rolling->request.threads, items, run_item, &job)) return st_stopped();
-    *is_done = !job.declines;
-    return ST_OK;
+    st_pool *pool = rolling->resources->pool;
+    /* A quick first pass, so that an infinity near the end does not waste all results. */
+    if (job.limit != 0 && !st_pool_run_stoppable(pool, rolling->request.threads, items, run_item, &job)) return st_stopped();
+    if (job.declines) return ST_OK;
+    job.limit = 0;
+    *is_done = 1;
+    return st_pool_run_stoppable(pool, rolling->request.threads, items, run_item, &job) ? ST_OK : st_stopped();
 }

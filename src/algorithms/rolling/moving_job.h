@@ -49,8 +49,8 @@ static inline double st_upper_share(const st_moving_job *job) {
 }
 
 /*
- * Ranks and deviations of short windows of one size. *is_done is 0 for other jobs, and for numbers too large to be exact in this way. The
- * results are then unspecified. Errors: ST_E_STATE.
+ * Ranks and deviations of short windows of one size. *is_done is 0 for other jobs, and for numbers too large to be exact in this way.
+ * Errors: ST_E_STATE.
  */
 st_status st_moving_lanes(const st_moving_job *job, int *is_done);
 

@@ -207,6 +207,7 @@ def test_trimmed_means_of_short_rows_have_the_bits_of_groups(dtype: str, nan: st
         x = (rng.integers(0, 3 * cols, (67, cols)) * (1e12 if dtype == "i8" else 1.1)).astype(dtype)
         if x.dtype.kind == "f":
             x *= rng.choice([1, 1, 1, 1, 1, -1, -1, 1e-3, 1e-3, np.nan], x.shape).astype(dtype)
+            x[65, 0] = np.inf if cols % 2 else 1  # from here on, rows take a selection too
         for proportion in 0, 0.2, 0.45:
             expected = st.trimmed_mean(x.ravel(), proportion, by=np.arange(x.size) // cols, nan=nan)[1].tobytes()
             assert st.trimmed_mean(x, proportion, 1, nan=nan).tobytes() == expected
