@@ -61,7 +61,7 @@ def test_strides_that_kernels_read_themselves():
     assert st.explain(x, 10, 0, nan="error").kernel.endswith("/blocks")
     st.set_num_threads(9)
     found = st.explain(x, 10, 0, run=True)
-    assert found.advice == [] and "9 threads" in str(found) and "/blocks throughout" in str(found)
+    assert "together, in place" in found.advice[0] and "9 threads" in str(found) and "/blocks throughout" in str(found)
 
 
 def test_no_row_is_ranked_sooner_than_read():

@@ -86,12 +86,14 @@ def _copy_of(x: Any, dim: int | None) -> str:
     return f"{name}.ascontiguousarray({name}.moveaxis({array}, {dim}, -1))"
 
 
-def _say_stride(device: str, facts: dict[str, Any]) -> str:
+def _say_stride(device: str, kernel: str, facts: dict[str, Any]) -> str:
     """Describe how rows with non-contiguous elements are read."""
     if "is_copied" not in facts:
         return "The device loads each one separately, which wastes memory bandwidth."
     if device != "cpu":
         return "They are gathered one by one before the transfer to the device."
+    if kernel.endswith("/blocks"):
+        return "The kernel reads neighboring rows together, in place. Contiguous rows are usually a little faster."
     if facts["copy_ns"] == 0:
         return "They are too long to copy, and are read one by one, which takes longer than predicted."
     return f"The fast kernels need contiguous rows, so each thread copies a few at a time: {_time(facts['copy_ns'])} of the predicted time."
@@ -105,11 +107,11 @@ def _say_layout(x: Any, dim: int | None, found: dict[str, Any], facts: dict[str,
     if facts.get("is_copied"):
         causes.append("x is flattened in C order, but is not contiguous: each call copies it first." if dim is None else
                       "The elements of x are not aligned, as in a field of a record: each call copies them first.")
-    takes_any_stride = "/argmax" in found["kernel"] or found["kernel"].endswith("/blocks")
+    takes_any_stride = "/argmax" in found["kernel"]
     if facts["cols"] > 1 and facts["rows"] > 0 and facts["stride"] != facts["size"] and not takes_any_stride:
         why = "as x is a view with steps, or with its axes swapped" if is_last else f"as dim {dim} is not the last"
         how = "backwards" if facts["stride"] == -facts["size"] else f"{abs(facts['stride'])} bytes apart"
-        causes.append(f"The elements of a row lie {how}, {why}. {_say_stride(found['device'], facts)}")
+        causes.append(f"The elements of a row lie {how}, {why}. {_say_stride(found['device'], found['kernel'], facts)}")
     if facts["rows_in_call"] < facts["rows"] and facts["rows_in_call"] * facts["cols"] < _MUCH:
         causes.append(f"The rows have no common stride: {facts['rows'] // facts['rows_in_call']} calls of the engine rank "
                       f"{facts['rows_in_call']} each.")
