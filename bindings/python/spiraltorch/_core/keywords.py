@@ -21,7 +21,7 @@ def _hint(function: str, keyword: str, parameters: list[str]) -> str:
     ours = next((names for theirs, names in _EQUIVALENTS.items() if keyword in theirs.split()), ())
     name = next((each for each in ours if each in parameters and (each != "mode" or function == "top_k")), None)
     if name == "nan":
-        return f"; use nan=, such as nan={'last' if 'sorted' in parameters else 'omit'!r}"
+        return f"; use nan=, such as nan={'last' if 'sorted' in parameters else 'omit'!r} to skip NaN"
     if ours == ("nan",):
         return "; it always omits NaN"
     return f"; use {name}=" if name else ""

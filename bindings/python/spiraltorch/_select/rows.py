@@ -30,7 +30,7 @@ def axes_named(given: Any, name: str, ndim: int) -> tuple[int, ...]:
     try:
         numbers = [operator.index(one) for one in (given if isinstance(given, (tuple, list)) else [given])]
     except TypeError:
-        hint = f"; for a dimension of xarray, give x.get_axis_num({given!r})" if isinstance(given, str) else ""
+        hint = f"; give the axis by number, or x.get_axis_num({given!r}) for xarray" if isinstance(given, str) else ""
         raise TypeError(f"{name}: expected an integer or a tuple of integers, got {given!r}{hint}") from None
     axes = sorted({one % ndim for one in numbers if -ndim <= one < ndim})
     if len(axes) < len(numbers) or not axes:

@@ -175,8 +175,8 @@ int st_py_read_axis(PyObject *value, const char *name, int32_t dims, int32_t *ax
         return -1;
     }
     if (value != NULL && PyUnicode_Check(value)) {
-        PyErr_Format(PyExc_TypeError, "%s: expected an integer, got %R; for a dimension of xarray, give x.get_axis_num(%R)", name, value,
-                     value);
+        PyErr_Format(PyExc_TypeError, "%s: expected an integer, got %R; give the axis by number, or x.get_axis_num(%R) for xarray", name,
+                     value, value);
         return -1;
     }
     if (value != NULL && st_py_read_integer(value, name, &number) < 0) return -1;
