@@ -33,6 +33,6 @@ st_status st_py_compute_quantiles(st_context *engine, const st_py_job *work, con
     if (rows->dims == 0 && rows->col_stride == 1) /* a single row needs no blocks */
         return visit(
             &(st_py_block){.data = rows->data, .rows = 1, .cols = rows->cols, .row_stride = rows->cols, .col_stride = 1, .step = 1}, &all);
-    const st_py_cut cut = {.most_rows = INT64_MAX, .is_ordered = work->nan == ST_QUANTILE_NAN_REFUSED};
-    return st_py_visit_blocks(rows, work->dtype, &cut, visit, &all);
+    const int is_ordered = work->nan == ST_QUANTILE_NAN_REFUSED;
+    return st_py_visit_blocks(rows, work->dtype, is_ordered, visit, &all);
 }

@@ -74,8 +74,8 @@ void st_py_scale_results(const st_py_job *work, int64_t count, char *results) {
 
 st_status st_py_compute_robust(st_context *engine, const st_py_job *work, const st_py_rows *rows, char *to) {
     statistics all = {engine, work, to, st_py_rows_count(rows)};
-    const st_py_cut cut = {.most_rows = INT64_MAX, .is_ordered = work->robust->nan == ST_QUANTILE_NAN_REFUSED};
-    const st_status status = st_py_visit_blocks(rows, work->dtype, &cut, visit, &all);
+    const int is_ordered = work->robust->nan == ST_QUANTILE_NAN_REFUSED;
+    const st_status status = st_py_visit_blocks(rows, work->dtype, is_ordered, visit, &all);
     if (status == ST_OK) st_py_scale_results(work, all.rows, to);
     return status;
 }
@@ -120,8 +120,8 @@ static st_status visit_times(const st_py_block *block, void *argument) {
 st_status st_py_compute_times(st_context *engine, const st_py_job *work, const st_py_rows *rows, char *to) {
     statistics all = {engine, work, to, st_py_rows_count(rows)};
     const int32_t nan = work->robust != NULL ? work->robust->nan : work->nan;
-    const st_py_cut cut = {.most_rows = INT64_MAX, .is_ordered = nan == ST_QUANTILE_NAN_REFUSED};
-    return st_py_visit_blocks(rows, ST_I64, &cut, visit_times, &all);
+    const int is_ordered = nan == ST_QUANTILE_NAN_REFUSED;
+    return st_py_visit_blocks(rows, ST_I64, is_ordered, visit_times, &all);
 }
 
 /* ---- Weighted quantiles ---- */

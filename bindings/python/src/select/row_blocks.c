@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* row_blocks.c - iterates over the batch axes, and splits the rows along one of them into blocks. */
+/* row_blocks.c - iterates over the batch axes. The rows along one of them are a block. */
 #include "select/row_blocks.h"
 
 #include "common/signals.h"
@@ -16,32 +16,29 @@ static int32_t inner_axis(const st_py_walk *walk, int64_t cols, int is_ordered) 
     return inner;
 }
 
-st_status st_py_visit_blocks(const st_py_rows *rows, st_dtype dtype, const st_py_cut *cut,
+st_status st_py_visit_blocks(const st_py_rows *rows, st_dtype dtype, int is_ordered,
                              st_status (*visit)(const st_py_block *block, void *argument), void *argument) {
     static const int64_t zeros[ST_PY_MOST_DIMS];
     const int64_t size = st_dtype_size(dtype);
     st_py_walk walk;
     st_py_walk_of(rows, zeros, zeros, &walk);
-    const int32_t inner = inner_axis(&walk, rows->cols, cut->is_ordered);
+    const int32_t inner = inner_axis(&walk, rows->cols, is_ordered);
     const int64_t along = inner < 0 ? 1 : walk.shape[inner], stride = inner < 0 ? rows->cols : walk.strides[ST_PY_INPUT][inner];
-    const int64_t most = cut->most_rows < along ? cut->most_rows : along;
+    if (along == 0) return ST_OK;
     int64_t at[ST_PY_MOST_DIMS] = {0}, offsets[ST_PY_OPERANDS] = {0};
     int64_t due = 0;
     st_status status = ST_OK;
     do {
-        for (int64_t row = 0; row < along && status == ST_OK; row += most) {
-            const int64_t step = inner < 0 ? 1 : walk.strides[ST_PY_ORDINAL][inner];
-            const st_py_block block = {.dtype = dtype,
-                                       .data = rows->data + (offsets[ST_PY_INPUT] + row * stride) * size,
-                                       .rows = along - row < most ? along - row : most,
-                                       .cols = rows->cols,
-                                       .row_stride = stride,
-                                       .col_stride = rows->cols > 1 ? rows->col_stride : 1,
-                                       .first = offsets[ST_PY_ORDINAL] + row * step,
-                                       .step = step};
-            status = visit(&block, argument);
-            if (status == ST_OK && (walk.dims > 1 || most < along)) status = st_py_go_on(&due); /* one block needs no clock */
-        }
+        const st_py_block block = {.dtype = dtype,
+                                   .data = rows->data + offsets[ST_PY_INPUT] * size,
+                                   .rows = along,
+                                   .cols = rows->cols,
+                                   .row_stride = stride,
+                                   .col_stride = rows->cols > 1 ? rows->col_stride : 1,
+                                   .first = offsets[ST_PY_ORDINAL],
+                                   .step = inner < 0 ? 1 : walk.strides[ST_PY_ORDINAL][inner]};
+        status = visit(&block, argument);
+        if (status == ST_OK && walk.dims > 1) status = st_py_go_on(&due); /* one block needs no clock */
     } while (status == ST_OK && st_py_walk_next(&walk, inner, at, offsets));
     return status;
 }

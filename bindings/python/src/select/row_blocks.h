@@ -13,14 +13,11 @@ typedef struct st_py_block {
     int64_t first, step; /* the C-order index of the first row, and the index step between rows */
 } st_py_block;
 
-/* How an array is cut into blocks. */
-typedef struct st_py_cut {
-    int64_t most_rows; /* of a block; at least 1 */
-    int is_ordered;    /* rows come in C order, so that errors name the first row with NaN */
-} st_py_cut;
-
-/* Calls visit for each block until it fails, and returns its last status. Returns ST_E_MEMORY if a copy cannot be allocated. */
-st_status st_py_visit_blocks(const st_py_rows *rows, st_dtype dtype, const st_py_cut *cut,
+/*
+ * Calls visit for each block until it fails, and returns its last status. is_ordered: rows come in C order, so that errors name
+ * the first row with NaN.
+ */
+st_status st_py_visit_blocks(const st_py_rows *rows, st_dtype dtype, int is_ordered,
                              st_status (*visit)(const st_py_block *block, void *argument), void *argument);
 
 #endif
