@@ -125,3 +125,21 @@ def test_no_reference_leaks():
 
     before = counts(20)
     assert np.abs(counts(60) - before).max() < 60
+
+
+def test_objects_in_polars_are_not_leaked():
+    pl, key = pytest.importorskip("polars"), object()
+    keys = pl.Series("key", [key] * 3, pl.Object)
+    frame = pl.DataFrame([keys, pl.Series("number", [1, 1, 1])])
+    before = sys.getrefcount(key)
+    for container in (keys, frame):
+        assert st.median(np.arange(3.0), by=container).values.tolist() == [1]
+        with pytest.raises(TypeError, match="cannot be ranked"):
+            st.median(container)
+    gc.collect()
+    assert sys.getrefcount(key) == before
+
+
+def test_a_ragged_list_allocates_nothing_for_the_shape_of_its_first_item():
+    first = [[[0.0] * 100_000] * 100_000] * 100_000
+    assert _engine.read_values([first, []]) is None

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from . import arrow_inputs, kinds
+from . import arrow_inputs
 from .base import Input, NDArray
 from .tables import Table
 
@@ -15,7 +15,7 @@ _CAST = "{name}.cast(polars.Float64)"
 
 
 class _Objects(Input):
-    """A Series of Python objects, whose Arrow export holds their addresses."""
+    """A Series of Python objects, whose Arrow export holds their addresses, and never releases them."""
 
     cast = "{name}.map_elements(float)"
 
@@ -45,12 +45,17 @@ def read(x: Any, name: str) -> Input:
     return _DataFrame(x, name, x.shape, None, x.columns) if hasattr(type(x), "columns") else _read_series(x, name)
 
 
+def _series_storage(x: Any) -> object:
+    return None if type(x.dtype).__name__ == "Object" else x
+
+
 def _frame_storage(x: Any) -> object:
     """The export of many columns takes longer than polars' own conversion. It would also merge the frame's chunks in place."""
-    if x.width > 24 and [cls.__name__ for cls in set(map(type, x.dtypes))] in (["Float32"], ["Float64"]):
+    types = {cls.__name__ for cls in set(map(type, x.dtypes))}
+    if x.width > 24 and types in ({"Float32"}, {"Float64"}):
         return x.to_numpy()
-    return x.clone()
+    return None if "Object" in types else x.clone()
 
 
 def view_of(cls: type) -> Callable[[Any], object] | None:
-    return _frame_storage if hasattr(cls, "columns") else kinds.itself
+    return _frame_storage if hasattr(cls, "columns") else _series_storage

@@ -57,6 +57,17 @@ static int append_all(list_copy *copy, PyObject *items, int32_t axis) {
     return fits;
 }
 
+/* The first items alone give the shape, which for ragged lists may have far more elements than memory holds. */
+static int has_shape(PyObject *items, const int64_t *shape, int32_t dims) {
+    int fits = length_of(items) == shape[0];
+    for (Py_ssize_t i = 0; dims > 1 && i < shape[0] && fits; i++) {
+        PyObject *item = item_of(items, i);
+        const int is_repeated = i > 0 && item == item_of(items, i - 1);
+        fits = is_repeated || has_shape(item, shape + 1, dims - 1);
+    }
+    return fits;
+}
+
 static PyObject *copy_as(st_py_state *state, PyObject *list, list_copy copy, st_dtype dtype, st_py_reading how) {
     copy.array.dtype = dtype;
     PyObject *made = st_py_new_numbers(state, &copy.array);
@@ -74,6 +85,7 @@ PyObject *st_py_read_list(st_py_state *state, PyObject *list, st_py_reading how)
         first = length_of(first) > 0 ? item_of(first, 0) : Py_None;
     }
     if (!PyLong_CheckExact(first) && !PyFloat_CheckExact(first) && first != Py_None) Py_RETURN_NONE;
+    if (!has_shape(list, copy.array.shape, copy.array.dims)) Py_RETURN_NONE;
     if (st_py_array_elements(&copy.array, "x") < 0) return NULL;
     st_py_packed_strides(copy.array.dims, copy.array.shape, copy.array.strides);
     if (PyLong_CheckExact(first)) {
