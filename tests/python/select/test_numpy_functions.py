@@ -168,3 +168,16 @@ def test_documentation():
     assert run_docstring(st.numpy).failed == 0
     assert run_docstring(st.accelerate).failed == 0
     assert run_examples(page_examples("accelerate")).failed == 0
+
+
+@pytest.mark.parametrize("library", ["pandas", "polars"])
+@pytest.mark.parametrize("dtype", ["Int8", "Int64", "Float32"])
+@pytest.mark.parametrize("items", [[4, 1, 9, 2], [4, None, 9, 2]])
+def test_nullable_series(library, dtype, items):
+    module = pytest.importorskip(library)
+    series = module.Series(items, dtype=dtype if library == "pandas" else getattr(module, dtype))
+    if np.asarray(series).dtype == object:
+        pytest.skip("this version of pandas gives NumPy objects")
+    for name, *arguments in [("median",), ("nanmedian",), ("quantile", 0.25), ("nanpercentile", [25, 50])]:
+        found, expected = (getattr(each, name)(series, *arguments) for each in (st.numpy, np))
+        assert found.dtype == expected.dtype and np.array_equal(found, expected, equal_nan=True)

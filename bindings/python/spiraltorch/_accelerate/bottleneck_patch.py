@@ -10,7 +10,8 @@ import numpy as np
 
 from .. import _engine
 from .._core.declined import require
-from .._select.accepted_arrays import dropping_subclass, native
+from .._inputs.base import native
+from .._select.accepted_arrays import dropping_subclass
 from .._select.middle import mean_of_middle, middle_quantiles
 from .hooks import Library, require_gain
 

@@ -10,7 +10,8 @@ from typing import Any
 import numpy as np
 
 from .._core.declined import Declined, require
-from .._select.accepted_arrays import PLAIN_TYPES, NDArray, native
+from .._inputs.base import native
+from .._select.accepted_arrays import PLAIN_TYPES, NDArray
 from .._select.filter_windows import Window, constant_of, window_of
 from .._select.numpy_functions import ORIGINALS
 from .hooks import Library, bypass, require_gain

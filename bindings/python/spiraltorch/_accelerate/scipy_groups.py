@@ -9,7 +9,8 @@ import numpy as np
 
 from .. import _engine
 from .._core.declined import require
-from .._select.accepted_arrays import NDArray, dropping_subclass, native
+from .._inputs.base import native
+from .._select.accepted_arrays import NDArray, dropping_subclass
 from .._select.middle import middle_quantiles
 from .._select.numpy_functions import ORIGINALS
 from .._select.presorted import PRESORTED, looks_presorted

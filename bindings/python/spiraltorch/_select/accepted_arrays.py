@@ -36,15 +36,21 @@ def _unsupported(a: object) -> Declined:
     return Declined(f"the input's type is {type(a).__name__}")
 
 
-def _converted(a: Any) -> NDArray:
-    """Convert lists and containers, but not other libraries' arrays, which may compute the function themselves."""
-    if isinstance(a, np.ndarray):
+def unwrapped(a: Any) -> Any:
+    """Convert a container of pandas or polars as NumPy does, but without its slow search for other protocols. Return all else as it is."""
+    if type(a) is np.ndarray:
         return a
-    if hasattr(type(a), "__array_function__"):
+    package = type(a).__module__.partition(".")[0]
+    if package == "polars" and hasattr(a, "to_numpy"):
+        return a.to_numpy()
+    return np.asanyarray(a._values) if package == "pandas" and hasattr(type(a), "_values") else a
+
+
+def _converted(a: Any) -> Any:
+    """Convert lists and containers, but not other libraries' arrays, which may compute the function themselves."""
+    if not isinstance(a, np.ndarray) and hasattr(type(a), "__array_function__"):
         raise _unsupported(a)
-    stored = getattr(a, "_values", None) if type(a).__module__.partition(".")[0] == "pandas" else None  # asanyarray takes much longer
-    converted: NDArray = stored if type(stored) is np.ndarray else np.asanyarray(a)
-    return converted
+    return np.asanyarray(unwrapped(a))
 
 
 def dropping_subclass(a: Any, dtypes: str = NUMBERS) -> NDArray:
@@ -60,8 +66,3 @@ def keeping_subclass(a: Any, dtypes: str = NUMBERS) -> NDArray:
             raise _unsupported(a)
         a = np.asarray(a)
     return _checked(a, dtypes)
-
-
-def native(a: NDArray) -> NDArray:
-    """Return `a` in native byte order."""
-    return a if a.dtype.isnative else a.astype(a.dtype.newbyteorder("="))
