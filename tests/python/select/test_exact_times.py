@@ -93,3 +93,13 @@ def test_quantiles_are_numpys_if_floats_hold_the_gaps(method):
 def test_a_stream_interpolates_alike():
     x = np.array([0, 2**62 + 2], "m8[ns]")
     assert st.stream_quantile([x], 0.5) == st.quantile(x, 0.5) == np.timedelta64(2**61 + 1, "ns")
+
+
+@pytest.mark.parametrize("call", [lambda x: st.median_filter(x, 3, nan="omit"), lambda x: st.quantile_filter(x, 0.9, 4),
+                                  lambda x: st.rolling_median(x, 4, method="lower", min_count=2, by=np.arange(60) % 2)])
+def test_windows_order_times_that_floats_cannot_tell_apart(call):
+    times = np.array([NAT + 1, 0, 1, 2**62, 2**62 + 1, 2**62 + 2, 2**63 - 1, NAT]).view("M8[ns]")
+    positions = np.random.default_rng(4).integers(0, 8, 60)
+    x, floats = times[positions], np.where(positions == 7, np.nan, positions)
+    assert call(x).tolist() == times[np.nan_to_num(call(floats), nan=7).astype(int)].tolist()
+    assert np.array_equal(st.rolling_rank(x, 3), st.rolling_rank(floats, 3), equal_nan=True)

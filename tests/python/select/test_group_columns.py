@@ -124,9 +124,9 @@ def test_a_data_frame_matches_pandas():
     assert st.median(frame[["a"]], by=by).values.shape == (3, 1)
     with pytest.raises(ValueError, match="by: has other labels"):
         st.median(frame, by=by[::-1])
-    with pytest.raises(ValueError, match="cannot hold exactly"):
+    with pytest.raises(ValueError, match="its int64 became float64 beside the other columns"):
         st.median(frame.assign(d=2**60 + 1), by=by)
-    with pytest.raises(TypeError, match="pass numbers, timestamps and durations separately"):
+    with pytest.raises(TypeError, match="columns of datetime64.* and float64"):
         st.median(frame.assign(d=pd.Timestamp(0)), by=by)
     with pytest.raises(TypeError, match="x: .*cast"):
         st.median(frame.assign(d="text"), by=by)

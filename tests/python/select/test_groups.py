@@ -171,7 +171,7 @@ def test_invalid_values():
         st.topk(X[None], 1, by=KEYS)
     with pytest.raises(TypeError, match="x: expected an array"):
         st.topk(set(X), 1, by=KEYS)
-    with pytest.raises(ValueError, match="k: -1"):
+    with pytest.raises(ValueError, match="k: must be at least 0, got -1"):
         st.topk(X, -1, by=KEYS)
     with pytest.raises(ValueError, match="weights: cannot be combined"):
         st.median(X, offsets=OFFSETS, weights=X)

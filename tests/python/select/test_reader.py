@@ -108,7 +108,9 @@ def test_no_reference_leaks():
     inputs = [x, x.astype(">f8"), times, np.ones((6, 4))[:, :3], x.tolist(), [1, 2**70] * 3, np.ma.array(x, mask=codes), pd.Series(x),
               pd.Series([2**60, None] * 3, dtype="Int64"), np.array(words), [word, {}] * 3]
     calls = [st.median, st.iqr, st.sigma_clip, lambda a: st.mad(a, 7), lambda a: st.median(a, 0, weights=codes),
-             lambda a: st.median(a, weights=x[:2]), lambda a: st.quantile(a, 0.3, by=codes), lambda a: st.median(x, by=a)]
+             lambda a: st.median(a, weights=x[:2]), lambda a: st.quantile(a, 0.3, by=codes), lambda a: st.median(x, by=a),
+             lambda a: st.sigma_clip(a, by=codes), lambda a: st.sigma_clip(x, by=a), lambda a: st.rankdata(a, by=codes),
+             lambda a: st.rolling_median(x, 2, by=a), _engine.packed]
     watched = [*inputs, codes, word, x.dtype, times.dtype, *map(np.dtype, "iO?B"), None, str]
 
     def counts(repeats):

@@ -28,8 +28,6 @@ class ArrowColumn(Input):
         self.arrow, self.is_list = arrays, first.is_list and first.extension is None
         self._is_nested = arrow_values.is_nested(first)
         self._column: Column | None = None
-        if first.format.startswith("ts"):
-            self.time_zone = first.format[4:] or None
 
     def _load(self) -> tuple[NDArray, NDArray | None]:
         if self.is_list or self._is_nested:

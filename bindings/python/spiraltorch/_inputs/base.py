@@ -60,7 +60,6 @@ class Input:
 
     dims: tuple[object, ...] | None = None  # the names of the axes
     unit: Any = None
-    time_zone: str | None = None
     is_table = False
     is_numbers = False  # the values are integers or floats without nulls or a mask, and results need no conversion
     is_list = False  # a column of lists whose lengths may differ
@@ -187,15 +186,15 @@ class Input:
             raise ValueError(f"{self.name}: has missing values; fill them")
         return self.values
 
-    def numbers(self) -> NDArray:
-        """Return integers or floats, with NaN for whatever is null or masked. Times become float64 ticks, which wrap converts back."""
+    def numbers(self, only_order: bool = False) -> NDArray:
+        """Return integers or floats, with NaN for whatever is null or masked. Times become Ticks, which wrap converts back."""
         if self.is_list:
             raise TypeError(f"{self.name}: is a column of lists, which this function cannot treat as groups; if they have one length, "
                             "convert it to a matrix or to fixed-size lists, and give dim=1")
         self.check_rankable()
         values, is_missing = self.values, self.missing
         if self.is_time:
-            self._ticks = times.Ticks(values if is_missing is None else with_nan(values, is_missing), self.name)
+            self._ticks = times.Ticks(values if is_missing is None else with_nan(values, is_missing), self.name, only_order)
             return self._ticks.floats
         values = values.astype("f4") if values.dtype.type.__name__ == "bfloat16" else values
         if self.mask is not None and values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), is_missing):

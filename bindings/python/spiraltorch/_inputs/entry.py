@@ -27,7 +27,6 @@ FUNCTIONS = {
     "read_values": "_inputs.adapter",
     "groups_along": "_select.groups",
     "axes_named": "_select.rows",
-    "factorize": "_select.keys",
     "rolling_quantile": "_select.rolling",
     "stream_topk": "_select.streams",
     "stream_quantile": "_select.streams",

@@ -9,7 +9,7 @@ import decimal
 import json
 import sys
 import uuid
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -19,6 +19,7 @@ from . import arrow, arrow_values
 from .adapter import read
 from .arrow import Array, Chunk
 from .base import Input, NDArray
+from .lists import objects_of
 
 _FIXED, _OFFSETS, _VIEWS = range(3)  # ST_KEYS_*
 _TEXT, _BYTES = ("u", "U", "vu"), ("z", "Z", "vz")
@@ -44,11 +45,7 @@ class Factors(NamedTuple):
     def converted(self, convert: Callable[[Any], object]) -> Factors:
         """Return the same groups with other Python objects as keys. convert must not make two keys equal."""
         keys = [None if code == self.null_code else convert(key) for code, key in enumerate(self.keys.tolist())]
-        return self._replace(keys=_objects(keys))
-
-
-def _objects(items: Collection[object]) -> NDArray:
-    return np.fromiter(items, object, len(items))
+        return self._replace(keys=objects_of(keys))
 
 
 def _by_bytes(chunks: list[Chunk]) -> Factors:
@@ -62,7 +59,7 @@ def merged(found: Factors, name: str = "by") -> Factors:
         return found
     keys = found.keys
     if keys.dtype.kind == "O":
-        distinct = by_hash(keys if set(map(type, keys)) <= _EXACT else _objects([_normalized(key, name) for key in keys]), name)
+        distinct = by_hash(keys if set(map(type, keys)) <= _EXACT else objects_of([_normalized(key, name) for key in keys]), name)
     else:
         keys, is_null = keys + keys.dtype.type(0) if keys.dtype.kind == "f" else keys, np.isnan(keys)
         if not np.count_nonzero(is_null) and np.count_nonzero(keys) >= len(keys) - 1:
@@ -112,7 +109,7 @@ def _of_table(parts: Sequence[Factors], name: str) -> Factors:
     positions, tuples = np.empty((len(fields[0]), len(parts)), "i4"), np.empty(len(fields[0]), object)
     for number, part in enumerate(parts):
         is_time = part.keys.dtype.kind in "Mm"  # a cast would turn some times into integers
-        keys[start:start + len(part.keys)] = _objects(part.keys) if is_time else part.keys
+        keys[start:start + len(part.keys)] = objects_of(part.keys) if is_time else part.keys
         if part.null_code >= 0:
             keys[start + part.null_code] = None
         np.add(fields[number], start, out=positions[:, number])
@@ -256,7 +253,7 @@ def by_hash(column: object, name: str) -> Any:
 
 def of_list(items: Sequence[object], name: str) -> Factors:
     """Factorize a list of keys. They stay Python objects unless all are integers: NumPy would turn mixed keys into strings or floats."""
-    found = merged(by_hash(_objects(items), name), name)
+    found = merged(by_hash(objects_of(items), name), name)
     are_integers = all(isinstance(key, (int, np.integer)) and not isinstance(key, np.timedelta64) for key in found.keys)
     integers = np.array(found.keys.tolist()) if are_integers else found.keys
     return found._replace(keys=integers) if integers.dtype.kind in "iub" else found
@@ -317,4 +314,4 @@ def of_input(data: Input) -> Factors:
     values, is_missing = data.values, data.missing
     if values.dtype.kind in "iubfMmSU" and 0 < values.itemsize and values.dtype.type is not np.longdouble:
         return of_fixed([Chunk(values) if is_missing is None else arrow.with_nulls(values, is_missing)])
-    return merged(by_hash(_objects(_with_none_at(values, is_missing).tolist()), data.name), data.name)
+    return merged(by_hash(objects_of(_with_none_at(values, is_missing).tolist()), data.name), data.name)

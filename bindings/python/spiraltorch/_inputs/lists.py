@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 import numpy as np
@@ -23,7 +23,7 @@ def _is_array(item: object) -> bool:
     return hasattr(type(item), "__array__") or (hasattr(type(item), "__len__") and hasattr(type(item), "__getitem__"))
 
 
-def _objects(items: Sequence[Any]) -> NDArray:
+def objects_of(items: Collection[Any]) -> NDArray:
     return np.fromiter(items, object, len(items))
 
 
@@ -69,10 +69,10 @@ class _Scalars(Input):
         for classes, dtype in (((datetime.date, np.datetime64), "M8"), ((datetime.timedelta, np.timedelta64), "m8")):
             if any(issubclass(cls, classes) for cls in types):
                 is_uniform = all(issubclass(cls, classes) for cls in types)
-                return self._times(items, np.dtype(dtype)) if is_uniform else _objects(items)
+                return self._times(items, np.dtype(dtype)) if is_uniform else objects_of(items)
         are_numbers = all(issubclass(cls, (int, float, np.number, np.bool_)) for cls in types)
         if not (are_numbers or all(isinstance(item, (int, float)) or getattr(item, "ndim", 1) == 0 for item in items)):
-            return _objects(items)
+            return objects_of(items)
         values = np.array(items)
         if values.dtype.kind == "f" and types != {float} and (np.abs(values) >= 2.0**53).any():
             integers = [int(item) for item in items if isinstance(item, (int, np.integer))]

@@ -38,7 +38,6 @@ class _Column(Input):
         super().__init__(source, name)
         self._type = source.dtype
         if not isinstance(self._type, np.dtype):
-            self.time_zone = str(self._type.tz) if hasattr(self._type, "tz") else None
             self.cast = _CASTS.get(self._type.name.partition("[")[0], self.cast)
         elif self._type.kind == "O":
             self.cast = "{name}.astype(float), or pandas.to_datetime({name}) for dates"
@@ -70,7 +69,7 @@ class _Column(Input):
         x = self.source
         if isinstance(self._type, np.dtype):
             return x.to_numpy(), None
-        if self.time_zone is not None:
+        if hasattr(self._type, "tz"):
             return np.asarray(x, f"M8[{self._type.unit}]"), None
         if (categorical := self.categorical) is not None:
             codes, categories = categorical

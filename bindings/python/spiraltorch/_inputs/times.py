@@ -40,27 +40,32 @@ class Ticks:
     """Times as float64 ticks since the earliest one, with NaN for NaT.
 
     Floats round a span of more than 2**53 ticks, which is 104 days of nanoseconds. Results then count from the nearest element below
-    them, so an element always comes back exactly.
+    them, so an element always comes back exactly. With only_order, times that floats cannot tell apart become dense ranks.
     """
 
-    def __init__(self, times: NDArray, name: str) -> None:
+    def __init__(self, times: NDArray, name: str, only_order: bool) -> None:
         self.dtype = times.dtype
         is_missing, ticks = np.isnat(times), times.view("i8")
         self._anchors = np.array([ticks.min(initial=np.iinfo("i8").max, where=~is_missing)])
         self.floats: NDArray = np.where(is_missing, np.nan, self._since_first(ticks))
-        if np.max(self.floats, initial=0, where=~is_missing) >= 2.0**53:
-            self._anchors = np.unique(ticks[~is_missing])
-            if not np.diff(self._since_first(self._anchors)).all():
+        self._starts: NDArray = np.zeros(1, "f8")  # the float of each anchor
+        if np.max(self.floats, initial=0, where=~is_missing) < 2.0**53:
+            return
+        self._anchors = np.unique(ticks[~is_missing])
+        self._starts = self._since_first(self._anchors)
+        if not np.diff(self._starts).all():
+            if not only_order:
                 raise ValueError(f"{name}: has times that are too close together, for their range, to be told apart as float64; cast them "
                                  "to a coarser unit, such as microseconds")
+            self._starts = np.arange(len(self._anchors), dtype="f8")
+            self.floats = np.where(is_missing, np.nan, np.searchsorted(self._anchors, ticks))
 
     def _since_first(self, ticks: NDArray) -> NDArray:
         return np.asarray(np.subtract(ticks, self._anchors[0])).view("u8").astype("f8")  # the span may exceed int64
 
     def _anchored(self, floats: NDArray) -> tuple[NDArray, NDArray]:
-        starts = self._since_first(self._anchors)
-        below = np.maximum(np.searchsorted(starts, floats, "right") - 1, 0)
-        return self._anchors[below], np.rint(floats - starts[below])
+        below = np.maximum(np.searchsorted(self._starts, floats, "right") - 1, 0)
+        return self._anchors[below], np.rint(floats - self._starts[below])
 
     def times(self, floats: NDArray) -> NDArray:
         """Convert back. A result beyond the range of the dtype, as a bound of sigma_clip can be, is NaT."""

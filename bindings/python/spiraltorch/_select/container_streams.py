@@ -2,7 +2,6 @@
 """The parts of streams.py that need NumPy: chunks that are containers, and streams of times and masked arrays."""
 from __future__ import annotations
 
-import operator
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
@@ -13,6 +12,7 @@ from .._inputs.adapter import read as read
 from .._inputs.base import Input
 from .._inputs.labels import Alike
 from . import datetimes
+from .robust import integer_of
 
 
 class Reader:
@@ -42,8 +42,7 @@ def _nan_error(message: str) -> Exception:
 
 def topk_by_merging(chunks: Iterable[Any], k: Any, largest: bool, is_sorted: bool, nan: Any) -> Any:
     """Select from each chunk, and merge that with the best so far. Both steps understand times and masks."""
-    if (k := operator.index(k)) < 0:
-        raise ValueError(f"k: {k} is negative")
+    k = integer_of(k, "k")
     reader, length = Reader(), 0
     best: list[Any] = []  # one selection, from the second chunk on
     for number, chunk in enumerate(chunks):

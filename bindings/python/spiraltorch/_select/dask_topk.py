@@ -9,7 +9,6 @@ from typing import Any
 import numpy as np
 
 from .._engine import merge, topk
-from . import datetimes
 from .shards import cell, check_no_nan, grid_of, in_rows, starts_of, unified, widened
 
 
@@ -40,7 +39,7 @@ def best_of_cells(cells: Any, axis: tuple[int, ...], keepdims: bool, k: int, rul
     starts, whole = starts_of(grid)
     indices = [moved(best.places, best.region, [starts[i][step] for i, step in enumerate(at)], whole) for at, best in np.ndenumerate(grid)]
     parts = list(zip(unified([best.values for best in grid.flat]), indices, strict=True))
-    values, places = (datetimes.merge if datetimes.is_time(parts[0][0]) else merge)(parts, min(k, math.prod(whole)), **rule)
+    values, places = merge(parts, min(k, math.prod(whole)), **rule)
     return cell(Best(whole, values, places), cells.ndim)
 
 

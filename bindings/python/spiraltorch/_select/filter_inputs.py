@@ -14,7 +14,7 @@ from .filter_windows import Window, constant_of, window_of
 
 def _numbers_of(data: Input) -> NDArray:
     if data.dtype.kind != "b":
-        return data.numbers()
+        return data.numbers(only_order=True)
     bits, missing = data.values.view("u1"), data.missing
     return bits if missing is None else with_nan(bits, missing, "f4")
 

@@ -7,41 +7,27 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 import numpy as np
 
-from .._inputs.adapter import read_values
-from .._inputs.base import Input, NDArray, fits, fits_unit
+from .. import _engine
+from .._inputs.adapter import read, read_values
+from .._inputs.base import Input, NDArray
 from .._inputs.columns import Column
-from .._inputs.tables import Table
+from .._inputs.tables import Table, common_dtype
 from .group_operations import Groups, Operation, Results
 
 _SLAB = 1 << 16  # elements
 _MIN_BAND = 16  # slices that are transposed together, so that whole cache lines are read
-_TILE = 1 << 14  # elements that are transposed at a time
 
 _Matrices = Sequence[NDArray | None]  # the values, nulls and mask of slices, with one column for each
 
 
-def _check_exact(part: NDArray, common: np.dtype[np.generic]) -> None:
-    if part.dtype.kind in "iu" and common.kind == "f":
-        is_exact = fits(np.ma.filled(part, 0), common)
-    else:
-        is_exact = part.dtype.kind not in "Mm" or fits_unit(part, common)
-    if not is_exact:
-        raise ValueError(f"x: has results of {part.dtype} that {common}, the dtype of all columns together, cannot hold exactly; pass "
-                         "those columns separately")
-
-
 def _join(parts: Sequence[NDArray]) -> NDArray:
-    """Concatenate results, whose dtypes may differ."""
-    dtypes = {part.dtype for part in parts}
-    if len(dtypes) > 1:
-        if not any(all(dtype.kind in kinds for dtype in dtypes) for kinds in ("iuf", "M", "m")):
-            raise TypeError(f"x: has columns of {' and '.join(sorted(map(str, dtypes)))}, whose results do not fit in one array; pass "
-                            "numbers, timestamps and durations separately")
-        for part in parts:
-            _check_exact(part, np.result_type(*dtypes))
+    """Concatenate results, whose dtypes may differ. Raises the errors of common_dtype."""
+    if len({part.dtype for part in parts}) > 1:
+        common_dtype([read(np.ma.compressed(part)) for part in parts], "x", "columns")
     joined: NDArray = np.ma.concatenate(parts) if any(np.ma.isMaskedArray(part) for part in parts) else np.concatenate(parts)
     return joined
 
@@ -53,14 +39,9 @@ def _by_slice(result: NDArray, group_axis: int, width: int, groups: int) -> NDAr
     return np.moveaxis(result.reshape(*result.shape[:-1], width, groups), -2, 0)
 
 
-def _transposed(matrix: NDArray) -> NDArray:
+def _transposed(matrix: NDArray) -> Any:
     """Return the transpose in C order. NumPy's copy would read a tall matrix from memory once for each column."""
-    if matrix.T.flags.c_contiguous or abs(matrix.strides[0]) <= abs(matrix.strides[1]):
-        return np.ascontiguousarray(matrix.T)
-    copy, rows = np.empty(matrix.T.shape, matrix.dtype), _TILE // matrix.shape[1] + _MIN_BAND
-    for start in range(0, len(matrix), rows):
-        copy[:, start:start + rows] = matrix[start:start + rows].T
-    return copy
+    return matrix.T if matrix.flags.f_contiguous else _engine.packed(matrix.T.view(f"u{matrix.itemsize}")).view(matrix.dtype)
 
 
 def _slabs(matrices: _Matrices, slices: int, width: int) -> Iterator[tuple[Column, int]]:

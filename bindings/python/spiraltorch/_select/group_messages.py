@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 
 from .._inputs.base import NDArray
-from .keys import factorize
+from .keys import Keys
 from .shards import unified
 
 Table = tuple[NDArray, ...]  # columns of one length; the first has each row's group
@@ -45,7 +45,7 @@ class KeyColumns:
         columns = self.columns()
         if not columns:
             return min(len(self), 1), np.zeros(len(self), "i4")
-        distinct, codes = factorize(columns if len(columns) > 1 else columns[0])
+        distinct, codes = Keys(columns if len(columns) > 1 else columns[0]).factorize()
         return len(distinct[0] if len(columns) > 1 else distinct), codes
 
     def distinct(self) -> tuple[KeyColumns, NDArray]:
@@ -63,7 +63,7 @@ class KeyColumns:
         """Return a uint64 for each row. Equal keys have equal hashes in all processes, even if their dtypes differ."""
         combined = np.zeros(len(self), "u8")
         for column in self.columns():
-            distinct, codes = factorize(column)
+            distinct, codes = Keys(column).factorize()
             combined = mixed(combined + _as_floats(distinct).view("u8")[codes])
         return combined
 

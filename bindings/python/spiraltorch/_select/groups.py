@@ -2,22 +2,24 @@
 """topk, rank_window and quantile with by= or offsets=, and on list columns; and other statistics with by=."""
 from __future__ import annotations
 
-import operator
 from typing import Any
 
 import numpy as np
 
 from .. import _engine
-from .._inputs import arrow, arrow_values
+from .._inputs import arrow, arrow_values, factors
 from .._inputs.adapter import read, read_values
 from .._inputs.base import Input, ResultKind
 from .._inputs.columns import Column
 from .._inputs.plain import Plain
 from . import group_columns
 from .group_operations import Groups, Operation, Quantiles, Rank, Reduction
-from .keys import Keys, factorize
+from .keys import Keys, are_aligned_columns, keys_and_codes
+from .robust import integer_of
 from .rows import axes_of
 from .weighted import WeightedQuantiles
+
+_RANK_BITS = 48
 
 
 def _column_of(data: Input) -> Column:
@@ -29,7 +31,7 @@ def _column_of(data: Input) -> Column:
 # ---- Keys ----
 
 
-def _axis_of(data: Input, dim: Any, keys: Keys) -> int:
+def _axis_of(data: Input, dim: Any, key_dimension: object) -> int:
     if isinstance(dim, (tuple, list)):
         raise ValueError("dim: cannot be combined with by if it is a sequence; pass the one axis that the keys run along")
     if dim is not None:
@@ -38,8 +40,8 @@ def _axis_of(data: Input, dim: Any, keys: Keys) -> int:
         return axes_of(dim, ..., data.ndim)[0]
     if data.ndim == 1 or data.is_table:
         return 0
-    if data.dims is not None and keys.dimension is not None and keys.dimension in data.dims:
-        return data.dims.index(keys.dimension)
+    if data.dims is not None and key_dimension is not None and key_dimension in data.dims:
+        return data.dims.index(key_dimension)
     raise ValueError(f"x: has {data.ndim} axes; pass {'dim, the axis that the keys run along' if data.ndim else 'one element per key'}")
 
 
@@ -52,11 +54,11 @@ def _length_error(by: object, count: int, data: Input, axis: int) -> ValueError:
 
 def groups_along(data: Input, dim: Any, by: object) -> tuple[int, Any, Groups]:
     """Return the axis that the keys run along, the distinct keys, and their groups."""
-    if data.ndim == 1 and (dim is None or (type(dim) is int and dim == 0)):
-        axis, (distinct, codes) = 0, factorize(by, data)
+    if data.ndim == 1 and are_aligned_columns(data.source, by) and (found := factors.by_hash(by, "by")):
+        axis, (distinct, codes) = _axis_of(data, dim, None), keys_and_codes(found)
     else:
         keys = Keys(by)
-        axis = _axis_of(data, dim, keys)
+        axis = _axis_of(data, dim, keys.dimension)
         keys.check_labels(data, axis)
         distinct, codes = keys.factorize()
     if len(codes) != data.shape[axis]:
@@ -127,7 +129,7 @@ def _by_lists(operation: Operation, lists: list[arrow.Array]) -> Any:
 # ---- Arguments ----
 
 
-def _unsupported(dim: Any, dims: tuple[Any, ...], options: dict[str, Any]) -> str:
+def unsupported_option(dim: Any, options: dict[str, Any], dims: tuple[Any, ...] = (None, -1, 0)) -> str:
     """Return the name of the first argument that does not have its default, or an empty string."""
     if not (dim is None or isinstance(dim, (int, np.integer))) or dim not in dims:
         return "dim"
@@ -142,7 +144,7 @@ def _unsupported(dim: Any, dims: tuple[Any, ...], options: dict[str, Any]) -> st
 
 
 def _check_options(what: str, dim: Any, dims: tuple[Any, ...], options: dict[str, Any]) -> None:
-    name = _unsupported(dim, dims, options)
+    name = unsupported_option(dim, options, dims)
     if name == "lengths":
         raise ValueError(f"lengths: cannot be combined with {what}; pass only one of by, offsets and lengths")
     if name:
@@ -177,16 +179,6 @@ def _run(operation: Operation, x: Any, dim: Any, offsets: Any, by: Any, options:
     return _by_offsets(operation, _column_of(_read_values(x)), offsets)
 
 
-def _rank(value: Any, name: str, minimum: int = 0) -> int:
-    try:
-        rank = operator.index(value)
-    except TypeError:
-        raise TypeError(f"{name}: expected an integer, got {value!r}") from None
-    if not minimum <= rank < 2**48:
-        raise ValueError(f"{name}: {rank} is {'too large' if rank > minimum else f'less than {minimum}'}")
-    return rank
-
-
 def _alias(value: Any, default: Any, other: Any, names: tuple[str, str]) -> Any:
     """Return an argument that has both PyTorch's name and NumPy's."""
     if other is not ... and value is not default and value != other:
@@ -197,7 +189,7 @@ def _alias(value: Any, default: Any, other: Any, names: tuple[str, str]) -> Any:
 def topk(x: Any, k: Any, dim: Any = ..., largest: Any = True, sorted: Any = True, *, nan: Any = "greatest", axis: Any = ...,
          offsets: Any = None, by: Any = None, **options: Any) -> Any:
     dim = _alias(dim, ..., axis, ("dim", "axis"))
-    return _run(Rank(0, _rank(k, "k"), largest, sorted, nan), x, dim, offsets, by, options)
+    return _run(Rank(0, integer_of(k, "k", 0, _RANK_BITS), largest, sorted, nan), x, dim, offsets, by, options)
 
 
 def bottomk(x: Any, k: Any, dim: Any = ..., sorted: Any = True, **options: Any) -> Any:
@@ -206,8 +198,8 @@ def bottomk(x: Any, k: Any, dim: Any = ..., sorted: Any = True, **options: Any) 
 
 def rank_window(x: Any, lo: Any, hi: Any, dim: Any = ..., descending: Any = False, sorted: Any = True, *, nan: Any = "greatest",
                 axis: Any = ..., offsets: Any = None, by: Any = None, **options: Any) -> Any:
-    dim, lo = _alias(dim, ..., axis, ("dim", "axis")), _rank(lo, "lo")
-    return _run(Rank(lo, _rank(hi, "hi", lo), descending, sorted, nan), x, dim, offsets, by, options)
+    dim, lo = _alias(dim, ..., axis, ("dim", "axis")), integer_of(lo, "lo", 0, _RANK_BITS)
+    return _run(Rank(lo, integer_of(hi, "hi", lo, _RANK_BITS), descending, sorted, nan), x, dim, offsets, by, options)
 
 
 def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, nan: Any = "propagate", keepdim: Any = False, axis: Any = ...,

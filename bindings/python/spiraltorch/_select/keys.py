@@ -26,8 +26,6 @@ def _is_column(item: object) -> bool:
 
 
 def _read(column: object, name: str) -> _Source:
-    if type(column) is np.ndarray:
-        return read(column, name)
     if isinstance(column, (str, bytes)):
         raise TypeError(f"{name}: expected a column of keys, got the string {column!r}; pass table[{column!r}]")
     if isinstance(column, (list, tuple)):
@@ -49,25 +47,24 @@ class Keys:
         self._is_list = len(items) > 0 and (_is_column(items[0]) or _is_column(items[-1]))
         if self._is_list:
             self._sources = {f"by[{number}]": _read(item, f"by[{number}]") for number, item in enumerate(items)}
-            self._inputs = [source for source in self._sources.values() if isinstance(source, Input)]
         else:
-            source = _read(by, "by")
-            self._sources, self._inputs = {"by": source}, [source] if isinstance(source, Input) else []
+            self._sources = {"by": _read(by, "by")}
+        self._inputs = [source for source in self._sources.values() if isinstance(source, Input)]
 
     @property
     def dimension(self) -> object:
         """The name of the xarray dimension that the keys run along, or None."""
         return next((each.dims[0] for each in self._inputs if each.dims), None)
 
-    def check_labels(self, x: Input | None, axis: int) -> None:
+    def check_labels(self, x: Input, axis: int) -> None:
         """Raise ValueError if the labels of two columns differ, or differ from those of an axis of x."""
         for number, column in enumerate(self._inputs):
-            if x is not None and column.ndim == 1 + column.is_table:
+            if column.ndim == 1 + column.is_table:
                 check_labels(x, column, (axis,))
             for earlier in self._inputs[:number]:
                 check_labels(earlier, column, (0,))
 
-    def factorize(self) -> tuple[NDArray | tuple[NDArray, ...], NDArray]:
+    def factorize(self) -> tuple[Any, NDArray]:
         """Return the distinct keys in order of first appearance, and an int32 code for each row. A list gives one array per column."""
         if not self._is_list:
             found = _factors(self._sources["by"], "by")
@@ -78,15 +75,6 @@ class Keys:
                 raise ValueError(f"{name}: has {len(part.codes)} keys, but by[0] has {len(parts[0].codes)}")
         fields, codes = factors.combine(parts)
         return tuple(part.keys_with_null().take(field) for part, field in zip(parts, fields, strict=True)), codes
-
-
-def factorize(by: object, x: object = None, axis: int = 0) -> tuple[Any, NDArray]:
-    """Return Keys(by).factorize(), after checking the labels of the keys against those of an axis of x, if that is given."""
-    if isinstance(x, Input) and are_aligned_columns(x.source, by) and (found := factors.by_hash(by, "by")):
-        return keys_and_codes(found)
-    keys = Keys(by)
-    keys.check_labels(None if x is None else read(x), axis)
-    return keys.factorize()
 
 
 def are_aligned_columns(x: Any, by: Any) -> bool:

@@ -7,6 +7,7 @@ In a top-k, they become the worst value.
 """
 from __future__ import annotations
 
+import functools
 import operator
 from collections.abc import Callable
 from typing import Any
@@ -75,34 +76,28 @@ def reduce_unmasked(reduce: Callable[[Any, Any], Any], rows: Any, mask: Any, wei
     return by_length(reduce, _compact(rows, mask, lengths), lengths, None if weights is None else _compact(weights, mask, lengths))
 
 
-def _select_rows(rows: Any, kind: str, descending: bool, options: dict[str, Any]) -> Any:
-    if kind == "window":
-        return _engine.rank_window(rows, descending=descending, **options)
-    return _engine.midk(rows, **options) if kind == "midk" else _engine.topk(rows, largest=descending, **options)
-
-
-def _select_unmasked(rows: Any, mask: Any, kind: str, descending: bool, options: dict[str, Any]) -> Any:
+def _select_unmasked(run: Callable[..., Any], rows: Any, mask: Any) -> Any:
     counts = _counts(mask)
-    values, indices = _select_rows(_compact(rows, mask, counts), kind, descending, {**options, "lengths": counts})
+    values, indices = run(_compact(rows, mask, counts), lengths=counts)
     unmasked = (indices + (np.cumsum(counts) - counts)[:, None])[indices >= 0]  # numbered across all rows
     indices[indices >= 0] = np.flatnonzero(~mask)[unmasked] % max(mask.shape[1], 1)
     return values, indices
 
 
-def _select_best(rows: Any, mask: Any, kind: str, descending: bool, options: dict[str, Any]) -> Any:
+def _select_best(run: Callable[..., Any], rows: Any, mask: Any, descending: bool) -> Any:
     """A row's top-k is right whatever its masked elements hold, unless it has one of them."""
     limits = (-np.inf, np.inf) if rows.dtype.kind == "f" else (np.iinfo(rows.dtype).min, np.iinfo(rows.dtype).max)
     worst = np.array(limits[0 if descending else 1], rows.dtype).view(f"u{rows.itemsize}").item()
-    values, indices = _select_rows(_engine.filled(rows, mask, worst), kind, descending, options)
+    values, indices = run(_engine.filled(rows, mask, worst))
     wrong = np.flatnonzero(mask[np.arange(len(mask))[:, None], indices].any(axis=1))
     if len(wrong) > 0:
-        values[wrong], indices[wrong] = _select_unmasked(rows[wrong], mask[wrong], kind, descending, options)
+        values[wrong], indices[wrong] = _select_unmasked(run, rows[wrong], mask[wrong])
     return values, indices
 
 
-def select(data: Any, mask: Any, kind: str, descending: bool, required_ndim: int, *, dim: Any = -1, lengths: Any = None, out: Any = None,
-           **options: Any) -> Any:
-    """The implementation of topk, rank_window and their variants for masked arrays. Missing elements have the index -1."""
+def select(run: Callable[..., Any], data: Any, mask: Any, kind: str, descending: bool, required_ndim: int, *, dim: Any = -1,
+           lengths: Any = None, out: Any = None, **options: Any) -> Any:
+    """Return run(data, **options), a selection of the engine, for the unmasked elements. Missing elements have the index -1."""
     if out is not None:
         raise TypeError("out: is not supported for masked arrays")
     if required_ndim not in (0, data.ndim):
@@ -113,8 +108,8 @@ def select(data: Any, mask: Any, kind: str, descending: bool, required_ndim: int
         mask = with_lengths(mask, lengths_of(lengths, (data.size,) if dim is None else data.shape, (0,) if dim is None else axes))
     if options.get("nan") == "error":
         reject_nan(rows, mask)
-    select_rows = _select_best if kind in ("topk", "bottomk") and rows.dtype.kind in "fiu" else _select_unmasked
+    run, has_worst = functools.partial(run, **options), kind in ("topk", "bottomk") and rows.dtype.kind in "fiu"
+    found = _select_best(run, rows, mask, descending) if has_worst else _select_unmasked(run, rows, mask)
     batch = reduced_shape(data.shape, axes)
-    values, indices = (np.rollaxis(each.reshape(*batch, each.shape[1]), -1, 0 if dim is None else axes[0])
-                       for each in select_rows(rows, mask, kind, descending, options))
+    values, indices = (np.rollaxis(each.reshape(*batch, each.shape[1]), -1, 0 if dim is None else axes[0]) for each in found)
     return _engine.TopK(np.ma.MaskedArray(values, indices < 0), indices)

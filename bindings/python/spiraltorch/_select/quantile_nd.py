@@ -11,7 +11,7 @@ from .._inputs.adapter import read, read_values
 from .._inputs.base import Input
 from .._inputs.lists import Stack
 from . import datetimes, frames, groups, masked, weighted
-from .rows import axes_of, by_length, is_simple, lengths_of, read_lengths, reduced_shape, rows_of
+from .rows import axes_of, by_length, lengths_of, read_lengths, reduced_shape, rows_of
 
 _MAX_COPIED = 1 << 23  # rows; a longer column takes several passes over its chunks, which is slower but needs no copy
 
@@ -96,7 +96,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
         return groups.quantile(data, q, named, method=method, nan=nan, **options)
     is_stack = isinstance(data, Stack)
     if weights is lengths is None and not (is_stack or isinstance(named, (tuple, list)) or data.mask is not None or data.is_time):
-        found = _of_column(data, q, method, nan) if data.ndim == 1 and is_simple(named, options) else None
+        found = _of_column(data, q, method, nan) if data.ndim == 1 and not groups.unsupported_option(named, options) else None
         return found if found is not None else _engine.quantile(data.array(), q, dim, method=method, keepdim=keepdim, nan=nan,
                                                                 device=device, axis=axis)
     points = np.asarray(q, "f8")

@@ -16,10 +16,6 @@ if TYPE_CHECKING:
 _Rule = tuple[str, bool, bool, str]  # method, descending, pct, nan
 
 
-def _rank_array(x: Any, dim: Any, name: str, rule: _Rule, codes: NDArray | None = None, count: int = 0) -> Any:
-    return _engine.rank_elements(x, dim, name, *rule, codes, count)
-
-
 def _comparable(data: Input) -> NDArray:
     """Return numbers in the exact order of the elements, with NaN for nulls and NaT."""
     if data.is_list:
@@ -36,7 +32,7 @@ def _comparable(data: Input) -> NDArray:
     from .._inputs.base import fits, with_nan
 
     if values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), nulls):
-        values = np.asarray(_rank_array(values, None, "dim", ("dense", False, False, "propagate")))
+        values = np.asarray(_engine.rank_elements(values, None, "dim", "dense", False, False, "propagate"))
     return with_nan(values, nulls)
 
 
@@ -53,7 +49,7 @@ def _rank_unmasked(values: NDArray, mask: NDArray, axis: int | None, rule: _Rule
     if groups.max(initial=0) >= 2**31 - 1:
         raise ValueError("x: is a masked array with 2**31 slices or more; rank it in parts")
     codes = np.where(mask, np.int32(-1), groups.astype("i4")).ravel()
-    return np.asarray(_rank_array(values, None, "dim", rule, codes, int(groups.max(initial=0)) + 1))
+    return np.asarray(_engine.rank_elements(values, None, "dim", *rule, codes, int(groups.max(initial=0)) + 1))
 
 
 def _rank_container(data: Input, given: Any, name: str, rule: _Rule, by: Any) -> Any:
@@ -71,8 +67,8 @@ def _rank_container(data: Input, given: Any, name: str, rule: _Rule, by: Any) ->
     if data.mask is not None:
         return data.wrap(_rank_unmasked(values, data.mask, axis, rule, codes), "plain", data.mask.copy())
     if axis is not None and values.ndim > 1 and values.flags.f_contiguous:  # so the ranks are written in the order of the elements
-        return data.wrap(_rank_array(values.T, values.ndim - 1 - axis, name, rule, codes, count).T, "plain")
-    return data.wrap(_rank_array(values, axis, name, rule, codes, count), "plain")
+        return data.wrap(_engine.rank_elements(values.T, values.ndim - 1 - axis, name, *rule, codes, count).T, "plain")
+    return data.wrap(_engine.rank_elements(values, axis, name, *rule, codes, count), "plain")
 
 
 def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min", "max", "dense", "ordinal"] = "average",
@@ -104,10 +100,12 @@ def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min"
     given, name = named_dim(dim, axis)
     rule = method, not ascending, pct, nan
     if by is None and _engine.is_plain(x):
-        return _rank_array(x, given, name, rule)
+        return _engine.rank_elements(x, given, name, *rule)
+    if by is not None and (keyed := _engine.read_keyed(x, by)):
+        return _engine.rank_elements(keyed[0], given, name, *rule, *keyed[1:])
     data = implementation("read_values")(x)
     if by is None and data.is_numbers and data.ndim == 1:
-        return _rank_array(data.values, given, name, rule)
+        return _engine.rank_elements(data.values, given, name, *rule)
     return _rank_container(data, given, name, rule, by)
 
 

@@ -13,7 +13,7 @@ from .._inputs.adapter import read
 from .._inputs.base import Input
 from .._inputs.labels import Alike, check_labels
 from . import datetimes, groups, masked, sparse
-from .rows import axes_of, is_simple, read_lengths
+from .rows import axes_of, read_lengths
 
 
 def _of_array(array: Any, kind: str, descending: bool, required_ndim: int, **options: Any) -> Any:
@@ -60,13 +60,13 @@ def select(x: Any, kind: str, descending: bool, required_ndim: int, **options: A
     dim = options.get("axis", options.get("dim", -1))
     if options.get("lengths") is not None:
         options["lengths"] = read_lengths(data, options["lengths"], axes_of(dim, ..., data.ndim))
+    run = functools.partial(_of_array, kind=kind, descending=descending, required_ndim=required_ndim)
     if data.mask is not None:
         options.pop("axis", None)
-        return masked.select(data.array(), data.mask, kind, descending, required_ndim, **{**options, "dim": dim})
-    run = functools.partial(_of_array, kind=kind, descending=descending, required_ndim=required_ndim)
+        return masked.select(run, data.array(), data.mask, kind, descending, required_ndim, **{**options, "dim": dim})
     if data.is_time:
         return datetimes.select(run, data.array(), descending, **options)
-    if data.ndim == 1 and not required_ndim and is_simple(dim, options):
+    if data.ndim == 1 and not required_ndim and not groups.unsupported_option(dim, options):
         data.check_rankable()
         if (found := _of_column(data, kind, descending, options)) is not None:
             return found

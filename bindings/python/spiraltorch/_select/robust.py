@@ -42,6 +42,17 @@ def named_dim(dim: Any, axis: Any) -> tuple[Any, str]:
     return (dim, "dim") if axis is ... else (axis, "axis")
 
 
+def integer_of(value: Any, name: str, minimum: int = 0, bits: int = 63) -> int:
+    """Validate an integer argument, which must be less than 2**bits."""
+    try:
+        number = operator.index(value)
+    except TypeError:
+        raise TypeError(f"{name}: expected an integer, got {value!r}") from None
+    if not minimum <= number < 1 << bits:
+        raise ValueError(f"{name}: must be {f'at least {minimum}' if number < minimum else f'less than 2**{bits}'}, got {number}")
+    return number
+
+
 def divisor_of(scale: float | str, normal: float) -> float:
     """Validate the argument `scale`, and return it as a number."""
     if isinstance(scale, str) and scale == "normal":
@@ -166,7 +177,10 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
             sigma if sigma_upper is None else _sigma(sigma_upper, "sigma_upper"), _iterations(maxiters),
             _is_second(cenfunc, "cenfunc", ("median", "mean")), _is_second(stdfunc, "stdfunc", ("std", "mad_std")), False)
     keepdim = _keeps(keepdim, keepdims)
-    found = _engine.clip_axes(x, rule, *named_dim(dim, axis), keepdim) if by is None else None
+    if by is None:
+        found = _engine.clip_axes(x, rule, *named_dim(dim, axis), keepdim)
+    else:
+        found = _engine.clip_by_key(x, rule, dim, by) if axis is ... and not keepdim else None
     return Clipped._make(found[:3] if found else implementation("clip_input")(x, dim, axis, keepdim, rule, by))
 
 

@@ -6,7 +6,6 @@ Plain arrays with windows by count need no NumPy, so the modules that do are imp
 from __future__ import annotations
 
 import numbers
-import operator
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from .. import _engine
@@ -14,7 +13,7 @@ from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
 from ..statistics import _LAST_AXIS
-from .robust import NORMAL_MAD, divisor_of, interpolates
+from .robust import NORMAL_MAD, divisor_of, integer_of, interpolates
 
 if TYPE_CHECKING:
     from .._engine import _Closed, _Method
@@ -35,22 +34,12 @@ class _Windows(NamedTuple):
     by: Any
 
 
-def _integer(value: Any, name: str, minimum: int) -> int:
-    try:
-        number = operator.index(value)
-    except TypeError:
-        raise TypeError(f"{name}: expected an integer, got {value!r}") from None
-    if not minimum <= number < 2**63:
-        raise ValueError(f"{name}: must be {f'at least {minimum}' if number < minimum else 'less than 2**63'}, got {number}")
-    return number
-
-
 def _min_count(windows: _Windows, size: int | None = None) -> int:
     """Return min_count or its alias. `size` is that of windows by count."""
     name, given = ("min_count", windows.min_count) if windows.min_periods is None else ("min_periods", windows.min_periods)
     if windows.min_count not in (None, given):
         raise ValueError("min_count and min_periods are aliases; give one of them")
-    count = (size or 1) if given is None else _integer(given, name, 0)
+    count = (size or 1) if given is None else integer_of(given, name, 0)
     if size is not None and count > size:
         raise ValueError(f"{name}: must be between 0 and the window, {size}, got {count}")
     return count
@@ -68,23 +57,19 @@ def _axis_of(data: Input, name: str, given: Any) -> int:
                          "or dim=1 to move it along each row")
     if data.ndim == 0:
         raise ValueError("x: has no axis to move a window along")
-    number = _integer(given, name, -2**63)
-    if not -data.ndim <= number < data.ndim:
-        raise ValueError(f"{name}: {number} is out of range; x has the axes {-data.ndim} to {data.ndim - 1}")
-    return number % data.ndim
+    return int(implementation("axes_named")(integer_of(given, name, -2**63), name, data.ndim)[0])
 
 
 def _size(window: Any) -> int:
     """Return the size of windows by count."""
     try:
-        operator.index(window)
+        return integer_of(window, "window", 1)
     except TypeError:
         from .time_windows import length_of
 
         if not isinstance(length_of(window), numbers.Real):
             raise TypeError("times: is required if the window is a duration; give each row's time, such as times=series.index") from None
         raise TypeError(f"window: expected an integer number of rows, got {window!r}; or give times") from None
-    return _integer(window, "window", 1)
 
 
 def _listed(windows: _Windows) -> dict[str, Any]:
@@ -131,37 +116,36 @@ def _placement(windows: _Windows, data: Input | None = None, axis: int = -1) -> 
     return {"window": size, "closed": windows.closed, "center": windows.center, "min_count": _min_count(windows, size)}
 
 
-def _groups(by: Any, data: Input, axis: int) -> dict[str, Any]:
-    keys, codes = implementation("factorize")(by, data, axis)
-    if len(codes) != data.shape[axis]:
-        raise ValueError(f"by: has {len(codes)} keys; expected one for each of the {data.shape[axis]} rows")
-    return {"groups": codes, "group_count": len(keys[0] if isinstance(keys, tuple) else keys)}
-
-
 def _roll(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[Any, ...], kind: Any) -> Any:
     """Run a statistic of the engine. `kind` is that of its results, for Input.wrap."""
     name, given = _named_axis(dim, axis)
     is_plain = _engine.is_plain(x)
     if windows.times is None and windows.by is None and is_plain:
         return _engine.moving(x, given, statistic, dim_name=name, **_placement(windows))
+    if windows.times is None and windows.by is not None and (keyed := _engine.read_keyed(x, windows.by)):
+        return _engine.moving(keyed[0], given, statistic, dim_name=name, groups=keyed[1], group_count=keyed[2], **_placement(windows))
     data = implementation("read_values")(x, "x", statistic[0] == "mad")
     along = _axis_of(data, name, given)
-    arguments = _placement(windows, data, along) | ({} if windows.by is None else _groups(windows.by, data, along))
+    arguments = _placement(windows, data, along)
+    if windows.by is not None:
+        _, _, groups = implementation("groups_along")(data, along, windows.by)
+        arguments |= {"groups": groups.rows, "group_count": groups.count}
     if is_plain:
         return _engine.moving(x, along, statistic, **arguments)
     if statistic[0] == "mad" and not data.is_list and data.dtype.kind in "iuMm" and data.dtype.itemsize == 8:
         from .integer_windows import moving_spread
 
         return data.wrap(moving_spread(data, along, statistic, arguments), kind)
-    return data.wrap(_engine.moving(data.numbers(), along, statistic, **arguments), kind)
+    if kind == "value" and not interpolates(statistic[2]):
+        kind = "element"
+    return data.wrap(_engine.moving(data.numbers(only_order=kind != "value"), along, statistic, **arguments), kind)
 
 
 def rolling_quantile(x: Any, q: Any, window: Any, dim: Any = _LAST_AXIS, *, min_count: int | None = None, center: bool = False,
                      method: _Method = "linear", axis: Any = ..., closed: _Closed = "right", times: Any = None, by: Any = None,
                      min_periods: int | None = None) -> Any:
     """The implementation of spiraltorch.rolling_quantile, except for plain arrays with windows by count."""
-    return _roll(x, dim, axis, _Windows(window, min_count, min_periods, center, closed, times, by), ("quantiles", q, method),
-                 "value" if interpolates(method) else "element")
+    return _roll(x, dim, axis, _Windows(window, min_count, min_periods, center, closed, times, by), ("quantiles", q, method), "value")
 
 
 def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Literal["normal"] = 1.0, min_count: int | None = None,

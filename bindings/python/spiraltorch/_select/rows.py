@@ -25,8 +25,6 @@ def axes_of(dim: Any, axis: Any, ndim: int) -> tuple[int, ...]:
 def axes_named(given: Any, name: str, ndim: int) -> tuple[int, ...]:
     if given is None:
         return tuple(range(ndim))
-    if type(given) is int and -ndim <= given < ndim:
-        return (given % ndim,)
     try:
         numbers = [operator.index(one) for one in (given if isinstance(given, (tuple, list)) else [given])]
     except TypeError:
@@ -52,12 +50,6 @@ def pooled(a: Any, axes: tuple[int, ...]) -> tuple[Any, Any]:
 
 def reduced_shape(shape: tuple[int, ...], axes: tuple[int, ...], keepdim: Any = False) -> tuple[int, ...]:
     return tuple(1 if one in axes else size for one, size in enumerate(shape) if keepdim or one not in axes)
-
-
-def is_simple(dim: Any, options: dict[str, Any]) -> bool:
-    """Return whether a call on a 1-D input runs on the CPU, and has no argument that changes the elements or the result's form."""
-    return (isinstance(dim, (int, np.integer, type(None))) and dim in (None, -1, 0) and options.get("device") in (None, "auto", "cpu")
-            and not options.get("keepdim") and all(options.get(name) is None for name in ("lengths", "out", "weights")))
 
 
 def read_lengths(data: Input, lengths: Any, axes: tuple[int, ...]) -> Any:

@@ -9,6 +9,7 @@ from typing import Any
 
 from .. import _engine
 from .._core.exports import set_module
+from .robust import integer_of
 
 
 def is_sparse(x: Any) -> bool:
@@ -29,10 +30,7 @@ def _as_matrix(x: Any, name: str) -> Any:
 
 
 def _read_k(k: Any, columns: int) -> int:
-    try:
-        count = operator.index(k)
-    except TypeError:
-        raise TypeError(f"k: expected an integer, got {type(k).__name__}") from None
+    count = integer_of(k, "k", -2**63)
     if not 0 <= count <= columns:
         raise ValueError(f"k: {count} is not in 0 to {columns}, the elements that are ranked")
     return count

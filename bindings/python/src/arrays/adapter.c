@@ -200,6 +200,7 @@ int st_py_add_adapter_functions(PyObject *module) {
         {"array_like", array_like, METH_VARARGS, "Return a copy of the second array in the library of the first."},
         {"arrow_import", st_py_arrow_import, METH_VARARGS, "Return the owner and the chunks of an Arrow array or stream."},
         {"read_values", read_values, METH_VARARGS, "Return a common container as a NumPy array in native byte order, and otherwise None."},
+        {"packed", st_py_packed, METH_O, "Return a copy of an array in C order."},
         {"filled", st_py_filled, METH_VARARGS, "Return a copy of an array with NaN, NaT or the given bits in place of masked elements."},
         {NULL, NULL, 0, NULL}};
     return PyModule_AddFunctions(module, functions);

@@ -59,6 +59,22 @@ PyObject *st_py_filled(PyObject *module, PyObject *arguments) {
     return fill_masked(state, values, mask, PyTuple_Size(arguments) > 2 ? &fill : NULL, &is_exact);
 }
 
+PyObject *st_py_packed(PyObject *module, PyObject *values) {
+    st_py_state *state = st_py_state_of(module);
+    st_py_array from;
+    if (!st_py_numpy_is_array(state, values)) return PyErr_Format(PyExc_TypeError, "x: expected an array of NumPy 1 or 2");
+    if (st_py_import_with_times(state, values, "x", &from) != 1) return NULL;
+    st_py_array to = from;
+    st_py_packed_strides(to.dims, to.shape, to.strides);
+    PyObject *copy = st_py_numpy_new(state, Py_NewRef(from.held), &to, NULL);
+    if (copy != NULL) {
+        const st_py_conversion conversion = st_py_conversion_of(&from, to.dtype, to.data, to.strides);
+        if (st_py_convert(state, &conversion, 1) < 0) Py_CLEAR(copy);
+    }
+    st_py_array_release(&from);
+    return copy;
+}
+
 static int has_any(st_py_ndarray flags) {
     enum { BLOCK = 1024 };
     char found = 0;

@@ -39,4 +39,7 @@ int st_py_import_with_times(st_py_state *state, PyObject *object, const char *na
  */
 PyObject *st_py_filled(PyObject *module, PyObject *arguments);
 
+/* packed(values): a copy of a NumPy array of numbers or times in C order. */
+PyObject *st_py_packed(PyObject *module, PyObject *values);
+
 #endif

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "arrays/adapter.h"
+#include "arrays/numpy_arrays.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
@@ -45,7 +46,7 @@ typedef struct grouped_call {
     int64_t groups;
     st_py_outcome values, indices;
     st_py_context *context;
-    PyObject *keys; /* the distinct ones, if the call has read them itself */
+    PyObject *column, *keys; /* the array of values and the distinct keys, if the call has read them itself */
 } grouped_call;
 
 static int open_chunk(st_py_state *state, PyObject *item, grouped_call *call) {
@@ -136,6 +137,7 @@ static void close_call(grouped_call *call) {
     }
     free(call->chunks);
     free(call->held);
+    Py_XDECREF(call->column);
 }
 
 static PyObject *run_rank(st_py_state *state, grouped_call *call, st_rank_request *request) {
@@ -304,6 +306,19 @@ static PyObject *group_robust_statistic(PyObject *module, PyObject *arguments) {
     return result;
 }
 
+static PyObject *run_clip(st_py_state *state, grouped_call *call, st_clip_request *request, PyObject *clipped) {
+    const int64_t shape[] = {2, call->groups};
+    if (open_by_row(clipped, PyBUF_WRITABLE, 1, call) < 0 || begin_run(state, call, ST_F64, 2, shape, 0) < 0) return NULL;
+    double *lower = (double *)(void *)call->values.array.data;
+    request->dtype = call->held->array.dtype;
+    request->rows = call->has_offsets ? -1 : call->groups; /* the library rejects offsets that way */
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = st_keyed_sigma_clip(st_py_context_engine(call->context), request, call->chunks, call->count,
+                                                 call->grouping.buf, lower, lower + call->groups, call->by_row.buf);
+    PyEval_RestoreThread(thread);
+    return end_run(state, call, status);
+}
+
 /* (chunks, codes, groups, rule, a writable byte for each row) */
 static PyObject *group_clip(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
@@ -312,17 +327,8 @@ static PyObject *group_clip(PyObject *module, PyObject *arguments) {
     st_clip_request request;
     grouped_call call = {.count = 0};
     if (!PyArg_ParseTuple(arguments, "O!OLO!O", &PyTuple_Type, &chunks, &codes, &groups, &PyTuple_Type, &rule, &clipped)) return NULL;
-    if (st_py_read_clip_rule(rule, &request) == 0 && open_call(state, chunks, codes, groups, &call) == 0 &&
-        open_by_row(clipped, PyBUF_WRITABLE, 1, &call) == 0 && begin_run(state, &call, ST_F64, 2, (int64_t[]){2, groups}, 0) == 0) {
-        double *lower = (double *)(void *)call.values.array.data;
-        request.dtype = call.held->array.dtype;
-        request.rows = groups;
-        PyThreadState *thread = PyEval_SaveThread();
-        const st_status status = st_keyed_sigma_clip(st_py_context_engine(call.context), &request, call.chunks, call.count,
-                                                     call.grouping.buf, lower, lower + groups, call.by_row.buf);
-        PyEval_RestoreThread(thread);
-        result = end_run(state, &call, status);
-    }
+    if (st_py_read_clip_rule(rule, &request) == 0 && open_call(state, chunks, codes, groups, &call) == 0)
+        result = run_clip(state, &call, &request, clipped);
     close_call(&call);
     return result;
 }
@@ -378,7 +384,7 @@ static int open_columns(st_py_state *state, PyObject *x, PyObject *dim, PyObject
     if (status == 1) {
         PyObject *chunks = Py_BuildValue("((OOi))", values.object, Py_None, 0);
         if (chunks == NULL || open_call(state, chunks, codes, PyObject_Size(call->keys), call) < 0) status = -1;
-        if (status == 1 && call->held->array.view == NULL) call->held->array.view = Py_NewRef(values.object);
+        call->column = Py_NewRef(values.object);
         Py_XDECREF(chunks);
     }
     Py_XDECREF(codes);
@@ -422,7 +428,48 @@ PyObject *st_py_reduce_by_key(PyObject *module, PyObject *x, PyObject *dim, PyOb
     return finish_grouped(module, &call, status, status == 1 ? run_job(state, &call, work, lead) : NULL);
 }
 
+/* Returns the Grouped of one row of the bounds. */
+static PyObject *grouped_bound(PyObject *module, const grouped_call *call, PyObject *bounds, Py_ssize_t row) {
+    PyObject *values = PySequence_GetItem(bounds, row);
+    return values == NULL ? NULL : PyObject_CallMethod(module, "Grouped", "ONO", call->keys, values, Py_None);
+}
+
+/* (x, rule, dim, by) */
+static PyObject *clip_by_key(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *x, *rule, *dim, *by, *mask = NULL;
+    st_clip_request request;
+    grouped_call call = {.count = 0};
+    char *flags;
+    if (!PyArg_ParseTuple(arguments, "OO!OO", &x, &PyTuple_Type, &rule, &dim, &by) || st_py_read_clip_rule(rule, &request) < 0) return NULL;
+    const int status = open_columns(state, x, dim, by, &call);
+    if (status == 1) mask = st_py_numpy_vector(state, st_py_numpy_descr_of_code(state, '?'), call.chunks->length, &flags);
+    PyObject *pair = mask == NULL ? NULL : run_clip(state, &call, &request, mask);
+    PyObject *lower = pair == NULL ? NULL : grouped_bound(module, &call, PyTuple_GetItem(pair, 0), 0);
+    PyObject *upper = lower == NULL ? NULL : grouped_bound(module, &call, PyTuple_GetItem(pair, 0), 1);
+    PyObject *result = upper == NULL ? NULL : PyTuple_Pack(3, mask, lower, upper);
+    Py_XDECREF(upper);
+    Py_XDECREF(lower);
+    Py_XDECREF(pair);
+    Py_XDECREF(mask);
+    close_call(&call);
+    return status == 0 ? Py_NewRef(Py_None) : result;
+}
+
+/* (x, by), for the functions that have a result for each row */
+static PyObject *read_keyed(PyObject *module, PyObject *arguments) {
+    PyObject *x, *by;
+    grouped_call call = {.count = 0};
+    if (!PyArg_ParseTuple(arguments, "OO", &x, &by)) return NULL;
+    const int status = open_columns(st_py_state_of(module), x, NULL, by, &call);
+    PyObject *result = status == 1 ? Py_BuildValue("OOL", call.column, call.grouping.obj, (long long)call.groups) : NULL;
+    close_call(&call);
+    return status == 0 ? Py_NewRef(Py_None) : result;
+}
+
 PyMethodDef st_py_group_functions[] = {
+    {"clip_by_key", clip_by_key, METH_VARARGS, "Return the mask and the Grouped of each bound, or None if a reader declines its column."},
+    {"read_keyed", read_keyed, METH_VARARGS, "Return (values, codes, number of groups), or None if a reader declines its column."},
     {"group_robust_statistic", group_robust_statistic, METH_VARARGS, "Return the MAD, IQR or trimmed mean of each group, and None."},
     {"group_clip", group_clip, METH_VARARGS, "Clip each group. Return the lower and upper bounds as one array, and None."},
     {"group_rank", group_rank, METH_VARARGS, "Return the values and indices of a rank window of each group."},

@@ -79,11 +79,11 @@ PyObject *st_py_rank_elements(PyObject *module, PyObject *arguments) {
     const char *dim_name;
     st_rankdata_request request;
     st_py_array x;
-    Py_buffer groups;
-    long long group_count;
+    Py_buffer groups = {.buf = NULL};
+    long long group_count = 0;
     int32_t axis = ST_PY_FLAT;
     st_rankdata_request_init(&request, 1, 0);
-    if (!PyArg_ParseTuple(arguments, "OOsOppOz*L:rank_elements", &given, &dim, &dim_name, &method, &request.descending,
+    if (!PyArg_ParseTuple(arguments, "OOsOppO|z*L:rank_elements", &given, &dim, &dim_name, &method, &request.descending,
                           &request.as_fraction, &nan, &groups, &group_count))
         return NULL;
     request.group_count = group_count;
