@@ -32,8 +32,6 @@ def read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) -
     given = read(weights, "weights")
     along = named if isinstance(named, (tuple, list)) else axes
     check_labels(data, given, range(data.ndim) if given.shape == data.shape else along, allow_unrelated=True)
-    if given.nulls is not None:
-        raise ValueError("weights: has missing values; give numbers, and 0 for missing values")
     numbers = given.complete()
     if numbers.dtype.kind not in "fiub" and numbers.dtype.name != "bfloat16":
         raise TypeError(f"weights: has elements of {numbers.dtype}; give numbers, and 0 for missing values")
