@@ -6,6 +6,7 @@
 #include "cpu/argmax/argmax.h"
 #include "cpu/sort/entry_sort.h"
 #include "cpu/sort/narrow_sorter.h"
+#include "cpu/sort/row_sort_kernels.h"
 #include "cpu/quantiles/multiselect.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "cpu/strided/strided_kernels.h"
@@ -37,6 +38,12 @@ void st_argmax(st_isa isa, const st_argmax_rows *job) {
 const st_entry_sorter *st_entry_sorter_of(const st_cpu_row *row) {
     return ST_FOR_ISA(row->kernels->isa, &st_entry_sorter_portable, &st_entry_sorter_simd128, &st_entry_sorter_avx2, &st_entry_sorter_avx512);
 }
+
+#if !defined(__wasm__)
+const st_row_sort_kernels *st_row_sort_kernels_for(st_isa isa) {
+    return ST_FOR_ISA(isa, NULL, &st_row_sort_kernels_simd128, &st_row_sort_kernels_avx2, &st_row_sort_kernels_avx512);
+}
+#endif
 
 const st_quantile_kernels *st_quantile_kernels_for(st_isa isa) {
     return ST_FOR_ISA(isa, &st_quantile_kernels_portable, &st_quantile_kernels_simd128, &st_quantile_kernels_avx2,

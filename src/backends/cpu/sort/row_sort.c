@@ -20,7 +20,6 @@
 #include <string.h>
 
 #include "base/cancellation.h"
-#include "base/dispatch.h"
 #include "base/inline.h"
 #include "base/invariant.h"
 #include "base/min_max.h"
@@ -548,11 +547,10 @@ static void copy_window(const sorter *s, stripe *own, size_t first, size_t end) 
 }
 
 int st_sort_row(const st_row_sort *row) {
-    const st_isa isa = row->kernels->isa;
     ST_INVARIANT(row->order->bits == 64 && st_suits_row_sort(row->length, row->window));
     const size_t width = row->window.hi - row->window.lo;
     sorter s = {.row = row,
-                .kernels = ST_FOR_ISA(isa, NULL, &st_row_sort_kernels_simd128, &st_row_sort_kernels_avx2, &st_row_sort_kernels_avx512),
+                .kernels = st_row_sort_kernels_for(row->kernels->isa),
                 .sorted = {(void *)row->to.values, row->to.indices, row->to.index_size},
                 .current = {0, (uint32_t)row->length},
                 .sampling_budget = SAMPLED_LEVELS * row->length,

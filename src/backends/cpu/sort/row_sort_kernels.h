@@ -46,4 +46,7 @@ static inline size_t st_sort_words_capacity(size_t count) { return count + count
 
 extern const st_row_sort_kernels st_row_sort_kernels_simd128, st_row_sort_kernels_avx2, st_row_sort_kernels_avx512;
 
+/* NULL without SIMD. */
+const st_row_sort_kernels *st_row_sort_kernels_for(st_isa isa);
+
 #endif
