@@ -168,6 +168,7 @@ static st_status run_method(st_context *context, const st_statistic_job *job, st
 }
 
 st_status st_statistic_run(st_context *context, st_statistic_job *job) {
+    if (st_is_stopped()) return st_stopped(); /* short jobs do not poll, and an enclosing call may run many */
     const int is_for_cpu = st_is_for_cpu(context, job->request.device);
     for (;;) {
         const st_statistic_method method = is_for_cpu ? st_statistic_method_of(job, context->resources.isa) : ST_METHOD_WINDOW;
