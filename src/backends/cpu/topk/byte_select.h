@@ -77,9 +77,8 @@ INLINE vec bytes_of(size_t size, byte_map map, const char *from) {
 }
 
 /* Pads them with the greatest byte, to a multiple of COUNTED_BYTES. */
-INLINE void store_bytes(size_t size, const st_order *order, byte_map map, const char *row, size_t count, char *bytes) {
+INLINE void store_bytes(size_t size, int is_float, const st_order *order, byte_map map, const char *row, size_t count, char *bytes) {
     const key_map keys = key_map_of(size, order, 1);
-    const int is_float = ST_SAVES_CODE || (size > 1 && has_floats(order));
     for (size_t next = 0; next < count; next += BYTE_GROUP) {
         const size_t at = st_min(next, count - BYTE_GROUP);
         if (!is_float)
@@ -237,7 +236,10 @@ INLINE size_t rank_by_bytes_of_size(size_t size, const st_collection *job, size_
     size_t tied = map.has_ties ? rank_among_ties(job, map.tied_key, rank) : SIZE_MAX;
     if (tied != SIZE_MAX || !has_map) return tied;
     if (is_reversed) map.scale = -map.scale;
-    store_bytes(size, job->order, map, job->elements, count, bytes);
+    if (ST_SAVES_CODE || (size > 1 && has_floats(job->order))) /* two loops, whose constants then stay in registers */
+        store_bytes(size, 1, job->order, map, job->elements, count, bytes);
+    else
+        store_bytes(size, 0, job->order, map, job->elements, count, bytes);
     uintptr_t ahead = next != NULL ? (uintptr_t)next : (uintptr_t)job->elements;
     int first = INT8_MIN, span = 1 << 8;
     size_t below = 0, up_to = count;
