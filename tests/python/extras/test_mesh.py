@@ -170,8 +170,8 @@ def test_a_late_move_makes_no_variance_negative(make):
     models = [{"running_var": numpy.array([each])} for each in (0.0, 1.0)]
     first, second = chain(make, models)
     assert step_until(lambda: models[0]["running_var"][0] > 0, second, first)
-    models[1]["running_var"][0] = 0.01
-    assert step_until(lambda: second.neighbours[0].exchanges, second) and models[1]["running_var"][0] == 0.01
+    models[1]["running_var"][0] = 2**-7  # exact, even if a step rounds it before the move arrives
+    assert step_until(lambda: second.neighbours[0].exchanges, second) and models[1]["running_var"][0] == 2**-7
 
 
 def test_one_id_twice_is_named(make):
