@@ -7,7 +7,7 @@
     <!-- end of output -->
 
 A command that fails or prints nothing leaves its block unchanged. The other blocks still run, and the exit status is 1.
-The summaries in the README and the guide are then copied from the first paragraphs of blocks. If that is a table, the marker
+The summaries in the README and the manual are then copied from the first paragraphs of blocks. If that is a table, the marker
 `<!-- summary of: PAGE | TEXT | TEXT -->` keeps only the rows that contain one of the texts.
 
 `sh bench/update_pages.sh` installs the peers, builds, and runs this script with its own arguments.
@@ -27,6 +27,7 @@ from pathlib import Path
 from report import ROOT, describe_processor, progress, project_version
 
 PAGES = ROOT / "docs" / "benchmarks"
+PAGES_WITH_SUMMARIES = [ROOT / "README.md", ROOT / "docs/index.md", ROOT / "docs/guide/accelerate.md"]
 START, END = "<!-- output of:", "<!-- end of output -->"
 BLOCK = re.compile(rf"^{START} (?P<command>[^\n]+) -->\n(?P<body>(?:(?!{START})[^\n]*\n)*?){END}$", re.M)
 SUMMARY = re.compile(r"^(?P<start><!-- summary of: (?P<page>\S+)(?P<rows>[^\n]*) -->\n).*?^(?P<end><!-- end of summary -->)$",
@@ -159,8 +160,8 @@ def main() -> None:
     except KeyboardInterrupt:
         sys.exit("Interrupted. The blocks that finished were written.")
     finally:
-        for reader in ("README.md", "docs/guide/accelerate.md"):
-            update_summary(ROOT / reader)
+        for page in PAGES_WITH_SUMMARIES:
+            update_summary(page)
     if failures:
         sys.exit("\n  ".join(["These blocks are unchanged, because their commands failed:", *failures]))
 

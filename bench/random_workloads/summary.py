@@ -100,8 +100,9 @@ def print_worst(outcomes: Sequence[Outcome], count: int) -> None:
 
 
 def print_report(outcomes: Sequence[Outcome], worst: int) -> None:
-    print(f"Of {len(outcomes):,} calls, **{share_below(outcomes, 1):.1%} are slower than the best peer**, and "
-          f"{share_below(outcomes, 2):.1%} have a speedup under 2. The geometric mean is **{number(mean_speedup(outcomes))}**.\n")
+    # The README and the manual's home page quote this paragraph, so it must make sense by itself.
+    print(f"On {len(outcomes):,} calls drawn at random, the geometric mean speedup is **{number(mean_speedup(outcomes))}**. "
+          f"**A peer is faster on {share_below(outcomes, 1):.1%}** of them, and {share_below(outcomes, 2):.1%} have a speedup under 2.\n")
     print_histogram(outcomes)
     print_losing_kinds(outcomes)
     print_breakdown("Size", outcomes, size_class)

@@ -87,6 +87,12 @@ def test_a_summary_can_select_rows(tmp_path):
         update_pages.update_summary(readme)
 
 
+def test_every_page_with_a_summary_is_updated():
+    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]
+    with_summaries = {page for page in pages if update_pages.SUMMARY.search(page.read_text(encoding="utf-8"))}
+    assert with_summaries == set(update_pages.PAGES_WITH_SUMMARIES)
+
+
 def test_the_commands_of_the_pages_name_existing_scripts():
     words = [word for page in update_pages.PAGES.glob("*.md") for command in update_pages.find_commands(page) for word in command.split()]
     scripts = [word for word in words if word.startswith(("bench/", "tools/")) and word.endswith((".py", ".sh", ".mjs"))]

@@ -27,7 +27,7 @@ TOPICS = {
     "sparse": ["docs/guide/sparse.md"],
     "planning": ["docs/tuning/planner.md"],
     "python": ["docs/getting-started/python.md", "docs/guide/topk.md", "docs/guide/quantiles.md", "docs/guide/pytorch-interop.md"],
-    "readme": ["README.md"],
+    "readme": ["README.md", "docs/index.md"],
     "sampling": ["docs/guide/llm-sampling.md"],
     "sketch": ["docs/guide/sketches.md"],
     "spark": ["docs/guide/distributed.md#Spark"],

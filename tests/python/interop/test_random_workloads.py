@@ -67,6 +67,6 @@ def test_the_report_names_the_kind_that_loses(bench, capsys):
         outcomes.append(bench.measure.Outcome(len(outcomes), 100, {"call": call, "dtype": dtype}, seconds=seconds))
     bench.summary.print_report(outcomes, worst=1)
     report = capsys.readouterr().out
-    assert "25.0% are slower" in report and "mean is **2.00**" in report
+    assert "A peer is faster on 25.0%" in report and "mean speedup is **2.00**" in report
     assert f"| 0.5 to 1 | 3 | {'█' * 15} |" in report
     assert "| sort, int64 | 3 | 3 | 0.50 | `fast` |\n\n" in report
