@@ -28,7 +28,7 @@ SECTIONS = {"getting-started": "Getting started", "guide": "Guides", "tuning": "
             "python": "Python", "c": "C", "javascript": "JavaScript", "cli": "Command line", "benchmarks": "Benchmarks",
             "internals": "Internals", "project": "Project"}
 # Pages that come first in their folder, in this order. The others follow alphabetically.
-FIRST = """index README overview install python cli c javascript topk quantiles sketches csv knn vector-index planner autotuner
+FIRST = """index README overview install python cli c javascript topk quantiles sketches csv knn vector-index autotuner planner
     online-autotuning spiralk autograd pytorch-compatibility checkpoints architecture life-of-a-call algorithms""".split()
 SEARCH_BOOST = {"getting-started": 2, "guide": 2, "benchmarks": 0.3}
 # Pages outside docs/, in addition to the *.md files of the root.
