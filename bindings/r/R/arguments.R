@@ -19,7 +19,7 @@ check_number <- function(value, name) {
 check_count <- function(value, name, lowest, highest = 2^52) {
   if (!is_number(value) || value != floor(value) || value < lowest || value > highest) {
     range <- if (missing(highest)) sprintf("of at least %d", lowest) else sprintf("from %d to %.0f", lowest, highest)
-    fail("'%s' must be a whole number %s", name, range)
+    fail("'%s' must be an integer %s", name, range)
   }
   as.double(value)
 }

@@ -85,7 +85,7 @@ SEXP dense_groups(SEXP keys) {
     SET_VECTOR_ELT(result, 1, Rf_ScalarInteger(count));
     int *first = INTEGER(SET_VECTOR_ELT(result, 2, allocate_results(ST_I32, count)));
     for (int i = 0, group = 0; group < count; i++) {
-        first[group] = cells[i];
+        first[group] = cells[i]; /* the next cell overwrites this if the key is unused */
         if (cells[i] != 0) cells[i] = ++group;
     }
     for (R_xlen_t i = 0; i < length; i++) codes[i] = values[i] == na ? na : cells[values[i] - found.lowest];

@@ -50,7 +50,7 @@ static int32_t thread_limit(void) {
     double limit = Rf_isNull(option) ? MAX_THREADS : 0;
     if ((Rf_isReal(option) || Rf_isInteger(option)) && XLENGTH(option) == 1) limit = Rf_asReal(option);
     if (!(limit >= 1 && limit <= MAX_THREADS && limit == (int32_t)limit))
-        Rf_error("'options(spiraltorch.threads)' must be a whole number from 1 to %d", MAX_THREADS);
+        Rf_error("'options(spiraltorch.threads)' must be an integer from 1 to %d", MAX_THREADS);
     const int32_t threads = limit < available_threads ? (int32_t)limit : available_threads;
     return threads > CRAN_THREADS && is_cran_check() ? CRAN_THREADS : threads;
 }

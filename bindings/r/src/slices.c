@@ -90,7 +90,7 @@ static int starts_complete(const slices *input, int64_t slice, int64_t length) {
     return 1;
 }
 
-/* Of a matrix without missing values, this reads at most 1%. */
+/* Probes evenly spaced slices. Without missing values it stops after four, and so reads at most 1% of the matrix. */
 static int seems_mostly_incomplete(const slices *input) {
     enum { PROBES = 16, MAX_COMPLETE = 3, ELEMENTS_PER_READ = 400 };
     const int64_t budget = input->count * input->length / ELEMENTS_PER_READ, length = budget < input->length ? budget : input->length;
