@@ -31,7 +31,7 @@ function checkTable(table) {
     }
 }
 
-function checkPages({ failures, answer, features, rate, moving, still, name, alike, note, table, report, fitsPhone, verdict }, gpu) {
+function checkPages({ failures, answer, features, rate, moving, still, name, alike, note, table, report, fitsPhone, verdict, wrongPlans }, gpu) {
     assert.deepEqual(failures, []);
     assert.match(answer, /^(0\.99\d*|1\.0+) to 0\.99\d*, in [\d.]+ ms$/); // the largest of a million can round to 1
     assert.match(features, new RegExp(`simd: on .*gpu: ${gpu}`));
@@ -46,6 +46,7 @@ function checkPages({ failures, answer, features, rate, moving, still, name, ali
     assert.equal(report.match(/ ms \| [a-z][\w, ]* \|$/gm)?.length, gpu === 'on' ? 6 : undefined); // the kernels
     assert.ok(fitsPhone);
     assert.match(verdict, /^(The default plan was the fastest|A tuned plan beat the default) in .* measured/);
+    assert.match(wrongPlans, /^Wrong and excluded: mk 1, .*The default plan is wrong/);
     checkTable(table);
 }
 

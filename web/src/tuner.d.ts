@@ -14,7 +14,7 @@ export interface Cell {
     k: number;
     ns: number;
     gain: number;
-    /** The kernel configurations that gave a wrong answer and were excluded. next() always sets it. */
+    /** The kernel configurations that gave a wrong answer. If the default is one, ns is 0 and nothing is recorded. next() always sets it. */
     wrong?: string[];
 }
 
