@@ -45,7 +45,8 @@ def test_a_broken_link_is_found(tmp_path):
 def test_measured_figures_stand_on_a_page_for_each_machine():
     folder = ROOT / "docs/benchmarks"
     index = (folder / "README.md").read_text(encoding="utf-8")
-    listed = set(re.findall(r"^\| \[[^\]]+\]\(([\w-]+\.md)\)", index, re.M))
+    table = "\n".join(line for line in index.splitlines() if line.startswith("|"))
+    listed = set(re.findall(r"\]\(([\w-]+\.md)\)", table))
     assert listed == {page.name for page in folder.glob("*.md")} - {"README.md"}
     assert not [path.name for path in folder.iterdir() if re.search(r"\d{4}-\d\d-\d\d", path.name)]
     shown = {link for page in folder.glob("*.md") for link in re.findall(r"\]\(([\w-]+\.png)\)", page.read_text(encoding="utf-8"))}
