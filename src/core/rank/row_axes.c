@@ -3,6 +3,7 @@
 #include "rank/row_axes.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/checked.h"
 #include "base/overlap.h"
@@ -34,6 +35,14 @@ static st_status count_rows(const st_rank_arrays *arrays, int64_t *rows) {
             return st_fail(ST_E_ARGUMENT, "shape has more than 2^63 rows");
     }
     return ST_OK;
+}
+
+/* The checks of request.h speak of a matrix. This adds to their message which of the caller's arguments is meant. */
+static st_status explain_cols(st_status status, int axis) {
+    if (status == ST_OK) return ST_OK;
+    char message[ST_MESSAGE_BYTES];
+    st_message_copy(message);
+    return strstr(message, "cols") == NULL ? status : st_fail(status, "%s (cols means shape[%d])", message, axis);
 }
 
 /* Sets the shape, with `length` along the selection's axis, and the strides. */
@@ -90,7 +99,8 @@ static st_status check_operands(const st_rank_request *request, const st_rank_ar
         status = check_extent(&all[i], arrays->axes, &pieces[i]);
         if (status == ST_OK && i < INPUT) status = check_distinct(&all[i], arrays->axes);
     }
-    if (status == ST_OK && is_used[LENGTHS]) status = st_lengths_check(arrays->lengths, request->rows, request->cols);
+    if (status == ST_OK && is_used[LENGTHS])
+        status = explain_cols(st_lengths_check(arrays->lengths, request->rows, request->cols), arrays->axis);
     return status == ST_OK ? st_check_apart(pieces, INPUT, OPERANDS) : status;
 }
 
@@ -160,7 +170,7 @@ st_status st_rank_arrays_check(const st_rank_request *request, const st_rank_arr
     if (status != ST_OK) return status;
     whole.cols = given.shape[given.axis];
     whole.row_stride = whole.col_stride = 0; /* the strides are checked with their arrays */
-    status = st_request_check(&whole, max_threads, resolved);
+    status = explain_cols(st_request_check(&whole, max_threads, resolved), given.axis);
     *buffers = (st_rank_buffers){.struct_size = sizeof *buffers, .input = given.input, .lengths = given.lengths};
     if (status != ST_OK || whole.rows == 0 || st_request_width(resolved) == 0) return status;
 
