@@ -229,6 +229,23 @@ static void test_memory_may_end_with_the_lengths(void **state) {
     }
 }
 
+/* The scan ends early only if both columns have an early NaN. */
+static void test_the_first_nan_is_the_maximum(void **state) {
+    enum { ROWS = 40001 };
+    static float pairs[ROWS][2];
+    const st_rank_arrays arrays = {sizeof arrays, 2, 0, (int64_t[]){ROWS, 2}, pairs, .values = row_values, .indices = row_indices};
+    st_rank_request request;
+    (void)state;
+    st_rank_request_init(&request, ST_TOPK, 0, 0, 1);
+    pairs[300][0] = __builtin_nanf("");
+    for (int first = ROWS - 1; first > 0; first /= 2) {
+        pairs[first][1] = __builtin_nanf("");
+        assert_int_equal(st_rank_axis(NULL, &request, &arrays), ST_OK);
+        assert_int_equal(row_indices[0], 300);
+        assert_int_equal(row_indices[1], first);
+    }
+}
+
 static void assert_refused(st_rank_arrays arrays, const char *words) {
     st_rank_request request;
     st_rank_request_init(&request, ST_TOPK, 0, 0, 2);
@@ -255,6 +272,8 @@ static void test_c_order_and_bad_arguments(void **state) {
     REFUSED("shape is NULL", shape, NULL);
     REFUSED("shape[1] is -2", shape, (int64_t[]){3, -2});
     REFUSED("k is 2", shape, (int64_t[]){1, 2});
+    REFUSED("cols means shape[0]", shape, (int64_t[]){1, 2});
+    REFUSED("cols means shape[0]", lengths, (int64_t[]){3, 4});
     REFUSED("input is NULL", input, NULL);
     REFUSED("indices is not aligned", indices, (char *)at + 4);
     REFUSED("input reach beyond", input_strides, (int64_t[]){INT64_MIN, 1});
@@ -307,6 +326,7 @@ int main(void) {
                                        {"avx512", test_random_arrays, .initial_state = (void *)(intptr_t)ST_ISA_AVX512},
                                        cmocka_unit_test(test_listed_columns_with_nan_last),
                                        cmocka_unit_test(test_memory_may_end_with_the_lengths),
+                                       cmocka_unit_test(test_the_first_nan_is_the_maximum),
                                        cmocka_unit_test(test_c_order_and_bad_arguments),
                                        cmocka_unit_test(test_failing_allocations)};
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -10,7 +10,7 @@
  *     5 9 8 3 |           7 6 2 1 | 3     The candidates: these blocks, and what follows the last whole one.
  *       9 8                               A top-2 of the candidates, whose indices are then mapped to columns.
  *
- * Ties go to the earlier block, and the candidates keep their order, so ties go to the lowest column. No step's size depends on the data.
+ * Ties go to the earlier block, and the candidates keep their order, so ties go to the lowest column.
  */
 #include "cpu/strided/row_band.h"
 
@@ -21,6 +21,7 @@
 #include "cpu/strided/block_bests.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_bits.h"
+#include "rank/element_number.h"
 #include "rank/request.h"
 
 /* Threads take about PIECE_BYTES of a band at a time, but whole tiles of a transposition. Calls are canceled between pieces. */
@@ -176,12 +177,16 @@ static st_status copy_rows(const st_row_band *band) {
     return run_pass((pass){band, copy_piece, .unit = 1});
 }
 
-static void scan_piece(const st_row_band *band, const piece *part) {
-    const st_band_plan *plan = band->plan;
+static st_order block_order(const st_band_plan *plan) {
     const int descending = plan->of_blocks.kind == ST_TOPK;
     int32_t nan_rule = plan->request->nan_rule;
     if (nan_rule == ST_NAN_ERROR) nan_rule = descending ? ST_NAN_GREATEST : ST_NAN_LEAST; /* so that the selection of blocks sees it */
-    const st_order order = st_order_of(plan->request->dtype, descending, nan_rule);
+    return st_order_of(plan->request->dtype, descending, nan_rule);
+}
+
+static void scan_piece(const st_row_band *band, const piece *part) {
+    const st_band_plan *plan = band->plan;
+    const st_order order = block_order(plan);
     char *scratch = band->memory + plan->memory.scratch + (size_t)part->thread * plan->memory.scan_bytes;
     const st_block_scan scan = {band->kernels->isa, &order, plan->shape.block, scratch};
     st_block_bests(&scan, input_of(part), copies_for(band, &plan->of_blocks, part->row, part->first / plan->shape.block));
@@ -299,12 +304,28 @@ static void restore_columns(const st_row_band *band) {
     }
 }
 
+/* Nothing beats a NaN that ranks first. If one rank is wanted, and each row has a NaN in its first few blocks, the rows end there. */
+static void end_rows_at_nan(st_row_band *band) {
+    enum { MAX_BLOCKS = 8, BLOCKS_PER_PROBED = 32 };
+    const st_band_plan *plan = band->plan;
+    const st_order order = block_order(plan);
+    const size_t blocks = st_min((size_t)plan->of_blocks.cols / BLOCKS_PER_PROBED, MAX_BLOCKS);
+    if (plan->of_blocks.k > 1 || band->lengths != NULL || blocks == 0 || !st_is_float(plan->request->dtype) || order.nan_key != 0) return;
+    st_row_band start = *band;
+    start.longest = blocks * plan->shape.block;
+    if (run_pass((pass){&start, scan_piece, .unit = plan->shape.block}) != ST_OK) return;
+    for (size_t row = 0; row < band->rows; row++)
+        if (band->kernels->find_nan(&order, copies_for(band, &plan->of_blocks, row, 0).data, 1, blocks) == blocks) return;
+    band->longest = start.longest;
+}
+
 static st_status select_by_blocks(st_row_band *band) {
     const st_band_plan *plan = band->plan;
     const size_t block = plan->shape.block;
-    const int has_lists = band->lengths != NULL || band->buffers->row_list != NULL;
-    int64_t *lengths = has_lists ? integers_at(band, plan->memory.stage_lengths) : NULL;
-    for (size_t row = 0; has_lists && row < band->rows; row++)
+    end_rows_at_nan(band);
+    const int needs_lengths = band->lengths != NULL || band->buffers->row_list != NULL || band->longest < (size_t)plan->request->cols;
+    int64_t *lengths = needs_lengths ? integers_at(band, plan->memory.stage_lengths) : NULL;
+    for (size_t row = 0; needs_lengths && row < band->rows; row++)
         lengths[row] = (int64_t)(shared_columns(band, row_length(band, row), block) / block);
     const st_rank_buffers of_blocks = {.input = band->memory + plan->memory.copies,
                                        .lengths = lengths,
