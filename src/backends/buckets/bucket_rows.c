@@ -13,6 +13,7 @@
 #include "buckets/bucket_select.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_bits.h"
+#include "rank/element_number.h"
 #include "rank/quantile_points.h"
 #include "spiraltorch/rank.h"
 
@@ -64,14 +65,23 @@ static void place_quantiles(st_wanted_ranks *wanted) {
     wanted->count = (size_t)st_quantile_points_ranks(&state->points, wanted->ranks);
 }
 
+/* Rows with missing values usually have one near the start. Looking there costs little beside the passes that it may spare. */
+static int has_early_nan(const st_bucket_call *call, const st_bucket_row *row) {
+    enum { EARLY = 4096 };
+    const st_order order = st_order_of(row->dtype, 0, ST_NAN_GREATEST);
+    const size_t count = st_min(row->count, EARLY);
+    return st_is_float(row->dtype) && call->cpu.find_nan(&order, row->elements, 1, count) < count;
+}
+
 static st_status find_quantiles(row_state *state) {
     const rows_job *job = state->job;
     const st_quantile_request *request = job->quantiles;
     char *results = job->results + state->number * (size_t)request->value_row_stride * (size_t)st_dtype_size(state->points.result);
     state->wanted.place = place_quantiles;
-    st_status status = st_bucket_select(&job->call, &state->row, job->one_pass_only, &state->wanted);
+    const int is_nan = request->nan != ST_QUANTILE_NAN_OMITTED && has_early_nan(&job->call, &state->row);
+    st_status status = is_nan ? ST_OK : st_bucket_select(&job->call, &state->row, job->one_pass_only, &state->wanted);
     if (status != ST_OK) return status;
-    if (state->wanted.count == 0) {
+    if (is_nan || state->wanted.count == 0) {
         st_quantile_points_clear(&state->points, results, request->value_stride);
         return request->nan == ST_QUANTILE_NAN_REFUSED ? ST_E_UNSUPPORTED : ST_OK;
     }

@@ -143,8 +143,8 @@ static st_status run_row_kernels(st_context *context, const st_statistic_job *jo
     if (status != ST_OK) return status;
     *is_done = !run.gave_up && !(run.has_nan && job->request.nan == ST_QUANTILE_NAN_REFUSED); /* which multiselect names */
     /* These kernels write the default NaN, but an order statistic keeps the bits of the NaN at its rank. */
-    return *is_done && run.has_nan && job->ranks != NULL && !job->skips_nan_rows ? run_multiselect(context, job, ST_ROWS_THAT_END_IN_NAN)
-                                                                                 : ST_OK;
+    const int needs_nan_bits = run.has_nan && job->ranks != NULL && !job->skips_nan_rows;
+    return *is_done && needs_nan_bits ? run_multiselect(context, job, ST_ROWS_THAT_END_IN_NAN) : ST_OK;
 }
 
 static st_status run_buckets(st_context *context, const st_statistic_job *job, int one_pass_only, int *is_done) {

@@ -2,6 +2,7 @@
 /* statistic_methods.c - the conditions behind the table in statistic_methods.h. The constants were measured on Zen 3. */
 #include "engine/statistic_methods.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "base/min_max.h"
@@ -71,7 +72,7 @@ static int suits_sampling(const facts *of) {
 
 /* Whether at least so many of PAIRS pseudorandom pairs of elements, each from one contiguous row, are equal. */
 enum { PAIRS = 32 };
-typedef enum pairing { ANYWHERE, NEIGHBORS } pairing;
+typedef enum pairing { ANYWHERE, NEIGHBORS, NUMBERS } pairing; /* NUMBERS: anywhere, but NaN equals nothing */
 
 static int has_equal_pairs(const facts *of, pairing where, int min_equal) {
     const ptrdiff_t row_step = of->rows > 1 ? (ptrdiff_t)of->request->row_stride * (ptrdiff_t)of->size : 0;
@@ -81,7 +82,8 @@ static int has_equal_pairs(const facts *of, pairing where, int min_equal) {
         const char *row = (const char *)of->job->input + (ptrdiff_t)st_sample_offset(&random, of->rows) * row_step;
         const size_t first = st_sample_offset(&random, of->cols - 1);
         const size_t second = where == NEIGHBORS ? first + 1 : st_sample_offset(&random, of->cols);
-        possible -= memcmp(row + first * of->size, row + second * of->size, of->size) != 0;
+        const int is_excluded = where == NUMBERS && isnan(st_element_load(of->request->dtype, row + first * of->size));
+        possible -= is_excluded || memcmp(row + first * of->size, row + second * of->size, of->size) != 0;
     }
     return possible >= min_equal;
 }
@@ -108,6 +110,8 @@ static int suits_narrow_buckets(const facts *of) {
     if (of->size == 2 && of->searches > of->cols / MIN_COLS_PER_BUCKET_SEARCH) return 0;
     if (of->size == 2 && of->cols < (of->searches < FEW_RANKS ? MIN_COLS_FOR_FEW : (size_t)ST_MIN_BUCKET_ROW)) return 0;
     if (of->cols >= LONG_ROW || of->request->col_stride != 1) return 1;
+    /* Long runs of one byte are counted sooner than they are partitioned. */
+    if (of->size == 1 && of->cols >= ST_MIN_BUCKET_ROW && has_equal_pairs(of, NEIGHBORS, PAIRS)) return 1;
     return !has_equal_pairs(of, ANYWHERE, of->size == 1 ? PAIRS / 4 : 2);
 }
 
@@ -118,9 +122,9 @@ static int suits_buckets(const facts *of) {
     if (of->size < 4) return suits_narrow_buckets(of);
     if (of->cols < ST_MIN_BUCKET_ROW || of->searches > of->cols / MIN_COLS_PER_BUCKET_SEARCH) return 0;
     if (2 * of->rows <= st_min((size_t)of->request->threads, of->cols / ST_BUCKET_SHARE)) return 1;
-    /* Multiselect removes a dominant value in two quick passes, if its copy of the row stays in the cache. */
+    /* Multiselect removes a dominant number in two quick passes, if its copy of the row stays in the cache. Buckets skip NaN. */
     const int is_cached = of->request->col_stride == 1 && of->cols <= MAX_CACHED_BYTES / of->size;
-    if (of->searches > MAX_SAMPLED && is_cached && has_equal_pairs(of, ANYWHERE, PAIRS * 3 / 4)) return 0;
+    if (of->searches > MAX_SAMPLED && is_cached && has_equal_pairs(of, NUMBERS, PAIRS * 3 / 4)) return 0;
     return of->searches <= MAX_SEARCHES && (of->request->count >= FEW_RANKS || of->cols >= (of->size == 8 ? LONG_WIDE_ROW : LONG_ROW));
 }
 
@@ -144,9 +148,10 @@ static int suits_counting(const facts *of) {
 static int suits_bucket_filter(const facts *of) {
     if (of->searches < min_filtered(of) || of->searches > MAX_SAMPLED || of->request->col_stride != 1 || !suits_buckets(of)) return 0;
     if (of->size < 4) return suits_counting(of);
-    const size_t bytes = of->cols * of->size;
-    if (of->size == 8) return bytes >= (size_t)(of->searches > 4 ? 1 : 4) << 20;
-    return bytes >= (size_t)(of->searches > 3 ? 8 : 32) << 20;
+    const size_t mebibytes = of->cols * of->size >> 20;
+    if (of->size == 4) return mebibytes >= (of->searches > 3 ? 8U : 32U);
+    if (mebibytes >= 4) return 1;
+    return mebibytes >= 1 && of->searches > 4 && !has_equal_pairs(of, ANYWHERE, PAIRS * 3 / 4); /* sampling only counts a dominant value */
 }
 
 /* ---- The others ---- */

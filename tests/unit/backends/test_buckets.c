@@ -237,6 +237,7 @@ static void test_quantiles_of_rows_and_columns(void **state) {
         if (turn % 2 == 1) request.row_stride = request.value_row_stride = 1, request.col_stride = request.value_stride = ROWS;
         for (int i = 0; i < COUNT; i++) q[i] = i == 5 ? 1 : uniform();
         st_random_fill(&source, request.dtype, kinds[turn % 5], row, request.cols == LONG ? LONG : (size_t)ROWS * LENGTH);
+        if (turn % 10 == 2) st_random_fill(&source, request.dtype, ST_DATA_NORMAL, row, LENGTH / 2); /* the first NaN comes late */
         int is_done;
         const st_bucket_options options = {st_resources_of(context), st_context_threads(context), .one_pass_only = request.count < COUNT};
         assert_int_equal(st_bucket_quantiles(&options, &request, row, q, values, &is_done), 0);

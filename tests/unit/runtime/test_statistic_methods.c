@@ -93,6 +93,29 @@ static void test_narrow_elements_are_counted_unless_one_value_is_frequent(void *
     }
 }
 
+static st_statistic_method method_for_input(st_context *context, st_dtype dtype, int64_t cols, int64_t count) {
+    st_order_statistics_request request = request_of((example){.rows = 1, .cols = cols, .count = count});
+    request.dtype = dtype;
+    check_against_sort(context, &request);
+    const st_statistic_job job = st_order_statistics_job(&request, input, ranks, found);
+    return st_statistic_method_of(&job, st_resources_of(context)->isa);
+}
+
+static void test_repeated_values_change_the_method(void **state) {
+    enum { COLS = 140000, BYTES = 40000 };
+    st_random_fill(&rng, ST_F64, ST_DATA_NORMAL, input, COLS);
+    assert_int_equal(method_for_input(*state, ST_F64, COLS, 6), ST_METHOD_BUCKET_FILTER);
+    memset(input, 0, COLS * sizeof *input);
+    assert_int_equal(method_for_input(*state, ST_F64, COLS, 6), ST_METHOD_SAMPLING);
+    assert_int_equal(method_for_input(*state, ST_F64, COLS, 30), ST_METHOD_MULTISELECT);
+    memset(input, 0xff, COLS * sizeof *input); /* NaN */
+    assert_int_equal(method_for_input(*state, ST_F64, COLS, 30), ST_METHOD_BUCKETS);
+    memset(input, 0, BYTES / 2); /* two runs */
+    assert_int_equal(method_for_input(*state, ST_U8, BYTES, 30), ST_METHOD_BUCKETS);
+    for (size_t i = 0; i < BYTES; i++) ((uint8_t *)input)[i] = (uint8_t)(i / 200); /* smooth, with no frequent value */
+    assert_int_equal(method_for_input(*state, ST_U8, 20000, 5), ST_METHOD_SAMPLING);
+}
+
 static void test_every_method_has_the_bits_of_a_stable_sort(void **state) {
     static const st_data hard[] = {ST_DATA_NAN, ST_DATA_ZEROS, ST_DATA_NAN, ST_DATA_ALL_NAN, ST_DATA_FEW, ST_DATA_BITS, ST_DATA_MASKED};
     st_context *context = *state;
@@ -166,9 +189,11 @@ static int tear_down(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_method_has_the_bits_of_a_stable_sort),
-        cmocka_unit_test(test_narrow_elements_are_counted_unless_one_value_is_frequent), cmocka_unit_test(test_the_last_ranks_are_a_window),
-        cmocka_unit_test(test_a_nan_in_a_later_copy_is_named), cmocka_unit_test(test_columns_keep_the_memory_bound)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_method_has_the_bits_of_a_stable_sort),
+                                       cmocka_unit_test(test_narrow_elements_are_counted_unless_one_value_is_frequent),
+                                       cmocka_unit_test(test_the_last_ranks_are_a_window),
+                                       cmocka_unit_test(test_repeated_values_change_the_method),
+                                       cmocka_unit_test(test_a_nan_in_a_later_copy_is_named),
+                                       cmocka_unit_test(test_columns_keep_the_memory_bound)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
