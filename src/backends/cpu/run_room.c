@@ -9,6 +9,7 @@
 #include "cpu/topk/key_ranges.h"
 #include "cpu/topk/row_history.h"
 #include "cpu/run.h"
+#include "rank/element_number.h"
 #include "cpu/argmax/run_argmax.h"
 #include "cpu/topk/tiny_rows.h"
 #include "device/normalise.h"
@@ -60,6 +61,9 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
     }
     if (family != ST_CPU_LANES || request->rows < LEAST_FEW_ROWS) return ST_UNBATCHED;
     if (ST_SAVES_CODE && st_dtype_size(request->dtype) < 4) return ST_UNBATCHED;
+    /* Narrow integers often tie, which defeats a threshold. For many ranks of a short row, it gains little over a network anyway. */
+    const int is_narrow_integer = !ST_SAVES_CODE && st_dtype_size(request->dtype) < 4 && !st_is_float(request->dtype);
+    if (is_narrow_integer && cols <= ST_SHORT_COLUMNS / 2 && window.hi > cols / 16) return ST_UNBATCHED;
     if (cols < ST_MIN_THRESHOLD_COLUMNS || cols > (lanes == 4 ? ST_MAX_THRESHOLD_COLUMNS : LONGEST_WIDE_BATCH)) return ST_UNBATCHED;
     /* The first batch has no threshold to share, and reads its rows twice. */
     if (lanes > 4 && request->rows < FEW_LONG_ROWS && cols * st_max((size_t)st_dtype_size(request->dtype), 4) > CACHED_ROW_BYTES) return ST_UNBATCHED;
