@@ -28,13 +28,14 @@ def test_masked_reductions(call, dtype, unmasked):
 
 
 @pytest.mark.parametrize("library", ["torch", "spiraltorch"])
-@pytest.mark.parametrize("dtype", ["float32", "float64", "int64", "uint8"])
+@pytest.mark.parametrize("dtype", ["float16", "float32", "float64", "int32", "int64", "uint8"])
 def test_tensors(library, dtype):
     module, x = pytest.importorskip(library), np.random.default_rng(1).integers(1, 99, (4, 5, 6)).astype(dtype)
     tensor = module.tensor(x, dtype=getattr(module, dtype))
     for call in (*REDUCTIONS, lambda a, dim: st.median(a, dim, weights=a), lambda a, dim: st.sigma_clip(a, 1, dim).mask):
         found, expected = call(tensor, (0, 2)), call(x, (0, 2))
         assert type(found) is type(tensor) and found.tolist() == expected.tolist()
+        assert found.dtype == getattr(module, expected.dtype.name)
 
 
 @pytest.mark.parametrize("call", [st.rolling_median, st.rolling_mad, st.rolling_rank])
@@ -54,3 +55,10 @@ def test_wide_polars_frames_keep_integers_exact():
     assert _engine.read_values(frame[:2]).tolist() == [[2**60 + 1] * 30, [2**60] * 30]
     with pytest.raises(ValueError, match="because of nulls"):
         st.median(frame, 0)
+
+
+def test_a_statistic_of_a_tensor_can_be_written_to(recwarn):
+    spread = st.mad(st.ones(3, 2), 0)
+    spread[0] = 1
+    del spread  # a modified copy warns when it is dropped
+    assert not recwarn.list

@@ -46,6 +46,7 @@ def _upload(result: typing.Any, x: Tensor) -> typing.Any:
 
 def _statistic(found: typing.Any, x: Tensor) -> Tensor:
     """Return the engine's result as a tensor. It has the dtype of x unless the statistic needed a wider one."""
+    found = numpy.asarray(found)
     return _wrap(found, x.dtype if x._kind != "bool" and found.dtype == x._kind.replace("bfloat16", "float32") else None).to(x.device)
 
 

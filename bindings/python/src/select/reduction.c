@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "arrays/numpy_arrays.h"
+#include "common/callbacks.h"
 #include "common/narrow.h"
 
 /* Releasing the GIL would take a tenth of a call with this few elements. */
@@ -123,7 +124,12 @@ static PyObject *reduce(st_py_state *state, const st_py_job *work, const st_py_a
     char *results;
     PyObject *made = st_py_array_make(state, like, work->result, dims, shape, &results);
     if (made != NULL && !is_empty && run(state, work, x, reduction.axes, results) < 0) Py_CLEAR(made);
-    return made == NULL ? NULL : st_py_array_finish(state, like, made, dims);
+    if (made == NULL) return NULL;
+    if (!st_py_is_tensor(state, x->object)) return st_py_array_finish(state, like, made, dims);
+    /* Without PyTorch's semantics, from_dlpack would widen the dtype, and make a copy that warns of writes. */
+    PyObject *tensor = st_py_forward(ST_PY_TENSOR_SELECTION, "_statistic", (PyObject *[]){made, x->object}, 2, NULL);
+    Py_DECREF(made);
+    return tensor;
 }
 
 PyObject *st_py_reduce(st_py_state *state, const st_py_job *work, const st_py_array *x, st_py_reduction reduction) {
