@@ -62,3 +62,20 @@ def test_a_statistic_of_a_tensor_can_be_written_to(recwarn):
     spread[0] = 1
     del spread  # a modified copy warns when it is dropped
     assert not recwarn.list
+
+
+def test_astropy_tables_beside_labeled_arguments():
+    """A Table has iloc, but no index."""
+    pd, table = pytest.importorskip("pandas"), pytest.importorskip("astropy.table")
+    x = table.Table({"a": [1.0, 5.0, 3.0], "b": [8.0, 6.0, 4.0]})
+    for by in (table.Table({"field": [0, 1, 0], "band": [2, 2, 2]}), pd.Series([0, 1, 0])):
+        assert st.median(x, by=by).values.tolist() == [[1, 4], [5, 6]]
+        assert st.median(pd.Series([1, 5, 3]), by=by).values.tolist() == [1, 5]
+    assert st.rolling_median(x, 2, 0, times=pd.Series([0, 1, 5])).tolist() == [[1, 8], [3, 7], [3, 4]]
+
+
+def test_a_pandas_series_of_structs_is_no_matrix():
+    pd, pa = pytest.importorskip("pandas", minversion="2"), pytest.importorskip("pyarrow")
+    series = pd.Series(pd.arrays.ArrowExtensionArray(pa.array([{"price": 1.5, "volume": 900.0}])))
+    with pytest.raises(TypeError, match="x: has structs"):
+        st.median(series)

@@ -98,7 +98,8 @@ def _column_storage(x: Any) -> object:
         return getattr(storage, "_data", None), getattr(storage, "_mask", None)
     if type(storage).__name__ in ("DatetimeArray", "TimedeltaArray"):
         return getattr(storage, "_ndarray", None)
-    return _arrow_column(storage)
+    column: Any = _arrow_column(storage)
+    return None if column is None or column.type.num_fields > 0 else column  # the reader would take structs for a table
 
 
 def _frame_storage(x: Any) -> object:

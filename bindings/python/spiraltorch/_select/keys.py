@@ -80,14 +80,20 @@ class Keys:
 def are_aligned_columns(x: Any, by: Any) -> bool:
     """Return whether the extension may read two arguments as columns, because they are no tables and their labels cannot differ."""
     own, other = _label_kind(type(x)), _label_kind(type(by))  # type: ignore[arg-type] # types are hashable
-    if own == other == "iloc":
+    if "table" in (own, other):
+        return False
+    if own == other == "pandas":
         return bool(x.index.equals(by.index))
-    return not (own and other) and "columns" not in (own, other)
+    return "unlabeled" in (own, other)
 
 
 @functools.lru_cache(256)
 def _label_kind(cls: type) -> str:
-    return next((name for name in ("columns", "iloc", "dims") if hasattr(cls, name)), "")
+    if hasattr(cls, "columns") or hasattr(cls, "itercols"):
+        return "table"
+    if hasattr(cls, "iloc"):
+        return "pandas" if "pandas" in kinds.packages_of(cls) else "labeled"
+    return "labeled" if hasattr(cls, "dims") else "unlabeled"
 
 
 def keys_and_codes(found: tuple[Any, ...]) -> tuple[NDArray, NDArray]:
