@@ -24,6 +24,7 @@ from .lists import objects_of
 _FIXED, _OFFSETS, _VIEWS = range(3)  # ST_KEYS_*
 _TEXT, _BYTES = ("u", "U", "vu"), ("z", "Z", "vz")
 _EXACT = {str, bytes, int, type(None)}  # types of keys that need no normalization
+_FEW_CATEGORIES = 256  # too few to pay for selecting those that are used
 _KEY_TYPES = "an integer, string, timestamp or duration type"
 
 
@@ -61,8 +62,10 @@ def merged(found: Factors, name: str = "by") -> Factors:
     if keys.dtype.kind == "O":
         distinct = by_hash(keys if set(map(type, keys)) <= _EXACT else objects_of([_normalized(key, name) for key in keys]), name)
     else:
-        keys, is_null = keys + keys.dtype.type(0) if keys.dtype.kind == "f" else keys, np.isnan(keys)
-        if not np.count_nonzero(is_null) and np.count_nonzero(keys) >= len(keys) - 1:
+        if keys.dtype.kind == "f":
+            keys = keys + keys.dtype.type(0)  # turns -0 into +0
+        is_null, zeros = np.isnan(keys), len(keys) - np.count_nonzero(keys)
+        if zeros <= 1 and not np.count_nonzero(is_null):
             return Factors(keys, found.null_code, found.codes)
         distinct = _by_bytes([arrow.with_nulls(keys, is_null | (np.arange(len(keys)) == found.null_code))])
     return Factors(distinct.keys, distinct.null_code, found.codes if len(distinct.keys) == len(keys) else distinct.codes.take(found.codes))
@@ -266,7 +269,7 @@ def _of_categorical(codes: NDArray, categories: Input) -> Factors:
     """Many categories are converted only as far as they are used."""
     found = _by_bytes([Chunk(codes)])
     is_null, positions = found.keys < 0, found.keys
-    if categories.shape[0] > 2 * len(positions) + 256:
+    if categories.shape[0] > 2 * len(positions) + _FEW_CATEGORIES:
         categories, positions = read(categories.source.take(positions), categories.name), np.arange(len(positions))
     entries = of_input(categories)
     keys = entries.keys[entries.codes[positions]] if len(entries.codes) else np.zeros(len(positions), entries.keys.dtype)

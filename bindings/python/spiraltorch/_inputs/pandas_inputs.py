@@ -102,13 +102,17 @@ def _column_storage(x: Any) -> object:
     return None if column is None or column.type.num_fields > 0 else column  # the reader would take structs for a table
 
 
+def _promotes_exactly(values: NDArray) -> bool:
+    """Return whether a block holds numbers that keep their values when pandas joins it with other blocks."""
+    if values.dtype.kind in "iu":
+        return values.itemsize < 8 or are_below(values, 2**53)
+    return bool(values.dtype.kind == "f")
+
+
 def _frame_storage(x: Any) -> object:
     blocks: Any = getattr(getattr(x, "_mgr", None), "blocks", ())
     for block in blocks:
-        if type(values := block.values) is not np.ndarray:
-            return None
-        kind = values.dtype.kind  # of several blocks, only 64-bit integers may be rounded
-        if len(blocks) > 1 and kind != "f" and (kind not in "iu" or (values.itemsize == 8 and not are_below(values, 2**53))):
+        if type(block.values) is not np.ndarray or (len(blocks) > 1 and not _promotes_exactly(block.values)):
             return None
     return x._values if blocks else None
 

@@ -12,6 +12,7 @@ from .base import Input, NDArray
 from .tables import Table
 
 _CAST = "{name}.cast(polars.Float64)"
+_MAX_EXPORTED_COLUMNS = 24
 _NUMBERS = {"Float32", "Float64", "Int8", "Int16", "Int32", "Int64", "UInt8", "UInt16", "UInt32", "UInt64"}
 
 
@@ -58,7 +59,7 @@ def _series_storage(x: Any) -> object:
 def _frame_storage(x: Any) -> object:
     """The export of many columns takes longer than polars' own conversion. It would also merge the frame's chunks in place."""
     types = {cls.__name__ for cls in set(map(type, x.dtypes))}
-    if x.width > 24 and len(types) == 1 and types <= _NUMBERS:
+    if x.width > _MAX_EXPORTED_COLUMNS and len(types) == 1 and types <= _NUMBERS:
         matrix = x.to_numpy()
         if matrix.dtype.kind != "f" or types <= {"Float32", "Float64"}:  # nulls have not made floats of integers
             return matrix

@@ -55,8 +55,11 @@ def filter_input(x: object, q: float, size: object, footprint: object, mode: obj
         raise TypeError(f"q: must be one number between 0 and 1, got {q!r}")
     if not 0 <= q <= 1:
         raise ValueError(f"q: must be between 0 and 1, got {q!r}; divide a percentile by 100")
-    data = read_values(x, "x", True)
-    values, to_times = as_ordered_floats(data.numbers()) if not data.is_list and data.is_time else (_numbers_of(data), None)
+    data = read_values(x, keeps_integers=True)
+    if not data.is_list and data.is_time:
+        values, to_times = as_ordered_floats(data.numbers())
+    else:
+        values, to_times = _numbers_of(data), None
     window = window_of(values.ndim, size, None if footprint is None else read(footprint, "footprint").complete(), mode, origin, axes)
     constant = _constant(data, cval, values.dtype) if window.uses_constant else None
     if data.mask is None:

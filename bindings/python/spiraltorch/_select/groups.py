@@ -20,6 +20,7 @@ from .rows import axes_of
 from .weighted import WeightedQuantiles
 
 _RANK_BITS = 48
+_MAX_COPIED = 1 << 14  # rows, as in open_columns of src/select/grouping.c
 
 
 def _column_of(data: Input) -> Column:
@@ -153,7 +154,7 @@ def _check_options(what: str, dim: Any, dims: tuple[Any, ...], options: dict[str
 
 def read_column(x: object) -> Input:
     """The columns of a table keep their dtypes, and a long column its chunks and nulls, which the library reads in place."""
-    data = read(x) if hasattr(type(x), "columns") else read_values(x, "x", True, 1 << 14)
+    data = read(x) if hasattr(type(x), "columns") else read_values(x, "x", True, _MAX_COPIED)
     return read(x) if data.is_numbers and data.ndim > 1 else data
 
 

@@ -45,7 +45,10 @@ def complete(found: Any, values: Any, mask: Any, axes: tuple[int, ...], keepdim:
     is_empty = np.isnan(found)
     if np.count_nonzero(is_empty):
         is_empty &= mask.all(axes, keepdims=keepdim)
-    if nan == "omit" or not has_nan(values) or not np.count_nonzero(is_nan := np.isnan(values) > mask):
+    if nan == "omit" or not has_nan(values):
+        return is_empty, False
+    is_nan = np.isnan(values) > mask  # NaN and not masked, in one pass
+    if not np.count_nonzero(is_nan):
         return is_empty, False
     np.copyto(found, np.array("NaT" if found.dtype.kind in "Mm" else np.nan, found.dtype), where=is_nan.any(axes, keepdims=keepdim))
     return is_empty, nan == "error"

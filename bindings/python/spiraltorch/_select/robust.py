@@ -180,6 +180,7 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
     if unknown:
         check_keywords("sigma_clip", unknown)
     sigma = _sigma(sigma, "sigma")
+    # The fields of clipping.Rule, whose module imports NumPy.
     rule = (sigma if sigma_lower is None else _sigma(sigma_lower, "sigma_lower"),
             sigma if sigma_upper is None else _sigma(sigma_upper, "sigma_upper"), _iterations(maxiters),
             _is_second(cenfunc, "cenfunc", ("median", "mean")), _is_second(stdfunc, "stdfunc", ("std", "mad_std")), False)

@@ -170,11 +170,10 @@ static PyObject *answer_with_weights(st_py_state *state, const st_py_job *work, 
 }
 
 /* lead: as for answer. weights may be NULL or None. Releases x. Returns None if the call must be handed over. */
-static PyObject *answer_quantiles(st_py_state *state, st_py_job *work, st_py_array *x, PyObject *weights, const place *where, const double *q,
+static PyObject *answer_quantiles(st_py_state *state, st_py_job *work, st_py_array *x, PyObject *weights, const place *where,
                                   int64_t lead) {
     work->dtype = x->dtype;
     work->result = st_quantile_dtype(x->dtype, work->method);
-    work->q = q;
     work->count = lead < 0 ? 1 : lead;
     PyObject *result;
     if (x->dims == ST_PY_MOST_DIMS && (is_given(weights) || is_list(where->dim) || st_py_has_times(x))) /* the result may have one more */
@@ -186,12 +185,12 @@ static PyObject *answer_quantiles(st_py_state *state, st_py_job *work, st_py_arr
 }
 
 /* The same for what the reader has declined, which may be a masked array. */
-static PyObject *answer_masked_quantiles(st_py_state *state, st_py_job *work, PyObject *given, const place *where, const double *q, int64_t lead) {
+static PyObject *answer_masked_quantiles(st_py_state *state, st_py_job *work, PyObject *given, const place *where, int64_t lead) {
     st_py_array x;
     const int found = st_py_masked_open(state, given, &x);
     if (found <= 0) return found < 0 ? NULL : Py_NewRef(Py_None);
     work->nan = ST_QUANTILE_NAN_OMITTED;
-    return st_py_mask_nan(answer_quantiles(state, work, &x, NULL, where, q, lead));
+    return st_py_mask_nan(answer_quantiles(state, work, &x, NULL, where, lead));
 }
 
 PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
@@ -203,12 +202,12 @@ PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ss
     for (int i = WEIGHTS; i < COUNT; i++)
         if (arguments[i] != Py_None) Py_RETURN_NONE;
     place where = {.dim = arguments[DIM], .axis = arguments[AXIS], .keepdim = arguments[KEEPDIM], .keepdims = arguments[KEEPDIMS]};
-    st_py_job work = {.compute = st_py_compute_quantiles};
+    st_py_job work = {.compute = st_py_compute_quantiles, .q = &half};
     st_py_array x;
     if (read_place(&where) < 0 || read_options(state, arguments[METHOD], arguments[NAN_USE], arguments[DEVICE], &work) < 0) return NULL;
     const int found = st_py_common_open(state, arguments[X], "x", quantile_reading, &x);
-    if (found == 0) return answer_masked_quantiles(state, &work, arguments[X], &where, &half, -1);
-    return found < 0 ? NULL : answer_quantiles(state, &work, &x, NULL, &where, &half, -1);
+    if (found == 0) return answer_masked_quantiles(state, &work, arguments[X], &where, -1);
+    return found < 0 ? NULL : answer_quantiles(state, &work, &x, NULL, &where, -1);
 }
 
 PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -228,38 +227,39 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
         return st_py_forward(ST_PY_TENSOR_SELECTION, "_torch_quantile", arguments, count, keywords);
     }
     PyObject *given = values[X];
-    const int has_keys = is_given(values[BY]), has_rare_options = is_given(values[WEIGHTS]) || is_given(values[LENGTHS]) ||
-                         values[METHOD] == Py_None || (is_given(values[DEVICE]) && values[DEVICE] != ST_PY_INTERNED(state, auto));
-    if (is_given(values[OFFSETS]) || (has_keys && has_rare_options)) return st_py_hand_over_vector("grouped_quantile", arguments, count, keywords);
+    const int has_keys = is_given(values[BY]), has_weights = is_given(values[WEIGHTS]), has_lengths = is_given(values[LENGTHS]);
+    const int names_device = is_given(values[DEVICE]) && values[DEVICE] != ST_PY_INTERNED(state, auto);
+    const int has_rare_options = has_weights || has_lengths || names_device || values[METHOD] == Py_None;
+    if (is_given(values[OFFSETS]) || (has_keys && has_rare_options))
+        return st_py_hand_over_vector("grouped_quantile", arguments, count, keywords);
     place where = {.dim = values[DIM], .axis = values[AXIS], .keepdim = values[KEEPDIM], .keepdims = values[KEEPDIMS]};
-    st_py_array x;
     st_py_job work = {.compute = st_py_compute_quantiles};
     double one = 0, *q = NULL;
     int64_t lead = -1;
-    const int is_wider = is_given(values[WEIGHTS]) || is_given(values[LENGTHS]) || is_list(where.dim) || is_list(where.axis);
-    if (!is_wider && !has_keys && st_py_is_tensor(state, given)) return st_py_forward(ST_PY_TENSOR_SELECTION, "_quantile", arguments, count, keywords);
+    const int is_wider = has_weights || has_lengths || is_list(where.dim) || is_list(where.axis);
+    if (!is_wider && !has_keys && st_py_is_tensor(state, given))
+        return st_py_forward(ST_PY_TENSOR_SELECTION, "_quantile", arguments, count, keywords);
     if (read_place(&where) < 0 || read_options(state, values[METHOD], values[NAN_USE], values[DEVICE], &work) < 0) return NULL;
-    const int has_q = (PyFloat_CheckExact(values[Q]) ? read_one(values[Q], &one) : st_py_read_quantiles(values[Q], &q, &lead)) == 0;
-    if (has_q && has_keys) {
-        work.q = q != NULL ? q : &one;
-        result = where.keeps ? Py_NewRef(Py_None) : st_py_reduce_by_key(module, given, where.dim, values[BY], &work, lead);
+    if (has_weights && values[METHOD] == NULL) work.method = ST_QUANTILE_INVERTED_CDF;
+    if ((PyFloat_CheckExact(values[Q]) ? read_one(values[Q], &one) : st_py_read_quantiles(values[Q], &q, &lead)) != 0) {
         free(q);
-        return st_py_is_declined(result) ? st_py_hand_over_vector("grouped_quantile", arguments, count, keywords) : result;
+        return NULL;
     }
-    if (is_given(values[WEIGHTS]) && values[METHOD] == NULL) work.method = ST_QUANTILE_INVERTED_CDF;
-    int found = has_q ? 0 : -1;
-    if (has_q && !is_given(values[LENGTHS])) found = (is_wider ? st_py_common_open : st_py_input_open)(state, given, "x", quantile_reading, &x);
-    if (has_q && found < 0 && x.is_on_gpu) {
-        result = st_py_answer_on_gpu(quantile_on_gpu, &(call){arguments, count, keywords});
-    } else if (found == 1) {
-        result = answer_quantiles(state, &work, &x, values[WEIGHTS], &where, q != NULL ? q : &one, lead);
-        found = !st_py_is_declined(result);
-    } else if (found == 0 && !is_given(values[WEIGHTS]) && !is_given(values[LENGTHS])) {
-        result = answer_masked_quantiles(state, &work, given, &where, q != NULL ? q : &one, lead);
-        found = !st_py_is_declined(result);
+    work.q = q != NULL ? q : &one;
+    if (has_lengths || (has_keys && where.keeps)) {
+        result = Py_NewRef(Py_None);
+    } else if (has_keys) {
+        result = st_py_reduce_by_key(module, given, where.dim, values[BY], &work, lead);
+    } else {
+        st_py_array x;
+        const int found = (is_wider ? st_py_common_open : st_py_input_open)(state, given, "x", quantile_reading, &x);
+        if (found == 1) result = answer_quantiles(state, &work, &x, values[WEIGHTS], &where, lead);
+        else if (found == 0) result = has_weights ? Py_NewRef(Py_None) : answer_masked_quantiles(state, &work, given, &where, lead);
+        else if (x.is_on_gpu) result = st_py_answer_on_gpu(quantile_on_gpu, &(call){arguments, count, keywords});
     }
     free(q);
-    return found == 0 ? st_py_hand_over_vector("quantile", arguments, count, keywords) : result;
+    if (!st_py_is_declined(result)) return result;
+    return st_py_hand_over_vector(has_keys ? "grouped_quantile" : "quantile", arguments, count, keywords);
 }
 
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments) {
