@@ -89,7 +89,15 @@ static void mads(const st_lane_windows *windows, const double *x, size_t count, 
     slot slots[ST_MAX_LANE_MAD];
     vec_f64 numbers[VECTORS];
     for (size_t first = 0; first < count; first += ST_LANE_STEP) {
-        for (size_t v = 0; v < VECTORS; v++) numbers[v] = load_windows(x + first, length, slots, v);
+        vec has_result = v_zero();
+        for (size_t v = 0; v < VECTORS; v++) {
+            numbers[v] = load_windows(x + first, length, slots, v);
+            has_result |= (vec)(numbers[v] >= (double)windows->min_count);
+        }
+        if (!v_any(has_result)) { /* a gap in the data needs no sorting */
+            for (size_t i = 0; i < ST_LANE_STEP; i++) results[first + i] = (double)NAN;
+            continue;
+        }
         run_network(&windows->sort, slots);
         for (size_t v = 0; v < VECTORS; v++) {
             const vec_f64 center = medians(slots, v, length, numbers[v]);

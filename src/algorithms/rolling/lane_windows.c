@@ -17,6 +17,7 @@
 #include "base/dispatch.h"
 #include "base/invariant.h"
 #include "base/min_max.h"
+#include "base/widen_half.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "rank/element_number.h"
 #include "rolling/lane_kernels.h"
@@ -33,12 +34,18 @@ typedef struct lanes_job {
     const st_lane_kernels *kernels;
     st_lane_kernel *kernel;
     st_lane_windows windows;
-    double limit; /* not 0: the pass only looks for a magnitude that reaches it */
+    int64_t before, after; /* the reach of a window, cut to the length of a row */
+    double limit;          /* not 0: the pass only looks for a magnitude that reaches it */
     int64_t tiles_per_row, tiles_per_item;
     atomic_int declines;
 } lanes_job;
 
 /* ---- Tiles ---- */
+
+/* Not inlined, because vectorized loops would nearly double the code of this file. */
+static __attribute__((noinline)) double widen_half(st_dtype dtype, uint16_t bits) {
+    return dtype == ST_F16 ? st_widen_float16(bits) : st_widen_bfloat16(bits);
+}
 
 static void load_doubles(const st_rolling_job *job, const char *from, int64_t count, double *to) {
     const st_dtype dtype = job->request.dtype;
@@ -48,7 +55,7 @@ static void load_doubles(const st_rolling_job *job, const char *from, int64_t co
     } else if (dtype == ST_F32) {
         for (int64_t i = 0; i < count; i++) to[i] = (double)((const float *)(const void *)from)[i * stride];
     } else if (st_is_float(dtype)) {
-        for (int64_t i = 0; i < count; i++) to[i] = st_element_load(dtype, from + i * stride * job->size);
+        for (int64_t i = 0; i < count; i++) to[i] = widen_half(dtype, ((const uint16_t *)(const void *)from)[i * stride]);
     } else {
         uint64_t packed[TILE + MAX_LENGTH];
         st_rolling_copy(job->size, count, from, stride, packed, 1);
@@ -69,8 +76,8 @@ static void store_doubles(const st_rolling_job *job, const double *from, int64_t
 
 static void run_tile(lanes_job *job, int64_t row, int64_t first) {
     const st_rolling_job *rolling = &job->moving->rolling;
-    const int64_t cols = rolling->request.cols, count = st_rolling_min(TILE, cols - first), origin = first - job->moving->bounds.before;
-    const int64_t start = st_rolling_max(origin, 0), end = st_rolling_min(first + count + job->moving->bounds.after, cols);
+    const int64_t cols = rolling->request.cols, count = st_rolling_min(TILE, cols - first), origin = first - job->before;
+    const int64_t start = st_rolling_max(origin, 0), end = st_rolling_min(first + count + job->after, cols);
     const size_t windows = st_round_up((size_t)count, ST_LANE_STEP), padded = windows + st_round_up(job->windows.length, ST_LANE_STEP);
     ST_INVARIANT(start <= end && (size_t)(end - origin) <= padded && padded <= TILE + MAX_LENGTH);
     double x[TILE + MAX_LENGTH], results[TILE];
@@ -87,8 +94,8 @@ static void run_tile(lanes_job *job, int64_t row, int64_t first) {
 
 static void run_item(void *argument, int64_t item, int32_t worker) {
     lanes_job *job = argument;
-    const int64_t rows = job->moving->rolling.request.rows,
-                  end = st_rolling_min((item + 1) * job->tiles_per_item, rows * job->tiles_per_row);
+    const int64_t rows = job->moving->rolling.request.rows;
+    const int64_t end = st_rolling_min((item + 1) * job->tiles_per_item, rows * job->tiles_per_row);
     (void)worker;
     for (int64_t tile = item * job->tiles_per_item; tile < end && !atomic_load(&job->declines); tile++) {
         if (st_rolling_is_transposed(&job->moving->rolling)) /* neighboring rows share their cache lines */
@@ -144,17 +151,21 @@ st_status st_moving_lanes(const st_moving_job *moving, int *is_done) {
                                                 &st_lane_kernels_avx2, &st_lane_kernels_avx2);
     *is_done = 0;
     if (!suits_lanes(moving, kernels->lanes)) return ST_OK;
-    const size_t length = (size_t)(moving->bounds.before + 1 + moving->bounds.after);
+    const int64_t before = st_rolling_min(moving->bounds.before, rolling->request.cols);
+    const int64_t after = st_rolling_min(moving->bounds.after, rolling->request.cols - 1);
+    const size_t length = (size_t)(before + 1 + after);
     lanes_job job = {.moving = moving,
                      .kernels = kernels,
                      .kernel = kernels->ranks,
                      .windows = {.length = length,
                                  .min_count = rolling->request.min_count,
-                                 .own = st_min((size_t)moving->bounds.before, length - 1), /* a window may end before its column */
+                                 .own = st_min((size_t)before, length - 1), /* a window may end before its column */
                                  .upper_share = st_upper_share(moving),
                                  .descending = moving->descending,
                                  .as_fraction = moving->as_fraction,
                                  .scale = moving->scale},
+                     .before = before,
+                     .after = after,
                      .limit = limit_of(moving),
                      .tiles_per_row = st_rolling_parts(rolling->request.cols, TILE),
                      .tiles_per_item = ITEM_WINDOWS / st_rolling_min(rolling->request.cols, TILE)};
