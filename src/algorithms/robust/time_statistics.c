@@ -10,9 +10,12 @@
  */
 #include "spiraltorch/times.h"
 
+#include <string.h>
+
 #include "base/cancellation.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "base/invariant.h"
 #include "base/memory.h"
 #include "cpu/quantiles/sample_select.h"
 #include "engine/quantiles.h"
@@ -25,7 +28,10 @@
 #include "spiraltorch/order_statistics.h"
 
 /* A task has about TASK_ELEMENTS. A row of more than LONG_ROW elements has all threads to itself. */
-enum { TASK_ELEMENTS = 1 << 15, LONG_ROW = 1 << 18, STRIPES = 64, MAX_INSERTED = 12 };
+enum { TASK_ELEMENTS = 1 << 15, LONG_ROW = 1 << 18, STRIPES = 64 };
+
+/* An insertion sort is faster than the engine for such short groups, and for such short rows if each has its own ranks. */
+enum { MAX_INSERTED_GROUP = 12, MAX_INSERTED_ROW = 32 };
 
 typedef struct matrix {
     const int64_t *data;
@@ -97,8 +103,8 @@ static st_ticks write_distances(const row_pass *pass, int64_t first, int64_t end
     const row_pass own = *pass;
     for (int64_t i = first; i < end; i++) {
         const int64_t time = own.times[i * own.stride];
-        const uint64_t before = span_of(clamp(time, INT64_MIN, own.low), own.low),
-                       after = span_of(own.high, clamp(time, own.high, INT64_MAX));
+        const uint64_t before = span_of(clamp(time, INT64_MIN, own.low), own.low);
+        const uint64_t after = span_of(own.high, clamp(time, own.high, INT64_MAX));
         own.distances[i] = time == ST_NAT ? ST_NAT : (int64_t)((uint64_t)ST_NAT + before + after);
     }
     return (st_ticks){0, 0};
@@ -200,20 +206,26 @@ static st_status find_ranks(batch *own, const matrix *times, int64_t first_row) 
     return ST_OK;
 }
 
-/* For a short group, this insertion sort without branches takes less time than a call of the engine. */
-static void select_by_insertion(const batch *own, const matrix *group, int64_t *selected) {
-    int64_t sorted[MAX_INSERTED] = {0};
-    for (int64_t i = 0; i < group->cols; i++) {
-        const int64_t time = group->data[i];
-        sorted[i] = INT64_MAX;
-        for (int64_t at = i; at > 0; at--) sorted[at] = clamp(time, sorted[at - 1], sorted[at]);
-        sorted[0] = clamp(time, INT64_MIN, sorted[0]);
+/* An insertion sort without branches. */
+static void select_by_insertion(const batch *own, const matrix *from, int64_t *selected) {
+    int64_t sorted[MAX_INSERTED_ROW];
+    ST_INVARIANT(from->cols <= MAX_INSERTED_ROW);
+    for (int64_t row = 0; row < from->rows; row++) {
+        for (int64_t i = 0; i < from->cols; i++) {
+            const int64_t time = from->data[row * from->row_stride + i * from->col_stride];
+            sorted[i] = INT64_MAX;
+            for (int64_t at = i; at > 0; at--) sorted[at] = clamp(time, sorted[at - 1], sorted[at]);
+            sorted[0] = clamp(time, INT64_MIN, sorted[0]);
+        }
+        for (int64_t i = row * own->width; i < (row + 1) * own->width; i++) selected[i] = sorted[own->row_ranks[i]];
     }
-    for (int64_t i = 0; i < own->width; i++) selected[i] = sorted[own->row_ranks[i]];
 }
 
 static st_status select_ranks(const batch *own, const matrix *from, int64_t *selected) {
-    if (own->job->offsets != NULL && from->cols <= MAX_INSERTED) {
+    const size_t later_bytes = (size_t)((from->rows - 1) * own->width) * sizeof *own->row_ranks;
+    const int ranks_differ = from->rows > 1 && memcmp(own->row_ranks, own->row_ranks + own->width, later_bytes) != 0;
+    const int is_short_group = own->job->offsets != NULL && from->cols <= MAX_INSERTED_GROUP;
+    if (is_short_group || (ranks_differ && from->cols <= MAX_INSERTED_ROW && st_is_for_cpu(own->job->context, own->job->request.device))) {
         select_by_insertion(own, from, selected);
         return ST_OK;
     }
@@ -226,8 +238,7 @@ static st_status select_ranks(const batch *own, const matrix *from, int64_t *sel
     request.row_stride = from->row_stride;
     request.col_stride = from->col_stride;
     request.device = own->job->request.device;
-    for (int64_t row = 1; row < from->rows; row++)
-        if (own->nats[row] != own->nats[0]) request.ranks_stride = own->width;
+    if (ranks_differ) request.ranks_stride = own->width;
     return st_order_statistics(own->job->context, &request, from->data, own->row_ranks, selected);
 }
 
@@ -328,7 +339,8 @@ static st_status compute_groups(batch *own, int64_t first, int64_t end, int64_t 
                                   .count = (size_t)own->width,
                                   .workers = 1,
                                   .ranks = own->row_ranks};
-    const int samples = max_length > MAX_INSERTED && max_length <= LONG_ROW && st_group_method(job->point_count) == ST_METHOD_SAMPLING;
+    const int samples =
+        max_length > MAX_INSERTED_GROUP && max_length <= LONG_ROW && st_group_method(job->point_count) == ST_METHOD_SAMPLING;
     const size_t bytes = ALIGNMENT + (samples ? st_sampler_bytes(&spec) : 0);
     char *scratch = st_allocate(&resources->host, bytes);
     if (scratch == NULL) return st_fail(ST_E_MEMORY, "no memory for groups of %lld times", (long long)max_length);
@@ -348,8 +360,8 @@ static st_status compute_rows(const time_job *job, int64_t first, int64_t end, i
     const st_host *host = &st_resources_of(job->context)->host;
     const int64_t rows = job->offsets != NULL ? 1 : end - first, width = 2 * job->point_count;
     const int64_t distances = request->statistic == ST_TIME_MAD ? rows * (max_length + width) : 0;
-    const uint64_t words =
-        (uint64_t)(job->point_count * (int64_t)(sizeof(point) / sizeof(int64_t)) + width + rows * (1 + 2 * width) + distances);
+    const int64_t point_words = job->point_count * (int64_t)(sizeof(point) / sizeof(int64_t));
+    const uint64_t words = (uint64_t)(point_words + width + rows * (1 + 2 * width) + distances);
     batch own = {.job = job, .workers = workers, .width = width};
     own.points = words > PTRDIFF_MAX / sizeof(int64_t) ? NULL : st_allocate(host, (size_t)words * sizeof(int64_t));
     if (own.points == NULL) return st_fail(ST_E_MEMORY, "no memory for rows of %lld times", (long long)max_length);

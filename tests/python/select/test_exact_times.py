@@ -55,7 +55,7 @@ def expected(reference, row, nan):
 def test_rows_groups_and_masks(name, limit, nan):
     call, reference, kind = STATISTICS[name]
     random = np.random.default_rng(0)
-    for cols in (1, 2, 3, 6, 12, 13, 70):
+    for cols in (1, 2, 3, 6, 12, 13, 32, 33, 70):
         ticks = np.where(random.random((20, cols)) < 0.5 / cols, NAT, random.integers(-limit, limit, (20, cols)))
         x, keys = ticks.view("M8[ns]"), np.indices(ticks.shape)[0]
         results = [call(x, dim=1, nan=nan), call(x.T.astype(">M8[ns]", order="C"), dim=0, nan=nan),
