@@ -72,7 +72,7 @@ typedef struct st_ordinal_window {
 
 typedef struct st_window_filter_kernels {
     size_t vector_bytes;
-    /* Copies a line's elements without gaps, pixel by pixel. */
+    /* Copies a line's elements to contiguous memory, pixel by pixel. */
     void (*gather_line)(ptrdiff_t size, const st_pixel_line *line, char *to);
     /* Converts elements to keys or back; `to` may equal `from`. Returns whether the source, if it has elements, contains NaN. */
     int (*recode)(const st_key_code *code, const char *from, char *to, size_t count);

@@ -67,7 +67,7 @@ enum { ST_MAX_TINY_COLS = 32 };
 int st_rankdata_suits_batches(const st_rankdata_request *request);
 int st_rankdata_batch(const st_rankdata_job *job, const char *input, size_t rows, double *output);
 
-/* Whether a row of such a request is faster as a slice, because it is in order or has a NaN that propagates. */
+/* Whether a row of such a request is faster as a slice, because it is in order or all its ranks are NaN. */
 int st_rankdata_is_quick_row(const st_rankdata_job *job, const char *row);
 
 /* ---- For the methods ---- */

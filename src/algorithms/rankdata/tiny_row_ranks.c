@@ -29,6 +29,7 @@ int st_rankdata_is_quick_row(const st_rankdata_job *job, const char *row) {
     if (cols < MIN_COLS) return 0;
     const size_t nans = job->kernels->load_keys(&job->order, row, (ptrdiff_t)job->request.col_stride, NULL, cols, keys);
     if (nans > 0 && job->request.nan == ST_RANKDATA_NAN_PROPAGATES) return 1;
+    if (nans == cols && job->request.nan == ST_RANKDATA_NAN_OMITTED) return 1;
     if (cols <= ST_MAX_PAIRWISE / 2) return 0; /* a slice would compare all pairs too */
     return job->kernels->is_sorted(keys, cols, 0) || job->kernels->is_sorted(keys, cols, UINT64_MAX);
 }

@@ -95,7 +95,7 @@ static st_status check_weights(const call *all, int64_t rows, int64_t cols, int6
 
 static int reads_by_row(const call *all, const st_row_set *set) {
     if (all->run == st_batch_mad) return !st_mad_reads_columns(all->layout.dtype, set);
-    if (all->run == st_batch_trimmed_means) return !st_trims_in_lanes(set);
+    if (all->run == st_batch_trimmed_means) return !st_trims_in_lanes(&all->robust, set);
     return all->run != st_batch_iqr;
 }
 

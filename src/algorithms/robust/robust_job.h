@@ -62,6 +62,8 @@ static inline const double *st_robust_load(const st_row_batch *batch, const st_r
 }
 
 /* Whether trimmed means give each row a SIMD lane. They then read the rows by column. */
-static inline int st_trims_in_lanes(const st_row_set *set) { return set->offsets == NULL && set->cols <= ST_MAX_LANE_COLS; }
+static inline int st_trims_in_lanes(const st_robust_job *job, const st_row_set *set) {
+    return set->offsets == NULL && set->cols <= job->kernels->max_lane_cols;
+}
 
 #endif

@@ -60,9 +60,9 @@ typedef struct st_robust_kernels {
     void (*distances)(const double *x, size_t count, const double *centers, int is_shared, st_dtype dtype, void *to);
     /* Each term of the sum is multiplied by `scale`. */
     st_trimmed_sum (*sum_between)(const double *x, size_t count, double low, double high, double scale);
-    /* Trimmed means, one row per lane, with the bits of sum_between's. Returns 0 if an element reaches the limit. Writes the padding too.
-     */
+    /* Trimmed means, one row per lane, bit-identical to sum_between's. Returns 0 if an element reaches the limit. Pads the means. */
     int (*trim_short_rows)(const st_short_rows *rows, double *means);
+    size_t max_lane_cols; /* a selection is faster for longer rows */
 
     /* These two take whole runs. `weigh` writes the weight of each run, without its NaNs. */
     st_weight_summary (*weigh)(const double *x, const double *weights, size_t runs, double *run_weights);

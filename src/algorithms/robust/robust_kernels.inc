@@ -114,6 +114,8 @@ static st_trimmed_sum sum_between(const double *x, size_t count, double low, dou
 _Static_assert((int)ST_MAX_LANE_COLS < (int)MIN_STRIPED, "a short row has one accumulator");
 _Static_assert(LANES <= 4, "columns are padded to four rows");
 
+enum { MAX_LANE_COLS = LANES == 4 ? ST_MAX_LANE_COLS : 8 };
+
 typedef struct lane_sums {
     vec_f64 sum, error;
 } lane_sums;
@@ -136,6 +138,12 @@ INLINE void add_copies(lane_sums *total, vec_f64 value, vec_f64 copies) {
 
 INLINE vec_f64 ones_where(vec mask) { return masked(mask, broadcast(1)); }
 
+/* For numbers in [0, 2^52). Adding 2^52 rounds them to the nearest integer. */
+INLINE vec_f64 round_down(vec_f64 x) {
+    const vec_f64 nearest = x + 0x1p52 - 0x1p52;
+    return nearest - ones_where((vec)(nearest > x));
+}
+
 /* The element of a rank is the greatest one that has no more than so many below it. */
 INLINE void find_bounds(const vec_f64 *x, size_t cols, const vec_f64 ranks[2], vec_f64 bounds[2]) {
     bounds[0] = bounds[1] = broadcast(-HUGE_VAL);
@@ -150,11 +158,13 @@ INLINE void find_bounds(const vec_f64 *x, size_t cols, const vec_f64 ranks[2], v
 }
 
 INLINE vec trimmed_means(const vec_f64 *x, size_t cols, vec_f64 numbers, double proportion) {
-    const vec_f64 share = numbers * proportion, nearest = share + 0x1p52 - 0x1p52, cut = nearest - ones_where((vec)(nearest > share));
+    const vec_f64 cut = round_down(numbers * proportion);
     const vec_f64 ranks[2] = {cut, numbers - 1 - cut}, count = numbers - 2 * cut;
     vec_f64 bounds[2], at_most_low = {0}, below_high = {0};
     lane_sums total = {{0}, {0}};
     find_bounds(x, cols, ranks, bounds);
+    const vec needs_sum = (vec)(bounds[0] < bounds[1]), only_value = (vec)(bounds[0] + 0.0);
+    if (!v_any(needs_sum)) return only_value;
     for (size_t i = 0; i < cols; i++) {
         const vec is_at_most_low = (vec)(x[i] <= bounds[0]), is_below_high = (vec)(x[i] < bounds[1]);
         add_terms(&total, masked(is_below_high & ~is_at_most_low, x[i]));
@@ -164,7 +174,7 @@ INLINE vec trimmed_means(const vec_f64 *x, size_t cols, vec_f64 numbers, double 
     add_copies(&total, bounds[0], at_most_low - ranks[0]);
     add_copies(&total, bounds[1], ranks[1] + 1 - below_high);
     const vec_f64 quotient = (total.sum + total.error) / count, remainder = fused_multiply_add(-quotient, count, total.sum) + total.error;
-    return v_select((vec)(bounds[0] == bounds[1]), (vec)(bounds[0] + 0.0), (vec)(quotient + remainder / count));
+    return v_select(needs_sum, (vec)(quotient + remainder / count), only_value);
 }
 
 static int trim_short_rows(const st_short_rows *rows, double *means) {
@@ -177,8 +187,10 @@ static int trim_short_rows(const st_short_rows *rows, double *means) {
             numbers += ones_where(~v_is_nan(ST_F64, (vec)x[i]));
             is_large |= (vec)(masked(v_splat(8, INT64_MAX), x[i]) >= rows->limit);
         }
-        const vec found = trimmed_means(x, rows->cols, numbers, rows->proportion);
-        v_store(means + first, v_select((vec)(numbers >= min_numbers), found, (vec)broadcast((double)NAN)));
+        const vec has_mean = (vec)(numbers >= min_numbers);
+        vec found = (vec)broadcast((double)NAN);
+        if (v_any(has_mean)) found = v_select(has_mean, trimmed_means(x, rows->cols, numbers, rows->proportion), found);
+        v_store(means + first, found);
     }
     return !v_any(is_large);
 }
@@ -231,4 +243,4 @@ static st_weight_split split(const double *x, const double *weights, size_t runs
     return (st_weight_split){sum_lanes(below), sum_lanes(at_low), sum_lanes(at_high), v_lane_bits(8, (vec)(is_negative_zero != 0)) != 0};
 }
 
-const st_robust_kernels KERNELS = {load, count_nans, distances, sum_between, trim_short_rows, weigh, split};
+const st_robust_kernels KERNELS = {load, count_nans, distances, sum_between, trim_short_rows, MAX_LANE_COLS, weigh, split};

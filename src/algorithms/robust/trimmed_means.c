@@ -189,7 +189,7 @@ static st_status trim_by_selection(const st_row_batch *batch) {
 }
 
 st_status st_batch_trimmed_means(const st_row_batch *batch) {
-    if (!st_trims_in_lanes(&batch->set) || batch->job->device != NULL) return trim_by_selection(batch);
+    if (!st_trims_in_lanes(st_robust_job_of(batch), &batch->set) || batch->job->device != NULL) return trim_by_selection(batch);
     for (size_t first = 0; first < batch->set.rows; first += ST_LANE_ROWS) {
         st_row_batch some = *batch;
         some.first += first;
