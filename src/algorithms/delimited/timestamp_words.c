@@ -38,8 +38,8 @@ static word_kind classify_word(const st_plain_field *word) {
         if (!is_digit(word->text[i])) return NUMBER;
         value = 10 * value + (word->text[i] - '0');
     }
-    const int hhmm = has_minutes ? value : 100 * value;
-    if (hhmm / 100 > MAX_OFFSET_HOURS || hhmm % 100 % 15 != 0) return NUMBER;
+    const int hhmm = has_minutes ? value : 100 * value, hours = hhmm / 100, minutes = hhmm % 100;
+    if (hours > MAX_OFFSET_HOURS || minutes >= 60 || minutes % 15 != 0) return NUMBER; /* time zones differ by quarter hours */
     return word->text[1] == '0' || (has_minutes && word->text[0] == '+') ? OFFSET : NUMBER_OR_OFFSET;
 }
 
