@@ -76,6 +76,17 @@ def test_an_exception_undoes_the_block(path, count):
         assert np.array_equal(one.vectors(list(one)), rows[:-1]) and one.search(rows[1], 1).ids.tolist() == [1]
 
 
+def test_a_rollback_of_the_first_vectors_resets_the_shape(path):
+    index = st.Index.open(path)
+    with pytest.raises(KeyError), index.transaction():
+        index.add(np.ones(64, "f4"), "undone")
+        raise KeyError
+    assert (index.dim, index.dtype) == (None, None)
+    with index.transaction():
+        index.add(np.array([3, 4], "i1"), [7])
+    assert st.Index.load(path, check=True)[7].tolist() == [3, 4]
+
+
 def test_a_rollback_spares_the_changes_of_other_threads(path):
     index = st.Index.open(path)
     adding = threading.Thread(target=index.add, args=([2.0], "theirs"))
