@@ -187,7 +187,7 @@ static int parts_by_comma(st_dialect *dialect, const st_plain_text *text) {
     return found.is_even && (found.has_quoted_comma || has_commas_between_names(dialect, text));
 }
 
-/* Whether blanks part nearly every line into numbers, some with a decimal comma, as in 1 2,5. */
+/* Whether whitespace splits nearly every line into numbers, some with a decimal comma, as in 1 2,5. */
 static int are_fractions(st_dialect *dialect, const st_plain_text *text) {
     const parting found = part(dialect, text, ' ');
     return (found.is_even || found.is_nearly_even) && are_few(found.cells - found.numbers, found.numbers_with_comma);

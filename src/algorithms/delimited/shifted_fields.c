@@ -110,7 +110,7 @@ static int note_address_lists(const st_first_lines *lines, const st_dialect *wor
     for (int at = dialect->has_header + 1; at < lines->count; at++) {
         char field[32];
         if (count_addresses_passed(lines, words, at, position) == first) continue;
-        snprintf(field, sizeof field, "field %lld", (long long)position + (position >= 0));
+        snprintf(field, sizeof field, "field %lld", (long long)(position < 0 ? position : position + 1));
         st_dialect_doubt(dialect, ST_DOUBT_ADDRESSES, field);
         return 1;
     }
@@ -133,7 +133,7 @@ static void watch_address_lists(const st_first_lines *lines, const st_dialect *w
 
 /* ---- numbers of fields ---- */
 
-/* Has the reader watch for records with another number of fields than most have. */
+/* Has the reader watch for records with an unusual number of fields. */
 static void watch_widths(const st_first_lines *lines, st_dialect *dialect) {
     int frequency, short_records = 0;
     int64_t filled;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * shifted_fields.h - notices lines in which a position is another field than in the other lines:
+ * shifted_fields.h - notices lines whose fields are shifted relative to the other lines:
  *
  *     "curl/8" 0.3           "Wget/1.21 (linux)" 0.3          a quoted text of varying length, between whitespace
  *     192.0.2.1 200          192.0.2.1, 198.51.100.7 200      a list of forwarded addresses
@@ -14,7 +14,7 @@
 /* Returns how many words of a record, up to the one at `cell`, continue a quoted text. *quotes gets the number of quotes before it. */
 int32_t st_count_quoted_blanks(const char *record, const char *cell, int32_t *quotes);
 
-/* Returns how many words of a record, up to the one at `position`, are an IP address that follows a comma. */
+/* Returns how many words of a record, up to the one at `position`, continue a comma-separated list of IP addresses. */
 int32_t st_count_listed_addresses(const char *record, size_t length, int64_t position);
 
 /* Adds a note if the first lines shift a named column. Otherwise it may have the reader watch the other lines. */

@@ -63,7 +63,7 @@ int st_file_begins_with(const st_source *source, st_save_point save) {
            check == save.check;
 }
 
-/* The test that needs no stamps. A backup passes it if it was saved to often enough and then rewritten. */
+/* Compares two histories without their stamps. A backup passes if it was saved to often enough and then rewritten. */
 static int may_be_rewrite_after(const st_index_file *file, const st_file_history *known) {
     for (int i = 0; i < 2; i++)
         if (known->first_saves[i] != 0 && known->first_saves[i] != file->format.history.first_saves[i]) return 0;

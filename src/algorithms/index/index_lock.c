@@ -3,7 +3,7 @@
  * index_lock.c - see index_lock.h.
  *
  * A blocking flock has no timeout, so a waiter polls, with exponential backoff. It would rarely hit the gap between two saves of a busy
- * writer, who therefore pauses for longer than the polling interval after holding the lock for a whole turn.
+ * writer, which therefore pauses for longer than the polling interval after holding the lock for a whole turn.
  */
 #define _GNU_SOURCE /* realpath, lstat and nanosleep under -std=c17 */
 #include "index/index_lock.h"
@@ -56,7 +56,8 @@ static st_status resolve(st_index *index, const char *given, st_index_lock *lock
     if (has_same_name && is_direct(&old)) return ST_OK;
     const char *target = path[0] == '\0' ? NULL : realpath(path, resolved);
     /* If the name leads to no file, the index keeps its own, unless the caller asks for that name. */
-    if (has_same_name && (target == NULL ? given == NULL : strcmp(target, old.target) == 0)) return ST_OK;
+    if (target == NULL && given == NULL) return ST_OK;
+    if (target != NULL && has_same_name && strcmp(target, old.target) == 0) return ST_OK;
 
     /* The new path is allocated first, so that nothing can fail between replacing the file and knowing it. */
     const st_status status = st_index_path_create(&index->resources->host, path, target, &index->file.path);
@@ -86,7 +87,8 @@ static st_status try_lock(st_index_lock *lock, int *is_busy) {
     struct stat about;
     if (lock->path == NULL || stat(lock->path, &about) != 0 || !S_ISREG(about.st_mode)) return ST_OK;
     const int taken = st_lock_take_existing(lock->path, &lock->source.file);
-    if (taken < 0) return lock->is_own && errno != ENOENT ? st_fail_system(errno, "%s: cannot be written to", lock->source.name) : ST_OK;
+    if (taken < 0 && lock->is_own && errno != ENOENT) return st_fail_system(errno, "%s: cannot be written to", lock->source.name);
+    if (taken < 0) return ST_OK; /* it was just deleted, or is another index's file, which a rename replaces without write access */
     lock->taken_at_ns = st_clock_ns();
     *is_busy = taken == 0 || !is_at(lock->path, lock->source.file, &about); /* its last holder may have replaced it */
     lock->source.size = about.st_size;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * index_replay.c - takes in the parts that others have appended, in time that does not depend on the size of the index. This keeps the
+ * index_replay.c - applies the parts that others have appended, in time that does not depend on the size of the index. This keeps the
  * mapping, the lookup table, the filters' caches and a GPU's copy.
  *
  * Rows can only be appended or marked, so unsaved changes are undone by more changes. Here the index has removed b and added x, and another
@@ -76,7 +76,7 @@ static st_status apply_part(const st_host *host, const st_part_view *part, char 
     return append_rows(host, &source, 0, source.room, source.text_used, next);
 }
 
-/* Builds the state of the file, whose `size` new bytes are given, and updates *file. *next stays NULL if they have no sound part. */
+/* Builds the state of the file, whose `size` new bytes are given, and updates *file. *next stays NULL if they have no valid part. */
 static st_status apply_parts(const st_index *index, char *bytes, int64_t size, st_index_state **next, st_index_file *file) {
     const st_host *host = &index->resources->host;
     st_status status = ST_OK;

@@ -123,7 +123,7 @@ static inline void st_file_history_add(st_file_history *history, uint64_t check)
     history->saves++;
 }
 
-/* Who made a save, and its position in the file's history, counted from 1. */
+/* The writer id and the sequence number of a save. A file's saves are numbered from 1. */
 typedef struct st_save_stamp {
     int64_t writer; /* random and negative; 0 if there is no stamp */
     uint64_t number;
@@ -172,7 +172,7 @@ typedef struct st_index_file {
     int64_t base_known;   /* `known` of that state */
 } st_index_file;
 
-/* An index as one of the writers of its file. */
+/* The state that an index needs to share its file with other writers. */
 typedef struct st_index_writer {
     int64_t id;                      /* for its stamps; 0: the next save draws a new one */
     st_save_point last_save;         /* all zeros if there is none */
@@ -208,7 +208,7 @@ struct st_index {
     pthread_mutex_t changing;                 /* held for a whole change or transaction; guards all fields below */
     uint32_t forks;                           /* fork count of the process that owns the mutex */
     int32_t is_changing, is_torn;             /* is_torn: the process was forked during a change */
-    uint64_t detach_as;                       /* unless 0, the state must be detached, and gets this as its `compactions` */
+    uint64_t detach_as;                       /* if nonzero, the next change detaches the state, and sets its `compactions` to this */
     st_index_file file;
     st_index_writer writer;
     st_removal_log removals;
@@ -443,7 +443,7 @@ st_status st_index_rebase(st_index *index, const char *name, int32_t keep, st_in
 /* ---- index_replay.c ---- */
 
 /*
- * During a change, takes in the complete and sound parts that follow the known ones in an open file, and keeps the unsaved changes. The
+ * During a change, applies the complete and valid parts that follow the known ones in an open file, and keeps the unsaved changes. The
  * errors are those of st_index_rebase, and ST_E_IO.
  */
 st_status st_index_replay(st_index *index, const st_source *source, int32_t keep);
@@ -453,7 +453,7 @@ st_status st_index_replay(st_index *index, const st_source *source, int32_t keep
 typedef enum st_catch_up_reason { ST_FOR_REFRESH, ST_FOR_TRANSACTION, ST_FOR_SAVE } st_catch_up_reason;
 
 /*
- * During a change, takes in what others have saved to the open file, and keeps the unsaved changes. A refresh follows the path's links
+ * During a change, merges what others have saved to the open file, and keeps the unsaved changes. A refresh follows the path's links
  * again. Otherwise the index keeps its path, and the file is its target.
  */
 st_status st_index_catch_up(st_index *index, const st_source *source, st_catch_up_reason reason, int32_t keep);

@@ -45,7 +45,9 @@ size_t st_most_few_queries(const st_nearest_search *search) {
     /* Each pair of a query and a row ends with a horizontal sum, which short rows do not amortize. The thresholds are measured. */
     const size_t steps = search->cols / search->filter->cols;
     size_t tiles = 0;
-    for (size_t threshold = 2; threshold <= 8; threshold *= 2) tiles += steps >= threshold;
+    if (steps >= 2) tiles = 1;
+    if (steps >= 4) tiles = 2;
+    if (steps >= 8) tiles = 3;
     /* Packing costs more if the rows are long, or must be widened or normalized. Products of bytes are cheaper without it. */
     const int is_narrow = dtype_in_place(search) != 0 && search->request.dtype != ST_F32;
     if (is_narrow && search->element_size == 1 && steps >= 8) return ST_FEW_QUERIES;

@@ -201,7 +201,7 @@ void st_first_pass_begin(st_searcher *searcher) {
     pass->chunk = CHUNK;
     pass->pause = pass->waited = 0;
     pass->has_failed = 0;
-    const size_t lanes = pass->method != ST_SCAN_FEW ? pass->kernel->lanes : 1, padded = (scan->queries + lanes - 1) / lanes * lanes;
+    const size_t lanes = pass->method != ST_SCAN_FEW ? pass->kernel->lanes : 1, padded = st_round_up(scan->queries, lanes);
     const st_query_layout layout = st_code_layout(pass->kernel, pass->method);
     memset(scan->query_codes + (padded - lanes) * scan->depth, 0, lanes * scan->depth);
     for (size_t query = 0; query < padded; query++) {

@@ -26,7 +26,7 @@ static float scale_for(double greatest) {
  */
 static int has_tight_clusters(const st_searcher *searcher, int64_t step, int64_t count, double spread, double *previous) {
     const size_t cols = searcher->part->search->cols;
-    const double resolution = spread * (double)st_min(cols, ST_FILTER_DEPTH) * 0x1p-19;
+    const double resolution = spread * (double)st_min(cols, ST_FILTER_DEPTH) * 0x1p-19; /* 32 float rounding errors per term */
     for (int64_t i = 0; i < count; i++) {
         const double *row = st_wide_row_at(searcher, (uint32_t)(step * i), searcher->wide);
         double distance = 0;
@@ -136,19 +136,23 @@ static void normalise(const st_searcher *searcher, size_t first, size_t count, f
     kernel->stretch(searcher->part->search->cols, factors, panel);
 }
 
+/* A row is an outlier if its squared norm exceeds the mean by this factor, or is so large that products could overflow. */
+enum { OUTLIER_RATIO = 64 };
+static const float MAX_SQUARED_NORM = 1e30F;
+
 /*
  * One long row makes the bound on the errors of all its chunk large. So those that are more than 8 times as long as the others are on
  * average are left to exact sums, which are at most one in 64 of them each time the average is taken.
  */
 static float longest_usual(const float *squares, size_t count) {
     enum { MOST_ROUNDS = 8 };
-    float most = 1e30F;
+    float most = MAX_SQUARED_NORM;
     for (int round = 0; round < MOST_ROUNDS; round++) {
         double sum = 0;
         size_t usual = 0;
         for (size_t i = 0; i < count; i++)
             if (squares[i] <= most) sum += (double)squares[i], usual++;
-        const double bound = usual > 0 ? 64 * sum / (double)usual : 0;
+        const double bound = usual > 0 ? OUTLIER_RATIO * sum / (double)usual : 0;
         if (bound >= (double)most) break;
         most = (float)bound;
     }
@@ -173,7 +177,7 @@ static int settle_plain_offsets(st_searcher *searcher, size_t count) {
         sum += sums[i];
         if (maxima[i] > largest) largest = maxima[i];
     }
-    if (!(sum < 1e30F && largest * (float)count <= 64 * sum)) return 0;
+    if (!(sum < MAX_SQUARED_NORM && largest * (float)count <= OUTLIER_RATIO * sum)) return 0;
     const float share = search->request.metric == ST_NEAREST_L2 ? 0.5F : 0;
     for (size_t row = 0; row < count; row++) offsets[row] *= share;
     searcher->longest = norm_above(search, (double)largest);
@@ -243,7 +247,7 @@ static int is_superfluous(st_searcher *searcher, uint32_t number) {
     return 0;
 }
 
-/* Looking for duplicates in a chunk costs as much as comparing a few queries. So it takes that many, and a sign of duplicates. */
+/* Looking for duplicates in a chunk costs as much as comparing a few queries. So it needs a full tile, and a sign of duplicates. */
 static int looks_for_duplicates(const st_searcher *searcher, size_t rows) {
     const st_part *part = searcher->part;
     if (searcher->count < ST_FEW_TILE || part->bias != NULL || part->search->request.metric == ST_NEAREST_HAMMING) return 0;
@@ -257,10 +261,12 @@ size_t st_take_chunk(st_searcher *searcher, int64_t *at, int64_t end) {
     const size_t all = st_searched_rows(&part->search->searched, at, end, part->chunk, searcher->rows);
     uint32_t *numbers = searcher->numbers;
     for (size_t row = 0; row < all; row++) numbers[row] = (uint32_t)(searcher->rows[row] - part->first);
-    const int may_drop = looks_for_duplicates(searcher, all);
-    size_t count = may_drop ? 0 : all;
-    for (size_t row = 0; may_drop && row < all; row++)
-        if (!is_superfluous(searcher, numbers[row])) numbers[count++] = numbers[row];
+    size_t count = all;
+    if (looks_for_duplicates(searcher, all)) {
+        count = 0;
+        for (size_t row = 0; row < all; row++)
+            if (!is_superfluous(searcher, numbers[row])) numbers[count++] = numbers[row];
+    }
     searcher->has_sampled |= all > 0;
     searcher->has_ties |= count < all;
     searcher->longest = 1;

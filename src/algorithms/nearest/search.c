@@ -35,8 +35,8 @@ static st_status make_best(st_nearest_search *search) {
     const st_host *host = &search->resources->host;
     const size_t queries = (size_t)search->request.queries;
     if (queries == 0 || search->k == 0) return ST_OK;
-    if (st_multiply_size(queries, sizeof *search->best, &search->best_bytes) &&
-        st_multiply_size(queries + 2, search->k, &search->rows_bytes) &&
+    const size_t lists = queries + 2; /* sort_best needs two for scratch space */
+    if (st_multiply_size(queries, sizeof *search->best, &search->best_bytes) && st_multiply_size(lists, search->k, &search->rows_bytes) &&
         st_multiply_size(search->rows_bytes, sizeof *search->best_rows, &search->rows_bytes)) {
         search->best = st_allocate(host, search->best_bytes);
         search->best_rows = st_allocate(host, search->rows_bytes);

@@ -24,7 +24,7 @@ INLINE size_t F(visible_keys)(size_t row, size_t cols, int64_t seen) {
 /* Subtracts a row's largest score, and returns whether a weight will be tiny or 0. */
 static int F(shift_scores)(size_t count, REAL *scores) {
     const REAL largest = F(largest_of)(count, scores), shift = largest == -(REAL)INFINITY ? 0 : largest;
-    int has_low = 0;
+    int has_low = 0; /* 0 or -1, like the result of a SIMD comparison */
     for (size_t i = 0; i < count; i++) {
         scores[i] -= shift;
         has_low |= -(scores[i] < F(tiny_score));
