@@ -83,7 +83,8 @@ def test_calls_are_answered_passed_on_and_counted(toy: Any) -> None:
     assert handle.calls == {"toy.total": (3, 4)}
 
 
-@pytest.mark.parametrize("source", [None, "", "\n" * 4 + "def total(values, scale=1): return 0", "\n" * 4 + "def total(values,"])
+@pytest.mark.parametrize("source", [None, "", "\n" * 4 + "def total(values, scale=1): return 0", "\n" * 4 + "def total(values,",
+                                    "\n" * 4 + "def total[T](values: T, scale=1): return 0"])
 def test_a_hooked_function_looks_like_the_original(toy: Any, source: str | None) -> None:
     """It is wrapped only if its source is gone or has changed."""
     original = toy.total

@@ -108,7 +108,7 @@ def code_with_prologue(function: FunctionType, attempt: Attempt) -> CodeType | N
         definition = _parse(function)
         if definition is None or _fingerprint(_compile(definition, original)) != _fingerprint(original):
             return None
-    except (SyntaxError, tokenize.TokenError):
+    except (SyntaxError, tokenize.TokenError, StopIteration):  # the last for ``def f[T]``, whose code is nested one level deeper
         return None
     prologue: Any = ast.parse(_TEMPLATE.format(outcome=OUTCOME, call=_link(function, definition.args, attempt)))
     for node in ast.walk(prologue):
