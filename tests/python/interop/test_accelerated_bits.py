@@ -80,6 +80,13 @@ def test_numpy_quantiles(draw: Draw, name: str) -> None:
     compare(f"numpy.{name}", (late(np, name, x, draw.rng.random() * scale) for x in draw.arrays(("f4", "f2", "i8"))), 0.6)
 
 
+@pytest.mark.parametrize("shape", [(41,), (41, 3), (9, 17)])
+def test_few_and_many_quantiles_of_few_and_many_slices(draw: Draw, shape: tuple[int, ...]) -> None:
+    x = np.where(draw.rng.random(shape) < 0.2, np.nan, draw.rng.normal(size=shape)).astype("f4")
+    compare("numpy.nanquantile", (late(np, "nanquantile", x, np.linspace(0, last, count), 0, method=method)
+                                  for method in METHODS for count in (8, 21) for last in (1, 1.001)), 0.4)
+
+
 @pytest.mark.skipif("weights" not in inspect.signature(np.quantile).parameters, reason="weights need NumPy 2")
 @pytest.mark.parametrize("name", ["quantile", "nanquantile"])
 def test_integer_weights(draw: Draw, name: str) -> None:

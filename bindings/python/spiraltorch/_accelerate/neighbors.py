@@ -10,7 +10,9 @@ import numpy as np
 
 from .. import _engine
 from .._select.accepted_arrays import NDArray
-from .._select.rows import rows_of
+from .._select.rows import reduced_shape, rows_of
+
+_FEW_SLICES = 16  # NumPy sums slowly along the columns of a narrower table
 
 
 class Neighbors(NamedTuple):
@@ -21,8 +23,8 @@ class Neighbors(NamedTuple):
     weight: NDArray  # of the upper one; it broadcasts to the others
 
 
-# Gets the number of elements. Returns the 0-based ranks of the lower and the upper neighbors, and the weights.
-Locate = Callable[[int], tuple[NDArray, NDArray, NDArray]]
+# Gets the number of elements, or a column of such numbers. Returns the 0-based ranks of the lower and the upper neighbors, and the weights.
+Locate = Callable[[Any], tuple[NDArray, NDArray, NDArray]]
 
 
 def around(ranks: NDArray) -> tuple[NDArray, NDArray, NDArray]:
@@ -31,13 +33,20 @@ def around(ranks: NDArray) -> tuple[NDArray, NDArray, NDArray]:
     return lower, np.ceil(ranks), ranks - lower
 
 
+def count_ranked(a: NDArray, nan: str) -> int:
+    """Return how many elements of the whole array are ranked."""
+    return a.size - int(np.count_nonzero(np.isnan(a))) if nan == "omit" and a.dtype.kind == "f" else a.size
+
+
 def _counts(a: NDArray, axes: tuple[int, ...], nan: str) -> Any:
     """Return how many elements of each slice are ranked: an int if that is the same for all, or else an array."""
     length = math.prod(a.shape[axis] for axis in axes)
+    if length == a.size:
+        return count_ranked(a, nan)
     if nan != "omit" or a.dtype.kind != "f" or not (is_nan := np.isnan(a)).any():
         return length
-    if length == a.size:
-        return length - int(np.count_nonzero(is_nan))
+    if a.size // length <= _FEW_SLICES:
+        return np.array([length - np.count_nonzero(row) for row in rows_of(is_nan, axes)]).reshape(reduced_shape(a.shape, axes))
     return length - is_nan.view("u1").sum(axes, np.min_scalar_type(length)).astype(np.intp)
 
 
@@ -53,13 +62,15 @@ def select(a: NDArray, axes: tuple[int, ...], nan: str, locate: Locate) -> Neigh
     counts = _counts(a, axes, nan)
     if isinstance(counts, int):
         return _of_equal_counts(a, axes, nan, locate, counts)
-    rows, weight = rows_of(a, axes), locate(1)[2]
-    found = [np.empty((len(weight), len(rows)), dtype) for dtype in (a.dtype.char, a.dtype.char, weight.dtype)]
-    for count in np.unique(counts).tolist():
+    rows, distinct = rows_of(a, axes), np.unique(counts)
+    lower, upper, weight = locate(np.maximum(distinct[:, None], 1))
+    points = np.dstack((lower, upper)) / np.maximum(distinct - 1, 1)[:, None, None]
+    found = np.empty((points[0].size, len(rows)), a.dtype.char)
+    for count, pairs in zip(distinct, points, strict=True):
         members = np.flatnonzero(counts == count)
-        for whole, part in zip(found, _of_equal_counts(rows[members], (1,), nan, locate, count), strict=True):
-            whole[:, members] = part
-    return Neighbors(*(each.reshape(-1, *counts.shape) for each in found))
+        found[:, members] = _engine.quantile(rows[members], pairs.ravel(), 1, method="nearest", nan="omit", device="cpu")
+    found = found.reshape(-1, *counts.shape)
+    return Neighbors(found[::2], found[1::2], weight.T.take(distinct.searchsorted(counts), 1))
 
 
 def select_linear(a: NDArray, axes: tuple[int, ...], nan: Any, q: NDArray) -> Neighbors:

@@ -18,6 +18,7 @@ from . import layout, nan_warnings, neighbors
 from .hooks import require_finite_sums
 
 _LONG_SLICE = 600  # from this length on, nanmedian has another implementation
+_FEW_QUANTILES = 12  # up to here, a loop over scalars is faster than operations on small arrays
 
 # Alpha and beta of Hyndman and Fan (1996).
 _PLOTTING_POSITIONS = {"interpolated_inverted_cdf": (0, 1), "hazen": (0.5, 0.5), "weibull": (0, 0), "median_unbiased": (1 / 3, 1 / 3),
@@ -25,14 +26,19 @@ _PLOTTING_POSITIONS = {"interpolated_inverted_cdf": (0, 1), "hazen": (0.5, 0.5),
 _INTERPOLATING = {"linear", "midpoint", "averaged_inverted_cdf", *_PLOTTING_POSITIONS}
 
 
-def _locate(q: NDArray, method: str, count: int) -> tuple[NDArray, NDArray, NDArray]:
-    if method == "averaged_inverted_cdf":
-        ranks = count * q - 1
-        ranks = np.where(ranks % 1 == 0, ranks + 0.5, np.ceil(ranks))
-    else:
+def _rank(q: Any, method: str, count: Any) -> Any:
+    """Return NumPy's fractional rank for a number or an array. It may lie outside the slice."""
+    if method in _PLOTTING_POSITIONS:
         alpha, beta = _PLOTTING_POSITIONS[method]
-        ranks = count * q + (alpha + q * (1 - alpha - beta)) - 1
-    return neighbors.around(ranks.clip(0, count - 1))
+        return count * q + (alpha + q * (1 - alpha - beta)) - 1
+    if method == "averaged_inverted_cdf":
+        rank = count * q - 1
+        return np.ceil(rank) + 0.5 * (rank % 1 == 0)
+    return q * (count - 1)
+
+
+def _locate(q: NDArray, method: str, count: Any) -> tuple[NDArray, NDArray, NDArray]:
+    return neighbors.around(np.minimum(np.maximum(_rank(q, method, count), 0), count - 1))
 
 
 def _interpolate(a: NDArray, q: NDArray, axes: tuple[int, ...], method: str, nan: str, dtype: Any) -> NDArray:
@@ -52,15 +58,21 @@ def _interpolate(a: NDArray, q: NDArray, axes: tuple[int, ...], method: str, nan
     return result
 
 
-def _interpolate_one(a: NDArray, q: float, dtype: Any) -> Any:
-    """The same for one linear quantile of all elements. Operations on scalars are several times faster than on small arrays."""
-    rank, last = q * (a.size - 1), max(a.size - 1, 1)
-    found = _engine.quantile(a, (math.floor(rank) / last, math.ceil(rank) / last), method="nearest", device="cpu")
-    lower, upper, weight = found[0], found[1], rank % 1
-    nearer, step = (upper, weight - 1) if weight >= 0.5 else (lower, weight)
+def _interpolate_few(a: NDArray, q: list[float], method: str, nan: Any, dtype: Any) -> NDArray:
+    """The same for a few quantiles of all elements."""
+    count = max(neighbors.count_ranked(a, nan), 1)
+    ranks = [min(max(_rank(each, method, count), 0), count - 1) for each in q]
+    points = [rounding(rank) / max(count - 1, 1) for rank in ranks for rounding in (math.floor, math.ceil)]
+    found = _engine.quantile(a, points, method="nearest", nan=nan, device="cpu")
+    result = np.empty(len(q), dtype)
     with np.errstate(all="ignore"):
-        span = upper - lower if a.dtype.kind == "f" else float(int(upper) - int(lower))
-        return dtype.type(nearer) + dtype.type(span) * dtype.type(step)
+        for i, rank in enumerate(ranks):
+            lower, upper = found[2 * i], found[2 * i + 1]
+            weight = 0.5 if method == "midpoint" else rank % 1
+            nearer, step = (upper, weight - 1) if weight >= 0.5 else (lower, weight)
+            span = upper - lower if a.dtype.kind == "f" else float(int(upper) - int(lower))
+            result[i] = dtype.type(nearer) + dtype.type(span) * dtype.type(step)
+    return result
 
 
 def _rounds_alike(a: NDArray) -> bool:
@@ -75,12 +87,18 @@ class _Accelerated(Function):
     def quantiles(self, a: Any, q: Any, axis: Any, method: str, keepdims: bool, nan: str, dtype: Any) -> Any:
         if method not in _INTERPOLATING or _rounds_alike(a):
             return super().quantiles(a, q, axis, method, keepdims, nan, dtype)
-        if axis is None and type(q) is float and 0 <= q <= 1 and (method, nan, keepdims) == ("linear", "propagate", False):
-            return _interpolate_one(a, q, dtype)
+        if axis is None and not keepdims and type(q) is float and 0 <= q <= 1:  # the most common call needs no reshaping
+            return _interpolate_few(a, [q], method, nan, dtype)[0]
         points, axes = np.asarray(q, "f8"), axes_of(axis, ..., a.ndim)
-        require(all(0 <= point <= 1 for point in points.ravel().tolist()), "this q= is not supported")
-        result = _interpolate(a, points.ravel(), axes, method, nan, dtype)
-        return result.reshape((*points.shape, *reduced_shape(a.shape, axes, keepdims)))[()]
+        levels, shape = points.ravel().tolist(), reduced_shape(a.shape, axes, keepdims)
+        is_few = len(levels) <= _FEW_QUANTILES
+        is_valid = all(0 <= level <= 1 for level in levels) if is_few else points.min() >= 0 and points.max() <= 1
+        require(is_valid, "this q= is not supported")
+        if is_few and math.prod(shape) == 1:
+            result = _interpolate_few(a, levels, method, nan, dtype)
+        else:
+            result = _interpolate(a, points.ravel(), axes, method, nan, dtype)
+        return result.reshape((*points.shape, *shape))[()]
 
     def warn(self, a: Any, axis: Any, slices: int) -> None:
         axes, is_median = axes_of(axis, ..., a.ndim), self.name == "nanmedian"

@@ -20,8 +20,9 @@ from . import neighbors, numpy_quantiles
 _ROUNDINGS = {"lower": np.floor, "higher": np.ceil, "nearest": np.rint}
 
 
-def _locate(q: NDArray, method: str, count: int) -> tuple[NDArray, NDArray, NDArray]:
-    require(count <= 2 ** (np.finfo(q.dtype).nmant + 1), "SciPy rounds the number of elements")
+def _locate(q: NDArray, method: str, count: Any) -> tuple[NDArray, NDArray, NDArray]:
+    require(np.max(count) <= 2 ** (np.finfo(q.dtype).nmant + 1), "SciPy rounds the number of elements")
+    count = q.dtype.type(count)
     if method == "linear":
         upper, weight = np.divmod(q * count + (1 - q), 1)
         return (upper - 1).clip(0, count - 1), upper.clip(0, count - 1), weight * (upper >= 1)
