@@ -2,8 +2,6 @@
 """Random median filters of signals, images and volumes."""
 from __future__ import annotations
 
-import importlib
-import importlib.util
 import math
 from typing import Any
 
@@ -13,16 +11,15 @@ import scipy.ndimage
 from numpy.lib.stride_tricks import sliding_window_view
 
 from random_workloads.case import Case, NDArray
-from random_workloads.inputs import TABLE_DTYPES, Input, along, draw_container, draw_values, st
-from random_workloads.windows import for_bottleneck
+from random_workloads.inputs import TABLE_DTYPES, Input, along, draw_container, draw_values, optional_peer, st, widened
+from random_workloads.windows import MAX_WORK
 
-cv2: Any = importlib.import_module("cv2") if importlib.util.find_spec("cv2") else None  # the tests run without it
+cv2 = optional_peer("cv2")
 
 IMAGE_DTYPES = {"uint8": 8, "uint16": 4, "float32": 5, "float64": 3, "int16": 1}
 IMAGE_SIDES = [3, 3, 3, 5, 5, 7, 9, 15, 31]
 SIDES = {"signal": [3, 5, 9, 21, 101, 1001], "lines": [3, 5, 17, 31], "image": IMAGE_SIDES, "RGB": IMAGE_SIDES, "volume": [3, 3, 5]}
 PAD_MODES: dict[str, Any] = {"reflect": "symmetric", "nearest": "edge", "constant": "constant"}  # NumPy's names for SciPy's modes
-MAX_WORK = 20_000_000  # elements times the window's size, for peers that visit every window
 
 
 def draw_window(case: Case) -> tuple[str, list[int], str]:
@@ -50,6 +47,13 @@ def pad(array: NDArray, size: list[int], mode: str) -> Any:
     return np.pad(array, [(side // 2, side // 2) for side in size], PAD_MODES[mode])
 
 
+def sorted_windows(array: NDArray, size: list[int], mode: str) -> NDArray:
+    """Return a row for each element."""
+    windows = sliding_window_view(pad(widened(array), size, mode), size).copy().reshape(array.size, -1)
+    windows.sort()
+    return windows
+
+
 def opencv_filter(image: NDArray, side: int, mode: str) -> Any:
     if mode == "nearest":
         return cv2.medianBlur(image, side)
@@ -62,7 +66,7 @@ def bottleneck_filter(array: NDArray, size: list[int], mode: str) -> Any:
     """For windows along one axis. A window with NaN gives NaN."""
     side = max(size)
     axis = size.index(side)
-    return bn.move_median(for_bottleneck(pad(array, size, mode)), side, axis=axis)[along(axis, slice(side - 1, None))]
+    return bn.move_median(widened(pad(array, size, mode)), side, axis=axis)[along(axis, slice(side - 1, None))]
 
 
 def median_filter(case: Case) -> None:
@@ -81,6 +85,8 @@ def median_filter(case: Case) -> None:
         case.add_peer("Bottleneck*", lambda: bottleneck_filter(data.to_numpy(), size, mode))
     if form == "signal" or not case.peers or case.elements * area < 500_000:
         case.add_peer("SciPy", lambda: scipy.ndimage.median_filter(data.to_numpy(), size, mode=mode))
+    if not suits_opencv and not has_one_axis:
+        case.add_peer("np.sort*", lambda: sorted_windows(data.to_numpy(), size, mode)[:, area // 2])
 
 
 def median_filter_with_nan(case: Case) -> None:
@@ -92,7 +98,7 @@ def median_filter_with_nan(case: Case) -> None:
     nan = case.choose_trait("nan", {"omit": 3, "propagate": 1})
 
     def by_sorting_windows() -> Any:
-        windows = np.sort(sliding_window_view(pad(data.to_numpy(), size, mode), size).reshape(-1, area))
+        windows = sorted_windows(data.to_numpy(), size, mode)
         medians = windows[:, area // 2].copy()
         with_nan = np.flatnonzero(np.isnan(windows[:, -1]))
         if nan == "omit":

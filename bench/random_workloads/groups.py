@@ -11,10 +11,12 @@ import polars as pl
 
 from random_workloads.case import Case, NDArray, to_floats
 from random_workloads.inputs import TABLE_DTYPES, Input, draw_container, draw_values, st
+from random_workloads.quantile_peers import DirectQuantiles
 
 CONTAINERS = {"NumPy": 3, "pandas": 4, "polars": 3}
 COLUMN_TYPES: dict[str, Callable[..., Any]] = {"NumPy": np.asarray, "pandas": pd.Series, "polars": pl.Series}
 TEXT_KEYS = ("text", "long text", "object", "category")
+MAX_LEXSORTED = 20_000  # rows. On few, NumPy beats the overhead of data frames
 
 
 def draw_codes(case: Case, rows: int, groups: int) -> Any:
@@ -93,6 +95,25 @@ class Keys:
         """The groups come in any order, which is faster."""
         return self.polars_table().group_by(self.names).agg(expression)
 
+    def lexsort(self, values: NDArray) -> tuple[NDArray, NDArray]:
+        """Return the order by key and value, and where each group starts in it."""
+        columns = [each if self.container == "NumPy" else each.to_numpy() for each in self.columns]
+        columns = [pd.factorize(each)[0] if each.dtype == object else each for each in columns]
+        order = np.lexsort((values, *columns))
+        is_start = np.zeros(len(order), bool)
+        is_start[0] = True
+        for column in columns:
+            ordered = column[order]
+            is_start[1:] |= ordered[1:] != ordered[:-1]
+        return order, is_start.nonzero()[0]
+
+    def numpy_quantiles(self, values: NDArray, q: float) -> Any:
+        order, starts = self.lexsort(values)
+        ordered = values[order]
+        ranks = q * np.maximum(np.add.reduceat(~np.isnan(ordered), starts) - 1, 0)
+        lower, upper = ordered[starts + ranks.astype(int)], ordered[starts + np.ceil(ranks).astype(int)]
+        return lower + ranks % 1 * (upper - lower)
+
 
 def draw_grouped(case: Case, shape: list[int], nan_chance: float = 0.25) -> tuple[Input, Keys]:
     data = draw_container(case, draw_values(case, shape, 0, TABLE_DTYPES, nan_chance), 0, CONTAINERS)
@@ -124,6 +145,9 @@ def add_statistic(case: Case, data: Input, keys: Keys, statistic: str) -> None:
                   read_ours=lambda result: np.sort(to_floats(result.values), 0))
     if keys.suits_pandas or statistic == "median":
         case.add_peer("pandas", in_pandas)
+    if statistic in ("median", "quantile") and data.slices == 1 and data.length < MAX_LEXSORTED:
+        q = 0.5 if statistic == "median" else 0.95
+        case.add_peer("np.lexsort*", lambda: keys.numpy_quantiles(data.to_numpy(), q), np.sort, lambda result: np.sort(case.read(result)))
 
 
 def statistic_by_key(case: Case) -> None:
@@ -144,6 +168,11 @@ def topk_by_key(case: Case) -> None:
         table = pd.DataFrame({"x": data.to_pandas(), **dict(zip(keys.names, keys.pandas_columns(), strict=True))}, copy=False)
         return table.sort_values("x", ascending=False, kind="stable").groupby(keys.names, sort=False, observed=True).head(k).index
 
+    def by_lexsort() -> Any:
+        order, starts = keys.lexsort(np.negative(data.to_numpy(), dtype="float64"))
+        ranks = np.arange(len(order)) - starts.repeat(np.diff(starts, append=len(order)))
+        return order[ranks < k]
+
     case.ours, case.tolerance = lambda: st.topk(data.x, k, by=keys.by), 0
     case.read = lambda result: np.sort(result.indices[result.indices >= 0])
     case.add_peer("polars", lambda: keys.polars_aggregate(pl.col("x").top_k(k)),
@@ -153,6 +182,8 @@ def topk_by_key(case: Case) -> None:
         case.add_peer("pandas", lambda: keys.pandas_groups().idxmax(), np.sort)
     elif keys.suits_pandas:
         case.add_peer("pandas", pandas_heads, np.sort)
+    if data.length < MAX_LEXSORTED:
+        case.add_peer("np.lexsort*", by_lexsort, np.sort)
 
 
 def rankdata_by_key(case: Case) -> None:
@@ -186,6 +217,8 @@ def quantile_of_durations(case: Case) -> None:
         case.ours, case.read = lambda: st.quantile(data.x, q), microseconds
         case.add_peer("polars", lambda: data.to_polars().quantile(q, "linear"), microseconds)
         case.add_peer("np.quantile", lambda: np.quantile(data.to_numpy(), q), microseconds)
+        direct = DirectQuantiles(data, [q], "linear")
+        case.add_peer("np.partition*", lambda: direct.by_partition_of_all(data.to_numpy().view("int64")))
         return
     keys = Keys(case, data)
     case.ours, case.read = lambda: st.quantile(data.x, q, by=keys.by), lambda result: microseconds(result.values)
@@ -194,3 +227,6 @@ def quantile_of_durations(case: Case) -> None:
                   read_ours=lambda result: np.sort(microseconds(result.values)))
     if keys.suits_pandas:
         case.add_peer("pandas", lambda: keys.pandas_groups().quantile(q), microseconds)
+    if data.length < MAX_LEXSORTED:
+        case.add_peer("np.lexsort*", lambda: keys.numpy_quantiles(data.to_numpy().view("int64"), q), np.sort,
+                      lambda result: np.sort(case.read(result)))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import importlib.util
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -60,6 +61,12 @@ class Input:
             return x.values.astype(self.values.dtype, copy=False)
         return x.numpy() if isinstance(x, (torch.Tensor, st.Tensor)) else x.to_numpy()
 
+    def numpy_forms(self) -> dict[str, Callable[[], Any]]:
+        """Return the conversions that are worth trying before a sort, by the prefix of the peer's name."""
+        if self.values.itemsize >= 4:
+            return {"": self.to_numpy}
+        return {"": self.to_numpy, "float32 ": lambda: widened(self.to_numpy())}
+
     def to_torch(self) -> Any:
         return self.x if isinstance(self.x, torch.Tensor) else torch.from_numpy(self.to_numpy())
 
@@ -72,6 +79,16 @@ class Input:
         if isinstance(self.x, pa.ChunkedArray):
             return pl.from_arrow(self.x, rechunk=False)
         return polars_of(self.to_numpy(), self.has_nan)
+
+
+def optional_peer(module: str) -> Any:
+    """Return None if it is not installed. The tests run without the peers that only benchmarks use."""
+    return importlib.import_module(module) if importlib.util.find_spec(module) else None
+
+
+def widened(array: NDArray) -> NDArray:
+    """Bottleneck has no fast code for 8 and 16 bits, and neither have NumPy's sorts on most CPUs."""
+    return array if array.itemsize >= 4 else array.astype("float32")
 
 
 def pandas_of(values: NDArray) -> Any:

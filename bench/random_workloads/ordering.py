@@ -7,16 +7,20 @@ from functools import partial
 from typing import Any
 
 import bottleneck as bn
+import cores
 import numpy as np
 import polars as pl
 import scipy.sparse
 import scipy.stats
 
-from random_workloads.case import Case, NDArray, to_floats
-from random_workloads.inputs import Input, along, draw_slices, draw_values, st
+from random_workloads.case import Call, Case, NDArray, to_floats
+from random_workloads.inputs import Input, along, draw_slices, draw_values, optional_peer, st, widened
+
+sparse_dot_topn = optional_peer("sparse_dot_topn")
 
 DATA_WITH_RUNS = ("ascending", "descending", "nearly sorted", "steps", "mostly zeros")  # a stable sort is fast on these
 MAX_CHECKED_TIES = 100_000  # elements
+THREADS = cores.COUNT if cores.ALL_CORES else 1
 
 
 def take(values: NDArray, indices: NDArray, axis: int) -> Any:
@@ -45,8 +49,8 @@ def add_selection_peers(case: Case, data: Input, axis: int, k: int, largest: boo
         return values if is_sorted else np.sort(values, axis)
 
     def add(name: str, find_indices: Callable[[NDArray], NDArray], needs_sort: bool = False) -> None:
-        def select() -> tuple[NDArray, NDArray]:
-            array = data.to_numpy()
+        def select(convert: Call) -> tuple[NDArray, NDArray]:
+            array = convert()
             indices = find_indices(array)
             values = take(array, indices, axis)
             if not needs_sort:
@@ -54,7 +58,8 @@ def add_selection_peers(case: Case, data: Input, axis: int, k: int, largest: boo
             order = values.argsort(axis)[best]
             return take(values, order, axis), take(indices, order, axis)
 
-        case.add_peer(name, select, read)
+        for prefix, convert in data.numpy_forms().items():
+            case.add_peer(prefix + name, partial(select, convert), read)
 
     case.read, case.tolerance = read, 0
     case.is_valid = partial(has_right_indices, data.values, axis, largest, is_sorted)
@@ -105,9 +110,9 @@ def rankdata(case: Case) -> None:
     case.ours = lambda: st.rankdata(data.x, axis, method=method, nan=data.nan)
     case.tolerance = 0
     is_narrow = data.values.itemsize < 4
-    if method == "average" and not is_narrow:
+    if method == "average":
         rank = bn.nanrankdata if data.has_nan else bn.rankdata
-        case.add_peer("Bottleneck", lambda: rank(data.to_numpy(), axis))
+        case.add_peer("Bottleneck", lambda: rank(widened(data.to_numpy()), axis))
     if data.is_columns and data.slices == 1:
         case.add_peer("polars", lambda: data.to_polars().rank(method))
     elif data.is_columns:
@@ -148,7 +153,7 @@ def draw_sparse_matrix(case: Case, is_product: bool) -> Any:
     height = case.record("rows", max(count // per_row, 50))
     rows = (height * case.rng.random(count) ** 1.5).astype("int32")
     columns = case.rng.integers(0, width, count, "int32")
-    return scipy.sparse.csr_array((entries, (rows, columns)), (height, width))
+    return scipy.sparse.csr_matrix((entries, (rows, columns)), (height, width))  # sparse_dot_topn rejects a csr_array
 
 
 def sparse_topk(case: Case) -> None:
@@ -174,3 +179,6 @@ def sparse_topk(case: Case) -> None:
     has_short_rows = case.elements < 3000 if is_product else case.elements < 50 * height
     if has_short_rows or not case.peers:
         case.add_peer("np.lexsort*", lambda: sparse_topk_by_lexsort(scores(), k), read)
+    if is_product and sparse_dot_topn:
+        case.add_peer("sparse_dot_topn", lambda: sparse_dot_topn.sp_matmul_topn(matrix.tocsr(), transposed, k, n_threads=THREADS),
+                      lambda result: read((result.data, result.indices)))

@@ -2,6 +2,7 @@
 """The fastest ways to compute quantiles of an ndarray without SpiralTorch. Several statistics are built from them."""
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from typing import Any
 
@@ -9,7 +10,7 @@ import bottleneck as bn
 import numpy as np
 
 from random_workloads.case import Case, NDArray
-from random_workloads.inputs import Input
+from random_workloads.inputs import Input, widened
 
 QuantileFunction = Callable[[NDArray], Any]  # the result has one entry per quantile
 ROUNDINGS: dict[str, Callable[[Any], Any]] = {"linear": np.asarray, "lower": np.floor, "higher": np.ceil, "nearest": np.rint}
@@ -20,7 +21,7 @@ class DirectQuantiles:
     """Quantiles from np.sort or np.partition, which skip the overhead of np.quantile. The ranks are computed in advance."""
 
     def __init__(self, data: Input, q: list[float], method: str) -> None:
-        self.axis, self.round = data.axis, ROUNDINGS[method]
+        self.axis, self.round, self.has_nan = data.axis, ROUNDINGS[method], data.has_nan
         self.axis_first = [0]
         if data.axis is not None:
             self.axis_first = [data.axis, *(other for other in range(data.values.ndim) if other != data.axis)]
@@ -53,6 +54,15 @@ class DirectQuantiles:
             return parts[self.upper]
         return parts[:rank].max(0) * (1 - self.weight) + parts[self.upper] * self.weight
 
+    def by_partition_of_all(self, array: NDArray) -> Any:
+        """For a single quantile of a single slice, which needs only scalars."""
+        numbers = array[~np.isnan(array)] if self.has_nan else array.flatten("K")
+        rank = float(self.round(self.q.item() * (len(numbers) - 1)))
+        index = math.ceil(rank)
+        numbers.partition(index)
+        upper = float(numbers[index])
+        return [upper if index == rank else upper - (index - rank) * (upper - float(numbers[:index].max()))]
+
 
 def library_functions(case: Case, data: Input, q: list[float], method: Any) -> dict[str, QuantileFunction]:
     functions: dict[str, QuantileFunction] = {}
@@ -62,8 +72,8 @@ def library_functions(case: Case, data: Input, q: list[float], method: Any) -> d
     if q == [0.5] and (method == "linear" or has_one_middle):
         bottleneck_median, numpy_median = getattr(bn, f"{prefix}median"), getattr(np, f"{prefix}median")
         may_be_quadratic = data.length >= 20_000 and case.traits["data"] in ("random walk", "prices", "steps")
-        if data.values.itemsize >= 4 and not may_be_quadratic:
-            functions["Bottleneck"] = lambda array: [bottleneck_median(array, data.axis)]
+        if not may_be_quadratic:
+            functions["Bottleneck"] = lambda array: [bottleneck_median(widened(array), data.axis)]
         if suits_numpy:
             functions["np.median"] = lambda array: [numpy_median(array, data.axis)]
     elif suits_numpy:
@@ -79,6 +89,8 @@ def quantile_functions(case: Case, data: Input, q: list[float], method: str = "l
         return functions
     direct = DirectQuantiles(data, q, method)
     functions["np.sort*"] = direct.by_sort_omitting_nan if data.has_nan else direct.by_sort
-    if len(q) == 1 and not data.has_nan:
+    if len(q) == 1 and data.slices == 1:
+        functions["np.partition*"] = direct.by_partition_of_all
+    elif len(q) == 1 and not data.has_nan:
         functions["np.partition*"] = direct.by_partition
     return functions

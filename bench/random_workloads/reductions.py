@@ -10,7 +10,7 @@ import astropy.stats
 import numpy as np
 import scipy.stats
 
-from random_workloads.case import Case, NDArray, to_floats
+from random_workloads.case import Call, Case, NDArray, to_floats
 from random_workloads.inputs import Input, along, draw_container, draw_sample, draw_shape, draw_slices, draw_values, st, torch, xr
 from random_workloads.quantile_peers import MAX_NAN_SLICES, QuantileFunction, quantile_functions
 
@@ -18,14 +18,17 @@ USUAL_QUANTILES: list[list[float]] = [[0.95], [0.99], [0.1], [0.025, 0.975], [0.
                                       [0, 0.25, 0.5, 0.75, 1]]
 
 
-def add_composed_peers(case: Case, data: Input, q: list[float], compute: Callable[[QuantileFunction], Any], method: str = "linear") -> None:
-    """Add a peer for each way of finding the quantiles that `compute` needs."""
+def add_composed_peers(case: Case, data: Input, q: list[float], compute: Callable[[QuantileFunction, Call], Any],
+                       method: str = "linear") -> None:
+    """Add a peer for each way of finding the quantiles that `compute` needs, and of converting the input."""
     for name, function in quantile_functions(case, data, q, method).items():
-        case.add_peer(name, partial(compute, function))
+        for prefix, convert in data.numpy_forms().items():
+            if not prefix or name.endswith("*"):  # NumPy's own functions would interpolate in float32
+                case.add_peer(prefix + name, partial(compute, function, convert))
 
 
 def add_quantile_peers(case: Case, data: Input, q: list[float], method: str) -> None:
-    add_composed_peers(case, data, q, lambda quantiles: quantiles(data.to_numpy()), method)
+    add_composed_peers(case, data, q, lambda quantiles, convert: quantiles(convert()), method)
     if data.is_columns and len(q) == 1 and method in ("linear", "lower", "higher"):
         case.add_peer("polars", lambda: data.to_polars().quantile(q[0], method))
 
@@ -71,7 +74,7 @@ def labeled_quantile(case: Case) -> None:
         in_xarray, coordinates = partial(data.x.quantile, q, dim, skipna=data.has_nan), {"quantile": q}
     if not data.has_nan or data.slices <= MAX_NAN_SLICES:
         case.add_peer("xarray", in_xarray)
-    add_composed_peers(case, data, [q], lambda quantiles: xr.DataArray(quantiles(data.to_numpy())[0], coordinates, other_dims))
+    add_composed_peers(case, data, [q], lambda quantiles, convert: xr.DataArray(quantiles(convert())[0], coordinates, other_dims))
 
 
 def quantile_of_several_axes(case: Case) -> None:
@@ -82,7 +85,7 @@ def quantile_of_several_axes(case: Case) -> None:
     axes = case.record("axes", None if kept_axis is None else tuple(axis for axis in range(3) if axis != kept_axis))
     x, q = image.transpose(order), case.choose_trait("q", [0.5, 0.99])
 
-    def by_partition() -> Any:
+    def by_partition(image: NDArray) -> Any:
         slices = image[None] if kept_axis is None else np.moveaxis(image, order[kept_axis], 0)
         rows = slices.reshape(len(slices), -1)
         rank = int(q * (rows.shape[1] - 1))
@@ -90,7 +93,9 @@ def quantile_of_several_axes(case: Case) -> None:
 
     case.ours, case.tolerance = lambda: st.quantile(x, q, axes, method="lower"), 0
     case.add_peer("np.quantile", lambda: np.quantile(x, q, axes, method="lower"))
-    case.add_peer("np.partition*", by_partition)
+    case.add_peer("np.partition*", partial(by_partition, image))
+    if image.itemsize < 4:
+        case.add_peer("float32 np.partition*", lambda: by_partition(image.astype("float32")))
 
 
 def weighted_quantile(case: Case) -> None:
@@ -120,10 +125,10 @@ def weighted_quantile(case: Case) -> None:
 
 def mad(case: Case) -> None:
     data = draw_sample(case)
-    dtype = data.values.dtype if data.values.dtype.kind == "f" else "float64"
 
-    def by_two_medians(medians: QuantileFunction) -> Any:
-        array = data.to_numpy()
+    def by_two_medians(medians: QuantileFunction, convert: Call) -> Any:
+        array = convert()
+        dtype = array.dtype if array.dtype.kind == "f" else "float64"
         center = np.asarray(medians(array)[0], dtype)
         if data.axis is not None:
             center = np.expand_dims(center, data.axis)
@@ -136,7 +141,7 @@ def mad(case: Case) -> None:
 def iqr(case: Case) -> None:
     data = draw_sample(case)
     case.ours = lambda: st.iqr(data.x, data.axis, nan=data.nan)
-    add_composed_peers(case, data, [0.75, 0.25], lambda quartiles: np.subtract(*quartiles(data.to_numpy())))
+    add_composed_peers(case, data, [0.75, 0.25], lambda quartiles, convert: np.subtract(*quartiles(convert())))
 
 
 def trimmed_mean(case: Case) -> None:
@@ -144,9 +149,14 @@ def trimmed_mean(case: Case) -> None:
     proportion = case.choose_trait("proportion", [0.05, 0.1, 0.25])
     trimmed = int(proportion * data.length)
     middle = along(data.axis or 0, slice(trimmed, data.length - trimmed))
+
+    def by_sort(convert: Call) -> Any:
+        return np.sort(convert(), data.axis)[middle].mean(data.axis, "float64")
+
     case.ours = lambda: st.trimmed_mean(data.x, proportion, data.axis)
     case.add_peer("SciPy", lambda: scipy.stats.trim_mean(data.to_numpy(), proportion, data.axis))
-    case.add_peer("np.sort*", lambda: np.sort(data.to_numpy(), data.axis)[middle].mean(data.axis, "float64"))
+    for prefix, convert in data.numpy_forms().items():
+        case.add_peer(f"{prefix}np.sort*", partial(by_sort, convert))
 
 
 def sigma_clip(case: Case) -> None:

@@ -41,6 +41,7 @@ WEIGHTS = {
 }
 NAMES = [family.__name__ for family in WEIGHTS]
 PEERS = ["numpy", "scipy", "bottleneck", "pandas", "polars", "torch", "xarray", "astropy"]
+OPTIONAL_PEERS = {"opencv-python-headless": filters.cv2, "sparse_dot_topn": ordering.sparse_dot_topn}
 MIN_ELEMENTS = 100
 WARM_UP_CASES = 200
 
@@ -133,10 +134,8 @@ def main() -> None:
         print_report(verified, options.worst)
     excluded = sum(bool(outcome.excluded) for outcome in verified)
     print(f"Peers confirmed {len(verified):,} of {len(outcomes):,} results. In {excluded} of these, another peer failed or disagreed.")
-    if filters.cv2:
-        print_versions(*PEERS, "opencv-python-headless")
-    else:
-        print_versions(*PEERS, others=["but not OpenCV, which is the fastest peer for small filters"])
+    installed = [name for name, module in OPTIONAL_PEERS.items() if module]
+    print_versions(*PEERS, *installed, others=[f"but not {name}" for name in OPTIONAL_PEERS if name not in installed])
     sys.exit(len(verified) < len(outcomes))
 
 

@@ -11,10 +11,11 @@ import polars as pl
 from numpy.lib.stride_tricks import sliding_window_view
 
 from random_workloads.case import Call, Case, NDArray, to_floats
-from random_workloads.inputs import MAX_TABLE_COLUMNS, TABLE_DTYPES, Input, along, draw_container, draw_slices, draw_values, st
+from random_workloads.inputs import MAX_TABLE_COLUMNS, TABLE_DTYPES, Input, along, draw_container, draw_slices, draw_values, st, widened
 
 Q = 0.9  # of rolling quantiles
 SHORT_WINDOWS, LONG_WINDOWS = [3, 5, 7, 10, 20, 30, 51, 100], [252, 1000, 10_000]
+MAX_WORK = 20_000_000  # elements times the window's size, for peers that visit every window
 
 
 def our_call(statistic: str, x: Any, window: int | str, axis: int, **options: Any) -> Call:
@@ -33,11 +34,6 @@ def polars_expression(columns: Any, statistic: str, window: int | str, **options
         options |= {"quantile": Q, "interpolation": "linear"}
     suffix = "_by" if "by" in options else ""
     return getattr(columns, f"rolling_{statistic}{suffix}")(window_size=window, **options)
-
-
-def for_bottleneck(array: NDArray) -> NDArray:
-    """Bottleneck has no fast code for 8 and 16 bits."""
-    return array if array.itemsize >= 4 else array.astype("float32")
 
 
 def add_data_frame_peers(case: Case, data: Input, axis: int, statistic: str, window: int, min_count: int) -> None:
@@ -62,6 +58,13 @@ def add_data_frame_peers(case: Case, data: Input, axis: int, statistic: str, win
         case.add_peer("pandas", in_pandas, read_ours=read_ours)
 
 
+def quantile_of_windows(windows: NDArray, q: float) -> Any:
+    rank, weight = divmod(q * (windows.shape[-1] - 1), 1)
+    ordered = np.sort(windows)
+    lower = ordered[..., int(rank)]
+    return lower + np.float64(weight) * (ordered[..., int(rank) + 1] - lower) if weight else lower
+
+
 def rolling(case: Case) -> None:
     statistic = case.choose_trait("statistic", {"median": 3, "quantile": 1, "rank": 1})
     min_length = 20
@@ -73,12 +76,15 @@ def rolling(case: Case) -> None:
     min_count = 1 if data.has_nan else window
     case.ours = our_call(statistic, data.x, window, axis, min_count=min_count)
     if statistic == "median":
-        case.add_peer("Bottleneck", lambda: bn.move_median(for_bottleneck(data.to_numpy()), window, min_count, axis))
+        case.add_peer("Bottleneck", lambda: bn.move_median(widened(data.to_numpy()), window, min_count, axis))
     elif statistic == "rank":
         case.tolerance = 1e-3  # Bottleneck scales ranks to the range from -1 to 1
         if window < 300 and not data.has_nan:
-            case.add_peer("Bottleneck", lambda: bn.move_rank(for_bottleneck(data.to_numpy()), window, axis=axis),
+            case.add_peer("Bottleneck", lambda: bn.move_rank(widened(data.to_numpy()), window, axis=axis),
                           read=lambda scaled: (scaled + 1.0) * (window - 1) / 2 + 1)
+    elif not data.has_nan and case.elements * window <= MAX_WORK:
+        case.add_peer("np.sort*", lambda: quantile_of_windows(sliding_window_view(widened(data.to_numpy()), window, axis), Q),
+                      read_ours=lambda result: to_floats(result)[along(axis, slice(window - 1, None))])
     add_data_frame_peers(case, data, axis, statistic, window, min_count)
 
 
@@ -89,14 +95,15 @@ def rolling_mad(case: Case) -> None:
     window = case.record("window", min(window, data.length // 2))
     full_windows = along(axis, slice(window - 1, None))
 
-    def by_window_views() -> Any:
-        array = for_bottleneck(data.to_numpy())
+    def deviations() -> Any:
+        array = widened(data.to_numpy())
         centers = bn.move_median(array, window, axis=axis)[full_windows]
-        return bn.median(np.abs(sliding_window_view(array, window, axis) - centers[..., None]), -1)
+        return np.abs(sliding_window_view(array, window, axis) - centers[..., None])
 
     case.ours = our_call("mad", data.x, window, axis)
     case.read = lambda result: to_floats(result)[full_windows]
-    case.add_peer("Bottleneck*", by_window_views)
+    case.add_peer("Bottleneck*", lambda: bn.median(deviations(), -1))
+    case.add_peer("np.sort*", lambda: quantile_of_windows(deviations(), 0.5))
 
 
 def draw_times(case: Case) -> Any:
