@@ -12,6 +12,11 @@ if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
     target_compile_options(st_compile INTERFACE -fno-asynchronous-unwind-tables -fno-unwind-tables)
 endif()
 
+# Clang unrolls loops of unknown length, which GCC does not. The kernels that gain from it ask for it with a pragma.
+if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
+    target_compile_options(st_compile INTERFACE "SHELL:-mllvm -unroll-runtime=false")
+endif()
+
 # The CLI gets its own tensor kernel tables, without the kernels that it never calls (src/core/tensor/kernel_subset.h). The linker then
 # has no reason to take those of the archive.
 set(table_sources ${library_sources})
