@@ -207,6 +207,23 @@ def test_no_lock_stays_held():
         log.handlers[0].lock.release()
 
 
+def test_stopping_a_stage_collects_no_garbage_under_the_lock_of_the_thread_list():
+    """The callback needs that lock, as the end of a thread or of a threading.local does. A collection under it would never return."""
+    script = """if True:
+        import gc, sys
+        from spiraltorch.causal import stopping
+
+        gc.callbacks.append(lambda *_: sys._current_frames())
+        for threshold in range(1, 20):
+            gc.set_threshold(threshold)
+            kept = [[stopping._try({0}, None)] for _ in range(50)]
+        assert gc.isenabled()
+        gc.disable()
+        assert not stopping._try({0}, None) and not gc.isenabled()
+    """
+    subprocess.run([sys.executable, "-c", script], check=True, timeout=300)
+
+
 @with_growing_patience
 def test_a_closed_loop_keeps_no_stage_out(patience=1):
     async def waiting(x):

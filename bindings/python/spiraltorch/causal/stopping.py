@@ -47,7 +47,7 @@ def _is_safe(frame: types.FrameType | None, caller: types.CodeType) -> bool:
 def _try(running: set[int], caller: types.CodeType) -> bool:
     """Try to stop the stage. Returns False if it is not at a safe point yet."""
     for thread in tuple(running):
-        frame = sys._current_frames().get(thread)
+        frame = _engine.call_without_gc(sys._current_frames).get(thread)
         at = frame.f_lasti if frame is not None else -1
         if frame is None or not _is_safe(frame, caller) or frame.f_lasti != at:  # no thread gets a turn between the last look and the call
             return False

@@ -221,6 +221,15 @@ static PyObject *stop_call(PyObject *module, PyObject *arguments) {
     Py_RETURN_NONE;
 }
 
+/* Python 3.11 can deadlock if sys._current_frames collects garbage: https://github.com/python/cpython/issues/106883. */
+static PyObject *call_without_gc(PyObject *module, PyObject *function) {
+    (void)module;
+    const int was_enabled = PyGC_Disable();
+    PyObject *result = PyObject_CallNoArgs(function);
+    if (was_enabled) PyGC_Enable();
+    return result;
+}
+
 PyMethodDef st_py_stage_functions[] = {
     {"causal_create", create, METH_VARARGS, "Create an empty graph."},
     {"causal_add", add, METH_VARARGS, "Add a stage, and return its index."},
@@ -237,5 +246,6 @@ PyMethodDef st_py_stage_functions[] = {
     {"causal_trace", trace, METH_O, "Return the trace of a plan."},
     {"causal_save", save, METH_O, "Return the record of a plan."},
     {"call_stoppably", call_stoppably, METH_VARARGS, "Calls a function, in which stop_call can raise an exception."},
+    {"call_without_gc", call_without_gc, METH_O, "Call a built-in function with garbage collection off, unseen by other threads."},
     {"stop_call", stop_call, METH_VARARGS, "Raises an exception in that call, if it is running."},
     {NULL, NULL, 0, NULL}};
