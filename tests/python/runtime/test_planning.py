@@ -215,7 +215,8 @@ def test_tuning_installs(tmp_path):
     ({"shapes": [(8, 100)], "k": [1000]}, ValueError, "^k: every k exceeds the number of columns"),
     ({"budget": 0}, ValueError, "budget"), ({"kinds": ["window"]}, ValueError, "kinds: 'window'"), ({"kinds": []}, ValueError, "kind"),
     ({"dtypes": ["f99"]}, ValueError, "dtypes: 'f99'"), ({"dtypes": [3]}, TypeError, "dtypes"), ({"threads": [0]}, ValueError, "threads: 0"),
-    ({"shapes": [(1, 2, 3)]}, ValueError, "shapes: expected pairs"), ({"k": ["a"]}, TypeError, "k: "), ({"device": "cuda:9"}, st.Error, "cuda:9"),
+    ({"shapes": [(1, 2, 3)]}, ValueError, "shapes: expected pairs.* pass it as data="),
+    ({"k": ["a"]}, TypeError, "k: "), ({"device": "cuda:9"}, st.Error, "cuda:9"),
     ({"shapes": [(1, 1)] * 65}, ValueError, "shapes: 65"), ({"resume": True}, st.Error, "state"),
 ])
 def test_tuning_refused(words, error, match, tmp_path):

@@ -20,6 +20,8 @@ _EQUIVALENTS = {
 def _hint(function: str, keyword: str, parameters: list[str]) -> str:
     ours = next((names for theirs, names in _EQUIVALENTS.items() if keyword in theirs.split()), ())
     name = next((each for each in ours if each in parameters and (each != "mode" or function == "top_k")), None)
+    if name == "nan" and function == "median":
+        return "; use nan='omit' to skip NaN, and method='linear' for the mean of two middle values, as in pandas and NumPy"
     if name == "nan":
         return f"; use nan=, such as nan={'last' if 'sorted' in parameters else 'omit'!r} to skip NaN"
     if ours == ("nan",):

@@ -94,7 +94,8 @@ static int read_wide(PyObject *given, const char *name, int each, int64_t *numbe
         if (!failed && each == 1) failed = st_py_read_integer(item, name, &numbers[i]) < 0;
         for (int part = 0; part < each && each > 1 && !failed; part++) {
             PyObject *number = PySequence_Size(item) == each ? PySequence_GetItem(item, part) : NULL;
-            if (number == NULL && !PyErr_Occurred()) PyErr_Format(PyExc_ValueError, "%s: expected pairs of rows and columns", name);
+            if (number == NULL && !PyErr_Occurred())
+                PyErr_Format(PyExc_ValueError, "%s: expected pairs of rows and columns; to tune on an array, pass it as data=", name);
             failed = number == NULL || st_py_read_integer(number, name, &numbers[each * i + part]) < 0;
             Py_XDECREF(number);
         }
