@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#if __has_include(<valgrind/valgrind.h>)
+#if defined(ST_HAS_VALGRIND)
 #include <valgrind/valgrind.h>
 #else
 #define VALGRIND_MONITOR_COMMAND(command) ((void)(command))
