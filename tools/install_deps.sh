@@ -38,7 +38,7 @@ for part in "$@"; do
         libc6-dev-arm64-cross qemu-user-static r-bioc-sparsematrixstats r-bioc-biobase" ;;
     swiftshader) more=chromium ;;
     fuzz) more="clang-14 libclang-rt-14-dev" ;;
-    arm | macos) more="gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static" ;;
+    arm | macos) more="gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static xz-utils" ;;
     windows)
         more="wine wine64 xvfb xauth"
         command -v cargo >/dev/null || more="$more cargo-web" # for naga
