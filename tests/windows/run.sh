@@ -29,7 +29,7 @@ trap 'wineserver -k || true' EXIT
     fi
 } >"$work/log" 2>&1 </dev/null &
 
-ST_WHEEL_PYTHON=${ST_PYTHON:-python3} sh tools/build_wheels.sh windows-x86_64
+ST_WHEEL_PYTHON=${ST_PYTHON:-python3} CFLAGS=-Werror sh tools/build_wheels.sh windows-x86_64
 cmake "$build" -DST_BUILD_TESTS=ON >/dev/null
 cmake --build "$build" --target rank_check | tail -n 20
 wait
