@@ -246,6 +246,20 @@ static void test_the_first_nan_is_the_maximum(void **state) {
     }
 }
 
+/* Only the first half of the table exists, and a guard page follows it. */
+static void test_the_scan_ends_at_an_early_nan(void **state) {
+    enum { ROWS = 65536 };
+    float *pairs = st_guarded_place(&input.pages, ROWS * sizeof *pairs, 1);
+    const st_rank_arrays arrays = {sizeof arrays, 2, 0, (int64_t[]){ROWS, 2}, pairs, .values = row_values, .indices = row_indices};
+    st_rank_request request;
+    (void)state;
+    st_rank_request_init(&request, ST_TOPK, 0, 0, 1);
+    pairs[10] = pairs[21] = __builtin_nanf("");
+    assert_int_equal(st_rank_axis(NULL, &request, &arrays), ST_OK);
+    assert_int_equal(row_indices[0], 5);
+    assert_int_equal(row_indices[1], 10);
+}
+
 static void assert_refused(st_rank_arrays arrays, const char *words) {
     st_rank_request request;
     st_rank_request_init(&request, ST_TOPK, 0, 0, 2);
@@ -327,6 +341,7 @@ int main(void) {
                                        cmocka_unit_test(test_listed_columns_with_nan_last),
                                        cmocka_unit_test(test_memory_may_end_with_the_lengths),
                                        cmocka_unit_test(test_the_first_nan_is_the_maximum),
+                                       cmocka_unit_test(test_the_scan_ends_at_an_early_nan),
                                        cmocka_unit_test(test_c_order_and_bad_arguments),
                                        cmocka_unit_test(test_failing_allocations)};
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -13,6 +13,7 @@
 #include "allocation_sweep.h"
 #include "base/sample_offset.h"
 #include "buckets/bucket_rows.h"
+#include "guard_pages.h"
 #include "random_elements.h"
 #include "rank/element_number.h"
 #include "spiraltorch/spiraltorch.h"
@@ -248,6 +249,25 @@ static void test_quantiles_of_rows_and_columns(void **state) {
     }
 }
 
+/* Only the first half of the row exists, and a guard page follows it. */
+static void test_an_early_nan_ends_the_row(void **state) {
+    const double q[] = {0.25, 0.75};
+    double values[2] = {0};
+    st_guarded pages;
+    int is_done;
+    (void)state;
+    assert_int_equal(st_guarded_open(&pages, LENGTH / 2 * sizeof(double)), 0);
+    double *half = st_guarded_place(&pages, LENGTH / 2 * sizeof *half, 1);
+    half[99] = NAN;
+    st_quantile_request request;
+    st_quantile_request_init(&request, 1, LENGTH, 2);
+    request.dtype = ST_F64;
+    const st_bucket_options options = {st_resources_of(contexts[1]), st_context_threads(contexts[1]), .one_pass_only = 0};
+    assert_int_equal(st_bucket_quantiles(&options, &request, half, q, values, &is_done), ST_OK);
+    assert_true(is_done && isnan(values[0]) && isnan(values[1]));
+    st_guarded_close(&pages);
+}
+
 static void test_a_refused_nan_is_named(void **state) {
     const double q[] = {0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9};
     double values[2 * 9];
@@ -290,6 +310,7 @@ int main(void) {
                                        cmocka_unit_test(test_what_one_thread_leaves_to_multiselect),
                                        cmocka_unit_test(test_misleading_samples),
                                        cmocka_unit_test(test_quantiles_of_rows_and_columns),
+                                       cmocka_unit_test(test_an_early_nan_ends_the_row),
                                        cmocka_unit_test(test_a_refused_nan_is_named),
                                        cmocka_unit_test(test_failing_allocations)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
