@@ -42,14 +42,14 @@ pytestmark = pytest.mark.skipif(SANITIZER is not None or "jansson: no" in run("v
                                 reason="needs Jansson, and a library that links without a sanitizer")
 
 
-def build(folder, old=False):
+def write_header(folder, entries):
+    (folder / "table.json").write_text(json.dumps(entries))
+    run("table", folder / "table.json", "--header", folder / "built_in.h", check=0)
+    return folder / "built_in.h"
+
+
+def build(folder, header):
     """Link a program with choose.c compiled as ST_TABLE_HEADER has it compiled. Return a function that explains a plan."""
-    (folder / "table.json").write_text(json.dumps([GPU] if old else [{**GPU, "dtype": "f32"}, *CPU, *LIMITED]))
-    header = folder / "built_in.h"
-    run("table", folder / "table.json", "--header", header, check=0)
-    if old:  # earlier releases wrote no keys
-        header.write_text(re.sub(r"/\* What each entry applies to.*(?=#endif)", "", header.read_text(), flags=re.S))
-        assert "st_table_entries" not in header.read_text()
     (folder / "explain.c").write_text(EXPLAIN)
     groups = [f"-I{ROOT}/src/{group}" for group in ("core", "backends", "runtime")]
     libraries = ["-ljansson", *["-lhiredis"] * ("hiredis: no" not in run("version", check=0).out), "-lm", "-ldl", "-pthread"]
@@ -66,9 +66,13 @@ def build(folder, old=False):
     return explain
 
 
-@pytest.fixture(scope="module")
-def explain(tmp_path_factory):
-    return build(tmp_path_factory.mktemp("built_in"))
+@pytest.fixture(scope="module", params=["current", "release 0.6.0"])
+def explain(request, tmp_path_factory):
+    """Release 0.6.0 wrote its header from the same entries."""
+    folder = tmp_path_factory.mktemp("built_in")
+    if request.param == "current":
+        return build(folder, write_header(folder, [{**GPU, "dtype": "f32"}, *CPU, *LIMITED]))
+    return build(folder, ROOT / "tests/released/7/stored/table_header.txt")
 
 
 def check_gpu_entry(explain):
@@ -84,7 +88,10 @@ def test_an_entry_without_a_backend_is_for_gpus(explain):
 
 
 def test_a_header_of_an_earlier_release_is_for_gpus(tmp_path):
-    check_gpu_entry(build(tmp_path, old=True))
+    header = write_header(tmp_path, [GPU])
+    header.write_text(re.sub(r"/\* What each entry applies to.*(?=#endif)", "", header.read_text(), flags=re.S))  # they wrote no keys
+    assert "st_table_entries" not in header.read_text()
+    check_gpu_entry(build(tmp_path, header))
 
 
 def test_an_entry_that_names_its_backend(explain):

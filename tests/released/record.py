@@ -38,6 +38,7 @@ import samples
 import samples_0_3
 import samples_0_4
 import samples_0_5
+import samples_0_6
 import spiraltorch
 from library import LIBRARY, described, exported, options_of, said
 from signatures import method_signature, signature_of
@@ -162,7 +163,7 @@ def pickled(thing):
 
 
 def record_objects(release, public):
-    all_samples = samples_0_5.SAMPLES | samples_0_4.SAMPLES | samples_0_3.SAMPLES | samples.SAMPLES
+    all_samples = samples_0_6.SAMPLES | samples_0_5.SAMPLES | samples_0_4.SAMPLES | samples_0_3.SAMPLES | samples.SAMPLES
     for cls, path in public.items():
         if hasattr(cls, "_fields"):
             all_samples.setdefault(path.partition(".")[2], (f"st.{path.partition('.')[2]}(*range({len(cls._fields)}))", "it"))

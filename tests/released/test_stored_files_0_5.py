@@ -3,7 +3,6 @@
 
 The other stored files are inputs of samples, which test_python_objects.py checks.
 """
-import ctypes
 import os
 import shutil
 import struct
@@ -11,15 +10,14 @@ import subprocess
 import sys
 import zipfile
 
-import numpy as np
 import pytest
 
-from library import PROGRAM, RELEASED, DeviceCaps, DeviceInfo, Library, answer, own_environment
+from library import PROGRAM, RELEASED, Library, answer, own_environment
+from stored_files import FAILED, PASSED, ROWS, TUNED, check_rows, needs_wgpu, record_verdict
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 
 STORED = RELEASED.parent / "6/stored"
-ROWS = (np.arange(12 * 32).reshape(12, 32) ** 2 % 1009 - 504).astype("f4")
 TUNED_CPU = "cpu AMD EPYC avx2 6234171a06642002"
 
 needs_json = pytest.mark.skipif("jansson: no" in Library().features(), reason="this build has no jansson, and cannot read JSON")
@@ -32,12 +30,6 @@ def copied(name, folder):
 # ---- indexes ---------------------------------------------------------------------------------------------------------
 # Three processes loaded an index of rows 0 to 7. The first added row 8 and saved. The second replaced row 3 by row 9 and saved, which
 # gave shared.index. The third replaced row 5 by row 10 and compacted, which gave rewritten.index.
-
-def check_rows(index, rows):
-    names = [f"row {row}" for row in rows]
-    assert len(index) == len(rows) and [index[name].tolist() for name in names] == ROWS[rows].tolist()
-    assert index.search(ROWS[rows], 1).ids[:, 0].tolist() == names
-
 
 def test_index_of_several_writers():
     check_rows(st.Index.load(STORED / "shared.index", check=True), [0, 1, 2, 4, 5, 6, 7, 8, 9])
@@ -82,17 +74,7 @@ def test_rewritten_index_is_told_from_a_replacement(is_older_copy, tmp_path):
 # ---- verdicts on GPUs ------------------------------------------------------------------------------------------------
 # st_device_record_verdict wrote gpus.txt for these made-up GPUs, which are in the order of its lines.
 
-PASSED, FAILED, TUNED = 1, 2, 3
-BACKENDS = {"wgpu": 2, "cuda": 3, "hip": 4}
 VERDICTS = [(TUNED, "hip", "Second Example GPU (gfx000)"), (FAILED, "wgpu", "Example GPU"), (PASSED, "cuda", "Example GPU")]
-
-needs_wgpu = pytest.mark.skipif("wgpu: no" in Library().features(), reason="this build has no WebGPU backend")
-
-
-def record_verdict(verdict, backend, name):
-    device = DeviceInfo(struct_size=ctypes.sizeof(DeviceInfo), backend=backend.encode(), name=name.encode(), available=1,
-                        caps=DeviceCaps(struct_size=ctypes.sizeof(DeviceCaps), backend=BACKENDS[backend]))
-    Library().call("st_device_record_verdict", ctypes.byref(device), verdict)
 
 
 @needs_wgpu
