@@ -14,6 +14,7 @@
 #include "cpu/argmax/run_argmax.h"
 #include "cpu/select.h"
 #include "device/caps.h"
+#include "rank/workspace.h"
 
 /*
  * Measured tables count for kernels of the same number alone. So it is raised when a change of kernels makes old tables choose
@@ -154,7 +155,7 @@ st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *re
     enum { ALIGNMENT = 64 };
     const struct cpu *cpu = backend->self;
     const size_t wanted = st_cpu_in_place_bytes(request, choice), bytes = wanted > SIZE_MAX - ALIGNMENT ? SIZE_MAX : wanted + ALIGNMENT;
-    char *scratch = bytes == SIZE_MAX ? NULL : st_allocate(services->host, bytes);
+    char *scratch = bytes == SIZE_MAX ? NULL : st_allocate_workspace(services->host, request, bytes);
     if (scratch == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes of scratch; use fewer threads", bytes);
     st_rank_buffers with_scratch = *buffers;
     with_scratch.workspace = scratch + (ALIGNMENT - (uintptr_t)scratch % ALIGNMENT) % ALIGNMENT;

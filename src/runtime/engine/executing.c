@@ -11,6 +11,7 @@
 #include "engine/planning.h"
 #include "rank/request.h"
 #include "rank/tracing.h"
+#include "rank/workspace.h"
 
 /* Scratch of a few short rows lies on the stack: allocating takes as long as a tenth of ranking them. */
 enum { SMALL_SCRATCH = 8192 };
@@ -75,7 +76,7 @@ static st_status run_somewhere(const st_context *context, const st_registered *r
     }
     _Alignas(ST_WORKSPACE_ALIGNMENT) char small[SMALL_SCRATCH];
     if (bytes <= sizeof small) return run(context, registered, plan, &checked, small, sizeof small);
-    void *scratch = st_allocate(&context->resources.host, bytes);
+    void *scratch = st_allocate_workspace(&context->resources.host, &plan->request, bytes);
     if (scratch == NULL) return no_scratch(bytes);
     status = run(context, registered, plan, &checked, scratch, bytes);
     st_release(&context->resources.host, scratch, bytes);
