@@ -19,9 +19,12 @@ CASES = int(os.environ.get("ST_TEST_DASK_CASES", "30"))  # 300 take some minutes
 
 @pytest.fixture(scope="module")
 def client():
-    with distributed.LocalCluster(n_workers=2, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as cluster:
-        with distributed.Client(cluster) as found:
-            yield found
+    """By default, the cluster gives up a worker that is absent 15 s after it was killed, even if it was killed again meanwhile."""
+    import dask
+    with dask.config.set({"distributed.deploy.lost-worker-timeout": "1h"}):
+        with distributed.LocalCluster(n_workers=2, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as cluster:
+            with distributed.Client(cluster) as found:
+                yield found
 
 
 def cases(seed, count):
