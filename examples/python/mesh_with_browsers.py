@@ -4,11 +4,12 @@
     sh tools/build_web.sh && node web/serve.mjs &
     python3 examples/python/mesh_with_browsers.py
 
-Open http://127.0.0.1:8400/mesh/ in two tabs. To finish, press Enter here and Finish there. Needs NumPy, pyzmq and websockets.
+Open http://127.0.0.1:8400/mesh/ in two tabs. To finish, press Enter here. Needs NumPy, pyzmq and websockets.
 """
 from __future__ import annotations
 
 import argparse
+import sys
 import threading
 import time
 
@@ -75,6 +76,9 @@ def main() -> None:
         print(f"listening on {agent.address}", flush=True)
         keyboard.start()
         train_with_tabs(site, agent, keyboard)
+        # The tabs pause while this agent does not exchange. During settle they would go on training, and forget the first arm.
+        print("paused: click Finish in each tab, then press Enter again", flush=True)
+        sys.stdin.readline()
         agent.settle()
     while central.steps < site.steps:
         central.train()

@@ -106,8 +106,11 @@ test('two tabs and a Python agent reach one model, with a tab closed and reopene
         tabs[1] = await join(browser, address, token, 2);
         await tabs[1].until(`globalThis.last?.steps >= ${2 * steps / 3}`);
         if (screenshot) writeFileSync(screenshot, await tabs[1].screenshot());
-        child.stdin.end('\n');
+        child.stdin.write('\n');
+        await expect(/^paused/);
         for (const tab of tabs) await tab.evaluate('document.getElementById("finish").click()');
+        for (const tab of tabs) await tab.until('last.state.startsWith("waiting")');
+        child.stdin.end('\n');
 
         const models = [];
         for (const tab of tabs) {

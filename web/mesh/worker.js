@@ -4,11 +4,12 @@ import { Agent } from '../spiraltorch/mesh.js';
 import { emptyModel, POINTS, train } from './classifier.js';
 
 const LEARNING_RATE = 0.1, REPORT_MS = 250;
+const patience = 3600; // seconds; the Python agent is silent while it waits for Enter
 let isFinishing = false;
 
 async function run({ address, token, label }) {
     const model = emptyModel(), onWarning = (warning) => postMessage({ warning });
-    const agent = await Agent.create(model, { id: label, neighbours: address, token, share: POINTS, joins: true, onWarning });
+    const agent = await Agent.create(model, { id: label, neighbours: address, token, share: POINTS, joins: true, patience, onWarning });
     let steps = 0, trainedAt = 0, reportedAt = 0;
     const report = (state) => postMessage({ model, steps, state });
     while (!isFinishing) {
