@@ -61,6 +61,28 @@ def test_workers_are_accelerated_on_one_thread_and_counted(tmp_path, pool):
     assert sum(bool(re.fullmatch(r"passed on: [\d.]+ s in 4 calls of numpy.median: out= is given", line)) for line in report) == 1
 
 
+def test_a_thread_that_waits_to_record_its_call_keeps_later_calls(tmp_path):
+    program = """
+import multiprocessing, threading, time
+import numpy as np
+from spiraltorch._accelerate import counts
+
+def work():
+    thread = threading.Thread(target=np.median, args=(np.arange(100.0),))
+    with counts.on_change.__self__._lock:
+        thread.start()
+        while not counts.since({}):
+            time.sleep(0.01)
+        np.median(np.arange(100.0))
+    thread.join()
+
+if __name__ == "__main__":
+    with multiprocessing.get_context("spawn").Pool(1) as pool:
+        pool.apply(work)
+"""
+    assert run(tmp_path, program, "--report")[1] == ["numpy.median: 2 of 2 calls accelerated"]
+
+
 def test_workers_of_workers_without_a_report(tmp_path):
     program = """
 import concurrent.futures, multiprocessing, subprocess, sys

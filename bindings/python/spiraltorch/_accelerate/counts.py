@@ -21,7 +21,7 @@ ACCELERATED = ""
 _totals: dict[Key, list[Any]] = {}
 objections: dict[str, str] = {}  # the reason, for each function that the active handles have left as it is
 is_timing = False
-on_change: Callable[[Key, int, float], None] | None = None  # gets each new tally. An objection is a tally without calls.
+on_change: Callable[[Key, list[Any]], None] | None = None  # gets the changed tally itself. An objection is a tally without calls.
 
 
 def add(name: str, reason: str = ACCELERATED, calls: int = 1, seconds: float = 0.0) -> None:
@@ -31,7 +31,7 @@ def add(name: str, reason: str = ACCELERATED, calls: int = 1, seconds: float = 0
     tally[0] += calls
     tally[1] += seconds
     if on_change is not None:
-        on_change(key, *tally)
+        on_change(key, tally)
 
 
 def reset() -> None:
@@ -43,7 +43,7 @@ def add_objection(name: str, reason: str) -> None:
     """Record that a function has not been patched."""
     objections[name] = reason
     if on_change is not None:
-        on_change((name, reason), 0, 0.0)
+        on_change((name, reason), [0, 0.0])
 
 
 def pass_on(name: str, reason: str) -> Callable[[], None] | None:

@@ -38,13 +38,14 @@ class _TallyFile:
         self._offsets: dict[counts.Key, int] = {}
         self._lock = threading.RLock()
 
-    def write(self, key: counts.Key, calls: int, seconds: float) -> None:
-        record = f"{calls}\t{seconds}\t{key[0]}\t{' '.join(key[1].split())}".encode()[:_RECORD_SIZE - 1].ljust(_RECORD_SIZE - 1) + b"\n"
+    def write(self, key: counts.Key, tally: list[Any]) -> None:
         with self._lock, contextlib.suppress(OSError):  # the worker may outlive the launcher and its folder
             if self._file is None:
                 self._file = open(self._path, "wb", buffering=0)  # noqa: SIM115 - it stays open until the worker ends
             self._file.seek(self._offsets.setdefault(key, len(self._offsets) * _RECORD_SIZE))
-            self._file.write(record)
+            calls, seconds = tally  # read under the lock, or a thread that has waited would overwrite a newer count
+            record = f"{calls}\t{seconds}\t{key[0]}\t{' '.join(key[1].split())}".encode()
+            self._file.write(record[:_RECORD_SIZE - 1].ljust(_RECORD_SIZE - 1) + b"\n")
 
 
 def _add_tallies(path: str) -> None:
