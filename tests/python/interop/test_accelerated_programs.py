@@ -71,7 +71,7 @@ def work():
     thread = threading.Thread(target=np.median, args=(np.arange(100.0),))
     with counts.on_change.__self__._lock:
         thread.start()
-        while not counts.since({}):
+        while thread.is_alive() and not counts.since({}):
             time.sleep(0.01)
         np.median(np.arange(100.0))
     thread.join()
