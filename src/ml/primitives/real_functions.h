@@ -82,8 +82,8 @@ INLINE float tanh_f32(float x) {
     const float tail = -1382.0f / 155925 + square * (21844.0f / 6081075 + square * (-929569.0f / 638512875.0f + square * last));
     const float near =
         x + x * square * (-1.0f / 3 + square * (2.0f / 15 + square * (-17.0f / 315 + square * (62.0f / 2835 + square * tail))));
-    const float far = copysignf(1 - 2 / (exp_f32(2 * fabsf(x)) + 1), x);
-    return square < 0.3f ? near : far;
+    const float far = 1 - 2 / (exp_f32(2 * fabsf(x)) + 1);
+    return copysignf(square < 0.3f ? near : far, x);
 }
 
 INLINE float sigmoid_f32(float x) { return 1 / (1 + exp_f32(-x)); }
@@ -111,13 +111,13 @@ INLINE float normal_f32(float x, float *density) {
 INLINE float expm1_f32(float x) {
     const float tail = 1.0f / 24 + x * (1.0f / 120 + x * (1.0f / 720 + x * (1.0f / 5040 + x * (1.0f / 40320))));
     const float near = x + x * x * (1.0f / 2 + x * (1.0f / 6 + x * tail)), far = exp_f32(x) - 1;
-    return fabsf(x) < 0.5f ? near : far;
+    return copysignf(fabsf(x) < 0.5f ? near : far, x);
 }
 
 /* Accurate to 4 ulp. Corrects log(1 + x) to first order for the rounding error of the sum. */
 INLINE float log1p_f32(float x) {
     const float sum = 1 + x, correction = (x - (sum - 1)) / sum;
-    return log_f32(sum) + (correction == correction ? correction : 0);
+    return copysignf(log_f32(sum) + (correction == correction ? correction : 0), x);
 }
 
 /* Accurate to 7 ulp. Uses formula 7.1.26 of Abramowitz and Stegun (1964), and the series up to x^13 near 0. */

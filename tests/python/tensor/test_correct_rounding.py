@@ -93,3 +93,9 @@ def test_means_divide(dtype, dim, create_graph):
 def test_the_mean_of_equal_losses_is_that_loss(dtype):
     for count in (41, 49):
         assert functional.nll_loss(-st.ones(count, 2, dtype=dtype), st.zeros(count, dtype=st.int64)).item() == 1
+
+
+@pytest.mark.parametrize("name", "sin tan sinh tanh asin atan asinh atanh erf erfinv expm1 log1p sqrt".split())
+def test_functions_through_the_origin_keep_the_sign_of_zero(dtype, name):
+    zeros = numpy.resize(numpy.array([-0.0, 0.0], dtype), COUNT)
+    assert_same_bits(getattr(st, name)(st.tensor(zeros)), zeros)
