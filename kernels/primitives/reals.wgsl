@@ -245,7 +245,8 @@ fn fn_pow(a: T, b: T) -> T {
     } else if (size_bits(a) != 0u && !is_inf(a)) {
         size = select(size_power(a, b), not_a_number(), has_sign_bit(a) && !is_whole);
     }
-    let result = select(size, fn_copysign(size, a), is_whole && floor(0.5f * b) != 0.5f * b);
+    // With AVX-512, lavapipe 22.3 miscompiles fn_copysign here if a is a bfloat16.
+    let result = select(size, negative(size), has_sign_bit(a) && is_whole && floor(0.5f * b) != 0.5f * b);
     return select(result, small_power(a, u32(clamp(b, 0.0f, 31.0f))), is_whole && b > 0.0f && b < 32.0f);
 }
 

@@ -41,6 +41,17 @@ def test_every_dtype_makes_the_round_trip(device, dtype):
     assert pickle.loads(pickle.dumps(there)).device == copy.deepcopy(there).device == device
 
 
+@pytest.mark.parametrize("dtype", ["float32", "float16", "bfloat16"])
+@pytest.mark.parametrize("name", ["pow", "copysign", "fmod", "atan2", "expm1", "tanh", "erf"])
+def test_operators_that_transfer_a_sign(device, name, dtype):
+    """With AVX-512, the lavapipe of Debian 12 has miscompiled such bit operations on bfloat16."""
+    values = st.tensor([-33, -9, -2, -1.25, -1, -0.25, -0.0, 0, 0.25, 1, 1.25, 2, 9, 33]).to(dtype)
+    operands = st.meshgrid(values, values, indexing="ij") if name in ("pow", "copysign", "fmod", "atan2") else [values]
+    found, expected = (getattr(st, name)(*(each.to(where) for each in operands)).float().numpy(force=True) for where in (device, "cpu"))
+    numpy.testing.assert_allclose(found, expected, 1e-5 if dtype == "float32" else 1e-2, 1e-37)
+    assert (numpy.signbit(found) == numpy.signbit(expected))[~numpy.isnan(expected)].all()
+
+
 def test_creation_functions_take_a_device(device):
     x = st.zeros(2, 3, device=device)
     made = [st.tensor([1.0], device=device), st.as_tensor(numpy.ones(2), device=device), st.ones(2, device=device),
