@@ -42,11 +42,11 @@ def test_every_dtype_makes_the_round_trip(device, dtype):
 
 
 @pytest.mark.parametrize("dtype", ["float32", "float16", "bfloat16"])
-@pytest.mark.parametrize("name", ["pow", "copysign", "fmod", "atan2", "expm1", "tanh", "erf"])
+@pytest.mark.parametrize("name", ["pow", "div", "copysign", "fmod", "atan2", "expm1", "tanh", "asinh", "atanh", "sin", "erf"])
 def test_operators_that_transfer_a_sign(device, name, dtype):
     """With AVX-512, the lavapipe of Debian 12 has miscompiled such bit operations on bfloat16."""
     values = st.tensor([-33, -9, -2, -1.25, -1, -0.25, -0.0, 0, 0.25, 1, 1.25, 2, 9, 33]).to(dtype)
-    operands = st.meshgrid(values, values, indexing="ij") if name in ("pow", "copysign", "fmod", "atan2") else [values]
+    operands = st.meshgrid(values, values, indexing="ij") if name in ("pow", "div", "copysign", "fmod", "atan2") else [values]
     found, expected = (getattr(st, name)(*(each.to(where) for each in operands)).float().numpy(force=True) for where in (device, "cpu"))
     numpy.testing.assert_allclose(found, expected, 1e-5 if dtype == "float32" else 1e-2, 1e-37)
     assert (numpy.signbit(found) == numpy.signbit(expected))[~numpy.isnan(expected)].all()
