@@ -89,7 +89,7 @@ def test_an_entry_for_contiguous_input_of_one_dtype(tmp_path, monkeypatch):
 
 
 def test_fit_lowers_a_harmful_weight():
-    st.tune([(1, 20000 + 1000 * i) for i in range(8)], [4], kinds=["topk"], dtypes=["float32"], threads=[1])
+    st.tune([(1, 20000 + 1000 * i) for i in range(8)], [256], kinds=["topk"], dtypes=["float32"], threads=[1])
     found = st.kdsl.fit("soft(mk, bitonic, 9, 1)  # far too slow", "tuner.json.state", device="cpu")
     assert found.improved and (found.training, found.held_out) == (6, 2) and found.after.regret < found.before.regret
     assert found.program == f"soft(mk, bitonic, {found.rules[0].after:g}, 1)  # far too slow" and found.rules[0].after < 9
