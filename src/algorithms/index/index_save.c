@@ -21,6 +21,7 @@
 #include "index/index_history.h"
 #include "index/index_lock.h"
 #include "index/index_write.h"
+#include "io/sync_file.h"
 #include "io/system_error.h"
 #include "io/whole_file.h"
 
@@ -34,7 +35,7 @@ static st_status write_bytes(void *whole, int64_t at, const void *bytes, size_t 
 
 static st_status sync_file(void *user) {
     const st_whole_file *whole = user;
-    return fsync(whole->file) == 0 ? ST_OK : st_fail_system(errno, "%s: cannot flush it to disk", whole->name);
+    return st_sync_file(whole->file) == 0 ? ST_OK : st_fail_system(errno, "%s: cannot flush it to disk", whole->name);
 }
 
 /* ---- a whole file ----------------------------------------------------------------------------------------------------------------- */
@@ -183,7 +184,7 @@ static st_status append_part(st_index *index, int opened, const char *name) {
     const off_t end = (off_t)index->file.end;
     memcpy(whole.name, name, sizeof whole.name);
     /* An unfinished part is off the disk first: else a crash could leave its bytes in the new one, which looks like damage. */
-    if (lseek(opened, 0, SEEK_END) != end && (ftruncate(opened, end) != 0 || fsync(opened) != 0))
+    if (lseek(opened, 0, SEEK_END) != end && (ftruncate(opened, end) != 0 || st_sync_file(opened) != 0))
         return st_fail_system(errno, "%s: cannot be written to", name);
     const st_status status = st_index_write_changes(&index->resources->host, index->state, &sink, &index->file);
     if (status == ST_OK) {

@@ -10,16 +10,21 @@
 
 #include "base/clock.h"
 
+int st_flock(int file, int operation) {
+    int result;
+    do {
+        result = flock(file, operation);
+    } while (result != 0 && errno == EINTR);
+    if (result != 0 && (errno == ENOSYS || errno == ENOTSUP)) errno = ENOLCK;
+    return result;
+}
+
 static int take(const char *path, int flags, int *file) {
     do {
         *file = open(path, flags | O_NONBLOCK | O_CLOEXEC, 0600);
     } while (*file < 0 && errno == EINTR);
     if (*file < 0) return -1;
-    int locked;
-    do {
-        locked = flock(*file, LOCK_EX | LOCK_NB);
-    } while (locked != 0 && errno == EINTR);
-    if (locked == 0) return 1;
+    if (st_flock(*file, LOCK_EX | LOCK_NB) == 0) return 1;
     const int error = errno;
     close(*file);
     *file = -1;

@@ -8,6 +8,9 @@
 
 #include <stdint.h>
 
+/* flock, repeated after a signal. However a file system says that it has no locks, errno is ENOLCK. */
+int st_flock(int file, int operation);
+
 /*
  * Tries to lock a file without blocking, creating it if needed. Pass *file to st_lock_give. Returns 1 if locked, 0 if another holder has
  * the lock, or -1 with errno set if locking is impossible.

@@ -30,6 +30,7 @@ static const char *reason(int error) {
     case EMFILE:
     case ENFILE: return "too many open files";
     case EROFS: return "the file system is read-only";
+    case ENOLCK: return "the file system has no file locks; mount it with locks, or use a local disk";
     case ENOSPC: return "no space left on the device; free some, or write elsewhere";
 #ifdef EDQUOT
     case EDQUOT: return "the disk quota is used up";

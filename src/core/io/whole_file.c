@@ -18,6 +18,7 @@
 #include "base/fork_detection.h"
 #include "base/memory.h"
 #include "io/lock_file.h"
+#include "io/sync_file.h"
 #include "io/system_error.h"
 #include "io/temp_files.h"
 
@@ -202,7 +203,7 @@ static int rename_exclusively(const st_whole_file *whole) {
     }
     /* On a file system without hard links, creators take turns by locking the folder. */
     const int lacks_links = errno == EPERM || errno == ENOTSUP || errno == ENOSYS;
-    if (!lacks_links || flock(whole->folder, LOCK_EX) != 0) return -1;
+    if (!lacks_links || st_flock(whole->folder, LOCK_EX) != 0) return -1;
     const int exists = fstatat(whole->folder, whole->final_name, &about, AT_SYMLINK_NOFOLLOW) == 0;
     const int result = exists ? -1 : renameat(whole->folder, whole->temporary_name, whole->folder, whole->final_name);
     const int error = exists ? EEXIST : errno;
@@ -216,7 +217,7 @@ static st_status name_file(st_whole_file *whole, int64_t size) {
     /* What was never written reads as zero, the end included. */
     if (ftruncate(whole->file, (off_t)size) != 0) return fail_commit(whole, "set its size");
     /* Before the name: else a crash could leave the name with nothing behind it. */
-    if (fsync(whole->file) != 0) return fail_commit(whole, "flush it to disk");
+    if (st_sync_file(whole->file) != 0) return fail_commit(whole, "flush it to disk");
     if (!whole->named && !link_anonymous(whole)) return fail_commit(whole, "name the temporary file");
     const int failed =
         whole->is_exclusive ? rename_exclusively(whole) : renameat(whole->folder, whole->temporary_name, whole->folder, whole->final_name);
@@ -225,7 +226,7 @@ static st_status name_file(st_whole_file *whole, int64_t size) {
     if (failed) return fail_commit(whole, "put it in place");
     whole->named = 0;
     /* The file is whole by now; a folder that cannot be synced only decides under which name a crash leaves it. */
-    (void)fsync(whole->folder);
+    (void)st_sync_file(whole->folder);
     return ST_OK;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* test_index_faults.c - an index can save again after disk errors, and after a fork during a save. It replaces fsync and ftruncate. */
+/* test_index_faults.c - an index can save again after disk errors, and after a fork during a save. It replaces system calls. */
 #define _GNU_SOURCE /* ftruncate and truncate under -std=c17 */
 #include <errno.h>
 #include <setjmp.h>
@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -15,7 +16,9 @@
 #include "temporary_file.h"
 
 #ifdef __linux__
+#include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -23,6 +26,7 @@ enum { NEVER = 1 << 30 };
 
 static char folder[256], path[300];
 static int calls_left = NEVER; /* until the disk fails */
+static int lock_error;         /* what flock fails with, or 0 */
 static int forks_at_sync, child_pipe[2];
 static pid_t child;
 
@@ -53,6 +57,12 @@ int ftruncate(int fd, off_t length) {
     char link[32];
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     return disk_fails() ? -1 : truncate(link, length);
+}
+
+int flock(int fd, int operation) {
+    if (lock_error == 0) return (int)syscall(SYS_flock, fd, operation);
+    errno = lock_error;
+    return -1;
 }
 
 static st_index *open_index(const char *from) {
@@ -229,6 +239,26 @@ static void test_a_failed_commit_is_rolled_back(void **state) {
     }
 }
 
+static void test_a_file_system_without_locks_is_named(void **state) {
+    (void)state;
+    const int errors[] = {ENOSYS, ENOLCK, ENOTSUP};
+    for (size_t i = 0; i < sizeof errors / sizeof *errors; i++) {
+        unlink(path);
+        lock_error = errors[i];
+        st_index *index = open_index(NULL);
+        add(index, 8);
+        save(index, path);
+        add(index, 9);
+        const st_status status = st_index_save(index, NULL);
+        lock_error = 0;
+        assert_int_equal(status, ST_E_IO);
+        assert_non_null(strstr(st_last_message(), "has no file locks"));
+        save(index, NULL);
+        expect_saved(index);
+        st_index_close(index);
+    }
+}
+
 /* After a failed save, an index counts as a new writer. That is faster than loading the file each time. */
 static void save_as_new_writers(st_index *index, int64_t first_id, int count) {
     for (int i = 0; i < count; i++) {
@@ -262,6 +292,7 @@ int main(void) {
                                        cmocka_unit_test(test_merging_after_a_failed_save_was_read),
                                        cmocka_unit_test(test_saving_after_a_rewrite_was_extended_before_it_was_loaded),
                                        cmocka_unit_test(test_a_failed_commit_is_rolled_back),
+                                       cmocka_unit_test(test_a_file_system_without_locks_is_named),
                                        cmocka_unit_test(test_a_rewrite_remembers_4096_writers),
                                        cmocka_unit_test(test_a_forked_child_keeps_no_lock)};
     st_temporary_folder(folder);
