@@ -131,7 +131,9 @@ st_status st_index_load_mapping(const st_host *host, const st_index_options *opt
     const int is_standard_input = strcmp(options->path, "-") == 0;
     status = is_standard_input ? copy_path(host, "-", NULL, &file->path)
                                : st_index_path_create(host, options->path, realpath(options->path, target), &file->path);
-    if (status != ST_OK) st_index_state_release(host, *state);
+    if (status == ST_OK) return ST_OK;
+    st_index_state_release(host, *state);
+    st_index_file_forget(host, file);
     return status;
 }
 

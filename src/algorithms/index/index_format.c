@@ -7,6 +7,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/hash64.h"
+#include "base/memory.h"
 #include "nearest/nearest_request.h"
 
 _Static_assert(sizeof(st_index_header) == ST_INDEX_ALIGNMENT && sizeof(st_part_head) == ST_INDEX_ALIGNMENT &&
@@ -231,12 +232,20 @@ void st_index_file_add_part(st_index_file *file, const st_part_head *head, const
         file->earlier_saves = record->earlier.saves;
     } else {
         file->gone += head->removed;
-        if (record->writer != 0) file->stamp = (st_save_stamp){record->writer, file->format.history.saves + 1};
     }
     st_file_history_add(&file->format.history, record->check);
     file->end += record->size;
     file->check = record->check;
     file->rows += head->rows;
+}
+
+st_status st_stamp_list_add(const st_host *host, st_stamp_list *list, st_save_stamp stamp) {
+    void *stamps = list->stamps;
+    if (stamp.writer >= 0 || stamp.number == 0 || stamp.number > INT64_MAX) return ST_OK;
+    const st_status status = st_grow(host, &stamps, &list->bytes, ((size_t)list->count + 1) * sizeof stamp);
+    list->stamps = stamps;
+    if (status == ST_OK) list->stamps[list->count++] = stamp;
+    return status;
 }
 
 static int has_sound_names(const st_part_view *part) {

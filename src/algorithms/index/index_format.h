@@ -68,9 +68,6 @@ typedef struct st_part_record {
     uint64_t check;
 } st_part_record;
 
-/* Decodes a pair of the first part's `removed` section. */
-static inline st_save_stamp st_stamp_decode(const int64_t pair[2]) { return (st_save_stamp){pair[0], 0 - (uint64_t)pair[1]}; }
-
 /* A zero-copy view of a part in memory. */
 typedef struct st_part_view {
     st_part_head head;
@@ -134,8 +131,16 @@ int st_part_is_left_by_crash(const st_file_reader *reader, int64_t at, st_part_f
 /* Describes a complete part as a block that cannot be written to. `bytes` is the part's `begin`. */
 st_index_block st_part_block(const st_row_shape *shape, const st_part_view *part, char *bytes);
 
-/* Records that a complete part follows the known ones of a file. The stamps of a first part are left to the caller. */
+/* Records that a complete part follows the known ones of a file. Its stamps are left to the caller. */
 void st_index_file_add_part(st_index_file *file, const st_part_head *head, const st_part_record *record);
+
+/* Appends a stamp to a list, unless it is absent or corrupt. Can return ST_E_MEMORY. */
+st_status st_stamp_list_add(const st_host *host, st_stamp_list *list, st_save_stamp stamp);
+
+/* The stamp of a part other than the first, which st_index_file_add_part has just added to a file. */
+static inline st_save_stamp st_appended_stamp(const st_index_file *file, const st_part_record *record) {
+    return (st_save_stamp){record->writer, file->format.history.saves};
+}
 
 /* Whether these 64 bytes are the record of a part. */
 int st_part_is_record(const char *bytes);

@@ -11,49 +11,12 @@
 /* A rewrite keeps the stamps of this many most recent writers, in 64 KiB. The format has no such limit. */
 enum { MAX_WRITERS = 4096 };
 
-/* ---- reading stamps ---- */
-
-static st_status append_stamp(const st_host *host, st_stamp_list *list, st_save_stamp stamp) {
-    void *stamps = list->stamps;
-    if (stamp.writer >= 0 || stamp.number == 0 || stamp.number > INT64_MAX) return ST_OK; /* none, or a corrupt one */
-    const st_status status = st_grow(host, &stamps, &list->bytes, ((size_t)list->count + 1) * sizeof stamp);
-    list->stamps = stamps;
-    if (status == ST_OK) list->stamps[list->count++] = stamp;
-    return status;
-}
-
-static st_status read_first_part(const st_host *host, const st_file_reader *reader, const st_part_view *part, st_stamp_list *list) {
-    const int64_t count = part->head.removed / 2;
-    const size_t bytes = (size_t)count * 2 * sizeof(int64_t);
-    if (count == 0) return ST_OK;
-    int64_t *pairs = st_allocate(host, bytes);
-    if (pairs == NULL) return st_fail(ST_E_MEMORY, "no memory for the history of an index file");
-    st_status status = ST_OK;
-    if (reader->read(reader->user, (int64_t)sizeof(st_index_header) + part->removed_offset, pairs, bytes))
-        for (int64_t i = 0; i < count && status == ST_OK; i++) status = append_stamp(host, list, st_stamp_decode(pairs + 2 * i));
-    st_release(host, pairs, bytes);
-    return status;
-}
-
-/* Lists the stamps of a file as far as it is readable, so that an intact index can still rewrite a damaged file. */
-static st_status read_stamps(const st_host *host, const st_source *source, const st_row_shape *shape, st_file_format format,
-                             st_stamp_list *list) {
-    const st_file_reader reader = st_file_reader_of(source);
-    st_index_file file = {.end = sizeof(st_index_header), .check = st_index_header_of(shape, format).check};
-    st_part_view part;
-    st_status status = ST_OK;
-    while (status == ST_OK && st_part_find_frame(shape, format, &reader, file.end, file.check, &part) == ST_PART_WHOLE) {
-        const int is_first = file.end == (int64_t)sizeof(st_index_header);
-        st_index_file_add_part(&file, &part.head, &part.record);
-        status = is_first ? read_first_part(host, &reader, &part, list) : append_stamp(host, list, file.stamp);
-    }
-    return status;
-}
-
 /* ---- finding a save ---- */
 
 st_save_point st_save_point_of(const st_index_file *file) {
-    return (st_save_point){.history = file->format.history, .stamp = file->stamp, .end = file->end, .check = file->check};
+    st_save_point save = {.history = file->format.history, .end = file->end, .check = file->check};
+    if (file->stamps.count > 0) save.stamp = file->stamps.stamps[file->stamps.count - 1];
+    return save;
 }
 
 int st_file_begins_with(const st_source *source, st_save_point save) {
@@ -70,20 +33,15 @@ static int may_be_rewrite_after(const st_index_file *file, const st_file_history
     return file->earlier_saves >= known->saves;
 }
 
-st_status st_file_contains(const st_host *host, const st_source *source, const st_row_shape *shape, const st_index_file *file,
-                           st_save_point save, int *contains) {
-    *contains = save.history.saves == 0 || st_file_begins_with(source, save);
-    if (*contains || !may_be_rewrite_after(file, &save.history)) return ST_OK;
-    if (save.stamp.writer == 0) {
-        *contains = 1;
-        return ST_OK;
+int st_file_contains(const st_source *source, const st_index_file *file, st_save_point save) {
+    if (save.history.saves == 0 || st_file_begins_with(source, save)) return 1;
+    if (!may_be_rewrite_after(file, &save.history)) return 0;
+    if (save.stamp.writer == 0) return 1;
+    for (int64_t i = 0; i < file->stamps.count; i++) {
+        const st_save_stamp stamp = file->stamps.stamps[i];
+        if (stamp.writer == save.stamp.writer && stamp.number >= save.stamp.number) return 1;
     }
-    st_stamp_list list = {0};
-    const st_status status = read_stamps(host, source, shape, file->format, &list);
-    for (int64_t i = 0; i < list.count; i++)
-        if (list.stamps[i].writer == save.stamp.writer && list.stamps[i].number >= save.stamp.number) *contains = 1;
-    st_release(host, list.stamps, list.bytes);
-    return status;
+    return 0;
 }
 
 st_status st_fail_missing_saves(const char *name) {
@@ -146,9 +104,16 @@ static st_status keep_last_of_each_writer(const st_host *host, st_stamp_list *li
     return ST_OK;
 }
 
-st_status st_stamps_for_rewrite(st_index *index, const st_source *source, const st_file_history *history, st_stamp_list *list) {
+st_status st_continue_history(st_index *index, int is_rewrite, st_file_history *history, st_stamp_list *list) {
     const st_host *host = &index->resources->host;
-    st_status status = read_stamps(host, source, &index->state->shape, index->file.format, list);
-    if (status == ST_OK) status = append_stamp(host, list, st_next_stamp(&index->writer, history));
+    const st_index_file *file = &index->file;
+    st_status status = ST_OK;
+    *history = file->format.history;
+    for (int64_t i = 0; i < file->stamps.count && status == ST_OK; i++) status = st_stamp_list_add(host, list, file->stamps.stamps[i]);
+    if (status == ST_OK && is_rewrite && file->failed_check != 0) { /* others may have read that save from the file */
+        st_file_history_add(history, file->failed_check);
+        status = st_stamp_list_add(host, list, file->failed_stamp);
+    }
+    if (status == ST_OK) status = st_stamp_list_add(host, list, st_next_stamp(&index->writer, history));
     return status == ST_OK ? keep_last_of_each_writer(host, list) : status;
 }

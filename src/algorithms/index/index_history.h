@@ -13,8 +13,12 @@
  * neither (B, 3) nor (A, 4). A writer draws a new id whenever its saves might not form one chain: after a fork, a failed save, or a switch
  * to another history. A missing stamp can cause a needless error, but never a wrong merge.
  *
- * A save to a new path has no stamp, so that equal indexes give equal files. Nor have the saves of releases up to 0.5.0. For these, a
- * rewrite keeps the checksums of the first two saves, which must match, and the number of saves, which must not have decreased.
+ * A copy, which is a save to another path, is stamped like a rewrite, so that it can be renamed over the original. It gets the stamps that
+ * the index has taken in. The original may have more by then, for saves that the copy lacks.
+ *
+ * If the index knows no stamps, a copy starts a history and has none, so that equal indexes give equal files. Nor have the saves of
+ * releases up to 0.5.0. For these, a rewrite keeps the checksums of the first two saves, which must match, and the number of saves, which
+ * must not have decreased.
  *
  * A rebuild from the same source would thus pass for the first save of the file that it replaces, and a backup of that file for its
  * successor. So it gets a random salt, which changes its checksum. Files that are only ever replaced need none, and stay reproducible.
@@ -24,22 +28,14 @@
 
 #include "index/index_format.h"
 
-/* Stamps, oldest first. Free them with st_release. */
-typedef struct st_stamp_list {
-    st_save_stamp *stamps;
-    int64_t count;
-    size_t bytes;
-} st_stamp_list;
-
 /* Returns the last known save of a file. */
 st_save_point st_save_point_of(const st_index_file *file);
 
 /* Whether an open file is the one that a save left, possibly with more appended. */
 int st_file_begins_with(const st_source *source, st_save_point save);
 
-/* Sets *contains to whether an open file, which `shape` and `file` describe, provably contains a save. Can return ST_E_MEMORY. */
-st_status st_file_contains(const st_host *host, const st_source *source, const st_row_shape *shape, const st_index_file *file,
-                           st_save_point save, int *contains);
+/* Whether an open file, which `file` describes, provably contains a save. */
+int st_file_contains(const st_source *source, const st_index_file *file, st_save_point save);
 
 /* Returns the history that an index of this shape starts with when it replaces another index's open file. */
 st_file_history st_history_for_replacement(const st_source *replaced, const st_row_shape *shape);
@@ -47,8 +43,8 @@ st_file_history st_history_for_replacement(const st_source *replaced, const st_r
 /* Returns the stamp of a writer's save that follows a history. */
 st_save_stamp st_next_stamp(st_index_writer *writer, const st_file_history *history);
 
-/* Fills an empty list with the stamps for a rewrite of the index's open file, which follows `history`. Can return ST_E_MEMORY. */
-st_status st_stamps_for_rewrite(st_index *index, const st_source *source, const st_file_history *history, st_stamp_list *list);
+/* Sets the history of a rewrite or a copy of the index's file, and fills an empty list with its stamps. Can return ST_E_MEMORY. */
+st_status st_continue_history(st_index *index, int is_rewrite, st_file_history *history, st_stamp_list *list);
 
 /* Returns ST_E_STATE, with a message that the file may lack saves and how to go on. */
 st_status st_fail_missing_saves(const char *name);

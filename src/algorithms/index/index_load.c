@@ -143,17 +143,21 @@ static void prefetch(const void *base, int64_t offset, int64_t count) {
         __builtin_prefetch((const void *)((uintptr_t)base + (uintptr_t)(offset + at))); /* NOLINT(performance-no-int-to-ptr) */
 }
 
-/* Notes the last stamp of the first part, and hides its stamps from the code that removes ids. */
-static void take_stamps(st_index_file *file, st_part_view *first) {
-    const int64_t stamps = first->head.removed / 2;
-    if (stamps > 0) file->stamp = st_stamp_decode(first->removed + 2 * (stamps - 1));
-    first->head.removed = 0;
+/* Lists the stamps of the part that was just added. Those of the first part are then hidden from the code that removes ids. */
+static st_status take_stamps(const loading *of, st_part_view *part) {
+    st_stamp_list *list = &of->file->stamps;
+    if (of->count > 0) return st_stamp_list_add(of->host, list, st_appended_stamp(of->file, &part->record));
+    st_status status = ST_OK;
+    for (int64_t i = 0; i + 1 < part->head.removed && status == ST_OK; i += 2)
+        status = st_stamp_list_add(of->host, list, (st_save_stamp){part->removed[i], 0 - (uint64_t)part->removed[i + 1]});
+    part->head.removed = 0;
+    return status;
 }
 
 static st_status find_parts(loading *of) {
     for (;; of->count++) {
         void *parts = of->parts;
-        const st_status status = st_grow(of->host, &parts, &of->parts_bytes, ((size_t)of->count + 1) * sizeof *of->parts);
+        st_status status = st_grow(of->host, &parts, &of->parts_bytes, ((size_t)of->count + 1) * sizeof *of->parts);
         of->parts = parts;
         if (status != ST_OK) return status;
         placed_part *part = &of->parts[of->count];
@@ -165,7 +169,8 @@ static st_status find_parts(loading *of) {
         if (!is_large(of, &part->view)) of->small_bytes += part->view.record.size;
         count_runs(of, part);
         st_index_file_add_part(of->file, &part->view.head, &part->view.record);
-        if (of->count == 0) take_stamps(of->file, &part->view);
+        status = take_stamps(of, &part->view);
+        if (status != ST_OK) return status;
         part->removed = of->file->gone;
     }
 }
@@ -305,7 +310,10 @@ st_status st_index_parse(const st_host *host, st_index_mapping *mapping, const s
     status = find_parts(&of);
     if (status == ST_OK) status = build(&of, state);
     st_release(host, of.parts, of.parts_bytes);
-    if (status != ST_OK) return status;
+    if (status != ST_OK) {
+        st_index_file_forget(host, file);
+        return status;
+    }
     file->known = file->rows;
     file->gone = (*state)->gone;
     return ST_OK;
@@ -320,5 +328,6 @@ void st_index_file_forget(const st_host *host, st_index_file *file) {
     st_index_file_drop_base(host, file);
     st_release(host, file->path.name, file->path.bytes);
     st_release(host, file->dropped, file->dropped_bytes);
+    st_release(host, file->stamps.stamps, file->stamps.bytes);
     *file = (st_index_file){0};
 }

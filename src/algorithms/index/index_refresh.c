@@ -19,17 +19,12 @@ int st_index_has_unsaved_rows(const st_index *index) {
 }
 
 /* Checks that an index may go on with a file that was just loaded, and updates *writer for that case. */
-static st_status check_history(const st_index *index, const st_source *source, const st_row_shape *shape, const st_index_file *loaded,
-                               st_catch_up_reason reason, int32_t keep, st_index_writer *writer) {
-    const st_host *host = &index->resources->host;
-    int has_known_saves, has_own_save;
-    st_status status = st_file_contains(host, source, shape, loaded, st_save_point_of(&index->file), &has_known_saves);
-    if (status != ST_OK) return status;
+static st_status check_history(const st_index *index, const st_source *source, const st_index_file *loaded, st_catch_up_reason reason,
+                               int32_t keep, st_index_writer *writer) {
+    const int has_known_saves = st_file_contains(source, loaded, st_save_point_of(&index->file));
     if (!has_known_saves || writer->is_save_missing) {
-        status = st_file_contains(host, source, shape, loaded, writer->last_save, &has_own_save);
-        if (status != ST_OK) return status;
         writer->id = 0;
-        writer->is_save_missing = !has_own_save;
+        writer->is_save_missing = !st_file_contains(source, loaded, writer->last_save);
     }
     if (keep != ST_INDEX_FAIL_ON_CONFLICT) return ST_OK;
     /* A refresh follows a rebuilt index, and leaves it to the next save to report a loss. */
@@ -54,7 +49,7 @@ static st_status reload(st_index *index, const char *name, st_catch_up_reason re
     if (status == ST_OK && state->shape.dtype == 0 && state->shape.metric == shape->metric) state->shape = *shape;
     if (status == ST_OK && !continues(shape, &state->shape))
         status = st_fail(ST_E_STATE, "%s: now has another metric, dtype, dimension or kind of ids; load it as a new index", name);
-    if (status == ST_OK) status = check_history(index, &mapping->source, &state->shape, &file, reason, keep, &writer);
+    if (status == ST_OK) status = check_history(index, &mapping->source, &file, reason, keep, &writer);
     st_index_mapping_release(host, mapping);
     if (status == ST_OK) status = st_index_rebase(index, name, keep, &state, &file);
     if (status != ST_OK) {

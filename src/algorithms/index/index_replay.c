@@ -76,8 +76,11 @@ static st_status apply_part(const st_host *host, const st_part_view *part, char 
     return append_rows(host, &source, 0, source.room, source.text_used, next);
 }
 
-/* Builds the state of the file, whose `size` new bytes are given, and updates *file. *next stays NULL if they have no valid part. */
-static st_status apply_parts(const st_index *index, char *bytes, int64_t size, st_index_state **next, st_index_file *file) {
+/*
+ * Builds the state of the file, whose `size` new bytes are given, and updates *file. *next stays NULL if they have no valid part. Their
+ * stamps are appended to the index's list, which would be slow to copy.
+ */
+static st_status apply_parts(st_index *index, char *bytes, int64_t size, st_index_state **next, st_index_file *file) {
     const st_host *host = &index->resources->host;
     st_status status = ST_OK;
     st_part_view part;
@@ -92,14 +95,16 @@ static st_status apply_parts(const st_index *index, char *bytes, int64_t size, s
         }
         if (status == ST_OK) status = apply_part(host, &part, bytes + at, next);
         st_index_file_add_part(file, &part.head, &part.record);
+        if (status == ST_OK) status = st_stamp_list_add(host, &index->file.stamps, st_appended_stamp(file, &part.record));
         file->known = (*next)->rows;
     }
     return status;
 }
 
-/* Returns a copy that owns nothing: it has no path and no unsaved changes. */
+/* Returns a copy that owns nothing: it has no path, stamps or unsaved changes. */
 static st_index_file saved_part_of(st_index_file file) {
     file.path = (st_index_path){0};
+    file.stamps = (st_stamp_list){0};
     file.failed_check = 0;
     file.dropped = NULL;
     file.dropped_count = 0;
@@ -113,6 +118,7 @@ st_status st_index_replay(st_index *index, const st_source *source, int32_t keep
     st_index_file file = saved_part_of(index->file);
     st_index_state *next = NULL;
     const size_t size = (size_t)(source->size - file.end);
+    const int64_t known_stamps = index->file.stamps.count;
     size_t got = 0;
     char *bytes = st_allocate(host, size); /* not mapped, because a writer may truncate an unfinished part */
     if (bytes == NULL) return st_fail(ST_E_MEMORY, "%s: no memory to read its changes", source->name);
@@ -124,10 +130,13 @@ st_status st_index_replay(st_index *index, const st_source *source, int32_t keep
     if (status == ST_OK) status = st_index_rebase(index, source->name, keep, &next, &file);
     if (status != ST_OK) {
         index->detach_as = next->compactions + 1;
+        index->file.stamps.count = known_stamps;
         st_index_state_release(host, next);
         st_index_file_forget(host, &file);
         return status;
     }
+    file.stamps = index->file.stamps;
+    index->file.stamps = (st_stamp_list){0};
     st_index_replace_file(index, &file);
     st_index_set_state(index, next);
     st_index_compact_rows(index);

@@ -103,14 +103,15 @@ static st_status load_again(st_index *index) {
     return ST_OK;
 }
 
-/* Writes a new file, and gives it its name. */
-static st_status replace_file(st_index *index, st_index_lock *lock, rewrite_kind kind, st_index_file *written) {
+static int is_rewrite(const st_index_lock *lock) { return lock->is_own && lock->source.file >= 0; }
+
+/* Writes a new file with this history and these stamps, and gives it its name. */
+static st_status replace_file(st_index *index, st_index_lock *lock, rewrite_kind kind, st_file_history history, const st_stamp_list *list,
+                              st_index_file *written) {
     const st_host *host = &index->resources->host;
     const st_index_state *state = index->state;
-    const int old = lock->is_own ? lock->source.file : -1; /* the file whose history continues */
-    st_file_format format = old >= 0 ? index->file.format : (st_file_format){0};
-    if (old >= 0 && index->file.failed_check != 0) st_file_history_add(&format.history, index->file.failed_check); /* others may know it */
-    if (!lock->is_own && lock->source.file >= 0) format.history = st_history_for_replacement(&lock->source, &state->shape);
+    st_file_format format = index->file.format;
+    format.history = history;
     if (kind != MERGE) {
         format.version = ST_INDEX_VERSION;
         format.has_codes = st_index_has_codes(&state->shape);
@@ -118,22 +119,19 @@ static st_status replace_file(st_index *index, st_index_lock *lock, rewrite_kind
     st_whole_file whole;
     st_status status = st_whole_file_create(host, lock->path, 1, &whole);
     if (status != ST_OK) return status;
-    if (old >= 0 && !inherit_access(old, whole.file) && kind == MERGE) status = ST_E_STATE;
-    st_stamp_list list = {0};
-    if (status == ST_OK && old >= 0) status = st_stamps_for_rewrite(index, &lock->source, &format.history, &list);
-    const st_index_sink sink = {.write = write_bytes, .user = &whole, .name = whole.name, .stamps = list.stamps, .stamp_count = list.count};
+    if (is_rewrite(lock) && !inherit_access(lock->source.file, whole.file) && kind == MERGE) status = ST_E_STATE;
+    const st_index_sink sink = {.write = write_bytes, .user = &whole, .name = whole.name, .stamps = list->stamps, .stamp_count = list->count};
     /* The copy has a new checksum, which must not cover up damage in the file that its rows come from. */
     if (status == ST_OK) status = st_index_verify_mapping(state);
     /* A center may be the mean of a single vector, which is a poor center and must not outlast a compaction. */
     if (status == ST_OK) status = st_index_write_file(host, state, format, kind != PLAIN, &sink, written);
-    st_release(host, list.stamps, list.bytes);
     if (status == ST_OK) status = st_index_check_mapping(state);
     if (status != ST_OK) {
         st_whole_file_discard(host, &whole);
         return status;
     }
     /* A missing file has no lock, and another worker may create it first. */
-    whole.is_exclusive = lock->is_own && old < 0;
+    whole.is_exclusive = lock->is_own && lock->source.file < 0;
     return st_whole_file_commit(host, &whole, written->end);
 }
 
@@ -145,15 +143,27 @@ static void acknowledge(st_index *index) {
 
 /* replace_file, after which the index refers to the new file. */
 static st_status write_whole(st_index *index, st_index_lock *lock, rewrite_kind kind) {
-    const int is_rewrite = lock->is_own && lock->source.file >= 0;
+    st_file_history history = {0};
+    st_stamp_list list = {0};
     st_index_file written;
-    const st_status status = replace_file(index, lock, kind, &written);
-    if (status != ST_OK) return status;
+    st_status status = ST_OK;
+    if (is_rewrite(lock) || index->file.stamps.count > 0)
+        status = st_continue_history(index, is_rewrite(lock), &history, &list);
+    else if (lock->source.file >= 0)
+        history = st_history_for_replacement(&lock->source, &index->state->shape);
+    if (status == ST_OK) status = replace_file(index, lock, kind, history, &list, &written);
+    if (status != ST_OK) {
+        st_release(&index->resources->host, list.stamps, list.bytes);
+        return status;
+    }
+    if (index->state->shape.dtype == 0) list.count = 0; /* the file has no part to hold them */
+    written.stamps = list;
     st_index_replace_file(index, &written);
-    if (!is_rewrite) index->writer = (st_index_writer){0};
+    if (list.count == 0) index->writer.id = 0; /* a history starts */
+    index->writer.is_save_missing = 0;
     acknowledge(index);
     if (kind == COMPACTION) return load_again(index); /* later saves would write the old centers */
-    if (is_outdated(index->state, written.format, is_rewrite)) (void)load_again(index);
+    if (is_outdated(index->state, written.format, is_rewrite(lock))) (void)load_again(index);
     return ST_OK;
 }
 
@@ -182,15 +192,19 @@ static st_status append_part(st_index *index, int opened, const char *name) {
     const st_save_stamp stamp = st_next_stamp(&index->writer, &index->file.format.history);
     const st_index_sink sink = {.write = write_bytes, .sync = sync_file, .user = &whole, .name = name, .stamps = &stamp, .stamp_count = 1};
     const off_t end = (off_t)index->file.end;
+    const int64_t known_stamps = index->file.stamps.count;
     memcpy(whole.name, name, sizeof whole.name);
     /* An unfinished part is off the disk first: else a crash could leave its bytes in the new one, which looks like damage. */
     if (lseek(opened, 0, SEEK_END) != end && (ftruncate(opened, end) != 0 || st_sync_file(opened) != 0))
         return st_fail_system(errno, "%s: cannot be written to", name);
-    const st_status status = st_index_write_changes(&index->resources->host, index->state, &sink, &index->file);
+    st_status status = st_stamp_list_add(&index->resources->host, &index->file.stamps, stamp); /* nothing may fail after the save */
+    if (status != ST_OK) return status;
+    status = st_index_write_changes(&index->resources->host, index->state, &sink, &index->file);
     if (status == ST_OK) {
         acknowledge(index);
         return ST_OK;
     }
+    index->file.stamps.count = known_stamps;
     index->writer.id = 0; /* others may have read this stamp, and later saves must not vouch for it */
     if (ftruncate(opened, end) == 0) index->file.failed_check = 0;
     return status;

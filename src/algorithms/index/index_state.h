@@ -129,7 +129,14 @@ typedef struct st_save_stamp {
     uint64_t number;
 } st_save_stamp;
 
-/* Identifies a save and all saves before it. The fields are those of st_index_file at that time. */
+/* Stamps, oldest first. Free them with st_release. */
+typedef struct st_stamp_list {
+    st_save_stamp *stamps;
+    int64_t count;
+    size_t bytes;
+} st_stamp_list;
+
+/* Identifies a save and all saves before it, by the last stamp and other fields of st_index_file at that time. */
 typedef struct st_save_point {
     st_file_history history;
     st_save_stamp stamp;
@@ -157,9 +164,10 @@ typedef struct st_index_file {
     st_file_format format;
     int64_t end;                      /* end of its last complete part */
     uint64_t check;                   /* of that part's record; or of the header */
-    st_save_stamp stamp;              /* of the last save that has one */
+    st_stamp_list stamps;             /* of the saves up to `end`, whatever the file has by now */
     int32_t needs_reload;             /* the index has rewritten it, and has yet to load the result */
     uint64_t failed_check;            /* of the record of a part that a failed save may have left after `end`; or 0 */
+    st_save_stamp failed_stamp;       /* of that part */
     uint64_t earlier_saves;           /* how many saves came before its first part; 0 unless it is a rewrite */
     int64_t rows, gone;               /* rows in all of its parts, and how many of them later parts remove */
     int64_t small_parts, small_bytes; /* the appended parts below ST_LARGE_PART */
@@ -394,7 +402,8 @@ enum { ST_LARGE_PART = 1 << 20 };
 
 /*
  * Builds *state from the bytes of an index file, and describes them in *file, which gets no path. options->path is ignored, and large is
- * normally ST_LARGE_PART. Blocks may take references to the mapping. Can return ST_E_FORMAT or ST_E_MEMORY.
+ * normally ST_LARGE_PART. Blocks may take references to the mapping. Can return ST_E_FORMAT or ST_E_MEMORY. On success, free *file with
+ * st_index_file_forget.
  */
 st_status st_index_parse(const st_host *host, st_index_mapping *mapping, const st_index_options *options, int64_t large,
                          st_index_state **state, st_index_file *file);

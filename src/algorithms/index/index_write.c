@@ -293,12 +293,12 @@ static st_status write_part(const st_host *host, const st_index_state *state, in
         const st_part_record record = put_part(&writer, &plan, file);
         if (writer.status == ST_OK) st_index_file_add_part(file, &plan.head, &record);
         file->failed_check = writer.status == ST_OK ? 0 : record.check;
+        file->failed_stamp = own_stamp(sink);
     }
     st_release(host, plan.starts, plan.starts_bytes);
     st_release(host, plan.centers, plan.centers_bytes);
     st_release(host, writer.buffer, bytes);
     if (writer.status != ST_OK) return writer.status;
-    file->stamp = own_stamp(sink);
     file->known = state->rows;
     file->dropped_count = 0;
     st_index_file_drop_base(host, file);

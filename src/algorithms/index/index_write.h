@@ -16,13 +16,14 @@ typedef struct st_index_sink {
 } st_index_sink;
 
 /*
- * Writes a header, and all live rows as one part. *file then describes these, and has no path. If `recodes` is set or rows have been
- * removed, the int8 codes are computed again, with centers that depend only on the live rows. Can return ST_E_MEMORY or a sink's error.
+ * Writes a header, and all live rows as one part. *file then describes these, and has no path or stamps. If `recodes` is set or rows
+ * have been removed, the int8 codes are computed again, with centers that depend only on the live rows. Can return ST_E_MEMORY or a sink's
+ * error.
  */
 st_status st_index_write_file(const st_host *host, const st_index_state *state, st_file_format format, int recodes,
                               const st_index_sink *sink, st_index_file *file);
 
-/* Appends what a file lacks of a state as a part, and updates *file: on failure, only its failed_check. The errors are the same. */
+/* Appends what a file lacks of a state as a part, and updates *file: on failure, only failed_check and failed_stamp. Same errors. */
 st_status st_index_write_changes(const st_host *host, const st_index_state *state, const st_index_sink *sink, st_index_file *file);
 
 /* Counts the live rows that a file lacks. Unless are_storable is NULL, it receives whether the file's format can store their ids. */

@@ -61,6 +61,7 @@ WEB_EXPORT(index_load) intptr_t web_index_load(st_context *context, char *bytes,
         st_index_close(index);
         return status;
     }
+    st_index_file_forget(host, &file);
     st_index_set_state(index, state);
     return (intptr_t)index;
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Random histories of one index file, with stale handles, shared ids, compactions, restored copies, racing creators and kills.
+"""Random histories of one index file, with stale handles, shared ids, compactions, restored and renamed copies, racing creators and kills.
 
 The model keeps the contents of the file, and the list of saves that led to it. A save must raise exactly if its handle knows or has made a
 save that this list lacks, or if both sides changed an id. Otherwise the file must equal the model.
@@ -19,7 +19,8 @@ import pytest
 import spiraltorch as st
 
 WORKERS, STEPS = 4, 200
-BASIC = ["edit"] * 10 + ["save"] * 6 + ["compact", "compact", "refresh", "refresh", "resolve", "resolve", "back_up", "restore", "restart"]
+BASIC = ["edit"] * 10 + ["save"] * 6 + ["compact", "compact", "refresh", "refresh", "resolve", "resolve", "back_up", "restore", "restart",
+                                       "publish"]
 ALL = BASIC + ["commit", "commit", "roll_back", "roll_back", "kill"]
 
 
@@ -150,6 +151,17 @@ class Model:
             self.back_up(worker)
             os.replace(f"{self.path}.restored", self.path)
             self.saved, self.saves = saved, saves
+
+    def publish(self, worker):
+        """Rename a job's copy into place. Another worker may have saved since the job loaded the file."""
+        self.compact(Worker(st.Index.load(self.path), self))  # so that the file has stamps
+        job, saves = Worker(st.Index.load(self.path), self), self.saves
+        self.edit(job)
+        if self.rng.random() < 0.5:
+            self.save(worker)
+        job.index.save(f"{self.path}.new")
+        os.replace(f"{self.path}.new", self.path)
+        self.saved, self.saves = applied(job.base, job.changes), [*saves, object()]
 
     def restart(self, worker):
         self.workers[self.workers.index(worker)] = Worker(st.Index.load(self.path), self)

@@ -256,6 +256,80 @@ def test_a_backup_from_before_a_rebuild_is_noticed(tmp_path, rows, rebuilds, cal
     assert list(st.Index.load(path, check=True)) == [*range(len(rows)), 88, 99]
 
 
+def publish(job, path, name):
+    change(job, name, 2.0)
+    job.save(path.with_suffix(".new"))
+    path.with_suffix(".new").replace(path)
+
+
+def save_one(index, name):
+    change(index, name, 1.0)
+    index.save()
+
+
+@pytest.mark.parametrize("learns_by", ["load", "refresh", "save"])
+@pytest.mark.parametrize("refreshes", [False, True])
+def test_workers_go_on_after_a_copy_is_renamed_into_place(tmp_path, learns_by, refreshes):
+    path = tmp_path / "a.index"
+    first, second, job = (st.Index.open(path) for _ in range(3))
+    save_one(first, 0)
+    job.refresh()
+    save_one(second, 1)
+    if learns_by == "load":
+        job = st.Index.load(path)
+    else:
+        getattr(job, learns_by)()
+    for name in (2, 3):  # the second time, the job's own file is missing
+        publish(job, path, name)
+    for name, worker in enumerate((first, second), 4):
+        assert not refreshes or worker.refresh()
+        save_one(worker, name)
+    assert list(st.Index.load(path, check=True)) == list(range(6))
+
+
+@pytest.mark.parametrize("job_tries_to_refresh", [False, True])
+@pytest.mark.parametrize("call", [st.Index.save, st.Index.compact])
+def test_a_copy_vouches_only_for_the_saves_that_it_has(tmp_path, call, job_tries_to_refresh):
+    path = tmp_path / "a.index"
+    early, late = st.Index.open(path), st.Index.open(path)
+    save_one(late, 0)
+    save_one(early, 1)
+    job = st.Index.load(path)
+    change(late, 2, 1.0)
+    call(late)
+    if job_tries_to_refresh:
+        change(job, 2, 2.0)
+        with pytest.raises(st.Error, match="both changed id 2"):
+            job.refresh()
+    publish(job, path, 3)
+    for _ in range(3):  # the number of saves then proves nothing
+        early.compact()
+    with pytest.raises(st.Error, match="may lack earlier saves"):
+        late.save()
+
+
+def test_a_backup_from_before_a_copy_is_noticed(tmp_path):
+    path = tmp_path / "a.index"
+    worker = st.Index.open(path)
+    for name in range(3):
+        save_one(worker, name)
+    backup = st.Index.load(shutil.copy(path, tmp_path / "backup.index"))
+    publish(st.Index.load(path), path, 3)
+    worker.refresh()
+    for _ in range(3):
+        backup.compact()
+    (tmp_path / "backup.index").replace(path)
+    with pytest.raises(st.Error, match="may lack earlier saves"):
+        save_one(worker, 4)
+
+
+def test_a_copy_of_an_index_without_stamps_is_reproducible(tmp_path):
+    st.Index([[1.0, 1.0]]).save(tmp_path / "a.index")
+    publish(st.Index.load(tmp_path / "a.index"), tmp_path / "a.index", 1)
+    st.Index([[1.0, 1.0], [2.0, 1.0]]).save(tmp_path / "b.index")
+    assert (tmp_path / "a.index").read_bytes() == (tmp_path / "b.index").read_bytes()
+
+
 def test_a_file_that_is_only_ever_replaced_is_reproducible(tmp_path):
     path, files = tmp_path / "a.index", []
     for value in (1.0, 1.0, 2.0, 1.0):
