@@ -192,6 +192,7 @@ ST_API st_status st_index_refresh_with(st_index *index, int32_t keep, int32_t *c
  * Begins a transaction: locks the index's file as st_index_save does, and refreshes the index. Later changes cannot conflict. The same
  * thread must end it with st_index_commit, st_index_rollback or st_index_close, which rolls back. Until then, other threads' changes and
  * refreshes wait, and so do other processes' saves. Searches of this index do not wait, and see each change at once.
+ * To continue the transaction in another thread, use st_index_suspend and st_index_resume.
  * The errors are those of st_index_save, and ST_E_STATE if the index has no file. After an error, no transaction has begun. Thread-safe.
  */
 ST_API st_status st_index_begin(st_index *index);
@@ -204,6 +205,18 @@ ST_API st_status st_index_commit(st_index *index);
 
 /* Ends this thread's transaction, if it has one, without saving. The index is again as st_index_begin left it. NULL is allowed. */
 ST_API void st_index_rollback(st_index *index);
+
+/*
+ * Detaches this thread from its transaction, if it has one, so that any thread can resume it. The transaction stays open: all changes and
+ * refreshes wait, also those of this thread. st_index_close rolls it back in any thread. NULL is allowed. Thread-safe.
+ */
+ST_API void st_index_suspend(st_index *index);
+
+/*
+ * Makes the suspended transaction this thread's, as if this thread had begun it. It does not wait.
+ * Errors: ST_E_ARGUMENT; ST_E_STATE if no transaction is suspended, or if that is a parent process's. Thread-safe.
+ */
+ST_API st_status st_index_resume(st_index *index);
 
 /* Properties of an index. */
 typedef struct st_index_info {

@@ -120,7 +120,8 @@ static st_status replace_file(st_index *index, st_index_lock *lock, rewrite_kind
     st_status status = st_whole_file_create(host, lock->path, 1, &whole);
     if (status != ST_OK) return status;
     if (is_rewrite(lock) && !inherit_access(lock->source.file, whole.file) && kind == MERGE) status = ST_E_STATE;
-    const st_index_sink sink = {.write = write_bytes, .user = &whole, .name = whole.name, .stamps = list->stamps, .stamp_count = list->count};
+    const st_index_sink sink = {
+        .write = write_bytes, .user = &whole, .name = whole.name, .stamps = list->stamps, .stamp_count = list->count};
     /* The copy has a new checksum, which must not cover up damage in the file that its rows come from. */
     if (status == ST_OK) status = st_index_verify_mapping(state);
     /* A center may be the mean of a single vector, which is a poor center and must not outlast a compaction. */

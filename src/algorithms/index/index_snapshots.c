@@ -91,6 +91,11 @@ void st_index_set_in_transaction(st_index *index, int is_open) { index->transact
 
 int st_index_is_in_transaction(const st_index *index) { return index->transaction_thread == &this_thread && index->forks == st_forks(); }
 
+int st_index_claim_transaction(st_index *index) {
+    const void *suspended = index;
+    return atomic_compare_exchange_strong(&index->transaction_thread, &suspended, &this_thread);
+}
+
 /* Replaces the state by an equal one that shares nothing writable with abandoned states; see index_state.h. */
 static st_status detach(st_index *index) {
     const st_host *host = &index->resources->host;
@@ -121,20 +126,21 @@ st_status st_index_begin_reload(st_index *index) {
     if (st_index_is_in_transaction(index)) return ST_OK;
     begin_looking(index);
     if (index->forks != st_forks()) {
-        pthread_mutex_init(&index->changing, NULL);
+        pthread_mutex_init(&index->mutex, NULL);
+        pthread_cond_init(&index->change_ended, NULL);
         index->is_torn |= index->is_changing;
         index->transaction_thread = NULL;
         index->writer.id = 0; /* the parent keeps it */
         index->forks = st_forks();
     }
     end_looking(index);
-    pthread_mutex_lock(&index->changing);
-    if (index->is_torn) {
-        pthread_mutex_unlock(&index->changing);
+    if (index->is_torn)
         return st_fail(ST_E_STATE,
                        "a transaction or another thread was changing this index when the process was forked: here it can only be searched");
-    }
+    pthread_mutex_lock(&index->mutex);
+    while (index->is_changing) pthread_cond_wait(&index->change_ended, &index->mutex);
     index->is_changing = 1;
+    pthread_mutex_unlock(&index->mutex);
     const st_status status = index->detach_as != 0 ? detach(index) : ST_OK;
     if (status != ST_OK) st_index_end_change(index);
     return status;
@@ -150,8 +156,10 @@ st_status st_index_begin_change(st_index *index) {
 
 void st_index_end_change(st_index *index) {
     if (st_index_is_in_transaction(index)) return;
+    pthread_mutex_lock(&index->mutex);
     index->is_changing = 0;
-    pthread_mutex_unlock(&index->changing);
+    pthread_cond_signal(&index->change_ended);
+    pthread_mutex_unlock(&index->mutex);
 }
 
 /* ---- indexes --------------------------------------------------------------------------------------------------------------------- */
@@ -170,7 +178,8 @@ static st_index *make_index(st_context *context, st_index_state *state) {
     made->context = context;
     made->resources = resources;
     made->forks = st_forks();
-    pthread_mutex_init(&made->changing, NULL);
+    pthread_mutex_init(&made->mutex, NULL);
+    pthread_cond_init(&made->change_ended, NULL);
     return made;
 }
 
@@ -249,7 +258,10 @@ void st_index_close(st_index *index) {
     st_removal_log_clear(host, &index->removals);
     st_index_state_release(host, index->state);
     st_index_file_forget(host, &index->file);
-    if (index->forks == st_forks()) pthread_mutex_destroy(&index->changing);
+    if (index->forks == st_forks()) {
+        pthread_cond_destroy(&index->change_ended);
+        pthread_mutex_destroy(&index->mutex);
+    }
     st_release(host, index, sizeof *index);
 }
 

@@ -212,10 +212,12 @@ struct st_index {
     int32_t checks;                           /* as in st_index_options */
     const st_index *origin;                   /* itself, or the index that it is a snapshot of; only compared, since that may be closed */
     st_stops stops;                           /* as in st_index_options */
-    _Atomic(const void *) transaction_thread; /* identifies the thread that has a transaction open; or NULL */
-    pthread_mutex_t changing;                 /* held for a whole change or transaction; guards all fields below */
-    uint32_t forks;                           /* fork count of the process that owns the mutex */
-    int32_t is_changing, is_torn;             /* is_torn: the process was forked during a change */
+    _Atomic(const void *) transaction_thread; /* identifies the thread that has a transaction; the index if that is suspended; or NULL */
+    pthread_mutex_t mutex;                    /* guards is_changing, and is held only briefly */
+    pthread_cond_t change_ended;              /* signaled when is_changing is cleared */
+    uint32_t forks;                           /* fork count of the process that owns these two */
+    int32_t is_changing;                      /* the writer lock, which any thread may release; guards all fields below */
+    int32_t is_torn;                          /* the process was forked during a change */
     uint64_t detach_as;                       /* if nonzero, the next change detaches the state, and sets its `compactions` to this */
     st_index_file file;
     st_index_writer writer;
@@ -313,6 +315,7 @@ void st_index_end_change(st_index *index);
 /* During a change, makes this thread keep the writer lock after st_index_end_change, or ends that. */
 void st_index_set_in_transaction(st_index *index, int is_open);
 int st_index_is_in_transaction(const st_index *index); /* whether this thread is */
+int st_index_claim_transaction(st_index *index);       /* gives this thread the suspended transaction; 0 if there is none */
 
 /* During a change, publishes a new state, and takes ownership of it. */
 void st_index_set_state(st_index *index, st_index_state *state);

@@ -92,3 +92,13 @@ void st_index_rollback(st_index *index) {
     ST_PLAIN_FLOATS;
     if (index != NULL && st_index_is_in_transaction(index)) abort_transaction(index);
 }
+
+void st_index_suspend(st_index *index) {
+    if (index != NULL && st_index_is_in_transaction(index)) index->transaction_thread = index;
+}
+
+st_status st_index_resume(st_index *index) {
+    if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
+    if (st_index_claim_transaction(index) && st_index_is_in_transaction(index)) return ST_OK; /* it is not in a forked child */
+    return st_fail(ST_E_STATE, "the index has no suspended transaction in this process; call st_index_suspend in the thread that has one");
+}

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Random histories of one index file, with stale handles, shared ids, compactions, restored and renamed copies, racing creators and kills.
+"""Random histories of one index file, with stale handles, shared ids, compactions, copies, racing creators, kills, threads and tasks.
 
 The model keeps the contents of the file, and the list of saves that led to it. A save must raise exactly if its handle knows or has made a
 save that this list lacks, or if both sides changed an id. Otherwise the file must equal the model.
 """
+import asyncio
+import contextlib
+import contextvars
 import itertools
 import os
 import random
@@ -22,6 +25,7 @@ WORKERS, STEPS = 4, 200
 BASIC = ["edit"] * 10 + ["save"] * 6 + ["compact", "compact", "refresh", "refresh", "resolve", "resolve", "back_up", "restore", "restart",
                                        "publish"]
 ALL = BASIC + ["commit", "commit", "roll_back", "roll_back", "kill"]
+SHARED = BASIC + ["share_among_threads", "share_among_tasks"] * 3
 
 
 def contents(index):
@@ -66,14 +70,15 @@ class Model:
         with st.Index.open(self.path).transaction() as index:
             index.add(np.zeros((len(ids), self.dim), "f4"), ids)
 
-    def edit(self, worker):
+    def edit(self, worker, index=None):
+        index = worker.index if index is None else index
         value, key = next(self.values), self.key(self.rng.randrange(50, 80))
         if self.rng.random() < 0.35:
-            assert worker.index.remove([key]) == (key in applied(worker.base, worker.changes))
+            assert index.remove([key]) == (key in applied(worker.base, worker.changes))
             worker.changes[key] = None
         else:
             key = self.key(60 + value) if self.ascends else key
-            worker.index.add(np.full(self.dim, value, "f4"), [key], replace=True)
+            index.add(np.full(self.dim, value, "f4"), [key], replace=True)
             worker.changes[key] = value
 
     def conflicts(self, worker):
@@ -94,13 +99,16 @@ class Model:
         worker.base, worker.known_save = self.saved, self.saves[-1]
         return True
 
-    def acknowledge(self, worker, rewrites=False):
+    def record_save(self, worker, rewrites=False):
         if rewrites or worker.has_unsaved_rows():
             self.saves = [*self.saves, object()]
         if rewrites or worker.changes:
             worker.own_save = self.saves[-1]
         self.saved = applied(self.saved, worker.changes)
         worker.base, worker.known_save, worker.changes = self.saved, self.saves[-1], {}
+
+    def acknowledge(self, worker, rewrites=False):
+        self.record_save(worker, rewrites)
         assert list(worker.index) == list(st.Index.load(self.path))
 
     def save(self, worker):
@@ -130,12 +138,67 @@ class Model:
         for _ in range(self.rng.randrange(6)):
             self.edit(worker)
             self.check(worker)
+        self.end(worker, transaction, before, fails)
+
+    def end(self, worker, transaction, before, fails):
         if fails:
             assert not transaction.__exit__(KeyError, KeyError(), None)
             worker.changes = before
         else:
             transaction.__exit__(None, None, None)
             self.acknowledge(worker)
+
+    def share_among_threads(self, worker):
+        """Begin, use and end a transaction in random threads. Another request's change must wait, and outlast a rollback."""
+        def run(call, *arguments):
+            return self.rng.choice(pools).submit(contextvars.Context().run, call, *arguments).result(10)
+
+        transaction, before, yielded = worker.index.transaction(), dict(worker.changes), []
+        with ThreadPoolExecutor(1) as first, ThreadPoolExecutor(1) as second, ThreadPoolExecutor(1) as third:
+            pools = [first, second, third]
+            if not self.catch_up(worker, lambda: yielded.append(run(transaction.__enter__)), True):
+                return
+            value, key = next(self.values), self.key(self.rng.randrange(50, 80))
+            waiting = pools.pop(self.rng.randrange(3)).submit(worker.index.add, np.full(self.dim, value, "f4"), [key], replace=True)
+            for _ in range(self.rng.randrange(6)):
+                run(self.edit, worker, yielded[0])
+                self.check(worker)
+            assert not waiting.done()
+            fails = self.rng.random() < 0.5
+            run(transaction.__exit__, *((KeyError, KeyError(), None) if fails else (None, None, None)))
+            waiting.result(10)
+        if fails:
+            worker.changes = before
+        else:
+            self.record_save(worker)
+        worker.changes[key] = value
+
+    def share_among_tasks(self, worker):
+        """Interleave a transaction and its child tasks with another task, whose changes must raise until the transaction has ended."""
+        async def edit():
+            self.edit(worker)
+
+        async def transact():
+            transaction, before = worker.index.transaction(), dict(worker.changes)
+            if self.catch_up(worker, transaction.__enter__, True):
+                is_open.set()
+                for _ in range(self.rng.randrange(4)):
+                    await self.rng.choice([edit, lambda: asyncio.create_task(edit())])()
+                self.end(worker, transaction, before, self.rng.random() < 0.5)
+                is_open.clear()
+
+        async def interfere():
+            for _ in range(4):
+                with pytest.raises(st.Error, match="another task's") if is_open.is_set() else contextlib.nullcontext():
+                    await edit()
+                self.check(worker)
+                await asyncio.sleep(0)
+
+        async def main():
+            await asyncio.gather(interfere(), transact())
+
+        is_open = asyncio.Event()
+        asyncio.run(main())
 
     def roll_back(self, worker):
         self.commit(worker, fails=True)
@@ -203,7 +266,7 @@ class Model:
 
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 @pytest.mark.parametrize("seed", range(6))
-@pytest.mark.parametrize("actions", [BASIC, ALL], ids=["saves", "transactions"])
+@pytest.mark.parametrize("actions", [BASIC, ALL, SHARED], ids=["saves", "transactions", "threads and tasks"])
 def test_no_acknowledged_change_is_lost_silently(tmp_path, actions, seed):
     if "kill" in actions and not hasattr(os, "fork"):
         pytest.skip("needs fork")

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_index_file.c - indexes that are saved and opened again: all that was saved is there, whatever happened to the file's end. */
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -495,6 +496,42 @@ static void test_a_transaction_holds_the_lock_until_its_index_is_closed(void **s
     st_index_close(index);
 }
 
+static void *resume_and_commit(void *index) {
+    const int is_saved =
+        st_index_resume(index) == ST_OK && st_index_remove(index, (int64_t[]){0}, 1, NULL) == ST_OK && st_index_commit(index) == ST_OK;
+    return is_saved ? index : NULL;
+}
+
+static void *remove_second(void *index) { return st_index_remove(index, (int64_t[]){1}, 1, NULL) == ST_OK ? index : NULL; }
+
+static void test_a_suspended_transaction_moves_to_another_thread(void **state) {
+    (void)state;
+    st_index *index = make(ST_NEAREST_L2);
+    pthread_t resuming, waiting;
+    void *result;
+    add(index, 1, SMALL, 0, 0);
+    save(index, path);
+    assert_int_equal(st_index_begin(index), ST_OK);
+    assert_int_equal(pthread_create(&resuming, NULL, resume_and_commit, index), 0);
+    assert_true(pthread_join(resuming, &result) == 0 && result == NULL); /* it is not suspended yet */
+    st_index_suspend(index);
+    assert_int_equal(st_index_commit(index), ST_E_STATE);
+    assert_int_equal(pthread_create(&waiting, NULL, remove_second, index), 0);
+    assert_int_equal(pthread_create(&resuming, NULL, resume_and_commit, index), 0);
+    assert_true(pthread_join(resuming, &result) == 0 && result == index);
+    assert_true(pthread_join(waiting, &result) == 0 && result == index);
+    assert_int_equal(info_of(index).count, SMALL - 2);
+    assert_int_equal(st_index_resume(index), ST_E_STATE);
+    assert_int_equal(st_index_resume(NULL), ST_E_ARGUMENT);
+    assert_int_equal(st_index_begin(index), ST_OK);
+    st_index_suspend(index);
+    st_index_close(index);
+    index = load(path);
+    save(index, NULL);
+    assert_true(!st_index_get(index, 0, NULL) && st_index_get(index, 1, NULL));
+    st_index_close(index);
+}
+
 static void test_a_snapshot_outlasts_a_rollback(void **state) {
     (void)state;
     st_index *index = make(ST_NEAREST_L2), *expected = make(ST_NEAREST_L2), *snapshot;
@@ -531,6 +568,7 @@ int main(void) {
         cmocka_unit_test(test_no_memory_in_transactions),
         cmocka_unit_test(test_repeated_removals_take_bounded_memory),
         cmocka_unit_test(test_a_transaction_holds_the_lock_until_its_index_is_closed),
+        cmocka_unit_test(test_a_suspended_transaction_moves_to_another_thread),
         cmocka_unit_test(test_a_snapshot_outlasts_a_rollback),
     };
     return cmocka_run_group_tests(tests, make_folder, remove_folder);

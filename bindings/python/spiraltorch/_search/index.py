@@ -2,7 +2,6 @@
 """The vector index: exact, thread-safe nearest-neighbor search over vectors that are stored by id."""
 from __future__ import annotations
 
-import _thread
 import array
 import operator
 import os
@@ -11,6 +10,7 @@ from contextlib import contextmanager
 from .. import _engine
 from .._core.exports import set_module
 from .inputs import as_array, is_sparse, lists_per_query, read_ids, read_list, warn_of_integer_mask
+from .transactions import Transaction, writers_of
 from .vectors import Space, ids_of, is_container, read_filter, read_row_ids
 
 TYPE_CHECKING = False  # typing's own would have it imported
@@ -148,24 +148,24 @@ class Index:
         Changes in the block cannot conflict with other writers, and are saved atomically, together with earlier unsaved changes. If the
         block or the save raises an exception, nothing is saved, and the block's changes are undone.
 
-        A transaction belongs to its thread, so do not `await` in it. Other threads' changes and refreshes wait for its end, and other
-        processes' saves wait for up to a minute. Searches of this index do not wait, and see each change at once.
+        The statement yields another Index with the same contents and attributes. Any thread may change the index through it, and any
+        thread may end the block. Changes through the original join the transaction only on the thread that began it, in that contextvars
+        context or a copy, such as that of a task created in the block. A transaction that is dropped unfinished is undone.
+
+        Other changes and refreshes wait for its end, but raise Error if that would block an event loop that must end it, or after a minute
+        if it may need their thread. Other processes' saves wait for up to a minute. Searches of this index see each change at once.
         A process that is forked in the block can only search the index. If its parent is killed there, it keeps the lock until it exits.
 
         Raises Error if the index has no file, and in the same cases as save. In the block, so do save, compact and transaction.
         """
-        with self._st_writer_lock():
-            space, has_begun = self._space, False
-            try:
-                _engine.index_begin(self._index)  # inside the try, because Ctrl-C may arrive just as it returns
-                has_begun = True
-                yield self
-                _engine.index_commit(self._index)
-            except BaseException as error:
-                if has_begun or not isinstance(error, _engine.Error):  # refusing a nested transaction must not end the outer one
-                    _engine.index_rollback(self._index)
-                    self._space = space
-                raise
+        transaction, writers = Transaction(self), writers_of(self)
+        try:
+            writers.change(self, writers.begin, transaction)
+            yield transaction.alias
+            writers_of(self).end(transaction, commits=True)  # a forked child has other writers
+        except BaseException:
+            writers_of(self).end(transaction, commits=False)
+            raise
 
     def save(self, path: str | os.PathLike[str] | None = None) -> None:
         """Write the index to a file. The data is on disk when this returns.
@@ -177,8 +177,7 @@ class Index:
         refresh does. Raises Error in the same cases as refresh with unsaved changes, if the file may lack this index's last save, or if
         vectors would be copied from a corrupt file.
         """
-        with self._st_writer_lock():
-            _engine.index_save(self._index, path)
+        writers_of(self).change(self, _engine.index_save, self._index, path)
 
     def compact(self) -> None:
         """Save the index by rewriting its file, so that nothing of removed or replaced vectors and their ids remains in it.
@@ -187,8 +186,7 @@ class Index:
 
         Raises Error if the index has no file, and in the same cases as save.
         """
-        with self._st_writer_lock():
-            _engine.index_compact(self._index)
+        writers_of(self).change(self, _engine.index_compact, self._index)
 
     def refresh(self, *, keep: Literal["theirs", "ours"] | None = None) -> bool:
         """Update the index with what other processes have saved to its file, and return whether it has changed. Unsaved changes are kept.
@@ -205,8 +203,7 @@ class Index:
         choices = (None, "theirs", "ours")
         if keep not in choices:
             raise ValueError(f"keep: {keep!r} is not 'theirs', 'ours' or None")
-        with self._st_writer_lock():
-            return _engine.index_refresh(self._index, choices.index(keep))
+        return writers_of(self).change(self, _engine.index_refresh, self._index, choices.index(keep))
 
     def add(self, vectors: Any, ids: Any = None, replace: bool = False) -> Any:
         """Copy vectors into the index, and return their ids.
@@ -227,9 +224,7 @@ class Index:
         if _is_list(vectors) and not vectors and (given is None or len(given) == 0):
             return [] if _engine.index_info(self._index)[2] else as_array(array.array("q"))
         elements = self._vectors(vectors, "vectors")
-        with self._st_writer_lock():
-            added = _engine.index_add(self._index, elements, given, replace)
-            self._space = space
+        added = writers_of(self).change(self, self._st_add, elements, given, replace, space)
         return given if isinstance(given, list) else as_array(added) if _is_list(vectors) else added
 
     def remove(self, ids: Any) -> int:
@@ -237,8 +232,7 @@ class Index:
 
         Unknown ids are ignored. But if another process has saved one of them, the next save or refresh reports a conflict.
         """
-        with self._st_writer_lock():
-            return _engine.index_remove(self._index, self._ids(self._index, ids, "ids"))
+        return writers_of(self).change(self, lambda: _engine.index_remove(self._index, self._ids(self._index, ids, "ids")))
 
     def filter(self, ids: Any) -> IndexFilter:
         """Return a filter of ids to pass as `search` or `leave_out`. Unlike a list, it is not looked up again for every search.
@@ -381,9 +375,10 @@ class Index:
         filters = self._filter(index, search, "search", rows), self._filter(index, leave_out, "leave_out", rows)
         return index, has_names, queries, filters
 
-    def _st_writer_lock(self) -> Any:
-        """Return the lock that changes take before the engine's, because Ctrl-C can end a wait for this one. A fork gets a new one."""
-        return vars(self).setdefault(f"_lock_{os.getpid()}", _thread.RLock())
+    def _st_add(self, elements: Any, ids: Any, replace: bool, space: Space) -> Any:
+        added = _engine.index_add(self._index, elements, ids, replace)
+        self._space = space
+        return added
 
     def _upload(self, device: str | None) -> None:
         self._gpu = _engine.index_upload(self._index, device)

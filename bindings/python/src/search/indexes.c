@@ -94,6 +94,18 @@ static st_index *read_index_and_ids(PyObject *arguments, PyObject **handle, id_l
 
 /* ---- changes ---------------------------------------------------------------------------------------------------------------------- */
 
+/* Releases the GIL for a change. If a transaction is open, the change is part of it: transactions.py holds back all others. */
+static PyThreadState *begin_change(st_index *index) {
+    PyThreadState *thread = PyEval_SaveThread();
+    (void)st_index_resume(index);
+    return thread;
+}
+
+static void end_change(st_index *index, PyThreadState *thread) {
+    st_index_suspend(index);
+    PyEval_RestoreThread(thread);
+}
+
 static PyObject *open_index(PyObject *module, PyObject *arguments) {
     st_index_options options = {.struct_size = sizeof options, .stops = st_py_hear_signals};
     st_index *index;
@@ -127,24 +139,25 @@ static PyObject *load(PyObject *module, PyObject *arguments) {
 
 static PyObject *save(PyObject *module, PyObject *arguments) {
     PyObject *handle, *given, *path = NULL;
-    st_status status;
     if (!PyArg_ParseTuple(arguments, "OO", &handle, &given)) return NULL;
     st_index *index = st_py_handle_object(handle, type);
     if (index == NULL || (given != Py_None && !PyUnicode_FSConverter(given, &path))) return NULL;
     const char *name = path == NULL ? NULL : PyBytes_AsString(path);
     st_py_signals_begin();
-    Py_BEGIN_ALLOW_THREADS status = st_index_save(index, name);
-    Py_END_ALLOW_THREADS Py_XDECREF(path);
+    PyThreadState *thread = begin_change(index);
+    const st_status status = st_index_save(index, name);
+    end_change(index, thread);
+    Py_XDECREF(path);
     return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
 }
 
 static PyObject *call_on_file(PyObject *module, PyObject *handle, st_status (*call)(st_index *index)) {
     st_index *index = st_py_handle_object(handle, type);
     if (index == NULL) return NULL;
-    st_py_signals_begin();
-    PyThreadState *thread = PyEval_SaveThread();
+    if (call != st_index_commit) st_py_signals_begin(); /* a commit has the file's lock already */
+    PyThreadState *thread = begin_change(index);
     const st_status status = call(index);
-    PyEval_RestoreThread(thread);
+    end_change(index, thread);
     return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
 }
 
@@ -155,7 +168,7 @@ static PyObject *commit(PyObject *module, PyObject *handle) { return call_on_fil
 static PyObject *rollback(PyObject *module, PyObject *handle) {
     st_index *index = st_py_handle_object(handle, type);
     (void)module;
-    st_index_rollback(index);
+    if (st_index_resume(index) == ST_OK) st_index_rollback(index);
     return index == NULL ? NULL : Py_NewRef(Py_None);
 }
 
@@ -166,9 +179,9 @@ static PyObject *refresh(PyObject *module, PyObject *arguments) {
     st_index *index = st_py_handle_object(handle, type);
     int32_t changed;
     if (index == NULL) return NULL;
-    PyThreadState *thread = PyEval_SaveThread();
+    PyThreadState *thread = begin_change(index);
     const st_status status = st_index_refresh_with(index, keep, &changed);
-    PyEval_RestoreThread(thread);
+    end_change(index, thread);
     return status == ST_OK ? PyBool_FromLong(changed) : st_py_raise(st_py_state_of(module), status);
 }
 
@@ -194,7 +207,6 @@ static st_index_vectors describe(const st_py_array *array) {
 static PyObject *add_vectors(st_py_state *state, st_index *index, const st_py_array *array, const id_list *list, int replaces) {
     st_index_vectors vectors = describe(array);
     st_py_outcome ids = {.object = NULL};
-    st_status status;
     if ((list->ids != NULL || list->names != NULL) && list->count != vectors.count)
         return PyErr_Format(PyExc_ValueError, "ids: there are %lld, and %lld vectors", (long long)list->count, (long long)vectors.count);
     vectors.ids = list->ids;
@@ -205,8 +217,10 @@ static PyObject *add_vectors(st_py_state *state, st_index *index, const st_py_ar
         return NULL;
     }
     int64_t *to = (int64_t *)(void *)ids.array.data;
-    Py_BEGIN_ALLOW_THREADS status = st_index_add(index, &vectors, to);
-    Py_END_ALLOW_THREADS if (status == ST_OK) return st_py_outcome_finish(state, array, &ids);
+    PyThreadState *thread = begin_change(index);
+    const st_status status = st_index_add(index, &vectors, to);
+    end_change(index, thread);
+    if (status == ST_OK) return st_py_outcome_finish(state, array, &ids);
     st_py_outcome_drop(&ids);
     return st_py_raise(state, status);
 }
@@ -234,10 +248,10 @@ static PyObject *remove_ids(PyObject *module, PyObject *arguments) {
     st_index *index = read_index_and_ids(arguments, &handle, &list);
     if (index != NULL) {
         int64_t removed = 0;
-        PyThreadState *thread = PyEval_SaveThread();
+        PyThreadState *thread = begin_change(index);
         const st_status status = list.names != NULL ? st_index_remove_names(index, list.names, list.count, &removed)
                                                     : st_index_remove(index, list.ids, list.count, &removed);
-        PyEval_RestoreThread(thread);
+        end_change(index, thread);
         result = status == ST_OK ? PyLong_FromLongLong(removed) : st_py_raise(st_py_state_of(module), status);
     }
     drop_ids(&list);
@@ -548,8 +562,8 @@ PyMethodDef st_py_index_functions[] = {
     {"index_save", save, METH_VARARGS, "Saves to a path, or where the index was saved before."},
     {"index_compact", compact, METH_O, "Rewrite an index's file without its removed vectors."},
     {"index_begin", begin, METH_O, "Begin a transaction: lock an index's file, and refresh the index."},
-    {"index_commit", commit, METH_O, "End this thread's transaction by saving."},
-    {"index_rollback", rollback, METH_O, "End this thread's transaction, if it has one, by undoing its changes."},
+    {"index_commit", commit, METH_O, "End the transaction by saving."},
+    {"index_rollback", rollback, METH_O, "End the transaction, if there is one, by undoing its changes."},
     {"index_refresh", refresh, METH_VARARGS, "Update an index from its file, and return whether it has changed."},
     {"index_snapshot", snapshot, METH_O, "Return an immutable snapshot of an index."},
     {"index_add", add, METH_VARARGS, "Add vectors with ids (None, int64 or a list of str), and return their integer ids."},

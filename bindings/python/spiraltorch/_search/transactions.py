@@ -1,0 +1,228 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Decides whether a change of an index joins the open transaction, waits for its end, or raises.
+
+A transaction belongs to no thread: the engine suspends it after each call, and resumes it for the next, whoever makes that. So every
+change must pass through the index's Writers. A change joins if it is made
+
+- through the alias of the index that the `with` statement yields, or
+- on the thread that began the transaction, in that contextvars context or a copy. The thread alone is not enough, because pools and
+  event loops run unrelated work on it. Nor is the context, which new threads may inherit.
+
+Waiting here instead of in the engine also lets Ctrl-C end the wait.
+"""
+from __future__ import annotations
+
+import _thread
+import functools
+import operator
+import os
+import sys
+import time
+import weakref
+from contextvars import ContextVar
+from types import MemberDescriptorType
+
+from .. import _engine
+
+TYPE_CHECKING = False  # typing's own would have it imported
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from types import FrameType
+    from typing import Any, TypeVar
+
+    from .index import Index
+
+    Result = TypeVar("Result")
+
+POLL_SECONDS = 0.1
+TIMEOUT_SECONDS = 60  # of a wait that may be what keeps the transaction from ending
+CO_COROUTINE = 0x80  # inspect is slow to import
+
+
+class Membership:
+    """Marks the contexts that a transaction was begun in or copied to. Only they keep it alive."""
+
+    is_open = True
+
+
+_memberships: ContextVar[tuple[Membership, ...]] = ContextVar("spiraltorch_transactions", default=())
+_is_open = operator.attrgetter("is_open")
+
+
+def _state_error(message: str) -> _engine.Error:
+    error = _engine.Error(f"ST_E_STATE: {message}")
+    error.status, error.message = "ST_E_STATE", message
+    return error
+
+
+def _runs_event_loop() -> bool:
+    asyncio = sys.modules.get("asyncio")
+    if asyncio is not None and asyncio._get_running_loop() is not None:
+        return True
+    frame: FrameType | None = sys._getframe()
+    while frame is not None and not frame.f_code.co_flags & CO_COROUTINE:  # of another library, such as Trio
+        frame = frame.f_back
+    return frame is not None
+
+
+def _shared_slot(slot: Any) -> property:
+    return property(lambda alias: slot.__get__(alias._st_original), lambda alias, value: slot.__set__(alias._st_original, value),
+                    lambda alias: slot.__delete__(alias._st_original))
+
+
+@functools.lru_cache(64)
+def _alias_class(kind: Any) -> Any:
+    """Return an index's class; a subclass if an alias must share its slots or not run its finalizer; or None for such a subclass."""
+    if "_st_original" in vars(kind):
+        return None
+    members: dict[str, Any] = {name: _shared_slot(member) for base in reversed(kind.__mro__) for name, member in vars(base).items()
+                               if isinstance(member, MemberDescriptorType)}
+    if hasattr(kind, "__del__"):
+        members["__del__"] = lambda alias: None
+    return type(kind)(kind.__name__, (kind,), {**members, "__slots__": ("_st_original",)}) if members else kind
+
+
+def _alias_of(index: Any) -> Any:
+    """Return another object that has the methods of an index and shares all its attributes."""
+    kind = _alias_class(index.__class__)
+    if kind is None:
+        return _alias_of(index._st_original)
+    try:
+        alias = object.__new__(kind)
+    except TypeError:  # it also derives from a built-in type such as dict, whose contents cannot be shared
+        return index
+    object.__setattr__(alias, "__dict__", index.__dict__)
+    if kind is not type(index):
+        object.__setattr__(alias, "_st_original", index)
+    return alias
+
+
+class Transaction:
+    """What is needed to recognize a transaction's changes, to wait for its end, and to undo it."""
+
+    __slots__ = ("alias", "index", "membership", "space", "thread", "unfinished")
+
+    def __init__(self, index: Index) -> None:
+        self.index = index
+        self.alias: Index = _alias_of(index)
+        self.thread = _thread.get_ident()
+        self.space = index._space
+        self.unfinished = _thread.allocate_lock()
+        self.unfinished.acquire()
+        membership = Membership()
+        self.membership = weakref.ref(membership)
+        _memberships.set((*filter(_is_open, _memberships.get()), membership))
+
+    def includes(self, index: Index) -> bool:
+        """Whether a change that the caller makes through this object joins the transaction."""
+        if index is self.alias and index is not self.index:
+            return True
+        return self.thread == _thread.get_ident() and self.membership() in _memberships.get()
+
+    def reason_not_to_wait(self, seconds: float) -> str | None:
+        """Return why a caller who has waited this long may be keeping the transaction from ending, if so."""
+        is_same_thread, is_loop = self.thread == _thread.get_ident(), _runs_event_loop()
+        # If its context is gone, a finished call to a thread pool began it, and an event loop will schedule its end in that pool.
+        is_scheduled = self.membership() is None
+        if is_loop and (is_same_thread or is_scheduled):
+            return "waiting for it would block the event loop"
+        if (is_loop or is_same_thread or is_scheduled) and seconds > TIMEOUT_SECONDS:
+            return "it has not ended within a minute, perhaps because it needs this thread"
+        return None
+
+
+class Writers:
+    """Serializes the changes of one index in one process. Its locks are reentrant, because a signal handler may make changes too."""
+
+    def __init__(self) -> None:
+        self._open: Transaction | None = None
+        self._inside = _thread.RLock()  # held by a call that has joined the open transaction, or ends it
+        self._outside = _thread.RLock()  # held by any other call, also while it waits, so that the next transaction cannot overtake it
+
+    def change(self, index: Index, call: Callable[..., Result], *arguments: Any) -> Result:
+        """Return call(*arguments), which changes the index, in the open transaction if the caller belongs to it, or else after its end."""
+        transaction = self._open
+        if transaction is not None and transaction.includes(index):
+            with self._inside:
+                if self._open is transaction:
+                    return call(*arguments)
+        try:  # before the lock is taken, because Ctrl-C may arrive just after that
+            if not self._outside.acquire(False):
+                self._wait(lambda: self._outside.acquire(timeout=POLL_SECONDS))
+            if self._open is not None:
+                self._wait(self._has_ended)
+            return call(*arguments)
+        finally:
+            try:  # noqa: SIM105 (suppress is slower, and could be interrupted)
+                self._outside.release()
+            except RuntimeError:  # it was not taken
+                pass
+
+    def begin(self, transaction: Transaction) -> None:
+        """Open a transaction. Call it through `change`, and call `end` afterward even if it raises."""
+        handle = transaction.index._index
+        if self._open is not None:
+            raise _state_error("the index is in a transaction, which saves when it ends; begin another after that")
+        try:
+            _engine.index_begin(handle)
+            transaction.space = transaction.index._space
+            self._open = transaction
+        except BaseException:
+            _engine.index_rollback(handle)  # Ctrl-C may have arrived just as it began
+            raise
+
+    def end(self, transaction: Transaction, commits: bool) -> None:
+        """Commit a transaction, or roll it back if it is open. A failed commit rolls back too."""
+        index, is_saved = transaction.index, False
+        with self._inside:
+            try:
+                if commits:
+                    _engine.index_commit(index._index)
+                    is_saved = True
+            finally:
+                if self._open is transaction:
+                    try:
+                        if not is_saved:
+                            index._space = transaction.space
+                            _engine.index_rollback(index._index)
+                    finally:
+                        self._open = None
+                        transaction.unfinished.release()
+                if membership := transaction.membership():
+                    membership.is_open = False
+
+    def _wait(self, is_ready: Callable[[], bool]) -> None:
+        since = time.monotonic()
+        while True:
+            transaction = self._open
+            reason = transaction and transaction.reason_not_to_wait(time.monotonic() - since)
+            if reason and self._open is transaction:
+                raise _state_error(f"the index is in another task's transaction, and {reason}; to join it, use the index that its `with` "
+                                   "statement yields; to wait for it in async code, use asyncio.to_thread")
+            if is_ready():
+                return
+
+    def _has_ended(self) -> bool:
+        transaction = self._open
+        if transaction is not None and transaction.unfinished.acquire(timeout=POLL_SECONDS):
+            transaction.unfinished.release()
+        return self._open is None
+
+
+_attribute = "_st_writers"
+
+
+def _leave_writers_to_parent() -> None:
+    """In a forked child, their locks may be held by threads that do not exist."""
+    global _attribute
+    _attribute += "_"
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_leave_writers_to_parent)
+
+
+def writers_of(index: Index) -> Writers:
+    """Return the Writers that an index and its aliases have in this process."""
+    writers: Writers = index.__dict__.get(_attribute) or index.__dict__.setdefault(_attribute, Writers())
+    return writers
