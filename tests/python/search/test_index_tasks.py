@@ -2,6 +2,7 @@
 """Which changes join a transaction, wait for it or raise, when threads and tasks share an index."""
 import asyncio
 import contextvars
+import gc
 import os
 import signal
 import threading
@@ -62,6 +63,50 @@ def test_a_dropped_transaction_rolls_back(path):
     blocks.clear()
     adding.result(10)
     assert list(index) == ["kept"] and saved(path) == []
+    assert index.transaction().__enter__().remove("kept") == 1  # one that was never shared still stands for the index
+
+
+@pytest.mark.parametrize("other_thread", ["used it", "began it", "did nothing"])
+def test_a_shared_transaction_refuses_changes_after_its_rollback(path, other_thread):
+    index = st.Index.open(path)
+    block = index.transaction()
+    transaction = start(block.__enter__).result(10) if other_thread == "began it" else block.__enter__()
+    if other_thread == "used it":
+        start(transaction.add, [1.0], "first half").result(10)
+    block.__exit__(KeyError, KeyError(), None)
+    late = start(transaction.add, [2.0], "late").exception(10)
+    if other_thread == "did nothing":  # it still stands for the index, as in 0.6.0
+        assert late is None and transaction.remove("late") == 1
+    else:
+        assert "has been rolled back" in late.message
+    assert list(index) == []
+    del block, transaction, late
+    gc.collect()
+    assert not transactions.writers_of(index)._undone  # another object may get its id
+
+
+@pytest.mark.parametrize("runs_in", ["thread", "task"])
+def test_work_that_outlasts_a_canceled_block_is_refused(path, runs_in):
+    def add_late(transaction):
+        assert has_ended.wait(10)
+        transaction.add([2.0], "second half")
+
+    async def in_task(transaction):
+        add_late(transaction)
+
+    async def main():
+        with pytest.raises(asyncio.CancelledError), index.transaction() as transaction:
+            transaction.add([1.0], "first half")
+            late = asyncio.create_task(asyncio.to_thread(add_late, transaction) if runs_in == "thread" else in_task(transaction))
+            raise asyncio.CancelledError
+        has_ended.set()
+        with pytest.raises(st.Error, match="has been rolled back"):
+            await late
+        await asyncio.to_thread(transaction.add, [3.0], "started afterward")
+
+    index, has_ended = st.Index.open(path), threading.Event()
+    asyncio.run(main())
+    assert list(index) == ["started afterward"]
 
 
 @pytest.mark.parametrize("outsider", ["copied context", "earlier alias", "event loop"])

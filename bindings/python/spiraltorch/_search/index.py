@@ -151,6 +151,7 @@ class Index:
         The statement yields another Index with the same contents and attributes. Any thread may change the index through it, and any
         thread may end the block. Changes through the original join the transaction only on the thread that began it, in that contextvars
         context or a copy, such as that of a task created in the block. A transaction that is dropped unfinished is undone.
+        After a rollback, the yielded index raises Error for changes by tasks created in the block, or for all if threads have shared it.
 
         Other changes and refreshes wait for its end, but raise Error if that would block an event loop that must end it, or after a minute
         if it may need their thread. Other processes' saves wait for up to a minute. Searches of this index see each change at once.
@@ -162,9 +163,9 @@ class Index:
         try:
             writers.change(self, writers.begin, transaction)
             yield transaction.alias
-            writers_of(self).end(transaction, commits=True)  # a forked child has other writers
-        except BaseException:
-            writers_of(self).end(transaction, commits=False)
+            writers_of(self).end(transaction, None)  # a forked child has other writers
+        except BaseException as error:
+            writers_of(self).end(transaction, error)
             raise
 
     def save(self, path: str | os.PathLike[str] | None = None) -> None:

@@ -8,6 +8,9 @@ change must pass through the index's Writers. A change joins if it is made
 - on the thread that began the transaction, in that contextvars context or a copy. The thread alone is not enough, because pools and
   event loops run unrelated work on it. Nor is the context, which new threads may inherit.
 
+Work that outlasts a rollback, as after a canceled request, must not add the second half of a transaction, so the alias then refuses it.
+The alias cannot refuse everybody: up to 0.6.0 it was the index itself, and programs may go on using it after the block.
+
 Waiting here instead of in the engine also lets Ctrl-C end the wait.
 """
 from __future__ import annotations
@@ -100,12 +103,13 @@ def _alias_of(index: Any) -> Any:
 class Transaction:
     """What is needed to recognize a transaction's changes, to wait for its end, and to undo it."""
 
-    __slots__ = ("alias", "index", "membership", "space", "thread", "unfinished")
+    __slots__ = ("alias", "index", "is_shared", "membership", "space", "thread", "unfinished")
 
     def __init__(self, index: Index) -> None:
         self.index = index
         self.alias: Index = _alias_of(index)
         self.thread = _thread.get_ident()
+        self.is_shared = False  # whether it has been used or ended outside that thread and context
         self.space = index._space
         self.unfinished = _thread.allocate_lock()
         self.unfinished.acquire()
@@ -113,11 +117,18 @@ class Transaction:
         self.membership = weakref.ref(membership)
         _memberships.set((*filter(_is_open, _memberships.get()), membership))
 
-    def includes(self, index: Index) -> bool:
-        """Whether a change that the caller makes through this object joins the transaction."""
-        if index is self.alias and index is not self.index:
-            return True
+    def is_callers(self) -> bool:
+        """Whether the caller is on the thread that began the transaction, in that context or a copy."""
         return self.thread == _thread.get_ident() and self.membership() in _memberships.get()
+
+    def admits(self, index: Index) -> bool:
+        """Return whether a change that the caller makes through this object joins the transaction, and note if that shares it."""
+        if self.is_callers():
+            return True
+        if index is not self.alias or index is self.index:
+            return False
+        self.is_shared = True
+        return True
 
     def reason_not_to_wait(self, seconds: float) -> str | None:
         """Return why a caller who has waited this long may be keeping the transaction from ending, if so."""
@@ -138,14 +149,20 @@ class Writers:
         self._open: Transaction | None = None
         self._inside = _thread.RLock()  # held by a call that has joined the open transaction, or ends it
         self._outside = _thread.RLock()  # held by any other call, also while it waits, so that the next transaction cannot overtake it
+        # Aliases of undone transactions, by id: a weak reference, and the mark of the contexts that it refuses, or None for all.
+        self._undone: dict[int, tuple[weakref.ref[Index], weakref.ref[Membership] | None]] = {}
 
     def change(self, index: Index, call: Callable[..., Result], *arguments: Any) -> Result:
         """Return call(*arguments), which changes the index, in the open transaction if the caller belongs to it, or else after its end."""
         transaction = self._open
-        if transaction is not None and transaction.includes(index):
+        if transaction is not None and transaction.admits(index):
             with self._inside:
                 if self._open is transaction:
                     return call(*arguments)
+        if self._undone and id(index) in self._undone:
+            refused = self._undone[id(index)][1]
+            if refused is None or refused() in _memberships.get():
+                raise _state_error("the transaction that yielded this index has been rolled back; begin another on the original index")
         try:  # before the lock is taken, because Ctrl-C may arrive just after that
             if not self._outside.acquire(False):
                 self._wait(lambda: self._outside.acquire(timeout=POLL_SECONDS))
@@ -171,12 +188,12 @@ class Writers:
             _engine.index_rollback(handle)  # Ctrl-C may have arrived just as it began
             raise
 
-    def end(self, transaction: Transaction, commits: bool) -> None:
-        """Commit a transaction, or roll it back if it is open. A failed commit rolls back too."""
+    def end(self, transaction: Transaction, error: BaseException | None) -> None:
+        """Commit a transaction, or after an error, roll it back if it is open. A failed commit rolls back too."""
         index, is_saved = transaction.index, False
         with self._inside:
             try:
-                if commits:
+                if error is None:
                     _engine.index_commit(index._index)
                     is_saved = True
             finally:
@@ -185,11 +202,23 @@ class Writers:
                         if not is_saved:
                             index._space = transaction.space
                             _engine.index_rollback(index._index)
+                            self._refuse_late_changes(transaction, is_dropped=isinstance(error, GeneratorExit))
                     finally:
                         self._open = None
                         transaction.unfinished.release()
                 if membership := transaction.membership():
                     membership.is_open = False
+
+    def _refuse_late_changes(self, transaction: Transaction, is_dropped: bool) -> None:
+        """Make an undone transaction's alias refuse everybody if it was shared, or else the contexts that were copied in its block."""
+        refuses_all = transaction.is_shared or not transaction.is_callers()
+        # The garbage collector may be dropping it in the middle of a ContextVar.set, which is not reentrant.
+        if transaction.alias is transaction.index or (is_dropped and not refuses_all):
+            return
+        if not refuses_all:
+            _memberships.set(tuple(other for other in _memberships.get() if other is not transaction.membership()))
+        undone, key = self._undone, id(transaction.alias)
+        undone[key] = weakref.ref(transaction.alias, lambda _: undone.pop(key)), None if refuses_all else transaction.membership
 
     def _wait(self, is_ready: Callable[[], bool]) -> None:
         since = time.monotonic()
