@@ -157,6 +157,8 @@ def test_a_wait_that_may_be_a_deadlock_times_out(path, monkeypatch):
             contextvars.Context().run(index.add, [2.0], "theirs")
         with pytest.raises(st.Error, match="has not ended within"):
             start(lambda: asyncio.run(add())).result(10)
+        with pytest.raises(st.Error, match="has not ended within"):  # as `await asyncio.to_thread(index.add, ...)` does
+            start(contextvars.copy_context().run, index.add, [2.0], "theirs").result(10)
     waiting.result(10)
     block = index.transaction()
     start(contextvars.Context().run, block.__enter__).result(10)  # as a dependency of FastAPI is

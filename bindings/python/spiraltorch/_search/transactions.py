@@ -136,9 +136,10 @@ class Transaction:
         # If its context is gone, a finished call to a thread pool began it, and an event loop will schedule its end in that pool.
         is_scheduled = self.membership() is None
         if is_loop and (is_same_thread or is_scheduled):
-            return "waiting for it would block the event loop"
-        if (is_loop or is_same_thread or is_scheduled) and seconds > TIMEOUT_SECONDS:
-            return "it has not ended within a minute, perhaps because it needs this thread"
+            return "waiting for it would block the event loop; to wait, use asyncio.to_thread"
+        is_from_block = self.membership() in _memberships.get()  # which may be awaiting this call, as one of asyncio.to_thread
+        if (is_loop or is_same_thread or is_scheduled or is_from_block) and seconds > TIMEOUT_SECONDS:
+            return "it has not ended within a minute, perhaps because it waits for this thread"
         return None
 
 
@@ -227,7 +228,7 @@ class Writers:
             reason = transaction and transaction.reason_not_to_wait(time.monotonic() - since)
             if reason and self._open is transaction:
                 raise _state_error(f"the index is in another task's transaction, and {reason}; to join it, use the index that its `with` "
-                                   "statement yields; to wait for it in async code, use asyncio.to_thread")
+                                   "statement yields")
             if is_ready():
                 return
 
