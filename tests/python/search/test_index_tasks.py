@@ -5,6 +5,8 @@ import contextvars
 import gc
 import os
 import signal
+import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import Future
@@ -277,6 +279,24 @@ def test_a_forked_child_can_neither_join_nor_end_a_transaction(path):
     assert os.waitpid(child, 0)[1] == 0 and len(st.Index.load(path)) == 0
     block.__exit__(None, None, None)
     assert saved(path) == ["ours"]
+
+
+def test_python_exits_while_a_daemon_thread_is_in_a_transaction(path):
+    program = """if True:
+        import sys, threading, types, spiraltorch as st
+        def endless_ids():
+            is_inside.set()
+            yield threading.Event().wait()
+        sys.modules["app"] = types.ModuleType("app")  # which the thread does not keep alive
+        sys.modules["app"].block = st.Index.open(sys.argv[1]).transaction()
+        transaction, is_inside = sys.modules["app"].block.__enter__(), threading.Event()
+        transaction.add([1.0], "undone")
+        threading.Thread(target=transaction.remove, args=(endless_ids(),), daemon=True).start()
+        assert is_inside.wait(10)
+    """
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
+    done = subprocess.run([sys.executable, "-c", program, path], env=environment, timeout=10, capture_output=True, check=True)
+    assert done.stderr == b"" and saved(path) == []
 
 
 class Counting(st.Index):

@@ -192,6 +192,10 @@ class Writers:
     def end(self, transaction: Transaction, error: BaseException | None) -> None:
         """Commit a transaction, or after an error, roll it back if it is open. A failed commit rolls back too."""
         index, is_saved = transaction.index, False
+        if error is not None and sys.is_finalizing():
+            if not self._inside.acquire(False):
+                return  # a daemon thread was stopped in a change. Nothing is saved, and the exit unlocks the file.
+            self._inside.release()
         with self._inside:
             try:
                 if error is None:
