@@ -68,6 +68,23 @@ def test_a_dropped_transaction_rolls_back(path):
     assert index.transaction().__enter__().remove("kept") == 1  # one that was never shared still stands for the index
 
 
+def test_a_waiting_change_collects_an_abandoned_transaction(path, monkeypatch):
+    monkeypatch.setattr(transactions, "COLLECTION_SECONDS", 0.01)
+    index = st.Index.open(path)
+    cycle = [index.transaction()]
+    cycle.append(cycle)
+    start(contextvars.Context().run, cycle[0].__enter__).result(10).add([1.0], "undone")  # as a dependency of FastAPI is
+    gc.disable()
+    try:
+        adding = start(index.add, [2.0], "kept")
+        time.sleep(0.15)  # so that the first collection finds nothing
+        del cycle
+        adding.result(10)
+    finally:
+        gc.enable()
+    assert list(index) == ["kept"] and saved(path) == []
+
+
 @pytest.mark.parametrize("other_thread", ["used it", "began it", "did nothing"])
 def test_a_shared_transaction_refuses_changes_after_its_rollback(path, other_thread):
     index = st.Index.open(path)

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import _thread
 import functools
+import gc
 import operator
 import os
 import sys
@@ -39,6 +40,7 @@ if TYPE_CHECKING:
 
 POLL_SECONDS = 0.1
 TIMEOUT_SECONDS = 60  # of a wait that may be what keeps the transaction from ending
+COLLECTION_SECONDS = 0.5  # the age at which a transaction is first suspected of being garbage
 CO_COROUTINE = 0x80  # inspect is slow to import
 
 
@@ -103,13 +105,14 @@ def _alias_of(index: Any) -> Any:
 class Transaction:
     """What is needed to recognize a transaction's changes, to wait for its end, and to undo it."""
 
-    __slots__ = ("alias", "index", "is_shared", "membership", "space", "thread", "unfinished")
+    __slots__ = ("alias", "began", "collection_age", "index", "is_shared", "membership", "space", "thread", "unfinished")
 
     def __init__(self, index: Index) -> None:
         self.index = index
         self.alias: Index = _alias_of(index)
         self.thread = _thread.get_ident()
         self.is_shared = False  # whether it has been used or ended outside that thread and context
+        self.began, self.collection_age = 0.0, COLLECTION_SECONDS
         self.space = index._space
         self.unfinished = _thread.allocate_lock()
         self.unfinished.acquire()
@@ -129,6 +132,16 @@ class Transaction:
             return False
         self.is_shared = True
         return True
+
+    def collect_if_abandoned(self) -> None:
+        """Run the garbage collector, ever more rarely, if the context that began the transaction is gone.
+
+        A canceled request can leave its block unfinished in a reference cycle, and a server whose writers all wait collects no garbage.
+        """
+        age = time.monotonic() - self.began
+        if age >= self.collection_age and self.membership() is None:
+            self.collection_age = 2 * age
+            gc.collect()
 
     def reason_not_to_wait(self, seconds: float) -> str | None:
         """Return why a caller who has waited this long may be keeping the transaction from ending, if so."""
@@ -183,7 +196,7 @@ class Writers:
             raise _state_error("the index is in a transaction, which saves when it ends; begin another after that")
         try:
             _engine.index_begin(handle)
-            transaction.space = transaction.index._space
+            transaction.space, transaction.began = transaction.index._space, time.monotonic()
             self._open = transaction
         except BaseException:
             _engine.index_rollback(handle)  # Ctrl-C may have arrived just as it began
@@ -229,6 +242,8 @@ class Writers:
         since = time.monotonic()
         while True:
             transaction = self._open
+            if transaction is not None:
+                transaction.collect_if_abandoned()
             reason = transaction and transaction.reason_not_to_wait(time.monotonic() - since)
             if reason and self._open is transaction:
                 raise _state_error(f"the index is in another task's transaction, and {reason}; to join it, use the index that its `with` "
