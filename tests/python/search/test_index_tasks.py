@@ -353,3 +353,7 @@ def test_a_subclass_of_a_container_yields_itself(path):
         raise KeyError
     adding.result(10)
     assert transaction is index and list(index) == ["theirs"]
+    block = index.transaction()
+    start(block.__enter__).result(10)
+    block.__exit__(KeyError, KeyError(), None)
+    assert index.remove("theirs") == 1  # a rollback cannot make it refuse changes
