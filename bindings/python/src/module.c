@@ -279,6 +279,7 @@ static PyMethodDef functions[] = {
     {"set_recording", st_py_set_recording, METH_O, "Whether this thread's are from now on; returns what was before."},
     {"set_tensor_type", st_py_set_tensor_type, METH_O, "The subclass of Value that operations answer with."},
     {"_array", st_py_own_rebuild, METH_VARARGS, "_array(dtype, shape, data, /)\n--\n\nAn Array out of a pickle."},
+    {"_gpu_band", st_py_gpu_band, METH_VARARGS, "Counts or gathers a band of rows on a GPU, and returns its size."},
     {"_gpu_dlpack", st_py_gpu_dlpack, METH_VARARGS, "How an array lies on a GPU, by its __dlpack__."},
     {"_gpu_explain", st_py_gpu_explain, METH_VARARGS, "What explain answers, for a plan on a device."},
     {"_gpu_memory", st_py_gpu_memory, METH_VARARGS, "Memory on a GPU, and its address."},

@@ -204,6 +204,61 @@ def test_quantiles_run_on_the_current_stream_and_do_not_wait(driver, cupy):
     numpy.testing.assert_array_equal(medians.get(), st.median(x, 1))
 
 
+@pytest.mark.parametrize("dtype", ["f4", "f2", "i1", "u8"])
+def test_bands_are_those_of_the_cpu(driver, dtype):
+    x = numpy.random.default_rng(5).integers(0, 99, (4, 301)).astype(dtype)
+    if x.dtype.kind == "f":
+        x[1, ::3] = numpy.nan
+    for lower, upper in [(20.5, 60), (-numpy.inf, numpy.inf), (7, 3)]:
+        check(driver, st.band_compact(There(driver, x), lower, upper), st.band_compact(x, lower, upper))
+
+
+@pytest.mark.parametrize("max_run", [1 << 28, 13])
+def test_bands_along_any_axis(driver, monkeypatch, max_run):
+    monkeypatch.setattr(importlib.import_module("spiraltorch._gpu.bands"), "_MAX_RUN", max_run)
+    x = numpy.random.default_rng(6).standard_normal((3, 4, 6)).astype("f4")
+    views = [(x, {}), (x, {"dim": None}), (x, {"axis": 1}), (x[::-1, ::2, 1:], {"dim": 0}), (x[:0], {}), (x[:, :, :0], {})]
+    for view, options in [*views, (numpy.array(0.5, "f4"), {})]:
+        found, expected = st.band_compact(There(driver, view), 0, 1, **options), st.band_compact(view, 0, 1, **options)
+        assert [part.shape for part in found] == [numpy.shape(part) for part in expected]
+        check(driver, found, expected)
+
+
+def test_a_band_follows_the_current_stream(driver, cupy):
+    x = numpy.random.default_rng(7).standard_normal((4, 8)).astype("f4")
+    medians = st.median(cupy.asarray(x), 1)  # not computed yet
+    for found, expected in zip(st.band_compact(medians, -9, -0.01), st.band_compact(st.median(x, 1), -9, -0.01), strict=True):
+        assert type(found) is type(medians) and found.get().size > 0
+        numpy.testing.assert_array_equal(found.get(), expected)
+
+
+def test_mistakes_in_a_band_name_the_argument(driver):
+    x = numpy.ones((2, 3), "f4")
+    for view in (x, x[:0]):
+        with pytest.raises(ValueError, match="lower"):
+            st.band_compact(There(driver, view), numpy.nan, 1)
+    with pytest.raises(ValueError, match="axis: 2 is not an axis"):
+        st.band_compact(There(driver, x), 0, 1, axis=2)
+    with pytest.raises(ValueError, match="device: x is on"):
+        st.band_compact(There(driver, x), 0, 1, device="cpu")
+
+
+def test_a_band_of_an_array_that_changes_between_its_passes(driver, monkeypatch):
+    bands = importlib.import_module("spiraltorch._gpu.bands")
+    make = bands._make
+    for second in (0.5, 7):  # more and fewer elements than were counted
+        x = There(driver, numpy.array([0.5, 0.5, 7], "f4"))
+
+        def change_and_make(array, seen, shape, dtype, x=x, second=second):
+            if dtype == "float32":
+                ctypes.memmove(x.address, numpy.full(3, second, "f4").tobytes(), 12)  # the emulator's memory is the host's
+            return make(array, seen, shape, dtype)
+
+        monkeypatch.setattr(bands, "_make", change_and_make)
+        with pytest.raises(st.Error, match="x: was changed while it was read"):
+            st.band_compact(x, 0, 1)
+
+
 def test_a_backends_name_means_its_first_device(driver):
     x, backend = numpy.random.default_rng(3).standard_normal((2, 64)).astype(numpy.float32), driver.device.removesuffix(":0")
     assert st.plan(2, 64, 3, device=backend).device == st.explain(x, 3, device=backend).device == driver.device

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import math
-import operator
 from typing import Any
 
 from .. import _engine
@@ -12,12 +11,8 @@ from .array import _SIZES, CudaArray
 from .plans import _cached
 from .select import (
     _blocks,
-    _check_device,
     _device_of,
     _is_available,
-    _is_contiguous,
-    _is_cupy,
-    _is_tensor,
     _joined,
     _KeepAlive,
     _make,
@@ -25,7 +20,7 @@ from .select import (
     _place_of,
     _reject_nan,
     _split_axes,
-    _view,
+    _view_along,
 )
 
 
@@ -34,15 +29,8 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: object = None, keepdim:
     """The engine has validated all arguments except x and the axis. Returns NotImplemented if the device is not available to it."""
     if not _is_available(_device_of(x)):
         return NotImplemented
-    name, dim = ("dim", dim) if axis is ... else ("axis", axis)
-    if dim is not None and not hasattr(dim, "__index__"):
-        raise TypeError(f"{name}: expected an integer or None, got {type(dim).__name__}")
-    seen = _view(x, "x")
-    _check_device(device, seen)
-    if dim is None and not _is_contiguous(seen) and (_is_tensor(x) or _is_cupy(x)):
-        x = x.reshape(-1).reshape(seen.shape)  # a copy, unless one stride reaches all elements
-        seen = _view(x, "x")
-    place, (cols, col_stride), others = _split_axes(seen, None if dim is None else operator.index(dim), name)
+    x, seen, dim, name = _view_along(x, dim, axis, device)
+    place, (cols, col_stride), others = _split_axes(seen, dim, name)
     q = q.tolist() if hasattr(q, "tolist") else q
     levels, lead = (tuple(map(float, q)), (len(q),)) if hasattr(q, "__len__") else ((float(q),), ())
     batch = [size for size, _ in others]

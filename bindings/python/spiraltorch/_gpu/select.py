@@ -281,6 +281,19 @@ def _split_axes(seen: _DeviceView, dim: int | None, name: str = "dim") -> tuple[
     return place, every[place], every[:place] + every[place + 1:]
 
 
+def _view_along(x: Any, dim: Any, axis: Any, device: str | None) -> tuple[Any, _DeviceView, int | None, str]:
+    """Return x, or a copy if it must be flattened and cannot be; its view; the axis; and the name of the argument that gave it."""
+    name, dim = ("dim", dim) if axis is ... else ("axis", axis)
+    if dim is not None and not hasattr(dim, "__index__"):
+        raise TypeError(f"{name}: expected an integer or None, got {type(dim).__name__}")
+    seen = _view(x, "x")
+    _check_device(device, seen)
+    if dim is None and not _is_contiguous(seen) and (_is_tensor(x) or _is_cupy(x)):
+        x = x.reshape(-1).reshape(seen.shape)  # a copy, unless one stride reaches all elements
+        seen = _view(x, "x")
+    return x, seen, None if dim is None else operator.index(dim), name
+
+
 def _reject_nan(x: object, seen: _DeviceView, row: tuple[int, int], others: list[tuple[int, int]]) -> None:
     """Wait for the device, and raise the error of ``nan="error"`` if x has a NaN."""
     _rank((_KINDS["topk"], 1, 0, 0, True, True, "error"), x, seen, _joined(others), row, 1, None)

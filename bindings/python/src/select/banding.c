@@ -93,6 +93,12 @@ static int gather(st_py_state *state, band *made, const int64_t *counts, st_py_o
     return -1;
 }
 
+/* `call` has the positional and the keyword arguments. */
+static PyObject *compact_on_gpu(const void *call) {
+    PyObject *const *given = call;
+    return st_py_call_in("spiraltorch._gpu.bands", "band_compact", given[0], given[1]);
+}
+
 PyObject *st_py_band_compact(PyObject *module, PyObject *arguments, PyObject *words) {
     static char *names[] = {"x", "lower", "upper", "dim", "device", "axis", NULL};
     PyObject *given, *lower, *upper, *dim = NULL, *device = NULL, *other = NULL, *result = NULL;
@@ -108,7 +114,8 @@ PyObject *st_py_band_compact(PyObject *module, PyObject *arguments, PyObject *wo
     if (st_py_read_alias(&dim, &axis_name, other, "axis") < 0 || st_py_read_device(device, &id) < 0) return NULL;
     const int is_plain = st_py_is_plain(state, given); /* the bounds may have units */
     if (is_plain <= 0) return is_plain == 0 ? st_py_hand_over("band_compact", arguments, words) : NULL;
-    if (st_py_array_import(state, given, "x", 0, &made.x) < 0) return NULL;
+    if (st_py_array_import(state, given, "x", 0, &made.x) < 0)
+        return made.x.is_on_gpu ? st_py_answer_on_gpu(compact_on_gpu, (PyObject *[]){arguments, words}) : NULL;
     made.rows.gathered = NULL;
     made.again = NULL;
     int failed = prepare(state, &made, lower, upper, dim == NULL && made.x.dims == 0 ? Py_None : dim, axis_name, &axis) < 0;

@@ -8,6 +8,7 @@
 #include "arrays/arrays.h"
 #include "arrays/dlpack.h"
 #include "common/arguments.h"
+#include "select/bounds.h"
 #include "select/explain.h"
 #include "select/statistics.h"
 #include "spiraltorch/gpu.h"
@@ -100,21 +101,20 @@ typedef struct prepared {
     char device[32];
 } prepared;
 
+/* Keeps an exception that is set. */
 static void drop(prepared *made) {
+    PyObject *type, *value, *trace;
+    PyErr_Fetch(&type, &value, &trace);
     if (!st_py_context_is_gone(made->context)) { /* else they are the parent's */
         st_gpu_prepared_destroy(made->ready);
         st_gpu_merge_destroy(made->merge);
     }
     if (st_py_context_leave(made->context) < 0) PyErr_Clear();
     PyMem_Free(made);
-}
-
-static void drop_capsule(PyObject *capsule) {
-    PyObject *type, *value, *trace;
-    PyErr_Fetch(&type, &value, &trace);
-    drop(PyCapsule_GetPointer(capsule, capsule_name));
     PyErr_Restore(type, value, trace);
 }
+
+static void drop_capsule(PyObject *capsule) { drop(PyCapsule_GetPointer(capsule, capsule_name)); }
 
 static st_status prepare(prepared *made, const st_rank_request *request, uint64_t *scratch_bytes) {
     st_context *engine = st_py_context_engine(made->context);
@@ -319,4 +319,72 @@ PyObject *st_py_gpu_run(PyObject *module, PyObject *arguments) {
     if (PyErr_Occurred()) return NULL;
     if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
     Py_RETURN_NONE;
+}
+
+/* Converts a band's starts to int64 counts on the host, and uploads those. `sizes` has room for the counts, and then the starts. */
+static st_status write_counts(const st_memory *starts, size_t rows, int64_t *sizes, const st_memory_place *counts) {
+    uint32_t *places = (uint32_t *)(void *)(sizes + rows);
+    st_status status = st_memory_download(starts, 0, places, (rows + 1) * sizeof *places);
+    for (size_t row = 0; row < rows && status == ST_OK; row++) sizes[row] = places[row + 1] - places[row];
+    if (status == ST_OK) status = st_memory_upload(counts->memory, counts->offset, sizes, rows * sizeof *sizes);
+    if (status == ST_OK) (void)st_gpu_address(counts->memory); /* waits for the upload */
+    return status;
+}
+
+static st_status run_band(const prepared *made, const st_band_request *request, st_band_places *band, const st_memory_place *counts,
+                          int64_t *sizes, uint32_t *found) {
+    st_context *engine = st_py_context_engine(made->context);
+    const uint64_t last_start = (uint64_t)request->rows * sizeof *found;
+    st_status status = st_memory_create(engine, made->device, last_start + sizeof *found, &band->starts.memory);
+    if (status == ST_OK) status = st_band_compact_on(engine, request, band);
+    if (status == ST_OK) status = st_memory_download(band->starts.memory, last_start, found, sizeof *found);
+    if (status == ST_OK && counts->memory != NULL) status = write_counts(band->starts.memory, (size_t)request->rows, sizes, counts);
+    st_memory_destroy(band->starts.memory);
+    return status;
+}
+
+/*
+ * (device, dtype, lower, upper, rows, cols, row_stride, col_stride, input, counts, values, indices, capacity) -> the elements in the band.
+ * To gather, capacity is their number. Any output may be absent. The input must be ready, and the call waits for the results.
+ */
+PyObject *st_py_gpu_band(PyObject *module, PyObject *arguments) {
+    enum { INPUT, COUNTS, VALUES, INDICES, PLACES };
+    st_py_state *state = st_py_state_of(module);
+    const char *device, *dtype;
+    long long rows, cols, row_stride, col_stride, capacity;
+    PyObject *lower, *upper, *given[PLACES];
+    uint64_t bounds[2];
+    if (!PyArg_ParseTuple(arguments, "ssOOLLLLO!O!O!O!L", &device, &dtype, &lower, &upper, &rows, &cols, &row_stride, &col_stride,
+                          &PyTuple_Type, &given[INPUT], &PyTuple_Type, &given[COUNTS], &PyTuple_Type, &given[VALUES], &PyTuple_Type,
+                          &given[INDICES], &capacity) ||
+        st_py_read_bounds(lower, upper, dtype_named(dtype), &bounds[0], &bounds[1]) < 0)
+        return NULL;
+    if (rows == 0) return PyLong_FromLong(0);
+    prepared *made = begin(state, device);
+    if (made == NULL) return NULL;
+    int64_t *sizes = PyMem_Malloc(((size_t)rows + 1) * (sizeof *sizes + sizeof(uint32_t)));
+    st_band_request request;
+    st_band_request_init(&request, dtype_named(dtype), rows, cols, &bounds[0], &bounds[1]);
+    request.row_stride = row_stride;
+    request.col_stride = col_stride;
+    st_memory_place places[PLACES] = {{NULL, 0}};
+    st_memory *wrapped[PLACES] = {NULL};
+    st_status status = sizes != NULL ? ST_OK : ST_E_MEMORY;
+    uint32_t found = 0;
+    if (sizes == NULL) PyErr_NoMemory();
+    for (int i = 0; i < PLACES && status == ST_OK; i++) status = place(made, given[i], &places[i], &wrapped[i]);
+    if (status == ST_OK) {
+        st_band_places band = {sizeof band, places[INPUT], .values = places[VALUES], .indices = places[INDICES], .capacity = capacity};
+        PyThreadState *thread = PyEval_SaveThread();
+        status = run_band(made, &request, &band, &places[COUNTS], sizes, &found);
+        PyEval_RestoreThread(thread);
+    }
+    for (int i = 0; i < PLACES; i++) st_memory_destroy(wrapped[i]);
+    if (status == ST_E_CAPACITY || (status == ST_OK && capacity > 0 && found != capacity))
+        st_py_raise_error(state, ST_E_STATE, "x: was changed while it was read", NULL);
+    else if (status != ST_OK && !PyErr_Occurred())
+        st_py_raise(state, status);
+    PyMem_Free(sizes);
+    drop(made);
+    return PyErr_Occurred() ? NULL : PyLong_FromUnsignedLong(found);
 }

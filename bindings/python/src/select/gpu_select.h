@@ -5,6 +5,7 @@
 
 #include "common/binding.h"
 
+PyObject *st_py_gpu_band(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_explain(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_memory(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_prepare(PyObject *module, PyObject *arguments);
