@@ -9,6 +9,8 @@ enum {
     MAX_THREADS = 256 /* leaves each thread registers for 32 entries */
 };
 
+_Static_assert(ST_GPU_MAX_NETWORK_COLS <= 32, "the kernel has a word with a bit for each column");
+
 st_status st_gpu_compose_network(st_gpu_composer *composer) {
     const st_gpu_layout *layout = composer->layout;
     st_gpu_variant variant = st_gpu_variant_of(composer, ST_GPU_KERNEL_NETWORK);
