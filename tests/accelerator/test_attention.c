@@ -13,6 +13,7 @@ static void compare(void **state, int64_t queries, int64_t keys, int passes, uin
     const twin statistics = random_twin(ST_F32, -1, 1, SHAPE(BATCH, HEADS, queries, ST_ATTENTION_STATISTICS));
     const st_accel_array length = st_accel_integer(keys - 3);
     twin outs[PASSES];
+    const uint64_t unsplit = passes == 1 && keys > 128 ? 2 : 1; /* decoding merges pieces of keys */
     st_accel_attention_call call = {.query = &q.array,
                                     .key = &k.array,
                                     .value = &v.array,
@@ -34,7 +35,7 @@ static void compare(void **state, int64_t queries, int64_t keys, int passes, uin
             OK(st_accel_copy(gpu, &stale, call.out));
             const uint64_t before = counts_now().dispatches;
             OK(st_accel_attention(gpu, &call));
-            assert_int_equal(counts_now().dispatches - before > 1, is_small);
+            assert_int_equal(counts_now().dispatches - before > unsplit, is_small);
             if (is_small)
                 expect_same("attention", *out, 1e-4, 1e-5);
             else

@@ -70,8 +70,12 @@ int main(int count, char **words) {
     is_ok &= save("few_rows-8", VARIANT(FEW_ROWS, 64, .sums = 8), "fb...fF");
     for (int kind = 0; kind <= ST_ROWS_NORM_BACK; kind++) {
         snprintf(name, sizeof name, "rows-%d", kind);
-        is_ok &= save(name, VARIANT(ROWS, kind % 2 ? 256 : 32, .kind = (uint8_t)kind), row_slots[kind]);
+        is_ok &= save(
+            name, VARIANT(ROWS, kind % 2 || kind == ST_ROWS_NORM ? 256 : 32, .kind = (uint8_t)kind, .sums = kind == ST_ROWS_NORM ? 16 : 8),
+            row_slots[kind]);
     }
+    is_ok &= save("rows-partials", VARIANT(ROWS, 256, .kind = 8, .sums = 8), "f.....F");
+    is_ok &= save("rows-pieces", VARIANT(ROWS, 256, .kind = 16, .sums = 8), "f.f...F");
     is_ok &= save("depthwise", VARIANT(DEPTHWISE, 256, .kind = 0), "fff...F");
     is_ok &= save("depthwise-transposed", VARIANT(DEPTHWISE, 256, .kind = 1), "ff....F");
     /* Each pass of attention for 64 features, and for 128 with a bool mask and dropout. */

@@ -16,7 +16,7 @@ OTHERS += ["depthwise", "depthwise-transposed"]
 OTHERS += ["cache_tokens", "gated_row", "gated_row-halves", "map-halves"]
 OTHERS += ["scatter_sorted", "scan-sum", "scan-integers", "scan-logsumexp", "scan-linear", "few_rows-1", "few_rows-8"]
 ATTENTION = [f"attention-{kind}{width}" for kind in range(4) for width in ("", "-widest")] + ["attention-pieces", "attention-merge"]
-NAMES = PRODUCTS + ATTENTION + OTHERS + [f"rows-{kind}" for kind in range(8)]
+NAMES = PRODUCTS + ATTENTION + OTHERS + [f"rows-{kind}" for kind in (*range(8), "partials", "pieces")]
 
 
 @pytest.fixture(scope="module")

@@ -52,7 +52,8 @@ def test_sequences_that_take_several_dispatches(device, queries, keys, diagonal)
     assert_as_on_the_cpu(device, operands(1, 1, 1, queries, keys, 8, 8), st.rand(keys) < 0.9, diagonal=diagonal, dropout_p=0.1)
 
 
-@pytest.mark.parametrize(("queries", "keys", "width", "dispatches"), [(1, 1, 8, 1), (1, 1024, 20, 1), (3, 1100, 8, 2), (2, 130, 140, 1)])
+@pytest.mark.parametrize(("queries", "keys", "width", "dispatches"),
+                         [(1, 1, 8, 1), (1, 128, 20, 1), (3, 1100, 8, 2), (2, 129, 140, 2), (1, 4097, 3, 2)])
 def test_decoding(device, queries, keys, width, dispatches):
     inputs = operands(2, 6, 2, queries, keys, width, width)
     assert_as_on_the_cpu(device, inputs, st.rand(2, 1, 1, keys) < 0.7, trains=False, diagonal=keys - queries)

@@ -227,7 +227,8 @@ def test_tuning_refused(words, error, match, tmp_path):
 def test_matmul_is_planned_for_gpus(tmp_path):
     caps = {"backend": "wgpu", "lanes": 32, "max_workgroup": 256}
     assert st.plan(64, 64, 128, kind="matmul", caps=caps).kernel == "wgpu/matmul-32x32x16-wg64"
-    assert st.plan(64, 64, 128, kind="matmul", caps=caps, batch=96).kernel == "wgpu/matmul-64x64x8-wg64"
+    assert st.plan(64, 64, 128, kind="matmul", caps=caps, batch=127).kernel == "wgpu/matmul-64x64x16-wg256"  # too few warps otherwise
+    assert st.plan(64, 64, 128, kind="matmul", caps=caps, batch=128).kernel == "wgpu/matmul-64x64x8-wg64"
     assert st.kdsl.eval("wg: 64; kl: sel(matmul, 8, keep)", 64, 64, 128, kind="matmul", caps=caps).hard == {"kl": 8}
     with pytest.raises(ValueError, match="^batch: "):
         st.plan(64, 64, 8, batch=2)

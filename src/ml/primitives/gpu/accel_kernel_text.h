@@ -39,7 +39,7 @@ typedef struct st_accel_variant {
     int8_t derivative;
     uint8_t is_flat; /* no axis group has more than one axis, so a position needs no division */
     uint8_t kernel, kind;
-    uint8_t sums, depth; /* of a product's tile */
+    uint8_t sums, depth; /* of a product's tile; for rows, `sums` elements are in a thread's registers */
     uint8_t type;        /* the compute type */
     struct {
         uint8_t role, dtype, through;
