@@ -224,7 +224,7 @@ static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, s
     if ((watched & ST_DOUBT_BIT(SHIFT)) != 0 && !dialect->has_time_column &&
         st_count_quoted_blanks(record, cell, &quotes) != dialect->quoted_blanks && quotes > 0)
         raised |= ST_DOUBT_BIT(SHIFT);
-    if (length > 0 && stop[-1] == '"') st_number_unquote(dialect, &cell, &length);
+    if (length > 0 && (stop[-1] == '"' || stop[-1] == ' ')) st_number_unquote(dialect, &cell, &length);
     if (piece->counts_units) {
         const char *text;
         size_t record_length;

@@ -109,6 +109,22 @@ static st_status keep_header_lines(st_delimited *reader, const char *text) {
     return status;
 }
 
+/*
+ * Returns how much of a text the detection sees. It gets only the start of a line that is unfinished or exceeds the limit: it could not use
+ * that line, and would split all of it for each candidate delimiter.
+ */
+static size_t length_to_detect(const st_text_chunk *piece, size_t limit, int64_t skipped_lines) {
+    const char *const text = piece->text; /* zeros follow it */
+    for (size_t start = 0; start + ST_PIECE_BYTES < piece->length;) {
+        const size_t length = strcspn(text + start, "\r\n"), end = start + length;
+        const int is_unfinished = end == piece->length && !piece->is_last;
+        if (is_unfinished || (length > limit && length > ST_PIECE_BYTES && skipped_lines <= 0)) return start + ST_PIECE_BYTES;
+        skipped_lines -= text[end] == '\n' || (text[end] == '\r' && text[end + 1] != '\n');
+        start = end + 1;
+    }
+    return piece->length;
+}
+
 /* Reads until the dialect can be found, and leaves the text with the first piece. */
 static st_status read_first(st_delimited *reader, const st_delimited_options *options) {
     st_text_chunk *piece = &reader->pieces.slot[0].piece;
@@ -120,11 +136,16 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
         if ((status = st_refuse_tar(reader->source.name, text, piece->length)) != ST_OK) return status;
         reader->is_json_document = st_records_kind(text, piece->length) == ST_RECORDS_JSON;
         const size_t mark = piece->length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-        status = st_log_or_dialect_find(options, reader->source.name, text + mark, piece->length - mark, piece->is_last, &reader->dialect,
-                                        &reader->log);
+        const size_t length = length_to_detect(piece, reader->rules.limit + mark, options->skip_lines);
+        const int is_whole = piece->is_last && length == piece->length;
+        status = st_log_or_dialect_find(options, reader->source.name, text + mark, length - mark, is_whole, &reader->dialect, &reader->log);
         reader->is_json_document &= dialect->format == ST_TEXT_FORMAT_TABLE;
         const int is_long = status == ST_E_STATE ? piece->length > reader->rules.limit : dialect->header_length > reader->rules.limit;
         if (status == ST_E_STATE && !is_long && !piece->is_last) continue;
+        if (status == ST_E_STATE && length < piece->length) { /* so that the error names the line that was cut */
+            piece->length = length;
+            piece->is_last = 0;
+        }
         const size_t first = status == ST_OK ? mark + dialect->first : piece->length;
         status = refuse_first(reader, mark, first, is_long, status);
         if (status != ST_OK) return status;

@@ -15,8 +15,8 @@ typedef struct st_log {
 } st_log;
 
 /*
- * As st_dialect_find, but the text may also be a log, and ST_LOG_SLACK bytes after it must be zero. If it is one, this sets dialect->format
- * and *log.
+ * As st_dialect_find, but the text may also be a log, and ST_LOG_SLACK bytes after it must be readable, and zero if it is whole. If it is a
+ * log, this sets dialect->format and *log.
  */
 st_status st_log_or_dialect_find(const st_delimited_options *options, const char *file, const char *text, size_t length, int is_whole,
                                  st_dialect *dialect, st_log *log);

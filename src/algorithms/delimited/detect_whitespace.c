@@ -5,6 +5,7 @@
  *   3 ap,db                     whitespace: only then does the ranked column have numbers
  *   web1 38.00 10:00:01,523     whitespace: it gives two single-value cells, and commas give one
  *   ann,12 Main Road,38,7.5     commas: they give more single-value cells
+ *   RTX 40 Pro 16 GB,1199       commas: they split the lines alike and stand within no number, even if some prices are text
  *   web1 12,050                 whitespace: a tie, but the leading 0 shows that the comma is inside a number
  */
 #include <stdlib.h>
@@ -17,18 +18,26 @@
 typedef struct ranked_cells {
     int is_there, are_short;
     int count, numbers;
+    int has_bare;    /* some number is one word, unlike 5 kg */
     int is_damaged;  /* one line has another number of fields, and all others have a number */
     int have_mark;   /* all, as 12,050 and 06:53:53,123Z have it: before three digits */
     int are_whole;   /* and some show that it is within one value: by a 0 behind it, or a Z at the end */
+    int any_mark;    /* some contain the mark */
     int have_names;  /* the columns, in a header */
     int are_moved;   /* some do not begin the field that the mark gives at the same position */
     int follow_sign; /* some come after the mark and a sign that may belong to them, as in "a,< 0.5" */
     int64_t fields;  /* of line 1 */
+    int64_t column;
 } ranked_cells;
 
 static int is_digit(char c) { return c >= '0' && c <= '9'; }
 
 static int has_character(const st_plain_field *field, char wanted) { return memchr(field->text, wanted, field->length) != NULL; }
+
+static int is_one_word(st_plain_field field) {
+    st_trim_blanks(&field.text, &field.length);
+    return !has_character(&field, ' ');
+}
 
 /* Where a cell has the mark before three digits that are its last; NULL: it has not. */
 static const char *find_group(const st_plain_field *cell, char mark) {
@@ -65,6 +74,10 @@ static int has_names(const st_dialect *dialect, const st_first_lines *lines) {
     return fields.count > 1;
 }
 
+static int is_position(const char *column) {
+    return st_is_negative_position(column, strlen(column)) || column[strspn(column, "0123456789")] == '\0';
+}
+
 /* Whether it is worth the time to look closer: blanks give the column that is named, or numbers at its position in most lines. */
 static int may_be_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from) {
     const char *column = options->column;
@@ -72,7 +85,7 @@ static int may_be_ranked(const st_delimited_options *options, const st_first_lin
     st_dialect dialect = *from;
     int found = 0, others = 0;
     if (st_columns_stand_in(options, lines, &dialect)) return 1;
-    if (!is_negative && column[strspn(column, "0123456789")] != '\0') return 0;
+    if (!is_position(column)) return 0;
     dialect.column = strtoll(column, NULL, 10) - !is_negative;
     for (int at = 0; at < lines->count; at++) {
         st_plain_field cell;
@@ -115,6 +128,7 @@ static ranked_cells look_at_ranked(const st_delimited_options *options, const st
     st_number_marks_find(options, lines, &dialect);
     ranked_cells found = {
         .is_there = 1, .have_mark = 1, .have_names = dialect.has_header && has_names(&dialect, lines), .fields = dialect.fields};
+    found.column = dialect.column;
     const int64_t most = is_marked ? dialect.fields : INT64_MAX;
     if (!is_marked && (!dialect.has_header || dialect.column < 0)) dialect.fields = 0; /* text may follow the number */
     int too_short = 0, numbers_at_any_width = 0;
@@ -133,6 +147,8 @@ static ranked_cells look_at_ranked(const st_delimited_options *options, const st
         found.numbers += has_number && filled <= most;
         found.are_moved |= !begins_field(lines->text + lines->records[at].start, &cell, mark, dialect.column);
         found.follow_sign |= follows_sign(lines->text + lines->records[at].start, &cell, mark);
+        found.has_bare |= has_number && is_one_word(cell);
+        found.any_mark |= has_character(&cell, mark);
         found.have_mark = found.have_mark && group != NULL;
         found.are_whole |= group != NULL && (group[1] == '0' || cell.text[cell.length - 1] == 'Z');
     }
@@ -215,6 +231,46 @@ static int are_indented(const st_first_lines *lines) {
     return 1;
 }
 
+/* Returns the number of fields that the delimiter gives at least nine of ten lines, or 0. */
+static int64_t even_field_count(const st_dialect *dialect, const st_first_lines *lines) {
+    int frequency;
+    const int64_t usual = st_first_lines_usual_count(dialect, lines, 0, &frequency);
+    const int odd_lines = lines->count - frequency;
+    return usual > 1 && (10 * odd_lines <= lines->count || (odd_lines == 1 && frequency > 2)) ? usual : 0;
+}
+
+/*
+ * Whether the commas may all belong to numbers or timestamps: most lines have them only between digits. Some prose is no reason against
+ * that, but a word in place of the digits is, as in 2024,timeout.
+ */
+static int may_be_within_numbers(const st_dialect *dialect, const st_first_lines *lines, int64_t fields) {
+    int within = 0;
+    if (dialect->delimiter != ',') return 0;
+    for (int i = 0; i < lines->count; i++) {
+        const char *const line = lines->text + lines->records[i].start, *const end = line + lines->records[i].length;
+        int64_t filled, between_digits = 0;
+        if (st_first_lines_count(dialect, lines, i, &filled) != fields) continue;
+        for (const char *at = line + 1; at + 1 < end; at++) {
+            if (*at != ',' || !is_digit(at[-1]) || at[1] == ' ') continue;
+            if (!is_digit(at[1])) return 0;
+            between_digits++;
+        }
+        within += between_digits == fields - 1;
+    }
+    return 2 * within > lines->count;
+}
+
+/* Whether line 1 names the columns that the mark gives. Without numbers below it, it must not fit the words of the rows as well. */
+static int has_own_header(const ranked_cells *marked, const st_dialect *blanks, const st_first_lines *words) {
+    st_dialect unlimited = *blanks;
+    int64_t filled;
+    int frequency;
+    unlimited.fields = 0;
+    const int64_t count = st_first_lines_count(&unlimited, words, 0, &filled);
+    const int fits_rows = count == st_first_lines_usual_count(&unlimited, words, 1, &frequency);
+    return marked->have_names && (count == 1 || (has_names(&unlimited, words) && (marked->numbers > 0 || !fits_rows)));
+}
+
 /* A bad quote hides the lines after it, so the two readings cannot be compared. If those before it fit, the reader reports it. */
 static int is_table_up_to_bad_quote(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
     const int has_bad_quote = lines->stopped == ST_PLAIN_TEXT_AFTER_QUOTE || lines->stopped == ST_PLAIN_OPEN_QUOTE;
@@ -245,20 +301,35 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     const int has_header = marked.have_names && parted.have_names;
     /* Tabs that delimit a header and its rows are real: spaces may not pick a number from another place in the row. */
     if (mark == '\t' && has_header && parted.are_moved && is_common(dialect, lines)) return;
+    const int64_t even_fields = marked.is_there ? even_field_count(dialect, lines) : 0;
+    /* Spaces may take the first word of each cell, as of "5 kg" and of `uniq -c`, unless the other cells are numbers as they are. */
+    const int takes_other_values = parted.are_moved || parted.column != marked.column || marked.has_bare;
+    /* A column that the header names is that column, whatever its cells hold. */
+    const int is_named = marked.have_names && !is_position(options->column) && is_common(dialect, lines);
+    if (is_named && takes_other_values && (mark != '\t' || even_fields > 0)) return;
+    /* A delimiter that splits the lines alike stays. Text in the ranked column is then an error in those cells. */
+    const int is_delimiter =
+        even_fields > 0 && takes_other_values && !parted.have_mark && !may_be_within_numbers(dialect, lines, even_fields);
+    if (is_delimiter && parted.are_moved && has_own_header(&marked, &blanks, &other)) return;
+    const int has_some_numbers = marked.numbers > 0 && 10 * marked.numbers >= marked.count;
+    /* Where the ranked words have no mark, they are no numbers with commas, and a few text cells must not tip the balance. */
+    const int text_cells = even_fields > 0 && has_numbers(&marked) && !parted.any_mark ? marked.count - marked.numbers : 0;
     const value_counts between_blanks = count_values(&blanks, &other, mark), between_marks = count_values(dialect, lines, mark);
-    const int is_beside = is_beside_blanks(dialect, lines), has_more = between_blanks.cells > between_marks.cells;
+    const int is_beside = is_beside_blanks(dialect, lines), has_more = between_blanks.cells > between_marks.cells + text_cells;
     const int are_clean = between_marks.cells == between_marks.all || between_marks.cells > between_blanks.values;
     const int are_marks = mark == '\t' || marked.have_names || parted.follow_sign || (is_beside && !has_more) || are_clean;
     const int are_blanks = (has_more && !is_beside) || (parted.have_mark && parted.are_whole);
     /* Whitespace may get a damaged file read, but not by taking the numbers from another place. */
-    if ((has_numbers(&marked) || (marked.is_damaged && parted.are_moved)) && (are_marks || !are_blanks)) {
+    const int is_readable = has_numbers(&marked) || (marked.is_damaged && parted.are_moved);
+    if ((is_delimiter && has_some_numbers) || (is_readable && (are_marks || !are_blanks))) {
         if (!are_marks && marked.fields > 1)
             st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", mark);
         return;
     }
     const int is_count = are_indented(lines) && strcmp(options->column, "1") == 0;
     const int looks_real = mark == '\t' ? !is_count : has_header || parted.follow_sign;
-    const int is_doubtful = marked.is_there ? looks_real && is_common(dialect, lines) : are_marks;
+    const int may_fill_later = is_delimiter && parted.are_moved && (marked.numbers > 0 || marked.count == 0);
+    const int is_doubtful = marked.is_there ? may_fill_later || (looks_real && is_common(dialect, lines)) : are_marks;
     *lines = other;
     *dialect = blanks;
     if (is_doubtful)

@@ -67,7 +67,8 @@ static parsed_record parse_record(const st_dialect *dialect, const char *text, s
             const size_t close = uses_escapes ? st_unescaped_quote(text, length, at + 1) : st_closing_quote(text, length, at + 1);
             if (close == length) return (parsed_record){.status = is_final ? INVALID : INCOMPLETE, .end = length};
             record.has_inner_quote |= memchr(text + at + 1, '"', close - at - 1) != NULL;
-            at = skip_returns(dialect, text, length, close + 1);
+            const size_t after = dialect->quotes == ST_QUOTES_CSV ? st_skip_closing_quote(text, length, close) : close + 1;
+            at = skip_returns(dialect, text, length, after);
             if (at < length && !ends_field(dialect, text[at])) return (parsed_record){.status = INVALID, .end = at};
         }
         for (; at < length && !ends_field(dialect, text[at]); at++)

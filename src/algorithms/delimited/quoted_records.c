@@ -3,8 +3,8 @@
  * quoted_records.c - scans records with irregular quoting.
  *
  * CSV (RFC 4180): a quote at the start of a field opens it. The first undoubled quote closes it, and must precede a delimiter or a line
- * break. Any other quote is an ordinary character, except after leading spaces (see scalar_records.h). A record that breaks
- * these rules may have escaped quotes (see escaped_quotes.h).
+ * break, apart from spaces. Any other quote is an ordinary character, except after leading spaces (see scalar_records.h). A record that
+ * breaks these rules may have escaped quotes (see escaped_quotes.h).
  *
  * TSV: quotes are often literal. A leading quote opens a field only if the next undoubled quote directly precedes a tab or a line break. If
  * that quote is on a later line, both may still be literal:
@@ -69,7 +69,7 @@ static int end_csv_field(const st_cursor *cursor, size_t at, size_t *stop) {
     const size_t closing = find_closing(cursor, at + 1, cursor->end);
     *stop = at;
     if (closing == cursor->end) return cursor->is_last ? NEVER_CLOSES : NEEDS_MORE;
-    const size_t after = skip_returns(cursor, closing + 1);
+    const size_t after = skip_returns(cursor, st_skip_closing_quote(cursor->text, cursor->end, closing));
     if (after == cursor->end) return NEEDS_MORE;
     *stop = after;
     return is_mark(cursor, cursor->text[after]) ? ENDS : TEXT_AFTER;

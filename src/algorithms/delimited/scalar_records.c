@@ -49,7 +49,9 @@ size_t st_skip_to_quote(char separator, char line_end, const char *text, size_t 
     if (end != NULL) length = (size_t)(end - text);
     while (length > open && text[length - 1] == '\r') length--;
     const size_t close = st_closing_quote(text, length, open + 1);
-    return close < length && (close + 1 == length || text[close + 1] == separator) ? open : at;
+    if (close == length) return at;
+    const size_t after = st_skip_closing_quote(text, length, close);
+    return after == length || text[after] == separator ? open : at;
 }
 
 /*
@@ -132,7 +134,7 @@ static int find_record_end(const st_dialect *dialect, const char *text, size_t l
             if (read > *reach) *reach = read;
             if (close == length) return ST_PLAIN_OPEN_QUOTE;
             if (close > at) {
-                *end = at = close + 1;
+                *end = at = dialect->quotes == ST_QUOTES_CSV ? st_skip_closing_quote(text, length, close) : close + 1;
                 if (!ends_field(dialect, text, length, at)) return ST_PLAIN_TEXT_AFTER_QUOTE;
             }
         }

@@ -54,6 +54,13 @@ int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text);
 /* Returns the position of the first undoubled quote from `at` on, or `length`. */
 size_t st_closing_quote(const char *text, size_t length, size_t at);
 
+/* Returns the position after a closing quote, and after the spaces that may pad a CSV field, as in: "a" ; 14. */
+static inline size_t st_skip_closing_quote(const char *text, size_t length, size_t close) {
+    size_t at = close + 1;
+    while (at < length && text[at] == ' ') at++;
+    return at;
+}
+
 /*
  * Returns the opening quote of a CSV field with leading spaces, as in: a, "b, c". The quote must close on the same line, at the end of the
  * field. Otherwise returns `at`, and the quotes are ordinary characters.

@@ -8,9 +8,11 @@
 #include "delimited/scalar_records.h"
 
 int st_field_unquote(int32_t quotes, const char **text, size_t *length) {
-    const char *open = *text, *const end = *text + *length;
+    const char *open = *text, *end = *text + *length;
     while (quotes == ST_QUOTES_CSV && open < end && *open == ' ') open++;
-    if (quotes == ST_QUOTES_NONE || end - open < 2 || *open != '"' || end[-1] != '"') return 0;
+    if (quotes == ST_QUOTES_NONE || end - open < 2 || *open != '"') return 0;
+    while (quotes == ST_QUOTES_CSV && end[-1] == ' ') end--;
+    if (end - open < 2 || end[-1] != '"') return 0;
     /* The closing quote must be the last character; in a CSV it is, unless blanks stand before the field. */
     const int is_sure = quotes == ST_QUOTES_CSV && open == *text;
     const size_t size = (size_t)(end - open);
