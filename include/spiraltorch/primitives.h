@@ -131,7 +131,7 @@ ST_API st_value *st_value_take(st_value *x, const st_indexing *indexing);
 /*
  * Returns a copy of x in which each indexed element is combined with the corresponding element of `source`, in row-major order of the
  * indices. source is converted to the dtype of x, and broadcast to the shape that st_value_take would give. kind is ST_REDUCE_SET, _SUM,
- * _PROD, _MAX or _MIN. _PROD has no gradient.
+ * _PROD, _MAX or _MIN. _PROD has no gradient. Sums and products of f16 and bf16 are accumulated in f32, and rounded once.
  */
 ST_API st_value *st_value_put(st_value *x, const st_indexing *indexing, const st_operand *source, int32_t kind);
 

@@ -90,7 +90,11 @@ st_value *st_value_join(int32_t count, st_value *const *values, int32_t axis) {
     result->params.concatenate.axis = axis;
     if (result->wants_gradient && (result->kept = st_tape_alloc(tape, join_operation.name, (size_t)count * sizeof start)) == NULL)
         return st_abandon_result(result);
-    if (result->device != NULL) st_device_reserve(result);
+    if (result->device != NULL) {
+        st_ndarray whole;
+        st_strided_of(result, &whole);
+        st_device_reserve(tape, join_operation.name, &whole);
+    }
     for (int32_t i = 0; i < count; start += values[i++]->tensor.shape[axis]) {
         if (result->kept != NULL) ((int64_t *)result->kept)[i] = start;
         if (st_count_of(values[i]) == 0) continue;

@@ -131,6 +131,70 @@ static void transfer(st_tape *tape, int32_t kind, const st_ndarray *x, const st_
     st_tape_free(tape, scratch);
 }
 
+/* ---- sums and products of 16-bit floats ---- */
+
+/* Allocates an array with the shape of `like`, on a device. Returns 0 after an error. The caller frees array->data in either case. */
+static int make_scratch(st_tape *tape, const st_ndarray *like, st_dtype dtype, st_accelerator *device, st_ndarray *array) {
+    const size_t bytes = (size_t)st_strided_count(like) * (size_t)st_tensor_dtype_size(dtype);
+    void *const block = st_tape_alloc(tape, "put", bytes);
+    st_strided_contiguous(array, block, dtype, like->axes, like->shape);
+    array->device = device;
+    array->block = block;
+    array->block_bytes = bytes;
+    return !st_tape_failed(tape);
+}
+
+/* Converts the indexed elements of `from` into the same positions of `to`. */
+static void convert_indexed(st_tape *tape, const st_ndarray *from, const st_indexing *indexing, const st_ndarray *to) {
+    st_indexed read, written;
+    st_ndarray taken = {0}, converted = {0};
+    if (find_frame(tape, "put", from, indexing, &read) && find_frame(tape, "put", to, indexing, &written) &&
+        make_scratch(tape, &read.frame, from->dtype, from->device, &taken) &&
+        make_scratch(tape, &read.frame, to->dtype, to->device, &converted)) {
+        transfer(tape, ST_TAKE, from, indexing, &read, &taken);
+        if (!st_tape_failed(tape)) st_placed_copy(tape, "put", &taken, &converted);
+        if (!st_tape_failed(tape)) transfer(tape, ST_REDUCE_SET, to, indexing, &written, &converted);
+    }
+    st_tape_free(tape, converted.data);
+    st_tape_free(tape, taken.data);
+}
+
+/* Accumulates in a float32 copy of x, and rounds once. Unless `is_dense`, only the indexed elements of x and of the copy are touched. */
+static void combine_widened(st_tape *tape, int32_t kind, const st_ndarray *x, const st_indexing *indexing, const st_ndarray *source,
+                            int is_dense) {
+    st_ndarray wide = {0}, terms = {0};
+    st_indexed indexed;
+    if (make_scratch(tape, x, ST_F32, x->device, &wide) && make_scratch(tape, source, ST_F32, source->device, &terms)) {
+        st_placed_copy(tape, "put", source, &terms);
+        if (is_dense) {
+            st_placed_copy(tape, "put", x, &wide);
+        } else {
+            if (wide.device != NULL) st_device_reserve(tape, "put", &wide);
+            convert_indexed(tape, x, indexing, &wide);
+        }
+    }
+    if (!st_tape_failed(tape) && find_frame(tape, "put", &wide, indexing, &indexed))
+        transfer(tape, kind, &wide, indexing, &indexed, &terms);
+    if (!st_tape_failed(tape) && is_dense) st_placed_copy(tape, "put", &wide, x);
+    if (!st_tape_failed(tape) && !is_dense) convert_indexed(tape, &wide, indexing, x);
+    st_tape_free(tape, terms.data);
+    st_tape_free(tape, wide.data);
+}
+
+/* Puts `source` into the elements that find_frame described. is_sparse: the other elements of x may be undefined. */
+static void combine(st_tape *tape, int32_t kind, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed,
+                    const st_ndarray *source, int is_sparse) {
+    enum { DENSE_RATIO = 4 }; /* up to so many elements for each indexed one, converting all of them is cheaper */
+    const int64_t count = st_strided_count(&indexed->frame);
+    const int rounds = (kind == ST_REDUCE_SUM || kind == ST_REDUCE_PROD) && (x->dtype == ST_F16 || x->dtype == ST_BF16);
+    if (rounds && count > 0 && st_strided_count(x) > 0)
+        combine_widened(tape, kind, x, indexing, source, !is_sparse && st_strided_count(x) / DENSE_RATIO <= count);
+    else
+        transfer(tape, kind, x, indexing, indexed, source);
+}
+
+/* ---- what the gradients need ---- */
+
 static void save_indexing(st_value *result, const st_indexing *indexing) {
     result->reads = ST_READS_INDICES;
     result->params.indexing.axis = indexing->axis;
@@ -168,17 +232,19 @@ static void back_take(st_value *value) {
     const st_value *x = value->inputs[0];
     const st_indexing indexing = saved_indexing(value, 1);
     const int takes_rows = x->tensor.axes == 2 && indexing.axis == 0 && indexing.count == 1 && !indexing.along;
+    const int is_sparse = takes_rows && value->device == NULL && x->device == NULL;
     st_ndarray to, from;
     st_indexed indexed;
     int add = 1;
-    if (takes_rows && value->device == NULL && x->device == NULL)
+    if (is_sparse)
         st_block_like(x, gradient_of_rows(value), &to);
     else if (!st_gradient_array(value, 0, &to, &add))
         return;
     if (to.data == NULL) return;
     if (!add) st_placed_clear(value->tape, "take", &to);
     st_block_like(value, value->gradient.elements, &from);
-    if (find_frame(value->tape, "take", &to, &indexing, &indexed)) transfer(value->tape, ST_REDUCE_SUM, &to, &indexing, &indexed, &from);
+    if (find_frame(value->tape, "take", &to, &indexing, &indexed))
+        combine(value->tape, ST_REDUCE_SUM, &to, &indexing, &indexed, &from, is_sparse);
 }
 
 static st_value *take_rule(st_value *y, st_value *dy, int32_t input) {
@@ -257,7 +323,7 @@ static void put_elements(st_tape *tape, st_value *target, const st_indexing *ind
     st_strided_of(target, &to);
     st_strided_of(source, &from);
     if (find_frame(tape, "put", &to, indexing, &indexed) && st_broadcasts_to(tape, "put", &from, indexed.frame.axes, indexed.frame.shape))
-        transfer(tape, kind, &to, indexing, &indexed, &from);
+        combine(tape, kind, &to, indexing, &indexed, &from, 0);
 }
 
 static st_value *put_into_copy(st_tape *tape, st_value *const *inputs, const st_indexing *indexing, int32_t kind) {

@@ -5,6 +5,7 @@ import pytest
 
 numpy = pytest.importorskip("numpy")
 st = pytest.importorskip("spiraltorch")
+half_sums = pytest.importorskip("half_sums")
 F, counts = st.nn.functional, st.accelerator.counts
 pytestmark = pytest.mark.parametrize("dtype", ["float16", "bfloat16"])
 
@@ -55,3 +56,8 @@ def test_weights_are_read_without_a_copy(device, dtype, rows):
 def test_an_embedding_rejects_a_negative_index(device, dtype):
     with pytest.raises(IndexError, match="-1"):
         F.embedding(st.tensor([-1]), st.zeros(4, 2, dtype=dtype, device=device))
+
+
+@pytest.mark.parametrize("name", half_sums.CASES)
+def test_sums_by_index_are_rounded_once(device, dtype, name, torch_semantics):
+    half_sums.check(name, dtype, device)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Products and lookups that read float16 and bfloat16 weights, transposed views and KV caches in place."""
+import half_sums
 import numpy
 import pytest
 
@@ -81,3 +82,9 @@ def test_central_differences_are_rounded_once():
     for spacing in 1, st.arange(3).bfloat16():
         derivative, = st.gradient(st.tensor([1, 1024, 2], dtype=st.bfloat16), spacing=[spacing])
         assert derivative.dtype is st.bfloat16 and derivative[1].item() == 0.5
+
+
+@pytest.mark.parametrize("dtype", ["float16", "bfloat16"])
+@pytest.mark.parametrize("name", half_sums.CASES)
+def test_sums_by_index_are_rounded_once(name, dtype, torch_semantics):
+    half_sums.check(name, dtype, "cpu")

@@ -222,9 +222,9 @@ def test_take_and_put(random, dtype):
             expected[key] = 3
             check(engine.put(wrap(x), axis, wrapped, 3, KIND["set"], False), expected)
             for name, function in functions.items():
-                expected = x.copy()
+                expected = x.astype("float32" if dtype == "float16" else dtype)  # which is rounded once
                 function.at(expected, key, values)
-                check(engine.put(wrap(x), axis, wrapped, wrap(values), KIND[name], False), expected)
+                check(engine.put(wrap(x), axis, wrapped, wrap(values), KIND[name], False), expected.astype(dtype))
         index = random.integers(0, 5, (4, 9, 6))
         check(engine.take_along(wrap(x), 1, wrap(index)), numpy.take_along_axis(x[:4], index, 1))
 

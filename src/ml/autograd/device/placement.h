@@ -105,8 +105,8 @@ static inline void st_accumulate_placed(st_tape *tape, const st_ndarray *from, c
 /* Sets contiguous elements anywhere to 0. */
 void st_placed_clear(st_tape *tape, const char *name, const st_ndarray *array);
 
-/* Says that a new value is about to be filled piece by piece, so that its undefined elements are not uploaded. */
-void st_device_reserve(st_value *result);
+/* Says that a new array is about to be filled piece by piece, so that its undefined elements are not uploaded. */
+void st_device_reserve(st_tape *tape, const char *name, const st_ndarray *array);
 
 /* As the functions of strided.h. `out` is contiguous. */
 int st_device_reduce(st_tape *tape, const char *name, int32_t kind, const st_ndarray *x, uint32_t axes, const st_ndarray *out);

@@ -63,12 +63,10 @@ void st_placed_clear(st_tape *tape, const char *name, const st_ndarray *array) {
     if (bytes > 0 && (array->device == NULL || !st_device_copy(tape, name, &number, array, 0))) memset(array->data, 0, bytes);
 }
 
-void st_device_reserve(st_value *result) {
-    st_ndarray array;
-    st_strided_of(result, &array);
-    st_task task = open_task(result->tape, 1, (const st_ndarray *[]){&array});
-    st_task_write(&task, &array, 0);
-    st_task_finish(&task, result->tape, result->operation->name);
+void st_device_reserve(st_tape *tape, const char *name, const st_ndarray *array) {
+    st_task task = open_task(tape, 1, &array);
+    st_task_write(&task, array, 0);
+    st_task_finish(&task, tape, name);
 }
 
 /* ---- reductions and scans ---- */
@@ -193,9 +191,13 @@ int st_device_region_add(st_tape *tape, const st_region *region, const st_ndarra
     st_task task = open_region(tape, region, arrays);
     if (pieces > MOST_PIECES) task.status = ST_E_UNSUPPORTED;
     const st_accel_array from = part_of(&task, st_task_read(&task, part), &region->layout), all = st_task_write(&task, whole, add);
-    if (!add && !covers) st_task_fill(&task, 0, &all);
+    /* 16-bit floats would be rounded after each piece. */
+    const int widens = pieces > 1 && (whole->dtype == ST_F16 || whole->dtype == ST_BF16);
+    const st_accel_array sums = widens ? st_task_scratch(&task, ST_F32, whole->axes, whole->shape) : all;
+    if (!add && !covers) st_task_fill(&task, 0, &sums);
+    if (add && widens) copy_or_add(&task, &all, &sums, 0);
     for (int64_t i = 0; i < pieces && task.status == ST_OK; i++) {
-        st_accel_array source = from, target = region_of(all, &summed);
+        st_accel_array source = from, target = region_of(sums, &summed);
         int64_t rest = i;
         for (int32_t axis = 0; axis < summed.axes; axis++) {
             if (piece.shape[axis] == summed.shape[axis]) continue;
@@ -205,6 +207,7 @@ int st_device_region_add(st_tape *tape, const st_region *region, const st_ndarra
         }
         st_task_map(&task, "a", ST_OPERANDS(&source), &target, add || !covers);
     }
+    if (widens) copy_or_add(&task, &sums, &all, 0);
     return finish(&task, tape, "view", 2, arrays, add);
 }
 

@@ -157,6 +157,8 @@ def _combine(put: _Put, x: Tensor, values: Tensor, reduce: str, include_self: bo
     if reduce not in _KINDS:
         raise ArgumentError(f"reduce: {reduce!r}; expected one of {', '.join(_KINDS)}")
     kind = _KINDS[reduce]
+    if reduce in ("mean", "prod") and x._kind in ("float16", "bfloat16"):  # these take several steps, and must round only once
+        return _combine(put, x.float(), values.float() if isinstance(values, Tensor) else values, reduce, include_self).to(x.dtype)
     if not include_self:
         category = x.dtype._category
         lowest, highest = (False, True) if category == 0 else (iinfo(x.dtype).min, iinfo(x.dtype).max) if category == 1 else \
