@@ -110,7 +110,7 @@ static const char *gather(st_cursor *cursor, int64_t count, char *buffer) {
 
 const void *st_cursor_gather(st_cursor *cursor, int64_t count, st_dtype through, st_dtype type, void *buffer) {
     if (through == cursor->dtype || through == type) through = 0;
-    if (through == 0 && (cursor->dtype == type || (cursor->dtype == ST_BOOL && type == ST_U8))) return gather(cursor, count, buffer);
+    if (through == 0 && cursor->dtype == type) return gather(cursor, count, buffer);
     const int64_t size = st_tensor_dtype_size(type);
     const int64_t most = through == 0 && st_cursor_is_direct(cursor, count, cursor->dtype) ? count : STAGED;
     const int is_repeated = cursor->step == 0 && count <= cursor->left;

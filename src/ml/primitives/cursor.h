@@ -49,9 +49,9 @@ static inline void st_cursor_advance(st_cursor *cursor, int64_t count) {
     }
 }
 
-/* Whether the next `count` elements can be read in place as `type`. */
+/* Whether the next `count` elements can be read in place as `type`. Bools are no ST_U8: shared memory may hold 255 for true. */
 static inline int st_cursor_is_direct(const st_cursor *cursor, int64_t count, st_dtype type) {
-    return count <= cursor->left && cursor->step == cursor->size && (cursor->dtype == type || (cursor->dtype == ST_BOOL && type == ST_U8));
+    return count <= cursor->left && cursor->step == cursor->size && cursor->dtype == type;
 }
 
 /*

@@ -16,7 +16,7 @@ typedef struct map_job {
     st_map_kernel *kernel; /* NULL: the result is the gradient g itself */
     int64_t size;          /* bytes per element of the compute type */
     st_dtype result_type;  /* the compute type, or bool where that is the same in memory */
-    int is_in_place, is_periodic;
+    int is_in_place, is_periodic, is_logical;
 } map_job;
 
 static st_map_kernel *kernel_of(const st_typed_kernels *kernels, const st_map_call *call) {
@@ -74,6 +74,7 @@ static void map_piece(void *argument, int64_t first, int64_t end) {
     for (int i = 0; i < ST_KERNEL_OPERANDS; i++) {
         if (call->operands[i] == NULL) continue;
         st_cursor_open(&cursors[i], job->isa, call->operands[i], call->axes, call->shape, first);
+        if (job->is_logical && cursors[i].dtype == ST_BOOL) cursors[i].dtype = ST_U8; /* in place, since only zero or nonzero matters */
         if (cursors[i].step == 0 && cursors[i].outer == 0)
             operands[i] = st_cursor_read(&cursors[i], st_least(end - first, block), call->through[i], call->type, buffers[i].bytes);
         else
@@ -311,6 +312,7 @@ void st_strided_map(const st_resources *resources, const st_map_call *call) {
                    .isa = resources->isa,
                    .kernels = st_typed_kernels_for(resources->isa, call->type),
                    .size = st_tensor_dtype_size(call->type),
+                   .is_logical = class_of == ST_CLASS_LOGICAL && call->type == ST_U8,
                    .is_periodic = class_of == ST_CLASS_PERIODIC && call->type == ST_F32};
     if (call->derivative == ST_FORWARD || st_map_reads(call->op, call->derivative) != 1u << ST_OPERAND_G)
         job.kernel = kernel_of(job.kernels, call);

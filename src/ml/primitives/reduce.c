@@ -163,7 +163,9 @@ void st_strided_reduce(const st_resources *resources, int32_t kind, const st_nda
     job.dtype = dtype;
     job.out = out;
     set_identities(&job, kind);
-    split_axes(&job, x, axes);
+    st_ndarray read = *x;
+    if (is_logical && x->dtype == ST_BOOL) read.dtype = ST_U8; /* in place, since only zero or nonzero matters */
+    split_axes(&job, &read, axes);
     const int uses_columns = prefers_columns(&job);
     /* Capping the cost keeps the pieces of columns several cache lines wide. */
     const double cost = 1 + 0.5 * (double)(uses_columns ? st_least(job.terms, 256) : job.terms);

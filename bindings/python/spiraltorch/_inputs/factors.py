@@ -55,7 +55,7 @@ def _by_bytes(chunks: list[Chunk]) -> Factors:
 
 
 def merged(found: Factors, name: str = "by") -> Factors:
-    """Make one key of all nulls, NaNs and NaTs, and of -0 and +0. The rows are read again only if that joins two groups."""
+    """Make one key of all nulls, NaNs and NaTs, of -0 and +0, and of all Trues. The rows are read again only if two groups join."""
     if not found.may_repeat:
         return found
     keys = found.keys
@@ -65,7 +65,7 @@ def merged(found: Factors, name: str = "by") -> Factors:
         if keys.dtype.kind == "f":
             keys = keys + keys.dtype.type(0)  # turns -0 into +0
         is_null, zeros = np.isnan(keys), len(keys) - np.count_nonzero(keys)
-        if zeros <= 1 and not np.count_nonzero(is_null):
+        if zeros <= 1 and keys.dtype.kind != "b" and not np.count_nonzero(is_null):
             return Factors(keys, found.null_code, found.codes)
         distinct = _by_bytes([arrow.with_nulls(keys, is_null | (np.arange(len(keys)) == found.null_code))])
     return Factors(distinct.keys, distinct.null_code, found.codes if len(distinct.keys) == len(keys) else distinct.codes.take(found.codes))

@@ -105,6 +105,7 @@ static int collect_keys(const st_py_state *state, const st_key_column *chunk, co
     if (found->keys == NULL) return -1;
     found->null_code = -1;
     found->may_repeat = strchr("fMm", st_py_ndarray_of(found->keys).kind) != NULL;
+    const int are_booleans = st_py_ndarray_of(found->keys).kind == 'b';
     int64_t chunk_first = 0;
     for (int32_t code = 0; code < count; code++, to += size) {
         while (first_rows[code] >= chunk_first + chunk->length) chunk_first += (chunk++)->length;
@@ -114,6 +115,10 @@ static int collect_keys(const st_py_state *state, const st_key_column *chunk, co
             if ((*(PyObject **)(void *)to = st_py_string_at(chunk, row, type)) == NULL) return -1;
         } else if (found->null_code == code) {
             memset(to, 0, size);
+        } else if (are_booleans) { /* every nonzero byte is True */
+            const uint8_t byte = ((const uint8_t *)chunk->items)[row];
+            *to = (char)(byte != 0);
+            found->may_repeat |= byte > 1;
         } else if (size == sizeof(int64_t)) { /* the usual size, without a call */
             memcpy(to, (const char *)chunk->items + (size_t)row * size, sizeof(int64_t));
         } else {

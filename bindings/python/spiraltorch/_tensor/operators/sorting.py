@@ -26,7 +26,7 @@ _MIN_KERNEL_ELEMENTS = 1024  # for fewer, the conversions to and from NumPy take
 
 def _ranks(x: Tensor, dim: int, descending: bool = False, first: int = 0, last: int | None = None) -> TopK[Tensor]:
     """Return the elements with ranks from `first` to before `last` along `dim`. A scalar counts as a vector."""
-    rows, axis = along(x, dim)
+    rows, axis = along(x.ne(False) if x._kind == "bool" else x, dim)  # shared memory may hold other bytes than 1 for True
     return TopK(*_engine.sort(rows, axis, descending, first, rows._shape[axis] if last is None else last))
 
 
