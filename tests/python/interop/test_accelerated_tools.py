@@ -107,3 +107,11 @@ def test_a_notebook_loads_the_extension_after_its_imports(tmp_path, monkeypatch)
             assert reply["status"] == "ok", reply
     printed = "".join(each["content"]["text"] for each in messages if each["msg_type"] == "stream").splitlines()
     assert printed == ["1.5 2.0", "bottleneck.nanmedian: 1 of 1 calls accelerated", "numpy.median: 1 of 1 calls accelerated", "1.5 2.0"]
+
+
+def test_a_function_that_cloudpickle_sends_by_value_works_without_spiraltorch():
+    cloudpickle = pytest.importorskip("cloudpickle")
+    with st.accelerate():
+        sent = cloudpickle.dumps(np.median.__wrapped__)
+    assert b"_spiraltorch_hook_" in sent and b"spiraltorch._" not in sent
+    assert pickle.loads(sent)(X, axis=0).tolist() == np.median(X, axis=0).tolist()

@@ -2,7 +2,7 @@
 """Compiles a Python function again, with a prologue that offers each call to a hook. ``def median(a, axis=None): BODY`` becomes:
 
     def median(a, axis=None):
-        outcome = hook((a,), (axis,), {})
+        outcome = hook(((a,), (axis,), {}))
         if outcome.__class__ is ().__class__:
             return outcome[0]
         try:
@@ -19,6 +19,7 @@ from __future__ import annotations
 import __future__
 
 import ast
+import collections
 import inspect
 import itertools
 import linecache
@@ -75,8 +76,27 @@ def _fingerprint(code: CodeType) -> tuple[Any, ...]:
     return code.co_name, code.co_names, code.co_varnames, code.co_freevars, constants
 
 
+class _Offer:
+    """Passes a call to `attempt`, without the arguments that have their default."""
+
+    def __init__(self, attempt: Attempt, defaults: dict[str, Any]) -> None:
+        self._attempt = attempt
+        self._optional = [(index, name, default) for index, (name, default) in enumerate(defaults.items())]
+
+    def __call__(self, call: tuple[tuple[Any, ...], tuple[Any, ...], dict[str, Any]]) -> Any:
+        args, values, kwargs = call
+        for index, name, default in self._optional:
+            if values[index] is not default:
+                kwargs[name] = values[index]
+        return self._attempt(args, kwargs)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """cloudpickle sends a function's globals along with its code. The copy declines every call, and loads without SpiralTorch."""
+        return getattr, (collections.deque(maxlen=0), "append")  # discards its argument, and returns None
+
+
 def _link(function: FunctionType, parameters: ast.arguments, attempt: Attempt) -> str:
-    """Make `attempt` reachable from the function, and return the source of the call. Arguments that have their default are left out."""
+    """Make `attempt` reachable from the function, and return the source of the call."""
     positional = [each.arg for each in parameters.posonlyargs + parameters.args]
     defaults = dict(function.__kwdefaults__ or {})
     if parameters.vararg:
@@ -86,19 +106,11 @@ def _link(function: FunctionType, parameters: ast.arguments, attempt: Attempt) -
     keywords = [f"{each.arg!r}: {each.arg}" for each in parameters.kwonlyargs if each.arg not in defaults]
     if parameters.kwarg:
         keywords.append(f"**{parameters.kwarg.arg}")
-    optional = [(index, name, default) for index, (name, default) in enumerate(defaults.items())]
-
-    def offer(args: tuple[Any, ...], values: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        for index, name, default in optional:
-            if values[index] is not default:
-                kwargs[name] = values[index]
-        return attempt(args, kwargs)
-
     # The name stays after the original code is back, since another thread may just have entered the prologue.
     hook = f"_spiraltorch_hook_{next(_serial_numbers)}"
-    function.__globals__[hook] = offer
+    function.__globals__[hook] = _Offer(attempt, defaults)
     args, values = ("".join(f"{name}, " for name in names) for names in (positional, defaults))
-    return f"{hook}(({args}), ({values}), {{{', '.join(keywords)}}})"
+    return f"{hook}((({args}), ({values}), {{{', '.join(keywords)}}}))"
 
 
 def code_with_prologue(function: FunctionType, attempt: Attempt) -> CodeType | None:
