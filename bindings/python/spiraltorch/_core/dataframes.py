@@ -23,6 +23,8 @@ def _columns(given: object, axes: int) -> list[typing.Any]:
 
 def numbers_of(given: typing.Any, view: typing.Any) -> typing.Any:
     """Return NumPy's view of a table. Nullable numeric columns, which pandas 1 converts to objects, become numbers."""
+    if view.dtype == "float32" and view.ndim in (1, 2) and (types := _columns(given, view.ndim)) and all(map(_integers, types)):
+        return view.astype("float64")  # polars makes float32 of small integers with nulls
     columns = [getattr(column, "numpy_dtype", column) for column in _columns(given, view.ndim)] if view.dtype == object else []
     if not columns or any(getattr(column, "kind", "O") not in "iuf" for column in columns):
         return view

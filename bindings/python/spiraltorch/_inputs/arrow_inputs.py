@@ -81,7 +81,11 @@ def _without_tiny_chunks(x: Any) -> Any:
 
 
 def read(x: Any, name: str) -> Input:
-    arrays = arrow.import_chunks(_without_tiny_chunks(x), name)
+    return input_of(x, name, arrow.import_chunks(_without_tiny_chunks(x), name))
+
+
+def input_of(x: Any, name: str, arrays: list[Array]) -> Input:
+    """Return the column or the table whose chunks have been imported from x."""
     if arrays[0].format != "+s" or arrays[0].extension is not None:
         return ArrowColumn(arrays, name, x)
     if len(arrays[0].children) == 1 and not hasattr(type(x), "__array__"):  # a query's result, which has no other form of a column

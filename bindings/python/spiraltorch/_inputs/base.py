@@ -42,12 +42,11 @@ def fits_unit(times: NDArray, dtype: np.dtype[Any], ignored: NDArray | None = No
         return False
 
 
-def with_nan(values: NDArray, is_missing: NDArray, of_integers: str = "f8") -> NDArray:
-    """Return a copy with NaN or NaT for the missing elements. Integers become floats."""
+def with_nan(values: NDArray, is_missing: NDArray) -> NDArray:
+    """Return a copy with NaN or NaT for the missing elements. Integers become float64."""
     if values.ndim > 8:  # more than the extension takes
-        return with_nan(values.ravel(), is_missing.ravel(), of_integers).reshape(values.shape)
-    numbers = values.astype(of_integers) if of_integers != "f8" and values.dtype.kind in "iu" else values
-    return np.asarray(_engine.filled(np.asarray(numbers), np.asarray(is_missing, bool)))
+        return with_nan(values.ravel(), is_missing.ravel()).reshape(values.shape)
+    return np.asarray(_engine.filled(np.asarray(values), np.asarray(is_missing, bool)))
 
 
 def with_mask(result: NDArray, is_masked: Any) -> Any:
@@ -75,7 +74,8 @@ class Input:
     is_numbers = False  # the values are integers or floats without nulls or a mask, and results need no conversion
     is_list = False  # a column of lists whose lengths may differ
     arrow: list[Array] | None = None  # the undecoded chunks of a column that Arrow backs
-    small_float = "f8"  # what integers of 8 or 16 bits become if they have nulls
+    selects_float32 = False  # from integers of 8 or 16 bits that have nulls
+    companions: tuple[Any, ...] = ()  # the other arguments that labels.check_labels has matched with this one
     cast = "{name}.astype(float)"  # how the library converts to numbers
     _contents: tuple[NDArray, NDArray | None] | None = None
 
@@ -150,7 +150,7 @@ class Input:
         if values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), is_missing):
             raise ValueError(f"{self.name}: its {self.type_name} became float64 because of nulls, which rounds integers from 2**53 on; "
                              f"drop or fill the nulls ({self.name}.dropna() in pandas, {self.name}.drop_nulls() in polars)")
-        return with_nan(values, is_missing, self.small_float if values.itemsize < 4 else "f8")
+        return with_nan(values, is_missing)
 
     def array(self) -> Any:
         """Return what the engine ranks: the values, with NaN or NaT for nulls. The mask is not applied.
@@ -160,6 +160,11 @@ class Input:
         self.check_rankable()
         values, nulls = self._loaded()
         return values if nulls is None else self._filled(values, nulls)
+
+    def for_selection(self, array: Any) -> Any:
+        """Return array() in the dtype that selected elements get. Statistics are not computed from that, because it would round them."""
+        is_narrow = self.selects_float32 and self.nulls is not None and self.dtype.kind in "iu" and self.dtype.itemsize < 4
+        return array.astype("f4") if is_narrow else array
 
     def _reject_masked(self) -> None:
         if self.mask is not None and self.mask.any():

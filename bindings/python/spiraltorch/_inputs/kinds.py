@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import sys
+from collections import deque
 
 # The package that defines a type or one of its bases, and the module that reads it.
 _BY_PACKAGE = {"pandas": "pandas_inputs", "polars": "polars_inputs", "xarray": "xarray_inputs"}
 
 PLAIN = "plain"  # C reads it, or rejects it
-VIEWED = "viewed"  # it converts itself to NumPy
+VIEWED = "viewed"  # it converts itself to NumPy, or is a sequence; C reads it if it is also a buffer
 
 
 def packages_of(cls: type) -> list[str]:
@@ -29,6 +30,24 @@ def is_traced(cls: type) -> bool:
     return issubclass(cls, getattr(sys.modules.get("jax.core"), "Tracer", ()))
 
 
+def is_traced_array(x: object) -> bool:
+    return is_traced(type(x))
+
+
+def is_sharded(x: object) -> bool:
+    """Return whether this is an array of JAX that lies on several devices, and so cannot be exported."""
+    sharding = getattr(x, "sharding", None) if isinstance(x, getattr(sys.modules.get("jax"), "Array", ())) else None
+    return sharding is not None and len(sharding.device_set) > 1
+
+
+def is_sequence(cls: type) -> bool:
+    """Return whether a type has items by position, and no conversion to NumPy."""
+    if issubclass(cls, (str, bytes, bytearray, memoryview)):
+        return False
+    is_other = _has(cls, "keys", "__array__", "__array_interface__", "__array_struct__")
+    return hasattr(cls, "__len__") and hasattr(cls, "__getitem__") and not is_other
+
+
 def itself(x: object) -> object:
     """The view of a container that is its own storage."""
     return x
@@ -39,7 +58,7 @@ def kind_of(cls: type) -> str:
     packages = packages_of(cls)
     if str(cls.__module__).startswith(__package__):  # an Input, which has been read already
         return "adapter"
-    if issubclass(cls, (list, tuple, range)):
+    if issubclass(cls, (list, tuple, range, deque)):
         return "lists"
     if _has(cls, "__cuda_array_interface__", "__torch_function__"):
         return PLAIN
@@ -57,4 +76,4 @@ def kind_of(cls: type) -> str:
         return "arrow_inputs"
     if "numpy" in packages and (_has(cls, "mask", "unit", "units") or cls.__name__ in ("datetime64", "timedelta64")):
         return "numpy_inputs"
-    return VIEWED if is_viewed and not _has(cls, "__dlpack__") else PLAIN
+    return VIEWED if (is_viewed or is_sequence(cls)) and not _has(cls, "__dlpack__") else PLAIN

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -41,16 +41,8 @@ def _warn_of_positions(data: Input, other: Input, labels: Any, axis: int) -> Non
     warn_caller(f"{other.name}: shares no label with {data.name}, and is matched by position; {fix}")
 
 
-def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow_unrelated: bool = False) -> None:
-    """Raise ValueError unless axis i of `other` has the name and the labels of axis axes[i] of `data`. None skips an axis.
-
-    Axes that one of the two lacks are skipped too: shapes are for the caller to check.
-
-    allow_unrelated: only warn of an axis that shares no label with that of `data`.
-    """
-    if type(data.source) is np.ndarray or type(other.source) is np.ndarray:
-        return
-    pairs = [(ours, theirs) for theirs, ours in enumerate(axes[:other.ndim]) if ours is not None and -data.ndim <= ours < data.ndim]
+def _compare(data: Input, other: Input, pairs: Sequence[tuple[int, int]], allow_unrelated: bool) -> tuple[Any, int] | None:
+    """Compare pairs of axes. Return the labels of `other` that are unrelated to those of `data`, and the axis of `data`; or None."""
     if data.dims is not None and other.dims is not None and any(data.dims[ours] != other.dims[theirs] for ours, theirs in pairs):
         raise ValueError(f"{other.name}: has the dimensions {other.dims}, but must have {tuple(data.dims[ours] for ours, _ in pairs)} "
                          f"of {data.name}, in the same order; transpose or rename it")
@@ -59,9 +51,37 @@ def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow
         if (labels := other.labels[theirs]) is not None and (wanted := data.labels[ours]) is not None and not _same(labels, wanted):
             if not (allow_unrelated and _are_unrelated(labels, wanted)):
                 raise ValueError(f"{other.name}: has other labels than {data.name}, or another order of them; {_fix(other)}")
-            unrelated = labels, ours % data.ndim
+            unrelated = labels, ours
+    return unrelated
+
+
+class _Companion(NamedTuple):
+    argument: Input
+    axes: dict[int, int]  # its axis for each axis of the data that it runs along
+    allow_unrelated: bool
+
+
+def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow_unrelated: bool = False) -> None:
+    """Raise ValueError unless axis i of `other` has the name and the labels of axis axes[i] of `data`. None skips an axis.
+
+    `data` may have no labels, so `other` is also compared with the arguments that were checked against `data` before. Axes that one of the
+    two lacks are skipped: shapes are for the caller to check.
+
+    allow_unrelated: only warn of an axis that shares no label with the one that it is compared with.
+    """
+    if type(other.source) is np.ndarray:
+        return
+    own = {ours % data.ndim: theirs for theirs, ours in enumerate(axes[:other.ndim]) if ours is not None and -data.ndim <= ours < data.ndim}
+    unrelated = None if type(data.source) is np.ndarray else _compare(data, other, list(own.items()), allow_unrelated)
+    partner = data
+    for earlier in data.companions:
+        shared = [(earlier.axes[axis], theirs) for axis, theirs in own.items() if axis in earlier.axes]
+        found = _compare(earlier.argument, other, shared, allow_unrelated or earlier.allow_unrelated)
+        if unrelated is None:
+            unrelated, partner = found, earlier.argument
+    data.companions += (_Companion(other, own, allow_unrelated),)
     if unrelated is not None:
-        _warn_of_positions(data, other, *unrelated)
+        _warn_of_positions(partner, other, *unrelated)
 
 
 class Alike:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Lists, tuples and ranges: of numbers or times, with None for nulls, or of equally shaped lists or arrays, which form the first axis."""
+"""Lists and other sequences: of numbers or times, with None for nulls, or of equally shaped lists or arrays, which form the first axis."""
 from __future__ import annotations
 
 import datetime
@@ -66,7 +66,7 @@ class _Scalars(Input):
         if not (are_numbers or all(isinstance(item, (int, float)) or getattr(item, "ndim", 1) == 0 for item in items)):
             return objects_of(items)
         values = np.array(items)
-        if values.dtype.kind == "f" and types != {float} and (np.abs(values) >= 2.0**53).any():
+        if values.dtype.kind == "f" and values.itemsize >= 8 and types != {float} and (np.abs(values) >= 2.0**53).any():
             integers = [int(item) for item in items if isinstance(item, (int, np.integer))]
             if len(integers) == len(items) and min(integers) >= 0:
                 return np.array(integers, "u8")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping
 from typing import Any
 
 import numpy as np
@@ -68,8 +67,7 @@ def read(x: Any, name: str) -> Input:
         try:
             memoryview(x).release()
         except TypeError:
-            is_sequence = hasattr(x, "__len__") and hasattr(x, "__getitem__") and not isinstance(x, (str, Mapping))
-            if is_sequence or hasattr(x, "__array_interface__") or hasattr(x, "__array_struct__"):  # such as a deque
+            if hasattr(x, "__array_interface__") or hasattr(x, "__array_struct__"):
                 return Array(x, name, np.asanyarray(x))
             raise TypeError(f"{name}: expected an array, a column or a list of numbers, got {type(x).__name__}") from None
     return Plain(x, name)

@@ -2,12 +2,14 @@
 """polars' Series and DataFrame."""
 from __future__ import annotations
 
+import functools
+import sys
 from collections.abc import Callable
 from typing import Any
 
 import numpy as np
 
-from . import arrow_inputs
+from . import arrow, arrow_inputs
 from .base import Input, NDArray
 from .tables import Table
 
@@ -25,16 +27,29 @@ class _Objects(Input):
         return np.fromiter(self.source.to_list(), object, len(self.source)), np.array(self.source.is_null().to_list(), bool)
 
 
+@functools.lru_cache(4)
+def _exports_physical_types(version: str) -> bool:
+    return tuple(map(int, version.split(".")[:2])) < (1, 32)
+
+
+def _has_broken_export(x: Any) -> bool:
+    """Before polars 1.32, the Arrow stream of a Series fails unless its type is stored as it is. That of a frame works."""
+    name = type(x.dtype).__name__
+    return name not in _NUMBERS and name not in ("String", "Boolean") and _exports_physical_types(sys.modules["polars"].__version__)
+
+
 def _read_series(x: Any, name: str) -> Input:
     if type(x.dtype).__name__ == "Object":
         return _Objects(x, name, x.shape)
-    data = arrow_inputs.read(x.rechunk() if arrow_inputs.has_tiny_chunks(len(x), x.n_chunks()) else x, name)
-    data.small_float, data.cast = "f4", _CAST
+    x = x.rechunk() if arrow_inputs.has_tiny_chunks(len(x), x.n_chunks()) else x
+    arrays = arrow.columns_of(arrow.import_chunks(x.to_frame(), name))[0] if _has_broken_export(x) else arrow.import_chunks(x, name)
+    data = arrow_inputs.input_of(x, name, arrays)
+    data.selects_float32, data.cast = True, _CAST
     return data
 
 
 class _DataFrame(Table):
-    small_float, cast = "f4", _CAST
+    selects_float32, cast = True, _CAST
 
     def is_uniform(self) -> bool:
         return len(set(map(type, self.source.dtypes))) == 1
@@ -53,7 +68,7 @@ def _series_storage(x: Any) -> object:
     has_view = name in _NUMBERS and hasattr(inner, "to_numpy_view") and x.null_count() == 0 and x.n_chunks() == 1
     if has_view and (view := inner.to_numpy_view()) is not None:
         return view
-    return None if name == "Object" else x
+    return None if name == "Object" or _has_broken_export(x) else x
 
 
 def _frame_storage(x: Any) -> object:

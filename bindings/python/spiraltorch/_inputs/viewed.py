@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Objects that are read through their own __array__, such as Dask's collections, HDF5 datasets and astropy's CCDData."""
+"""Objects that are read through their own __array__, such as Dask's collections, HDF5 datasets and astropy's CCDData; and sequences."""
 from __future__ import annotations
 
 from typing import Any
@@ -9,6 +9,7 @@ import numpy as np
 from .._core import dataframes
 from .._core.errors import warn_caller
 from .._core.masks import unmasked_array
+from . import adapter, kinds
 from .base import Input
 from .numpy_inputs import Array
 
@@ -28,6 +29,8 @@ def converted(x: Any, name: str) -> Any:
 
 
 def read(x: Any, name: str) -> Input:
+    if kinds.is_sequence(type(x)):
+        return adapter.read(list(x), name)
     data = Array(x, name, converted(x, name))
     data.is_table = hasattr(type(x), "columns") and data.ndim == 2
     return data

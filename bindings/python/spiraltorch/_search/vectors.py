@@ -37,6 +37,15 @@ def check_rows(rows: Input | None, other: Input, axes: Sequence[int | None] = (0
         check_labels(rows, other, axes)
 
 
+def rows_for_filters(rows: Input | None, name: str, *filters: object) -> Input | None:
+    """Return the rows. If they have no labels, return a stand-in, through which the labels of the filters are compared with each other."""
+    if rows is not None or all(each is None or _engine.is_plain(each) for each in filters) or not has_numpy():
+        return rows
+    from .._inputs.base import Input
+
+    return Input(None, name, (0,))
+
+
 def _has_arrays_as_items(data: Input) -> bool:
     """Return whether a column holds Python objects with a length, as a pandas column of embeddings does."""
     if data.arrow is not None or data.categorical is not None or data.ndim != 1 or not data.dtype.hasobject:
@@ -179,6 +188,8 @@ def _both(space: Space, queries: Any, database: Any, names: tuple[str, str]) -> 
 def search_arguments(queries: object, database: object, search: object, leave_out: object, metric: str) -> tuple[object, ...]:
     """Convert the first four arguments of nearest or within."""
     queries, database, query_rows, database_rows = _both(Space(metric), queries, database, ("queries", "database"))
+    query_rows = rows_for_filters(query_rows, "queries", search, leave_out)
+    database_rows = rows_for_filters(database_rows, "database", search, leave_out)
     return queries, database, *(read_filter(given, name, query_rows, database_rows, lambda data: data.complete())
                                 for given, name in ((search, "search"), (leave_out, "leave_out")))
 

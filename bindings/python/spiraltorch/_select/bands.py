@@ -41,7 +41,8 @@ def band_compact(x: Any, lower: Any, upper: Any, *dim: Any, **options: Any) -> A
         band = _engine.band_compact(ticks, max(_tick(data, lower, "lower"), NAT + 1), _tick(data, upper, "upper"), *dim, **options)
         band = band._replace(values=band.values.view(data.dtype))
     else:
-        band = _engine.band_compact(data.array(), data.scalar(lower, "lower"), data.scalar(upper, "upper"), *dim, **options)
+        array = data.for_selection(data.array())
+        band = _engine.band_compact(array, data.scalar(lower, "lower"), data.scalar(upper, "upper"), *dim, **options)
     if data.mask is None:
         return band
     along = dim[0] if dim else options.get("dim", -1 if data.ndim else None)

@@ -31,7 +31,9 @@ class Reader:
 
     def array(self, chunk: object, number: int) -> Any:
         data = self.input(chunk, number)
-        return data.array()[~data.mask] if self._omits_masked and data.mask is not None else data.unmasked()
+        if not self._omits_masked:  # as for a top-k
+            return data.for_selection(data.unmasked())
+        return data.array() if data.mask is None else data.array()[~data.mask]
 
 
 def _nan_error(message: str) -> Exception:
@@ -83,7 +85,7 @@ def time_quantiles(reopen: Callable[[], Iterable[Any]], q: Any, method: Any, nan
             yield times.view("i8")
 
     pairs = np.frombuffer(_engine.stream_neighbors(ticks, q, method=method), "i8").view(dtypes[0]).reshape(-1, 2)
-    if count + missing == 0:
+    if count + missing == 0 and nan != "omit":
         raise ValueError("chunks: have no elements to rank")
     if missing > 0 and nan == "error":
         raise _nan_error("chunks: there is a NaT, and nan is 'error'")

@@ -16,8 +16,8 @@ from .filter_windows import Window, constant_of, window_of
 def _numbers_of(data: Input) -> NDArray:
     if data.dtype.kind != "b":
         return data.numbers()
-    bits, missing = data.values.view("u1"), data.missing
-    return bits if missing is None else with_nan(bits, missing, "f4")
+    missing = data.missing
+    return data.values.view("u1") if missing is None else with_nan(data.values.astype("f4"), missing)
 
 
 def _constant(data: Input, cval: Any, dtype: np.dtype[Any]) -> NDArray:

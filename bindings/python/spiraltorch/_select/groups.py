@@ -53,9 +53,13 @@ def _length_error(by: object, count: int, data: Input, axis: int) -> ValueError:
     return ValueError(f"by: has {count} keys, but x has {data.shape[axis]} elements{f' along axis {axis}' * (data.ndim > 1)}{hint}")
 
 
-def groups_along(data: Input, dim: Any, by: object) -> tuple[int, Any, Groups]:
-    """Return the axis that the keys run along, the distinct keys, and their groups."""
-    if data.ndim == 1 and are_aligned_columns(data.source, by) and (found := factors.by_hash(by, "by")):
+def groups_along(data: Input, dim: Any, by: object, has_companions: bool = False) -> tuple[int, Any, Groups]:
+    """Return the axis that the keys run along, the distinct keys, and their groups.
+
+    has_companions: further arguments, such as weights or times, must have the labels of the keys.
+    """
+    needs_labels = has_companions and type(by) is not np.ndarray
+    if data.ndim == 1 and not needs_labels and are_aligned_columns(data.source, by) and (found := factors.by_hash(by, "by")):
         axis, (distinct, codes) = _axis_of(data, dim, None), keys_and_codes(found)
     else:
         keys = Keys(by)
@@ -69,7 +73,7 @@ def groups_along(data: Input, dim: Any, by: object) -> tuple[int, Any, Groups]:
 
 def _by_keys(operation: Operation, data: Input, dim: Any, by: object) -> Any:
     column = _column_of(data) if data.ndim == 1 else None
-    axis, distinct, groups = groups_along(data, dim, by)
+    axis, distinct, groups = groups_along(data, dim, by, isinstance(operation, WeightedQuantiles))
     if isinstance(operation, Reduction):
         operation.prepare(data, axis)
     results = group_columns.run(operation, data, axis, groups) if column is None else operation.run(column, groups)

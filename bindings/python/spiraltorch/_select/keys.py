@@ -58,11 +58,9 @@ class Keys:
 
     def check_labels(self, x: Input, axis: int) -> None:
         """Raise ValueError if the labels of two columns differ, or differ from those of an axis of x."""
-        for number, column in enumerate(self._inputs):
+        for column in self._inputs:
             if column.ndim == 1 + column.is_table:
                 check_labels(x, column, (axis,))
-            for earlier in self._inputs[:number]:
-                check_labels(earlier, column, (0,))
 
     def factorize(self) -> tuple[Any, NDArray]:
         """Return the distinct keys in order of first appearance, and an int32 code for each row. A list gives one array per column."""

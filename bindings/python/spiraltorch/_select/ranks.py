@@ -70,7 +70,7 @@ def select(x: Any, kind: str, descending: bool, required_ndim: int, **options: A
         data.check_rankable()
         if (found := _of_column(data, kind, descending, options)) is not None:
             return found
-    return run(data.array(), **options)
+    return run(data.for_selection(data.array()), **options)
 
 
 def _read_part(number: int, pair: Any) -> tuple[Input, Input]:
@@ -90,7 +90,7 @@ def merge(parts: Sequence[Any], k: int, largest: bool, is_sorted: bool, nan: Any
         positions = indices.unmasked()
         if values.mask is not None and values.shape == indices.shape:
             positions = np.where(values.mask, -1, indices.values)
-        pairs.append((values.array(), positions))
+        pairs.append((values.for_selection(values.array()), positions))
     run = datetimes.merge if any(values.is_time for values, _ in inputs) else _engine.merge
     found = run(pairs, k, largest, sorted=is_sorted, nan=nan or "greatest", offsets=offsets)
     if all(values.mask is None for values, _ in inputs):

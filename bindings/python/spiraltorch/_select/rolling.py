@@ -70,16 +70,20 @@ def _listed(windows: _Windows) -> dict[str, Any]:
     import numpy as np
 
     from .._inputs.adapter import read
+    from .._inputs.labels import check_labels
 
     for name, is_given in {"center": windows.center, "closed": windows.closed != "right", "times": windows.times is not None,
                            "by": windows.by is not None}.items():
         if is_given:
             raise ValueError(f"{name}: does not apply to windows with listed bounds; omit it")
-    bounds = [read(each, "window").complete() for each in windows.window]
+    inputs = [read(each, "window") for each in windows.window]
+    bounds = [each.complete() for each in inputs]
     if len(bounds) != 2 or bounds[0].ndim != 1 or bounds[0].shape != bounds[1].shape:
         raise ValueError("window: a tuple must be (starts, ends), two one-dimensional arrays of equal length")
     if any(each.size and each.dtype.kind not in "iu" for each in bounds):
         raise TypeError(f"window: starts and ends must be integers, got {bounds[0].dtype} and {bounds[1].dtype}")
+    inputs[0].name, inputs[1].name = "window[0]", "window[1]"
+    check_labels(inputs[0], inputs[1], (0,), allow_unrelated=True)
     starts, ends = (np.require(each, "i8", ["C", "A"]) for each in bounds)
     return {"starts": starts, "ends": ends, "min_count": _min_count(windows)}
 
@@ -120,7 +124,7 @@ def _roll_any(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[A
     along = _axis_of(data, name, given)
     arguments = _placement(windows, data, along)
     if windows.by is not None:
-        _, _, groups = implementation("groups_along")(data, along, windows.by)
+        _, _, groups = implementation("groups_along")(data, along, windows.by, windows.times is not None)
         arguments |= {"groups": groups.rows, "group_count": groups.count}
     if is_plain:
         return _engine.moving(x, along, statistic, **arguments)

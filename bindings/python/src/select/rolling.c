@@ -215,8 +215,8 @@ static int read_times(st_py_state *state, rolling_call *call) {
     if (found != 1) return found < 0 ? decline_invalid() : 0;
     const int is_vector = times->library == ST_PY_NUMPY && times->dims == 1 && times->strides[0] == 1;
     if (!is_vector || (times->dtype != ST_I64 && times->dtype != ST_F64) || has_missing(times)) return 0;
-    PyObject *const arguments[] = {given[X], given[ROW_TIMES], given[WINDOW], times->held};
-    PyObject *length = st_py_forward("spiraltorch._select.time_windows", "plain_length", arguments, 4, NULL);
+    PyObject *const arguments[] = {given[X], given[ROW_TIMES], is_given(given[BY]) ? given[BY] : Py_None, given[WINDOW], times->held};
+    PyObject *length = st_py_forward("spiraltorch._select.time_windows", "plain_length", arguments, 5, NULL);
     if (length == NULL) return decline_invalid();
     if (st_py_is_declined(length)) return 0;
     if (times->dtype == ST_F64) {
