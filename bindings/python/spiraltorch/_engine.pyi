@@ -448,6 +448,7 @@ def quantile(
     method: NumPy's names: linear, lower, higher, midpoint, nearest, inverted_cdf, averaged_inverted_cdf,
         closest_observation, interpolated_inverted_cdf, hazen, weibull, median_unbiased, normal_unbiased.
     nan: a row with NaN gives NaN ('propagate'), is ranked without them ('omit'), or is an 'error'.
+        An axis without elements gives NaN or NaT with 'omit', if the result can hold it, and otherwise ValueError.
 
     Returns an array of x's library, with an axis for q before the others where q is a sequence: of x's dtype, or
     float64 where x has integers and the method can lie between two; rounded once, from double precision. Half-way

@@ -160,7 +160,7 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
     dtype = _engine.quantile(probe, q, dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims).dtype
     axes = axes_of(dim, axis, x.ndim)
     if math.prod(x.shape[one] for one in axes) == 0 and math.prod(x.shape[one] for one in range(x.ndim) if one not in axes) != 0:
-        raise ValueError("x: has no elements to rank")
+        parts.check_empty(x.dtype, method, nan)
     wanted = np.asarray(q, dtype="f8")
     keeps = bool(keepdim if keepdims is ... else keepdims)
     every = tuple(range(x.ndim))

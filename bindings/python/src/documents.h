@@ -153,7 +153,8 @@
     "    least q of the weight lies: the method inverted_cdf, and no other.\n"                                                   \
     "method: NumPy's names: linear, lower, higher, midpoint, nearest, inverted_cdf, averaged_inverted_cdf,\n"                    \
     "    closest_observation, interpolated_inverted_cdf, hazen, weibull, median_unbiased, normal_unbiased.\n"                    \
-    "nan: a row with NaN gives NaN ('propagate'), is ranked without them ('omit'), or is an 'error'.\n\n"                        \
+    "nan: a row with NaN gives NaN ('propagate'), is ranked without them ('omit'), or is an 'error'.\n"                          \
+    "    An axis without elements gives NaN or NaT with 'omit', if the result can hold it, and otherwise ValueError.\n\n"        \
     "Returns an array of x's library, with an axis for q before the others where q is a sequence: of x's dtype, or\n"            \
     "float64 where x has integers and the method can lie between two; rounded once, from double precision. Half-way\n"          \
     "between -inf and inf is nan. Raises what topk raises.\n\n"                                                                 \

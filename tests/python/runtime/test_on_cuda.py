@@ -172,6 +172,15 @@ def test_quantiles_of_any_bits(driver, dtype):
     check_quantiles(driver, x, 0.3, 1, method="higher")
 
 
+def test_quantiles_of_no_elements(driver):
+    x = numpy.zeros((3, 1), "i4")[:, :0]
+    found = driver.down(st.quantile(There(driver, x), [0.1, 0.9], 1, nan="omit"))
+    numpy.testing.assert_array_equal(found, numpy.full((2, 3), numpy.nan), strict=True)
+    for options in {"nan": "omit", "method": "lower"}, {}:
+        with pytest.raises(ValueError, match="no elements"):
+            st.quantile(There(driver, x), 0.5, 1, **options)
+
+
 def test_quantiles_along_any_axis(driver):
     x = numpy.random.default_rng(3).standard_normal((3, 4, 6)).astype("f4")
     check_quantiles(driver, x, 0.3)

@@ -13,6 +13,8 @@ from .select import (
     _blocks,
     _device_of,
     _is_available,
+    _is_cupy,
+    _is_tensor,
     _joined,
     _KeepAlive,
     _make,
@@ -22,6 +24,18 @@ from .select import (
     _split_axes,
     _view_along,
 )
+
+
+def _of_empty_rows(x: Any, seen: Any, shape: tuple[int, ...], method: object, nan: object) -> Any:
+    """Return NaN if missing values are omitted and the result has floats. Otherwise raise ValueError."""
+    dtype = _cached(_engine._gpu_prepare_quantiles, seen.device, seen.dtype, 1, 1, 1, 1, 1, (0.5,), method, "omit")[2]
+    if nan != "omit" or "float" not in dtype:
+        raise ValueError("x: has no elements to rank")
+    if _is_tensor(x) or _is_cupy(x):
+        values = _make(x, seen, shape, dtype)
+        values[...] = math.nan
+        return values
+    return CudaArray(seen.device, shape, dtype, seen.stream, b"\xff" * (math.prod(shape) * _SIZES[dtype]))  # a NaN in every float type
 
 
 def quantile(x: Any, q: Any, dim: Any = None, *, method: object = None, keepdim: object = False, nan: object = None, device: Any = "auto",
@@ -35,10 +49,10 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: object = None, keepdim:
     levels, lead = (tuple(map(float, q)), (len(q),)) if hasattr(q, "__len__") else ((float(q),), ())
     batch = [size for size, _ in others]
     total, axes = math.prod(batch), _joined(others)
-    if cols == 0 and total * len(levels) > 0:
-        raise ValueError("x: has no elements to rank")
     if keepdim if keepdims is ... else keepdims:
         batch = [1] * len(seen.shape) if dim is None else [*batch[:place], 1, *batch[place:]]
+    if cols == 0 and total * len(levels) > 0:
+        return _of_empty_rows(x, seen, (*lead, *batch), method or "linear", nan)
     if nan == "error" and cols > 0:
         _reject_nan(x, seen, (cols, col_stride), others)
     rows, row_stride = axes[-1] if total > 0 else (0, 0)

@@ -72,9 +72,13 @@ class PartialQuantile:
     def bounds(self, samples: Iterable[Any]) -> Any:
         """Combine the samples of all parts into a lower and an upper bound for each quantile.
 
-        Raises ValueError if all parts are empty or their units differ, and TypeError if they have no common dtype.
+        Raises ValueError if their units differ, or if all parts are empty and the result is not NaN, as it is for floats with nan='omit'.
+        Raises TypeError if they have no common dtype.
         """
-        filled = [each for each in samples if each.length > 0]
+        listed = list(samples)
+        filled = [each for each in listed if each.length > 0]
+        if not filled and self.nan == "omit":
+            filled = [each for each in listed if self._steps.result_dtype(each.values.dtype, self.method).kind not in "iu"][:1]
         if not filled:
             raise ValueError("samples: their parts have no elements to rank")
         units = [each.unit for each in filled if each.unit is not None]

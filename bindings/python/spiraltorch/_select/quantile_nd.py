@@ -47,7 +47,7 @@ def _of_array(x: Any, q: list[float], dim: Any, axis: Any, method: Any, nan: Any
         return weighted.quantiles(some, q, own_weights, nan, device)
 
     rows = rows_of(x, axes)
-    if rows.shape[1] == 0 and rows.shape[0] > 0:
+    if rows.shape[1] == 0 and rows.shape[0] > 0 and mask is None and nan != "omit":
         raise ValueError("x: has no elements to rank")
     weights = None if weights is None else _weights_of(weights, shape, dim if axis is ... else axis, axes)
     lengths = None if lengths is None else lengths_of(lengths, shape, axes)
@@ -60,7 +60,7 @@ def _of_array(x: Any, q: list[float], dim: Any, axis: Any, method: Any, nan: Any
         return np.ma.MaskedArray(masked.reduce_unmasked(reduce, rows, mask, weights), np.repeat(mask.all(axis=1)[None], len(q), axis=0))
     if nan == "error" and rows.shape[1] > 0:
         _engine.topk(rows, 1, 1, nan=nan, lengths=lengths)
-    if lengths is None:
+    if lengths is None or rows.shape[1] == 0:
         return reduce(rows, weights)
     found = by_length(reduce, rows, lengths, weights)
     if "int" in str(found.dtype) and not lengths.all():

@@ -106,11 +106,9 @@ def bounds_of_cells(cells: Any, dims: int, q: Any, method: str) -> Any:
     numbers: Any = sum(sketch.numbers for sketch in sketches)
     length = sum(sketch.length for sketch in sketches)
     below, above, way = places_of(q, method, numbers)
-    if numbers.size == 0:
-        nothing = np.empty(below.shape, sketches[0].values.dtype)
+    if numbers.size == 0 or length == 0:
+        nothing = np.zeros(below.shape, sketches[0].values.dtype)
         return cell(Bounds(below, above, way, nothing, nothing, numbers, length, sketches[0].batch), dims)
-    if length == 0:
-        raise ValueError("x: has no elements to rank")
     # With each element that is passed, so many more may lie below the next one, and so many more surely lie up to it.
     more = np.concatenate([np.diff(sketch.ranks, axis=0, append=sketch.numbers[None]) for sketch in sketches])
     surely = np.concatenate([np.diff(sketch.ranks, axis=0, prepend=-1) * (sketch.numbers > 0) for sketch in sketches])
@@ -266,6 +264,11 @@ def result_dtype(dtype: Any, method: Any) -> Any:
     return quantile(np.zeros(1, dtype), 0.5, method=method).dtype
 
 
+def check_empty(dtype: Any, method: Any, nan: Any) -> None:
+    """Raise the engine's ValueError unless a row without elements gives NaN or NaT."""
+    quantile(np.empty(0, dtype), 0.5, method=method, nan=nan)
+
+
 def quantiles_of_cells(cells: Any, bound: Any, holes: Any, probe: Any, axes: tuple[int, ...], method: str, nan: str, keeps: bool,
                        is_one: bool) -> Any:
     check_no_nan(holes, len(axes))
@@ -276,6 +279,8 @@ def quantiles_of_cells(cells: Any, bound: Any, holes: Any, probe: Any, axes: tup
     if checksums is not None and bounds.checksums is not None and not np.array_equal(checksums, bounds.checksums):
         raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
     result = result_dtype(widened(bounds.least, probe).dtype, method)
+    if bounds.length == 0 and bounds.numbers.size > 0:
+        check_empty(result, method, nan)
     found = np.empty(bounds.below.shape, result)
     for i in range(len(found)):
         ordered = gathered(np.stack([one.inside[i] for one in counts]), [one.elements[i] for one in counts])

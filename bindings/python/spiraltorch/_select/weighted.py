@@ -51,6 +51,8 @@ def check_method(method: Any, q: Any) -> None:
 
 def quantiles(rows: Any, q: list[float], weights: Any, nan: Any, device: Any) -> Any:
     """Return the quantiles of 2-D rows, with the shape (quantiles, rows). The float64 weights have one row per row, or one for all."""
+    if rows.shape[1] == 0:  # and so no weights
+        return _engine.quantile(rows, q, 1, method="inverted_cdf", nan=nan, device=device)
     is_own, has_gradient = isinstance(rows, _engine.Value), getattr(rows, "requires_grad", False)
     numbers = read(_downloaded(rows.detach()) if is_own else rows).values
     if numbers.dtype.kind in "Mm":  # NaT is the least int64. It gets no weight, or all of it if it is the result

@@ -136,6 +136,8 @@ def _quantile(x: Tensor, q: typing.Any, dim: int | None = None, *, method: typin
     if not tracks_grad(x):
         return _statistic(found, x)
     rows, parts = _rows(x, dim if axis is ... else axis), []
+    if not rows.shape[-1]:
+        return _statistic(found, x) + x.sum()  # NaN, with an empty gradient
     for below, above, way in _engine.quantile_places(q, method, rows.shape[-1]):
         parts.append(_mean_of(rows, below, above + 1, nan, [1 - way, way] if above > below else [1]))
     return stack(parts).reshape(*found.shape)

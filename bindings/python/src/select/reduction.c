@@ -9,6 +9,7 @@
  */
 #include "select/reduction.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -80,8 +81,31 @@ static int run_on_axes(st_py_state *state, const st_py_job *work, const st_py_ar
     return outcome;
 }
 
+static int has_no_elements(int32_t dims, const int64_t *shape) {
+    for (int32_t i = 0; i < dims; i++)
+        if (shape[i] == 0) return 1;
+    return 0;
+}
+
+/* Stores NaN or NaT as every result. */
+static void fill_missing(const st_py_job *work, const st_py_array *x, st_py_axes axes, char *results) {
+    const int64_t size = st_dtype_size(work->result), no_time = ST_NAT;
+    int64_t count = work->count;
+    for (int32_t i = 0; i < x->dims; i++) count *= axes >> i & 1 ? 1 : x->shape[i];
+    for (char *at = results; at < results + count * size; at += size) {
+        if (st_py_is_float(work->result))
+            st_py_store(work->result, at, NAN);
+        else
+            memcpy(at, &no_time, sizeof no_time);
+    }
+}
+
 static int run(st_py_state *state, const st_py_job *work, const st_py_array *x, st_py_axes axes, char *results) {
     if (st_py_array_check_same(state, x, "x") < 0) return -1;
+    if (has_no_elements(x->dims, x->shape)) {
+        fill_missing(work, x, axes, results);
+        return 0;
+    }
     const int has_several_axes = (axes & (axes - 1)) != 0, is_reversed_vector = x->dims == 1 && x->strides[0] < 0;
     int outcome = 0;
     if ((has_several_axes || is_reversed_vector) && !adds_floats(work)) {
@@ -90,12 +114,6 @@ static int run(st_py_state *state, const st_py_job *work, const st_py_array *x, 
     }
     if (outcome == 0) outcome = run_on_axes(state, work, x, axes, 0, results);
     return outcome < 0 ? -1 : 0;
-}
-
-static int has_no_elements(int32_t dims, const int64_t *shape) {
-    for (int32_t i = 0; i < dims; i++)
-        if (shape[i] == 0) return 1;
-    return 0;
 }
 
 int st_py_has_small_integers(st_py_state *state, const st_py_array *x) {
@@ -108,6 +126,12 @@ int st_py_has_small_integers(st_py_state *state, const st_py_array *x) {
     return extremes[0] > -0x1p50 && extremes[1] < 0x1p50;
 }
 
+/* Whether a row without elements has a result, as one has whose elements are all omitted. */
+static int gives_missing(const st_py_job *work) {
+    const int32_t nan = work->robust != NULL ? work->robust->nan : work->nan;
+    return nan == ST_QUANTILE_NAN_OMITTED && (st_py_is_float(work->result) || work->compute == st_py_compute_times);
+}
+
 /* `like` gives the result its library. */
 static PyObject *reduce(st_py_state *state, const st_py_job *work, const st_py_array *x, const st_py_array *like,
                         st_py_reduction reduction) {
@@ -116,7 +140,8 @@ static PyObject *reduce(st_py_state *state, const st_py_job *work, const st_py_a
     const int32_t dims = has_lead + st_py_reduced_shape(x, reduction.axes, reduction.keeps_axes, shape + has_lead);
     if (dims > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_ValueError, "q: the result would have more than 8 axes; give one at a time");
     const int is_empty = has_no_elements(dims, shape);
-    if (!is_empty && has_no_elements(x->dims, x->shape)) return PyErr_Format(PyExc_ValueError, "x: has no elements to rank");
+    if (!is_empty && has_no_elements(x->dims, x->shape) && !gives_missing(work))
+        return PyErr_Format(PyExc_ValueError, "x: has no elements to rank");
     if (dims == 0 && x->library == ST_PY_NUMPY && work->result != ST_BF16) { /* one number needs no array around it */
         uint64_t element;
         return run(state, work, x, reduction.axes, (char *)&element) < 0 ? NULL : st_py_numpy_scalar(state, like, work->result, &element);

@@ -5,6 +5,7 @@
 
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/narrow.h"
 #include "select/statistics.h"
 #include "spiraltorch/quantile_stream.h"
 
@@ -128,7 +129,7 @@ static PyObject *quantiles_of(streaming *made, int32_t dims) {
     const st_status status = st_quantile_stream_finish(made->stream, outcome.array.data, NULL, &numbers, &nans);
     if (status != ST_OK)
         st_py_raise(made->state, status);
-    else if (numbers + nans == 0)
+    else if (numbers + nans == 0 && !(made->options.nan == ST_QUANTILE_NAN_OMITTED && st_py_is_float(result)))
         PyErr_SetString(PyExc_ValueError, "chunks: have no elements to rank");
     else
         object = st_py_outcome_finish(made->state, &made->first, &outcome);
