@@ -18,7 +18,7 @@ LAYERS = """
     _engine _moved multiprocessing wgpu_native
     capi causal kdsl torch transformers tuning
     _core
-    _environment _inputs
+    _environment _inputs _jax_devices
     _search amp statistics
     _select
     _accelerate _jax _statistics dask numpy planning spark

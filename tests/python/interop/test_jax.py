@@ -97,6 +97,29 @@ def test_errors_name_the_argument_while_tracing(call, name):
         jax.eval_shape(call, X)
 
 
-def test_a_traced_q_gets_the_error_of_jax():
-    with pytest.raises(jax.errors.ConcretizationTypeError):
-        jax.eval_shape(st.quantile, X, 0.5)
+@pytest.mark.parametrize("q", [0.25, [0.25, 0.5]])
+def test_q_may_be_a_concrete_array(q):
+    points = jnp.asarray(q)
+    assert_same(jax.jit(lambda x: st.quantile(x, points, -1))(X), st.quantile(X, q, -1))
+    assert_same(st.quantile(jnp.asarray(X), points, -1), st.quantile(X, q, -1))
+    assert_same(jax.grad(lambda x: st.quantile(x, points).sum())(X), jax.grad(lambda x: st.quantile(x, q).sum())(X))
+
+
+def test_q_may_be_traced():
+    def total(x, q):
+        return st.quantile(x, q, -1).sum()
+
+    points = np.array([0.25, 0.5], "f4")
+    assert_same(jax.jit(lambda x: st.quantile(x, jnp.array([0.25, 0.5]), -1))(X), st.quantile(X, points, -1))
+    assert_same(jax.vmap(lambda q: st.quantile(X, q, -1))(points), st.quantile(X, points, -1))
+    assert_same(jax.grad(jax.jit(total))(X, points), jax.grad(total)(X, points))
+    with pytest.raises(TypeError, match="q: has no derivative"):
+        jax.grad(total, 1)(X, points)
+    with pytest.raises(Exception, match="q: 50.0 is not in 0 to 1"):  # JAX wraps the errors of callbacks
+        jax.jit(total)(X, 50.0).block_until_ready()
+
+
+def test_rows_without_elements():
+    assert_same(jax.jit(lambda x: st.quantile(x, [0.1, 0.9], 1, nan="omit"))(X[:, :0]), np.full((2, 3, 10), np.nan, "f4"))
+    with pytest.raises(ValueError, match="no elements"):
+        jax.jit(st.median)(X[:, :0])

@@ -35,6 +35,7 @@ FUNCTIONS = {
     "product_arguments": "_search.vectors",
     "traced_select": "_jax:select",
     "traced_quantile": "_jax:quantile",
+    "call_sharded": "_jax",
     "grouped_topk": "_select.groups:topk",
     "grouped_bottomk": "_select.groups:bottomk",
     "grouped_rank_window": "_select.groups:rank_window",
@@ -50,8 +51,14 @@ def implementation(function: str) -> Callable[..., Any]:
 
 
 def call(function: str, arguments: tuple[object, ...], options: dict[str, object] | None) -> object:
-    if function in ("select", "quantile") and kinds.is_traced(type(arguments[0] if arguments else (options or {}).get("x"))):
-        function = f"traced_{function}"
+    if function in ("select", "quantile"):
+        x = arguments[0] if arguments else (options or {}).get("x")
+        q = arguments[1] if len(arguments) > 1 else (options or {}).get("q")
+        if kinds.is_traced(type(x)) or kinds.is_traced(type(q)):
+            function = f"traced_{function}"
+        elif kinds.is_sharded(x):
+            traced, eager = implementation(f"traced_{function}"), implementation(function)
+            return implementation("call_sharded")(traced, eager, *arguments, **options or {})
     return implementation(function)(*arguments, **options or {})
 
 

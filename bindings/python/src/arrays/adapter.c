@@ -120,11 +120,33 @@ int st_py_common_open(st_py_state *state, PyObject *object, const char *name, st
     return 0;
 }
 
+int st_py_forget_error_if(PyObject *error, const char *predicate, PyObject *object) {
+    PyObject *type, *value, *trace;
+    if (!PyErr_ExceptionMatches(error)) return 0;
+    PyErr_Fetch(&type, &value, &trace);
+    PyObject *answer = st_py_forward("spiraltorch._inputs.kinds", predicate, &object, 1, NULL);
+    const int holds = answer == Py_True;
+    Py_XDECREF(answer);
+    PyErr_Restore(type, value, trace);
+    if (holds) PyErr_Clear();
+    return holds;
+}
+
+/* Imports a copy of an array that lies on several devices. Its results are still those of its own library. */
+static int open_sharded(st_py_state *state, PyObject *object, const char *name, st_py_reading how, st_py_array *array) {
+    if (how.keeps_shards) return 0;
+    if (import_converted(state, PyObject_CallMethod(object, "__array__", NULL), name, 0, array) < 0) return -1;
+    array->object = object;
+    array->library = ST_PY_DLPACK;
+    return 1;
+}
+
 int st_py_input_open(st_py_state *state, PyObject *object, const char *name, st_py_reading how, st_py_array *array) {
     const int is_plain = st_py_is_plain(state, object);
     st_py_array_start(object, array);
     if (is_plain != 1) return is_plain < 0 ? -1 : st_py_common_open(state, object, name, how, array);
     const int found = st_py_plain_import(state, object, name, 0, array);
+    if (found < 0 && st_py_forget_error_if(PyExc_BufferError, "is_sharded", object)) return open_sharded(state, object, name, how, array);
     return found != 0 ? found : convert(state, object, name, array); /* by __array__, if DLPack has failed */
 }
 

@@ -35,6 +35,9 @@ static inline int st_py_is_declined(PyObject *result) {
     return 1;
 }
 
+/* Clears the current exception if it has this type, and the predicate of _inputs/kinds.py holds for the object. Returns whether it did. */
+int st_py_forget_error_if(PyObject *error, const char *predicate, PyObject *object);
+
 /* Calls the Python implementation of `function`, which FUNCTIONS in _inputs/entry.py names. words may be NULL. */
 PyObject *st_py_hand_over(const char *function, PyObject *arguments, PyObject *words);
 

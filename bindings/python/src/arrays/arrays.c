@@ -233,10 +233,14 @@ static PyObject *namespace_of(const st_py_state *state, PyObject *x) {
     return found;
 }
 
+static int is_named(PyObject *library, const char *wanted) {
+    const char *name = PyModule_Check(library) ? PyModule_GetName(library) : "";
+    return name != NULL && strcmp(name, wanted) == 0;
+}
+
 /* MLX's from_dlpack rounds doubles to floats, and says nothing. NULL without an exception: this is another library, or another dtype. */
 static PyObject *as_doubles_of_mlx(PyObject *library, PyObject *made) {
-    const char *name = PyModule_Check(library) ? PyModule_GetName(library) : "";
-    if (name == NULL || strcmp(name, "mlx.core") != 0) return NULL;
+    if (!is_named(library, "mlx.core")) return NULL;
     PyObject *own = PyObject_GetAttrString(made, "dtype");
     PyObject *doubles = own != NULL && PyUnicode_CompareWithASCIIString(own, "float64") == 0 ? PyObject_GetAttrString(library, "float64") : NULL;
     PyObject *given = doubles == NULL ? NULL : PyObject_CallMethod(library, "array", "OO", made, doubles);
@@ -248,6 +252,7 @@ static PyObject *as_doubles_of_mlx(PyObject *library, PyObject *made) {
 /* Where the library of x takes no DLPack, the array stays one of ours. */
 static PyObject *hand_over(const st_py_state *state, PyObject *x, PyObject *made) {
     PyObject *library = namespace_of(state, x);
+    const int is_jax = library != NULL && is_named(library, "jax.numpy");
     PyObject *doubles = library == NULL ? NULL : as_doubles_of_mlx(library, made);
     PyObject *take = library == NULL || doubles != NULL || PyErr_Occurred() ? NULL : PyObject_GetAttr(library, ST_PY_INTERNED(state, from_dlpack));
     Py_XDECREF(library);
@@ -266,7 +271,10 @@ static PyObject *hand_over(const st_py_state *state, PyObject *x, PyObject *made
     PyObject *given = PyObject_CallFunctionObjArgs(take, made, NULL);
     Py_DECREF(take);
     Py_DECREF(made);
-    return given;
+    if (given == NULL || !is_jax) return given;
+    PyObject *placed = st_py_forward("spiraltorch._jax_devices", "placed_like", (PyObject *[]){given, x}, 2, NULL);
+    Py_DECREF(given);
+    return placed;
 }
 
 /* An array without axes as the scalar that its library would give. */

@@ -21,6 +21,7 @@ typedef struct st_py_reading {
     int takes_times;
     int takes_tensors;  /* st_py_common_open also opens a CPU tensor that needs no gradient, unless it has bfloat16 */
     int keeps_integers; /* declines integers with nulls, which would become floats */
+    int keeps_shards;   /* declines an array of JAX on several devices, which is otherwise gathered */
     int64_t max_copied; /* declines a longer column that needs a copy, because the function can read its chunks; 0: no limit */
 } st_py_reading;
 

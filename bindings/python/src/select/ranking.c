@@ -169,7 +169,7 @@ static int open_input(st_py_state *state, const question *asked, st_py_array *x)
     if (asked->is_explained) return st_py_array_import(state, asked->x, "x", 0, x) < 0 ? -1 : 1;
     const int is_plain = asked->lengths == NULL || asked->lengths == Py_None ? 1 : st_py_is_plain(state, asked->x);
     st_py_array_start(asked->x, x);
-    const st_py_reading how = {.max_copied = 1 << 17}; /* a longer column is streamed, which needs no copy */
+    const st_py_reading how = {.keeps_shards = 1, .max_copied = 1 << 17}; /* a longer column is streamed, which needs no copy */
     return is_plain == 1 ? st_py_input_open(state, asked->x, "x", how, x) : is_plain;
 }
 

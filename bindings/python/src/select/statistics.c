@@ -130,7 +130,7 @@ static int read_options(const st_py_state *state, PyObject *method, PyObject *na
 }
 
 /* A longer column is read in several passes over its chunks, which is slower but needs no copy. */
-static const st_py_reading quantile_reading = {.takes_times = 1, .takes_tensors = 1, .max_copied = 1 << 23};
+static const st_py_reading quantile_reading = {.takes_times = 1, .takes_tensors = 1, .keeps_shards = 1, .max_copied = 1 << 23};
 
 static int has_shape(const st_py_array *array, int32_t dims, const int64_t *shape) {
     return array->dims == dims && memcmp(array->shape, shape, (size_t)dims * sizeof *shape) == 0;
@@ -243,7 +243,8 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
     if (has_weights && values[METHOD] == NULL) work.method = ST_QUANTILE_INVERTED_CDF;
     if ((PyFloat_CheckExact(values[Q]) ? read_one(values[Q], &one) : st_py_read_quantiles(values[Q], &q, &lead)) != 0) {
         free(q);
-        return NULL;
+        const int is_traced = !has_keys && st_py_forget_error_if(PyExc_TypeError, "is_traced_array", values[Q]);
+        return is_traced ? st_py_hand_over_vector("quantile", arguments, count, keywords) : NULL;
     }
     work.q = q != NULL ? q : &one;
     if (has_lengths || (has_keys && where.keeps)) {
