@@ -11,6 +11,7 @@ EXCEPTIONS: Exceptions = {
     "PyTorch rounds intermediate results to 16 bits. Ours are within the tolerance of its float64 results.": {
         "addbmm": {"bfloat16": 5.4, "float16": 16}, "addr": {"bfloat16": 5.1, "float16": 20},
         "div:trunc_rounding": {"bfloat16": 4.2, "float16": 7.2}, "gradient": {"bfloat16": 3.1, "float16": 1.9},
+        "index_reduce:mean": {"bfloat16": 5.3, "float16": 6.2}, "index_reduce:prod": {"float16": 1.1},
         "linspace": {"bfloat16": 20, "float16": 10}, "log_softmax": {"bfloat16": 380, "float16": 34},
         "native_batch_norm": {"bfloat16": 6.8, "float16": 8.1}, "native_layer_norm": {"bfloat16": 39, "float16": 71},
         "nn.functional.adaptive_avg_pool3d": {"bfloat16": 200, "float16": 28},
