@@ -161,6 +161,9 @@ static ranked_cells look_at_ranked(const st_delimited_options *options, const st
 /* Whether the ranked column has numbers, in nine of ten lines. */
 static int has_numbers(const ranked_cells *found) { return found->numbers > 0 && 10 * found->numbers >= 9 * found->count; }
 
+/* The same, in one of ten. */
+static int has_some_numbers(const ranked_cells *found) { return found->numbers > 0 && 10 * found->numbers >= found->count; }
+
 /* ---- what the other columns say ---- */
 
 /* Whether the mark parts all lines alike, and has a blank beside it everywhere: as in a, b, c. */
@@ -279,13 +282,55 @@ static int is_table_up_to_bad_quote(const st_delimited_options *options, const s
     return marked.is_there && (marked.count == 0 || marked.numbers > 0);
 }
 
+/* Returns the ranked column of a table below a few titles, if it has numbers and no commas within numbers. Otherwise is_there is 0. */
+static ranked_cells look_below_titles(const st_delimited_options *options, st_plain_text text, const st_first_lines *lines,
+                                      st_dialect dialect) {
+    const ranked_cells none = {0};
+    st_first_lines table;
+    int frequency, titles = 0;
+    int64_t filled;
+    const int64_t usual = st_first_lines_usual_count(&dialect, lines, 0, &frequency);
+    while (titles < frequency && st_first_lines_count(&dialect, lines, titles, &filled) < usual) titles++;
+    if (titles == 0 || titles == frequency) return none;
+    text.next = lines->records[titles].start;
+    text.line = lines->records[titles].line;
+    st_first_lines_read(&dialect, &text, &table);
+    if (even_field_count(&dialect, &table) == 0 || may_be_within_numbers(&dialect, &table, usual)) return none;
+    const ranked_cells marked = look_at_ranked(options, &table, &dialect, dialect.delimiter);
+    return marked.has_bare && has_some_numbers(&marked) ? marked : none;
+}
+
+/* Titles with spaces make a file look whitespace-delimited. A name finds the header below them later, but a position would not. */
+static void try_marks_below_titles(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines,
+                                   st_dialect *dialect) {
+    for (const char *mark = ",;|\t"; *mark != '\0' && is_position(options->column); mark++) {
+        const int is_in_line_1 = memchr(lines->text + lines->records[0].start, *mark, lines->records[0].length) != NULL;
+        const st_plain_record *const last = &lines->records[lines->count - 1];
+        if (is_in_line_1 || memchr(lines->text + last->start, *mark, last->length) == NULL) continue;
+        st_delimited_options own = *options;
+        st_dialect marks = *dialect;
+        st_first_lines split;
+        own.delimiter = (unsigned char)*mark;
+        st_separator_find(&own, text, &marks);
+        st_first_lines_read(&marks, text, &split);
+        if (!look_below_titles(options, *text, &split, marks).have_names) continue;
+        *lines = split;
+        *dialect = marks;
+        return;
+    }
+}
+
 void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     const char mark = dialect->delimiter;
     st_delimited_options own = *options;
     st_dialect blanks = *dialect;
     st_first_lines other = {0};
     own.delimiter = ST_DELIMITER_BLANKS;
-    if (mark == 0 || mark == ' ' || options->column == NULL || !st_cells_are_numbers(options->cells) || options->thousands == ' ') return;
+    if (mark == 0 || options->column == NULL || !st_cells_are_numbers(options->cells) || options->thousands == ' ') return;
+    if (mark == ' ') {
+        try_marks_below_titles(options, text, lines, dialect);
+        return;
+    }
     if (is_table_up_to_bad_quote(options, lines, dialect)) return;
     st_separator_find(&own, text, &blanks);
     st_first_lines_read(&blanks, text, &other);
@@ -301,6 +346,7 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     const int has_header = marked.have_names && parted.have_names;
     /* Tabs that delimit a header and its rows are real: spaces may not pick a number from another place in the row. */
     if (mark == '\t' && has_header && parted.are_moved && is_common(dialect, lines)) return;
+    if (!marked.is_there && parted.are_moved && look_below_titles(options, *text, lines, *dialect).is_there) return;
     const int64_t even_fields = marked.is_there ? even_field_count(dialect, lines) : 0;
     /* Spaces may take the first word of each cell, as of "5 kg" and of `uniq -c`, unless the other cells are numbers as they are. */
     const int takes_other_values = parted.are_moved || parted.column != marked.column || marked.has_bare;
@@ -311,7 +357,6 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     const int is_delimiter =
         even_fields > 0 && takes_other_values && !parted.have_mark && !may_be_within_numbers(dialect, lines, even_fields);
     if (is_delimiter && parted.are_moved && has_own_header(&marked, &blanks, &other)) return;
-    const int has_some_numbers = marked.numbers > 0 && 10 * marked.numbers >= marked.count;
     /* Where the ranked words have no mark, they are no numbers with commas, and a few text cells must not tip the balance. */
     const int text_cells = even_fields > 0 && has_numbers(&marked) && !parted.any_mark ? marked.count - marked.numbers : 0;
     const value_counts between_blanks = count_values(&blanks, &other, mark), between_marks = count_values(dialect, lines, mark);
@@ -321,7 +366,7 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     const int are_blanks = (has_more && !is_beside) || (parted.have_mark && parted.are_whole);
     /* Whitespace may get a damaged file read, but not by taking the numbers from another place. */
     const int is_readable = has_numbers(&marked) || (marked.is_damaged && parted.are_moved);
-    if ((is_delimiter && has_some_numbers) || (is_readable && (are_marks || !are_blanks))) {
+    if ((is_delimiter && has_some_numbers(&marked)) || (is_readable && (are_marks || !are_blanks))) {
         if (!are_marks && marked.fields > 1)
             st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", mark);
         return;

@@ -115,7 +115,7 @@ void st_separator_find(const st_delimited_options *options, const st_plain_text 
 
 /*
  * Switches `lines` and `dialect` to whitespace if the detected delimiter turns out to occur inside the values. Adds a note if both readings
- * are plausible.
+ * are plausible. Switches from whitespace if only the titles above a delimited table suggested it.
  */
 void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
 
