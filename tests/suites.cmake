@@ -46,9 +46,9 @@ endforeach()
 
 # ---- GPUs --------------------------------------------------------------------------------------------------------------
 if(TARGET simt)
-    st_add_cmocka(gpu-sim simt EXCEPT "gpu_(allocations|ranks)" SIZE quick COST 5)
+    st_add_cmocka(gpu-sim simt EXCEPT "gpu_(allocations|ranks|filter)" SIZE quick COST 5)
     st_add_cmocka(gpu-sim simt ONLY gpu_allocations COST 10)
-    st_add_cmocka(gpu-sim simt ONLY gpu_ranks SIZE ci COST 60)
+    st_add_cmocka(gpu-sim simt ONLY "gpu_(ranks|filter)" SIZE ci COST 60)
     set(emulated ST_CUDA_LIBRARY=$<TARGET_FILE:simt> ST_NVRTC_LIBRARY=$<TARGET_FILE:simt> ST_HIP_LIBRARY=$<TARGET_FILE:simt>)
     set(on_cuda COST 60 ARGS --backend cuda:0 ENV ${emulated} ST_SIMT_LANES=32)
     set(on_hip COST 60 ARGS --backend hip:0 ENV ${emulated} ST_SIMT_LANES=64)

@@ -15,8 +15,3 @@
 #define __any_sync(mask, value) __any(value)
 #define __activemask() __ballot(1)
 #define __syncwarp() __builtin_amdgcn_fence(__ATOMIC_ACQ_REL, "wavefront"), __builtin_amdgcn_wave_barrier()
-
-// In a block of one warp AMD's function is no barrier for what its threads share.
-#define __syncthreads_or(value) (__syncwarp(), __syncthreads_or(value))
-
-#define __ldcs(at) (*(at))

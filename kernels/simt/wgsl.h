@@ -86,6 +86,8 @@ template <class T> ST_CONSTANT vec3<T> select(vec3<T> no, vec3<T> yes, vec3<bool
 // The type is that of a + b, so a literal without a suffix takes that of the other operand, as in WGSL.
 template <class A, class B> ST_CONSTANT auto min(A a, B b) -> decltype(a + b) { return a < b ? a : b; }
 template <class A, class B> ST_CONSTANT auto max(A a, B b) -> decltype(a + b) { return a > b ? a : b; }
+ST_CONSTANT vec2<u32> min(vec2<u32> a, vec2<u32> b) { return {min(a.x, b.x), min(a.y, b.y)}; }
+ST_CONSTANT vec2<u32> max(vec2<u32> a, vec2<u32> b) { return {max(a.x, b.x), max(a.y, b.y)}; }
 template <class A, class B, class C> ST_CONSTANT auto clamp(A a, B low, C high) { return min(max(a, low), high); }
 
 template <class To, class From> ST_FN To bitcast(From bits) {
@@ -134,6 +136,7 @@ ST_FN u32 reverseBits(u32 a) { return __brev(a); }
 template <class T> using atomic = T;
 using ::atomicAdd;
 using ::atomicAnd;
+using ::atomicMax;
 using ::atomicMin;
 using ::atomicOr;
 ST_FN u32 atomicLoad(const u32 *at) { return *(const volatile u32 *)at; }

@@ -33,7 +33,7 @@ fn key_of_nan() -> Key {
 
 // Whether several elements have this key: both zeros do, and all NaNs.
 fn key_is_ambiguous(key: Key) -> bool {
-    return numbers.negative_zero.x != 0u && (key == numbers.flip.x || key == numbers.nan_key.x);
+    return (numbers.negative_zero.x != 0u) & ((key == numbers.flip.x) | (key == numbers.nan_key.x));
 }
 
 // The inverse of key_of, for any other key.

@@ -7,8 +7,8 @@
     python3 tests/nvrtc/compile_kernels.py --kinds --nvrtc ~/.cache/spiraltorch/nvrtc-12 --architectures sm_52 sm_61 sm_70
 
 The kernels are those that random requests need on a CUDA device; the architectures take turns. With --kinds there is one of each kind,
-for every architecture. For each kernel: the most registers of a thread, the most bytes that a thread had to spill, and of a sweep
-written by hand the instructions for each element that it passes over. The exit status is 1 where one does not compile, or one written by
+for every architecture. For each kernel: the most registers of a thread, the most bytes that a thread had to spill, and of the
+filter's sweep the instructions for each element that it passes over. The exit status is 1 where one does not compile, or one written by
 hand spills or takes more than 64 registers.
 """
 import argparse
@@ -33,7 +33,7 @@ MOST_REGISTERS = 64  # with more, fewer than 1024 threads find room on a multipr
 def instructions_of(compiler, kernel, bits):
     """Instructions of a sweep for each element; None: the kernel has no loop that it can be seen by."""
     sweep = nvrtc.sweep_of(compiler.instructions(kernel)) if compiler.disassembler else None
-    return sweep and sweep[0] / (sweep[1] * 128 / bits)
+    return sweep and sweep[0] / (sweep[1] * 32 / bits)
 
 
 def compile_one(compiler, path, architecture):
@@ -45,7 +45,7 @@ def compile_one(compiler, path, architecture):
     except ValueError as error:
         print(f"{path.name}, {architecture}: {error}", file=sys.stderr)
         return who, None
-    return who, (kernel.registers, kernel.spilled, (instructions_of(compiler, kernel, int(bits)) if hand else None) or 0)
+    return who, (kernel.registers, kernel.spilled, (instructions_of(compiler, kernel, int(bits)) if name == "filter" else None) or 0)
 
 
 def main():
@@ -78,7 +78,7 @@ def main():
                 print(who, took, file=sys.stderr, flush=True)
                 failed += 1
             if took:
-                rows[name, str(bits) if by_hand else ""].append(took)
+                rows[name, str(bits) if by_hand or name == "filter" else ""].append(took)
     done = sum(map(len, rows.values()))
     turns = "" if given.kinds else " in turn"
     print(f"NVRTC {compiler.version} compiled {done} kernels for {', '.join(given.architectures)}{turns}, with seed {given.seed};",

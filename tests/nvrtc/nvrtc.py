@@ -72,10 +72,9 @@ class Compiler:
 @dataclasses.dataclass
 class Block:
     count: int = 0  # instructions
-    loads: int = 0  # of 16 bytes
+    loads: int = 0  # from device memory
     tests: int = 0  # comparisons and minima
-    votes: int = 0  # barriers that carry one: such a one ends each step of a sweep
-    waits: int = 0  # other barriers
+    waits: int = 0  # barriers
     next: list = dataclasses.field(default_factory=list)
 
 
@@ -90,9 +89,8 @@ def blocks_of(instructions):
             continue
         block = blocks[name]
         block.count += 1
-        block.loads += bool(re.search(r"\bLDG\S*\.128\b", text))
+        block.loads += bool(re.search(r"\bLDG\b", text))
         block.tests += "SETP" in text or "MNMX" in text
-        block.votes += "BAR.RED" in text
         block.waits += "BAR.SYNC" in text
         target = re.search(r"\b(?:BRA|JMP)\b.*`\((\.L_\w+)\)", text)
         if target or re.search(r"\b(?:EXIT|RET)\b", text):
@@ -107,30 +105,28 @@ def blocks_of(instructions):
 
 
 def way_around(blocks, first, tested):
-    """The cheapest way from a block back to itself past one with loads and past `tested`: its instructions and loads, or None."""
-    heap, seen = [(blocks[first].count, blocks[first].loads, first, first == tested)], set()
+    """The cheapest way from a block back to itself, past `tested` and no barrier: its instructions, or None."""
+    heap, seen = [(blocks[first].count, first, first == tested)], set()
     while heap:  # Dijkstra's algorithm; what was met on the way belongs to the place
-        count, loads, name, met = heapq.heappop(heap)
-        if (name, loads > 0, met) in seen:
+        count, name, met = heapq.heappop(heap)
+        if (name, met) in seen:
             continue
-        seen.add((name, loads > 0, met))
-        if first in blocks[name].next and loads > 0 and met:
-            return count, loads
+        seen.add((name, met))
+        if first in blocks[name].next and met:
+            return count
         for after in blocks[name].next:
             if after in blocks and after != first and not blocks[after].waits:
-                heapq.heappush(heap, (count + blocks[after].count, loads + blocks[after].loads, after, met or after == tested))
+                heapq.heappush(heap, (count + blocks[after].count, after, met or after == tested))
     return None
 
 
 def sweep_of(instructions):
-    """The shortest way around the loop of a sweep, where nothing is found: its instructions, and its loads of 16 bytes.
+    """The shortest way around the loop of the filter's sweep, where nothing is found: its instructions, and the words that it loads.
 
-    That loop has such loads, a barrier that carries a vote and no other, and the most tests in a row. None: there is no such loop.
+    That loop has no barrier, the most loads in a row, and a test for each. None: there is no such loop.
     """
     blocks = blocks_of(instructions)
-    for tested in sorted(blocks, key=lambda name: -blocks[name].tests):
-        for first, block in blocks.items():
-            found = way_around(blocks, first, tested) if block.votes else None
-            if found:
-                return found
-    return None
+    loads = max(block.loads for block in blocks.values())
+    ways = [way_around(blocks, first, tested) for first in blocks if blocks[first].loads == loads
+            for tested in blocks if blocks[tested].tests >= loads]
+    return (min(filter(None, ways)), loads) if any(ways) else None

@@ -208,14 +208,17 @@ const char *simt_run_block(const simt_kernel *kernel, const simt_place *place, v
     *kernel->machine = &machine;
     for (unsigned i = 0; i < block.threads; i++) set_up(i);
     simt_shared_begin(kernel);
-    for (;;) {
+    for (unsigned long barriers = 0;; barriers++) {
         run_warps();
         if (block.fault[0] != '\0') {
             find_line(block.code, block.fault + strlen(block.fault), sizeof block.fault - strlen(block.fault));
             return block.fault;
         }
         const unsigned waiting = count_of(AT_BLOCK), finished = count_of(FINISHED);
-        if (finished == block.threads) return NULL;
+        if (finished == block.threads) {
+            simt_count_barriers(barriers);
+            return NULL;
+        }
         if (waiting != block.threads) {
             snprintf(block.fault, sizeof block.fault, "block %u,%u: %u threads wait at a barrier, %u for their warp, and %u are through",
                      place->block.x, place->block.y, waiting, count_of(AT_WARP), finished);
@@ -225,5 +228,6 @@ const char *simt_run_block(const simt_kernel *kernel, const simt_place *place, v
         block.voices = 0;
         for (unsigned i = 0; i < block.threads; i++) fibres[i].state = READY;
         simt_shared_seen();
+        simt_at_barrier(arguments);
     }
 }

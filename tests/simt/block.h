@@ -7,6 +7,7 @@
 #ifndef ST_TEST_SIMT_BLOCK_H
 #define ST_TEST_SIMT_BLOCK_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -47,8 +48,16 @@ const char *simt_check_access(const void *at, size_t bytes, int how, unsigned th
 
 /* ---- counts.c: what launches do ------------------------------------------------------------------------------------- */
 
-void simt_count_launch(unsigned long blocks);
+void simt_count_launch(const char *name, unsigned long blocks, unsigned threads);
+/* A block of the running launch has ended, after so many barriers. */
+void simt_count_barriers(unsigned long barriers);
 /* An access of the running launch to device memory. */
 void simt_count_access(size_t bytes, int how);
+
+/* ---- changing_input.c ----------------------------------------------------------------------------------------------- */
+
+/* Whether kernels' inputs change at their barriers. Results then mean nothing, and so only the bounds of accesses are checked. */
+bool simt_input_changes(void);
+void simt_at_barrier(void **arguments);
 
 #endif

@@ -69,7 +69,6 @@ struct alignas(16) uint4 {
 inline uint2 make_uint2(unsigned x, unsigned y) { return {x, y}; }
 inline uint4 make_uint4(unsigned x, unsigned y, unsigned z, unsigned w) { return {x, y, z, w}; }
 template <class T> inline T __ldg(const T *at) { return *at; }
-template <class T> inline T __ldcs(const T *at) { return *at; }
 template <class T> inline T __ldcg(const T *at) { return *at; }
 template <class T> inline void __stcs(T *at, T value) { *at = value; }
 
@@ -116,9 +115,6 @@ SIMT_ATOMIC_FUNCTION(atomicMax, old > value ? old : value)
 
 SIMT_HOOK inline void __syncthreads() { simt->barrier(0); }
 SIMT_HOOK inline int __syncthreads_count(int value) { return simt->barrier(value); }
-#ifndef SIMT_HIP
-SIMT_HOOK inline int __syncthreads_or(int value) { return simt->barrier(value) != 0; }
-#endif
 SIMT_HOOK inline int __syncthreads_and(int value) { return simt->barrier(value == 0) == 0; }
 inline void __threadfence() {}
 inline void __threadfence_block() {}
@@ -167,12 +163,6 @@ template <class T> inline T __shfl_xor(T value, int with) { return __shfl_xor_sy
 inline unsigned long long __ballot(int value) { return __ballot_sync(simt_mask(~0ull), value); }
 inline int __any(int value) { return __any_sync(simt_mask(~0ull), value); }
 inline void simt_wave_barrier() { __syncwarp(); }
-#ifdef SIMT_HIP
-// As AMD's wgred.cl has it: the threads of a block of one warp tell each other their values, and that is no barrier for memory.
-SIMT_HOOK inline int __syncthreads_or(int value) {
-    return blockDim.x <= ST_LANES ? simt_exchange(simt_mask(~0ull), SIMT_BALLOT, value != 0, 0) != 0 : simt->barrier(value) != 0;
-}
-#endif
 #define __builtin_amdgcn_fence(order, scope) void()
 #define __builtin_amdgcn_wave_barrier() simt_wave_barrier()
 
@@ -194,6 +184,8 @@ extern SIMT_HOOK char __start_simt_shared[] __attribute__((weak)), __stop_simt_s
 extern SIMT_HOOK char __ehdr_start[], _end[];
 }
 
+#define SIMT_NAME(expanded) #expanded
+
 // Behind the text: its kernel, and the most threads that a block of it has.
 #define SIMT_KERNEL(kernel, threads)                                                                                                       \
     SIMT_HOOK void simt_run(void **arguments) { simt_call(kernel, arguments); }                                                            \
@@ -206,6 +198,7 @@ extern SIMT_HOOK char __ehdr_start[], _end[];
                                                                                       SIMT_ARCHITECTURE,                                   \
                                                                                       __start_simt_shared,                                 \
                                                                                       __stop_simt_shared,                                  \
+                                                                                      SIMT_NAME(kernel),                                   \
                                                                                       __ehdr_start,                                        \
                                                                                       _end};
 

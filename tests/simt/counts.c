@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* counts.c - counts the blocks and the memory traffic of each launch. */
+/* counts.c - counts the blocks, threads, barriers and memory traffic of each launch. */
+#include <stdio.h>
 #include <string.h>
 
 #include "block.h"
@@ -8,10 +9,16 @@
 static simt_counts counted;
 static simt_launch_counts *running = counted.of;
 
-void simt_count_launch(unsigned long blocks) {
+void simt_count_launch(const char *name, unsigned long blocks, unsigned threads) {
     if (counted.launches < SIMT_MAX_COUNTED) running = &counted.of[counted.launches];
     counted.launches++;
+    snprintf(running->name, sizeof running->name, "%s", name);
     running->blocks += blocks;
+    running->threads += (uint64_t)blocks * threads;
+}
+
+void simt_count_barriers(unsigned long barriers) {
+    if (barriers > running->barriers) running->barriers = barriers;
 }
 
 void simt_count_access(size_t bytes, int how) {

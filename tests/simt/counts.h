@@ -8,7 +8,10 @@
 enum { SIMT_MAX_COUNTED = 256 };
 
 typedef struct simt_launch_counts {
+    char name[64]; /* of the entry point */
     uint64_t blocks;
+    uint64_t threads;        /* of all blocks */
+    uint64_t barriers;       /* the most that a block passed; workgroupUniformLoad has two */
     uint64_t loaded, stored; /* bytes of device memory; an atomic update is both */
 } simt_launch_counts;
 

@@ -184,8 +184,8 @@ int hipDrvPointerGetAttributes(unsigned count, int *attributes, void **values, u
 int hiprtcCompileProgram(void *program, int options, const char *const *option) {
     char lanes[32];
     snprintf(lanes, sizeof lanes, "-DST_LANES=%uu", simt_lanes());
-    static const char *const passed[] = {"--std=c++17", "-DSIMT_HIP"};
+    static const char *const passed[] = {"--std=c++17"};
     const bool right = options == 3 && strcmp(option[0], "--offload-arch=gfx90a:sramecc+:xnack-") == 0 &&
                        strcmp(option[1], passed[0]) == 0 && strcmp(option[2], lanes) == 0;
-    return right ? nvrtcCompileProgram(program, 2, passed) : 5; /* HIPRTC_ERROR_INVALID_OPTION */
+    return right ? nvrtcCompileProgram(program, 1, passed) : 5; /* HIPRTC_ERROR_INVALID_OPTION */
 }

@@ -43,6 +43,7 @@ typedef struct simt_kernel {
     unsigned most_threads;         /* of a block */
     unsigned lanes, architecture;  /* that it was built for; 0: any architecture */
     char *shared, *shared_end;     /* memory that a block's threads share */
+    const char *name;              /* of its entry point */
     char *own, *own_end;           /* the library, with its constants */
 } simt_kernel;
 

@@ -125,7 +125,7 @@ const char *simt_check_access(const void *at, size_t bytes, int how, unsigned th
     const char *const byte = at;
     if (byte >= running->shared && byte < running->shared_end) {
         const size_t first = (size_t)(byte - running->shared);
-        return check_shared(first / WORD, (first + bytes + WORD - 1) / WORD, how, thread, warp);
+        return simt_input_changes() ? NULL : check_shared(first / WORD, (first + bytes + WORD - 1) / WORD, how, thread, warp);
     }
     if (simt_memory_reach((uint64_t)(uintptr_t)at) >= bytes) {
         simt_count_access(bytes, how);

@@ -113,7 +113,7 @@ int cuModuleUnload(void *module) {
 
 int cuModuleGetFunction(void **function, void *module, const char *name) {
     CALL(IN_CONTEXT);
-    if (strcmp(name, "st_main") != 0) return NOT_FOUND;
+    if (strcmp(name, ((const struct module *)module)->kernel->name) != 0) return NOT_FOUND;
     *function = module;
     return 0;
 }
@@ -149,7 +149,7 @@ static int run_launch(const struct work *work) {
     for (unsigned i = 0; i < launch->kernel->bytes[0]; at += room_of(launch->kernel->bytes[++i])) arguments[i] = at;
     simt_place place = launch->place;
     const unsigned count = place.blocks.x * place.blocks.y, start = simt_random_below(count), step = simt_random_below(2) ? 1 : count - 1;
-    simt_count_launch(count);
+    simt_count_launch(launch->kernel->name, count, place.threads.x);
     for (unsigned i = 0, block = start; i < count; i++, block = (unsigned)(((uint64_t)block + step) % count)) {
         place.block = (simt_dim3){block % place.blocks.x, block / place.blocks.x, 0};
         const char *const fault = simt_run_block(launch->kernel, &place, arguments);

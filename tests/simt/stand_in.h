@@ -106,6 +106,8 @@ unsigned long simt_waits(void);
 unsigned long simt_left(void);
 /* Moves the counts of the launches that have run since the last call to *counts. */
 void simt_take_counts(simt_counts *counts);
+/* From now on, the input of each kernel is overwritten while it runs, or no longer. */
+void simt_change_input(int is_on);
 #pragma GCC visibility pop
 
 #endif

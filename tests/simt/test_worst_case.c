@@ -278,7 +278,6 @@ static void test_errors_of_others_stay(void **state) {
     st_context_destroy(context);
 }
 
-/* In HIP a block of one warp has no barrier in __syncthreads_or, which this kernel needs. */
 static void test_a_block_of_one_warp(void **state) {
     (void)state;
     enum { LENGTH = 5000, MOST = 100, LANES = 64 };

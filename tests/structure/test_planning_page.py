@@ -29,7 +29,7 @@ def test_the_example_prints_what_the_page_says(tmp_path):
 
 
 def test_the_example_adds_up():
-    sums = re.findall(r"(?:ln\((\d+) / ([\d.]+)\)|(0\.\d+))((?: \+ [\d.]+)+) = (-?\d+\.\d+)", PAGE)
+    sums = re.findall(r"(?:ln\(([\d.]+) / ([\d.]+)\)|(0\.\d+))((?: \+ [\d.]+)+) = (-?\d+\.\d+)", PAGE)
     assert len(sums) == 2
     for slow, quick, measured, rest, total in sums:
         gain = float(measured) if measured else math.log(float(slow) / float(quick))

@@ -60,7 +60,8 @@ static st_gpu_layout layout_of(const st_gpu_case *gpu_case) {
     const st_rank_request *request = &gpu_case->request;
     const uint64_t size = (uint64_t)st_dtype_size(request->dtype), rows = (uint64_t)request->rows;
     const uint64_t width = (uint64_t)st_request_width(request) * window_count(gpu_case);
-    return (st_gpu_layout){.input_bytes = st_gpu_words(input_elements(request) * size),
+    return (st_gpu_layout){.input_bytes = st_gpu_words((gpu_case->input_base + input_elements(request)) * size),
+                           .input_base = gpu_case->input_base,
                            .values_bytes = st_gpu_words(rows * width * size),
                            .indices_bytes = rows * width * (uint64_t)st_dtype_size(request->index_dtype),
                            .row_stride = request->row_stride,
@@ -74,7 +75,7 @@ static st_gpu_layout layout_of(const st_gpu_case *gpu_case) {
 
 const st_gpu_program *st_gpu_case_program(st_context *context, const st_gpu_case *gpu_case) {
     const st_gpu_limits *limits = gpu_case->limits;
-    st_device_caps caps = limits->lanes > 0 ? st_caps_cuda(32, 1024) : st_caps_wgpu(32, 0, 256);
+    st_device_caps caps = limits->lanes > 0 ? st_caps_cuda((int32_t)limits->lanes, 1024) : st_caps_wgpu(32, 0, 256);
     caps.compute_units = (int32_t)limits->units;
     st_plan plan;
     assert_ok(st_plan_request(context, &gpu_case->request, NULL, &caps, &plan));
@@ -145,11 +146,11 @@ static void rank_on_host(const st_gpu_case *gpu_case, uint32_t window, const voi
     assert_ok(st_reference_rank(&allocator, &request, &checked));
 }
 
-static void compare(const st_gpu_case *gpu_case, const struct buffers *host) {
+static void compare(const st_gpu_case *gpu_case, const void *input, const struct buffers *host) {
     const st_rank_request request = gpu_case->request;
     const uint64_t values_bytes = host->bytes[ST_GPU_VALUES], indices_bytes = host->bytes[ST_GPU_INDICES];
     void *values = poisoned(values_bytes), *indices = poisoned(indices_bytes);
-    for (uint32_t i = 0; i < window_count(gpu_case); i++) rank_on_host(gpu_case, i, host->data[ST_GPU_INPUT], values, indices);
+    for (uint32_t i = 0; i < window_count(gpu_case); i++) rank_on_host(gpu_case, i, input, values, indices);
     if (memcmp(values, host->data[ST_GPU_VALUES], values_bytes) != 0 || memcmp(indices, host->data[ST_GPU_INDICES], indices_bytes) != 0)
         fail_msg("%lld x %lld of %s, %s data, ranks [%lld, %lld), order %d: not the reference's result", (long long)request.rows,
                  (long long)request.cols, st_dtype_name(request.dtype), st_data_name(gpu_case->data), (long long)request.lo,
@@ -181,10 +182,12 @@ const st_gpu_program *st_gpu_case_check(st_context *context, const char *device,
     state[ST_GPU_STATE_FLAGS] = 0;
     for (int64_t row = 0; row < request->rows && gpu_case->lengths != NULL; row++) lengths[row] = (uint32_t)gpu_case->lengths[row];
     st_random_seed(&random, (uint64_t)(request->cols + request->lo));
-    st_random_fill(&random, request->dtype, gpu_case->data, host.data[ST_GPU_INPUT], input_elements(request));
+    char *input = (char *)host.data[ST_GPU_INPUT] + gpu_case->input_base * (uint64_t)st_dtype_size(request->dtype);
+    st_random_fill(&random, request->dtype, gpu_case->data, input, input_elements(request));
+    if (gpu_case->fill != NULL) gpu_case->fill(request, input);
     run(gpu, &host);
     assert_int_equal(state[ST_GPU_STATE_FLAGS], 0);
-    compare(gpu_case, &host);
+    if (!gpu_case->is_unchecked) compare(gpu_case, input, &host);
     for (int i = 0; i < ST_GPU_BINDINGS; i++) free(host.data[i]);
     return &program;
 }

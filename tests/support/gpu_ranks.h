@@ -17,10 +17,13 @@ typedef struct st_gpu_case {
     st_rank_request request; /* with strides that are not negative */
     st_data data;
     const st_gpu_limits *limits;
-    const st_choice *choice;       /* NULL: the planner's */
-    const int64_t *lengths;        /* of the rows, or NULL */
-    const st_gpu_windows *windows; /* which replace the request's, or NULL */
-    int translated;                /* 1: CUDA and HIP do not substitute their hand-written kernels */
+    const st_choice *choice;                                   /* NULL: the planner's */
+    const int64_t *lengths;                                    /* of the rows, or NULL */
+    const st_gpu_windows *windows;                             /* which replace the request's, or NULL */
+    void (*fill)(const st_rank_request *request, void *input); /* replaces `data`, unless NULL */
+    uint64_t input_base;                                       /* elements before the first row */
+    int is_unchecked;                                          /* 1: any result will do */
+    int translated;                                            /* 1: CUDA and HIP do not substitute their hand-written kernels */
 } st_gpu_case;
 
 /* A case of ranks [lo, hi) of contiguous float32 rows of normal data, on st_minimum_gpu. */

@@ -33,6 +33,11 @@ static uint32_t bytes_of(const char *type, const st_gpu_variant *variant) {
     if (strncmp(count, "HANDED", 6) == 0) times *= (variant->workgroup + 1) / 2;
     if (strncmp(count, "WORDS", 5) == 0) times *= ((variant->compact ? variant->compact : variant->unroll) * variant->workgroup + 31) / 32;
     if (strncmp(count, "MARK_WORDS", 10) == 0) times *= (variant->workgroup + 31) / 32;
+    const uint32_t scanners = (variant->queue + 8) / 9; /* of locate.wgsl */
+    if (strncmp(count, "CELLS", 5) == 0) times *= 12;
+    if (strncmp(count, "PADDED_BINS", 11) == 0) times *= scanners * 9;
+    if (strncmp(count, "SCANNER_GROUPS", 14) == 0) times *= (scanners + 7) / 8;
+    if (strncmp(count, "PADDED_SCANNERS", 15) == 0) times *= (scanners + 7) / 8 * 8;
     if (strncmp(count, "WG", 2) == 0) times *= variant->workgroup;
     return bytes_of(type + 6, variant) * times;
 }

@@ -331,5 +331,6 @@ st_status st_gpu_compose(const st_rank_request *request, const st_choice *choice
     if (st_gpu_uses_network(request, choice) && composer.range_cols == composer.cols) return st_gpu_compose_network(&composer);
     if (choice->mk == ST_MK_RADIX) return st_gpu_compose_radix(&composer);
     const int shared = choice->mk == ST_MK_SHARED && (choice->mkd == ST_MKD_HEAP || choice->mkd == ST_MKD_KWAY);
-    return shared || choice->mk == ST_MK_WARP ? st_gpu_compose_queues(&composer) : st_gpu_compose_buffer(&composer);
+    if (shared || choice->mk == ST_MK_WARP) return st_gpu_compose_queues(&composer);
+    return choice->mk == ST_MK_SHARED ? st_gpu_compose_filter(&composer) : st_gpu_compose_bitonic(&composer);
 }

@@ -12,11 +12,12 @@ static st_gpu_variant variant_of(const st_gpu_composer *composer, uint32_t kerne
     return variant;
 }
 
-/* Short rows are served by few subgroups each, down to one, where enough are left to keep a large device busy. */
+/* Short rows are served by few subgroups each, down to one, where enough are left to keep the device busy. */
 static uint32_t parts_of(const st_gpu_composer *composer, uint32_t subgroups) {
-    enum { ENOUGH_SUBGROUPS = 8192, LEAST_LOADS = 32 };
+    enum { LEAST_LOADS = 32 };
+    const uint64_t enough = (uint64_t)st_gpu_enough_subgroups(composer->limits->units);
     uint32_t parts = 1;
-    while (subgroups % (2 * parts) == 0 && (uint64_t)composer->rows * subgroups / (2 * parts) >= ENOUGH_SUBGROUPS &&
+    while (subgroups % (2 * parts) == 0 && (uint64_t)composer->rows * subgroups / (2 * parts) >= enough &&
            (uint64_t)composer->cols * parts < (uint64_t)LEAST_LOADS * composer->limits->lanes * subgroups)
         parts *= 2;
     return parts;
@@ -84,5 +85,5 @@ st_status st_gpu_compose_queues(st_gpu_composer *composer) {
     const int fits = choice->mk == ST_MK_WARP         ? queue_variant(composer, &variant)
                      : choice->mkd == ST_MKD_HEAP ? heap_variant(composer, room, &variant)
                                                   : kway_variant(composer, room, &variant);
-    return fits ? st_gpu_add_passes(composer, variant) : st_gpu_compose_buffer(composer);
+    return fits ? st_gpu_add_passes(composer, variant) : st_gpu_compose_filter(composer);
 }

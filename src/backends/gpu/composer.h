@@ -74,11 +74,14 @@ st_status st_gpu_add_last(st_gpu_composer *composer, const st_gpu_variant *varia
  */
 st_status st_gpu_add_passes(st_gpu_composer *composer, st_gpu_variant variant);
 
-/* Queues in subgroups, heaps, and runs merged k ways; what does not fit workgroup memory is served as buffers are. */
+/* Queues in subgroups, heaps, and runs merged k ways; what does not fit workgroup memory is served by the filter. */
 st_status st_gpu_compose_queues(st_gpu_composer *composer);
 
-/* Families that keep a row's first ranks in workgroup memory, in one or two passes; what does not fit is sorted in scratch. */
-st_status st_gpu_compose_buffer(st_gpu_composer *composer);
+/* Tiles merged into a row's first ranks in workgroup memory, in one or two passes; what does not fit is sorted in scratch. */
+st_status st_gpu_compose_bitonic(st_gpu_composer *composer);
+
+/* The filter, in one or two passes; what it cannot hold goes to radix selection. */
+st_status st_gpu_compose_filter(st_gpu_composer *composer);
 
 /* Rows of at most ST_GPU_MAX_NETWORK_COLS columns that one binding holds: a thread for each. */
 st_status st_gpu_compose_network(st_gpu_composer *composer);

@@ -6,10 +6,11 @@
 #include <stdint.h>
 
 #include "device/gpu_rules.h"
+#include "gpu/gpu_program.h"
 
 /* st_gpu_variant.kernel: what a dispatch does. */
 enum {
-    ST_GPU_KERNEL_FILTER = 1,   /* one sweep; what beats a bound goes to a buffer in workgroup memory */
+    ST_GPU_KERNEL_FILTER = 1,   /* one sweep lists what is within a sample's bounds, and that is sorted by buckets */
     ST_GPU_KERNEL_BITONIC,      /* tiles are sorted and merged into the best, in workgroup memory */
     ST_GPU_KERNEL_ROOM_BITONIC, /* a row is sorted in scratch by one workgroup */
     ST_GPU_KERNEL_RADIX,        /* a workgroup finds the keys of two ranks digit by digit, and collects what lies between */
@@ -59,11 +60,25 @@ enum {
     ST_GPU_SINK_ROOM = 3     /* the window's entries in the row's room in scratch, in the order of indices */
 };
 
+/* Bits of st_gpu_variant.options: constants of sampled_window.wgsl, slots.wgsl and piece_lists.wgsl. */
+enum {
+    ST_GPU_FILTER_SAMPLED = 1,
+    ST_GPU_FILTER_TWO_SIDED = 2,
+    ST_GPU_FILTER_LIST_SPILLS = 4,
+    ST_GPU_FILTER_SORTED_SPILLS = 8,
+    ST_GPU_FILTER_WRITES_LISTS = 16,
+    ST_GPU_FILTER_READS_LISTS = 32,
+    ST_GPU_FILTER_FILLS_UNITS = 64 /* RESIDENT_THREADS: there are so many threads that each should take few registers */
+};
+
 /* source and sink of a transform: which array. */
 enum { ST_GPU_SIDE_INPUT = 0, ST_GPU_SIDE_VALUES = 1, ST_GPU_SIDE_SCRATCH = 2 };
 
 /* A kernel's name, for messages: a static string. */
 const char *st_gpu_kernel_name(uint32_t kernel);
+
+/* Tells apart the two passes of a selection, after the kernel's name: "_pieces", "_merge", or "". */
+const char *st_gpu_pass_suffix(const st_gpu_variant *variant);
 
 /* Bytes of an entry in workgroup memory: its key and its index. */
 static inline uint32_t st_gpu_entry_bytes(uint32_t bits) { return bits == 64 ? ST_GPU_WIDE_ENTRY : ST_GPU_ENTRY; }
@@ -71,8 +86,10 @@ static inline uint32_t st_gpu_entry_bytes(uint32_t bits) { return bits == 64 ? S
 /* The texts of kernels/wgsl; NUL-terminated. */
 extern const char st_wgsl_numbers[], st_wgsl_keys_one[], st_wgsl_keys_two[], st_wgsl_parts[];
 extern const char st_wgsl_source_rows[], st_wgsl_source_entries[], st_wgsl_outputs[], st_wgsl_sink_outputs[], st_wgsl_sink_entries[];
-extern const char st_wgsl_histogram[], st_wgsl_buffer[], st_wgsl_sort[], st_wgsl_sweep[], st_wgsl_steps[], st_wgsl_steps_packed[];
-extern const char st_wgsl_filter[], st_wgsl_bitonic[];
+extern const char st_wgsl_histogram[], st_wgsl_buffer[], st_wgsl_sort[], st_wgsl_sweep[], st_wgsl_bitonic[];
+extern const char st_wgsl_slots[], st_wgsl_buckets[], st_wgsl_locate[], st_wgsl_bucket_sort[], st_wgsl_sampled_window[];
+extern const char st_wgsl_step_words[], st_wgsl_step_items[], st_wgsl_deliver_outputs[], st_wgsl_deliver_entries[];
+extern const char st_wgsl_sample[], st_wgsl_piece_lists[];
 extern const char st_wgsl_digits[], st_wgsl_collect[], st_wgsl_collect_buffer[], st_wgsl_collect_entries[], st_wgsl_collect_outputs[];
 extern const char st_wgsl_collect_room[], st_wgsl_radix[], st_wgsl_wide[], st_wgsl_wide_digits[], st_wgsl_wide_narrow[];
 extern const char st_wgsl_wide_count[], st_wgsl_wide_collect[], st_wgsl_room_sort[], st_wgsl_room_bitonic[], st_wgsl_pick[], st_wgsl_entry[];

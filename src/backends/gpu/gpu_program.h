@@ -94,17 +94,18 @@ typedef struct st_gpu_variant {
     uint32_t source;      /* ST_GPU_SOURCE_* of gpu_kernels.h */
     uint32_t sink;        /* ST_GPU_SINK_* */
     uint32_t workgroup;   /* threads */
-    uint32_t lanes;       /* subgroup size, where the kernel uses subgroups; threads that share a heap */
+    uint32_t lanes;       /* subgroup size, where the kernel uses subgroups; threads that share a heap; pieces that share a sample */
     uint32_t capacity;    /* entries in workgroup memory */
     uint32_t unroll;      /* elements that a thread reads in a step of a sweep, */
     uint32_t compact;     /* in a step of a compaction */
-    uint32_t queue;       /* entries in a lane's queue, or in a sorted run */
+    uint32_t queue;       /* entries in a lane's queue, or in a sorted run; the filter's buckets */
     uint32_t parts;       /* rows, or pieces of rows, that a workgroup serves at a time */
     uint32_t count_reads; /* 1: counts what it reads */
     uint32_t packed;      /* 1: elements lie side by side, several in a word, and are read by words; or a transform's words in pairs */
     uint32_t by_hand;     /* 1: the text leaves out what a device's own sweep takes the place of, the entry too */
     uint32_t radix;       /* of a transform's butterflies: 2 or 4 */
     uint32_t windowed;    /* 1: each row has several windows (parts.wgsl) */
+    uint32_t options;     /* of the filter: ST_GPU_FILTER_* of gpu_kernels.h */
 } st_gpu_variant;
 
 /*

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* gpu_source.c - a variant's WGSL: constants, then the texts that its kernel is made of. */
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/fail.h"
+#include "device/gpu_filter_sizes.h"
 #include "gpu/gpu_kernels.h"
 #include "gpu/gpu_program.h"
 
-enum { MOST_TEXTS = 5 };
+enum { MOST_TEXTS = 6 };
 
 /* How a kernel's results leave it. */
 enum way { WAY_OWN, WAY_OUTPUTS, WAY_BUFFER, WAY_COLLECT, WAY_QUEUE, WAY_TRANSFORM };
@@ -18,7 +20,9 @@ static const struct {
     enum way way;
     const char *texts[MOST_TEXTS];
 } kernels[] = {
-    [ST_GPU_KERNEL_FILTER] = {"filter", WAY_BUFFER, {st_wgsl_visits, st_wgsl_sweep, st_wgsl_filter, st_wgsl_entry}},
+    [ST_GPU_KERNEL_FILTER] = {"filter",
+                              WAY_OUTPUTS,
+                              {st_wgsl_slots, st_wgsl_buckets, st_wgsl_locate, st_wgsl_bucket_sort, st_wgsl_sampled_window, st_wgsl_entry}},
     [ST_GPU_KERNEL_BITONIC] = {"bitonic", WAY_BUFFER, {st_wgsl_visits, st_wgsl_sweep, st_wgsl_bitonic, st_wgsl_entry}},
     [ST_GPU_KERNEL_ROOM_BITONIC] = {"room_bitonic",
                                     WAY_OUTPUTS,
@@ -73,6 +77,12 @@ static const struct {
 
 const char *st_gpu_kernel_name(uint32_t kernel) { return kernels[kernel].name; }
 
+const char *st_gpu_pass_suffix(const st_gpu_variant *variant) {
+    if (kernels[variant->kernel].way == WAY_TRANSFORM) return ""; /* whose source and sink are arrays */
+    if (variant->source == ST_GPU_SOURCE_ENTRIES || (variant->options & ST_GPU_FILTER_READS_LISTS)) return "_merge";
+    return variant->sink == ST_GPU_SINK_ENTRIES ? "_pieces" : "";
+}
+
 /* How many of a kernel's own texts stay: a sweep written by hand stands on them, and takes the place of the others. */
 static int texts_of(const st_gpu_variant *variant) {
     if (!variant->by_hand) return MOST_TEXTS;
@@ -92,6 +102,12 @@ static void put(struct writer *writer, const char *bytes, size_t count) {
 static void put_constant(struct writer *writer, const char *name, uint32_t value) {
     char line[64];
     const int length = snprintf(line, sizeof line, "const %s = %uu;\n", name, value);
+    put(writer, line, (size_t)length);
+}
+
+static void put_flag(struct writer *writer, const char *name, uint32_t value) {
+    char line[64];
+    const int length = snprintf(line, sizeof line, "const %s = %s;\n", name, value != 0 ? "true" : "false");
     put(writer, line, (size_t)length);
 }
 
@@ -136,12 +152,12 @@ static uint32_t distance_of(const char *line) {
 
 /*
  * A text line by line; a line behind "@each " is written once for each element that a thread reads in a step of a sweep, behind
- * "@compact " in a step of a compaction, behind "@queue " for each entry of a lane's queue, behind "@each 4 " four times, behind
+ * "@compact " in a step of a compaction, behind "@queue " for each entry of a lane's queue, behind "@each 4 " a digit's times, behind
  * "@apart 2 " for each two elements, $ and $$, whose numbers differ by 2 in one bit, and behind "@network " for each comparator that
  * sorts them. WGSL has no way to ask for loads side by side, or for arrays in registers, but to write them so.
  */
 static void put_text(struct writer *writer, const st_gpu_variant *variant, const char *text) {
-    static const char each[] = "@each ", four[] = "@each 4 ", compact[] = "@compact ", queue[] = "@queue ", network[] = "@network ";
+    static const char each[] = "@each ", compact[] = "@compact ", queue[] = "@queue ", network[] = "@network ";
     while (*text != '\0') {
         const char *end = strchr(text, '\n');
         const size_t length = end == NULL ? strlen(text) : (size_t)(end - text) + 1, indent = strspn(text, " ");
@@ -151,9 +167,9 @@ static void put_text(struct writer *writer, const st_gpu_variant *variant, const
         if (apart > 0) {
             times = variant->unroll;
             line += sizeof "@apart 2 " - 1;
-        } else if (strncmp(line, four, sizeof four - 1) == 0) {
-            times = 4;
-            line += sizeof four - 1;
+        } else if (strncmp(line, each, sizeof each - 1) == 0 && isdigit((unsigned char)line[sizeof each - 1])) {
+            times = (uint32_t)(line[sizeof each - 1] - '0');
+            line += sizeof "@each 4 " - 1;
         } else if (strncmp(line, each, sizeof each - 1) == 0) {
             times = variant->unroll;
             line += sizeof each - 1;
@@ -219,6 +235,23 @@ static void put_transform(struct writer *writer, const st_gpu_variant *variant) 
     put_text(writer, variant, st_wgsl_element);
 }
 
+static void put_filter(struct writer *writer, const st_gpu_variant *variant) {
+    put_constant(writer, "BINS", variant->queue);
+    put_constant(writer, "PIECES", variant->lanes > 0 ? variant->lanes : 1);
+    put_constant(writer, "RESIDENT_THREADS", ST_GPU_FILTER_RESIDENT / (variant->options & ST_GPU_FILTER_FILLS_UNITS ? 1u : 2u));
+    put_flag(writer, "SAMPLED", variant->options & ST_GPU_FILTER_SAMPLED);
+    put_flag(writer, "TWO_SIDED", variant->options & ST_GPU_FILTER_TWO_SIDED);
+    put_flag(writer, "LIST_SPILLS", variant->options & ST_GPU_FILTER_LIST_SPILLS);
+    put_flag(writer, "SORTED_SPILLS", variant->options & ST_GPU_FILTER_SORTED_SPILLS);
+    put_flag(writer, "WRITES_LISTS", variant->options & ST_GPU_FILTER_WRITES_LISTS);
+    put_flag(writer, "READS_LISTS", variant->options & ST_GPU_FILTER_READS_LISTS);
+    put_flag(writer, "BY_COLUMN", variant->sink == ST_GPU_SINK_INDEXED);
+    put_text(writer, variant, st_wgsl_sample);
+    put_text(writer, variant, st_wgsl_piece_lists);
+    put_text(writer, variant, variant->packed ? st_wgsl_step_words : st_wgsl_step_items);
+    put_text(writer, variant, variant->sink == ST_GPU_SINK_ENTRIES ? st_wgsl_deliver_entries : st_wgsl_deliver_outputs);
+}
+
 /* What a selection's keys are, and where they come from and go to. */
 static void put_selection(struct writer *writer, const st_gpu_variant *variant) {
     put_constant(writer, "BITS", variant->bits);
@@ -227,17 +260,14 @@ static void put_selection(struct writer *writer, const st_gpu_variant *variant) 
     put_constant(writer, "COMPACT", variant->compact);
     put_constant(writer, "QUEUE", variant->queue);
     put_constant(writer, "PARTS", variant->parts);
-    const char *counts = variant->count_reads ? "const COUNT_READS = true;\n" : "const COUNT_READS = false;\n";
-    put(writer, counts, strlen(counts));
-    const char *windowed = variant->windowed ? "const WINDOWED = true;\n" : "const WINDOWED = false;\n";
-    put(writer, windowed, strlen(windowed));
+    put_flag(writer, "COUNT_READS", variant->count_reads);
+    put_flag(writer, "WINDOWED", variant->windowed);
     put_text(writer, variant, st_wgsl_numbers);
     put_text(writer, variant, variant->bits == 64 ? st_wgsl_keys_two : st_wgsl_keys_one);
     put_text(writer, variant, st_wgsl_parts);
     put_text(writer, variant, variant->source == ST_GPU_SOURCE_ENTRIES ? st_wgsl_source_entries : st_wgsl_source_rows);
     put_sink(writer, variant);
-    if (variant->kernel == ST_GPU_KERNEL_FILTER && !variant->by_hand)
-        put_text(writer, variant, variant->packed ? st_wgsl_steps_packed : st_wgsl_steps);
+    if (variant->kernel == ST_GPU_KERNEL_FILTER) put_filter(writer, variant);
     if (variant->kernel == ST_GPU_KERNEL_NETWORK)
         put_text(writer, variant, variant->capacity > 0 ? st_wgsl_network_staged : st_wgsl_network_direct);
 }

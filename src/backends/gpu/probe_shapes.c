@@ -5,12 +5,25 @@
  */
 #include "gpu/probe_shapes.h"
 
+#include <string.h>
+
+#include "device/gpu_filter_sizes.h"
 #include "device/gpu_rules.h"
 #include "gpu/fit.h"
 #include "gpu/gpu_kernels.h"
+#include "rank/order.h"
 #include "rank/request.h"
+#include "rank/window.h"
 
-_Static_assert(ST_GPU_KERNEL_NAN_COLUMN < 32, "each selection kernel has a bit");
+/* The filter's forms with a sample of a row have bits of their own: one or two sides, and lists or none. */
+enum { FIRST_FORM_BIT = 28 };
+_Static_assert((int)ST_GPU_KERNEL_NAN_COLUMN < (int)FIRST_FORM_BIT, "each selection kernel has a bit");
+
+static uint32_t bit_of(const st_gpu_variant *variant) {
+    const uint32_t options = variant->options, lists = ST_GPU_FILTER_WRITES_LISTS | ST_GPU_FILTER_READS_LISTS;
+    if (!(options & ST_GPU_FILTER_SAMPLED) || variant->source != ST_GPU_SOURCE_ROWS) return 1u << variant->kernel;
+    return 1u << (FIRST_FORM_BIT + ((options & ST_GPU_FILTER_TWO_SIDED) != 0) + 2 * ((options & lists) != 0));
+}
 
 enum { MAX_COLS = 1 << 19, FIRST_MAX_WIDTH = ST_GPU_MAX_SHORT_SORT + 5, LAST_MAX_WIDTH = 16 * FIRST_MAX_WIDTH };
 
@@ -25,7 +38,7 @@ void st_kernel_set_add(st_kernel_set *set, const st_probed_selection *selection,
         layout.output_rows = left;
         if (st_gpu_compose_some(&request, &selection->plan.choice, selection->opened, 1, &layout, scratch) != ST_OK) return;
         for (const st_gpu_step *step = scratch->steps; step < scratch->steps + scratch->count; step++)
-            set->kernels[step->variant.source * ST_GPU_SINKS + step->variant.sink] |= 1u << step->variant.kernel;
+            set->kernels[step->variant.source * ST_GPU_SINKS + step->variant.sink] |= bit_of(&step->variant);
     }
 }
 
@@ -61,18 +74,22 @@ static int count_common(const st_kernel_set *a, const st_kernel_set *b) {
     return count;
 }
 
-/* After the plan's own Choice come those that the composer may substitute: the other number of passes, and radix selection. */
+/*
+ * After the plan's own Choice come those that the composer may substitute: the other number of passes, and radix selection.
+ * The filter's pieces take samples of their own only if they are long.
+ */
 static void try_shape(search *s, int64_t cols, int64_t lo, int64_t width) {
-    enum { ROWS = 2, SHORT_ROWS = 67, OTHER_PASSES = 1, RADIX = 2 };
+    enum { ROWS = 2, SHORT_ROWS = 67, OTHER_PASSES = 1, RADIX = 2, LONG_PIECES = 4 };
     if (cols > MAX_COLS || lo + width > cols) return;
     const st_gpu_windows windows = {s->real->windows != NULL ? 2 : 1, {lo, lo / 3}};
-    for (int changes = 0; changes <= (OTHER_PASSES | RADIX) && s->best_count < count_common(s->missing, s->missing); changes++) {
+    for (int changes = 0; changes <= LONG_PIECES && s->best_count < count_common(s->missing, s->missing); changes++) {
         st_probed_selection probe = *s->real;
         st_kernel_set kernels = {0};
         probe.windows = windows.count > 1 ? &windows : NULL;
         probe.plan.request = scaled_request(&s->real->plan.request, cols <= ST_GPU_MAX_NETWORK_COLS ? SHORT_ROWS : ROWS, cols, lo, width);
-        probe.plan.choice.ch = 0;
+        probe.plan.choice.ch = changes == LONG_PIECES ? (int32_t)(cols / 3 * 2) : 0;
         if (changes & OTHER_PASSES) probe.plan.choice.use_2ce = !probe.plan.choice.use_2ce;
+        if (changes == LONG_PIECES) probe.plan.choice.use_2ce = 1;
         if (changes & RADIX) {
             probe.plan.choice.mk = ST_MK_RADIX;
             probe.plan.choice.mkd = ST_MKD_AUTO;
@@ -119,4 +136,25 @@ int st_probe_shape_next(const st_probed_selection *selection, st_kernel_set *mis
     if (width > ST_GPU_MAX_SHORT_SORT) try_lengths(&s, ST_GPU_MAX_SHORT_SORT); /* many rows are sorted by one workgroup each */
     for (int i = 0; i < ST_GPU_SOURCES * ST_GPU_SINKS; i++) missing->kernels[i] &= ~s.best_kernels.kernels[i];
     return s.best_count > 0;
+}
+
+void st_probe_mislead(const st_rank_request *request, void *row) {
+    enum { FEW_KEPT = 16 };
+    const int64_t cols = request->cols, draws = st_gpu_filter_row_sizes(request).draws;
+    const st_window window = st_window_of(request, (size_t)cols);
+    st_order order = st_order_of(request->dtype, window.descending, request->nan_rule);
+    if ((int64_t)window.hi > cols - (int64_t)window.lo) order = st_order_reversed(order);
+    /* A sample of the row's first entry lets too few through, unless a handful suffice. One of its last lets too many through. */
+    if (st_gpu_kept(request) <= FEW_KEPT) order = st_order_reversed(order);
+    const size_t size = order.bits / 8;
+    char *const elements = row;
+    uint64_t least = UINT64_MAX;
+    char extreme[sizeof least];
+    for (int64_t col = 0; col < cols && draws > 0; col++) {
+        const uint64_t key = st_key_of(&order, st_element_bits(elements + (size_t)col * size, order.bits));
+        if (key > least) continue;
+        least = key;
+        memcpy(extreme, elements + (size_t)col * size, size);
+    }
+    for (int64_t draw = 0; draw < draws; draw++) memcpy(elements + (size_t)st_gpu_sampled_place(cols, draws, draw) * size, extreme, size);
 }

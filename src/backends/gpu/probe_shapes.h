@@ -30,4 +30,7 @@ void st_kernel_set_add(st_kernel_set *set, const st_probed_selection *selection,
 /* Finds the smallest probe that runs the most kernels of `missing`, and removes these from it. Returns 0 if no probe runs any. */
 int st_probe_shape_next(const st_probed_selection *selection, st_kernel_set *missing, st_gpu_program *scratch, st_probe_shape *shape);
 
+/* Overwrites the elements of a contiguous row that the filter would sample for a validated request, so that it needs its fallback. */
+void st_probe_mislead(const st_rank_request *request, void *row);
+
 #endif

@@ -77,6 +77,7 @@ static st_status run_shape(st_gpu_self *gpu, const st_probe_shape *shape, uint64
     if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for a self-check");
     char *found = memory + sizeof(st_gpu_workspace), *expected = found + output_bytes, *input = expected + output_bytes;
     fill_rows(seed, input, count, size);
+    if (st_gpu_uses_filter(&plan.choice)) st_probe_mislead(request, input);
 
     st_rank_buffers buffers = buffers_for(request, windows.count, input, found);
     buffers.workspace = memory;

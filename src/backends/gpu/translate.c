@@ -168,6 +168,15 @@ static void write_typed(struct translation *t, st_wgsl_token name) {
 
 /* ---- functions ------------------------------------------------------------------------------------------------------ */
 
+/*
+ * A kernel that declares RESIDENT_THREADS gives up registers so that a multiprocessor holds that many of its threads, in at most 16 blocks.
+ * Its `while` loops are not unrolled.
+ */
+static bool limits_registers(struct translation *t) {
+    static const char name[] = "RESIDENT_THREADS";
+    return st_wgsl_declaration_of(t->in, (st_wgsl_token){name, name, sizeof name - 1}) != NULL;
+}
+
 /* `let`, `var` or `const` and a name, up to the value. */
 static void write_local(struct translation *t) {
     const st_wgsl_token word = st_wgsl_next(t->in), name = st_wgsl_expect_name(t->in);
@@ -191,7 +200,9 @@ static bool write_statement(struct translation *t, closers *open, bool begins) {
         write_blanks(t, st_wgsl_next(t->in));
         write_text(t, "for (;;)");
     } else if (begins && (st_wgsl_is(token, "for") || st_wgsl_is(token, "while") || st_wgsl_is(token, "if"))) {
-        write_token(t, st_wgsl_next(t->in));
+        write_blanks(t, st_wgsl_next(t->in));
+        if (st_wgsl_is(token, "while") && limits_registers(t)) write_text(t, "_Pragma(\"unroll 1\") ");
+        write_bytes(t, token.at, token.length);
         if (!st_wgsl_is(st_wgsl_peek(t->in), "(")) st_wgsl_refuse(t->in, token, "must be followed by parentheses");
         write_opening(t, open, false);
     } else {
@@ -365,6 +376,7 @@ static void write_entry(struct translation *t) {
     write_text(t, "\nextern \"C\" __global__ void __launch_bounds__(");
     t->in->at = t->in->workgroup_size;
     while (t->in->status == ST_OK && !(st_wgsl_is(st_wgsl_peek(t->in), ")") && open == NONE_OPEN)) write_expression(t, &open);
+    if (limits_registers(t)) write_text(t, ", clamp(RESIDENT_THREADS / WG, 1u, 16u)");
     write_text(t, ") st_main(");
     for (uint32_t i = 0; i < t->in->count; i++) {
         const st_wgsl_declaration *const binding = &t->in->declarations[i];

@@ -9,6 +9,7 @@
  *                                        u32 *scratch, u32 *state)
  *
  * The parameters are the bindings in numeric order: the uniform by value, arrays by pointer. A workgroup maps to a thread block.
+ * compile.c defines st_main as the kernel's own name.
  */
 #ifndef ST_GPU_TRANSLATE_H
 #define ST_GPU_TRANSLATE_H
@@ -24,7 +25,7 @@
 st_status st_gpu_translate(const char *wgsl, char *text, size_t capacity, size_t *length);
 
 /* The NUL-terminated sources from kernels/simt. */
-extern const char st_simt_wgsl[], st_simt_hip[], st_simt_filter[], st_simt_short_rows[], st_simt_digits[], st_simt_radix[],
-    st_simt_wide_digits[], st_simt_interpolate[];
+extern const char st_simt_wgsl[], st_simt_hip[], st_simt_short_rows[], st_simt_digits[], st_simt_radix[], st_simt_wide_digits[],
+    st_simt_interpolate[];
 
 #endif

@@ -24,9 +24,6 @@ static inline uint32_t st_gpu_innermost_window(const st_gpu_windows *windows, in
     return innermost;
 }
 
-/* Whether a window's plan is radix select by many workgroups, whose passes other windows can share. */
-static inline int st_gpu_shares_passes(const st_choice *choice) { return choice->mk == ST_MK_RADIX && choice->use_2ce; }
-
 /*
  * Runs a GPU backend's plan for a sorted ST_WINDOW with radix select, but for these windows of the same width. input is host memory, and
  * values receives each row's windows one after the other. ST_E_UNSUPPORTED if the device or the build cannot; other errors are those of

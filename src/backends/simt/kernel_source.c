@@ -11,11 +11,8 @@
 /* The longest composed text has half as many bytes. */
 enum { MOST_WGSL = 1 << 17 };
 
-/* Sweeps of long rows ask for so many loads of 16 bytes at a time; the filter's has a bit for each of their elements. */
+/* Sweeps of long rows ask for so many loads of 16 bytes at a time. */
 enum { MOST_LOADS = 4, MOST_LOADS_OF_BYTES = 2 };
-
-/* A filter's buffer that is full to the last byte leaves no room for what the sweep keeps in shared memory. */
-enum { CAPACITY_STEP = 256 };
 
 /* A lane holds so many elements of a short row, and a block so many bytes of entries. */
 enum { MOST_HELD = 16, MOST_SHORT_BYTES = 32 << 10 };
@@ -26,17 +23,6 @@ enum { MOST_COMPACTED = 4, MOST_BESIDE_COUNTS = 32 << 10 };
 static void limit_loads(st_gpu_variant *variant) {
     const uint32_t most = variant->bits == 8 ? MOST_LOADS_OF_BYTES : MOST_LOADS;
     if (variant->unroll > most) variant->unroll = most;
-}
-
-/* Rows whose columns are neighbours. */
-static int filters_by_hand(st_gpu_step *step) {
-    st_gpu_variant *variant = &step->variant;
-    if (variant->kernel != ST_GPU_KERNEL_FILTER || variant->source != ST_GPU_SOURCE_ROWS || step->numbers.col_stride != 1 ||
-        variant->capacity % CAPACITY_STEP != 0)
-        return 0;
-    limit_loads(variant);
-    variant->packed = 0;
-    return 1;
 }
 
 /* Rows that a warp has to itself and can hold; what it keeps has a lane for each entry. */
@@ -70,7 +56,7 @@ static int counts_by_hand(st_gpu_step *step) {
 void st_simt_choose_sweeps(st_gpu_program *program) {
     for (uint32_t i = 0; i < program->count; i++) {
         st_gpu_step *const step = &program->steps[i];
-        step->variant.by_hand |= filters_by_hand(step) || holds_by_hand(step) || counts_by_hand(step);
+        step->variant.by_hand |= holds_by_hand(step) || counts_by_hand(step);
     }
 }
 
@@ -83,9 +69,7 @@ st_status st_simt_source(const st_gpu_variant *variant, char *text, size_t capac
     if (status == ST_OK) status = st_gpu_translate(wgsl, text, capacity, length);
     if ((status != ST_OK && status != ST_E_CAPACITY) || !variant->by_hand) return status;
     const char *parts[] = {head, st_simt_short_rows, "", tail};
-    if (variant->kernel == ST_GPU_KERNEL_FILTER) {
-        parts[1] = st_simt_filter;
-    } else if (variant->kernel == ST_GPU_KERNEL_INTERPOLATE) {
+    if (variant->kernel == ST_GPU_KERNEL_INTERPOLATE) {
         parts[1] = st_simt_interpolate;
     } else if (variant->kernel != ST_GPU_KERNEL_QUEUE_HEAP) {
         parts[1] = st_simt_digits;

@@ -8,7 +8,9 @@
 
 #include "device/caps.h"
 #include "device/choice_fields.h"
+#include "device/gpu_effort.h"
 #include "device/gpu_fft_model.h"
+#include "device/gpu_filter_sizes.h"
 #include "device/gpu_matmul_model.h"
 #include "device/gpu_rules.h"
 #include "rank/kinds.h"
@@ -102,7 +104,19 @@ static double merged_ns(const st_rank_request *request, const st_choice *choice,
     const double bytes = rows * fmax(cols, threads) * element;
     const double read_ns = traffic_ns(caps, choice, groups, bytes) * work_factor(request, caps, choice, cols / pieces);
     const double merge_ns = pieces > 1 ? groups * (double)st_gpu_kept(request) * (element + 4) * 2 / st_gpu_bandwidth(caps) * 1e9 : 0;
-    return launches * LAUNCH_NS + read_ns + histograms_ns(caps, choice, groups) + merge_ns;
+    if (st_caps_takes_turns(caps)) return launches * LAUNCH_NS + read_ns + histograms_ns(caps, choice, groups) + merge_ns;
+    const st_gpu_effort effort = st_gpu_effort_of(request, choice, caps, strategy_of(choice), groups, cols / pieces);
+    return launches * LAUNCH_NS + st_gpu_effort_ns(caps, &effort, read_ns) + merge_ns;
+}
+
+/* The filter's loads are deep, so one workgroup for each unit reaches the bandwidth. It reads each element once. */
+static double filter_ns(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
+    st_gpu_effort efforts[2];
+    const int dispatches = st_gpu_filter_efforts(request, choice, caps, efforts);
+    const double bytes = (double)request->rows * (double)request->cols * (double)st_dtype_size(request->dtype);
+    const double read_ns = bytes / st_gpu_bandwidth(caps) * 1e9 / fmin(1, efforts[0].groups / st_caps_units(caps));
+    const double first_ns = LAUNCH_NS + st_gpu_effort_ns(caps, &efforts[0], read_ns);
+    return dispatches == 1 ? first_ns : first_ns + LAUNCH_NS + st_gpu_effort_ns(caps, &efforts[1], 0);
 }
 
 /* The pieces that a row is cut into: at most max_pieces, of at least min_cols columns. */
@@ -170,6 +184,7 @@ double st_gpu_estimate(const st_rank_request *request, const st_choice *choice, 
     if (st_is_matmul(request->kind)) return st_gpu_matmul_estimate(request, choice, caps);
     if (request->rows == 0 || st_request_width(request) == 0) return 0;
     if (st_gpu_uses_network(request, choice)) return network_ns(request, choice, caps);
+    if (st_gpu_uses_filter(choice) && !st_caps_takes_turns(caps)) return filter_ns(request, choice, caps);
     return choice->mk == ST_MK_RADIX ? radix_ns(request, choice, caps) : merged_ns(request, choice, caps);
 }
 
@@ -194,11 +209,33 @@ int64_t st_gpu_rows_within_watchdog(const st_rank_request *request, const st_cho
 /* Seven families, in one pass and two, with two sizes of workgroups. */
 enum { MOST_CANDIDATES = 7 * 2 * 2 };
 
+/*
+ * Each thread of the filter pays a few hundred instructions for its barriers, so a workgroup has just enough of them for its candidates.
+ * If there are few workgroups, they get more, to have enough loads under way.
+ */
+static void size_filter(const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
+    enum { MAX_THREADS = ST_GPU_FILTER_RESIDENT / 2, SAMPLED_THREADS = 128, ONE_SUBGROUP_COLS = 64, LOADS = 16, HELD = 8 };
+    if (request->rows == 0 || st_request_width(request) == 0) return;
+    const st_gpu_filter_sizes sizes = st_gpu_filter_row_sizes(request);
+    const int64_t rows_per_unit = (request->rows - 1) / st_caps_units(caps) + 1;
+    int32_t threads = caps->lanes;
+    while (threads < MAX_THREADS && request->cols > ONE_SUBGROUP_COLS) {
+        const int is_crowded = (int64_t)threads * HELD < sizes.candidates || (sizes.draws > 0 && threads < SAMPLED_THREADS);
+        const int is_idle = threads < MAX_THREADS / rows_per_unit && 2 * (int64_t)threads < request->cols;
+        if (!is_crowded && !is_idle) break;
+        threads *= 2;
+    }
+    choice->wg = threads < caps->max_workgroup ? threads : caps->max_workgroup;
+    choice->tile = choice->wg * LOADS;
+    choice->ctile = choice->wg * HELD;
+}
+
 static st_choice choice_of(const st_rank_request *request, const st_device_caps *caps, int32_t mk, int32_t mkd, int32_t use_2ce) {
     st_choice choice = {.mk = mk, .mkd = mkd, .use_2ce = use_2ce};
     choice.wg = st_caps_recommended_workgroup(caps, request->rows);
     choice.kl = st_caps_preferred_k_loop(caps, st_gpu_kept(request));
     st_caps_recommended_tiles(caps, request->cols, &choice.tile, &choice.ctile);
+    if (st_gpu_uses_filter(&choice) && !st_caps_takes_turns(caps)) size_filter(request, caps, &choice);
     return choice;
 }
 
@@ -267,6 +304,48 @@ static st_choice radix_choice(const st_rank_request *request, const st_device_ca
     return st_gpu_estimate(request, &two, caps) < st_gpu_estimate(request, &one, caps) ? two : one;
 }
 
+void st_gpu_use_radix(const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
+    *choice = radix_choice(request, caps, st_caps_prefers_two_stage(caps, request->rows, request->cols, st_gpu_kept(request)));
+    st_gpu_normalise(request, caps, choice, NULL);
+}
+
+int st_gpu_plan_shared_windows(st_plan *plan, uint32_t windows) {
+    enum { MAX_FILTERED_WINDOWS = 3 }; /* a run of the filter takes a third to a quarter of the shared passes' time */
+    if (st_gpu_uses_filter(&plan->choice) && plan->source == ST_SOURCE_FALLBACK && windows > MAX_FILTERED_WINDOWS) {
+        st_choice radix;
+        st_gpu_use_radix(&plan->request, &plan->caps, &radix);
+        if (radix.use_2ce) plan->choice = radix;
+    }
+    return plan->choice.mk == ST_MK_RADIX && plan->choice.use_2ce;
+}
+
+/*
+ * A few first ranks of a short row: its subgroup holds them all in registers, and needs no barrier. In a tiny batch, the subgroups of a
+ * workgroup share a row that is a few times as long.
+ */
+static int suits_lanes(const st_rank_request *request, const st_device_caps *caps) {
+    enum { COLS_PER_LANE = 16, COLS_PER_LANE_OF_FEW_ROWS = 64 };
+    const int first_ranks = request->kind == ST_TOPK || request->kind == ST_BOTTOMK;
+    const int64_t per_lane = request->rows <= st_caps_units(caps) ? COLS_PER_LANE_OF_FEW_ROWS : COLS_PER_LANE;
+    return caps->subgroup && first_ranks && st_gpu_kept(request) <= caps->lanes && request->cols <= caps->lanes * per_lane;
+}
+
+/* One workgroup sorts a row's candidates. Far from the ends of a few long rows these are so many that radix select is faster. */
+static int suits_filter(const st_rank_request *request, const st_device_caps *caps) {
+    enum { MAX_COLS_OF_FEW_ROWS = 1 << 20, UNITS_PER_ROW = 4 };
+    if (st_request_width(request) > ST_GPU_FILTER_RANKS) return 0;
+    return st_gpu_kept(request) <= ST_GPU_FILTER_RANKS || request->cols <= MAX_COLS_OF_FEW_ROWS ||
+           request->rows >= st_caps_units(caps) / UNITS_PER_ROW;
+}
+
+/* A second dispatch pays if the rows leave units idle, and one workgroup would take longer for a row than a launch does. */
+static int32_t splits_filter(const st_rank_request *request, const st_device_caps *caps) {
+    enum { MIN_COLS = 1 << 15, LONG_ROW = 1 << 17 };
+    const int64_t units = st_caps_units(caps);
+    if (request->cols > LONG_ROW) return request->rows < 2 * units;
+    return request->cols >= MIN_COLS && request->rows <= units / 2;
+}
+
 void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
     if (request->kind == ST_FFT) {
         st_gpu_transform_fallback(request, caps, choice);
@@ -282,13 +361,12 @@ void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps,
     }
     const int64_t kept = st_gpu_kept(request);
     const int two = st_caps_prefers_two_stage(caps, request->rows, request->cols, kept);
-    const int first_ranks = request->kind == ST_TOPK || request->kind == ST_BOTTOMK;
     if (request->cols <= ST_GPU_MAX_NETWORK_COLS && request->rows >= st_caps_enough_groups(caps))
         *choice = choice_of(request, caps, ST_MK_BITONIC, ST_MKD_BITONIC, 0);
-    else if (caps->subgroup && first_ranks && kept <= (int64_t)caps->lanes * 4)
+    else if (suits_lanes(request, caps))
         *choice = choice_of(request, caps, ST_MK_WARP, ST_MKD_WARP_HEAP, two);
-    else if (kept <= 1024)
-        *choice = choice_of(request, caps, ST_MK_SHARED, ST_MKD_FILTER, two);
+    else if (suits_filter(request, caps))
+        *choice = choice_of(request, caps, ST_MK_SHARED, ST_MKD_FILTER, splits_filter(request, caps));
     else
         *choice = radix_choice(request, caps, two);
     st_gpu_normalise(request, caps, choice, NULL);

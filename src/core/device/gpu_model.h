@@ -14,7 +14,7 @@ int64_t st_gpu_rows_within_watchdog(const st_rank_request *request, const st_cho
 /* The kernel's name, such as "wgpu/shared_filter" or "cuda/radix_2pass". */
 void st_gpu_describe(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps, char name[64]);
 
-/* Predicted nanoseconds, from a roofline over bandwidth (an assumed one where the caps know none), passes and launches. */
+/* Predicted nanoseconds, from the bandwidth (an assumed one where the caps know none), instructions, barriers and launches. */
 double st_gpu_estimate(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps);
 
 /* Bytes that a device reads a second: what the caps say, or what a mid-range one of the backend does. */
@@ -25,5 +25,14 @@ int32_t st_gpu_candidates(const st_rank_request *request, const st_device_caps *
 
 /* A safe Choice with no measurement, normalised. */
 void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps, st_choice *choice);
+
+/* The same within radix selection. */
+void st_gpu_use_radix(const st_rank_request *request, const st_device_caps *caps, st_choice *choice);
+
+/*
+ * Whether so many windows of the same rows should share the passes of radix select by many workgroups, given the plan of the innermost
+ * one. If that is the default plan of the filter, which serves one window at a time, its Choice may change to that end.
+ */
+int st_gpu_plan_shared_windows(st_plan *plan, uint32_t windows);
 
 #endif

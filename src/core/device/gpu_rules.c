@@ -7,8 +7,10 @@
 #include "device/caps.h"
 #include "device/choice_fields.h"
 #include "device/gpu_fft_model.h"
+#include "device/gpu_filter_sizes.h"
 #include "device/gpu_matmul_model.h"
 #include "rank/kinds.h"
+#include "rank/request.h"
 #include "rank/window.h"
 
 enum { FROM_RANK_0 = 1 << ST_TOPK | 1 << ST_BOTTOMK, ANY_WINDOW = FROM_RANK_0 | 1 << ST_MIDK | 1 << ST_WINDOW };
@@ -47,6 +49,11 @@ int64_t st_gpu_wanted_pieces(int64_t units, int64_t rows, int64_t cols) {
     return pieces > cols / LONG_PIECE ? pieces : cols / LONG_PIECE;
 }
 
+int64_t st_gpu_enough_subgroups(int64_t units) {
+    enum { LARGE_DEVICE_UNITS = 80, SUBGROUPS_PER_UNIT = 12 };
+    return (units > 0 ? units : LARGE_DEVICE_UNITS) * SUBGROUPS_PER_UNIT;
+}
+
 int64_t st_gpu_sort_pieces(int64_t units, int64_t rows, int64_t width) {
     enum { MAX_PIECES = 1024, MIN_ENTRIES = ST_GPU_MAX_SHORT_SORT / 2 };
     if (width <= ST_GPU_MAX_SHORT_SORT) return 1;
@@ -71,6 +78,14 @@ static int64_t bitonic_entries(int64_t kept, int64_t cols) {
     return cols <= power ? cols : power + ST_GPU_BUFFER_ROOM;
 }
 
+/* The filter holds only the window. Of the windows that it serves by default, what exceeds 16 KiB spills to scratch. */
+static int64_t filter_need(const st_rank_request *request) {
+    enum { WEBGPU_MINIMUM = 16 << 10 };
+    const int64_t ranks = least(st_request_width(request), INT64_MAX / 64);
+    const int64_t bytes = ST_GPU_BUFFER_BYTES + least(request->cols, ranks + ST_GPU_BUFFER_ROOM) * entry_bytes(request);
+    return ranks <= ST_GPU_FILTER_RANKS ? least(bytes, WEBGPU_MINIMUM) : bytes;
+}
+
 /* A merge of pieces works in what each of them did: two passes need no more than one. */
 int64_t st_gpu_shared_need(const st_rank_request *request, const st_choice *choice) {
     const int64_t entry = entry_bytes(request), kept = least(st_gpu_kept(request), INT64_MAX / 64);
@@ -78,7 +93,7 @@ int64_t st_gpu_shared_need(const st_rank_request *request, const st_choice *choi
         case ST_MK_SHARED:
             if (choice->mkd == ST_MKD_HEAP) return ST_GPU_BUFFER_BYTES + ST_GPU_HEAP_BYTES + (kept + choice->wg) * entry;
             if (choice->mkd == ST_MKD_KWAY) return ST_GPU_BUFFER_BYTES + (kept + ST_GPU_RUN_ROOM) * (entry + ST_GPU_PLACE_BYTES);
-            return ST_GPU_BUFFER_BYTES + least(request->cols, kept + ST_GPU_BUFFER_ROOM) * entry;
+            return filter_need(request);
         case ST_MK_WARP: return ST_GPU_QUEUE_BYTES + (choice->wg + 1) / 2 * entry;
         case ST_MK_RADIX: return ST_GPU_RADIX_BYTES + ST_GPU_RADIX_ROOM * entry;
         default: return choice->use_2ce ? ST_GPU_BUFFER_BYTES + bitonic_entries(kept, request->cols) * entry : 0;
@@ -156,7 +171,8 @@ static void fit_tiles(const st_rank_request *request, const st_device_caps *caps
     if (choice->tile == 0) st_change_field(choice, ST_FIELD_TILE, tile, changes, "it was not decided");
     if (choice->ctile == 0) st_change_field(choice, ST_FIELD_CTILE, ctile, changes, "it was not decided");
     const int32_t holds = power_of_two_at_most(st_caps_shared_budget(caps) / entry_bytes(request));
-    const int32_t most = clamp(holds, ST_LEAST_TILE, ST_MOST_TILE);
+    /* The filter's steps are in registers. */
+    const int32_t most = st_gpu_uses_filter(choice) ? ST_MOST_TILE : clamp(holds, ST_LEAST_TILE, ST_MOST_TILE);
     const int32_t fields[] = {ST_FIELD_TILE, ST_FIELD_CTILE};
     for (int i = 0; i < 2; i++) {
         const int32_t value = st_choice_get(choice, fields[i]);

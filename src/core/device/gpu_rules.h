@@ -32,11 +32,18 @@ static inline int st_gpu_uses_network(const st_rank_request *request, const st_c
     return choice->mk == ST_MK_BITONIC && !choice->use_2ce && request->cols <= ST_GPU_MAX_NETWORK_COLS;
 }
 
+static inline int st_gpu_uses_filter(const st_choice *choice) {
+    return choice->mk == ST_MK_SHARED && (choice->mkd == ST_MKD_AUTO || choice->mkd == ST_MKD_FILTER);
+}
+
 /* Radix select by many workgroups. One workgroup sums the histograms of a row's pieces, which limits their number. */
 enum { ST_GPU_MAX_WIDE_PIECES = 256, ST_GPU_MIN_WIDE_COLS = 8192 };
 
 /* Pieces per row that keep a device of so many compute units busy (0: a large device), and each workgroup's loops short. */
 int64_t st_gpu_wanted_pieces(int64_t units, int64_t rows, int64_t cols);
+
+/* Subgroups that keep such a device busy, if each has a short row to itself. */
+int64_t st_gpu_enough_subgroups(int64_t units);
 
 /* A radix sort of up to this many entries per row takes one workgroup. */
 enum { ST_GPU_MAX_SHORT_SORT = 4096 };

@@ -77,8 +77,9 @@ static st_status plan_windows(st_context *context, st_gpu_quantiles *quantiles, 
         const st_status status = plan_window(context, request, first_ranks[i], first_ranks[i] + quantiles->width, &quantiles->plans[i], ns);
         if (status != ST_OK) return status;
     }
-    const st_choice *choice = &quantiles->plans[innermost].choice;
-    quantiles->is_shared = quantiles->windows.count > 1u + (uint32_t)st_is_float(request->dtype) && st_gpu_shares_passes(choice);
+    const uint32_t count = quantiles->windows.count;
+    quantiles->is_shared =
+        count > 1u + (uint32_t)st_is_float(request->dtype) && st_gpu_plan_shared_windows(&quantiles->plans[innermost], count);
     if (quantiles->is_shared) quantiles->plans[0] = quantiles->plans[innermost];
     return ST_OK;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "device/choice_fields.h"
+#include "device/gpu_filter_sizes.h"
 #include "device/gpu_matmul_model.h"
 #include "device/gpu_rules.h"
 #include "rank/kinds.h"
@@ -41,7 +42,7 @@ static const char *gpu_family(const st_choice *choice) {
     }
     if (choice->mkd == ST_MKD_HEAP) return "a heap for each subgroup in shared memory";
     if (choice->mkd == ST_MKD_KWAY) return "k-way merge of sorted runs in shared memory";
-    return "threshold filter with a candidate buffer in shared memory";
+    return "threshold filter: bounds from a sample, one sweep, and a bucket sort";
 }
 
 static int is_filter(const st_choice *choice) {
@@ -132,10 +133,33 @@ static int gpu_sort_effect(const st_plan *plan, int32_t field, char line[96], in
     }
 }
 
+/* 0 for other kernels and fields. */
+static int gpu_filter_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
+    const st_choice *choice = &plan->choice;
+    if (!is_filter(choice) || st_request_width(&plan->request) == 0 || plan->request.rows == 0) return 0;
+    const st_gpu_filter_split split = st_gpu_filter_split_of(&plan->request, choice, plan->caps.compute_units, 0);
+    switch (field) {
+        case ST_FIELD_USE_2CE:
+            if (!split.shares_sample) return 0;
+            say(line, "two dispatches: %d workgroups list a row's candidates, and one sorts them", (int)split.pieces);
+            return 1;
+        case ST_FIELD_CH:
+            *active = choice->use_2ce;
+            if (*active) return 0;
+            say(line, "no effect: a workgroup sweeps the whole row");
+            return 1;
+        case ST_FIELD_TILE:
+            *active = choice->use_2ce || st_gpu_filter_row_sizes(&plan->request).draws > 0;
+            say(line, *active ? "loads per scan step" : "no effect: short rows are sorted by buckets, without a scan");
+            return 1;
+        default: return 0;
+    }
+}
+
 static void gpu_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
     const st_choice *choice = &plan->choice;
     *active = 1;
-    if (gpu_sort_effect(plan, field, line, active)) return;
+    if (gpu_sort_effect(plan, field, line, active) || gpu_filter_effect(plan, field, line, active)) return;
     switch (field) {
         case ST_FIELD_MK: say(line, "%s", gpu_family(choice)); return;
         case ST_FIELD_MKD: say(line, "strategy %s of the family %s", st_mkd_name(choice->mkd), st_mk_name(choice->mk)); return;
@@ -166,7 +190,7 @@ static void gpu_effect(const st_plan *plan, int32_t field, char line[96], int32_
             else if (choice->mk == ST_MK_RADIX)
                 say(line, "columns per compaction step");
             else
-                say(line, is_filter(choice) ? "candidates between compactions" : "elements of a sorted run");
+                say(line, is_filter(choice) ? "candidates per step of the bucket sort" : "elements of a sorted run");
             return;
     }
 }

@@ -20,13 +20,13 @@ enum { ROWS = 2, LANES = 32, THREADS = 256 };
 static const struct family {
     int32_t mk, mkd;
     uint32_t kernel; /* that serves it */
-    int least;       /* 1: with a byte less, another kernel serves it */
+    int least;       /* 1: with a byte less, another kernel serves it. The filter would spill to scratch instead. */
 } families[] = {{ST_MK_BITONIC, ST_MKD_AUTO, ST_GPU_KERNEL_BITONIC, 1},
                 {ST_MK_BITONIC, ST_MKD_BITONIC, ST_GPU_KERNEL_BITONIC, 1},
-                {ST_MK_SHARED, ST_MKD_AUTO, ST_GPU_KERNEL_FILTER, 1},
+                {ST_MK_SHARED, ST_MKD_AUTO, ST_GPU_KERNEL_FILTER, 0},
                 {ST_MK_SHARED, ST_MKD_HEAP, ST_GPU_KERNEL_HEAP, 1},
                 {ST_MK_SHARED, ST_MKD_KWAY, ST_GPU_KERNEL_KWAY, 1},
-                {ST_MK_SHARED, ST_MKD_FILTER, ST_GPU_KERNEL_FILTER, 1},
+                {ST_MK_SHARED, ST_MKD_FILTER, ST_GPU_KERNEL_FILTER, 0},
                 {ST_MK_WARP, ST_MKD_AUTO, ST_GPU_KERNEL_QUEUE_HEAP, 0},
                 {ST_MK_WARP, ST_MKD_WARP_HEAP, ST_GPU_KERNEL_QUEUE_HEAP, 0},
                 {ST_MK_WARP, ST_MKD_WARP_BITONIC, ST_GPU_KERNEL_QUEUE_BITONIC, 0},
@@ -117,6 +117,17 @@ static void test_no_family_is_missing(void **state) {
         }
 }
 
+static void test_the_filter_serves_2048_ranks_with_16_kib(void **state) {
+    (void)state;
+    const st_device_caps caps = st_caps_with_shared_mem(st_caps_wgpu(LANES, 0, THREADS), 16 << 10);
+    for (int64_t k = 2048; k <= 2049; k++) {
+        const st_rank_request request = request_of(ST_MIDK, 65536, k, ST_F64);
+        st_choice choice = {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER};
+        st_gpu_normalise(&request, &caps, &choice, NULL);
+        assert_int_equal(compose(&request, &choice, 16 << 10) == ST_GPU_KERNEL_FILTER, k == 2048);
+    }
+}
+
 /* 48 KiB hold the filter's window of 5,000 and its room; twice the window would not fit. */
 static void test_a_large_window_is_filtered(void **state) {
     (void)state;
@@ -130,6 +141,7 @@ static void test_a_large_window_is_filtered(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_no_family_is_missing), cmocka_unit_test(test_a_large_window_is_filtered),
-                                       cmocka_unit_test(test_rules_ask_for_what_kernels_take)};
+                                       cmocka_unit_test(test_rules_ask_for_what_kernels_take),
+                                       cmocka_unit_test(test_the_filter_serves_2048_ranks_with_16_kib)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,7 +40,7 @@ static int passes_over_data(const st_gpu_step *step) {
         case ST_GPU_KERNEL_ROOM_SORT:
         case ST_GPU_KERNEL_SORT_COUNT:
         case ST_GPU_KERNEL_SORT_SCATTER: return step->numbers.width >= step->numbers.full_cols / 32;
-        default: return step->variant.source == ST_GPU_SOURCE_ROWS;
+        default: return step->variant.source == ST_GPU_SOURCE_ROWS && !(step->variant.options & ST_GPU_FILTER_READS_LISTS);
     }
 }
 
@@ -50,7 +50,9 @@ static void check_workgroups(st_context *context, const st_gpu_case *gpu_case) {
     assert_true(passes_over_data(&program->steps[0]));
     for (uint32_t i = 0; i < program->count; i++) {
         const st_gpu_step *step = &program->steps[i];
-        if (passes_over_data(step) && step->groups[0] < MIN_WORKGROUPS)
+        /* One workgroup of the filter has more loads under way than a unit's share of the bandwidth needs. */
+        const uint32_t wanted = step->variant.kernel == ST_GPU_KERNEL_FILTER ? gpu_case->limits->units * 2 / 3 : MIN_WORKGROUPS;
+        if (passes_over_data(step) && step->groups[0] < wanted)
             fail_msg("%lld x %lld, ranks [%lld, %lld): %s has %u workgroups", (long long)request->rows, (long long)request->cols,
                      (long long)request->lo, (long long)request->hi, st_gpu_kernel_name(step->variant.kernel), step->groups[0]);
     }

@@ -453,7 +453,9 @@ static void test_medians_and_sorts_fill_the_multiprocessors(void **state) {
                 st_gpu_fallback(&resolved, &caps, &choice);
                 const st_gpu_layout layout = packed(&resolved, (uint64_t)rows);
                 assert_int_equal(st_gpu_compose(&resolved, &choice, &limits, &layout, &program), ST_OK);
-                if (program.steps[0].groups[0] < MIN_BLOCKS) fail_msg("%d units, %d rows: too few blocks", units, (int)rows);
+                /* One block of the filter has enough loads under way for a multiprocessor's share of the bandwidth. */
+                const int32_t wanted = st_gpu_uses_filter(&choice) ? units * 3 / 4 : MIN_BLOCKS;
+                if (program.steps[0].groups[0] < (uint32_t)wanted) fail_msg("%d units, %d rows: too few blocks", units, (int)rows);
             }
 }
 

@@ -61,11 +61,17 @@ static st_status compose(const st_plan *plan, const st_gpu_windows *windows, con
     return st_gpu_compose_some(&plan->request, &plan->choice, opened, 1, &layout, program);
 }
 
+/* How the filter samples a row, if it does. */
+static uint32_t form_of(const st_gpu_variant *variant) {
+    const uint32_t form = ST_GPU_FILTER_SAMPLED | ST_GPU_FILTER_TWO_SIDED | ST_GPU_FILTER_WRITES_LISTS | ST_GPU_FILTER_READS_LISTS;
+    return variant->source == ST_GPU_SOURCE_ROWS ? variant->options & form : 0;
+}
+
 static int has_kernel(const st_gpu_program *program, const st_gpu_variant *wanted) {
     for (const st_gpu_step *step = program->steps; step < program->steps + program->count; step++) {
         const st_gpu_variant *found = &step->variant;
         if (found->kernel == wanted->kernel && found->bits == wanted->bits && found->source == wanted->source &&
-            found->sink == wanted->sink && found->windowed == wanted->windowed)
+            found->sink == wanted->sink && found->windowed == wanted->windowed && form_of(found) == form_of(wanted))
             return 1;
     }
     return 0;

@@ -28,11 +28,22 @@ static void release(const st_simt_device *device, struct block *block) {
     *block = (struct block){0};
 }
 
+/* A kernel's entry point, as profilers show it: "st_" and its name, with an underscore for whatever C allows in no name. */
+enum { ENTRY_BYTES = 80 };
+
+static void name_entry(const char *name, const char *suffix, char entry[ENTRY_BYTES]) {
+    snprintf(entry, ENTRY_BYTES, "st_%.60s%s", name, suffix);
+    for (char *c = entry; *c != '\0'; c++)
+        if (strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789", *c) == NULL) *c = '_';
+}
+
 /* Writes the C++ of a variant or, if that is NULL, of `wgsl`. A part that does not fit hides the length of the later ones, so it retries.
  */
-static st_status write_text(const st_simt_device *device, const st_gpu_variant *variant, const char *wgsl, struct block *text) {
+static st_status write_text(const st_simt_device *device, const char *entry, const st_gpu_variant *variant, const char *wgsl,
+                            struct block *text) {
+    static const char format[] = "#define st_main %s\n%s";
     const char *const first = device->library->is_hip ? st_simt_hip : "";
-    const size_t ahead = strlen(first);
+    const size_t ahead = (size_t)snprintf(NULL, 0, format, entry, first);
     size_t length = 1 << 16;
     st_status status = ST_E_CAPACITY;
     while (status == ST_E_CAPACITY) {
@@ -40,7 +51,7 @@ static st_status write_text(const st_simt_device *device, const st_gpu_variant *
         release(device, text);
         status = allocate(device, ahead + size, "the text", text);
         if (status != ST_OK) break;
-        memcpy(text->bytes, first, ahead);
+        snprintf(text->bytes, ahead + 1, format, entry, first);
         status = variant != NULL ? st_simt_source(variant, text->bytes + ahead, size, &length)
                                  : st_gpu_translate(wgsl, text->bytes + ahead, size, &length);
         if (status == ST_E_CAPACITY && length < size) length = size;
@@ -116,13 +127,13 @@ static st_status compile(const st_simt_device *device, const char *name, const s
     return status;
 }
 
-static int load(const st_simt_device *device, const struct block *code, void **module, void **function) {
+static int load(const st_simt_device *device, const char *entry, const struct block *code, void **module, void **function) {
     const st_cuda_table *call = &device->library->cuda;
     st_simt_visit visit;
     int error = st_simt_enter(device, &visit);
     if (error != ST_CUDA_SUCCESS) return error;
     error = call->module_load(module, code->bytes);
-    if (error == ST_CUDA_SUCCESS && (error = call->module_function(function, *module, "st_main")) != ST_CUDA_SUCCESS) {
+    if (error == ST_CUDA_SUCCESS && (error = call->module_function(function, *module, entry)) != ST_CUDA_SUCCESS) {
         call->module_unload(*module);
         *module = NULL;
     }
@@ -139,11 +150,12 @@ static st_status build(st_simt_device *device, const char *name, const st_gpu_va
                        void **function) {
     struct block text = {0}, code = {0};
     struct target target;
-    char key[ST_KERNEL_KEY_BYTES];
+    char key[ST_KERNEL_KEY_BYTES], entry[ENTRY_BYTES];
     int error = ST_CUDA_NOT_READY;
     *module = *function = NULL;
+    name_entry(name, variant != NULL ? st_gpu_pass_suffix(variant) : "", entry);
     st_status status = choose_target(device, &target);
-    if (status == ST_OK) status = write_text(device, variant, wgsl, &text);
+    if (status == ST_OK) status = write_text(device, entry, variant, wgsl, &text);
     if (status == ST_OK) {
         char made_by[300];
         snprintf(made_by, sizeof made_by, "%s %s %snvrtc %d.%d%s", target.option, ST_SIMT_OPTION, target.lanes, device->compiler->major,
@@ -151,13 +163,13 @@ static st_status build(st_simt_device *device, const char *name, const st_gpu_va
         st_kernel_key(text.bytes, made_by, key);
         if (st_kernel_cache_find(&device->host, device->library->cache, key, &code.bytes, &code.size)) {
             code.allocated = code.size;
-            error = load(device, &code, module, function);
+            error = load(device, entry, &code, module, function);
             if (error != ST_CUDA_SUCCESS) release(device, &code);
         }
     }
     if (status == ST_OK && (error == ST_CUDA_NOT_READY || is_image_error(error))) {
         status = compile(device, name, &text, &target, &code);
-        if (status == ST_OK && (error = load(device, &code, module, function)) == ST_CUDA_SUCCESS)
+        if (status == ST_OK && (error = load(device, entry, &code, module, function)) == ST_CUDA_SUCCESS)
             st_kernel_cache_keep(&device->host, device->library->cache, key, code.bytes, code.size);
     }
     if (status == ST_OK && is_image_error(error))

@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "device/gpu_model.h"
 #include "device/gpu_rules.h"
 #include "gpu/fit.h"
 #include "gpu/self_check.h"
@@ -182,7 +183,7 @@ st_status st_accel_select_windows(st_accelerator *device, const st_accel_array *
         st_plan plan = {0};
         int in_place = 0;
         if ((status = plan_window(device, x, descending, lo, width, &plan, &in_place)) != ST_OK) return status;
-        if (st_gpu_shares_passes(&plan.choice)) return run_with_copies(device, &plan, &windows, in_place, x, positions);
+        if (st_gpu_plan_shared_windows(&plan, windows.count)) return run_with_copies(device, &plan, &windows, in_place, x, positions);
     }
     st_accel_array window = *positions;
     window.shape[last] = width;
@@ -195,7 +196,7 @@ st_status st_accel_select_windows(st_accelerator *device, const st_accel_array *
 static st_status run_quantiles(st_accelerator *device, const st_plan *plan, st_gpu_row_quantiles *quantiles, const st_accel_array *x,
                                const st_accel_array *found) {
     if (plan->request.cols <= ST_GPU_MAX_NETWORK_COLS) return run_plan(device, plan, NULL, quantiles, x, found);
-    if (quantiles->windows > 1 && st_gpu_shares_passes(&plan->choice)) {
+    if (quantiles->windows > 1 && plan->choice.use_2ce) {
         st_gpu_windows windows = {.count = quantiles->windows};
         for (uint32_t i = 0; i < windows.count; i++) windows.first_ranks[i] = plan->request.lo;
         return run_plan(device, plan, &windows, quantiles, x, found);
@@ -246,6 +247,7 @@ st_status st_accel_select_quantiles(st_accelerator *device, const st_accel_array
     st_plan plan = {0};
     int in_place = 0;
     st_status status = plan_window(device, x, 0, columns / 2, 1, &plan, &in_place);
+    if (status == ST_OK && st_gpu_uses_filter(&plan.choice)) st_gpu_use_radix(&plan.request, &plan.caps, &plan.choice);
     plan.choice.mk = columns <= ST_GPU_MAX_NETWORK_COLS ? ST_MK_BITONIC : ST_MK_RADIX;
     plan.choice.mkd = ST_MKD_AUTO;
     if (status == ST_OK && !in_place) status = stand_in(device, x, plan.request.dtype, x->buffer != NULL, &from, &copy);

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* compose_buffer.c - families that keep a row's first ranks in workgroup memory: one pass, or pieces and their merge. */
+/* compose_bitonic.c - the bitonic family, and the two passes of all that keep a row's first ranks in workgroup memory. */
 #include <math.h>
 
 #include "gpu/composer.h"
-
-enum { CAPACITY_STEP = 256 };
 
 static st_gpu_variant variant_of(const st_gpu_composer *composer, uint32_t kernel, uint32_t capacity) {
     st_gpu_variant variant = st_gpu_variant_of(composer, kernel);
@@ -14,16 +12,7 @@ static st_gpu_variant variant_of(const st_gpu_composer *composer, uint32_t kerne
     return variant;
 }
 
-/* Entries in workgroup memory, in few sizes, so that few kernels serve all requests. 0: what is kept does not fit. */
-static uint32_t filter_capacity(const st_gpu_composer *composer, uint32_t fits) {
-    /* Room for as many candidates as a compaction takes; there are no more than columns. */
-    const uint64_t room = (uint64_t)composer->numbers.kept + (uint32_t)composer->choice->ctile;
-    const uint64_t wanted = room < composer->cols ? room : composer->cols;
-    const uint64_t rounded = (wanted + CAPACITY_STEP - 1) / CAPACITY_STEP * CAPACITY_STEP;
-    if (rounded <= fits) return (uint32_t)rounded;
-    return fits >= composer->cols || fits >= composer->numbers.kept + ST_GPU_BUFFER_ROOM ? fits : 0;
-}
-
+/* Entries in workgroup memory. 0: what is kept does not fit. */
 static uint32_t bitonic_capacity(const st_gpu_composer *composer, uint32_t fits) {
     const uint32_t row = st_gpu_power_from(composer->cols < ST_GPU_BUFFER_ROOM ? ST_GPU_BUFFER_ROOM : composer->cols);
     const uint32_t best = st_gpu_power_from(composer->numbers.kept), tile = (uint32_t)composer->choice->tile;
@@ -55,7 +44,7 @@ st_status st_gpu_add_passes(st_gpu_composer *composer, st_gpu_variant variant) {
     if (status != ST_OK) return status;
     numbers.pieces = 1;
     numbers.chunk = UINT32_MAX;
-    variant.count_reads = variant.packed = 0;
+    variant.count_reads = 0;
     variant.source = ST_GPU_SOURCE_ENTRIES;
     variant.sink = ST_GPU_SINK_OUTPUTS;
     return st_gpu_add_last(composer, &variant, &numbers);
@@ -69,18 +58,14 @@ static st_status compose_room(st_gpu_composer *composer, uint32_t fits) {
     return st_gpu_add_last(composer, &variant, &composer->numbers);
 }
 
-st_status st_gpu_compose_buffer(st_gpu_composer *composer) {
-    const int bitonic = composer->choice->mk == ST_MK_BITONIC;
+st_status st_gpu_compose_bitonic(st_gpu_composer *composer) {
     const uint32_t fits = (composer->limits->shared_bytes - ST_GPU_BUFFER_BYTES) / st_gpu_entry_bytes(composer->bits);
-    const uint32_t capacity = bitonic ? bitonic_capacity(composer, fits) : filter_capacity(composer, fits);
-    st_gpu_variant variant = variant_of(composer, bitonic ? ST_GPU_KERNEL_BITONIC : ST_GPU_KERNEL_FILTER, capacity);
-    const uint32_t in_word = composer->bits < 32 ? 32 / composer->bits : 1;
-    variant.packed = !bitonic && in_word > 1 && composer->layout->col_stride == 1 && variant.unroll % in_word == 0;
+    const uint32_t capacity = bitonic_capacity(composer, fits);
     if (capacity == 0) {
         /* Radix selection has no need of a whole row in scratch. */
         const uint64_t row = (uint64_t)composer->cols * (composer->bits == 64 ? 12 : 8);
         return composer->range_cols < composer->cols || row > composer->binding ? st_gpu_compose_radix(composer)
                                                                                : compose_room(composer, fits);
     }
-    return st_gpu_add_passes(composer, variant);
+    return st_gpu_add_passes(composer, variant_of(composer, ST_GPU_KERNEL_BITONIC, capacity));
 }

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// bucket_sort.wgsl - gives each entry of a window its place, and passes it to deliver().
+//
+// Only the buckets that overlap the window are moved to their slots. An entry's rank is then its bucket's start, plus the entries of that
+// bucket which precede it. A crowded bucket, as of a cluster beside an outlier, would make that slow, and a bitonic sort takes over.
+
+// The buckets at the window's ends have at most so many entries beyond it. The twin of ST_GPU_FILTER_SLACK.
+const SORT_SLACK = 32u;
+
+// Sorts the first slots, as sort.wgsl does.
+fn sort_slots(part: Part, count: u32, thread: u32) {
+    for (var size = 2u; size / 2u < count; size *= 2u) {
+        for (var half = size / 2u; half > 0u; half /= 2u) {
+            let mirror = select(half, size - 1u, half == size / 2u);
+            for (var pair = thread; pair + (pair & (0u - half)) < count; pair += WG) {
+                let low = pair + (pair & (0u - half));
+                if ((low ^ mirror) < count) {
+                    let first = slot_load(part, low, SORTED_SPILLS);
+                    let second = slot_load(part, low ^ mirror, SORTED_SPILLS);
+                    if (precedes(second, first)) {
+                        slot_store(part, low, SORTED_SPILLS, second);
+                        slot_store(part, low ^ mirror, SORTED_SPILLS, first);
+                    }
+                }
+            }
+            slot_barrier(SORTED_SPILLS);
+        }
+    }
+}
+
+// Moves the entries of the buckets from `first` to `last` to their slots. Each bin then has its bucket's end in place of its start.
+fn scatter(part: Part, source: Source, first: u32, last: u32, start: u32, thread: u32) {
+    for (var at = thread; at < source.count; at += HELD_STEP) {
+        let live = hold(part, source, at, false);
+        @compact if ((live & (1u << $u)) != 0u) { scatter_entry(part, held[$], first, last, start); }
+    }
+    slot_barrier(SORTED_SPILLS);
+}
+
+fn scatter_entry(part: Part, entry: Entry, first: u32, last: u32, start: u32) {
+    let bucket = bucket_of(buckets, entry);
+    if (bucket - first <= last - first) {
+        let slot = ((atomicAdd(&bins[bucket], 0x10000u) >> 16u) - start) & 0xffffu;
+        slot_store(part, min(slot, sorted_slots() - 1u), SORTED_SPILLS, entry);
+    }
+}
+
+// Delivers ranks [lo, hi) of a source whose entries are within `bounds`. Unless `in_order`, they get their places in any order.
+fn sort_window(part: Part, source: Source, lo: u32, hi: u32, in_order: bool, round: u32, thread: u32) {
+    let verdict = locate(part, source, vec2(lo, hi - 1u), SORT_SLACK, select(0u, 15u, round == 0u), true, thread);
+    let first = atomicLoad(&cells[CELL_FIRST_BUCKET]);
+    let last = atomicLoad(&cells[CELL_LAST_BUCKET]);
+    let start = atomicLoad(&cells[CELL_FIRST_START]);
+    let count = min(atomicLoad(&cells[CELL_LAST_END]) - start, sorted_slots());
+    scatter(part, source, first, last, start, thread);
+    let first_count = select(0u, atomicLoad(&bins[first]) & 0xffffu, skipped + start < lo);
+    let last_slot = atomicLoad(&cells[CELL_LAST_START]) - start;
+    let is_crowded = (verdict & (CROWDED_END | select(0u, CROWDED_INSIDE, in_order))) != 0u;
+    if (is_crowded) {
+        let end = workgroupUniformLoad(&cells[CELL_LAST_END]);
+        sort_slots(part, min(end - workgroupUniformLoad(&cells[CELL_FIRST_START]), sorted_slots()), thread);
+    }
+    for (var slot = thread; slot < count; slot += WG) {
+        let entry = slot_load(part, slot, SORTED_SPILLS);
+        var rank = slot;
+        // In any order, only the entries of a bucket that reaches beyond the window need their ranks.
+        if (!is_crowded && (in_order || slot < first_count || slot >= last_slot)) {
+            let bin = atomicLoad(&bins[bucket_of(buckets, entry)]);
+            let end = min(((bin >> 16u) - start) & 0xffffu, count);
+            rank = end - min(bin & 0xffffu, end);
+            var other = rank;
+            while (other < end) {
+                rank += select(0u, 1u, precedes(slot_load(part, other, SORTED_SPILLS), entry));
+                other++;
+            }
+        }
+        let place = skipped + start + rank - lo;
+        if (place < hi - lo) {
+            deliver(part, place, entry, round);
+        }
+    }
+}

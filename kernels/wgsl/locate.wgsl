@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// locate.wgsl - finds a range of entries that holds two ranks, and few entries beyond them, by histograms over buckets.wgsl.
+//
+// A level takes two passes over a source: one for the extent of its keys, and one that counts. Usually one level is enough. If a bucket
+// at an end holds too many entries beyond that end's rank, the next level looks only at this bucket.
+
+const FROM_SAMPLE = 0u;
+const FROM_PART = 1u;
+const FROM_LIST = 2u;
+
+struct Source {
+    kind: u32,
+    count: u32,
+}
+
+// What threads tell each other. All start at 0.
+const CELL_EXTENT = 0u; // four: the complement of the least key's words, and the greatest key's
+const CELL_FIRST_BUCKET = 4u;
+const CELL_FIRST_START = 5u;
+const CELL_LAST_BUCKET = 6u;
+const CELL_LAST_START = 7u;
+const CELL_LAST_END = 8u;
+const CELL_VERDICT = 9u;
+const CELL_LISTED = 10u;
+const CELL_BEFORE = 11u;
+const CELLS = 12u;
+
+// Bits of a verdict.
+const LOW_END = 1u;  // the bucket of the first rank has too many entries before it,
+const HIGH_END = 2u; // or that of the last one after it
+const BOTH_ENDS = 3u;
+const ONE_BUCKET = 4u;    // holds both ranks
+const CROWDED_END = 8u;   // one of these buckets has over CROWD entries,
+const CROWDED_INSIDE = 16u; // or any from one to the other
+const CROWD = 128u;
+
+// Each level takes at least 6 bits from one end's 96. The limit only matters if the input changes during the call.
+const MAX_LEVELS = 48u;
+
+// A scanner sums an odd number of bins, so that neighbors read different banks.
+const SCANNER_BINS = 9u;
+const SCANNERS = (BINS + SCANNER_BINS - 1u) / SCANNER_BINS;
+const PADDED_BINS = SCANNERS * SCANNER_BINS;
+const SCANNER_GROUPS = (SCANNERS + 7u) / 8u;
+const PADDED_SCANNERS = SCANNER_GROUPS * 8u;
+
+var<workgroup> cells: array<atomic<u32>, CELLS>;
+var<workgroup> bins: array<atomic<u32>, PADDED_BINS>;
+var<workgroup> scanner_sums: array<u32, PADDED_SCANNERS>;
+var<workgroup> group_sums: array<atomic<u32>, SCANNER_GROUPS>;
+
+const HELD_STEP = COMPACT * WG;
+
+var<private> held: array<Entry, COMPACT>;
+
+// The results of locate(). They are not returned, since WGSL would then take its verdict for non-uniform too.
+var<private> buckets: Buckets;
+var<private> bounds: Range;
+var<private> bounded: bool;  // the last level left out entries that are not within `bounds`,
+var<private> skipped: u32; // of which so many come before
+
+// Loads entries at, at + WG, ... of a source into `held`, unless they are there: a short source is read once for all passes. Returns a
+// bit for each that exists and is within the bounds.
+fn hold(part: Part, source: Source, at: u32, is_first_pass: bool) -> u32 {
+    if (is_first_pass || source.count > HELD_STEP) {
+        if (source.kind == FROM_LIST) {
+            @compact if (at + $u * WG < source.count) { held[$] = slot_load(part, sorted_slots() + at + $u * WG, LIST_SPILLS); }
+        } else {
+            @compact var place$ = at + $u * WG;
+            if (source.kind == FROM_SAMPLE) {
+                @compact if (at + $u * WG < source.count) { place$ = sampled_place(part, place$); }
+            }
+            @compact var item$: Item;
+            @compact if (at + $u * WG < source.count) { item$ = item_at(part, place$, part.count); }
+            @compact if (at + $u * WG < source.count) { held[$] = Entry(item_key(item$), item_index(part, place$)); }
+        }
+    }
+    var live = (1u << min((source.count - at - 1u) / WG + 1u, COMPACT)) - 1u;
+    if (bounded) {
+        @compact live &= ~select(1u << $u, 0u, range_holds(bounds, held[$]));
+    }
+    return live;
+}
+
+// Most threads have nothing to add, and skip the atomic.
+fn raise(cell: u32, value: u32) {
+    if (value > atomicLoad(&cells[cell])) {
+        atomicMax(&cells[cell], value);
+    }
+}
+
+// Fits `buckets` to the source's entries within the bounds, and clears the histogram.
+fn fit_buckets(part: Part, source: Source, is_first_pass: bool, octaves: u32, thread: u32) {
+    var least = Key(0xffffffffu);
+    var greatest = Key(0u);
+    for (var at = thread; at < source.count; at += HELD_STEP) {
+        let live = hold(part, source, at, is_first_pass);
+        @compact if ((live & (1u << $u)) != 0u) { least = min(least, held[$].key); greatest = max(greatest, held[$].key); }
+    }
+    if (thread < source.count) {
+        raise(CELL_EXTENT, ~key_word(least, 0u));
+        raise(CELL_EXTENT + 2u, key_word(greatest, 0u));
+        if (KEY_WORDS == 2u) {
+            raise(CELL_EXTENT + 1u, ~key_word(least, 1u));
+            raise(CELL_EXTENT + 3u, key_word(greatest, 1u));
+        }
+    }
+    for (var first = 0u; first < PADDED_BINS; first += WG) {
+        if (first + thread < PADDED_BINS) {
+            atomicStore(&bins[first + thread], 0u);
+        }
+    }
+    for (var group = thread; group < SCANNER_GROUPS; group += WG) {
+        atomicStore(&group_sums[group], 0u);
+        atomicStore(&cells[CELL_VERDICT], 0u);
+    }
+    workgroupBarrier();
+    least = Key(~atomicLoad(&cells[CELL_EXTENT]));
+    greatest = Key(atomicLoad(&cells[CELL_EXTENT + 2u]));
+    if (KEY_WORDS == 2u) {
+        least = key_of_words(key_word(least, 0u), ~atomicLoad(&cells[CELL_EXTENT + 1u]));
+        greatest = key_of_words(key_word(greatest, 0u), atomicLoad(&cells[CELL_EXTENT + 3u]));
+    }
+    let columns = select(vec2(part.first, part.first + part.count - 1u), vec2(0u, part.length - 1u), SOURCE_ENTRIES);
+    var indices = select(columns, vec2(~columns.y, ~columns.x), flagged(FLAG_REVERSED));
+    // Only if all keys are equal do the bounds limit the indices.
+    if (key_equal(least, greatest)) {
+        indices.x = max(indices.x, select(0u, bounds.low.index, key_equal(least, bounds.low.key)));
+        indices.y = min(indices.y, select(0xffffffffu, bounds.high.index, key_equal(least, bounds.high.key)));
+    }
+    buckets = buckets_for(least, greatest, indices, octaves);
+}
+
+// Reports on the buckets of two ranks, if they are among a scanner's, whose entries have ranks [start, end). With `for_sort`, it turns each
+// bin into (entries before << 16) | count. Everyone waits for this, so it loads all bins first, and has no branch for each.
+fn scan_bins(scanner: u32, start: u32, end: u32, ranks: vec2<u32>, slack: u32, for_sort: bool) {
+    let base = scanner * SCANNER_BINS;
+    @each 9 let count$ = atomicLoad(&bins[base + $u]);
+    var run = start;
+    @each 9 let before$ = run; run += count$;
+    var most = 0u;
+    if (for_sort) {
+        @each 9 atomicStore(&bins[base + $u], (before$ << 16u) | (count$ & 0xffffu));
+        if (end - start > CROWD) {
+            @each 9 most = max(most, select(0u, count$, before$ - ranks.x <= ranks.y - ranks.x));
+        }
+    }
+    var verdict = select(0u, CROWDED_INSIDE, most > CROWD);
+    var found = vec3(0u); // a rank's bucket, its start and its count
+    let has_first = ranks.x >= start;
+    var searches_first = has_first && ranks.x != 0u; // bucket 0 will do for rank 0, even if it is empty
+    if (ranks.y < end) {
+        @each 9 found = select(found, vec3(base + $u, before$, count$), before$ <= ranks.y);
+        atomicStore(&cells[CELL_LAST_BUCKET], found.x);
+        atomicStore(&cells[CELL_LAST_START], found.y);
+        atomicStore(&cells[CELL_LAST_END], found.y + found.z);
+        verdict |= select(0u, HIGH_END, found.y + found.z - 1u - ranks.y > slack) | select(0u, CROWDED_END, found.z > CROWD);
+        if (ranks.x >= found.y) {
+            verdict |= ONE_BUCKET;
+            searches_first = false;
+        } else {
+            found = vec3(0u);
+        }
+    }
+    if (searches_first) {
+        @each 9 found = select(found, vec3(base + $u, before$, count$), before$ <= ranks.x);
+    }
+    if (has_first) {
+        atomicStore(&cells[CELL_FIRST_BUCKET], found.x);
+        atomicStore(&cells[CELL_FIRST_START], found.y);
+        verdict |= select(0u, LOW_END, ranks.x - found.y > slack) | select(0u, CROWDED_END, found.z > CROWD);
+    }
+    if (verdict != 0u) {
+        atomicOr(&cells[CELL_VERDICT], verdict);
+    }
+}
+
+// Counts the entries of each bucket, and finds the buckets of two ranks. Returns the verdict.
+fn count_buckets(part: Part, source: Source, ranks: vec2<u32>, slack: u32, for_sort: bool, thread: u32) -> u32 {
+    for (var at = thread; at < source.count; at += HELD_STEP) {
+        let live = hold(part, source, at, false);
+        @compact if ((live & (1u << $u)) != 0u) { atomicAdd(&bins[bucket_of(buckets, held[$])], 1u); }
+    }
+    workgroupBarrier();
+    for (var scanner = thread; scanner < PADDED_SCANNERS; scanner += WG) {
+        var sum = 0u;
+        if (scanner < SCANNERS) {
+            for (var i = 0u; i < SCANNER_BINS; i++) {
+                sum += atomicLoad(&bins[scanner * SCANNER_BINS + i]);
+            }
+        }
+        scanner_sums[scanner] = sum;
+        if (sum != 0u) {
+            atomicAdd(&group_sums[scanner / 8u], sum);
+        }
+        if (scanner < 4u) {
+            atomicStore(&cells[CELL_EXTENT + scanner], 0u);
+        }
+    }
+    workgroupBarrier();
+    for (var scanner = thread; scanner < SCANNERS; scanner += WG) {
+        var start = 0u;
+        for (var group = 0u; group + 1u < SCANNER_GROUPS; group++) {
+            start += select(0u, atomicLoad(&group_sums[group]), group < scanner / 8u);
+        }
+        for (var i = 0u; i < 7u; i++) {
+            start += select(0u, scanner_sums[(scanner & ~7u) + i], i < scanner % 8u);
+        }
+        let end = start + scanner_sums[scanner];
+        if (start <= ranks.y && end > ranks.x) {
+            scan_bins(scanner, start, end, ranks, slack, for_sort);
+        }
+    }
+    return workgroupUniformLoad(&cells[CELL_VERDICT]);
+}
+
+// Finds the first and the last of `ranks` in a source, all of whose entries are within `bounds`, to within `slack` entries each.
+// Without `for_sort`, it sets `bounds` to a range that holds both. With it, the last level spans both ranks, and leaves its histogram.
+// Returns that level's verdict.
+fn locate(part: Part, source: Source, ranks: vec2<u32>, slack: u32, octaves: u32, for_sort: bool, thread: u32) -> u32 {
+    var ends = BOTH_ENDS;  // that a level serves
+    var other_end: Entry;  // waits while only one end is served,
+    var other_skipped = 0u;
+    var both_unsettled = false;
+    var squeezes = true;   // not while a bucket is being split, so that each level makes steady progress
+    var verdict = 0u;
+    @compact held[$] = Entry(); // tells compilers that earlier ones need no registers
+    bounded = false;
+    skipped = 0u;
+    for (var level = 0u; level < MAX_LEVELS; level++) {
+        fit_buckets(part, source, level == 0u, select(0u, octaves, squeezes), thread);
+        if (LOADS_EARLY && !for_sort && level == 0u) {
+            load_first_step(part, thread);
+        }
+        let wanted = vec2(select(ranks.x, ranks.y, ends == HIGH_END), select(ranks.y, ranks.x, ends == LOW_END));
+        verdict = count_buckets(part, source, wanted - vec2(skipped), slack, for_sort, thread);
+        let unsettled = verdict & ends;
+        if (unsettled == 0u && ends == BOTH_ENDS) {
+            break;
+        }
+        let first = bucket_range(buckets, atomicLoad(&cells[CELL_FIRST_BUCKET]), bounds);
+        let last = bucket_range(buckets, atomicLoad(&cells[CELL_LAST_BUCKET]), bounds);
+        let last_skipped = skipped + atomicLoad(&cells[CELL_LAST_START]);
+        skipped += atomicLoad(&cells[CELL_FIRST_START]);
+        bounds = first;
+        bounded = true;
+        squeezes = unsettled == 0u;
+        if ((verdict & ONE_BUCKET) == 0u) {
+            // The ranks have parted. If both ends are unsettled, the high one has its turn after the next level that spans both.
+            both_unsettled = unsettled == BOTH_ENDS;
+            ends = select(LOW_END, HIGH_END, unsettled == HIGH_END);
+            other_end = last.high;
+            if (ends == HIGH_END) {
+                other_end = first.low;
+                other_skipped = skipped;
+                bounds = last;
+                skipped = last_skipped;
+            }
+        } else if (unsettled == 0u) {
+            if (ends == LOW_END) {
+                bounds.high = other_end;
+            } else {
+                bounds.low = other_end;
+                skipped = other_skipped;
+            }
+            ends = BOTH_ENDS;
+            if (!for_sort && !both_unsettled) {
+                return verdict;
+            }
+        }
+    }
+    if (!for_sort) {
+        let high = bucket_range(buckets, atomicLoad(&cells[CELL_LAST_BUCKET]), bounds).high;
+        bounds = Range(bucket_range(buckets, atomicLoad(&cells[CELL_FIRST_BUCKET]), bounds).low, high);
+    }
+    return verdict;
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// piece_lists.wgsl - the filter in two dispatches that share a sample. With WRITES_LISTS, each of a row's PIECES workgroups draws the same
+// sample, sweeps every PIECES-th run of the row, and lists its candidates. With READS_LISTS, one workgroup goes on from these lists.
+//
+// The lists are interleaved in the slots of that workgroup, in scratch: entry i of piece p is number i * PIECES + p. PIECES divides WG, so
+// a thread meets the entries of only one piece, and needs only its length. With 4 pieces, of 3, 1, 2 and 2 entries:
+//
+//     a0 b0 c0 d0   a1 -- c1 d1   a2 -- -- --
+//
+// Each piece overwrites two counts of its own, so what scratch held before does not matter.
+
+fn counts_at(part: Part, piece: u32) -> u32 {
+    return numbers.picks_base + 2u * (part.row * PIECES + piece);
+}
+
+// Slots of the list that a sweep fills.
+fn own_slots() -> u32 {
+    return list_slots() / SWEEPERS;
+}
+
+fn list_store(part: Part, number: u32, entry: Entry) {
+    if (WRITES_LISTS) {
+        entry_store(numbers.source_base + part.row * numbers.sink_base + number * PIECES + part.piece, entry.key, entry.index);
+    } else {
+        slot_store(part, sorted_slots() + number, LIST_SPILLS, entry);
+    }
+}
+
+fn write_counts(part: Part, thread: u32) {
+    workgroupBarrier();
+    if (thread == 0u) {
+        scratch[counts_at(part, part.piece)] = atomicLoad(&cells[CELL_LISTED]);
+        scratch[counts_at(part, part.piece) + 1u] = atomicLoad(&cells[CELL_BEFORE]);
+    }
+}
+
+// Adds the pieces' counts to `cells`, as a sweep would. Returns the end of this thread's entries.
+fn read_counts(part: Part, thread: u32) -> u32 {
+    let listed = scratch[counts_at(part, thread % PIECES)];
+    if (thread < PIECES) {
+        // If one list overflowed, the sum says so.
+        atomicAdd(&cells[CELL_LISTED], select(listed, list_slots() + 1u, listed > list_slots() / PIECES));
+        if (TWO_SIDED) {
+            atomicAdd(&cells[CELL_BEFORE], scratch[counts_at(part, thread) + 1u]);
+        }
+    }
+    return listed * PIECES;
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// step_words.wgsl - a step of the filter's sweep over contiguous elements of up to 32 bits, which are loaded and compared by words.
+// Bit u * PER_WORD + e is element e of word at + u * LOADERS. Positions count elements from the start of the part's first word.
+//
+// A whole key costs too many instructions here. An element's ordinal orders as its key does, but tells apart the zeros and the NaNs. It is
+// the key without those two cases, rotated so that the NaNs of both signs meet at the end where their key is:
+//
+//     before the rotation   | NaN | -inf ... -0 | +0 ... inf | NaN |
+//     NaN last              | -inf ... -0 | +0 ... inf | NaN | NaN |
+
+const IN_LOAD = PER_WORD;
+const ONES = 0xffffffffu / MASK; // a 1 in each element of a word
+const BELOW_TOP = 32u - BITS;    // the bits below a word's top element
+
+var<private> loaded: array<u32, UNROLL>;
+
+// What comes before an entry. Ordinals stand at the top of a word here.
+struct Limit {
+    with_ties: u32,    // the greatest ordinal of the entry's key,
+    without_ties: u32, // and of the keys before it,
+    any_before: u32,   // if there are such: all ones, or else 0
+    cut: u32,          // ties count on one side of this position
+}
+
+// The NaNs of one sign; 0 for integers.
+fn nan_count() -> u32 {
+    return select(0u, (MASK >> 1u) - numbers.infinity.x, numbers.negative_zero.x != 0u);
+}
+
+fn nan_is_first() -> bool {
+    return numbers.negative_zero.x != 0u && numbers.nan_key.x == 0u;
+}
+
+// The greatest ordinal whose key is at most `key`. There must be one.
+fn last_ordinal(key: Key) -> u32 {
+    var last = key;
+    // This is the key of both zeros in descending order, where -0 is one further. In ascending order it is where -0 is, but not its key.
+    if (numbers.negative_zero.x != 0u && key == MASK >> 1u) {
+        last = select(key - 1u, key + 1u, (numbers.flip.x & 1u) != 0u);
+    }
+    last = min(last, MASK - nan_count());
+    if (nan_is_first()) {
+        last = max(last, nan_count() - 1u) + nan_count();
+    } else {
+        last = select(last - nan_count(), MASK, key >= MASK);
+    }
+    return (last << BELOW_TOP) | ((1u << BELOW_TOP) - 1u);
+}
+
+fn skew_of(part: Part) -> u32 {
+    return (part.base + part.first) % PER_WORD;
+}
+
+fn limit_of(part: Part, entry: Entry, is_included: bool) -> Limit {
+    let first_key = select(nan_count(), 0u, nan_is_first());
+    let column = min(index_of_column(entry.index), part.first + part.count) + select(0u, 1u, is_included != flagged(FLAG_REVERSED));
+    return Limit(last_ordinal(entry.key), last_ordinal(entry.key - 1u), select(0u, 0xffffffffu, entry.key > first_key),
+                 max(column, part.first) - part.first + skew_of(part));
+}
+
+fn loads_of(part: Part) -> u32 {
+    return (skew_of(part) + part.count + PER_WORD - 1u) / PER_WORD;
+}
+
+fn load_step(part: Part, at: u32) {
+    // No binding has 2^30 words. Saying so lets compilers address all loads from one register.
+    let word = ((part.base + part.first) / PER_WORD + at) & 0x3fffffffu;
+    @each loaded[$] = input[word + $u * LOADERS];
+    if (COUNT_READS) {
+        reads += UNROLL * PER_WORD;
+    }
+}
+
+fn word_up_to(word: u32, bit: u32, rotation: u32, ordinal: u32) -> u32 {
+    let toggle = (numbers.flip.x ^ numbers.negative_fill.x) - numbers.flip.x;
+    let keys = word ^ (((word >> (BITS - 1u)) & ONES) * toggle + numbers.flip.x * ONES);
+    var mask = 0u;
+    @each 4 let ordinal$ = (keys << (BELOW_TOP - $u % PER_WORD * BITS)) + rotation;
+    @each 4 mask |= select(0u, 1u << (bit + $u % PER_WORD), $u < PER_WORD && ordinal$ <= ordinal);
+    return mask;
+}
+
+fn step_up_to(ordinal: u32) -> u32 {
+    let rotation = select(0u - nan_count(), nan_count(), nan_is_first()) << BELOW_TOP;
+    var mask = 0u;
+    @each mask |= word_up_to(loaded[$], $u * PER_WORD, rotation, ordinal);
+    return mask;
+}
+
+// A bit for each loaded element that comes before a limit. Only the step in which the ties stop counting compares twice.
+fn step_before(part: Part, at: u32, limit: Limit) -> u32 {
+    let ties = step_below(at, limit.cut) ^ select(0u, 0xffffffffu, flagged(FLAG_REVERSED));
+    var mask = step_up_to(select(limit.with_ties, limit.without_ties, ties == 0u));
+    if (ties == 0u) {
+        mask &= limit.any_before;
+    } else if (ties != 0xffffffffu) {
+        mask &= ties | (step_up_to(limit.without_ties) & limit.any_before);
+    }
+    return mask;
+}

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * compose_filter.c - the programs of the filter (sampled_window.wgsl). There are three:
+ *
+ *   - one dispatch, with a workgroup for each row;
+ *   - two, whose pieces share a sample of the row and only list candidates, which the second one sorts (piece_lists.wgsl);
+ *   - two, whose pieces select what the row keeps by themselves, which the second one merges. This is for very long rows, where a piece's
+ *     own sample and sort cost little, and for rows that no binding holds.
+ */
+#include "base/fail.h"
+#include "device/gpu_filter_sizes.h"
+#include "gpu/composer.h"
+
+enum {
+    MIN_BINS = 64,
+    SAMPLED_BINS = 256, /* with fewer, a sample often takes a second level */
+    MAX_BINS = 1024,
+    MAX_HELD = 8,          /* entries in a thread's registers */
+    MIN_SAMPLED_HELD = 4,  /* after a misleading sample, the whole row passes through them */
+    BYTES_PER_THREAD = 96, /* of shared memory: with more, a compute unit would hold fewer threads than its registers allow */
+    MIN_SHARED_BYTES = 4096,
+    CAPACITY_STEP = 256, /* sizes come in few steps, so that few kernels serve all requests */
+    MAX_RUN = 32         /* RUN of sampled_window.wgsl */
+};
+
+/* One dispatch. Its slots are those of slots.wgsl. */
+struct pass {
+    st_gpu_variant variant;
+    uint32_t sorted_slots, list_slots;
+    uint32_t draws, min_sampled; /* of the sample; the shortest part that has one */
+};
+
+static uint32_t smaller(uint32_t a, uint32_t b) { return a < b ? a : b; }
+
+static uint32_t larger(uint32_t a, uint32_t b) { return a > b ? a : b; }
+
+static uint32_t in_steps(uint32_t slots) { return (slots + CAPACITY_STEP - 1) / CAPACITY_STEP * CAPACITY_STEP; }
+
+/* The slots in scratch that each workgroup needs. */
+static uint64_t spilled_slots(const struct pass *pass) {
+    const uint64_t slots = (uint64_t)pass->sorted_slots + pass->list_slots;
+    return slots > pass->variant.capacity ? slots - pass->variant.capacity : 0;
+}
+
+/* The columns that neighboring threads load in a step, at most. */
+static uint32_t block_of(const st_gpu_variant *variant) { return MAX_RUN * variant->unroll * (variant->packed ? 32 / variant->bits : 1); }
+
+/* The entries that fit beside a histogram. Its sums take less than a seventh more, and the cells and padding 256 bytes. */
+static uint32_t slots_beside(const st_gpu_composer *composer, uint32_t bytes, uint32_t bins) {
+    const uint32_t fixed = (bins + bins / 7) * 4 + 256;
+    return (bytes - smaller(bytes, fixed)) / st_gpu_entry_bytes(composer->bits);
+}
+
+static void set_memory(const st_gpu_composer *composer, uint32_t candidates, struct pass *pass) {
+    st_gpu_variant *variant = &pass->variant;
+    const uint32_t limit = composer->limits->shared_bytes, slots = st_gpu_power_from(pass->sorted_slots + pass->list_slots);
+    const uint32_t useful_bins = st_gpu_power_from(larger(pass->sorted_slots / 2, candidates / 8));
+    uint32_t bins = smaller(larger(useful_bins, pass->draws > 0 ? SAMPLED_BINS : MIN_BINS), MAX_BINS);
+    while (bins > SAMPLED_BINS && bins * 4 > limit / 4) bins /= 2;
+    /* The sort's slots are read many times, so they may take more than the workgroup's share. */
+    const uint32_t share = slots_beside(composer, larger(variant->workgroup * BYTES_PER_THREAD, MIN_SHARED_BYTES), bins);
+    variant->queue = bins;
+    variant->capacity = smaller(smaller(larger(share, in_steps(pass->sorted_slots)), slots), slots_beside(composer, limit, bins));
+}
+
+/* The pass that selects the last `width` of the row's kept ranks from `count` columns or entries. */
+static struct pass pass_of(const st_gpu_composer *composer, uint32_t source, uint32_t sink, uint32_t count, uint32_t width) {
+    const uint32_t hi = smaller(composer->numbers.kept, count), lo = hi - smaller(width, hi);
+    const st_gpu_filter_sizes sizes = st_gpu_filter_sizes_of(count, lo, hi);
+    struct pass pass = {.variant = st_gpu_variant_of(composer, ST_GPU_KERNEL_FILTER),
+                        .sorted_slots = smaller(width + 2 * ST_GPU_FILTER_SLACK, count),
+                        .list_slots = larger((uint32_t)sizes.list_slots, sink == ST_GPU_SINK_INDEXED ? width : 0),
+                        .draws = (uint32_t)sizes.draws};
+    st_gpu_variant *variant = &pass.variant;
+    variant->source = source;
+    variant->sink = sink;
+    variant->count_reads = source == ST_GPU_SOURCE_ROWS && composer->layout->count_reads;
+    variant->unroll = 1;
+    uint32_t held = st_gpu_power_from((larger((uint32_t)sizes.candidates, pass.draws) - 1) / variant->workgroup + 1);
+    if (pass.draws > 0) {
+        variant->options = ST_GPU_FILTER_SAMPLED | (sizes.is_two_sided ? ST_GPU_FILTER_TWO_SIDED : 0);
+        variant->packed = source == ST_GPU_SOURCE_ROWS && composer->bits <= 32 && composer->layout->col_stride == 1;
+        /* A step has a bit for each of a thread's elements. */
+        variant->unroll = st_gpu_unroll(composer, composer->choice->tile, variant->packed && composer->bits == 8 ? 8 : ST_GPU_MOST_UNROLL);
+        pass.min_sampled = larger(pass.draws, block_of(variant));
+        held = larger(held, MIN_SAMPLED_HELD);
+    }
+    /* Workgroups smaller than a warp are for software drivers, where each held entry adds half a second to the compilation. */
+    if (variant->workgroup < MAX_RUN) held = smaller(held, 2);
+    variant->compact = smaller(st_gpu_unroll(composer, composer->choice->ctile, MAX_HELD), held);
+    set_memory(composer, (uint32_t)sizes.candidates, &pass);
+    return pass;
+}
+
+/* Sets the words of `extra` that slots.wgsl, sample.wgsl and sampled_window.wgsl read, and returns the variant for these numbers. */
+static st_gpu_variant finish(const st_gpu_composer *composer, const struct pass *pass, st_gpu_numbers *numbers) {
+    st_gpu_variant variant = pass->variant;
+    numbers->extra[0] = pass->sorted_slots;
+    numbers->extra[1] = pass->list_slots;
+    numbers->extra[2] = pass->draws > 0 ? (uint32_t)__builtin_ctz(pass->draws) : 0;
+    numbers->extra[3] = pass->min_sampled;
+    if (pass->sorted_slots > variant.capacity) variant.options |= ST_GPU_FILTER_SORTED_SPILLS;
+    if (spilled_slots(pass) > 0) variant.options |= ST_GPU_FILTER_LIST_SPILLS;
+    const uint64_t threads = (uint64_t)numbers->rows * numbers->pieces * variant.workgroup;
+    if (threads <= (uint64_t)composer->limits->units * (ST_GPU_FILTER_RESIDENT / 2)) return variant;
+    /* With half the registers, more entries beside a sweep's state would spill. */
+    variant.options |= ST_GPU_FILTER_FILLS_UNITS;
+    if (pass->draws > 0) variant.compact = smaller(variant.compact, MIN_SAMPLED_HELD);
+    return variant;
+}
+
+static st_status compose_whole_rows(st_gpu_composer *composer, const struct pass *pass) {
+    const st_status status = st_gpu_take_entries(composer, composer->rows * spilled_slots(pass));
+    const st_gpu_variant variant = finish(composer, pass, &composer->numbers);
+    return status == ST_OK ? st_gpu_add(composer, &variant, &composer->numbers, NULL) : status;
+}
+
+/* `join` is the pass for whole rows. Its list moves to scratch, where the pieces fill it. */
+static st_status compose_lists(st_gpu_composer *composer, struct pass join, uint32_t pieces) {
+    st_gpu_numbers *numbers = &composer->numbers;
+    const uint32_t block = block_of(&join.variant);
+    /* Any piece may have all candidates, unless it has fewer columns. */
+    join.list_slots = pieces * smaller(join.list_slots, composer->cols / pieces + 2 * block);
+    join.min_sampled = larger(join.min_sampled, pieces * block);
+    join.variant.capacity = smaller(join.variant.capacity, in_steps(join.sorted_slots));
+    join.sorted_slots = larger(join.sorted_slots, join.variant.capacity);
+    join.variant.lanes = pieces;
+    st_status status = st_gpu_take_entries(composer, composer->rows * spilled_slots(&join));
+    if (status == ST_OK) status = st_gpu_take(composer, (uint64_t)2 * composer->rows * pieces, &numbers->picks_base);
+    if (status != ST_OK) return status;
+
+    st_gpu_numbers piece_numbers = *numbers;
+    piece_numbers.pieces = piece_numbers.all_pieces = pieces;
+    piece_numbers.source_base = join.sorted_slots - join.variant.capacity; /* where the first row's list begins, */
+    piece_numbers.sink_base = (uint32_t)spilled_slots(&join);              /* and how far the next one is */
+    st_gpu_variant piece = finish(composer, &join, &piece_numbers);
+    piece.options = (piece.options & ~(uint32_t)ST_GPU_FILTER_SORTED_SPILLS) | ST_GPU_FILTER_WRITES_LISTS;
+    piece.sink = ST_GPU_SINK_ENTRIES;
+    piece.capacity = 1;
+    piece.queue = smaller(piece.queue, 2 * SAMPLED_BINS);
+    piece.compact = smaller(piece.compact, (join.draws - 1) / piece.workgroup + 1);
+    status = st_gpu_add(composer, &piece, &piece_numbers, NULL);
+    join.variant.options |= ST_GPU_FILTER_READS_LISTS;
+    const st_gpu_variant variant = finish(composer, &join, numbers);
+    return status == ST_OK ? st_gpu_add(composer, &variant, numbers, NULL) : status;
+}
+
+/* `numbers` has the pieces. Both passes spill to the same place. */
+static st_status compose_merge(st_gpu_composer *composer, uint32_t sink, st_gpu_numbers *numbers) {
+    const uint64_t rows = composer->rows, merged = (uint64_t)numbers->all_pieces * numbers->kept;
+    const struct pass piece = pass_of(composer, ST_GPU_SOURCE_ROWS, ST_GPU_SINK_ENTRIES, numbers->piece_cols, numbers->kept);
+    const struct pass merge = pass_of(composer, ST_GPU_SOURCE_ENTRIES, sink, (uint32_t)merged, numbers->width);
+    const uint64_t by_pieces = numbers->all_pieces * spilled_slots(&piece), by_merge = spilled_slots(&merge);
+    st_status status = st_gpu_take_entries(composer, rows * (merged + (by_pieces > by_merge ? by_pieces : by_merge)));
+    if (status != ST_OK) return status;
+    numbers->plane = composer->numbers.plane;
+    numbers->room_base = (uint32_t)(rows * merged);
+    st_gpu_variant variant = finish(composer, &piece, numbers);
+    status = st_gpu_add_ranges(composer, &variant, numbers);
+    numbers->pieces = 1;
+    variant = finish(composer, &merge, numbers);
+    return status == ST_OK ? st_gpu_add_last(composer, &variant, numbers) : status;
+}
+
+static st_status compose(st_gpu_composer *composer) {
+    const uint32_t sink = composer->numbers.flags & ST_GPU_NUMBERS_UNSORTED ? ST_GPU_SINK_INDEXED : ST_GPU_SINK_OUTPUTS;
+    const struct pass whole = pass_of(composer, ST_GPU_SOURCE_ROWS, sink, composer->cols, composer->numbers.width);
+    st_rank_request request = *composer->request;
+    request.rows = composer->rows;
+    const st_gpu_filter_split split =
+        st_gpu_filter_split_of(&request, composer->choice, composer->limits->units, composer->range_cols < composer->cols);
+    if (split.shares_sample) return compose_lists(composer, whole, (uint32_t)split.pieces);
+    st_gpu_numbers numbers = composer->numbers;
+    if (split.pieces == 1 || !st_gpu_cut_row(composer, (uint32_t)split.pieces, numbers.kept, &numbers))
+        return compose_whole_rows(composer, &whole);
+    /* A merge reads as many entries of each piece as the row keeps. */
+    if (numbers.piece_cols < numbers.kept || numbers.kept > ST_GPU_FILTER_MAX_RANKS)
+        return st_fail(ST_E_CAPACITY, "the pieces of a row cannot keep %u entries each", numbers.kept);
+    return compose_merge(composer, sink, &numbers);
+}
+
+st_status st_gpu_compose_filter(st_gpu_composer *composer) {
+    /* Places in a row are counted in 32 bits, and a step may reach beyond its end. */
+    if (composer->cols > INT32_MAX || composer->numbers.width > ST_GPU_FILTER_MAX_RANKS) return st_gpu_compose_radix(composer);
+    st_gpu_program *program = composer->program;
+    const uint32_t count = program->count;
+    const uint64_t scratch_bytes = program->scratch_bytes;
+    st_gpu_composer attempt = *composer;
+    attempt.numbers.chunk = composer->cols;
+    const st_status status = compose(&attempt);
+    if (status != ST_E_CAPACITY || composer->rows > 1) return status;
+    /* Radix selection needs next to no scratch, and its pieces need not hold what the row keeps. */
+    program->count = count;
+    program->scratch_bytes = scratch_bytes;
+    return st_gpu_compose_radix(composer);
+}

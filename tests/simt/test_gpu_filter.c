@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * test_gpu_filter.c - the filter on the emulator, which checks it for races and stray accesses, and counts what decides its speed:
+ * dispatches, barriers, threads and bytes.
+ */
+#define _GNU_SOURCE /* setenv */
+#include "counts.h"
+#include "gpu_filter.h"
+#include "ranking_there.h"
+
+static void (*take_counts)(simt_counts *counts), (*change_input)(int is_on);
+static simt_counts counts;
+static st_context *context;
+
+static int find_more(void **state) {
+    find((void *)&take_counts, "simt_take_counts");
+    find((void *)&change_input, "simt_change_input");
+    return set_up(state);
+}
+
+static int open_cuda(void **state) {
+    (void)state;
+    context = open_usual();
+    return 0;
+}
+
+static int close_cuda(void **state) {
+    (void)state;
+    change_input(0);
+    st_context_destroy(context);
+    return setenv("ST_SELF_CHECK", "0", 1);
+}
+
+static int open_wide_hip(void **state) { return begin_hip(state) || setenv("ST_SIMT_LANES", "64", 1) || open_cuda(state); }
+
+static int close_wide_hip(void **state) { return close_cuda(state) || end_hip(state) || unsetenv("ST_SIMT_LANES"); }
+
+/* The kernels use no subgroups, so the two widths of warps share the forms. */
+static void test_forms(void **state) {
+    (void)state;
+    for (int number = is_hip(); number < ST_FILTER_FORMS; number += 2) st_check_filter_form(context, device, number);
+}
+
+/* The emulator ends a launch that leaves its buffers, and the test's time limit one that loops. */
+static void test_input_that_changes(void **state) {
+    (void)state;
+    static const int numbers[] = {0, 4, 6, 8, 12, 18, 20};
+    change_input(1);
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        st_gpu_case gpu_case = st_filter_form(numbers[i]);
+        gpu_case.is_unchecked = 1;
+        assert_true(st_gpu_case_check(context, device, &gpu_case)->count > 0);
+    }
+}
+
+static int row_kind;
+
+static void fill_with_kind(const st_rank_request *request, void *rows) {
+    st_random random;
+    st_random_seed(&random, 3);
+    for (int64_t row = 0; row < request->rows; row++)
+        st_fill_row(&random, request, row_kind, (char *)rows + row * request->cols * st_dtype_size(request->dtype));
+}
+
+/* A shape of docs/benchmarks/gpu-simulated.md, with rows and compute units scaled down together. */
+typedef struct shape {
+    int64_t rows, units, cols, k;
+    int32_t kind;
+    st_dtype dtype;
+} shape;
+
+typedef struct totals {
+    uint64_t barriers, threads;
+    double reads; /* bytes loaded, as a multiple of the input's */
+} totals;
+
+static totals run_default_plan(const shape *of, int kind) {
+    st_gpu_limits limits = st_cuda_gpu;
+    st_gpu_case gpu_case = {.limits = &limits, .fill = fill_with_kind};
+    totals sum = {0};
+    limits.units = (uint32_t)of->units;
+    row_kind = kind;
+    st_rank_request_init(&gpu_case.request, of->kind, of->rows, of->cols, of->k);
+    gpu_case.request.dtype = of->dtype;
+    take_counts(&counts);
+    st_gpu_case_check(context, device, &gpu_case);
+    take_counts(&counts);
+    for (uint64_t i = 0; i < counts.launches; i++) {
+        sum.barriers += counts.of[i].barriers;
+        sum.threads += counts.of[i].threads;
+        sum.reads += (double)counts.of[i].loaded / (double)(of->rows * of->cols * st_dtype_size(of->dtype));
+    }
+    return sum;
+}
+
+static const shape seeds = {1, 10, 65536, 1024, ST_TOPK, ST_F32}, mid = {1, 10, 65536, 1024, ST_MIDK, ST_F32};
+static const shape sampling = {1, 10, 131072, 50, ST_TOPK, ST_F32}, neighbors = {4, 1, 16384, 100, ST_TOPK, ST_F32};
+
+static void test_counts_of_default_plans(void **state) {
+    (void)state;
+    const struct {
+        shape shape;
+        uint64_t launches, threads;
+        double reads;
+    } cases[] = {{{4, 1, 65536, 1024, ST_TOPK, ST_F32}, 1, 2048, 1.1},
+                 {seeds, 2, 4608, 1.7},
+                 {mid, 2, 4608, 2.5},
+                 {sampling, 2, 4608, 1.2},
+                 {{1, 1, 131072, 50, ST_TOPK, ST_BF16}, 1, 512, 1.1},
+                 {{1, 1, 32768, 2048, ST_TOPK, ST_F32}, 1, 512, 1.2},
+                 {neighbors, 1, 512, 1.1},
+                 {{16, 1, 1024, 1, ST_MIDK, ST_F32}, 1, 2048, 1.01}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const totals sum = run_default_plan(&cases[i].shape, ST_DATA_NORMAL);
+        assert_int_equal(counts.launches, cases[i].launches);
+        assert_string_equal(counts.of[0].name, cases[i].launches == 1 ? "st_filter" : "st_filter_pieces");
+        if (cases[i].launches == 2) assert_string_equal(counts.of[1].name, "st_filter_merge");
+        assert_in_range(sum.barriers, 7, 24);
+        assert_int_equal(sum.threads, cases[i].threads);
+        if (sum.reads > cases[i].reads) fail_msg("case %zu reads its input %.2f times", i, sum.reads);
+    }
+}
+
+/* From 1,024 rows on 80 multiprocessors, a short row has at most a warp, and top-k then needs no barrier. */
+static void test_short_rows_get_a_warp(void **state) {
+    (void)state;
+    static const shape shapes[] = {{64, 5, 64, 8, ST_TOPK, ST_F32},
+                                   {64, 5, 256, 8, ST_TOPK, ST_F32},
+                                   {64, 5, 33, 1, ST_MIDK, ST_F32},
+                                   {2, 80, 64, 1, ST_MIDK, ST_F32}};
+    for (size_t i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
+        const totals sum = run_default_plan(&shapes[i], ST_DATA_NORMAL);
+        assert_int_equal(sum.threads, 32 * shapes[i].rows);
+        assert_in_range(sum.barriers, 0, shapes[i].kind == ST_TOPK ? 0 : 7);
+    }
+}
+
+/* The fallback reads a row at least three more times. */
+static void test_only_a_row_built_for_it_misleads_the_sample(void **state) {
+    (void)state;
+    static const int kinds[] = {ST_DATA_MASKED, ST_DATA_ASCENDING, ST_DATA_DESCENDING, ST_DATA_EQUAL,    ST_ROW_SMOOTH,
+                                ST_ROW_ZIPF,    ST_ROW_FAR,        ST_ROW_PERIODIC,    ST_ROW_MISLEADING};
+    const shape shapes[] = {seeds, mid, neighbors};
+    for (size_t i = 0; i < sizeof shapes / sizeof shapes[0]; i++)
+        for (size_t j = 0; j < sizeof kinds / sizeof kinds[0]; j++) {
+            const totals sum = run_default_plan(&shapes[i], kinds[j]);
+            const int has_fallen_back = sum.reads > 3.5;
+            if (has_fallen_back != (kinds[j] == ST_ROW_MISLEADING) || (!has_fallen_back && sum.barriers > 45))
+                fail_msg("shape %zu, kind %d: %.2f reads, %d barriers", i, kinds[j], sum.reads, (int)sum.barriers);
+        }
+}
+
+/* A call's first launches are its self-check: two rows, of which one needs the fallback and so a second round of barriers. */
+static void test_the_self_check_reaches_the_fallback(void **state) {
+    enum { LENGTH = 40000, BARRIERS_WITHOUT_FALLBACK = 15, BARRIERS_OF_A_SWEEP = 7 };
+    static float row[LENGTH], values[100];
+    static int64_t indices[100];
+    assert_int_equal(close_cuda(state) || setenv("ST_SELF_CHECK", "1", 1) || setenv("SPIRALTORCH_HOME", "/dev/null", 1), 0);
+    open_cuda(state);
+    for (int64_t k = 1; k <= 100; k *= 100)
+        for (int32_t two = 0; two < 2; two++) {
+            const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = row, .indices = indices, .values = values};
+            const st_choice choice = {.mk = ST_MK_SHARED, .use_2ce = two, .wg = 128};
+            st_rank_request request;
+            st_plan plan;
+            st_rank_request_init(&request, ST_TOPK, 1, LENGTH, k);
+            assert_fine(st_plan_with_choice(context, &request, device, &choice, &plan));
+            take_counts(&counts);
+            assert_fine(st_execute_rank(context, &plan, &buffers));
+            take_counts(&counts);
+            assert_int_equal(counts.launches, 2 * (1 + two));
+            assert_true(counts.of[two].loaded > 3 * 2 * 1031 * sizeof(float));
+            assert_true(counts.of[two].barriers >= BARRIERS_WITHOUT_FALLBACK + (two ? 1 : BARRIERS_OF_A_SWEEP - 1));
+        }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_forms, open_cuda, close_cuda),
+        cmocka_unit_test_setup_teardown(test_forms, open_wide_hip, close_wide_hip),
+        cmocka_unit_test_setup_teardown(test_input_that_changes, open_cuda, close_cuda),
+        cmocka_unit_test_setup_teardown(test_counts_of_default_plans, open_cuda, close_cuda),
+        cmocka_unit_test_setup_teardown(test_short_rows_get_a_warp, open_cuda, close_cuda),
+        cmocka_unit_test_setup_teardown(test_only_a_row_built_for_it_misleads_the_sample, open_cuda, close_cuda),
+        cmocka_unit_test_setup_teardown(test_the_self_check_reaches_the_fallback, open_cuda, close_cuda)};
+    return cmocka_run_group_tests(tests, find_more, NULL);
+}

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* gpu_filter.c - each form compiles kernels of its own, which takes longer than to run them. So each gets all kinds of rows at once. */
+#include "gpu_filter.h"
+
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "gpu/gpu_kernels.h"
+#include "gpu/probe_shapes.h"
+#include "rank/request.h"
+
+/* Stores a number of up to 100 in magnitude. Integers get 50 steps for each unit, if they have that many. */
+static void store_number(st_dtype dtype, double number, char *element) {
+    const float single = (float)number;
+    uint32_t word;
+    memcpy(&word, &single, sizeof word);
+    const size_t size = (size_t)st_dtype_size(dtype);
+    uint64_t bits = (uint64_t)llround(number * (size > 1 ? 50 : 1));
+    if (dtype == ST_F64) memcpy(&bits, &number, sizeof bits);
+    if (dtype == ST_F32) bits = word;
+    if (dtype == ST_BF16 || dtype == ST_F16) bits = word >> 16; /* as a half another number, but in the same order */
+    memcpy(element, &bits, size);
+}
+
+static double noise(st_random *random) { return (double)st_random_below(random, 1 << 24) / (1 << 23) - 1; }
+
+void st_fill_row(st_random *random, const st_rank_request *request, int kind, void *row) {
+    const size_t size = (size_t)st_dtype_size(request->dtype);
+    st_random_fill(random, request->dtype, kind < ST_DATA_COUNT ? (st_data)kind : ST_DATA_NORMAL, row, (size_t)request->cols);
+    if (kind == ST_ROW_MISLEADING) {
+        st_rank_request resolved;
+        assert_int_equal(st_request_check(request, 1, &resolved), ST_OK);
+        st_probe_mislead(&resolved, row);
+    }
+    double walk = 0;
+    for (int64_t col = 0; col < request->cols && kind > ST_ROW_MISLEADING; col++) {
+        double number = 64 + noise(random) / 64;
+        if (kind == ST_ROW_SMOOTH) number = walk += noise(random) / 8;
+        if (kind == ST_ROW_ZIPF) number = noise(random) - 1.1 * log((double)col + 1);
+        if (kind == ST_ROW_OUTLIERS) number = col % 701 < 2 ? 100 - 200 * (double)(col % 701) : 1 + noise(random) / 4096;
+        if (kind == ST_ROW_PERIODIC) number = noise(random) + (col % 256 < 32 ? 8 : 0);
+        store_number(request->dtype, number, (char *)row + (size_t)col * size);
+    }
+}
+
+static void fill_rows(const st_rank_request *request, void *input) {
+    const size_t size = (size_t)st_dtype_size(request->dtype);
+    char *row = malloc((size_t)request->cols * size);
+    st_random random;
+    assert_non_null(row);
+    st_random_seed(&random, (uint64_t)request->cols);
+    for (int64_t i = 0; i < request->rows; i++) {
+        st_fill_row(&random, request, (int)((ST_ROW_MISLEADING + i) % ST_ROW_KINDS), row);
+        for (int64_t col = 0; col < request->cols; col++)
+            memcpy((char *)input + (size_t)(i * request->row_stride + col * request->col_stride) * size, row + (size_t)col * size, size);
+    }
+    free(row);
+}
+
+/* What a form has beside its shape. */
+enum { DOWN = 1, UNSORTED = 2, TWO_PASSES = 4, LENGTHS = 8, STRIDED = 16, SMALL_BINDING = 32, LONG_PIECES = 64 };
+
+enum {
+    SAMPLED = ST_GPU_FILTER_SAMPLED,
+    TWO_SIDED = SAMPLED | ST_GPU_FILTER_TWO_SIDED,
+    SPILLS = ST_GPU_FILTER_SORTED_SPILLS,
+    LISTS = ST_GPU_FILTER_READS_LISTS
+};
+
+static const struct form {
+    st_dtype dtype;
+    int32_t threads;
+    int64_t cols, lo, hi;
+    int32_t nan_rule, features;
+    uint32_t dispatches, options; /* that it is about; the options are those of the last selection */
+} forms[ST_FILTER_FORMS] = {
+    {ST_F32, 128, 9001, 0, 100, ST_NAN_GREATEST, DOWN, 1, SAMPLED},
+    {ST_F32, 128, 9001, 0, 100, ST_NAN_LAST, LENGTHS, 1, SAMPLED},
+    {ST_F32, 128, 9001, 8901, 9001, ST_NAN_LEAST, DOWN | LENGTHS, 1, SAMPLED}, /* from the far end */
+    {ST_F32, 128, 9001, 8898, 8998, ST_NAN_LEAST, 0, 1, SAMPLED},
+    {ST_F32, 64, 1000, 499, 501, ST_NAN_GREATEST, LENGTHS, 1, 0},
+    {ST_F32, 32, 47, 23, 24, ST_NAN_LAST, 0, 1, 0},
+    {ST_F32, 256, 14001, 0, 2048, ST_NAN_GREATEST, DOWN | UNSORTED, 1, SAMPLED | SPILLS},
+    {ST_F32, 64, 16411, 8100, 8300, ST_NAN_GREATEST, TWO_PASSES | LENGTHS, 2, TWO_SIDED | LISTS},
+    {ST_F32, 64, 16411, 8200, 8400, ST_NAN_LEAST, TWO_PASSES | DOWN, 2, TWO_SIDED | LISTS},
+    {ST_F32, 64, 9001, 0, 3, ST_NAN_GREATEST, DOWN | TWO_PASSES, 2, SAMPLED | LISTS},
+    {ST_F32, 8, 6007, 0, 300, ST_NAN_GREATEST, DOWN, 1, SAMPLED},
+    {ST_I32, 24, 12007, 6000, 6001, ST_NAN_GREATEST, UNSORTED, 1, TWO_SIDED},
+    {ST_BF16, 64, 9001, 0, 50, ST_NAN_GREATEST, DOWN | TWO_PASSES | UNSORTED | LENGTHS, 2, SAMPLED | LISTS},
+    {ST_F16, 64, 12007, 5000, 5100, ST_NAN_LAST, DOWN, 1, TWO_SIDED},
+    {ST_U16, 16, 5003, 0, 20, ST_NAN_GREATEST, STRIDED, 1, SAMPLED},
+    {ST_I8, 64, 12007, 7000, 7300, ST_NAN_GREATEST, LENGTHS, 1, TWO_SIDED},
+    {ST_U8, 96, 9001, 0, 700, ST_NAN_GREATEST, DOWN | TWO_PASSES, 2, SAMPLED | LISTS},
+    {ST_F64, 128, 9001, 0, 1100, ST_NAN_LAST, DOWN, 1, SAMPLED | SPILLS},
+    {ST_I64, 64, 12007, 5900, 6100, ST_NAN_GREATEST, UNSORTED | TWO_PASSES, 2, TWO_SIDED | LISTS},
+    {ST_F64, 64, 700, 100, 600, ST_NAN_LEAST, UNSORTED, 1, 0},
+    {ST_F32, 64, 9001, 8950, 8990, ST_NAN_GREATEST, TWO_PASSES | LONG_PIECES | LENGTHS, 2, 0},
+    {ST_F32, 64, 250007, 0, 600, ST_NAN_GREATEST, DOWN | SMALL_BINDING, 5, SAMPLED},
+};
+
+st_gpu_case st_filter_form(int number) {
+    static st_choice choice;
+    static st_gpu_limits limits;
+    static int64_t lengths[ST_ROW_KINDS];
+    const struct form *form = &forms[number];
+    const int32_t features = form->features;
+    st_gpu_case made = st_gpu_case_of(features & SMALL_BINDING ? 1 : ST_ROW_KINDS, form->cols, form->lo, form->hi);
+    choice = (st_choice){.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .use_2ce = (features & TWO_PASSES) != 0, .wg = form->threads};
+    choice.tile = form->threads * (number % 2 ? 16 : 4);
+    choice.ctile = form->threads * (number % 3 ? 8 : 2);
+    choice.ch = features & LONG_PIECES ? 5000 : 0;
+    limits = st_minimum_gpu;
+    limits.lanes = form->threads % 32 != 0 ? 8 : 0;
+    limits.units = number % 4 == 1 ? 1 : limits.units;
+    if (features & SMALL_BINDING) limits.binding_bytes = 512 << 10;
+    const int64_t some[] = {form->cols, form->cols - 1, form->cols / 3, form->cols, 0, form->cols / 30, 1};
+    for (int i = 0; i < ST_ROW_KINDS; i++) lengths[i] = some[i % 7];
+    made.request.dtype = form->dtype;
+    made.request.descending = (features & DOWN) != 0;
+    made.request.nan_rule = form->nan_rule;
+    made.request.order = features & UNSORTED ? ST_UNSORTED : ST_SORTED;
+    made.request.index_dtype = number % 2 ? ST_I32 : ST_I64;
+    made.request.col_stride = features & STRIDED ? 3 : 1;
+    made.request.row_stride = form->cols * made.request.col_stride;
+    made.choice = &choice;
+    made.limits = &limits;
+    made.lengths = features & LENGTHS ? lengths : NULL;
+    made.input_base = (uint64_t)number % 4;
+    made.fill = fill_rows;
+    return made;
+}
+
+void st_check_filter_form(st_context *context, const char *device, int number) {
+    const st_gpu_case gpu_case = st_filter_form(number);
+    const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
+    const st_gpu_variant *last = &ran->steps[st_gpu_dispatches_of(ran, ST_GPU_KERNEL_FILTER) - 1].variant;
+    const uint32_t options = last->options & (TWO_SIDED | SPILLS | LISTS);
+    if (ran->count != forms[number].dispatches || options != forms[number].options || last->workgroup != (uint32_t)forms[number].threads)
+        fail_msg("form %d has %u dispatches, options %u and %u threads", number, ran->count, options, last->workgroup);
+}
