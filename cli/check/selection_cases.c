@@ -150,7 +150,8 @@ typedef struct selection {
 /* The shapes are chosen so that a GPU runs the kernel that the name describes. */
 static const selection selections[] = {
     {"topk/filter", ST_TOPK, ST_SORTED, 8, 5003, 100, ST_MK_SHARED, ST_MKD_FILTER, 0, 1},
-    {"topk/filter-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 33, ST_MK_SHARED, ST_MKD_FILTER, 1, 1},
+    {"topk/filter-2pass", ST_BOTTOMK, ST_SORTED, 8, 20011, 33, ST_MK_SHARED, ST_MKD_FILTER, 1, 1},
+    {"topk/filter-unsorted", ST_TOPK, ST_UNSORTED, 8, 20011, 2048, ST_MK_SHARED, ST_MKD_FILTER, 0, 0},
     {"topk/heap", ST_TOPK, ST_SORTED, 8, 3001, 17, ST_MK_SHARED, ST_MKD_HEAP, 0, 1},
     {"topk/heap-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 17, ST_MK_SHARED, ST_MKD_HEAP, 1, 0},
     {"topk/kway", ST_TOPK, ST_SORTED, 8, 3001, 40, ST_MK_SHARED, ST_MKD_KWAY, 0, 1},
@@ -166,6 +167,7 @@ static const selection selections[] = {
     {"topk/radix-unsorted", ST_TOPK, ST_UNSORTED, 8, 5003, 1000, ST_MK_RADIX, ST_MKD_AUTO, 0, 0},
     {"topk/radix-wide", ST_TOPK, ST_SORTED, 4, 40009, 9001, ST_MK_RADIX, ST_MKD_AUTO, 1, 0},
     {"median/filter", ST_MIDK, ST_SORTED, 8, 1201, 1, ST_MK_SHARED, ST_MKD_FILTER, 0, 0},
+    {"median/filter-2pass", ST_MIDK, ST_SORTED, 8, 20011, 100, ST_MK_SHARED, ST_MKD_FILTER, 1, 0},
     {"median/radix", ST_MIDK, ST_SORTED, 8, 5003, 2, ST_MK_RADIX, ST_MKD_AUTO, 0, 0},
     {"median/radix-wide", ST_MIDK, ST_SORTED, 4, 40009, 1, ST_MK_RADIX, ST_MKD_AUTO, 1, 1},
     {"median/network", ST_MIDK, ST_SORTED, 2003, 9, 1, ST_MK_BITONIC, ST_MKD_BITONIC, 0, 1},
@@ -175,6 +177,23 @@ static const selection selections[] = {
     {"sort/radix", ST_TOPK, ST_SORTED, 4, 9001, 9001, ST_MK_RADIX, ST_MKD_AUTO, 0, 1},
     {"sort/radix-wide", ST_BOTTOMK, ST_SORTED, 4, 20011, 20011, ST_MK_RADIX, ST_MKD_AUTO, 1, 1},
 };
+
+/*
+ * Makes row 4, of finite numbers, mislead the GPU's filter, so that its fallback runs. Whatever the size of the sample, each of its
+ * elements becomes the row's last in rank. The places are those of kernels/wgsl/sample.wgsl.
+ */
+static void mislead_filter(const arrays *a, int32_t kind) {
+    enum { ROW = 4, MIN_DRAWS = 64 };
+    sort_row(a, ROW, kind == ST_TOPK);
+    const uint64_t last = input_at(a, ROW, a->sorted[a->cols - 1].index);
+    for (int64_t draws = MIN_DRAWS; draws <= a->cols / 8; draws *= 2)
+        for (int64_t draw = 0; draw < draws; draw++) {
+            uint32_t hash = (uint32_t)(draw + 1) * 0x9e3779b9U;
+            hash = ((hash ^ (hash >> 15)) * 0x85ebca6bU) >> 20;
+            const int64_t col = draw * a->cols / draws + (hash * (a->cols / draws) >> 12);
+            memcpy(a->input + (size_t)(ROW * a->cols + col) * a->format.size, &last, a->format.size);
+        }
+}
 
 static st_status check_selection(const st_check_target *target, const st_check_case *self, st_check_result *result) {
     const selection *s = self->parameters;
@@ -193,6 +212,7 @@ static st_status check_selection(const st_check_target *target, const st_check_c
     if (open_arrays(self->dtype, s->rows, s->cols, s->k, result, &a)) {
         const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = a.input, .values = a.values, .indices = a.indices};
         fill_input(&a, st_check_seed(self));
+        if (s->mkd == ST_MKD_FILTER) mislead_filter(&a, s->kind);
         status = st_execute_rank(target->context, &plan, &buffers);
         if (status == ST_OK) compare_rows(&a, &request, result);
     } else {
@@ -346,6 +366,19 @@ static st_status time_on_cpu(st_context *context, const st_rank_request *request
     return status;
 }
 
+/* Nearly normal numbers, each the sum of four uniform ones, as float32 or its upper half. */
+static void fill_normal(const arrays *a, uint64_t state) {
+    for (int64_t i = 0; i < a->rows * a->cols; i++) {
+        float terms[4];
+        uint32_t bits;
+        st_check_fill_uniform(&state, 4, terms);
+        const float sum = terms[0] + terms[1] + terms[2] + terms[3];
+        memcpy(&bits, &sum, sizeof bits);
+        bits >>= 8 * (sizeof bits - a->format.size);
+        memcpy(a->input + (size_t)i * a->format.size, &bits, a->format.size);
+    }
+}
+
 /* Times a request on the device and on the CPU, whose answers must be equal. */
 static st_status time_request(const st_check_target *target, const st_rank_request *request, st_check_result *result) {
     const int64_t outputs = request->rows * request->k;
@@ -353,8 +386,8 @@ static st_status time_request(const st_check_target *target, const st_rank_reque
     st_status status = ST_OK;
     st_plan plan = {0};
     arrays a;
-    if (open_arrays(ST_F32, request->rows, request->cols, request->k, result, &a) && expected != NULL) {
-        st_check_fill_uniform(&(uint64_t){(uint64_t)outputs}, request->rows * request->cols, (float *)(void *)a.input);
+    if (open_arrays(request->dtype, request->rows, request->cols, request->k, result, &a) && expected != NULL) {
+        fill_normal(&a, (uint64_t)outputs);
         status = time_on_cpu(target->context, request, &a, &plan, target->is_cpu ? &result->ns : &result->cpu_ns);
         memcpy(expected, a.indices, (size_t)outputs * sizeof *expected);
         if (status == ST_OK && !target->is_cpu) status = time_plan(target->context, target->device, request, &a, &plan, &result->ns);
@@ -365,7 +398,7 @@ static st_status time_request(const st_check_target *target, const st_rank_reque
     }
     snprintf(result->kernel, sizeof result->kernel, "%s", plan.kernel);
     result->predicted_ns = plan.predicted_ns;
-    result->bytes = (double)(request->rows * request->cols) * sizeof(float);
+    result->bytes = (double)(request->rows * request->cols) * (double)a.format.size;
     close_arrays(&a);
     free(expected);
     return status;
@@ -393,6 +426,35 @@ static st_status time_selection(const st_check_target *target, const st_check_ca
     return status;
 }
 
-void st_check_add_selection_timings(st_check_list *list) {
+/* The shapes of docs/benchmarks/gpu-simulated.md, so that a report from hardware confirms or refutes that page. */
+static const selection simulated[] = {
+    {.name = "time/top-1024-of-320x65536", .kind = ST_TOPK, .rows = 320, .cols = 65536, .k = 1024},
+    {.name = "time/top-1024-of-8x65536", .kind = ST_TOPK, .rows = 8, .cols = 65536, .k = 1024},
+    {.name = "time/mid-1024-of-8x65536", .kind = ST_MIDK, .rows = 8, .cols = 65536, .k = 1024},
+    {.name = "time/top-50-of-1x131072", .kind = ST_TOPK, .rows = 1, .cols = 131072, .k = 50},
+    {.name = "time/top-50-of-8x131072", .kind = ST_TOPK, .rows = 8, .cols = 131072, .k = 50},
+    {.name = "time/top-2048-of-80x32768", .kind = ST_TOPK, .rows = 80, .cols = 32768, .k = 2048},
+    {.name = "time/top-2048-of-80x32768-unsorted", .kind = ST_TOPK, .order = ST_UNSORTED, .rows = 80, .cols = 32768, .k = 2048},
+    {.name = "time/top-100-of-320x16384", .kind = ST_TOPK, .rows = 320, .cols = 16384, .k = 100},
+    {.name = "time/top-8-of-4080x64", .kind = ST_TOPK, .rows = 4080, .cols = 64, .k = 8},
+    {.name = "time/top-8-of-4080x256", .kind = ST_TOPK, .rows = 4080, .cols = 256, .k = 8},
+    {.name = "time/mid-1-of-1280x1024", .kind = ST_MIDK, .rows = 1280, .cols = 1024, .k = 1},
+    {.name = "time/top-50-of-80x131072", .kind = ST_TOPK, .rows = 80, .cols = 131072, .k = 50}, /* also in bfloat16 */
+};
+
+static st_status time_simulated(const st_check_target *target, const st_check_case *self, st_check_result *result) {
+    const selection *s = self->parameters;
+    st_rank_request request;
+    st_rank_request_init(&request, s->kind, s->rows, s->cols, s->k);
+    request.dtype = self->dtype;
+    request.order = s->order;
+    return time_request(target, &request, result);
+}
+
+void st_check_add_selection_timings(const st_check_target *target, st_check_list *list) {
+    enum { SIMULATED = sizeof simulated / sizeof simulated[0] };
     for (size_t i = 0; i < sizeof timings / sizeof timings[0]; i++) st_check_add(list, timings[i].name, 0, time_selection, &timings[i]);
+    if (target->is_cpu || target->is_quick) return;
+    for (int i = 0; i < SIMULATED; i++) st_check_add(list, simulated[i].name, ST_F32, time_simulated, &simulated[i]);
+    st_check_add(list, simulated[SIMULATED - 1].name, ST_BF16, time_simulated, &simulated[SIMULATED - 1]);
 }

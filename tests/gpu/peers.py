@@ -96,8 +96,8 @@ class Peers:
         return {"torch.fft": time_ns(self.torch, lambda: self.torch.fft.fft(x))}
 
     def order_times(self, kind, rows, cols, k, file):
-        """Nanoseconds of torch's median, sort or top-k for a case of resident.c; none without torch."""
-        if not self.torch:
+        """Nanoseconds of torch's median, sort or top-k for a case of resident.c; none without torch, which also lacks mid-k."""
+        if not self.torch or (kind == "midk" and k > 1):
             return {}
         x = self.torch.from_numpy(numpy.fromfile(file, numpy.float32)).to(self.device)
         x = x.reshape(cols, rows).T if kind == "stack" else x.reshape(rows, cols)

@@ -43,6 +43,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # dtype, rows, cols, k; and the least that is asked for: share of the copy bandwidth, times as fast as the fastest peer.
 CASES = [
+    # the shapes of docs/benchmarks/gpu-simulated.md; its mid-k and medians are the first ORDER_CASES
+    *(("f32", rows, cols, k, None, 1) for rows, cols, k in ((320, 65536, 1024), (8, 65536, 1024), (1, 131072, 50), (8, 131072, 50),
+                                                            (80, 131072, 50), (80, 32768, 2048), (320, 16384, 100), (4080, 64, 8),
+                                                            (4080, 256, 8))),
+    ("bf16", 80, 131072, 50, None, 1),
     *(("f32", rows, cols, k, 0.65 if k == 2048 else 0.8, 1)
       for rows, cols in ((1024, 65536), (64, 1 << 20), (8192, 8192)) for k in (1, 8, 64, 256, 2048)),
     ("f32", 1, 1 << 27, 64, 0.75, 1), ("f32", 131072, 128, 8, 0.6, 1),
@@ -50,7 +55,8 @@ CASES = [
     ("f32", 1, 64, 1, None, None),  # what a call takes that has next to nothing to do: the floor under all others
 ]
 # kind (resident.c), rows, cols, k, of f32: medians, a large top-k, sorts, short rows and stacks of frames
-ORDER_CASES = [("midk", 1, 1 << 24, 1), ("topk", 1, 1 << 24, 1 << 22), ("topk", 1, 1 << 22, 1 << 22), ("midk", 1, 100_000_000, 1),
+ORDER_CASES = [("midk", 8, 65536, 1024), ("midk", 1280, 1024, 1),
+               ("midk", 1, 1 << 24, 1), ("topk", 1, 1 << 24, 1 << 22), ("topk", 1, 1 << 22, 1 << 22), ("midk", 1, 100_000_000, 1),
                ("midk", 64, 1 << 18, 1), ("topk", 64, 1 << 18, 1 << 18), ("midk", 1 << 21, 9, 1), ("stack", 1 << 21, 9, 1),
                ("stack", 1 << 19, 32, 1)]
 QUICK_ORDER_CASES = [("midk", 1, 40000, 1), ("topk", 1, 40000, 40000), ("stack", 1000, 9, 1)]
