@@ -40,6 +40,15 @@ def test_another_order_is_an_error(container, call, argument, expected):
         call(x, argument.loc[list("badc")])
 
 
+@pytest.mark.parametrize("container", [np.asarray, np.ndarray.tolist])
+def test_the_filters_of_an_index_are_compared_with_each_other(container):
+    index = st.Index(MATRIX, metric="l2")
+    search, leave_out = column([[0, 1], [1, 2], [2, 3], [3, 0]]), column([[0], [1], [2], [3]])
+    assert index.search(container(MATRIX), 1, search, leave_out)[1].tolist() == [[1], [2], [3], [0]]
+    with pytest.raises(ValueError, match="leave_out: has other labels than search"):
+        index.search(container(MATRIX), 1, search, leave_out.loc[list("badc")])
+
+
 def test_unrelated_weights_warn_once():
     for x, partner in (VALUES, "by"), (column(VALUES), "x"):
         with pytest.warns(UserWarning, match=f"weights: shares no label with {partner}") as caught:

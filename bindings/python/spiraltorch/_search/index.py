@@ -11,7 +11,7 @@ from .. import _engine
 from .._core.exports import set_module
 from .inputs import as_array, is_sparse, lists_per_query, read_ids, read_list, warn_of_integer_mask
 from .transactions import Transaction, writers_of
-from .vectors import Space, ids_of, is_container, read_filter, read_row_ids
+from .vectors import Space, ids_of, is_container, read_filter, read_row_ids, rows_for_filters
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
@@ -373,6 +373,8 @@ class Index:
         if has_names:
             index = _engine.index_snapshot(index)  # where names stay until they are read
         queries, rows = self._space.copy().read(queries, "queries", True) if _is_list(queries) or is_container(queries) else (queries, None)
+        if all(each is not None and not isinstance(each, IndexFilter) and is_container(each) for each in (search, leave_out)):
+            rows = rows_for_filters(rows, "queries", search, leave_out)
         filters = self._filter(index, search, "search", rows), self._filter(index, leave_out, "leave_out", rows)
         return index, has_names, queries, filters
 
