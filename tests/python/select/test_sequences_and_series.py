@@ -87,3 +87,11 @@ def test_series_that_polars_before_1_32_cannot_export(monkeypatch):
         found = st.median([1, 2, 3], by=pl.Series(["b", "a", "b"], dtype=dtype))
         assert (found.keys.tolist(), found.values.tolist()) == (["b", "a"], [1, 2])
     assert st.median([1, 2, 3], by=days).values.tolist() == [1, 2, 3]
+
+
+@pytest.mark.parametrize("sequence", [collections.deque, collections.UserList])
+def test_keys_in_a_sequence_keep_their_types(sequence):
+    for keys in [1, "1", 1], [2**53, 2**53 + 1, 0.5], [(0, 1), (0, 2), (0, 1)]:
+        distinct = list(dict.fromkeys(keys))
+        assert st.median([1, 2, 3], by=sequence(keys)).keys.tolist() == distinct
+        assert st.median([1, 2, 3], by=[sequence(keys), sequence("aaa")]).keys[0].tolist() == distinct

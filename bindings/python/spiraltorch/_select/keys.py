@@ -2,6 +2,7 @@
 """The argument by=: one column of keys, a table, or a list of columns."""
 from __future__ import annotations
 
+import array
 import functools
 from collections.abc import Sequence
 from typing import Any
@@ -22,15 +23,23 @@ def _is_column(item: object) -> bool:
         return False
     cls = type(item)
     is_array = hasattr(cls, "__array__") or hasattr(cls, "__dlpack__") or hasattr(cls, "tolist")
-    return isinstance(item, (list, Input)) or kinds.exports_arrow(cls) or (is_array and hasattr(cls, "__len__"))
+    return isinstance(item, Input) or _is_list_like(item) or kinds.exports_arrow(cls) or (is_array and hasattr(cls, "__len__"))
 
 
-def _read(column: object, name: str) -> _Source:
+def _is_list_like(column: object) -> bool:
+    """Return whether this is a sequence of Python objects, such as a deque. NumPy would give them all one type, and so merge keys."""
+    is_typed = isinstance(column, (range, array.array)) or kinds.exports_arrow(type(column))
+    return isinstance(column, Sequence) and kinds.is_sequence(type(column)) and not is_typed
+
+
+def _read(column: Any, name: str) -> _Source:
     if isinstance(column, (str, bytes)):
         raise TypeError(f"{name}: expected a column of keys, got the string {column!r}; pass table[{column!r}]")
     if isinstance(column, (list, tuple)):
         return column
-    if isinstance(column, (int, float, Sequence)) and not kinds.exports_arrow(type(column)):  # such as a range or a deque
+    if _is_list_like(column):
+        return list(column)
+    if isinstance(column, (int, float, Sequence)) and not kinds.exports_arrow(type(column)):  # such as a range or an array.array
         return read(np.asanyarray(column), name)
     return read(column.detach() if hasattr(column, "detach") else column, name)
 
