@@ -25,7 +25,8 @@ def test_text_cells_change_no_delimiter(header, row, text, every):
     is_text = [0 < n < 199 and (n == 50 or (n % every == 0) == (every > 0)) for n in range(200)]
     lines = [header] * bool(header) + [row.format(n=n, cell=text if is_text[n] else 1000 + n) for n in range(200)]
     assert extremes(lines, 2, "--missing", "any").out == "1000\t1199\n"
-    assert text.split()[0] in extremes(lines, 2).err
+    strict = extremes(lines, 2)
+    assert text.split()[0] in strict.err and strict.out == ""
 
 
 def test_one_text_cell_does_not_tip_the_count_of_values():
@@ -54,6 +55,8 @@ def test_whitespace_gets_a_note_if_the_column_has_hardly_any_numbers(cell):
 
 @pytest.mark.parametrize("row, options, wanted", [
     ("web1 {n} 10:00:01,{n:03}", [], "1\t99\n"),
+    ("web1 {n} 10:00:01,{n:06}", [], "1\t99\n"),
+    ("web1 {n} 7 2000,{n}", ["--decimal", ","], "1\t99\n"),
     ("10:00:01,{n:03} {n} INFO", [], "1\t99\n"),
     ("web1 {n} 7 {n},5", [], "1\t99\n"),
     ("web1 {n},5 ok", ["--decimal", ","], "1.5\t99.5\n"),
@@ -66,6 +69,20 @@ def test_whitespace_files_with_one_comma_in_each_line(row, options, wanted, has_
     lines[50:50] = ["lost contact, retrying"] * has_prose
     done = extremes(lines, 2, "--missing", "any", *options)
     assert done.out == wanted and "split" not in done.err
+
+
+@pytest.mark.parametrize("row, wanted, note", [
+    ("Model {n} 2000,{price}", "1\t99\n", "split at whitespace; --delimiter , splits"),
+    ("Model {n} 2000,5", "1\t99\n", "split at whitespace; --delimiter , splits"),
+    ("Model {n} 20,{price}", "1\t99\n", "split at whitespace; --delimiter , splits"),
+    ("Model {n} 20,{n}", "1\t99\n", "split at whitespace; --delimiter , splits"),
+    ("{n} {n} {n}, {price}", "1001\t1099\n", 'split at ","; --delimiter blanks splits'),
+    ("web1 {n_or_text} 10:00:01,{n:03}", "1\t99\n", 'split at ","; --delimiter blanks splits'),
+])
+def test_a_choice_between_two_columns_of_numbers_gets_a_note(row, wanted, note):
+    lines = [row.format(n=n, price=1000 + n, n_or_text="error" if n % 3 == 2 else 500 + n) for n in range(1, 100)]
+    done = extremes(lines, 2, "--missing", "any")
+    assert done.out == wanted and note in done.err
 
 
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])

@@ -244,8 +244,8 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
         }
     }
     if (chosen == ',' && is_list && options->cells == ST_CELLS_DATES && is_list_of_cells(dialect, text)) return 0; /* Mar 1, 2024 */
-    if (chosen == ',' && !comma_in_numbers && options->thousands != ' ' && best.numbers < best.cells && are_fractions(dialect, text))
-        return ' ';
+    const int may_be_decimal = chosen == ',' && !comma_in_numbers && (is_list || !has_commas_between_names(dialect, text)); /* 0 7, 100 */
+    if (may_be_decimal && options->thousands != ' ' && best.numbers < best.cells && are_fractions(dialect, text)) return ' ';
     if (chosen != 0 && !(comma_in_numbers && chosen == ',')) {
         if (is_doubtful) st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", chosen);
         return chosen;

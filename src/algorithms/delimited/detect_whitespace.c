@@ -8,6 +8,7 @@
  *   RTX 40 Pro 16 GB,1199       commas: they split the lines alike and stand within no number, even if some prices are text
  *   web1 12,050                 whitespace: a tie, but the leading 0 shows that the comma is inside a number
  */
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -263,6 +264,29 @@ static int may_be_within_numbers(const st_dialect *dialect, const st_first_lines
     return 2 * within > lines->count;
 }
 
+/*
+ * Whether the commas between digits look like those of formatted numbers or timestamps: each has at most three digits before it, and all
+ * have equally many after it. That of 2000,1000 may as well be a delimiter.
+ */
+static int have_one_format(const st_first_lines *lines) {
+    ptrdiff_t width = 0;
+    for (int i = 0; i < lines->count; i++) {
+        const char *const line = lines->text + lines->records[i].start, *const end = line + lines->records[i].length;
+        for (const char *at = line; at < end; at++) {
+            if (*at != ',') continue;
+            const char *first = at, *stop = at + 1;
+            while (first > line && is_digit(first[-1])) first--;
+            while (stop < end && is_digit(*stop)) stop++;
+            const ptrdiff_t before = at - first, after = stop - at - 1;
+            if (before == 0 || after == 0) continue;
+            const int follows_seconds = before == 2 && first > line && first[-1] == ':';
+            if (before > 3 || (after > 3 && !follows_seconds) || (width > 0 && after != width)) return 0;
+            width = after;
+        }
+    }
+    return width > 0;
+}
+
 /* Whether line 1 names the columns that the mark gives. Without numbers below it, it must not fit the words of the rows as well. */
 static int has_own_header(const ranked_cells *marked, const st_dialect *blanks, const st_first_lines *words) {
     st_dialect unlimited = *blanks;
@@ -320,6 +344,19 @@ static void try_marks_below_titles(const st_delimited_options *options, const st
     }
 }
 
+static void note_split(st_dialect *dialect) {
+    st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", dialect->delimiter);
+}
+
+/* Whether commas cut what look like numbers or timestamps in a file without a header, whose ranked words have other numbers. */
+static int may_cut_values(const st_delimited_options *options, const st_first_lines *lines, const ranked_cells *parted,
+                          const st_dialect *marks) {
+    if (marks->delimiter != ',' || !has_some_numbers(parted) || parted->are_short || !parted->are_moved) return 0;
+    const int64_t fields = even_field_count(marks, lines);
+    return fields > 0 && may_be_within_numbers(marks, lines, fields) && have_one_format(lines) &&
+           !look_at_ranked(options, lines, marks, ',').have_names;
+}
+
 void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     const char mark = dialect->delimiter;
     st_delimited_options own = *options;
@@ -337,9 +374,12 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     if (!may_be_ranked(options, &other, &blanks)) return;
     const ranked_cells parted = look_at_ranked(options, &other, &blanks, mark);
     if (!has_numbers(&parted) || parted.are_short) {
-        if (!are_few_enough(options, lines, &parted, &blanks, dialect)) return;
-        *lines = other;
-        *dialect = blanks;
+        if (are_few_enough(options, lines, &parted, &blanks, dialect)) {
+            *lines = other;
+            *dialect = blanks;
+        } else if (may_cut_values(options, lines, &parted, dialect)) {
+            note_split(dialect);
+        }
         return;
     }
     const ranked_cells marked = look_at_ranked(options, lines, dialect, mark);
@@ -367,17 +407,21 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     /* Whitespace may get a damaged file read, but not by taking the numbers from another place. */
     const int is_readable = has_numbers(&marked) || (marked.is_damaged && parted.are_moved);
     if ((is_delimiter && has_some_numbers(&marked)) || (is_readable && (are_marks || !are_blanks))) {
-        if (!are_marks && marked.fields > 1)
-            st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", mark);
+        if (!are_marks && marked.fields > 1) note_split(dialect);
         return;
     }
     const int is_count = are_indented(lines) && strcmp(options->column, "1") == 0;
     const int looks_real = mark == '\t' ? !is_count : has_header || parted.follow_sign;
     const int may_fill_later = is_delimiter && parted.are_moved && (marked.numbers > 0 || marked.count == 0);
     const int is_doubtful = marked.is_there ? may_fill_later || (looks_real && is_common(dialect, lines)) : are_marks;
+    const int are_commas_declared = options->decimal == ',' || options->thousands == ',';
+    const int has_other_numbers = mark == ',' && even_fields > 0 && has_some_numbers(&marked) && parted.are_moved && !parted.have_mark;
+    const int may_be_csv = has_other_numbers && !are_commas_declared && !have_one_format(lines);
     *lines = other;
     *dialect = blanks;
-    if (is_doubtful)
+    if (may_be_csv)
+        st_dialect_note(dialect, "fields were split at whitespace; options.delimiter , splits lines at commas");
+    else if (is_doubtful)
         st_dialect_note(dialect, "fields were split at whitespace, because %s gives no %s; options.delimiter overrides this",
                         mark == '\t' ? "a tab" : (const char[]){'"', mark, '"', '\0'}, marked.is_there ? "numbers" : "such column");
 }
