@@ -19,6 +19,7 @@ typedef struct reduce_job {
     const st_typed_kernels *kernels;
     int32_t fold;             /* ST_REDUCE_SUM, _PROD, _MAX or _MIN */
     int finds_index, is_mean; /* ARGMAX or ARGMIN; MEAN */
+    int counts_true;          /* SUM of bools */
     st_dtype through, type;   /* how elements are read */
     st_dtype total_type;
     int64_t size, total_size;
@@ -48,7 +49,26 @@ static void store_results(const reduce_job *job, int64_t first, int64_t count, r
         st_convert(job->isa, count, job->total_type, block->totals, job->dtype, to);
 }
 
+/* Counts the nonzero bytes. A block is so short that its count fits in a byte, and so in the narrowest vector lanes. */
+static int64_t count_true(const uint8_t *flags, int64_t count) {
+    enum { BLOCK = 240 };
+    int64_t total = 0, at = 0;
+    for (; at + BLOCK <= count; at += BLOCK) {
+        uint8_t zeros = 0;
+        for (int i = 0; i < BLOCK; i++) zeros = (uint8_t)(zeros + (flags[at + i] == 0));
+        total += BLOCK - zeros;
+    }
+    uint8_t rest = 0;
+    for (; at < count; at++) rest = (uint8_t)(rest + (flags[at] != 0));
+    return total + rest;
+}
+
 static void reduce_row(const reduce_job *job, st_cursor *x, void *total, int64_t *index) {
+    if (job->counts_true && job->terms > 0 && st_cursor_is_direct(x, job->terms, ST_BOOL)) {
+        *(int64_t *)total = count_true((const uint8_t *)x->at, job->terms);
+        st_cursor_advance(x, job->terms);
+        return;
+    }
     _Alignas(32) char lanes[sizeof job->identities];
     st_stack_block buffer;
     memcpy(lanes, job->identities, sizeof lanes);
@@ -154,6 +174,7 @@ void st_strided_reduce(const st_resources *resources, int32_t kind, const st_nda
     job.fold = folds[kind];
     job.finds_index = kind == ST_REDUCE_ARGMAX || kind == ST_REDUCE_ARGMIN;
     job.is_mean = kind == ST_REDUCE_MEAN;
+    job.counts_true = kind == ST_REDUCE_SUM && x->dtype == ST_BOOL;
     job.through = is_logical && x->dtype != ST_BOOL ? ST_BOOL : 0;
     job.type = is_logical ? ST_U8 : st_compute_type(x->dtype);
     job.total_type = job.fold <= ST_REDUCE_PROD ? st_wide_type(job.type) : job.type;

@@ -52,3 +52,11 @@ def test_results_are_those_of_zeros_and_ones(call):
 def test_there_are_two_groups():
     found = st.median(np.array([1.0, 4.0, 2.0, 9.0]), by=RAW[:4])
     assert found.keys.view("u1").tolist() == [1, 0] and found.values.tolist() == [2, 4]
+
+
+@pytest.mark.parametrize("length", [0, 17, 239, 240, 241, 1000])
+def test_sums_count_the_true_bytes(length):
+    raw = np.stack([np.full(length, 255, "u1"), np.zeros(length, "u1"), np.resize(RAW.view("u1"), length)])
+    for part in raw, raw[:, ::2], raw[:, 1:]:
+        flags = st.from_numpy(part.view(bool))
+        assert flags.sum(1).tolist() == np.count_nonzero(part, 1).tolist() and flags.sum().item() == np.count_nonzero(part)
