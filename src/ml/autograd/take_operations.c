@@ -159,6 +159,75 @@ static void convert_indexed(st_tape *tape, const st_ndarray *from, const st_inde
     st_tape_free(tape, taken.data);
 }
 
+/* Numbers the distinct values from 0, in place. At most `most` differ. Returns how many do, or 0 after an error. */
+static int64_t renumber(st_tape *tape, int64_t *values, int64_t count, int64_t most) {
+    int bits = 1;
+    while (((int64_t)1 << bits) < 2 * most) bits++;
+    const size_t capacity = (size_t)1 << bits;
+    struct {
+        int64_t value, number;
+    } *const table = st_tape_alloc(tape, "put", capacity * sizeof *table);
+    int64_t distinct = 0;
+    if (table == NULL) return 0;
+    for (size_t at = 0; at < capacity; at++) table[at].number = -1;
+    for (int64_t i = 0; i < count; i++) {
+        size_t at = (size_t)((uint64_t)values[i] * UINT64_C(0x9e3779b97f4a7c15) >> (64 - bits));
+        while (table[at].number >= 0 && table[at].value != values[i]) at = (at + 1) & (capacity - 1);
+        if (table[at].number < 0) {
+            table[at].value = values[i];
+            table[at].number = distinct++;
+        }
+        values[i] = table[at].number;
+    }
+    st_tape_free(tape, table);
+    return distinct;
+}
+
+/*
+ * Describes the same elements as `indexed`, which find_offsets has completed, in float32 memory with one slice for each distinct index.
+ * The index spans `index_axes` axes of the frame. Returns 0 after an error. The caller frees the data of the frame and the index.
+ */
+static int make_compact(st_tape *tape, const st_indexed *indexed, int32_t first_axis, int32_t index_axes, st_indexed *compact) {
+    const int64_t count = st_strided_count(&indexed->index);
+    if (!make_scratch(tape, &indexed->index, ST_I64, NULL, &compact->index)) return 0;
+    int64_t *const numbers = memset(compact->index.data, 0, (size_t)count * sizeof *numbers);
+    st_strided_add_offsets(st_tape_workers(tape), &indexed->index, indexed->size, 1, &compact->index);
+    const int64_t distinct = renumber(tape, numbers, count, indexed->size > 0 ? st_least(count, indexed->size) : count);
+    st_strided_contiguous(&compact->frame, NULL, ST_F32, indexed->frame.axes, indexed->frame.shape);
+    compact->stride = 1;
+    for (int32_t axis = compact->frame.axes - 1; axis >= 0; axis--) {
+        const int is_indexed = axis >= first_axis && axis < first_axis + index_axes;
+        compact->frame.strides[axis] = is_indexed ? 0 : compact->stride;
+        if (!is_indexed) compact->stride *= compact->frame.shape[axis];
+    }
+    if (distinct > 0) compact->frame.data = st_tape_alloc(tape, "put", (size_t)(distinct * compact->stride) * sizeof(float));
+    return !st_tape_failed(tape);
+}
+
+/* On the CPU, accumulates in a float32 copy of only the indexed slices of x, and rounds once. */
+static void combine_compact(st_tape *tape, int32_t kind, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed,
+                            const st_ndarray *source) {
+    const st_resources *workers = st_tape_workers(tape);
+    const int32_t index_axes = indexing->along ? 1 : indexed->index.axes;
+    st_ndarray narrow = {0}, wide = {0}, terms = {0};
+    st_indexed compact = {0};
+    void *offsets = NULL;
+    if (find_offsets(tape, "put", x, indexing, indexed, &offsets) && make_compact(tape, indexed, indexing->axis, index_axes, &compact) &&
+        make_scratch(tape, &indexed->frame, x->dtype, NULL, &narrow) && make_scratch(tape, &indexed->frame, ST_F32, NULL, &wide) &&
+        make_scratch(tape, source, ST_F32, NULL, &terms)) {
+        st_strided_take(workers, indexed, narrow.data);
+        st_placed_copy(tape, "put", &narrow, &wide);
+        st_strided_put(workers, ST_REDUCE_SET, &compact, &wide);
+        st_placed_copy(tape, "put", source, &terms);
+        st_strided_put(workers, kind, &compact, &terms);
+        st_strided_take(workers, &compact, wide.data);
+        st_placed_copy(tape, "put", &wide, &narrow);
+        st_strided_put(workers, ST_REDUCE_SET, indexed, &narrow);
+    }
+    void *const blocks[] = {terms.data, wide.data, narrow.data, compact.frame.data, compact.index.data, offsets};
+    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) st_tape_free(tape, blocks[i]);
+}
+
 /* Accumulates in a float32 copy of x, and rounds once. Unless `is_dense`, only the indexed elements of x and of the copy are touched. */
 static void combine_widened(st_tape *tape, int32_t kind, const st_ndarray *x, const st_indexing *indexing, const st_ndarray *source,
                             int is_dense) {
@@ -184,13 +253,17 @@ static void combine_widened(st_tape *tape, int32_t kind, const st_ndarray *x, co
 /* Puts `source` into the elements that find_frame described. is_sparse: the other elements of x may be undefined. */
 static void combine(st_tape *tape, int32_t kind, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed,
                     const st_ndarray *source, int is_sparse) {
-    enum { DENSE_RATIO = 4 }; /* up to so many elements for each indexed one, converting all of them is cheaper */
+    enum { DENSE_RATIO = 4 };    /* up to so many elements for each indexed one, converting all of them is cheaper */
+    enum { COMPACT_RATIO = 32 }; /* up to so many for each index, renumbering the indices would save little memory */
     const int64_t count = st_strided_count(&indexed->frame);
     const int rounds = (kind == ST_REDUCE_SUM || kind == ST_REDUCE_PROD) && (x->dtype == ST_F16 || x->dtype == ST_BF16);
-    if (rounds && count > 0 && st_strided_count(x) > 0)
-        combine_widened(tape, kind, x, indexing, source, !is_sparse && st_strided_count(x) / DENSE_RATIO <= count);
-    else
+    const int is_dense = !is_sparse && st_strided_count(x) / DENSE_RATIO <= count;
+    if (!rounds || count == 0 || st_strided_count(x) == 0)
         transfer(tape, kind, x, indexing, indexed, source);
+    else if (is_dense || st_either_is_placed(x, source) || st_strided_count(x) / COMPACT_RATIO <= st_strided_count(&indexed->index))
+        combine_widened(tape, kind, x, indexing, source, is_dense);
+    else
+        combine_compact(tape, kind, x, indexing, indexed, source);
 }
 
 /* ---- what the gradients need ---- */

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Products and lookups that read float16 and bfloat16 weights, transposed views and KV caches in place."""
+import os
+import subprocess
+import sys
+
 import half_sums
 import numpy
 import pytest
@@ -88,3 +92,35 @@ def test_central_differences_are_rounded_once():
 @pytest.mark.parametrize("name", half_sums.CASES)
 def test_sums_by_index_are_rounded_once(name, dtype, torch_semantics):
     half_sums.check(name, dtype, "cpu")
+
+
+@HALVES
+@pytest.mark.parametrize("call", [
+    lambda x, i, terms: x.index_add_(0, i, terms(60, 50, 40)),
+    lambda x, i, terms: x.transpose(0, 1).index_add_(1, i.int(), terms(50, 60, 40)),
+    lambda x, i, terms: x.permute(1, 2, 0).index_put_((i % 3, i % 2, -i - 1), terms(60), accumulate=True),
+    lambda x, i, terms: x.index_put_((st.cat([i, i - 300]).reshape(2, 60), i[:2, None] % 50), terms(40), accumulate=True),
+    lambda x, i, terms: x.permute(1, 0, 2).scatter_add_(1, i.reshape(3, 10, 2), terms(3, 10, 2)),
+    lambda x, i, terms: x.index_put_((i[0],), terms(50, 40), accumulate=True),
+])
+def test_sums_into_a_few_slices_of_a_large_target(call, dtype, torch_semantics):
+    index = st.tensor(numpy.random.default_rng(0).integers(0, 30, 60) ** 2 % 300)
+    target = normal(300, 50, 40).to(dtype)
+    expected = call(target.float(), index, lambda *shape: normal(*shape).to(dtype).float()).to(dtype)
+    assert st.equal(call(target, index, lambda *shape: normal(*shape).to(dtype)), expected)
+
+
+@pytest.mark.skipif(not os.path.exists("/proc/self/status"), reason="reads Linux's peak of virtual memory")
+def test_a_sum_into_a_few_rows_allocates_no_copy_of_the_table():
+    script = """if True:
+        import re, numpy, spiraltorch as st
+        st.use_torch_semantics()  # so that the table is not copied
+        def peak_after_adding(table):
+            table.index_add_(0, st.tensor([7, 1, 7]), st.ones(3, 256, dtype=st.float16))
+            return int(re.search(r"VmPeak:\\s*(\\d+) kB", open("/proc/self/status").read())[1])
+        table = st.from_numpy(numpy.zeros((2**19, 256), "f2"))
+        before = peak_after_adding(st.zeros(100, 256, dtype=st.float16))
+        print(peak_after_adding(table) - before, int(table[7, 0]))
+    """
+    kilobytes, total = map(int, subprocess.check_output([sys.executable, "-c", script]).split())
+    assert kilobytes < 100_000 and total == 2
