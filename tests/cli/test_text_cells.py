@@ -47,6 +47,11 @@ def test_a_column_below_a_header_is_read_from_that_column(column, first_reading)
     assert extremes(lines, column, "--missing", "any").out == f"{first_reading}\t199\n"
 
 
+def test_a_named_column_is_not_read_from_a_word_of_another_name():
+    lines = ["price each,price"] + [f"{n} {n},{'9x' if n % 2 else 1000 + n}" for n in range(101)]
+    assert extremes(lines, "price", "--missing", "any").out == "1000\t1100\n"
+
+
 @pytest.mark.parametrize("cell", ["NA", "timeout"])
 def test_whitespace_gets_a_note_if_the_column_has_hardly_any_numbers(cell):
     done = extremes([f"RTX {n} Pro,{1000 if n == 50 and cell != 'NA' else cell}" for n in range(100)], 2)

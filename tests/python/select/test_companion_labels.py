@@ -26,6 +26,8 @@ CALLS = {
     "starts and ends": (lambda x, e: st.rolling_median(x, (column([0, 0, 0, 0]), e)), column([1, 2, 3, 4]), [1, 1.5, 2, 2.5]),
     "weights and lengths": (lambda x, n: st.median(MATRIX, 1, weights=pd.DataFrame([[1, 9]] * 4, ROWS), lengths=n), column([1, 2, 1, 2]),
                             [0, 3, 4, 7]),
+    "two lists for each query": (lambda x, o: st.nearest(MATRIX, MATRIX, 1, metric="l2", search=column([[0, 1]] * 4), leave_out=o)[1][:, 0],
+                                 column([[0], [1], [0], [1]]), [1, 0, 1, 0]),
     "two masks": (lambda x, m: st.nearest(MATRIX[:1], MATRIX, 1, metric="l2", search=column([True, True, True, False]), leave_out=m)[1][0],
                   column([True, False, False, False]), [1]),
 }
