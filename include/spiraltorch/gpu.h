@@ -57,8 +57,9 @@ ST_API st_status st_gpu_prepare(st_context *context, const st_plan *plan, st_gpu
  * Like st_gpu_prepare, for the quantiles q of each row (see st_quantiles) on request->device. q is copied. The results are bit-identical to
  * the CPU's. Run it with st_gpu_run_prepared, and set only `input` and `values` in its buffers; these must not overlap.
  *
- * Up to 15 quantiles of long rows share their passes over the data. Many more, or omitting NaN from floats, sort the rows, which takes
- * scratch memory of several times their size. Errors: as for st_gpu_prepare; ST_QUANTILE_NAN_REFUSED gives ST_E_UNSUPPORTED.
+ * NaNs are counted during the selection. Up to 16 quantiles of long rows can share their passes over the data, or 8 that omit NaN. More
+ * sort the rows, which takes scratch memory of several times their size. Errors: as for st_gpu_prepare; ST_QUANTILE_NAN_REFUSED gives
+ * ST_E_UNSUPPORTED.
  */
 ST_API st_status st_gpu_prepare_quantiles(st_context *context, const st_quantile_request *request, const double *q,
                                           st_gpu_prepared **prepared, uint64_t *scratch_bytes);

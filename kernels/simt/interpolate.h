@@ -192,23 +192,32 @@ ST_FN u32 count_numbers(Dtype dtype, const void *array, u64 first, u32 cols) {
     return low;
 }
 
-extern "C" __global__ void __launch_bounds__(WG) st_main(const u32 *__restrict__ selected, const __grid_constant__ Numbers numbers,
-                                                         const u32 *, u32 *__restrict__ values, u32 *, u32 *, u32 *) {
+extern "C" __global__ void __launch_bounds__(WG, 1) st_main(const u32 *__restrict__ selected, const __grid_constant__ Numbers numbers,
+                                                            const u32 *, u32 *__restrict__ values, u32 *counts, u32 *, u32 *) {
     const u64 row = (blockIdx.x + u64(blockIdx.y) * numbers.groups_x) * WG + threadIdx.x, first = row * numbers.width;
     if (row >= numbers.rows) return;
     const Dtype dtype = {numbers.lo}, result = {numbers.hi};
+    const bool has_counts = numbers.flags & FLAG_COUNTS, omits_nan = numbers.flags & FLAG_OMITS_NAN;
     u32 n = numbers.cols;
-    if (numbers.flags & FLAG_LENGTHS) {
-        n = count_numbers(dtype, selected, first, n);
-    } else if (dtype.code < I8 && dtype.is_nan(dtype.load(selected, first + numbers.picks_base))) {
-        n = 0;
+    if (dtype.code < I8 && !has_counts) {
+        if (omits_nan) {
+            n = count_numbers(dtype, selected, first, n);
+        } else if (dtype.is_nan(dtype.load(selected, first + numbers.width - 1))) {
+            n = 0;
+        }
     }
     for (u32 i = 0; i < numbers.k; i++) {
         const vec4<u32> words = numbers.extra[i];
+        u32 offset = words.z;
+        if (has_counts) {
+            const u32 *window = counts + 2 * (first + offset);
+            n = omits_nan || window[0] == numbers.cols ? window[0] : 0;
+            offset -= window[1];
+        }
         u64 element = result.element_of(bitcast<double>(NAN_BITS));
         if (n > 0) {
             const Place place = place_of(numbers.kind, bitcast<double>(words.x | u64(words.y) << 32), n);
-            const u64 index = first + u32(words.z + place.rank);
+            const u64 index = first + u32(offset + place.rank);
             element = dtype.load(selected, index);
             if (place.weight > 0 || result.code != dtype.code)
                 element = result.element_of(between(dtype, element, dtype.load(selected, index + (place.weight > 0)), place.weight));

@@ -8,6 +8,11 @@ fn deliver(part: Part, place: u32, entry: Entry, round: u32) {
     var column = index_of_column(entry.index);
     var key = entry.key;
     var at = select(place, part.hi - part.lo - 1u - place, flagged(FLAG_REVERSED));
+    if (QUANTILES && flagged(FLAG_FIRST_EQUAL)) {
+        last_keys[place] = key;
+        last_columns[place] = column;
+        return;
+    }
     if (BY_COLUMN) {
         // The column becomes an entry's first word, and the key its others.
         if (round == 0u) {

@@ -23,9 +23,9 @@ fn counts_nan(digit: u32) -> bool {
     return digit == 0u && flagged(FLAG_QUANTILES);
 }
 
-// If a quantile is the row's first NaN, its whole key is known after the first digit, and no more are counted.
+// If a window of one rank is the row's first NaN, its whole key is known after the first digit, and no more are counted.
 fn is_first_nan(edge: Edge) -> bool {
-    return flagged(FLAG_QUANTILES) && key_is_nan(edge.key);
+    return flagged(FLAG_QUANTILES) && numbers.width == 1u && key_is_nan(edge.key);
 }
 
 // Whether the edges have parted in the first `digits` digits, so that each has a histogram of its own.
@@ -65,32 +65,41 @@ fn digits_count(part: Part, digit: u32, edges: Edges, thread: u32) {
     workgroupBarrier();
 }
 
-// Both edges follow the quantile's key. The part's window is one rank, from 1 on, and only differences between it and `before` matter. So
-// `before` starts at the distance to the row's own rank, modulo 2^32. To collect the first element with that key, it ends at part.lo.
-fn quantile_narrow(part: Part, digit: u32, known: Edge, thread: u32) -> Edges {
-    if (is_first_nan(known)) {
-        return Edges(known, known);
+// The edges follow the keys of the window's first and last element. The part's window begins at rank 1, and only differences between it
+// and `before` matter. So `before` starts at the distance to the row's own rank, modulo 2^32. To collect the first element with a key, it
+// ends at part.lo.
+fn quantile_narrow(part: Part, digit: u32, given: Edges, thread: u32) -> Edges {
+    if (is_first_nan(given.high)) {
+        return given;
     }
-    var before = known.before;
+    var known = given;
     if (digit == 0u) {
         let nans = workgroupUniformLoad(&histogram[NAN_BIN]);
-        let rank = quantile_rank(part, window_number(part), nans, thread == 0u, 0u);
-        if (rank == part.length - nans) {
+        let rank = quantile_rank(part, window_number(part), nans);
+        if (thread == 0u) {
+            quantile_report(part, window_number(part), nans, rank, 0u);
+        }
+        if (numbers.width == 1u && !has_quantiles(part, nans)) {
             let nan = Edge(key_of_nan(), part.lo);
             return Edges(nan, nan);
         }
-        before = part.lo - rank;
+        known.low.before = part.lo - rank;
+        known.high.before = part.lo - rank;
     }
-    let bin = histogram_find(0u, part.hi - before, thread);
+    let last = histogram_find(0u, part.hi - known.high.before, thread);
     let takes_first = digit + 1u == DIGITS && flagged(FLAG_FIRST_EQUAL);
-    let edge = Edge(key_with_digit(known.key, digit, bin.x), select(before + bin.y, part.lo, takes_first));
-    return Edges(edge, edge);
+    let high = Edge(key_with_digit(known.high.key, digit, last.x), select(known.high.before + last.y, part.lo, takes_first));
+    if (numbers.width == 1u) {
+        return Edges(high, high);
+    }
+    let first = histogram_find(select(0u, 256u, edges_apart(part, known, digit)), part.lo + 1u - known.low.before, thread);
+    return Edges(Edge(key_with_digit(known.low.key, digit, first.x), known.low.before + first.y), high);
 }
 
 // The edges with one digit more, from its histograms.
 fn digits_narrow(part: Part, digit: u32, edges: Edges, thread: u32) -> Edges {
     if (flagged(FLAG_QUANTILES)) {
-        return quantile_narrow(part, digit, edges.high, thread);
+        return quantile_narrow(part, digit, edges, thread);
     }
     let high = histogram_find(0u, part.hi - edges.high.before, thread);
     var narrowed: Edges;

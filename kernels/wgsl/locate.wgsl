@@ -23,7 +23,11 @@ const CELL_LAST_END = 8u;
 const CELL_VERDICT = 9u;
 const CELL_LISTED = 10u;
 const CELL_BEFORE = 11u;
-const CELLS = 12u;
+const CELL_NANS = 12u;
+const CELL_DRAWN_NANS = 13u;
+const CELL_FIRST_NAN = 14u; // these two are the complements of columns
+const CELL_FIRST_EQUAL = 15u;
+const CELLS = 16u;
 
 // Bits of a verdict.
 const LOW_END = 1u;  // the bucket of the first rank has too many entries before it,
@@ -52,6 +56,7 @@ var<workgroup> group_sums: array<atomic<u32>, SCANNER_GROUPS>;
 const HELD_STEP = COMPACT * WG;
 
 var<private> held: array<Entry, COMPACT>;
+var<private> is_held: bool; // count_nans() has made the first pass over the source of the next locate()
 
 // The results of locate(). They are not returned, since WGSL would then take its verdict for non-uniform too.
 var<private> buckets: Buckets;
@@ -224,11 +229,15 @@ fn locate(part: Part, source: Source, ranks: vec2<u32>, slack: u32, octaves: u32
     var both_unsettled = false;
     var squeezes = true;   // not while a bucket is being split, so that each level makes steady progress
     var verdict = 0u;
-    @compact held[$] = Entry(); // tells compilers that earlier ones need no registers
-    bounded = false;
+    let is_loaded = QUANTILES && is_held;
+    is_held = false;
+    if (!is_loaded) {
+        @compact held[$] = Entry(); // tells compilers that earlier ones need no registers
+    }
+    bounded = is_loaded && bounded;
     skipped = 0u;
     for (var level = 0u; level < MAX_LEVELS; level++) {
-        fit_buckets(part, source, level == 0u, select(0u, octaves, squeezes), thread);
+        fit_buckets(part, source, level == 0u && !is_loaded, select(0u, octaves, squeezes), thread);
         if (LOADS_EARLY && !for_sort && level == 0u) {
             load_first_step(part, thread);
         }

@@ -54,6 +54,7 @@ const FLAG_DEFERRED = 128u;
 const FLAG_QUANTILES = 256u;
 const FLAG_OMITS_NAN = 512u;
 const FLAG_FIRST_EQUAL = 1024u;
+const FLAG_COUNTS = 2048u;
 
 const KIND_MIDK = 2u;
 const KIND_WINDOW = 4u;

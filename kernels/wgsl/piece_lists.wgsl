@@ -7,10 +7,12 @@
 //
 //     a0 b0 c0 d0   a1 -- c1 d1   a2 -- -- --
 //
-// Each piece overwrites two counts of its own, so what scratch held before does not matter.
+// Each piece overwrites counts of its own, so what scratch held before does not matter.
+
+const PIECE_COUNTS = select(2u, 4u, QUANTILES);
 
 fn counts_at(part: Part, piece: u32) -> u32 {
-    return numbers.picks_base + 2u * (part.row * PIECES + piece);
+    return numbers.picks_base + PIECE_COUNTS * (part.row * PIECES + piece);
 }
 
 // Slots of the list that a sweep fills.
@@ -31,6 +33,10 @@ fn write_counts(part: Part, thread: u32) {
     if (thread == 0u) {
         scratch[counts_at(part, part.piece)] = atomicLoad(&cells[CELL_LISTED]);
         scratch[counts_at(part, part.piece) + 1u] = atomicLoad(&cells[CELL_BEFORE]);
+        if (QUANTILES) {
+            scratch[counts_at(part, part.piece) + 2u] = atomicLoad(&cells[CELL_NANS]);
+            scratch[counts_at(part, part.piece) + 3u] = ~atomicLoad(&cells[CELL_FIRST_NAN]);
+        }
     }
 }
 
@@ -42,6 +48,9 @@ fn read_counts(part: Part, thread: u32) -> u32 {
         atomicAdd(&cells[CELL_LISTED], select(listed, list_slots() + 1u, listed > list_slots() / PIECES));
         if (TWO_SIDED) {
             atomicAdd(&cells[CELL_BEFORE], scratch[counts_at(part, thread) + 1u]);
+        }
+        if (QUANTILES) {
+            note_nans(scratch[counts_at(part, thread) + 2u], scratch[counts_at(part, thread) + 3u]);
         }
     }
     return listed * PIECES;

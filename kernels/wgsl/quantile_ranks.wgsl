@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // quantile_ranks.wgsl - with FLAG_QUANTILES, a row's rank depends on its number of NaNs, which the selection counts as it goes.
 //
-// Each window is one element: a quantile, or one of its two neighbors. Of n numbers, the quantile is at q (n - 1). The CPU rounds that
-// product to float64, so that 0.29 * 100 is just below 29. WGSL has no float64, so the same rounding is done here in fixed point.
+// Of n numbers, the quantile is at q (n - 1). The CPU rounds that product to float64, so that 0.29 * 100 is just below 29. WGSL has no
+// float64, so the same rounding is done here in fixed point. A window is the quantile, one of its two neighbors, or a few ranks around it:
+// see st_gpu_row_quantiles.
 
 const METHOD_LINEAR = 0u;
 const METHOD_HIGHER = 2u;
 const METHOD_MIDPOINT = 3u;
 const METHOD_NEAREST = 4u;
+const METHOD_GIVEN = 5u;
 
 fn key_is_nan(key: Key) -> bool {
     return key_equal(key, key_of_nan());
@@ -87,21 +89,43 @@ fn neighbor_weight(position: vec3<u32>, is_upper: bool) -> f32 {
     return (f32(fraction.y) + f32(fraction.z) * unit) * unit;
 }
 
-// Returns a window's rank in a row with so many NaNs, which sort last. With `writes`, also stores its weight after output `place`.
-fn quantile_rank(part: Part, window: u32, nans: u32, writes: bool, place: u32) -> u32 {
-    let count = part.length - nans;
-    var position = vec3(count, 0u, 0u); // the first NaN
-    if (nans == 0u || (count > 0u && flagged(FLAG_OMITS_NAN))) {
-        position = quantile_position(window, count);
+// Whether a row with so many NaNs has quantiles. If not, its first NaN stands for them.
+fn has_quantiles(part: Part, nans: u32) -> bool {
+    return nans == 0u || (nans < part.length && flagged(FLAG_OMITS_NAN));
+}
+
+fn row_position(part: Part, window: u32, nans: u32) -> vec3<u32> {
+    if (has_quantiles(part, nans)) {
+        return quantile_position(window, part.length - nans);
     }
-    let is_upper = interpolates() && window % 2u == 1u;
-    if (writes && interpolates()) {
-        let at = numbers.indices_base + part.output_row * numbers.indices_stride + place + 1u;
-        indices[2u * at] = bitcast<u32>(neighbor_weight(position, is_upper));
+    return vec3(part.length - nans, 0u, 0u);
+}
+
+fn is_upper_neighbor(window: u32) -> bool {
+    return interpolates() && window % 2u == 1u;
+}
+
+// The first rank of a window in a row with so many NaNs, which sort last.
+fn quantile_rank(part: Part, window: u32, nans: u32) -> u32 {
+    if (nans == 0u && quantile_method() == METHOD_GIVEN) {
+        return numbers.extra[2u + window / 4u][window % 4u];
     }
-    var rises = (is_upper || quantile_method() == METHOD_HIGHER) && (position.y | position.z) != 0u;
+    let position = row_position(part, window, nans);
+    var rises = (is_upper_neighbor(window) || quantile_method() == METHOD_HIGHER) && (position.y | position.z) != 0u;
     if (quantile_method() == METHOD_NEAREST) {
         rises = position.y > 0x80000000u || (position.y == 0x80000000u && (position.z | (position.x & 1u)) != 0u);
     }
-    return position.x + select(0u, 1u, rises);
+    let rank = position.x + select(0u, 1u, rises);
+    return min(rank - min(rank, (numbers.width - 1u) / 2u), part.length - numbers.width);
+}
+
+// Writes what the interpolation needs besides the elements of a window, which begins at rank `first` and at output `place`.
+fn quantile_report(part: Part, window: u32, nans: u32, first: u32, place: u32) {
+    let at = numbers.indices_base + part.output_row * numbers.indices_stride + place;
+    if (flagged(FLAG_COUNTS)) {
+        indices[2u * at] = part.length - nans;
+        indices[2u * at + 1u] = first;
+    } else if (interpolates()) {
+        indices[2u * at + 2u] = bitcast<u32>(neighbor_weight(row_position(part, window, nans), is_upper_neighbor(window)));
+    }
 }

@@ -21,8 +21,7 @@ fn sampled_place(part: Part, number: u32) -> u32 {
 }
 
 // The sample's ranks that enclose ranks [lo, hi), unless it is off by four standard deviations. gpu_filter_sizes.c has its twin.
-fn sample_ranks(count: u32, lo: u32, hi: u32) -> vec2<f32> {
-    let draws = f32(1u << sample_bits());
+fn sample_ranks(draws: f32, count: u32, lo: u32, hi: u32) -> vec2<f32> {
     let below = f32(lo) / f32(count);
     let within = f32(hi) / f32(count);
     return vec2(draws * below - 4.0f * sqrt(draws * below * max(1.0f - below, 0.0f)) - 2.0f,

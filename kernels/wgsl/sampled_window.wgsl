@@ -21,7 +21,12 @@ fn find_bounds(part: Part, lo: u32, hi: u32, by_sample: bool, thread: u32) {
     var has_high = true;
     if (by_sample) {
         source = Source(FROM_SAMPLE, 1u << sample_bits());
-        let wanted = sample_ranks(part.count, first, hi);
+        var draws = source.count;
+        if (QUANTILES && flagged(FLAG_OMITS_NAN)) {
+            count_nans(part, source, thread);
+            draws -= workgroupUniformLoad(&cells[CELL_DRAWN_NANS]);
+        }
+        let wanted = sample_ranks(f32(draws), part.count, first, hi);
         has_low = TWO_SIDED && wanted.x >= 0.0f;
         has_high = wanted.y < f32(source.count);
         ranks = vec2(select(0u, u32(max(wanted.x, 0.0f)), TWO_SIDED), min(u32(wanted.y), source.count - 1u));
@@ -67,14 +72,21 @@ fn step_below(at: u32, position: u32) -> u32 {
     return select((1u << (count & 31u)) - 1u, 0xffffffffu, count >= UNROLL * IN_LOAD);
 }
 
+// The place in the part of a bit of such a step.
+fn step_place(part: Part, at: u32, bit: u32) -> u32 {
+    return (at + bit / IN_LOAD * LOADERS) * IN_LOAD + bit % IN_LOAD - skew_of(part);
+}
+
 // Lists the part's entries within `bounds`, and counts those before them. A thread takes the slots for a whole step at once.
-fn sweep(part: Part, thread: u32) {
+fn sweep(part: Part, counts_nans: bool, thread: u32) {
     let high = limit_of(part, bounds.high, true);
     let low = limit_of(part, bounds.low, false);
     let loads = loads_of(part);
     let lane = lane_of(part, thread);
     var begin = thread / RUN * BLOCK;
     var before = 0u;
+    var nan_total = 0u;
+    var first_nan = 0xffffffffu;
     if (!LOADS_EARLY) {
         load_first_step(part, thread);
     }
@@ -90,6 +102,13 @@ fn sweep(part: Part, thread: u32) {
             before += countOneBits(earlier);
             pending &= ~earlier;
         }
+        if (counts_nans) {
+            let nans = ~step_before(part, at, limit_of(part, Entry(key_of_nan(), 0u), false)) & present;
+            if (nans != 0u) {
+                nan_total += countOneBits(nans);
+                first_nan = min(first_nan, step_place(part, at, firstTrailingBit(nans)));
+            }
+        }
         if (pending != 0u) {
             var slot = atomicAdd(&cells[CELL_LISTED], countOneBits(pending));
             if (slot + countOneBits(pending) > own_slots()) {
@@ -97,8 +116,7 @@ fn sweep(part: Part, thread: u32) {
             }
             // Elements are read again, from the cache: picking among registers takes more instructions.
             for (; pending != 0u; pending &= pending - 1u) {
-                let bit = firstTrailingBit(pending);
-                let place = (at + bit / IN_LOAD * LOADERS) * IN_LOAD + bit % IN_LOAD - skew_of(part);
+                let place = step_place(part, at, firstTrailingBit(pending));
                 list_store(part, slot, Entry(item_key(item_at(part, place, part.count)), item_index(part, place)));
                 slot++;
             }
@@ -111,6 +129,7 @@ fn sweep(part: Part, thread: u32) {
     if (before != 0u) {
         atomicAdd(&cells[CELL_BEFORE], before);
     }
+    note_nans(nan_total, first_nan);
 }
 
 // A row's own length, or its last piece, may be too short for a sample.
@@ -122,14 +141,15 @@ fn is_sampled(part: Part) -> bool {
 fn list_candidates(part: Part, lo: u32, hi: u32, thread: u32) -> vec2<u32> {
     var found = vec2(0u);
     var end = 0u;
+    var ranks = vec2(lo, hi);
     for (var attempt = 0u; attempt < 2u; attempt++) {
         let is_listed = READS_LISTS && attempt == 0u;
         bounds = range_of_everything();
         if (is_listed) {
             end = read_counts(part, thread);
         } else {
-            find_bounds(part, lo, hi, !READS_LISTS && attempt == 0u, thread);
-            sweep(part, thread);
+            find_bounds(part, ranks.x, ranks.y, !READS_LISTS && attempt == 0u, thread);
+            sweep(part, QUANTILES && attempt == 0u, thread);
             if (LIST_SPILLS) {
                 storageBarrier();
             }
@@ -139,7 +159,14 @@ fn list_candidates(part: Part, lo: u32, hi: u32, thread: u32) -> vec2<u32> {
             found.x = workgroupUniformLoad(&cells[CELL_BEFORE]);
         }
         end = select(min(found.y, list_slots()), end, is_listed);
-        if (found.y <= list_slots() && found.x <= lo && found.x + found.y >= hi) {
+        if (QUANTILES) {
+            let nans = workgroupUniformLoad(&cells[CELL_NANS]);
+            if (!has_quantiles(part, nans)) {
+                break;
+            }
+            ranks = quantile_window(part, nans);
+        }
+        if (found.y <= list_slots() && found.x <= ranks.x && found.x + found.y >= ranks.y) {
             break;
         }
         if (thread == 0u) {
@@ -170,9 +197,10 @@ fn serve(given: Part, thread: u32) {
     }
     workgroupBarrier();
     bounds = range_of_everything();
+    is_held = false;
     if (WRITES_LISTS) {
         find_bounds(part, lo, hi, true, thread);
-        sweep(part, thread);
+        sweep(part, QUANTILES, thread);
         write_counts(part, thread);
         return;
     }
@@ -182,6 +210,12 @@ fn serve(given: Part, thread: u32) {
         let found = list_candidates(part, lo, hi, thread);
         source = Source(FROM_LIST, found.y);
         first = lo - found.x;
+    } else if (QUANTILES) {
+        count_nans(part, source, thread);
+    }
+    if (QUANTILES) {
+        serve_quantile(part, source, lo - first, thread);
+        return;
     }
     // For unsorted outputs, the first round leaves the window in the list, and a second one sorts that by column.
     for (var round = 0u; round < ROUNDS; round++) {

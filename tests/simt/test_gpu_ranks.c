@@ -7,6 +7,7 @@
  */
 #define _GNU_SOURCE /* setenv */
 #include <inttypes.h>
+#include <math.h>
 
 #include "counts.h"
 #include "gpu/gpu_kernels.h"
@@ -67,6 +68,17 @@ static void test_quantiles_share_a_run(void **state) {
     st_context_destroy(context);
 }
 
+/* Runs a prepared plan to its end, and sets `counts`. */
+static void count_run(const st_gpu_prepared *prepared, const st_memory_buffers *buffers, st_memory *scratch) {
+    take_counts(&counts);
+    assert_fine(st_gpu_run_prepared(prepared, buffers, &(st_memory_place){scratch, 0}, NULL));
+    void *primary;
+    assert_int_equal(cuda.context_retain(&primary, 0) || cuda.context_push(primary), 0);
+    assert_int_equal(cuda.stream_finish(NULL), 0);
+    assert_int_equal(cuda.context_pop(&primary) || cuda.context_release(0), 0);
+    take_counts(&counts);
+}
+
 /* The same on device memory, with one more dispatch for every eight quantiles. Each quantile's results are contiguous here. */
 static void test_prepared_quantiles(void **state) {
     (void)state;
@@ -103,13 +115,7 @@ static void test_prepared_quantiles(void **state) {
     st_memory_buffers buffers = {.struct_size = sizeof buffers, .input = {data, 0}, .values = {values, 4}};
     refused(st_gpu_run_prepared(prepared, &buffers, &(st_memory_place){scratch, 0}, NULL), ST_E_ARGUMENT, "outside its memory");
     buffers.values.offset = 0;
-    take_counts(&counts);
-    assert_fine(st_gpu_run_prepared(prepared, &buffers, &(st_memory_place){scratch, 0}, NULL));
-    void *primary;
-    assert_int_equal(cuda.context_retain(&primary, 0) || cuda.context_push(primary), 0);
-    assert_int_equal(cuda.stream_finish(NULL), 0);
-    assert_int_equal(cuda.context_pop(&primary) || cuda.context_release(0), 0);
-    take_counts(&counts);
+    count_run(prepared, &buffers, scratch);
     assert_int_equal(counts.launches, 11 + 2);
     assert_fine(st_memory_download(values, 0, on_gpu, sizeof on_gpu));
     assert_memory_equal(on_gpu, on_cpu, sizeof on_cpu);
@@ -117,6 +123,48 @@ static void test_prepared_quantiles(void **state) {
     st_memory_destroy(data);
     st_memory_destroy(values);
     st_memory_destroy(scratch);
+    st_context_destroy(context);
+}
+
+/* With either NaN rule, and with or without NaNs, a median reads its row once, besides a sample and the candidates. */
+static void test_a_prepared_median_counts_nans_while_it_selects(void **state) {
+    (void)state;
+    enum { LENGTH = 1 << 15 };
+    static float row[LENGTH];
+    const double median = 0.5;
+    st_context *context = open_usual();
+    st_random random;
+    st_random_seed(&random, 7);
+    st_random_fill(&random, ST_F32, ST_DATA_NORMAL, row, LENGTH);
+    for (int turn = 0; turn < 4; turn++) {
+        for (int i = 0; i < LENGTH && turn == 2; i += 3) row[i] = NAN;
+        float on_cpu, on_gpu;
+        st_quantile_request request;
+        st_quantile_request_init(&request, 1, LENGTH, 1);
+        request.nan = turn % 2 ? ST_QUANTILE_NAN_OMITTED : ST_QUANTILE_NAN_PROPAGATES;
+        assert_fine(st_quantiles(context, &request, row, &median, &on_cpu));
+        request.device = device;
+        st_gpu_prepared *prepared;
+        st_memory *data, *value, *scratch;
+        uint64_t scratch_bytes, loaded = 0;
+        assert_fine(st_gpu_prepare_quantiles(context, &request, &median, &prepared, &scratch_bytes));
+        assert_fine(st_memory_create(context, device, sizeof row, &data));
+        assert_fine(st_memory_create(context, device, sizeof on_gpu, &value));
+        assert_fine(st_memory_create(context, device, scratch_bytes, &scratch));
+        assert_fine(st_memory_upload(data, 0, row, sizeof row));
+        assert_true(st_gpu_address(data) != 0);
+        count_run(prepared, &(st_memory_buffers){.struct_size = sizeof(st_memory_buffers), .input = {data, 0}, .values = {value, 0}},
+                  scratch);
+        for (uint64_t i = 0; i < counts.launches; i++) loaded += counts.of[i].loaded;
+        assert_in_range(counts.launches, 2, 3);
+        assert_in_range(loaded, sizeof row, 2 * sizeof row - 1);
+        assert_fine(st_memory_download(value, 0, &on_gpu, sizeof on_gpu));
+        assert_memory_equal(&on_gpu, &on_cpu, sizeof on_cpu);
+        st_gpu_prepared_destroy(prepared);
+        st_memory_destroy(data);
+        st_memory_destroy(value);
+        st_memory_destroy(scratch);
+    }
     st_context_destroy(context);
 }
 
@@ -218,6 +266,7 @@ int main(int argc, char **argv) {
                                        cmocka_unit_test_setup_teardown(test_shared_windows, begin_wide_hip, end_wide_hip),
                                        cmocka_unit_test(test_quantiles_share_a_run),
                                        cmocka_unit_test(test_prepared_quantiles),
+                                       cmocka_unit_test(test_a_prepared_median_counts_nans_while_it_selects),
                                        cmocka_unit_test(test_wide_sorts),
                                        cmocka_unit_test_setup_teardown(test_wide_sorts, begin_wide_hip, end_wide_hip),
                                        cmocka_unit_test(test_short_rows),

@@ -130,6 +130,7 @@ static void set_quantiles(const st_gpu_row_quantiles *quantiles, st_gpu_numbers 
     numbers->flags |= ST_GPU_NUMBERS_QUANTILES | quantiles->flags;
     numbers->extra[COUNT_WORD] = quantiles->windows;
     for (int i = 0; i < ST_GPU_MAX_ROW_QUANTILES; i++) set_pair(&numbers->extra[FIRST_Q_WORD + 2 * i], quantiles->q[i]);
+    if (quantiles->method == ST_GPU_RANKS_GIVEN) memcpy(&numbers->extra[FIRST_Q_WORD], quantiles->first_ranks, sizeof quantiles->first_ranks);
     numbers->extra[METHOD_WORD] = quantiles->method;
     numbers->extra[WINDOW_WORD] = quantiles->window;
 }
@@ -318,16 +319,23 @@ st_status st_gpu_compose(const st_rank_request *request, const st_choice *choice
     program->count = 0;
     program->scratch_bytes = 0;
     if (layout->output_rows == 0 || st_request_width(request) == 0) return ST_OK;
+    st_rank_request without_nan = *request;
+    if (layout->quantiles != NULL) {
+        without_nan.lo = layout->quantiles->first_ranks[layout->quantiles->window];
+        without_nan.hi = without_nan.lo + st_request_width(request);
+        composer.request = &without_nan;
+    }
     st_status status = st_gpu_begin(&composer);
     uint64_t width = (uint64_t)st_request_width(request) * (layout->windows != NULL ? layout->windows->count : 1);
     if (layout->quantiles != NULL) width = layout->indices_stride - layout->indices_base % layout->indices_stride;
     if (status == ST_OK) status = st_gpu_set_outputs(&composer, layout->first_row, layout->output_rows, width);
+    if (composer.numbers.flags & ST_GPU_NUMBERS_COUNTS) composer.numbers.flags &= ~(uint32_t)ST_GPU_NUMBERS_INDICES;
     const int is_float = (composer.numbers.negative_zero[0] | composer.numbers.negative_zero[1]) != 0;
     if (status == ST_OK && request->nan_rule == ST_NAN_ERROR && is_float) status = add_nan_scan(&composer);
     if (status != ST_OK) return status;
     if (layout->windows != NULL) return st_gpu_compose_windows(&composer);
-    if (layout->quantiles != NULL)
-        return composer.cols <= ST_GPU_MAX_NETWORK_COLS ? st_gpu_compose_network(&composer) : st_gpu_compose_radix(&composer);
+    if (layout->quantiles != NULL && composer.cols <= ST_GPU_MAX_NETWORK_COLS) return st_gpu_compose_network(&composer);
+    if (layout->quantiles != NULL) return st_gpu_uses_filter(choice) ? st_gpu_compose_filter(&composer) : st_gpu_compose_radix(&composer);
     if (st_gpu_uses_network(request, choice) && composer.range_cols == composer.cols) return st_gpu_compose_network(&composer);
     if (choice->mk == ST_MK_RADIX) return st_gpu_compose_radix(&composer);
     const int shared = choice->mk == ST_MK_SHARED && (choice->mkd == ST_MKD_HEAP || choice->mkd == ST_MKD_KWAY);

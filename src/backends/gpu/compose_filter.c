@@ -76,9 +76,10 @@ static struct pass pass_of(const st_gpu_composer *composer, uint32_t source, uin
     variant->sink = sink;
     variant->count_reads = source == ST_GPU_SOURCE_ROWS && composer->layout->count_reads;
     variant->unroll = 1;
+    variant->options = composer->layout->quantiles != NULL ? ST_GPU_FILTER_QUANTILES : 0;
     uint32_t held = st_gpu_power_from((larger((uint32_t)sizes.candidates, pass.draws) - 1) / variant->workgroup + 1);
     if (pass.draws > 0) {
-        variant->options = ST_GPU_FILTER_SAMPLED | (sizes.is_two_sided ? ST_GPU_FILTER_TWO_SIDED : 0);
+        variant->options |= ST_GPU_FILTER_SAMPLED | (sizes.is_two_sided ? ST_GPU_FILTER_TWO_SIDED : 0);
         variant->packed = source == ST_GPU_SOURCE_ROWS && composer->bits <= 32 && composer->layout->col_stride == 1;
         /* A step has a bit for each of a thread's elements. */
         variant->unroll = st_gpu_unroll(composer, composer->choice->tile, variant->packed && composer->bits == 8 ? 8 : ST_GPU_MOST_UNROLL);
@@ -126,7 +127,8 @@ static st_status compose_lists(st_gpu_composer *composer, struct pass join, uint
     join.sorted_slots = larger(join.sorted_slots, join.variant.capacity);
     join.variant.lanes = pieces;
     st_status status = st_gpu_take_entries(composer, composer->rows * spilled_slots(&join));
-    if (status == ST_OK) status = st_gpu_take(composer, (uint64_t)2 * composer->rows * pieces, &numbers->picks_base);
+    const uint64_t piece_counts = composer->layout->quantiles != NULL ? 4 : 2;
+    if (status == ST_OK) status = st_gpu_take(composer, piece_counts * composer->rows * pieces, &numbers->picks_base);
     if (status != ST_OK) return status;
 
     st_gpu_numbers piece_numbers = *numbers;
@@ -162,7 +164,26 @@ static st_status compose_merge(st_gpu_composer *composer, uint32_t sink, st_gpu_
     return status == ST_OK ? st_gpu_add_last(composer, &variant, numbers) : status;
 }
 
+/*
+ * Omitted NaNs only lower a window's ranks, so the sizes for a row without any suffice. The pieces of a row cannot select by themselves,
+ * since no piece knows these ranks. They are cut as for a window in the middle.
+ */
+static st_status compose_quantile(st_gpu_composer *composer) {
+    st_gpu_set_order(composer, 0);
+    const uint32_t width = composer->numbers.width + (composer->numbers.flags & ST_GPU_NUMBERS_FIRST_EQUAL ? 1 : 0);
+    const struct pass whole = pass_of(composer, ST_GPU_SOURCE_ROWS, ST_GPU_SINK_OUTPUTS, composer->cols, width);
+    st_rank_request middle = *composer->request;
+    middle.rows = composer->rows;
+    middle.lo = middle.cols / 2;
+    middle.hi = middle.lo + 1;
+    const st_gpu_filter_split split = st_gpu_filter_split_of(&middle, composer->choice, composer->limits->units, 0);
+    if (composer->range_cols < composer->cols) return st_fail(ST_E_CAPACITY, "the filter's quantiles need their row in one binding");
+    return split.shares_sample && whole.draws > 0 ? compose_lists(composer, whole, (uint32_t)split.pieces)
+                                                  : compose_whole_rows(composer, &whole);
+}
+
 static st_status compose(st_gpu_composer *composer) {
+    if (composer->layout->quantiles != NULL) return compose_quantile(composer);
     const uint32_t sink = composer->numbers.flags & ST_GPU_NUMBERS_UNSORTED ? ST_GPU_SINK_INDEXED : ST_GPU_SINK_OUTPUTS;
     const struct pass whole = pass_of(composer, ST_GPU_SOURCE_ROWS, sink, composer->cols, composer->numbers.width);
     st_rank_request request = *composer->request;

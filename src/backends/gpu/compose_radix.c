@@ -147,6 +147,12 @@ static st_status compose_wide(struct radix *radix) {
     return status == ST_OK ? add_candidates(radix, first) : status;
 }
 
+/* A row's NaNs move its window. The kernels count from a window at rank 1, which has a low edge: see quantile_narrow of digits.wgsl. */
+static void set_quantile_window(st_gpu_numbers *numbers) {
+    numbers->lo = 1;
+    numbers->hi = 1 + numbers->width;
+}
+
 st_status st_gpu_compose_windows(st_gpu_composer *composer) {
     enum { COUNT_WORD = 4, FIRST_RANK_WORD = 8 }; /* of numbers.extra */
     const st_gpu_windows *windows = composer->layout->windows;
@@ -155,6 +161,8 @@ st_status st_gpu_compose_windows(st_gpu_composer *composer) {
     st_gpu_set_order(composer, 0);
     numbers->rows = composer->rows * windows->count;
     if (composer->layout->quantiles != NULL) {
+        set_quantile_window(numbers);
+        numbers->values_stride /= windows->count;
         numbers->indices_stride /= windows->count;
     } else {
         numbers->values_stride = numbers->indices_stride = numbers->width;
@@ -173,11 +181,13 @@ static st_status compose(st_gpu_composer *composer) {
     /* Collecting in the order of indices, the first of equal keys come first. Rows are swept whole. */
     st_gpu_set_order(composer, 0);
     composer->numbers.chunk = composer->cols;
+    const int has_quantiles = composer->layout->quantiles != NULL;
+    if (has_quantiles) set_quantile_window(&composer->numbers);
     if (st_gpu_sorts_whole_rows(composer)) return st_gpu_compose_sort(composer);
     struct radix radix = {.composer = composer, .numbers = composer->numbers};
     set_sink(&radix);
     const uint32_t kept = radix.numbers.kept, range = composer->range_cols;
-    const uint32_t most = (uint32_t)st_gpu_max_merged_pieces(composer->cols, kept);
+    const uint32_t most = has_quantiles ? 0 : (uint32_t)st_gpu_max_merged_pieces(composer->cols, kept);
     if (most > 0 && st_gpu_cut_row(composer, most, kept * 4, &radix.numbers) && radix.numbers.piece_cols >= kept &&
         st_gpu_merge_is_short(radix.numbers.all_pieces, kept))
         return compose_pieces(&radix);

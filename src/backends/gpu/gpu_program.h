@@ -54,17 +54,29 @@ typedef struct st_gpu_limits {
 
 enum { ST_GPU_MAX_ROW_QUANTILES = ST_GPU_MAX_WINDOWS / 2 };
 
+/* A method of st_gpu_row_quantiles that does not omit NaN: a row without any has the windows at first_ranks. */
+enum { ST_GPU_RANKS_GIVEN = 5 };
+
 /*
- * Quantiles of floats whose ranks each row works out from its own NaNs (quantile_ranks.wgsl). The request is an ascending window of one rank
- * in the middle of the row, with i64 indices as its only output. The layout's indices_stride holds all windows, and their weights if any.
- * Rows of up to ST_GPU_MAX_NETWORK_COLS columns, and layouts with windows, serve all windows at once.
+ * Quantiles of floats whose ranks each row works out from its own NaNs (quantile_ranks.wgsl). The request is an ascending, sorted window
+ * with i64 indices, of which only the width matters. The layout's strides hold all windows. Rows of up to ST_GPU_MAX_NETWORK_COLS columns,
+ * and layouts with windows, serve all windows at once. There are two kinds of outputs:
+ *
+ * - Indices alone, of windows of one rank. ST_QUANTILE_LINEAR and ST_QUANTILE_MIDPOINT have two windows for each quantile, and each index
+ *   is followed by its weight.
+ * - With ST_GPU_NUMBERS_COUNTS, values. A window of up to 4 ranks begins (width - 1) / 2 before its quantile, as far as the row allows. In
+ *   place of its first index, it has two words: how many of the row's elements are not NaN, and its first rank.
  */
 typedef struct st_gpu_row_quantiles {
-    uint64_t q[ST_GPU_MAX_ROW_QUANTILES]; /* in units of 2^-64; UINT64_MAX rounds to 1 */
-    uint32_t method;                      /* ST_QUANTILE_LINEAR to ST_QUANTILE_NEAREST */
-    uint32_t flags;                       /* ST_GPU_NUMBERS_OMITS_NAN, ST_GPU_NUMBERS_FIRST_EQUAL */
-    uint32_t windows, window;             /* how many there are, and which is served if not all */
+    uint64_t q[ST_GPU_MAX_ROW_QUANTILES];     /* st_gpu_quantile_fraction */
+    uint32_t first_ranks[ST_GPU_MAX_WINDOWS]; /* in a row without NaN */
+    uint32_t method;                          /* ST_QUANTILE_LINEAR to ST_QUANTILE_NEAREST, or ST_GPU_RANKS_GIVEN */
+    uint32_t flags;                           /* ST_GPU_NUMBERS_OMITS_NAN, ST_GPU_NUMBERS_FIRST_EQUAL, ST_GPU_NUMBERS_COUNTS */
+    uint32_t windows, window;                 /* how many there are, and which is served if not all */
 } st_gpu_row_quantiles;
+
+/* A quantile in units of 2^-64. The kernels round UINT64_MAX to 1. */
+static inline uint64_t st_gpu_quantile_fraction(double q) { return q < 1 ? (uint64_t)(q * 0x1p64) : UINT64_MAX; }
 
 /*
  * Where an execution's data lies, in elements of its buffers; sizes of buffers in bytes, multiples of 4. Rows of the outputs
@@ -155,7 +167,8 @@ enum {
     ST_GPU_NUMBERS_DEFERRED = 128,    /* columns go to picks_base instead of values to the output */
     ST_GPU_NUMBERS_QUANTILES = 256,   /* st_gpu_row_quantiles, */
     ST_GPU_NUMBERS_OMITS_NAN = 512,   /* and its options */
-    ST_GPU_NUMBERS_FIRST_EQUAL = 1024
+    ST_GPU_NUMBERS_FIRST_EQUAL = 1024,
+    ST_GPU_NUMBERS_COUNTS = 2048
 };
 
 /*

@@ -13,7 +13,7 @@ enum { THREADS = 256, QUANTILES_PER_DISPATCH = 8 };
 /* A vector of st_gpu_numbers.extra. */
 typedef struct quantile_words {
     double q;
-    uint32_t offset; /* rank r of a row is its selected element number offset + r, modulo 2^32 */
+    uint32_t offset; /* rank r of a row is its selected element number offset + r, modulo 2^32; with counts, where the window begins */
     uint32_t number; /* among the request's quantiles */
 } quantile_words;
 
@@ -29,9 +29,12 @@ uint64_t st_gpu_window_base(const st_gpu_quantiles *quantiles, uint32_t window) 
     return (uint64_t)(window * quantiles->width * (quantiles->is_shared ? 1 : quantiles->request.rows));
 }
 
-static uint32_t offset_of(const st_gpu_quantiles *quantiles, int64_t below, int64_t above) {
+static uint32_t offset_of(const st_gpu_quantiles *quantiles, int64_t number, int64_t below, int64_t above) {
+    const st_gpu_row_quantiles *counting = &quantiles->counting;
+    if (counting->flags & ST_GPU_NUMBERS_OMITS_NAN) return (uint32_t)st_gpu_window_base(quantiles, (uint32_t)number);
     const uint32_t window = st_gpu_window_with(quantiles, below, above);
-    return (uint32_t)(st_gpu_window_base(quantiles, window) - (uint64_t)quantiles->windows.first_ranks[window]);
+    const int64_t first_rank = counting->windows > 0 ? 0 : quantiles->windows.first_ranks[window];
+    return (uint32_t)(st_gpu_window_base(quantiles, window) - (uint64_t)first_rank);
 }
 
 st_gpu_variant st_gpu_interpolation_variant(void) {
@@ -45,7 +48,8 @@ int64_t st_gpu_compose_interpolation(const st_gpu_quantiles *quantiles, int64_t 
     *step = (st_gpu_step){.variant = st_gpu_interpolation_variant(),
                           .groups = {across, (groups + across - 1) / across},
                           .input.bytes = limits->binding_bytes, /* the kernel has 64-bit addresses, and needs no slices */
-                          .values.bytes = limits->binding_bytes};
+                          .values.bytes = limits->binding_bytes,
+                          .indices.bytes = limits->binding_bytes};
     st_gpu_numbers *numbers = &step->numbers;
     *numbers = (st_gpu_numbers){.rows = (uint32_t)request->rows,
                                 .groups_x = across,
@@ -57,16 +61,13 @@ int64_t st_gpu_compose_interpolation(const st_gpu_quantiles *quantiles, int64_t 
                                 .width = (uint32_t)(quantiles->width * (quantiles->is_shared ? quantiles->windows.count : 1)),
                                 .values_stride = (uint32_t)request->value_row_stride,
                                 .indices_stride = (uint32_t)request->value_stride};
-    if (st_is_float(request->dtype)) {
-        const int64_t last = request->cols - 1;
-        numbers->picks_base = offset_of(quantiles, last, last) + (uint32_t)last;
-        numbers->flags = request->nan == ST_QUANTILE_NAN_OMITTED ? ST_GPU_NUMBERS_LENGTHS : 0;
-    }
+    if (quantiles->counting.windows > 0) numbers->flags |= ST_GPU_NUMBERS_COUNTS;
+    if (request->nan == ST_QUANTILE_NAN_OMITTED) numbers->flags |= ST_GPU_NUMBERS_OMITS_NAN;
     for (int64_t i = 0; i < count; i++) {
         int64_t below, above;
         double weight;
         st_quantile_place_unchecked(request->method, quantiles->q[first + i], request->cols, &below, &above, &weight);
-        const quantile_words words = {quantiles->q[first + i], offset_of(quantiles, below, above), (uint32_t)(first + i)};
+        const quantile_words words = {quantiles->q[first + i], offset_of(quantiles, first + i, below, above), (uint32_t)(first + i)};
         memcpy(&numbers->extra[4 * i], &words, sizeof words);
     }
     return count;

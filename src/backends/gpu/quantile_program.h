@@ -13,12 +13,14 @@
 typedef struct st_gpu_quantiles {
     st_quantile_request request;
     const double *q;
-    /*
-     * Windows of `width` ranks. Each quantile's two neighbors are in one window. For floats, one window has the last rank, which shows
-     * whether the row has a NaN. To omit NaNs, the only window is the whole row.
-     */
+    /* Windows of `width` ranks. In a row without NaN, each quantile's two neighbors are in one window. */
     st_gpu_windows windows;
     int64_t width;
+    /*
+     * For floats, the selections count NaNs; to omit these, each quantile has a window of its own. If `counting` has no windows, there is
+     * one window that reaches the last rank, which shows whether the row has a NaN. To omit NaNs, that window is the whole row.
+     */
+    st_gpu_row_quantiles counting;
     int32_t is_shared;                 /* 1: plans[0] selects all windows in one run */
     st_plan plans[ST_GPU_MAX_WINDOWS]; /* otherwise, one for each window */
 } st_gpu_quantiles;
@@ -32,8 +34,8 @@ uint64_t st_gpu_window_base(const st_gpu_quantiles *quantiles, uint32_t window);
 st_gpu_variant st_gpu_interpolation_variant(void);
 
 /*
- * Builds the dispatch that computes some quantiles from number `first` on, and returns how many. INPUT must be the selected elements, and
- * VALUES the results.
+ * Builds the dispatch that computes some quantiles from number `first` on, and returns how many. INPUT must be the selected elements,
+ * INDICES the counts of their windows, and VALUES the results.
  */
 int64_t st_gpu_compose_interpolation(const st_gpu_quantiles *quantiles, int64_t first, const st_gpu_limits *limits, st_gpu_step *step);
 

@@ -309,6 +309,16 @@ void st_gpu_use_radix(const st_rank_request *request, const st_device_caps *caps
     st_gpu_normalise(request, caps, choice, NULL);
 }
 
+void st_gpu_plan_counting(st_plan *plan) {
+    st_choice *choice = &plan->choice;
+    if (plan->request.cols <= ST_GPU_MAX_NETWORK_COLS) {
+        if (!st_gpu_uses_network(&plan->request, choice)) *choice = choice_of(&plan->request, &plan->caps, ST_MK_BITONIC, ST_MKD_BITONIC, 0);
+        st_gpu_normalise(&plan->request, &plan->caps, choice, NULL);
+    } else if (choice->mk != ST_MK_RADIX && !st_gpu_uses_filter(choice)) {
+        st_gpu_use_radix(&plan->request, &plan->caps, choice);
+    }
+}
+
 int st_gpu_plan_shared_windows(st_plan *plan, uint32_t windows) {
     enum { MAX_FILTERED_WINDOWS = 3 }; /* a run of the filter takes a third to a quarter of the shared passes' time */
     if (st_gpu_uses_filter(&plan->choice) && plan->source == ST_SOURCE_FALLBACK && windows > MAX_FILTERED_WINDOWS) {

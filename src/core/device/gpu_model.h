@@ -29,6 +29,9 @@ void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps,
 /* The same within radix selection. */
 void st_gpu_use_radix(const st_rank_request *request, const st_device_caps *caps, st_choice *choice);
 
+/* Changes a plan to a family that can count NaNs while it selects, if it has none: the network, the filter or radix select. */
+void st_gpu_plan_counting(st_plan *plan);
+
 /*
  * Whether so many windows of the same rows should share the passes of radix select by many workgroups, given the plan of the innermost
  * one. If that is the default plan of the filter, which serves one window at a time, its Choice may change to that end.

@@ -5,6 +5,8 @@ import pytest
 
 numpy = pytest.importorskip("numpy")
 st = pytest.importorskip("spiraltorch")
+from rows_with_nans import COUNTING, rows_with_nans  # noqa: E402
+
 counts = st.accelerator.counts
 DECILES = [i / 10 for i in range(11)]
 
@@ -123,6 +125,21 @@ def test_a_median_has_the_first_equal_index_whatever_the_nans(device, rows, leng
     x[0, ::7] = numpy.inf  # shares its first digit with NaN
     for median in (st.Tensor.median, st.Tensor.nanmedian):
         numpy.testing.assert_array_equal(*on_both(device, lambda each, median=median: median(each, 1).indices, x))
+
+
+@pytest.mark.parametrize("family, length", COUNTING)
+def test_each_family_counts_nans_while_it_selects(device, monkeypatch, family, length):
+    x = st.tensor(rows_with_nans(length).astype("float32"))
+    with monkeypatch.context() as patch:
+        patch.setenv("SPIRAL_HEUR_K", family)
+        st.reload()
+        try:
+            for median in (st.Tensor.median, st.Tensor.nanmedian):
+                numpy.testing.assert_array_equal(*on_both(device, lambda each, median=median: median(each, 1).indices, x))
+            numpy.testing.assert_allclose(*on_both(device, lambda each: each.nanquantile([0.29, 1], 1), x), 1e-6, 1e-6)
+        finally:
+            patch.undo()
+            st.reload()
 
 
 @pytest.mark.parametrize("method", ["linear", "lower", "higher", "midpoint", "nearest"])

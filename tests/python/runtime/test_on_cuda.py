@@ -11,6 +11,7 @@ import numpy
 import pytest
 from dlpack_objects import Exporter, Plain
 from project_paths import BUILD
+from rows_with_nans import COUNTING, rows_with_nans
 
 import spiraltorch as st
 
@@ -203,6 +204,35 @@ def test_quantiles_of_long_rows(driver, count):
     x = numpy.random.default_rng(4).standard_normal((2, 40003)).astype("f4")
     x[1, 777] = numpy.nan
     check_quantiles(driver, x, numpy.arange(1, count + 1) / (count + 1.1), 1)
+
+
+@pytest.fixture
+def rule(driver, monkeypatch):
+    """Returns a function that sets a SpiralK rule for the rest of a test on CUDA."""
+    if driver.device != "cuda:0":
+        pytest.skip("the emulator is slow, and HIP runs the same programs")
+    yield lambda text: (monkeypatch.setenv("SPIRAL_HEUR_K", text), st.reload())
+    monkeypatch.undo()
+    st.reload()
+
+
+@pytest.mark.parametrize("family, length, dtype", [(*family, dtype) for family in COUNTING for dtype in ("f2", "f4", "f8")
+                                                   if dtype == "f4" or "use_2ce: 1" in family[0]])
+def test_each_family_counts_nans_while_it_selects(driver, rule, family, length, dtype):
+    rule(family)
+    x = rows_with_nans(length).astype(dtype)
+    check_quantiles(driver, x, 0.5, 1)
+    check_quantiles(driver, x, 0.5, 1, method="lower", nan="omit")
+    check_quantiles(driver, x, [0, 0.29, 1], 1, nan="omit")
+    check_quantiles(driver, x, [1e-4, 0.9], 1, method="weibull", nan="omit")
+
+
+@pytest.mark.parametrize("length", [1, 2, 3, 5, 32])
+def test_the_window_of_every_method_has_its_neighbors_whatever_the_nans(driver, length):
+    x = numpy.where(numpy.tri(length + 1, length, -1), numpy.arange(length) ** 2.0, numpy.nan)
+    for method in METHODS:
+        for q in ([0, 0.01, 0.125, 0.29, 0.5, 0.75, 0.99, 1], [1e-30]):
+            check_quantiles(driver, x, q, 1, method=method, nan="omit")
 
 
 def test_quantiles_run_on_the_current_stream_and_do_not_wait(driver, cupy):

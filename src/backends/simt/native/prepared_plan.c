@@ -30,6 +30,7 @@ struct st_simt_prepared {
     int32_t is_sliced; /* 1: outputs are bound in parts, whose places follow from packed rows */
     uint64_t scratch_bytes;
     uint64_t selected_bytes; /* of quantiles: the selected elements, which lie in scratch between the state and the rest */
+    uint64_t counts_bytes;   /* and the counts of their windows, which follow them */
     st_dtype result;         /* of quantiles */
     struct step *steps;
     size_t steps_bytes;
@@ -72,32 +73,42 @@ static st_status add_steps(st_simt_prepared *prepared, const st_gpu_program *pro
 
 static uint64_t words(uint64_t bytes) { return (bytes + 3) / 4 * 4; }
 
-/* Adds a plan's programs for all rows, as many as it takes. Its values begin at element values_base. windows may be NULL. */
-static st_status compose(st_simt_prepared *prepared, const st_gpu_opened *opened, const st_plan *plan, const st_gpu_windows *windows,
-                         uint64_t values_base) {
+/* Which windows of each row a plan selects, if not only its own. */
+struct windowing {
+    uint32_t count;                       /* side by side in an output row */
+    uint64_t base;                        /* the first output element */
+    const st_gpu_windows *windows;        /* or NULL, */
+    const st_gpu_row_quantiles *counting; /* likewise */
+};
+
+/* Adds a plan's programs for all rows, as many as it takes. */
+static st_status compose(st_simt_prepared *prepared, const st_gpu_opened *opened, const st_plan *plan, struct windowing windowing) {
     uint32_t avoided = 0;
     st_choice choice;
     const st_rank_request *request = &plan->request;
-    const uint64_t rows = (uint64_t)request->rows, width = (uint64_t)st_request_width(request) * (windows != NULL ? windows->count : 1),
+    const uint64_t rows = (uint64_t)request->rows, width = (uint64_t)st_request_width(request) * windowing.count,
                    size = (uint64_t)st_dtype_size(request->dtype);
     const uint64_t index_size = request->index_dtype == ST_I32 ? 4 : 8;
     int64_t low, high;
     st_gpu_program program;
     if (!st_request_extent(request, &low, &high)) return st_fail(ST_E_ARGUMENT, "input: the strides reach outside the address space");
     prepared->low = low;
-    st_gpu_layout layout = {.input_bytes = words((uint64_t)(high - low) + ALIGNMENT),
-                            .values_bytes = request->outputs & ST_OUT_VALUES ? words((values_base + rows * width) * size + ALIGNMENT) : 0,
-                            .indices_bytes = request->outputs & ST_OUT_INDICES ? rows * width * index_size + ALIGNMENT : 0,
-                            .input_base = (uint64_t)-low / size,
-                            .row_stride = request->row_stride,
-                            .col_stride = request->col_stride,
-                            .values_base = values_base,
-                            .values_stride = width,
-                            .indices_stride = width,
-                            .windows = windows};
+    st_gpu_layout layout = {
+        .input_bytes = words((uint64_t)(high - low) + ALIGNMENT),
+        .values_bytes = request->outputs & ST_OUT_VALUES ? words((windowing.base + rows * width) * size + ALIGNMENT) : 0,
+        .indices_bytes = request->outputs & ST_OUT_INDICES ? (windowing.base + rows * width) * index_size + ALIGNMENT : 0,
+        .input_base = (uint64_t)-low / size,
+        .row_stride = request->row_stride,
+        .col_stride = request->col_stride,
+        .values_base = windowing.base,
+        .values_stride = width,
+        .indices_base = windowing.base,
+        .indices_stride = width,
+        .windows = windowing.windows,
+        .quantiles = windowing.counting};
     const uint64_t most = st_gpu_most_bound(&opened->limits);
     prepared->is_sliced = layout.values_bytes > most || layout.indices_bytes > most;
-    const st_gpu_selection selection = {.plan = plan, .windows = windows, .rows = request->rows, .scratch = &program};
+    const st_gpu_selection selection = {.plan = plan, .windows = windowing.windows, .rows = request->rows, .scratch = &program};
     st_status status = st_gpu_fit_and_check(prepared->self, opened, &selection, &avoided, &choice);
     while (layout.first_row < rows && status == ST_OK) {
         layout.output_rows = rows - layout.first_row;
@@ -134,7 +145,8 @@ st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_sim
     st_status status = begin(backend, &opened, &prepared);
     if (status != ST_OK) return status;
     prepared->request = plan->request;
-    if (plan->request.rows > 0 && st_request_width(&plan->request) > 0) status = compose(prepared, &opened, plan, NULL, 0);
+    if (plan->request.rows > 0 && st_request_width(&plan->request) > 0)
+        status = compose(prepared, &opened, plan, (struct windowing){.count = 1});
     *scratch_bytes = STATE_BYTES + prepared->scratch_bytes;
     return hand_over(prepared, status, out);
 }
@@ -142,7 +154,8 @@ st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_sim
 st_status st_simt_prepare_quantiles(const st_backend *backend, const st_gpu_quantiles *quantiles, st_simt_prepared **out,
                                     uint64_t *scratch_bytes) {
     const st_quantile_request *request = &quantiles->request;
-    const st_gpu_windows *shared = quantiles->is_shared ? &quantiles->windows : NULL;
+    const int shares_passes = quantiles->is_shared && quantiles->plans[0].choice.mk == ST_MK_RADIX;
+    st_gpu_row_quantiles counting = quantiles->counting;
     st_gpu_opened opened;
     st_simt_prepared *prepared;
     st_status status = begin(backend, &opened, &prepared);
@@ -151,14 +164,20 @@ st_status st_simt_prepare_quantiles(const st_backend *backend, const st_gpu_quan
     prepared->request = quantiles->plans[0].request;
     prepared->result = st_quantile_dtype(request->dtype, request->method);
     prepared->selected_bytes = (selected * (uint64_t)st_dtype_size(request->dtype) + STATE_BYTES - 1) / STATE_BYTES * STATE_BYTES;
-    for (uint32_t i = 0; i < (shared != NULL ? 1 : quantiles->windows.count) && status == ST_OK; i++)
-        status = compose(prepared, &opened, &quantiles->plans[i], shared, st_gpu_window_base(quantiles, i));
+    prepared->counts_bytes = counting.windows > 0 ? (selected * sizeof(int64_t) + STATE_BYTES - 1) / STATE_BYTES * STATE_BYTES : 0;
+    struct windowing windowing = {.count = quantiles->is_shared ? quantiles->windows.count : 1,
+                                  .windows = shares_passes ? &quantiles->windows : NULL,
+                                  .counting = counting.windows > 0 ? &counting : NULL};
+    for (; counting.window < quantiles->windows.count && status == ST_OK; counting.window += windowing.count) {
+        windowing.base = st_gpu_window_base(quantiles, counting.window);
+        status = compose(prepared, &opened, &quantiles->plans[counting.window], windowing);
+    }
     st_gpu_program program = {.count = 1};
     for (int64_t first = 0; first < request->count && status == ST_OK;) {
         first += st_gpu_compose_interpolation(quantiles, first, &opened.limits, &program.steps[0]);
         status = add_steps(prepared, &program);
     }
-    *scratch_bytes = STATE_BYTES + prepared->selected_bytes + prepared->scratch_bytes;
+    *scratch_bytes = STATE_BYTES + prepared->selected_bytes + prepared->counts_bytes + prepared->scratch_bytes;
     return hand_over(prepared, status, out);
 }
 
@@ -275,7 +294,8 @@ st_status st_simt_launch_quantiles(st_simt_prepared *prepared, const st_backend_
     if (status != ST_OK) return status;
     char *const selected = (char *)selection.span[ST_GPU_STATE].buffer + STATE_BYTES;
     selection.span[ST_GPU_VALUES].buffer = interpolation.span[ST_GPU_INPUT].buffer = selected;
-    selection.span[ST_GPU_SCRATCH].buffer = selected + prepared->selected_bytes;
+    selection.span[ST_GPU_INDICES].buffer = interpolation.span[ST_GPU_INDICES].buffer = selected + prepared->selected_bytes;
+    selection.span[ST_GPU_SCRATCH].buffer = selected + prepared->selected_bytes + prepared->counts_bytes;
     const st_backend_place places[ST_SIMT_PLACES] = {buffers->input, buffers->values, *scratch};
     struct launching at = begin_launches(prepared, places, stream);
     for (; launched < prepared->count && at.error == ST_CUDA_SUCCESS; launched += at.error == ST_CUDA_SUCCESS) {

@@ -5,7 +5,6 @@
  * The engine waits for each run, and repeats it with a more cautious plan if a WebGPU driver has misbehaved. A queue cannot wait, so it is
  * cautious from the start, and the kernels report into its words of faults (accel_faults.h).
  */
-#include <math.h>
 #include <string.h>
 
 #include "device/gpu_model.h"
@@ -13,6 +12,7 @@
 #include "gpu/fit.h"
 #include "gpu/self_check.h"
 #include "primitives/gpu/accel_recording.h"
+#include "rank/quantile_math.h"
 
 /*
  * lavapipe ends long loops early. Beyond the first two limits, only radix select and sort by many workgroups keep their loops short enough.
@@ -192,14 +192,15 @@ st_status st_accel_select_windows(st_accelerator *device, const st_accel_array *
     return status;
 }
 
-/* Short rows and rows with many workgroups find all windows in one run. Others take a run for each. */
+/* The network and radix select by many workgroups find all windows in one run. Others take a run for each. */
 static st_status run_quantiles(st_accelerator *device, const st_plan *plan, st_gpu_row_quantiles *quantiles, const st_accel_array *x,
                                const st_accel_array *found) {
     if (plan->request.cols <= ST_GPU_MAX_NETWORK_COLS) return run_plan(device, plan, NULL, quantiles, x, found);
-    if (quantiles->windows > 1 && plan->choice.use_2ce) {
+    st_plan shared = *plan;
+    if (quantiles->windows > 1 && st_gpu_plan_shared_windows(&shared, quantiles->windows)) {
         st_gpu_windows windows = {.count = quantiles->windows};
         for (uint32_t i = 0; i < windows.count; i++) windows.first_ranks[i] = plan->request.lo;
-        return run_plan(device, plan, &windows, quantiles, x, found);
+        return run_plan(device, &shared, &windows, quantiles, x, found);
     }
     st_accel_array window = *found;
     st_status status = ST_OK;
@@ -230,26 +231,31 @@ static st_status run_with_weights(st_accelerator *device, const st_plan *plan, s
     return status;
 }
 
-static st_gpu_row_quantiles row_quantiles_of(const st_accel_quantiles *call, int64_t windows) {
+static st_gpu_row_quantiles row_quantiles_of(const st_accel_quantiles *call, int64_t columns, int64_t windows) {
     st_gpu_row_quantiles quantiles = {.method = (uint32_t)call->method, .windows = (uint32_t)windows};
     if (call->omits_nan) quantiles.flags |= ST_GPU_NUMBERS_OMITS_NAN;
     if (call->takes_first_equal) quantiles.flags |= ST_GPU_NUMBERS_FIRST_EQUAL;
-    for (int64_t i = 0; i < call->count; i++) quantiles.q[i] = call->q[i] < 1 ? (uint64_t)ldexp(call->q[i], 64) : UINT64_MAX;
+    const int64_t per_quantile = windows / call->count;
+    for (int64_t i = 0; i < call->count; i++) {
+        int64_t neighbors[2];
+        double weight;
+        st_quantile_place_unchecked(call->method, call->q[i], columns, &neighbors[0], &neighbors[1], &weight);
+        quantiles.q[i] = st_gpu_quantile_fraction(call->q[i]);
+        for (int64_t j = 0; j < per_quantile; j++) quantiles.first_ranks[i * per_quantile + j] = (uint32_t)neighbors[j];
+    }
     return quantiles;
 }
 
 st_status st_accel_select_quantiles(st_accelerator *device, const st_accel_array *x, const st_accel_quantiles *call,
                                     const st_accel_array *positions, const st_accel_array *weights) {
     const int64_t columns = x->shape[x->axes - 1];
-    st_gpu_row_quantiles quantiles = row_quantiles_of(call, positions->shape[x->axes - 1]);
+    st_gpu_row_quantiles quantiles = row_quantiles_of(call, columns, positions->shape[x->axes - 1]);
     st_accel_array from = *x;
     st_accel_buffer *copy = NULL;
     st_plan plan = {0};
     int in_place = 0;
     st_status status = plan_window(device, x, 0, columns / 2, 1, &plan, &in_place);
-    if (status == ST_OK && st_gpu_uses_filter(&plan.choice)) st_gpu_use_radix(&plan.request, &plan.caps, &plan.choice);
-    plan.choice.mk = columns <= ST_GPU_MAX_NETWORK_COLS ? ST_MK_BITONIC : ST_MK_RADIX;
-    plan.choice.mkd = ST_MKD_AUTO;
+    if (status == ST_OK) st_gpu_plan_counting(&plan);
     if (status == ST_OK && !in_place) status = stand_in(device, x, plan.request.dtype, x->buffer != NULL, &from, &copy);
     if (status == ST_OK && copy != NULL) status = st_accel_copy(device, x, &from);
     if (status == ST_OK && weights != NULL)
