@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "autograd/real_kernels.h"
+#include "primitives/gpu/accel_queue.h"
 #include "twins.h"
 
 static const int64_t shapes[][2] = {{3, 1}, {70, 45}, {3, 300}, {2, 1300}};
@@ -148,6 +149,39 @@ static void test_pieces_of_strided_rows(void **state) {
     expect_same("log softmax", y, 1e-5, 1e-6);
 }
 
+/* Rows that repeat one element fit in any binding, whereas their partial results do not. */
+static void test_partials_beyond_one_binding(void **state) {
+    (void)state;
+    enum { ROWS = 2, COLUMNS = 8193 };
+    const twin x = strided(random_twin(ST_F32, -3, 3, SHAPE(ROWS)), 0, SHAPE(ROWS, COLUMNS), SHAPE(1, 0));
+    const twin labels = random_twin(ST_I64, 0, COLUMNS, SHAPE(ROWS, 1)), losses = random_twin(ST_F32, 0, 1, SHAPE(ROWS, 1));
+    const twin maxima = random_twin(ST_F32, 0, 1, SHAPE(ROWS, 1)), sums = random_twin(ST_F32, 0, 1, SHAPE(ROWS, 1));
+    gpu->binding_bytes = 512; /* free_twins restores it */
+    const uint64_t before = counts_now().dispatches;
+    OK(st_accel_rows(gpu, &(st_accel_rows_call){.kind = ST_ROWS_CROSS_ENTROPY,
+                                                .inputs = {&x.array, &labels.array},
+                                                .outputs = {&losses.array, &maxima.array, &sums.array}}));
+    assert_int_equal(counts_now().dispatches - before, 2 * ROWS);
+    for (int row = 0; row < ROWS; row++) floats(losses)[row] = logf(COLUMNS);
+    expect_same("losses", losses, 1e-6, 0);
+}
+
+/* A row has more pieces than a workgroup has threads, and its maximum is in the last one. */
+static void test_more_pieces_than_threads(void **state) {
+    (void)state;
+    enum { COLUMNS = 256 * 2048 + 1 };
+    static float row[COLUMNS];
+    row[COLUMNS - 1] = 100;
+    const twin x = twin_of(ST_F32, row, SHAPE(1, COLUMNS)), label = random_twin(ST_I64, 0, 9, SHAPE(1, 1));
+    const twin loss = random_twin(ST_F32, 0, 1, SHAPE(1, 1));
+    const twin maximum = random_twin(ST_F32, 0, 1, SHAPE(1, 1)), sum = random_twin(ST_F32, 0, 1, SHAPE(1, 1));
+    OK(st_accel_rows(gpu, &(st_accel_rows_call){.kind = ST_ROWS_CROSS_ENTROPY,
+                                                .inputs = {&x.array, &label.array},
+                                                .outputs = {&loss.array, &maximum.array, &sum.array}}));
+    floats(loss)[0] = 100;
+    expect_same("loss", loss, 1e-6, 0);
+}
+
 static void test_dropout(void **state) {
     (void)state;
     const uint64_t start = 0xfedcba9876543210;
@@ -201,6 +235,8 @@ int main(void) {
                                        SMALL_BINDINGS(test_optimizers),
                                        DEVICE_TEST(test_long_rows),
                                        DEVICE_TEST(test_pieces_with_special_values),
-                                       DEVICE_TEST(test_pieces_of_strided_rows)};
+                                       DEVICE_TEST(test_pieces_of_strided_rows),
+                                       DEVICE_TEST(test_partials_beyond_one_binding),
+                                       DEVICE_TEST(test_more_pieces_than_threads)};
     return run_on_device(tests, sizeof tests / sizeof tests[0]);
 }

@@ -63,6 +63,13 @@ def test_decoding(device, queries, keys, width, dispatches):
     assert (st.accelerator.counts(device) - before).dispatches == dispatches
 
 
+def test_decoding_counts_the_last_key_and_feature_once(device):
+    """Loads past the edge repeat them, and an infinity times a weight of 0 would be NaN."""
+    query, key, value = st.ones(1, 1, 1, 3), st.zeros(1, 1, 5, 3), st.ones(1, 1, 5, 2)
+    key[..., 0, -1], value[..., -1, 0] = -math.inf, math.inf
+    assert fused_attention(query.to(device), key.to(device), value.to(device)).flatten().tolist() == [math.inf, 1]
+
+
 @pytest.mark.parametrize("queries", [2, 9])
 @pytest.mark.parametrize("length", [0, 1, 300])
 def test_a_half_cache_whose_length_is_on_the_device(device, queries, length):

@@ -108,6 +108,14 @@ def test_embedding_bags_of_indices_from_the_gpu(device):
         layer(there[None] + 1).tolist()
 
 
+@pytest.mark.parametrize("length, dispatches", [(8192, 1), (8193, 2)])
+def test_only_a_long_sum_is_cut_into_pieces(device, length, dispatches):
+    x = st.ones(length).to(device)
+    before = counts()
+    found = x.sum()
+    assert (counts() - before).dispatches == dispatches and found.item() == length
+
+
 def test_a_long_cumsum_takes_three_dispatches(device):
     x = st.randint(0, 3, (20_000,)).float()
     there = x.to(device)

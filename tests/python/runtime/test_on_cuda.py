@@ -271,6 +271,21 @@ def test_a_band_follows_the_current_stream(driver, cupy):
         numpy.testing.assert_array_equal(found.get(), expected)
 
 
+def test_a_band_waits_for_the_last_use_of_recycled_memory(driver, cupy):
+    allocate, stale = cupy.empty, numpy.full(64, 255, "u1")
+
+    def recycle(*given):
+        array = allocate(*given)
+        driver.call("cuMemcpyHtoDAsync_v2", ctypes.c_uint64(array.address), stale.ctypes.data_as(ctypes.c_void_p),
+                    ctypes.c_size_t(array.array.nbytes), cupy.stream)
+        return array
+
+    cupy.empty = recycle
+    found = st.band_compact(cupy.asarray(numpy.float32([[1, 5, 3]])), 2, 5)
+    driver.call("cuStreamSynchronize", cupy.stream)
+    assert [part.get().tolist() for part in found] == [[5, 3], [1, 2], [2]]
+
+
 def test_mistakes_in_a_band_name_the_argument(driver):
     x = numpy.ones((2, 3), "f4")
     for view in (x, x[:0]):
