@@ -20,9 +20,5 @@ void st_transform_fallback(REQUEST, CAPS, st_choice *choice) NEVER;
 void st_transform_describe(REQUEST, const st_choice *choice, st_isa isa, char name[64]) NEVER;
 
 int st_gpu_transform_legal(int32_t mk, int32_t mkd) NEVER;
-double st_gpu_transform_estimate(REQUEST, const st_choice *choice, CAPS) NEVER;
-int32_t st_gpu_transform_candidates(REQUEST, CAPS, st_choice *choices, int32_t capacity) NEVER;
 void st_gpu_transform_normalise(REQUEST, CAPS, st_choice *choice, st_changes *changes) NEVER;
-void st_gpu_transform_fallback(REQUEST, CAPS, st_choice *choice) NEVER;
-void st_gpu_transform_describe(REQUEST, const st_choice *choice, CAPS, char name[64]) NEVER;
 #endif
