@@ -36,7 +36,7 @@ fn serve(part: Part, thread: u32) {
             if (thread == 0u) {
                 atomicStore(&buffer_count, 0u);
             }
-            let bound = bound_of(buffer_keys[part.kept - 1u], buffer_indices[part.kept - 1u]);
+            let bound = Bound(buffer_keys[part.kept - 1u], buffer_indices[part.kept - 1u]);
             workgroupBarrier();
             if (tile_enters(part, begin, begin + count, best, bound, thread)) {
                 buffer_sort(best, count, thread);

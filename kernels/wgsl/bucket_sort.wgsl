@@ -29,6 +29,7 @@ fn sort_slots(part: Part, count: u32, thread: u32) {
 }
 
 // Moves the entries of the buckets from `first` to `last` to their slots. Each bin then has its bucket's end in place of its start.
+// Every entry that was loaded has been used by then, so the list may be overwritten.
 fn scatter(part: Part, source: Source, first: u32, last: u32, start: u32, thread: u32) {
     for (var at = thread; at < source.count; at += HELD_STEP) {
         let live = hold(part, source, at, false);

@@ -13,7 +13,9 @@ struct Buckets {
     least: Key,      // word by word,
     greatest: Key,   // so no entry need have these keys
     gap: u32,        // see squeezed()
-    base: u32,       // the least major, squeezed
+    bend: u32,       // see bent()
+    lift: u32,
+    base: u32,       // the least major, squeezed and bent
     down: u32,       // low bits of the major that do not count
     up: u32,         // bits that the minor fills
     minor_base: u32,
@@ -31,15 +33,28 @@ fn squeezed(word: u32, gap: u32) -> u32 {
     return min(word, max(word, leading_word(numbers.flip) + gap) - 2u * gap);
 }
 
+// The first ranks of a row crowd toward the last of them, and may begin with infinities or other outliers. So the keys before a knee move
+// together by `bend` bits, and leave half of the buckets to the last two octaves. `lift` keeps the knee in its place.
+fn bent(map: Buckets, word: u32) -> u32 {
+    return max(word, (word >> map.bend) + map.lift);
+}
+
+fn octave_keys() -> u32 {
+    return leading_word(numbers.negative_zero) - leading_word(numbers.infinity);
+}
+
+fn knee_below(top: u32) -> u32 {
+    return top - 2u * octave_keys();
+}
+
 // The gap that leaves so many octaves below the smaller side's largest magnitude; 0 unless these keys of floats reach zero's.
 fn gap_of(least: u32, greatest: u32, octaves: u32) -> u32 {
     let zero = leading_word(numbers.flip);
-    if (octaves == 0u || leading_word(numbers.negative_zero) == 0u || zero < least || greatest < zero) {
+    if (zero < least || greatest < zero) {
         return 0u;
     }
     let reach = select(min(zero - least, greatest - zero), greatest - least, zero == least || zero == greatest);
-    let octave = leading_word(numbers.negative_zero) - leading_word(numbers.infinity);
-    return min(reach - min(reach, octaves * octave), min(zero, ~zero));
+    return min(reach - min(reach, octaves * octave_keys()), min(zero, ~zero));
 }
 
 fn bit_length(value: u32) -> u32 {
@@ -54,19 +69,33 @@ fn major_of(map: Buckets, key: Key) -> u32 {
     return select(key_word(key, 1u), key_word(key, 0u), splits_high_words(map));
 }
 
-// `indices` has the least and the greatest index that an entry may have.
-fn buckets_for(least: Key, greatest: Key, indices: vec2<u32>, octaves: u32) -> Buckets {
+// A key's major on the scale of the buckets.
+fn scaled(map: Buckets, key: Key) -> u32 {
+    return bent(map, squeezed(major_of(map, key), map.gap));
+}
+
+// `indices` has the least and the greatest index that an entry may have. With 0 octaves, keys are neither squeezed nor bent.
+fn buckets_for(least: Key, greatest: Key, indices: vec2<u32>, octaves: u32, are_first_ranks: bool) -> Buckets {
     var map: Buckets;
     map.least = least;
     map.greatest = greatest;
-    if (KEY_WORDS == 1u || splits_high_words(map)) {
-        map.gap = gap_of(major_of(map, least), major_of(map, greatest), octaves);
+    map.base = major_of(map, least);
+    var top = major_of(map, greatest);
+    if (octaves != 0u && leading_word(numbers.negative_zero) != 0u && (KEY_WORDS == 1u || splits_high_words(map))) {
+        map.gap = gap_of(map.base, top, octaves);
+        map.base = squeezed(map.base, map.gap);
+        top = squeezed(top, map.gap);
+        if (are_first_ranks && top - map.base > 4u * octave_keys()) {
+            let knee = knee_below(top);
+            map.bend = bit_length(knee - map.base) - bit_length(octave_keys());
+            map.lift = knee - (knee >> map.bend);
+            map.base = bent(map, map.base);
+        }
     }
-    map.base = squeezed(major_of(map, least), map.gap);
-    let bits = bit_length(squeezed(major_of(map, greatest), map.gap) - map.base);
+    let bits = bit_length(top - map.base);
     map.down = bits - min(bits, LOG_BINS);
     // Keys that count as one must not be ordered by their minors.
-    map.up = select(LOG_BINS - min(bits, LOG_BINS), 0u, map.gap != 0u);
+    map.up = select(LOG_BINS - min(bits, LOG_BINS), 0u, (map.gap | map.bend) != 0u);
     let minors = select(indices, vec2(key_word(least, 1u), key_word(greatest, 1u)), splits_high_words(map));
     map.minor_base = minors.x;
     map.minor_span = minors.y - minors.x;
@@ -76,7 +105,7 @@ fn buckets_for(least: Key, greatest: Key, indices: vec2<u32>, octaves: u32) -> B
 
 // The result is below BINS for any entry, since the input may change during a call.
 fn bucket_of(map: Buckets, entry: Entry) -> u32 {
-    let major = (squeezed(major_of(map, entry.key), map.gap) - map.base) >> map.down;
+    let major = (scaled(map, entry.key) - map.base) >> map.down;
     let minor = (select(entry.index, key_word(entry.key, 1u), splits_high_words(map)) - map.minor_base) >> map.minor_down;
     return ((major << map.up) | (minor & ((1u << map.up) - 1u))) & (BINS - 1u);
 }
@@ -91,8 +120,13 @@ fn entry_of_words(map: Buckets, major: u32, minor: u32, rest: u32) -> Entry {
 // The entries of `within` that fall into a bucket which is not empty.
 fn bucket_range(map: Buckets, bucket: u32, within: Range) -> Range {
     let lump = leading_word(numbers.flip) - map.gap;
-    let first = map.base + ((bucket >> map.up) << map.down);
-    let last = first + min((1u << map.down) - 1u, squeezed(major_of(map, map.greatest), map.gap) - first);
+    var first = map.base + ((bucket >> map.up) << map.down);
+    let top = scaled(map, map.greatest);
+    var last = first + min((1u << map.down) - 1u, top - first);
+    if (map.bend != 0u && first <= knee_below(top)) {
+        first = max((first - map.lift) << map.bend, squeezed(major_of(map, map.least), map.gap));
+        last = select(last, ((last - map.lift + 1u) << map.bend) - 1u, last < knee_below(top));
+    }
     var minors = vec2(0u, 0xffffffffu);
     if (map.up != 0u) {
         let offset = (bucket & ((1u << map.up) - 1u)) << map.minor_down;

@@ -3,7 +3,7 @@
 
 var<workgroup> buffer_keys: array<Key, CAPACITY>;
 var<workgroup> buffer_indices: array<u32, CAPACITY>;
-var<workgroup> buffer_count: atomic<u32>; // may exceed CAPACITY, where candidates found no place
+var<workgroup> buffer_count: atomic<u32>;
 
 // Keys and the index, one after the other: the words by which entries order.
 fn buffer_word(slot: u32, word: u32) -> u32 {
@@ -19,6 +19,12 @@ fn buffer_before(a: u32, b: u32) -> bool {
     return key_before(first, second) || (key_equal(first, second) && buffer_indices[a] < buffer_indices[b]);
 }
 
+// Entries up to (key, index), that one among them.
+struct Bound {
+    key: Key,
+    index: u32,
+}
+
 fn buffer_within(slot: u32, bound: Bound) -> bool {
     let key = buffer_keys[slot];
     return key_before(key, bound.key) || (key_equal(key, bound.key) && buffer_indices[slot] <= bound.index);
@@ -27,16 +33,6 @@ fn buffer_within(slot: u32, bound: Bound) -> bool {
 fn buffer_put(slot: u32, key: Key, index: u32) {
     buffer_keys[slot] = key;
     buffer_indices[slot] = index;
-}
-
-// Puts an entry behind the others; false: there is no room.
-fn buffer_append(key: Key, index: u32) -> bool {
-    let slot = atomicAdd(&buffer_count, 1u);
-    if (slot >= CAPACITY) {
-        return false;
-    }
-    buffer_put(slot, key, index);
-    return true;
 }
 
 const REDUCERS = min(WG, 128u);
@@ -130,7 +126,7 @@ fn buffer_bound(count: u32, want: u32, slack: u32, thread: u32) -> Cut {
         fresh = shift == 0u;
         word += select(0u, 1u, fresh);
     }
-    return Cut(bound_of(key_of_words(words.x, words.y), select(words.y, words.z, KEY_WORDS == 2u)), held);
+    return Cut(Bound(key_of_words(words.x, words.y), select(words.y, words.z, KEY_WORDS == 2u)), held);
 }
 
 // Moves the entries within a bound to the front, in no order. A strip is read before any of it is written, and what is kept
@@ -146,7 +142,7 @@ fn buffer_pack(count: u32, bound: Bound, thread: u32) {
         @each 4 let index$ = buffer_indices[min(slot + $u * WG, count - 1u)];
         @each 4 let stays$ = slot + $u * WG < count && buffer_within(min(slot + $u * WG, count - 1u), bound);
         workgroupBarrier();
-        @each 4 if (stays$) { let unused$ = buffer_append(key$, index$); }
+        @each 4 if (stays$) { buffer_put(atomicAdd(&buffer_count, 1u), key$, index$); }
         workgroupBarrier();
     }
 }

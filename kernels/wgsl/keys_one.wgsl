@@ -77,56 +77,6 @@ fn key_with_digit(key: Key, digit: u32, value: u32) -> Key {
     return key | (value << (BITS - 8u - digit * 8u));
 }
 
-// A bound: entries up to (key, index), that one among them. Whether an element can be within it is seen from its folded
-// bits alone (st_order_range derives the range): four operations, where a whole key takes more than a dozen.
-struct Bound {
-    key: Key,
-    index: u32,
-    start: u32,
-    width: u32,
-}
-
-fn bound_everything() -> Bound {
-    return Bound(MASK, 0xffffffffu, 0u, MASK);
-}
-
-fn bound_of(key: Key, index: u32) -> Bound {
-    let descending = (numbers.flip.x & 1u) != 0u;
-    let nan_first = numbers.nan_key.x == 0u;
-    var start = 0u;
-    var end = key;
-    if (numbers.negative_zero.x != 0u) {
-        let zero = numbers.flip.x;
-        let minus_zero = select(zero - 1u, zero + 1u, descending);
-        let plus = numbers.infinity.x ^ numbers.flip.x;
-        let minus = (numbers.infinity.x | numbers.negative_zero.x) ^ numbers.negative_fill.x ^ numbers.flip.x;
-        let first = min(plus, minus);
-        let last = max(plus, minus);
-        let nan = numbers.nan_key.x <= key;
-        start = first;
-        end = min(end, last);
-        if (descending && end == zero) {
-            end = minus_zero;
-        } else if (!descending && end == minus_zero) {
-            end -= 1u;
-        }
-        let number = start <= end;
-        if (nan && (!number || nan_first)) {
-            start = last + 1u;
-        }
-        if (nan && (!number || !nan_first)) {
-            end = first - 1u;
-        }
-    }
-    return Bound(key, index, (select(start, end, descending) ^ numbers.flip.x) & MASK, (end - start) & MASK);
-}
-
-// Whether an element's key may be within the bound; no element within it is missed.
-fn element_within(bits: Element, bound: Bound) -> bool {
-    let folded = bits ^ ((0u - (bits >> (BITS - 1u))) & numbers.negative_fill.x);
-    return ((folded - bound.start) & MASK) <= bound.width;
-}
-
 // Values of 8 and 16 bits share words with their neighbours, which other threads write: only their own bits change.
 fn value_store(at: u32, bits: Element) {
     if (BITS == 32u) {

@@ -77,25 +77,6 @@ fn key_with_digit(key: Key, digit: u32, value: u32) -> Key {
     return key | select(vec2(0u, placed), vec2(placed, 0u), digit < 4u);
 }
 
-// A bound: entries up to (key, index), that one among them.
-struct Bound {
-    key: Key,
-    index: u32,
-}
-
-fn bound_everything() -> Bound {
-    return Bound(vec2(0xffffffffu), 0xffffffffu);
-}
-
-fn bound_of(key: Key, index: u32) -> Bound {
-    return Bound(key, index);
-}
-
-// Whether an element's key may be within the bound; no element within it is missed.
-fn element_within(bits: Element, bound: Bound) -> bool {
-    return !key_before(bound.key, key_of(bits));
-}
-
 fn value_store(at: u32, bits: Element) {
     atomicStore(&values[at * 2u], bits.y);
     atomicStore(&values[at * 2u + 1u], bits.x);

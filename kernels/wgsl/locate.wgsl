@@ -133,7 +133,7 @@ fn fit_buckets(part: Part, source: Source, is_first_pass: bool, octaves: u32, th
         indices.x = max(indices.x, select(0u, bounds.low.index, key_equal(least, bounds.low.key)));
         indices.y = min(indices.y, select(0xffffffffu, bounds.high.index, key_equal(least, bounds.high.key)));
     }
-    buckets = buckets_for(least, greatest, indices, octaves);
+    buckets = buckets_for(least, greatest, indices, octaves, SAMPLED && !TWO_SIDED && source.kind == FROM_LIST);
 }
 
 // Reports on the buckets of two ranks, if they are among a scanner's, whose entries have ranks [start, end). With `for_sort`, it turns each

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // piece_lists.wgsl - the filter in two dispatches that share a sample. With WRITES_LISTS, each of a row's PIECES workgroups draws the same
-// sample, sweeps every PIECES-th run of the row, and lists its candidates. With READS_LISTS, one workgroup goes on from these lists.
+// sample, sweeps one in PIECES runs of the row, and lists its candidates. With READS_LISTS, one workgroup goes on from these lists.
 //
 // The lists are interleaved in the slots of that workgroup, in scratch: entry i of piece p is number i * PIECES + p. PIECES divides WG, so
 // a thread meets the entries of only one piece, and needs only its length. With 4 pieces, of 3, 1, 2 and 2 entries:

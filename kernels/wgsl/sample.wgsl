@@ -15,8 +15,10 @@ fn sampled_place(part: Part, number: u32) -> u32 {
     let draw = (number + select(0u, (part.piece << bits) / PIECES, WRITES_LISTS)) & ((1u << bits) - 1u);
     let stretch = part.count >> bits;
     var hash = (draw + 1u) * 0x9e3779b9u;
-    hash = ((hash ^ (hash >> 15u)) * 0x85ebca6bu) >> 20u;
-    let offset = hash * (stretch >> 12u) + ((hash * (stretch & 0xfffu)) >> 12u);
+    hash = (hash ^ (hash >> 15u)) * 0x85ebca6bu;
+    // The hash's leading 12 bits divide the stretch, and the next 12 what is left of a long one.
+    let coarse = (hash >> 20u) * (stretch >> 12u) + (((hash >> 20u) * (stretch & 0xfffu)) >> 12u);
+    let offset = coarse + ((((hash >> 8u) & 0xfffu) * (stretch >> 12u)) >> 12u);
     return draw * stretch + ((draw * (part.count - (stretch << bits))) >> bits) + offset;
 }
 

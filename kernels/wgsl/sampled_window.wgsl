@@ -54,15 +54,16 @@ fn block_at(part: Part, begin: u32) -> u32 {
     return min(begin, loads_of(part) - BLOCK);
 }
 
-fn lane_of(part: Part, thread: u32) -> u32 {
-    return thread % RUN + select(0u, part.piece * RUN, WRITES_LISTS);
+// A thread's first load in the block from `begin` on. Pieces move on by a run with each block, so that periodic data favors none.
+fn first_load(part: Part, begin: u32, thread: u32) -> u32 {
+    return block_at(part, begin) + thread % RUN + (part.piece + begin / BLOCK) % SWEEPERS * RUN;
 }
 
 // If there are registers to spare, the first step is loaded while the bounds are still being found. Memory would be idle otherwise.
 const LOADS_EARLY = RESIDENT_THREADS < 1024u;
 
 fn load_first_step(part: Part, thread: u32) {
-    load_step(part, block_at(part, thread / RUN * BLOCK) + lane_of(part, thread));
+    load_step(part, first_load(part, thread / RUN * BLOCK, thread));
 }
 
 // A bit for each of a thread's elements from load `at` on, IN_LOAD in each, that stands before a position.
@@ -82,7 +83,6 @@ fn sweep(part: Part, counts_nans: bool, thread: u32) {
     let high = limit_of(part, bounds.high, true);
     let low = limit_of(part, bounds.low, false);
     let loads = loads_of(part);
-    let lane = lane_of(part, thread);
     var begin = thread / RUN * BLOCK;
     var before = 0u;
     var nan_total = 0u;
@@ -91,7 +91,7 @@ fn sweep(part: Part, counts_nans: bool, thread: u32) {
         load_first_step(part, thread);
     }
     while (begin < loads) {
-        let at = block_at(part, begin) + lane;
+        let at = first_load(part, begin, thread);
         var present = 0xffffffffu >> (32u - UNROLL * IN_LOAD);
         if (begin == 0u || begin + BLOCK >= loads) {
             present &= step_below(at, skew_of(part) + part.count) & ~step_below(at, max(begin * IN_LOAD, skew_of(part)));
@@ -123,7 +123,7 @@ fn sweep(part: Part, counts_nans: bool, thread: u32) {
         }
         begin += STEP * SWEEPERS;
         if (begin < loads) {
-            load_step(part, block_at(part, begin) + lane);
+            load_step(part, first_load(part, begin, thread));
         }
     }
     if (before != 0u) {

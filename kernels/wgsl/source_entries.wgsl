@@ -18,10 +18,6 @@ fn item_index(part: Part, i: u32) -> u32 {
     return entry_index(part.first + i);
 }
 
-fn item_within(item: Item, bound: Bound) -> bool {
-    return !key_before(bound.key, item);
-}
-
 // Entries are no elements of the input.
 fn report_reads() {
 }

@@ -23,10 +23,6 @@ fn item_index(part: Part, i: u32) -> u32 {
     return index_of_column(part.first + i);
 }
 
-fn item_within(item: Item, bound: Bound) -> bool {
-    return element_within(item, bound);
-}
-
 fn report_reads() {
     if (COUNT_READS) {
         atomicAdd(&state[STATE_READS], reads);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* counts.c - counts the blocks, threads, barriers and memory traffic of each launch. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "block.h"
@@ -8,6 +9,7 @@
 
 static simt_counts counted;
 static simt_launch_counts *running = counted.of;
+static unsigned long loaded; /* by the running block */
 
 void simt_count_launch(const char *name, unsigned long blocks, unsigned threads) {
     if (counted.launches < SIMT_MAX_COUNTED) running = &counted.of[counted.launches];
@@ -19,10 +21,14 @@ void simt_count_launch(const char *name, unsigned long blocks, unsigned threads)
 
 void simt_count_barriers(unsigned long barriers) {
     if (barriers > running->barriers) running->barriers = barriers;
+    if (getenv("ST_SIMT_COUNTS") != NULL)
+        fprintf(stderr, "simt: a block of %s: %lu barriers, %lu bytes loaded\n", running->name, barriers, loaded);
+    loaded = 0;
 }
 
 void simt_count_access(size_t bytes, int how) {
     if (how & SIMT_READ) running->loaded += bytes;
+    if (how & SIMT_READ) loaded += bytes;
     if (how & SIMT_WRITE) running->stored += bytes;
 }
 

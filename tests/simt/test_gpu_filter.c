@@ -54,6 +54,7 @@ static void test_input_that_changes(void **state) {
 }
 
 static int row_kind;
+static int32_t order = ST_SORTED;
 
 static void fill_with_kind(const st_rank_request *request, void *rows) {
     st_random random;
@@ -82,6 +83,7 @@ static totals run_default_plan(const shape *of, int kind) {
     row_kind = kind;
     st_rank_request_init(&gpu_case.request, of->kind, of->rows, of->cols, of->k);
     gpu_case.request.dtype = of->dtype;
+    gpu_case.request.order = order;
     take_counts(&counts);
     st_gpu_case_check(context, device, &gpu_case);
     take_counts(&counts);
@@ -150,6 +152,18 @@ static void test_only_a_row_built_for_it_misleads_the_sample(void **state) {
         }
 }
 
+/* Neither outliers nor a long tail before the window's end cost a bitonic sort. An unsorted result costs a second bucket sort. */
+static void test_barriers_of_sparse_attention(void **state) {
+    (void)state;
+    const shape attention = {1, 1, 32768, 2048, ST_TOPK, ST_F32};
+    assert_in_range(run_default_plan(&attention, ST_ROW_FORCED).barriers, 15, 30);
+    assert_in_range(run_default_plan(&attention, ST_ROW_ZIPF).barriers, 15, 30);
+    order = ST_UNSORTED;
+    const totals unsorted = run_default_plan(&attention, ST_DATA_NORMAL);
+    order = ST_SORTED;
+    assert_in_range(unsorted.barriers, 16, 24);
+}
+
 /* A call's first launches are its self-check: two rows, of which one needs the fallback and so a second round of barriers. */
 static void test_the_self_check_reaches_the_fallback(void **state) {
     enum { LENGTH = 40000, BARRIERS_WITHOUT_FALLBACK = 15, BARRIERS_OF_A_SWEEP = 7 };
@@ -182,6 +196,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_counts_of_default_plans, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_short_rows_get_a_warp, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_only_a_row_built_for_it_misleads_the_sample, open_cuda, close_cuda),
+        cmocka_unit_test_setup_teardown(test_barriers_of_sparse_attention, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_the_self_check_reaches_the_fallback, open_cuda, close_cuda)};
     return cmocka_run_group_tests(tests, find_more, NULL);
 }

@@ -44,8 +44,11 @@ void st_fill_row(st_random *random, const st_rank_request *request, int kind, vo
         if (kind == ST_ROW_SMOOTH) number = walk += noise(random) / 8;
         if (kind == ST_ROW_ZIPF) number = noise(random) - 1.1 * log((double)col + 1);
         if (kind == ST_ROW_OUTLIERS) number = col % 701 < 2 ? 100 - 200 * (double)(col % 701) : 1 + noise(random) / 4096;
+        if (kind == ST_ROW_FORCED) number = 3 * noise(random) + noise(random);
         if (kind == ST_ROW_PERIODIC) number = noise(random) + (col % 256 < 32 ? 8 : 0);
         store_number(request->dtype, number, (char *)row + (size_t)col * size);
+        if (kind == ST_ROW_FORCED && col % 1009 < 4)
+            st_random_fill(random, request->dtype, col % 1009 ? ST_DATA_INFINITIES : ST_DATA_ALL_NAN, (char *)row + (size_t)col * size, 1);
     }
 }
 

@@ -12,7 +12,8 @@ typedef enum st_row_kind {
     ST_ROW_ZIPF,                       /* falls like the logarithm of Zipf's law */
     ST_ROW_FAR,                        /* close together, far from zero */
     ST_ROW_OUTLIERS,                   /* the same, with a few huge elements of each sign */
-    ST_ROW_PERIODIC,                   /* high in the columns that one piece sweeps */
+    ST_ROW_FORCED,                     /* noise, with a few NaN and infinities of each sign, or integers' extremes */
+    ST_ROW_PERIODIC,                   /* high in one of every eight runs of 32 columns */
     ST_ROW_KINDS
 } st_row_kind;
 

@@ -4,6 +4,7 @@
 import json
 import os
 import pty
+import re
 import shlex
 import signal
 import subprocess
@@ -88,6 +89,16 @@ def test_each_backend_with_a_device_is_checked(tmp_path, compiler: str, status: 
     assert (report["device"]["id"], cuda["device"]["id"], failures(report)) == ("wgpu:0", "cuda:0", {})
     assert report["result"] == cuda["result"] == ["passed", "failed"][status]
     assert ("ST_NVRTC_LIBRARY" in cuda["cases"][0]["detail"]) == (status == 1)
+
+
+@pytest.mark.skipif(not EMULATOR.exists(), reason="needs the target simt")
+def test_one_row_of_the_check_misleads_the_filter(tmp_path) -> None:
+    """Its fallback reads the row at least three more times."""
+    variables = {"ST_CUDA_LIBRARY": str(EMULATOR), "ST_NVRTC_LIBRARY": str(EMULATOR), "ST_SELF_CHECK": "0", "ST_SIMT_COUNTS": "1",
+                 "SPIRALTORCH_HOME": str(tmp_path)}
+    log = run("check", "cuda", "--only", "topk/filter/f32", *PATIENT, env=variables, check=0, timeout=1500).err
+    loaded = [int(count) for count in re.findall(r"a block of st_filter: \d+ barriers, (\d+) bytes", log)]
+    assert len(loaded) == 8 and sum(count > 3.5 * 5003 * 4 for count in loaded) == 1
 
 
 def test_the_quick_check_runs_every_kernel_family_and_passes(tmp_path) -> None:

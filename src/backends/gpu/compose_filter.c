@@ -103,7 +103,7 @@ static st_gpu_variant finish(const st_gpu_composer *composer, const struct pass 
     if (pass->sorted_slots > variant.capacity) variant.options |= ST_GPU_FILTER_SORTED_SPILLS;
     if (spilled_slots(pass) > 0) variant.options |= ST_GPU_FILTER_LIST_SPILLS;
     const uint64_t threads = (uint64_t)numbers->rows * numbers->pieces * variant.workgroup;
-    if (threads <= (uint64_t)composer->limits->units * (ST_GPU_FILTER_RESIDENT / 2)) return variant;
+    if (threads <= (uint64_t)st_gpu_units(composer->limits->units) * (ST_GPU_FILTER_RESIDENT / 2)) return variant;
     /* With half the registers, more entries beside a sweep's state would spill. */
     variant.options |= ST_GPU_FILTER_FILLS_UNITS;
     if (pass->draws > 0) variant.compact = smaller(variant.compact, MIN_SAMPLED_HELD);
@@ -120,8 +120,9 @@ static st_status compose_whole_rows(st_gpu_composer *composer, const struct pass
 static st_status compose_lists(st_gpu_composer *composer, struct pass join, uint32_t pieces) {
     st_gpu_numbers *numbers = &composer->numbers;
     const uint32_t block = block_of(&join.variant);
-    /* Any piece may have all candidates, unless it has fewer columns. */
-    join.list_slots = pieces * smaller(join.list_slots, composer->cols / pieces + 2 * block);
+    /* The pieces take turns in short runs, so they find about equally many candidates, but for a cluster in one block. */
+    const uint32_t own_cols = composer->cols / pieces + 2 * block, ample = join.list_slots / pieces * 2 + block;
+    join.list_slots = pieces * smaller(smaller(join.list_slots, ample), own_cols);
     join.min_sampled = larger(join.min_sampled, pieces * block);
     join.variant.capacity = smaller(join.variant.capacity, in_steps(join.sorted_slots));
     join.sorted_slots = larger(join.sorted_slots, join.variant.capacity);

@@ -21,6 +21,8 @@ st_choice st_gpu_fit_to(const st_plan *plan, const st_gpu_limits *limits, uint32
     if (avoided & ST_GPU_FLAG_LOOPS) {
         /* Loops are shortest with many threads, and in the family that has no sort of more steps than the row has columns. */
         choice.wg = caps.max_workgroup;
+        /* After a misleading sample, the filter passes a whole row through the entries that its threads hold, several times. */
+        if (st_gpu_uses_filter(&choice) && plan->request.cols > 1 << 20) choice.tile = choice.ctile = 8 * choice.wg;
         if (choice.mk == ST_MK_BITONIC && !st_gpu_uses_network(&plan->request, &choice)) {
             choice.mk = ST_MK_RADIX;
             choice.mkd = ST_MKD_AUTO;

@@ -51,8 +51,9 @@ st_gpu_filter_sizes st_gpu_filter_row_sizes(const st_rank_request *request) {
 
 int64_t st_gpu_sampled_place(int64_t count, int64_t draws, int64_t draw) {
     uint32_t hash = (uint32_t)(draw + 1) * 0x9e3779b9U;
-    hash = ((hash ^ (hash >> 15)) * 0x85ebca6bU) >> 20;
-    return draw * count / draws + (hash * (count / draws) >> 12);
+    hash = (hash ^ (hash >> 15)) * 0x85ebca6bU;
+    const int64_t stretch = count / draws;
+    return draw * count / draws + ((hash >> 20) * stretch >> 12) + ((hash >> 8 & 0xfff) * (stretch >> 12) >> 12);
 }
 
 /* Pieces that share a sample: a power of two that divides the workgroup, with about one of them for each compute unit. */
@@ -79,9 +80,9 @@ static int64_t merged_pieces(const st_rank_request *request, const st_choice *ch
 }
 
 st_gpu_filter_split st_gpu_filter_split_of(const st_rank_request *request, const st_choice *choice, int64_t units, int must_split) {
-    enum { LARGE_DEVICE = 128, LONG_PIECE = 1 << 16 };
+    enum { LONG_PIECE = 1 << 16 };
     if (!choice->use_2ce && !must_split) return (st_gpu_filter_split){.pieces = 1};
-    const int64_t known_units = units > 0 ? units : LARGE_DEVICE;
+    const int64_t known_units = st_gpu_units(units);
     const st_gpu_filter_split merged = {.pieces = merged_pieces(request, choice, known_units)};
     if (must_split) return merged;
     const int64_t kept = st_gpu_kept(request);

@@ -340,20 +340,26 @@ static int suits_lanes(const st_rank_request *request, const st_device_caps *cap
     return caps->subgroup && first_ranks && st_gpu_kept(request) <= caps->lanes && request->cols <= caps->lanes * per_lane;
 }
 
-/* One workgroup sorts a row's candidates. Far from the ends of a few long rows these are so many that radix select is faster. */
-static int suits_filter(const st_rank_request *request, const st_device_caps *caps) {
-    enum { MAX_COLS_OF_FEW_ROWS = 1 << 20, UNITS_PER_ROW = 4 };
-    if (st_request_width(request) > ST_GPU_FILTER_RANKS) return 0;
-    return st_gpu_kept(request) <= ST_GPU_FILTER_RANKS || request->cols <= MAX_COLS_OF_FEW_ROWS ||
-           request->rows >= st_caps_units(caps) / UNITS_PER_ROW;
-}
-
 /* A second dispatch pays if the rows leave units idle, and one workgroup would take longer for a row than a launch does. */
 static int32_t splits_filter(const st_rank_request *request, const st_device_caps *caps) {
     enum { MIN_COLS = 1 << 15, LONG_ROW = 1 << 17 };
     const int64_t units = st_caps_units(caps);
     if (request->cols > LONG_ROW) return request->rows < 2 * units;
     return request->cols >= MIN_COLS && request->rows <= units / 2;
+}
+
+/*
+ * Far from the ends of a row, a tenth of it are the filter's candidates, which take scratch and one workgroup's time. So for long rows the
+ * model decides between it and radix select, and very long ones are left to that.
+ */
+static st_choice filter_or_radix(const st_rank_request *request, const st_device_caps *caps, int32_t radix_passes) {
+    enum { LONG_ROW = 1 << 17, VERY_LONG_ROW = 1 << 20 };
+    const int is_near_an_end = st_gpu_kept(request) <= ST_GPU_FILTER_RANKS;
+    const st_choice radix = radix_choice(request, caps, radix_passes);
+    if (st_request_width(request) > ST_GPU_FILTER_RANKS || (!is_near_an_end && request->cols > VERY_LONG_ROW)) return radix;
+    const st_choice filter = choice_of(request, caps, ST_MK_SHARED, ST_MKD_FILTER, splits_filter(request, caps));
+    if (is_near_an_end || request->cols <= LONG_ROW) return filter;
+    return st_gpu_estimate(request, &filter, caps) <= st_gpu_estimate(request, &radix, caps) ? filter : radix;
 }
 
 void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
@@ -375,9 +381,7 @@ void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps,
         *choice = choice_of(request, caps, ST_MK_BITONIC, ST_MKD_BITONIC, 0);
     else if (suits_lanes(request, caps))
         *choice = choice_of(request, caps, ST_MK_WARP, ST_MKD_WARP_HEAP, two);
-    else if (suits_filter(request, caps))
-        *choice = choice_of(request, caps, ST_MK_SHARED, ST_MKD_FILTER, splits_filter(request, caps));
     else
-        *choice = radix_choice(request, caps, two);
+        *choice = filter_or_radix(request, caps, two);
     st_gpu_normalise(request, caps, choice, NULL);
 }

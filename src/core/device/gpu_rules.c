@@ -50,8 +50,8 @@ int64_t st_gpu_wanted_pieces(int64_t units, int64_t rows, int64_t cols) {
 }
 
 int64_t st_gpu_enough_subgroups(int64_t units) {
-    enum { LARGE_DEVICE_UNITS = 80, SUBGROUPS_PER_UNIT = 12 };
-    return (units > 0 ? units : LARGE_DEVICE_UNITS) * SUBGROUPS_PER_UNIT;
+    enum { SUBGROUPS_PER_UNIT = 12 };
+    return st_gpu_units(units) * SUBGROUPS_PER_UNIT;
 }
 
 int64_t st_gpu_sort_pieces(int64_t units, int64_t rows, int64_t width) {

@@ -42,6 +42,9 @@ enum { ST_GPU_MAX_WIDE_PIECES = 256, ST_GPU_MIN_WIDE_COLS = 8192 };
 /* Pieces per row that keep a device of so many compute units busy (0: a large device), and each workgroup's loops short. */
 int64_t st_gpu_wanted_pieces(int64_t units, int64_t rows, int64_t cols);
 
+/* A device's compute units, or if they are unknown (0) those of a large one, as in st_caps_units. */
+static inline int64_t st_gpu_units(int64_t units) { return units > 0 ? units : 128; }
+
 /* Subgroups that keep such a device busy, if each has a short row to itself. */
 int64_t st_gpu_enough_subgroups(int64_t units);
 

@@ -135,6 +135,16 @@ static void test_programs_are_short_on_an_integrated_gpu(void **state) {
         }
 }
 
+/* The lists of the filter's pieces, and its candidates far from a row's ends, could take several times the input. */
+static void test_a_few_ranks_of_long_rows_take_little_scratch(void **state) {
+    static const int64_t shapes[][3] = {{20, 1 << 24, 1 << 23}, {100, 1 << 22, 1 << 21}, {1, 1 << 22, 50}, {4, 1 << 20, 1 << 19}};
+    for (size_t i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
+        st_gpu_case gpu_case = st_gpu_case_of(shapes[i][0], shapes[i][1], shapes[i][2], shapes[i][2] + 1);
+        gpu_case.limits = &st_cuda_gpu;
+        assert_in_range(st_gpu_case_program(*state, &gpu_case)->scratch_bytes, 0, (uint64_t)(shapes[i][0] * shapes[i][1]) * 2);
+    }
+}
+
 /* Scratch holds the two copies of the entries that a sort needs, and not a word more. */
 static void test_a_sort_that_fills_scratch(void **state) {
     const st_gpu_case sort = st_gpu_case_of(1, 1 << 23, 0, 1 << 23);
@@ -146,6 +156,6 @@ int main(void) {
         cmocka_unit_test(test_any_rank_has_many_workgroups), cmocka_unit_test(test_the_model_charges_a_median_for_its_passes),
         cmocka_unit_test(test_sorts_have_many_workgroups),   cmocka_unit_test(test_the_model_charges_a_sort_for_its_passes),
         cmocka_unit_test(test_a_stack_takes_one_dispatch),   cmocka_unit_test(test_programs_are_short_on_an_integrated_gpu),
-        cmocka_unit_test(test_a_sort_that_fills_scratch)};
+        cmocka_unit_test(test_a_sort_that_fills_scratch),    cmocka_unit_test(test_a_few_ranks_of_long_rows_take_little_scratch)};
     return cmocka_run_group_tests(tests, open_context, close_context);
 }
