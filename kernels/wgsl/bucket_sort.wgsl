@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// bucket_sort.wgsl - gives each entry of a window its place, and passes it to deliver().
+// bucket_sort.wgsl - gives each entry of a window its place, and passes it to deliver(). With MARKED, it marks the entry.
 //
 // Only the buckets that overlap the window are moved to their slots. An entry's rank is then its bucket's start, plus the entries of that
 // bucket which precede it. A crowded bucket, as of a cluster beside an outlier, would make that slow, and a bitonic sort takes over.
@@ -30,17 +30,20 @@ fn sort_slots(part: Part, count: u32, thread: u32) {
 
 // Moves the entries of the buckets from `first` to `last` to their slots. Each bin then has its bucket's end in place of its start.
 // Every entry that was loaded has been used by then, so the list may be overwritten.
-fn scatter(part: Part, source: Source, first: u32, last: u32, start: u32, thread: u32) {
+// With MARKED, the entries of the buckets [x, y) of `whole` are marked instead.
+fn scatter(part: Part, source: Source, first: u32, last: u32, whole: vec2<u32>, start: u32, thread: u32) {
     for (var at = thread; at < source.count; at += HELD_STEP) {
         let live = hold(part, source, at, false);
-        @compact if ((live & (1u << $u)) != 0u) { scatter_entry(part, held[$], first, last, start); }
+        @compact if ((live & (1u << $u)) != 0u) { scatter_entry(part, held[$], first, last, whole, start); }
     }
     slot_barrier(SORTED_SPILLS);
 }
 
-fn scatter_entry(part: Part, entry: Entry, first: u32, last: u32, start: u32) {
+fn scatter_entry(part: Part, entry: Entry, first: u32, last: u32, whole: vec2<u32>, start: u32) {
     let bucket = bucket_of(buckets, entry);
-    if (bucket - first <= last - first) {
+    if (MARKED && bucket >= whole.x && bucket < whole.y) {
+        mark(entry);
+    } else if (bucket - first <= last - first) {
         let slot = ((atomicAdd(&bins[bucket], 0x10000u) >> 16u) - start) & 0xffffu;
         slot_store(part, min(slot, sorted_slots() - 1u), SORTED_SPILLS, entry);
     }
@@ -53,15 +56,21 @@ fn sort_window(part: Part, source: Source, lo: u32, hi: u32, in_order: bool, rou
     let last = atomicLoad(&cells[CELL_LAST_BUCKET]);
     let start = atomicLoad(&cells[CELL_FIRST_START]);
     let count = min(atomicLoad(&cells[CELL_LAST_END]) - start, sorted_slots());
-    scatter(part, source, first, last, start, thread);
-    let first_count = select(0u, atomicLoad(&bins[first]) & 0xffffu, skipped + start < lo);
-    let last_slot = atomicLoad(&cells[CELL_LAST_START]) - start;
     let is_crowded = (verdict & (CROWDED_END | select(0u, CROWDED_INSIDE, in_order))) != 0u;
+    let is_first_cut = skipped + start < lo;
+    for (var group = thread; MARKED && group < SCANNER_GROUPS; group += WG) {
+        atomicStore(&group_sums[group], 0u);
+    }
+    scatter(part, source, first, last, vec2(first + select(0u, 1u, is_first_cut), select(last, 0u, is_crowded)), start, thread);
+    let first_count = select(0u, atomicLoad(&bins[first]) & 0xffffu, is_first_cut);
+    let last_slot = atomicLoad(&cells[CELL_LAST_START]) - start;
     if (is_crowded) {
         let end = workgroupUniformLoad(&cells[CELL_LAST_END]);
         sort_slots(part, min(end - workgroupUniformLoad(&cells[CELL_FIRST_START]), sorted_slots()), thread);
     }
-    for (var slot = thread; slot < count; slot += WG) {
+    let marked = select(0u, last_slot - min(first_count, last_slot), MARKED && !is_crowded); // slots that have stayed empty
+    for (var number = thread; number + marked < count; number += WG) {
+        let slot = number + select(marked, 0u, number < first_count);
         let entry = slot_load(part, slot, SORTED_SPILLS);
         var rank = slot;
         // In any order, only the entries of a bucket that reaches beyond the window need their ranks.
@@ -76,7 +85,9 @@ fn sort_window(part: Part, source: Source, lo: u32, hi: u32, in_order: bool, rou
             }
         }
         let place = skipped + start + rank - lo;
-        if (place < hi - lo) {
+        if (MARKED && place < hi - lo) {
+            mark(entry);
+        } else if (place < hi - lo) {
             deliver(part, place, entry, round);
         }
     }

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// deliver_outputs.wgsl - the filter writes a row's window to the outputs: by rank, or after a second round by column.
+// deliver_outputs.wgsl - the filter writes a row's window to the outputs: by rank, or by column after a second round or marks.
 
 const SINK_ENTRIES = false;
-const ROUNDS = select(1u, 2u, BY_COLUMN);
+const ROUNDS = select(1u, 2u, BY_COLUMN && !MARKED);
 
 fn deliver(part: Part, place: u32, entry: Entry, round: u32) {
     var column = index_of_column(entry.index);
     var key = entry.key;
-    var at = select(place, part.hi - part.lo - 1u - place, flagged(FLAG_REVERSED));
+    let at = select(place, part.hi - part.lo - 1u - place, flagged(FLAG_REVERSED) && !BY_COLUMN);
     if (QUANTILES && flagged(FLAG_FIRST_EQUAL)) {
         last_keys[place] = key;
         last_columns[place] = column;
         return;
     }
-    if (BY_COLUMN) {
+    if (ROUNDS == 2u) {
         // The column becomes an entry's first word, and the key its others.
         if (round == 0u) {
             slot_store(part, sorted_slots() + place, LIST_SPILLS, Entry(key_of_words(column, key_word(key, 0u)), key_word(key, 1u)));
@@ -21,7 +21,6 @@ fn deliver(part: Part, place: u32, entry: Entry, round: u32) {
         }
         column = key_word(entry.key, 0u);
         key = key_of_words(select(entry.index, key_word(entry.key, 1u), KEY_WORDS == 2u), entry.index);
-        at = place;
     }
     // If the input changed during the call, a slot may hold anything.
     output_entry(part, at, key, min(column, part.length - 1u));

@@ -180,6 +180,25 @@ fn scan_bins(scanner: u32, start: u32, end: u32, ranks: vec2<u32>, slack: u32, f
     }
 }
 
+fn publish_sum(scanner: u32, sum: u32) {
+    scanner_sums[scanner] = sum;
+    if (sum != 0u) {
+        atomicAdd(&group_sums[scanner / 8u], sum);
+    }
+}
+
+// What the scanners before one have published.
+fn scanner_start(scanner: u32) -> u32 {
+    var start = 0u;
+    for (var group = 0u; group + 1u < SCANNER_GROUPS; group++) {
+        start += select(0u, atomicLoad(&group_sums[group]), group < scanner / 8u);
+    }
+    for (var i = 0u; i < 7u; i++) {
+        start += select(0u, scanner_sums[(scanner & ~7u) + i], i < scanner % 8u);
+    }
+    return start;
+}
+
 // Counts the entries of each bucket, and finds the buckets of two ranks. Returns the verdict.
 fn count_buckets(part: Part, source: Source, ranks: vec2<u32>, slack: u32, for_sort: bool, thread: u32) -> u32 {
     for (var at = thread; at < source.count; at += HELD_STEP) {
@@ -194,23 +213,14 @@ fn count_buckets(part: Part, source: Source, ranks: vec2<u32>, slack: u32, for_s
                 sum += atomicLoad(&bins[scanner * SCANNER_BINS + i]);
             }
         }
-        scanner_sums[scanner] = sum;
-        if (sum != 0u) {
-            atomicAdd(&group_sums[scanner / 8u], sum);
-        }
+        publish_sum(scanner, sum);
         if (scanner < 4u) {
             atomicStore(&cells[CELL_EXTENT + scanner], 0u);
         }
     }
     workgroupBarrier();
     for (var scanner = thread; scanner < SCANNERS; scanner += WG) {
-        var start = 0u;
-        for (var group = 0u; group + 1u < SCANNER_GROUPS; group++) {
-            start += select(0u, atomicLoad(&group_sums[group]), group < scanner / 8u);
-        }
-        for (var i = 0u; i < 7u; i++) {
-            start += select(0u, scanner_sums[(scanner & ~7u) + i], i < scanner % 8u);
-        }
+        let start = scanner_start(scanner);
         let end = start + scanner_sums[scanner];
         if (start <= ranks.y && end > ranks.x) {
             scan_bins(scanner, start, end, ranks, slack, for_sort);

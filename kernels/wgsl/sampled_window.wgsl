@@ -195,6 +195,9 @@ fn serve(given: Part, thread: u32) {
     for (var cell = thread; cell < CELLS; cell += WG) {
         atomicStore(&cells[cell], 0u);
     }
+    if (MARKED) {
+        clear_marks(thread);
+    }
     workgroupBarrier();
     bounds = range_of_everything();
     is_held = false;
@@ -217,7 +220,12 @@ fn serve(given: Part, thread: u32) {
         serve_quantile(part, source, lo - first, thread);
         return;
     }
-    // For unsorted outputs, the first round leaves the window in the list, and a second one sorts that by column.
+    if (MARKED) {
+        sort_window(part, source, first, first + hi - lo, false, 0u, thread);
+        deliver_marked(part, source, thread);
+        return;
+    }
+    // For other unsorted outputs, the first round leaves the window in the list, and a second one sorts that by column.
     for (var round = 0u; round < ROUNDS; round++) {
         if (round > 0u) {
             slot_barrier(LIST_SPILLS);

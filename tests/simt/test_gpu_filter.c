@@ -44,7 +44,7 @@ static void test_forms(void **state) {
 /* The emulator ends a launch that leaves its buffers, and the test's time limit one that loops. */
 static void test_input_that_changes(void **state) {
     (void)state;
-    static const int numbers[] = {0, 4, 6, 8, 12, 18, 20};
+    static const int numbers[] = {0, 4, 6, 8, 12, 18, 20, 23};
     change_input(1);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         st_gpu_case gpu_case = st_filter_form(numbers[i]);
@@ -152,7 +152,7 @@ static void test_only_a_row_built_for_it_misleads_the_sample(void **state) {
         }
 }
 
-/* Neither outliers nor a long tail before the window's end cost a bitonic sort. An unsorted result costs a second bucket sort. */
+/* Neither outliers nor a long tail before the window's end cost a bitonic sort. An unsorted result costs no second sort. */
 static void test_barriers_of_sparse_attention(void **state) {
     (void)state;
     const shape attention = {1, 1, 32768, 2048, ST_TOPK, ST_F32};
@@ -161,7 +161,7 @@ static void test_barriers_of_sparse_attention(void **state) {
     order = ST_UNSORTED;
     const totals unsorted = run_default_plan(&attention, ST_DATA_NORMAL);
     order = ST_SORTED;
-    assert_in_range(unsorted.barriers, 16, 24);
+    assert_in_range(unsorted.barriers, 16, 20);
 }
 
 /* A call's first launches are its self-check: two rows, of which one needs the fallback and so a second round of barriers. */

@@ -73,7 +73,8 @@ enum {
     SAMPLED = ST_GPU_FILTER_SAMPLED,
     TWO_SIDED = SAMPLED | ST_GPU_FILTER_TWO_SIDED,
     SPILLS = ST_GPU_FILTER_SORTED_SPILLS,
-    LISTS = ST_GPU_FILTER_READS_LISTS
+    LISTS = ST_GPU_FILTER_READS_LISTS,
+    MARKED = ST_GPU_FILTER_MARKED
 };
 
 static const struct form {
@@ -89,22 +90,25 @@ static const struct form {
     {ST_F32, 128, 9001, 8898, 8998, ST_NAN_LEAST, 0, 1, SAMPLED},
     {ST_F32, 64, 1000, 499, 501, ST_NAN_GREATEST, LENGTHS, 1, 0},
     {ST_F32, 32, 47, 23, 24, ST_NAN_LAST, 0, 1, 0},
-    {ST_F32, 256, 14001, 0, 2048, ST_NAN_GREATEST, DOWN | UNSORTED, 1, SAMPLED | SPILLS},
+    {ST_F32, 256, 14001, 0, 2048, ST_NAN_GREATEST, DOWN | UNSORTED, 1, SAMPLED | SPILLS | MARKED},
     {ST_F32, 64, 16411, 8100, 8300, ST_NAN_GREATEST, TWO_PASSES | LENGTHS, 2, TWO_SIDED | LISTS},
     {ST_F32, 64, 16411, 8200, 8400, ST_NAN_LEAST, TWO_PASSES | DOWN, 2, TWO_SIDED | LISTS},
     {ST_F32, 64, 9001, 0, 3, ST_NAN_GREATEST, DOWN | TWO_PASSES, 2, SAMPLED | LISTS},
     {ST_F32, 8, 6007, 0, 300, ST_NAN_GREATEST, DOWN, 1, SAMPLED},
-    {ST_I32, 24, 12007, 6000, 6001, ST_NAN_GREATEST, UNSORTED, 1, TWO_SIDED},
+    {ST_I32, 24, 12007, 6000, 6001, ST_NAN_GREATEST, UNSORTED, 1, TWO_SIDED | MARKED},
     {ST_BF16, 64, 9001, 0, 50, ST_NAN_GREATEST, DOWN | TWO_PASSES | UNSORTED | LENGTHS, 2, SAMPLED | LISTS},
     {ST_F16, 64, 12007, 5000, 5100, ST_NAN_LAST, DOWN, 1, TWO_SIDED},
     {ST_U16, 16, 5003, 0, 20, ST_NAN_GREATEST, STRIDED, 1, SAMPLED},
     {ST_I8, 64, 12007, 7000, 7300, ST_NAN_GREATEST, LENGTHS, 1, TWO_SIDED},
     {ST_U8, 96, 9001, 0, 700, ST_NAN_GREATEST, DOWN | TWO_PASSES, 2, SAMPLED | LISTS},
     {ST_F64, 128, 9001, 0, 1100, ST_NAN_LAST, DOWN, 1, SAMPLED | SPILLS},
-    {ST_I64, 64, 12007, 5900, 6100, ST_NAN_GREATEST, UNSORTED | TWO_PASSES, 2, TWO_SIDED | LISTS},
-    {ST_F64, 64, 700, 100, 600, ST_NAN_LEAST, UNSORTED, 1, 0},
+    {ST_I64, 64, 17011, 5900, 6100, ST_NAN_GREATEST, UNSORTED | TWO_PASSES, 2, TWO_SIDED | LISTS},
+    {ST_F64, 64, 700, 100, 600, ST_NAN_LEAST, UNSORTED, 1, MARKED},
     {ST_F32, 64, 9001, 8950, 8990, ST_NAN_GREATEST, TWO_PASSES | LONG_PIECES | LENGTHS, 2, 0},
     {ST_F32, 64, 250007, 0, 600, ST_NAN_GREATEST, DOWN | SMALL_BINDING, 5, SAMPLED},
+    {ST_F32, 256, 32769, 0, 1500, ST_NAN_LAST, UNSORTED, 1, SAMPLED | SPILLS}, /* one column too many for marks */
+    {ST_F16, 64, 16384, 9000, 9600, ST_NAN_GREATEST, UNSORTED | TWO_PASSES | LENGTHS, 2, TWO_SIDED | LISTS | MARKED},
+    {ST_I32, 64, 9001, 8400, 8990, ST_NAN_GREATEST, UNSORTED | TWO_PASSES | LONG_PIECES, 2, MARKED},
 };
 
 st_gpu_case st_filter_form(int number) {
@@ -143,7 +147,7 @@ void st_check_filter_form(st_context *context, const char *device, int number) {
     const st_gpu_case gpu_case = st_filter_form(number);
     const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
     const st_gpu_variant *last = &ran->steps[st_gpu_dispatches_of(ran, ST_GPU_KERNEL_FILTER) - 1].variant;
-    const uint32_t options = last->options & (TWO_SIDED | SPILLS | LISTS);
+    const uint32_t options = last->options & (TWO_SIDED | SPILLS | LISTS | MARKED);
     if (ran->count != forms[number].dispatches || options != forms[number].options || last->workgroup != (uint32_t)forms[number].threads)
         fail_msg("form %d has %u dispatches, options %u and %u threads", number, ran->count, options, last->workgroup);
 }

@@ -45,22 +45,29 @@ static uint64_t spilled_slots(const struct pass *pass) {
 /* The columns that neighboring threads load in a step, at most. */
 static uint32_t block_of(const st_gpu_variant *variant) { return MAX_RUN * variant->unroll * (variant->packed ? 32 / variant->bits : 1); }
 
-/* The entries that fit beside a histogram. Its sums take less than a seventh more, and the cells and padding 256 bytes. */
-static uint32_t slots_beside(const st_gpu_composer *composer, uint32_t bytes, uint32_t bins) {
-    const uint32_t fixed = (bins + bins / 7) * 4 + 256;
+/* The entries that fit beside a histogram and marks. The sums take less than a seventh more, and the cells and padding 256 bytes. */
+static uint32_t slots_beside(const st_gpu_composer *composer, uint32_t bytes, const st_gpu_variant *variant) {
+    const uint32_t bins = variant->queue, mark_words = variant->options & ST_GPU_FILTER_MARKED ? bins + 8 : 0;
+    const uint32_t fixed = (bins + bins / 7 + mark_words) * 4 + 256;
     return (bytes - smaller(bytes, fixed)) / st_gpu_entry_bytes(composer->bits);
 }
 
 static void set_memory(const st_gpu_composer *composer, uint32_t candidates, struct pass *pass) {
     st_gpu_variant *variant = &pass->variant;
-    const uint32_t limit = composer->limits->shared_bytes, slots = st_gpu_power_from(pass->sorted_slots + pass->list_slots);
+    const uint32_t limit = composer->limits->shared_bytes;
     const uint32_t useful_bins = st_gpu_power_from(larger(pass->sorted_slots / 2, candidates / 8));
     uint32_t bins = smaller(larger(useful_bins, pass->draws > 0 ? SAMPLED_BINS : MIN_BINS), MAX_BINS);
     while (bins > SAMPLED_BINS && bins * 4 > limit / 4) bins /= 2;
-    /* The sort's slots are read many times, so they may take more than the workgroup's share. */
-    const uint32_t share = slots_beside(composer, larger(variant->workgroup * BYTES_PER_THREAD, MIN_SHARED_BYTES), bins);
     variant->queue = bins;
-    variant->capacity = smaller(smaller(larger(share, in_steps(pass->sorted_slots)), slots), slots_beside(composer, limit, bins));
+    /* Unsorted outputs get their places from a bitmap of the row, or else from a second sort of the window in the list. */
+    if (variant->sink == ST_GPU_SINK_INDEXED && composer->cols <= 32 * bins)
+        variant->options |= ST_GPU_FILTER_MARKED;
+    else if (variant->sink == ST_GPU_SINK_INDEXED)
+        pass->list_slots = larger(pass->list_slots, composer->numbers.width);
+    /* The sort's slots are read many times, so they may take more than the workgroup's share. */
+    const uint32_t share = slots_beside(composer, larger(variant->workgroup * BYTES_PER_THREAD, MIN_SHARED_BYTES), variant);
+    const uint32_t slots = st_gpu_power_from(pass->sorted_slots + pass->list_slots);
+    variant->capacity = smaller(smaller(larger(share, in_steps(pass->sorted_slots)), slots), slots_beside(composer, limit, variant));
 }
 
 /* The pass that selects the last `width` of the row's kept ranks from `count` columns or entries. */
@@ -69,7 +76,7 @@ static struct pass pass_of(const st_gpu_composer *composer, uint32_t source, uin
     const st_gpu_filter_sizes sizes = st_gpu_filter_sizes_of(count, lo, hi);
     struct pass pass = {.variant = st_gpu_variant_of(composer, ST_GPU_KERNEL_FILTER),
                         .sorted_slots = smaller(width + 2 * ST_GPU_FILTER_SLACK, count),
-                        .list_slots = larger((uint32_t)sizes.list_slots, sink == ST_GPU_SINK_INDEXED ? width : 0),
+                        .list_slots = (uint32_t)sizes.list_slots,
                         .draws = (uint32_t)sizes.draws};
     st_gpu_variant *variant = &pass.variant;
     variant->source = source;
@@ -137,7 +144,7 @@ static st_status compose_lists(st_gpu_composer *composer, struct pass join, uint
     piece_numbers.source_base = join.sorted_slots - join.variant.capacity; /* where the first row's list begins, */
     piece_numbers.sink_base = (uint32_t)spilled_slots(&join);              /* and how far the next one is */
     st_gpu_variant piece = finish(composer, &join, &piece_numbers);
-    piece.options = (piece.options & ~(uint32_t)ST_GPU_FILTER_SORTED_SPILLS) | ST_GPU_FILTER_WRITES_LISTS;
+    piece.options = (piece.options & ~(uint32_t)(ST_GPU_FILTER_SORTED_SPILLS | ST_GPU_FILTER_MARKED)) | ST_GPU_FILTER_WRITES_LISTS;
     piece.sink = ST_GPU_SINK_ENTRIES;
     piece.capacity = 1;
     piece.queue = smaller(piece.queue, 2 * SAMPLED_BINS);

@@ -246,9 +246,11 @@ static void put_filter(struct writer *writer, const st_gpu_variant *variant) {
     put_flag(writer, "WRITES_LISTS", variant->options & ST_GPU_FILTER_WRITES_LISTS);
     put_flag(writer, "READS_LISTS", variant->options & ST_GPU_FILTER_READS_LISTS);
     put_flag(writer, "BY_COLUMN", variant->sink == ST_GPU_SINK_INDEXED);
+    put_flag(writer, "MARKED", variant->options & ST_GPU_FILTER_MARKED);
     put_flag(writer, "QUANTILES", variant->options & ST_GPU_FILTER_QUANTILES);
     put_text(writer, variant, st_wgsl_quantile_ranks);
     put_text(writer, variant, st_wgsl_filter_quantiles);
+    put_text(writer, variant, st_wgsl_column_marks);
     put_text(writer, variant, st_wgsl_sample);
     put_text(writer, variant, st_wgsl_piece_lists);
     put_text(writer, variant, variant->packed ? st_wgsl_step_words : st_wgsl_step_items);
