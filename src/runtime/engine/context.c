@@ -8,6 +8,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "device/gpu_model.h"
 #include "engine/cpu_context.h"
 #include "engine/online_tuning.h"
 
@@ -37,6 +38,7 @@ static void drop_heuristics(st_rules *rules, st_tables *tables) {
 static st_status extend(st_context *context, const st_settings *settings) {
     static const st_extensions all = {.decide = st_target_decide,
                                       .discover_gpus = st_gpu_discovery_run,
+                                      .plan_windows = st_gpu_plan_shared_windows,
                                       .run_windows = st_gpu_run_windows,
                                       .wishes = st_learner_wishes,
                                       .run_learning = st_learning_run};

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * gpu_model_stubs.c - stubs that leave the GPU cost model out of the selection-only WebAssembly modules. Those modules plan only for
- * the CPU, so they call none of the functions that trap.
+ * the CPU, so they call none of these functions.
  */
 #include "device/gpu_model.h"
 
@@ -15,10 +15,5 @@ double st_gpu_estimate(REQUEST, const st_choice *choice, CAPS) NEVER;
 int32_t st_gpu_candidates(REQUEST, CAPS, st_choice *choices, int32_t capacity) NEVER;
 void st_gpu_fallback(REQUEST, CAPS, st_choice *choice) NEVER;
 void st_gpu_describe(REQUEST, const st_choice *choice, CAPS, char name[64]) NEVER;
-
-int st_gpu_plan_shared_windows(st_plan *plan, uint32_t windows) {
-    (void)plan;
-    (void)windows;
-    return 0;
-}
+int st_gpu_plan_shared_windows(st_plan *plan, uint32_t windows) NEVER;
 #endif

@@ -8,7 +8,6 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "device/gpu_model.h"
 #include "engine/cpu_context.h"
 #include "engine/planning.h"
 #include "engine/quantiles.h"
@@ -122,7 +121,8 @@ static st_status rank_together(st_context *context, const st_order_statistics_re
     st_status status = plan_window(context, request, &windows[st_gpu_innermost_window(&shared, request->cols)], &planned);
     if (status == ST_OK) status = st_plan_revise(context, &planned, &plan, &position);
     if (status != ST_OK) return status;
-    if (plan.automatic || !st_gpu_plan_shared_windows(&plan, count)) return ST_E_UNSUPPORTED;
+    if (plan.automatic || position == CPU || context->extensions->plan_windows == NULL) return ST_E_UNSUPPORTED;
+    if (!context->extensions->plan_windows(&plan, count)) return ST_E_UNSUPPORTED;
     char *found = allocate_found(context, request, width * count, &bytes);
     if (found == NULL) return ST_E_MEMORY;
     status = context->extensions->run_windows(&context->registry.items[position].backend, &plan, &shared, input, found);
