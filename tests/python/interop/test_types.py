@@ -84,7 +84,10 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     # More cached functions, more calls of property, and a stub without a module.
     names += (r"spiraltorch\._\w+\.\w+\.(duration_dtype|seconds_per_tick|_label_kind|_parse|_keywords_of|may_have_gpu|_whole_length)",
               r"spiraltorch\._inputs\.adapter\.Numbers\.(dims|is_table|labels|unit)", "spiraltorch._statistics")
-    names += (r"spiraltorch\.xarray\._keeps_attrs",)
+    names += (r"spiraltorch\.xarray\._keeps_attrs", "spiraltorch._inputs.polars_inputs._exports_physical_types",
+              "spiraltorch._search.transactions._alias_class")
+    # A type variable that only type checkers see.
+    names += ("spiraltorch._search.transactions.Result",)
     # The operators of batched tensors are made at run time.
     names += (r"spiraltorch\._tensor\.batched\.Batched\.__\w+__",)
     # An override has the signature of the function that it replaces.
