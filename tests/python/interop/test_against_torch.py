@@ -30,10 +30,8 @@ def exact(x):
     return x.float() if x.dtype in (torch.float16, torch.bfloat16) else x
 
 
-def same_bits(left, right):
-    assert left.dtype == right.dtype
-    whole = {1: torch.uint8, 2: torch.int16, 4: torch.int32, 8: torch.int64}[left.element_size()]
-    return torch.equal(left.contiguous().view(whole), right.contiguous().view(whole))
+def bits(x):
+    return x.contiguous().view({1: torch.uint8, 2: torch.int16, 4: torch.int32, 8: torch.int64}[x.element_size()])
 
 
 def test_topk_is_torch_topk():
@@ -50,7 +48,8 @@ def test_topk_is_torch_topk():
             if not in_order:
                 first = first.sort(dim)[0]
             assert torch.equal(indices, first)
-            assert same_bits(values, torch.gather(x, dim, indices))
+            # PyTorch's gather of float16 may make a signaling NaN quiet.
+            assert values.dtype == x.dtype and torch.equal(bits(values), torch.gather(bits(x), dim, indices))
             # torch.topk picks any of equals: the keys of what it picked must be those of what we did.
             theirs, picked = torch.topk(wanted, k, dim, largest, True)
             ours = torch.sort(exact(values), dim=dim, descending=largest)[0]
