@@ -27,9 +27,10 @@ def tile(*arguments, rules=""):
     ("arguments", "kernel"),
     [
         (request(2048, 2048, 64), "128x128x8-wg256"),
-        (request(512, 512, 64), "64x64x8-wg64"),
+        (request(512, 512, 64), "64x64x16-wg256"),  # 64 threads would be too few warps
         (request(64, 64, 64), "32x32x16-wg64"),
-        ([*request(64, 64, 64), "--batch", 96], "64x64x8-wg64"),
+        ([*request(64, 64, 64), "--batch", 96], "64x64x16-wg256"),
+        ([*request(64, 64, 64), "--batch", 960], "64x64x8-wg64"),
         (request(64, 64, 1 << 16), "64x64x8-wg64"),  # the pieces of long sums fill the device
         (request(1, 4096, 4096), "thin"),
         (request(0, 0, 0), "thin"),
