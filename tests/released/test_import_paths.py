@@ -79,7 +79,7 @@ def test_a_private_path_is_found():
 
 def test_old_paths_are_the_same_modules():
     for old, new in st._moved.MODULES.items():
-        if old != "picture_names":  # needs Matplotlib
+        if old not in ("picture_names", "_select.spark_tasks"):  # they need Matplotlib and PyArrow
             assert importlib.import_module(f"spiraltorch.{old}") is sys.modules[f"spiraltorch.{new}"]
 
 

@@ -21,6 +21,7 @@ LAYERS = """
     _environment _inputs _jax_devices
     _search amp statistics
     _select
+    _partitioned
     _accelerate _jax _statistics dask numpy planning spark
     _gpu
     _tensor xarray

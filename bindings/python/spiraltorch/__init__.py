@@ -102,7 +102,7 @@ if TYPE_CHECKING:
     from ._hyperbolic.embedding import Embedding, embed, load_embedding
     from ._io.serialization import load as load, save as save
     from ._search.index import Index, IndexFilter, Matches, Neighbours
-    from ._select.partial_quantile import PartialQuantile
+    from ._partitioned.partial_quantile import PartialQuantile
     from ._select.robust import Clipped
     from ._select.sketch import QuantileSketch
     from ._select.sparse import sparse_topk
@@ -181,7 +181,7 @@ _thread_limits.install_hook()
 _SELDOM = {"Acceleration": "_accelerate.switch", "accelerate": "_accelerate.switch", "sparse_topk": "_select.sparse",
            **dict.fromkeys(("Index", "IndexFilter", "Matches", "Neighbours"), "_search.index"),
            **dict.fromkeys(("load_ipython_extension", "unload_ipython_extension"), "_accelerate.notebook"),
-           "PartialQuantile": "_select.partial_quantile", "rankdata": "_select.rankdata",
+           "PartialQuantile": "_partitioned.partial_quantile", "rankdata": "_select.rankdata",
            **dict.fromkeys(("Clipped", "iqr", "mad", "sigma_clip"), "_select.robust"),
            **dict.fromkeys(("rolling_mad", "rolling_rank"), "_select.rolling"),
            **dict.fromkeys(("median_filter", "quantile_filter"), "_select.filters"),

@@ -26,7 +26,7 @@ except ImportError as error:
     missing = (error.name or "dask").partition(".")[0]
     raise ImportError(f"spiraltorch.dask needs the package {missing}: pip install 'dask[array]'", name=missing) from error
 
-from ._select import dask_groupby as groups, dask_topk as chunks, shards, two_pass_quantile as parts
+from ._partitioned import dask_groupby as groups, dask_topk as chunks, shards, two_pass_quantile as parts
 from ._select.rows import axes_of
 
 da: Any = dask.array  # its types do not have all that it has

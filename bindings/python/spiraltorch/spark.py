@@ -27,10 +27,10 @@ except ImportError as error:
     missing = (error.name or "pyspark").partition(".")[0]
     raise ImportError(f"spiraltorch.spark needs the package {missing}: pip install 'pyspark[sql]'", name=missing) from error
 
-from ._select import spark_tasks as tasks
-from ._select.group_messages import merge
-from ._select.partial_groups import GroupQuantiles
-from ._select.value_counts import RANK_MARGIN, estimate_distinct, quantiles_of_counts
+from ._partitioned import spark_tasks as tasks
+from ._partitioned.group_messages import merge
+from ._partitioned.partial_groups import GroupQuantiles
+from ._partitioned.value_counts import RANK_MARGIN, estimate_distinct, quantiles_of_counts
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:

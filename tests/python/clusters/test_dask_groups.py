@@ -17,7 +17,7 @@ pd = pytest.importorskip("pandas", reason="pandas is not installed (Debian: pyth
 import dask.dataframe as dd  # noqa: E402
 from chunkings import same_bits  # noqa: E402
 
-from spiraltorch._select import dask_groupby, partial_groups  # noqa: E402
+from spiraltorch._partitioned import dask_groupby, partial_groups  # noqa: E402
 
 METHODS = ["linear", "lower", "nearest", "midpoint", "averaged_inverted_cdf", "weibull"]
 
@@ -186,7 +186,7 @@ def test_a_million_keys_are_read_once():
 
 THREADS = """
 import concurrent.futures, dask.array as da, spiraltorch as st
-from spiraltorch._select import dask_topk
+from spiraltorch._partitioned import dask_topk
 
 def select(*arguments, select=dask_topk.topk, **options):
     seen.add((st.get_num_threads(), concurrent.futures.ThreadPoolExecutor(1).submit(st.get_num_threads).result()))

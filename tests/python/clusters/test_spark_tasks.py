@@ -11,10 +11,10 @@ import spiraltorch as st
 
 pa = pytest.importorskip("pyarrow", reason="pyarrow is not installed")
 
-from spiraltorch._select import spark_tasks as tasks  # noqa: E402
-from spiraltorch._select.group_messages import merge  # noqa: E402
-from spiraltorch._select.partial_groups import GroupQuantiles  # noqa: E402
-from spiraltorch._select.value_counts import RANK_MARGIN, estimate_distinct  # noqa: E402
+from spiraltorch._partitioned import spark_tasks as tasks  # noqa: E402
+from spiraltorch._partitioned.group_messages import merge  # noqa: E402
+from spiraltorch._partitioned.partial_groups import GroupQuantiles  # noqa: E402
+from spiraltorch._partitioned.value_counts import RANK_MARGIN, estimate_distinct  # noqa: E402
 
 JOB = tasks.QuantileJob(GroupQuantiles([0.5, 0.9], "lower", "greatest", min_sampled=8), 1, 3, True, ["double", "double"])
 

@@ -69,7 +69,7 @@ def test_values_that_were_filtered_without_their_keys():
 
 
 def test_rows_stay_where_they_are_and_are_read_twice(monkeypatch):
-    from spiraltorch._select import dask_groupby
+    from spiraltorch._partitioned import dask_groupby
 
     reads, sent = [], []
 

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The Python side of selection: datetimes, data frames, N-d and two-pass quantiles, sketches, Dask tasks and plan explanations."""
+"""The Python side of selection: groups, datetimes, masks, windows, N-d quantiles, sketches and plan explanations."""

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* checksums.h - the inner loop of _select/checksums.py. */
+/* checksums.h - the inner loop of _partitioned/checksums.py. */
 #ifndef ST_PY_CHECKSUMS_H
 #define ST_PY_CHECKSUMS_H
 

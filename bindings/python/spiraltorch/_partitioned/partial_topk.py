@@ -8,7 +8,7 @@ import numpy as np
 
 from .. import _engine
 from .._inputs.base import Input, NDArray
-from .group_operations import Groups, Rank
+from .._select.group_operations import Groups, Rank
 
 _MAX_PADDING = 4  # entries of the engine's result per row. It pads every group to n entries
 

@@ -33,7 +33,7 @@ from .._inputs.base import NDArray
 from .._inputs.columns import Column
 from .checksums import row_checksums
 from .group_messages import KeyColumns, Message, Table, merge, mixed, renumber
-from .group_operations import Groups, Quantiles
+from .._select.group_operations import Groups, Quantiles
 from .partial_topk import sort_order
 from .two_pass_quantile import between, like_bounds, places_of, result_dtype
 

@@ -20,7 +20,7 @@ from .. import _engine
 from .._core.exports import keep_old_module
 from .._engine import quantile, topk
 from .checksums import CHANGED, row_checksums
-from .datetimes import between as between, is_time
+from .._select.datetimes import between as between, is_time
 from .shards import cell, check_no_nan, counted, grid_of, in_rows, starts_of, unified, widened
 
 _KEEP_FIXED = "keep the data fixed, in Dask by x.persist()"

@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 
 from .._inputs.base import NDArray
-from .keys import Keys
+from .._select.keys import Keys
 from .shards import unified
 
 Table = tuple[NDArray, ...]  # columns of one length; the first has each row's group

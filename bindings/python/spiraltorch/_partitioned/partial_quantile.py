@@ -9,7 +9,7 @@ from typing import Any
 
 from .. import _engine
 from .._core.exports import set_module
-from . import datetimes
+from .._select import datetimes
 
 
 class PartialQuantile:
