@@ -131,26 +131,27 @@ static void build_bitonic_merge(size_t length, st_lane_network *network) {
 
 /* ---- The call ---- */
 
-/* The magnitude that lanes cannot take, or 0. Halves of differences of integers must be exact, and differences of floats finite. */
+/* The magnitude that lanes cannot take, or 0. Differences of floats must be finite. */
 static double limit_of(const st_moving_job *job) {
     if (st_is_float(job->rolling.request.dtype)) return job->statistic == &st_mad_statistic ? 0x1p1021 : 0;
-    if (job->rolling.size < 8) return 0;
-    return job->statistic == &st_mad_statistic ? 0x1p49 : 0x1p53;
+    return job->rolling.size < 8 ? 0 : st_inexact_magnitude(job);
 }
 
-static int suits_lanes(const st_moving_job *job, size_t lanes) {
-    const st_moving_bounds *bounds = &job->bounds;
-    const int64_t max_length = (int64_t)lanes * (job->statistic == &st_mad_statistic ? DEVIATED_PER_LANE : RANKED_PER_LANE);
-    if (job->statistic == &st_quantile_statistic || bounds->starts != NULL || bounds->times != NULL || bounds->offsets != NULL) return 0;
-    return bounds->before + bounds->after >= 0 && bounds->before + bounds->after < max_length;
+static const st_lane_kernels *kernels_of(const st_moving_job *job) {
+    return ST_FOR_ISA(job->rolling.resources->isa, &st_lane_kernels_portable, &st_lane_kernels_portable, &st_lane_kernels_avx2,
+                      &st_lane_kernels_avx2);
 }
 
-st_status st_moving_lanes(const st_moving_job *moving, int *is_done) {
+int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols) {
+    const int64_t lanes = (int64_t)kernels_of(job)->lanes;
+    (void)cols;
+    if (job->statistic == &st_rank_statistic) return window <= lanes * RANKED_PER_LANE;
+    return job->statistic == &st_mad_statistic && window <= lanes * DEVIATED_PER_LANE;
+}
+
+st_status st_moving_lanes(const st_moving_job *moving) {
     const st_rolling_job *rolling = &moving->rolling;
-    const st_lane_kernels *kernels = ST_FOR_ISA(rolling->resources->isa, &st_lane_kernels_portable, &st_lane_kernels_portable,
-                                                &st_lane_kernels_avx2, &st_lane_kernels_avx2);
-    *is_done = 0;
-    if (!suits_lanes(moving, kernels->lanes)) return ST_OK;
+    const st_lane_kernels *kernels = kernels_of(moving);
     const int64_t before = st_rolling_min(moving->bounds.before, rolling->request.cols);
     const int64_t after = st_rolling_min(moving->bounds.after, rolling->request.cols - 1);
     const size_t length = (size_t)(before + 1 + after);
@@ -178,8 +179,7 @@ st_status st_moving_lanes(const st_moving_job *moving, int *is_done) {
     st_pool *pool = rolling->resources->pool;
     /* A quick first pass, so that an infinity near the end does not waste all results. */
     if (job.limit != 0 && !st_pool_run_stoppable(pool, rolling->request.threads, items, run_item, &job)) return st_stopped();
-    if (job.declines) return ST_OK;
+    if (job.declines) return ST_UNFINISHED;
     job.limit = 0;
-    *is_done = 1;
     return st_pool_run_stoppable(pool, rolling->request.threads, items, run_item, &job) ? ST_OK : st_stopped();
 }

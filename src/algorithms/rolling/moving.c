@@ -95,6 +95,9 @@ static st_status check_arrays(const st_rolling_job *job, const st_moving_request
 /* Integer results cannot be NaN. */
 static st_status check_complete(const st_moving_job *job) {
     const st_rolling_request *request = &job->rolling.request;
+    const st_moving_bounds *bounds = &job->bounds;
+    const int64_t shortest_reach = st_rolling_min(st_rolling_min(bounds->before, bounds->after), bounds->cols - 1);
+    if (st_has_one_size(bounds) && shortest_reach + 1 >= request->min_count) return ST_OK;
     int64_t starts[ST_SLIDE_CHUNK], ends[ST_SLIDE_CHUNK];
     for (int64_t first = 0; first < job->rolling.outputs; first += ST_SLIDE_CHUNK) {
         const int64_t count = st_rolling_min(ST_SLIDE_CHUNK, job->rolling.outputs - first);
@@ -124,18 +127,11 @@ static st_status run_times(const st_moving_job *job) {
     return ST_OK;
 }
 
-static st_status run_windows(const st_moving_job *job) {
-    const st_rolling_job *rolling = &job->rolling;
+static st_status run_windows(st_moving_job *job) {
+    if (job->bounds.cols > 0) st_find_regular_windows(job);
     if (job->statistic->move_missing_last != NULL) return run_times(job);
-    st_status status = st_is_float(rolling->result) ? ST_OK : check_complete(job);
-    if (status != ST_OK) return status;
-    if (rolling->request.min_count > rolling->request.cols) {
-        st_rolling_clear_all(rolling);
-        return ST_OK;
-    }
-    int is_done;
-    status = st_moving_lanes(job, &is_done);
-    return status != ST_OK || is_done ? status : st_moving_blocks(job);
+    const st_status status = st_is_float(job->rolling.result) ? ST_OK : check_complete(job);
+    return status == ST_OK ? st_run_window_methods(job) : status;
 }
 
 /* Returns the fields that st_rolling_request has too. */
@@ -181,8 +177,8 @@ static st_status check_call(const st_context *context, const st_moving_request *
     return check_windows(request);
 }
 
-/* Whether st_rolling_quantiles, which has faster algorithms, accepts these windows. */
-static int has_one_size(const st_moving_request *request) {
+/* Whether st_rolling_quantiles accepts these windows. Its error messages are more specific. */
+static int is_rolling_request(const st_moving_request *request) {
     return request->window > 0 && request->times == NULL && request->groups == NULL && request->closed == ST_CLOSED_RIGHT &&
            request->min_count <= request->window && st_rolling_min(request->window, request->cols) <= ST_MAX_COVERED;
 }
@@ -196,7 +192,7 @@ st_status st_moving_quantiles(st_context *context, const st_moving_request *requ
     if (rounds_as_pandas) {
         if (request->dtype != ST_F64) return st_fail(ST_E_ARGUMENT, "dtype is %d; ST_PANDAS_ROUNDING requires ST_F64", request->dtype);
         method -= ST_PANDAS_ROUNDING;
-    } else if (has_one_size(request)) {
+    } else if (is_rolling_request(request)) {
         const st_rolling_request rolling = rolling_request_of(request, method, count);
         return st_rolling_quantiles(context, &rolling, input, q, values);
     }

@@ -247,8 +247,12 @@ static void fill_run(const st_moving_bounds *bounds, struct run run, int64_t *st
         starts[i] = st_rolling_min(starts[i], ends[i]);
 }
 
+const int64_t *st_moving_group_of(const st_moving_bounds *bounds, int64_t position) {
+    return bounds->offsets + bisect(bounds->offsets, 0, bounds->group_count, position + 1) - 1;
+}
+
 static void fill_groups(const st_moving_bounds *bounds, int64_t first, int64_t end, int64_t *starts, int64_t *ends) {
-    const int64_t *offset = bounds->offsets + bisect(bounds->offsets, 0, bounds->group_count, first + 1) - 1;
+    const int64_t *offset = st_moving_group_of(bounds, first);
     for (int64_t at = first; at < end; offset++) {
         const struct run run = {at, st_rolling_min(end, offset[1]), offset[0], offset[1]};
         fill_run(bounds, run, starts + (at - first), ends + (at - first));

@@ -49,6 +49,9 @@ double st_float_window_of(const st_moving_request *request);
 st_status st_moving_bounds_open(const st_host *host, const st_moving_request *request, st_moving_bounds *bounds);
 void st_moving_bounds_close(const st_host *host, st_moving_bounds *bounds);
 
+/* The entry of `offsets` that starts the group of a position. */
+const int64_t *st_moving_group_of(const st_moving_bounds *bounds, int64_t position);
+
 /* Writes the bounds of `count` windows from `first` on. 0 <= start <= end <= cols, even if another thread changes the request's arrays. */
 void st_moving_bounds_fill(const st_moving_bounds *bounds, int64_t first, int64_t count, int64_t *starts, int64_t *ends);
 

@@ -35,9 +35,18 @@ typedef struct st_moving_statistic {
     int64_t (*move_missing_last)(void *elements, int64_t length);
 } st_moving_statistic;
 
+/* Windows of one size in a row of slots, of which some are empty. */
+typedef struct st_window_grid {
+    int64_t window;        /* in slots; 0 if the job has no grid */
+    int64_t before, after; /* as in st_moving_bounds */
+    int64_t step, reach;   /* with times: the time of a slot, and the longest pause that a window spans */
+    int64_t gap;           /* the empty slots between groups, and in place of a longer pause */
+} st_window_grid;
+
 struct st_moving_job {
     st_rolling_job rolling; /* the arrays, strides, dtypes, quantiles and min_count */
     st_moving_bounds bounds;
+    st_window_grid grid;
     const st_moving_statistic *statistic;
     double scale;                          /* of deviations */
     int32_t ties, descending, as_fraction; /* of ranks */
@@ -50,11 +59,33 @@ static inline double st_upper_share(const st_moving_job *job) {
     return job->ties == ST_TIES_AVERAGE ? 0.5 : (job->ties == ST_TIES_MAX) != job->descending;
 }
 
-/*
- * Ranks and deviations of short windows of one size. *is_done is 0 for other jobs, and for numbers too large to be exact in this way.
- * Errors: ST_E_STATE.
- */
-st_status st_moving_lanes(const st_moving_job *job, int *is_done);
+/* Whether window i is [i - bounds.before, i + bounds.after], truncated to the row, and not always empty. */
+static inline int st_has_one_size(const st_moving_bounds *bounds) {
+    return bounds->starts == NULL && bounds->times == NULL && bounds->offsets == NULL && bounds->before + bounds->after >= 0;
+}
+
+/* The magnitude from which on 64-bit integers give other results as doubles. Deviations need exact halves of differences. */
+static inline double st_inexact_magnitude(const st_moving_job *job) { return job->statistic == &st_mad_statistic ? 0x1p49 : 0x1p53; }
+
+/* Rewrites bounds that amount to windows of one size, or else sets the grid if there is one. cols is at least 1. */
+void st_find_regular_windows(st_moving_job *job);
+
+/* Computes all results, by the methods that suit the job. Errors: ST_E_MEMORY, ST_E_STATE. */
+st_status st_run_window_methods(const st_moving_job *given);
+
+/* ---- The methods ---- */
+
+/* A method returns this if it leaves results to the next one. */
+enum { ST_UNFINISHED = 1 };
+
+/* Whether st_moving_lanes is the fastest method for the job's statistic, in rows of `cols` with windows of one size. */
+int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols);
+
+/* Ranks and deviations. Numbers that are too large to be exact in this way give ST_UNFINISHED. Errors: ST_E_MEMORY, ST_E_STATE. */
+st_status st_moving_lanes(const st_moving_job *job);
+
+/* For a job with a grid. Integers that are too large to be exact as doubles give ST_UNFINISHED. Errors: ST_E_MEMORY, ST_E_STATE. */
+st_status st_moving_gapped_rows(const st_moving_job *job);
 
 /* Cuts the windows into blocks, sorts these, and evaluates the statistic. cols is at least 1. Errors: ST_E_MEMORY, ST_E_STATE. */
 st_status st_moving_blocks(const st_moving_job *job);

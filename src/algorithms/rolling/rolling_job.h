@@ -23,10 +23,10 @@ typedef struct st_rolling_job {
     const st_resources *resources;
     st_rolling_request request; /* not empty; threads and min_count are at least 1, and some window has min_count columns */
     int64_t before, after;      /* each less than cols */
-    int64_t window;             /* before + 1 + after; 0 if the windows are those of an st_moving_job instead */
+    int64_t window;             /* before + 1 + after; 0 unless these are quantiles in windows of one size */
     int64_t outputs;            /* results per row and quantile */
     st_dtype result;
-    int rounds_as_pandas;      /* only for an st_moving_job of ST_F64 */
+    int rounds_as_pandas;      /* only for ST_F64 */
     int64_t size, result_size; /* of an element, in bytes */
     const char *input;
     const double *q;

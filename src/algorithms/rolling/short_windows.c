@@ -24,6 +24,7 @@ struct tiles {
 
 /* The crossovers were measured with AVX2. Narrow dtypes have more lanes. */
 int st_rolling_is_short(const st_rolling_job *job) {
+    if (job->rounds_as_pandas) return 0;
     return job->window <= (job->size == 8 ? 20 : job->size == 4 ? 28 : job->size == 2 ? 56 : 88);
 }
 

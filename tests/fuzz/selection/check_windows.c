@@ -228,6 +228,36 @@ static void list_windows(fuzz_case *test, window_call *call) {
     describe("; %ld listed windows of up to %ld", call->windows, max_size);
 }
 
+/* Windows of one size, as pandas lists them, with at most one flaw. */
+static void list_regular_windows(fuzz_case *test, window_call *call) {
+    const int64_t cols = call->input.cols, size = choose_window_size(test, &call->input);
+    const int64_t after = choose_one_in(test, 2) ? choose(test, -1, 0) : choose(test, -2, size);
+    call->is_listed = 1;
+    allocate_windows(test, call, cols);
+    for (int64_t i = 0; i < cols; i++) {
+        call->starts[i] = min_of(max_of(i + after + 1 - size, 0), cols);
+        call->ends[i] = min_of(max_of(i + after + 1, 0), cols);
+    }
+    if (choose_one_in(test, 4)) {
+        const int64_t flawed = draw(test, 0, cols - 1);
+        call->starts[flawed] = min_of(call->starts[flawed] + 1, call->ends[flawed]);
+    }
+    describe("; listed windows of %ld that end %ld later", size, after);
+}
+
+/* Multiples of a step, which may skip a few of them, or pause for long. */
+static const int64_t *choose_grid_times(fuzz_case *test, int64_t cols) {
+    const int64_t step = choose(test, 1, 3), gap = choose_size(test, 4096), skip_one_in = choose_size(test, 1 << 12) + 1;
+    const int skips = choose_one_in(test, 2), pauses = choose_one_in(test, 4);
+    int64_t *times = case_allocate(test, cols, sizeof *times);
+    times[0] = choose(test, -100, 100);
+    for (int64_t col = 1; col < cols; col++) {
+        times[col] = times[col - 1] + step * (skips && draw(test, 1, skip_one_in) == 1 ? draw(test, 2, 3) : 1);
+        if (pauses && draw(test, 0, 255) == 0) times[col] += gap;
+    }
+    return times;
+}
+
 /* Ascending, with ties and gaps. A unit of time has about one column or fewer. */
 static const int64_t *choose_times(fuzz_case *test, int64_t cols) {
     const int64_t max_step = choose(test, 1, 4), gap = choose_size(test, 4096);
@@ -290,14 +320,14 @@ static st_moving_request choose_moving_windows(fuzz_case *test, window_call *cal
     st_moving_request request;
     call->groups = choose_grouping(test, cols, is_grouped ? INTERLEAVED : ONE_GROUP);
     if (is_listed) {
-        list_windows(test, call);
+        (choose_one_in(test, 2) ? list_regular_windows : list_windows)(test, call);
         st_moving_request_init_bounds(&request, rows, cols, call->starts, call->ends, call->windows);
         return request;
     }
     st_moving_request_init(&request, rows, cols, choose_window_size(test, &call->input));
     request.center = choose_one_in(test, 2);
     request.closed = (int32_t)choose(test, ST_CLOSED_RIGHT, ST_CLOSED_NEITHER);
-    if (choose_one_in(test, 2)) request.times = choose_times(test, cols);
+    if (choose_one_in(test, 2)) request.times = (choose_one_in(test, 2) ? choose_grid_times : choose_times)(test, cols);
     if (is_grouped) {
         request.groups = call->groups.codes;
         request.group_count = call->groups.count;

@@ -23,7 +23,7 @@ static st_context *open_context(const st_host *host, int32_t threads, const char
     return st_context_create(&options, &context) == ST_OK ? context : NULL;
 }
 
-static const char *const disabled[] = {"", "avx2", "avx2,neon"};
+static const char *const disabled[] = {"", "avx512", "avx2", "avx2,neon"};
 enum { CONTEXTS = sizeof disabled / sizeof disabled[0] };
 
 static int open_contexts(void **state) {
@@ -470,7 +470,7 @@ static double results[LONG_ROW];
 
 static struct call timed_call(int64_t cols, int statistic) {
     struct call call = {.input = (const char *)ramp, .statistic = statistic, .scale = 1};
-    for (int i = 0; i < LONG_ROW; i++) ramp[i] = (float)(ticks[i] = i);
+    for (int i = 0; i < LONG_ROW; i++) ramp[i] = (float)(ticks[i] = i - i % 2); /* times that repeat have no grid */
     st_moving_request_init(&call.request, 1, cols, 500);
     call.request.times = ticks;
     return call;

@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * gapped_rows.c - windows within groups, or over times on a grid, as windows of one size over a row with gaps.
+ *
+ * Each element gets a slot, and the other slots are NaN, which all statistics omit. A gap keeps a window from reaching into the previous
+ * group. For windows of 3 time units:
+ *
+ *     group     a  a  a        b  b               slot   0  1  2  3  4  5  6  7
+ *     time      1  2  4        1  2               row    5  8  -  6  -  -  9  7
+ *     element   5  8  6        9  7
+ *
+ * Only a piece of that row exists at a time, so a thread's memory grows with the window alone. Integers become doubles, to have a NaN.
+ */
+#include <math.h>
+#include <stdatomic.h>
+
+#include "base/fail.h"
+#include "cpu/quantiles/quantile_kernels.h"
+#include "engine/scratch.h"
+#include "rank/element_bits.h"
+#include "rank/element_number.h"
+#include "rolling/moving_job.h"
+
+/* A piece has at least MIN_SLOTS, and SLOTS_PER_WINDOW times those of a window, since neighboring pieces overlap by one. */
+enum { MIN_SLOTS = 1 << 14, SLOTS_PER_WINDOW = 32 };
+
+/* The quantiles whose results a piece holds at once. */
+enum { MAX_QUANTILES = 8 };
+
+typedef struct gapped_job {
+    const st_moving_job *moving;
+    st_moving_job inner;         /* for one piece, without its length and arrays */
+    int64_t capacity;            /* the slots of a piece */
+    int64_t tile, tiles_per_row; /* a work item has `tile` positions */
+    char *scratch;
+    uint64_t worker_bytes;
+    _Atomic st_status status;
+} gapped_job;
+
+/* The windows of the positions [first, end) cover the positions [low, high). */
+typedef struct piece {
+    int64_t row, low, first, end, high;
+    int64_t length;  /* in slots */
+    uint32_t *slots; /* by position, from `low` on */
+    char *elements, *results;
+} piece;
+
+static uint64_t lay_out(const gapped_job *job, char *base, piece *part) {
+    const int64_t quantiles = st_rolling_min(job->moving->rolling.request.count, MAX_QUANTILES);
+    uint64_t used = 0;
+    part->slots = st_rolling_reserve(base, &used, job->capacity * 4);
+    part->elements = st_rolling_reserve(base, &used, job->capacity * job->inner.rolling.size);
+    part->results = st_rolling_reserve(base, &used, quantiles * job->capacity * 8);
+    return used;
+}
+
+/* ---- Slots ---- */
+
+/* The slots from the previous position of the same group to this one. At least 1, even if another thread changes the times. */
+static int64_t slots_before(const st_moving_job *job, int64_t position) {
+    const int64_t *times = job->bounds.times;
+    if (times == NULL) return 1;
+    const uint64_t pause = (uint64_t)times[position] - (uint64_t)times[position - 1], step = (uint64_t)job->grid.step;
+    if (pause <= step) return 1;
+    return pause > (uint64_t)job->grid.reach ? job->grid.gap + 1 : (int64_t)(pause / step);
+}
+
+/* Gives slots to the positions from part->high on, up to `end` or the capacity. Returns the next slot. They are all in one group. */
+static int64_t place_run(const gapped_job *job, piece *part, int64_t slot, int64_t end) {
+    const int64_t capacity = job->capacity;
+    uint32_t *slots = part->slots + (part->high - part->low);
+    if (job->moving->bounds.times == NULL) {
+        const int64_t count = st_rolling_min(end - part->high, capacity - slot);
+        for (int64_t i = 0; i < count; i++) slots[i] = (uint32_t)slot + (uint32_t)i;
+        part->high += count;
+        return slot + count;
+    }
+    int64_t position = part->high;
+    while (slot < capacity) {
+        *slots++ = (uint32_t)slot;
+        if (++position == end) break;
+        slot += slots_before(job->moving, position);
+    }
+    part->high = position;
+    return slot + (position == end);
+}
+
+/* Completes a piece that has its first position. It ends at `end`, or earlier if the slots run out. */
+static void place_piece(const gapped_job *job, piece *part, int64_t end) {
+    const st_moving_bounds *bounds = &job->moving->bounds;
+    const st_window_grid *grid = &job->moving->grid;
+    const int64_t whole_row[] = {0, bounds->cols}, after = st_rolling_max(grid->after, 0);
+    const int64_t *group = bounds->offsets != NULL ? st_moving_group_of(bounds, part->first) : whole_row;
+    const int64_t limit = st_rolling_min(end + after, bounds->cols);
+    part->low = part->first;
+    for (int64_t reach = 0; part->low > group[0] && (reach += slots_before(job->moving, part->low)) <= grid->before;) part->low--;
+    part->high = part->low;
+    int64_t slot = place_run(job, part, 0, st_rolling_min(group[1], limit));
+    while (bounds->offsets != NULL && part->high < limit && slot + grid->gap < job->capacity) {
+        group++;
+        if (group[1] > part->high) slot = place_run(job, part, slot + grid->gap, st_rolling_min(group[1], limit));
+    }
+    part->length = part->slots[part->high - 1 - part->low] + 1;
+    part->end = st_rolling_min(end, part->high);
+    /* A window that reaches beyond the capacity may lack elements. */
+    while (part->high < limit && part->end > part->first && part->slots[part->end - 1 - part->low] + after >= job->capacity) part->end--;
+}
+
+/* ---- Moving elements ---- */
+
+/* An array whose element i is number `indices[i]`, or without these `first + i`. */
+typedef struct indexed_row {
+    const int64_t *indices;
+    int64_t first, stride;
+} indexed_row;
+
+static indexed_row indexed_from(const st_moving_bounds *bounds, int64_t position, int64_t stride) {
+    return (indexed_row){.indices = bounds->columns != NULL ? bounds->columns + position : NULL, .first = position, .stride = stride};
+}
+
+INLINE int64_t offset_of(indexed_row row, int64_t i) { return (row.indices != NULL ? row.indices[i] : row.first + i) * row.stride; }
+
+INLINE void spread_sized(int64_t size, const char *from, indexed_row row, const uint32_t *slots, int64_t count, char *to) {
+    for (int64_t i = 0; i < count; i++) memcpy(to + slots[i] * size, from + offset_of(row, i) * size, (size_t)size);
+}
+
+static void spread(int64_t size, const char *from, indexed_row row, const uint32_t *slots, int64_t count, char *to) {
+    switch (size) {
+        case 1: spread_sized(1, from, row, slots, count, to); break;
+        case 2: spread_sized(2, from, row, slots, count, to); break;
+        case 4: spread_sized(4, from, row, slots, count, to); break;
+        default: spread_sized(8, from, row, slots, count, to); break;
+    }
+}
+
+INLINE void collect_sized(int64_t size, const char *from, const uint32_t *slots, int64_t count, char *to, indexed_row row) {
+    for (int64_t i = 0; i < count; i++) memcpy(to + offset_of(row, i) * size, from + slots[i] * size, (size_t)size);
+}
+
+static void collect(int64_t size, const char *from, const uint32_t *slots, int64_t count, char *to, indexed_row row) {
+    switch (size) {
+        case 2: collect_sized(2, from, slots, count, to, row); break;
+        case 4: collect_sized(4, from, slots, count, to, row); break;
+        default: collect_sized(8, from, slots, count, to, row); break;
+    }
+}
+
+static void collect_integers(int64_t size, const double *from, const uint32_t *slots, int64_t count, char *to, indexed_row row) {
+    for (int64_t i = 0; i < count; i++) st_store_bits((size_t)size, (uint64_t)(int64_t)from[slots[i]], to + offset_of(row, i) * size);
+}
+
+static void clear_empty_slots(const gapped_job *job, const piece *part) {
+    const int64_t size = job->inner.rolling.size, count = part->high - part->low;
+    uint64_t nan;
+    st_element_store(job->inner.rolling.request.dtype, &nan, NAN);
+    enum { STRETCH = 16 }; /* most have no gap */
+    for (int64_t first = 0; first + 1 < count; first += STRETCH) {
+        const int64_t last = st_rolling_min(first + STRETCH, count - 1);
+        const int64_t start = part->slots[first], end = part->slots[last];
+        if (end - start > last - first) st_rolling_copy(size, end - start, &nan, 0, part->elements + start * size, 1);
+    }
+}
+
+/* Returns 0 if an integer is too large. */
+static int load_piece(const gapped_job *job, const piece *part) {
+    const st_rolling_job *rolling = &job->moving->rolling;
+    const st_dtype dtype = rolling->request.dtype;
+    const int64_t count = part->high - part->low;
+    const char *input = st_rolling_input(rolling, part->row, 0);
+    const indexed_row row = indexed_from(&job->moving->bounds, part->low, rolling->request.col_stride);
+    if (st_is_float(dtype)) {
+        clear_empty_slots(job, part);
+        spread(rolling->size, input, row, part->slots, count, part->elements);
+        return 1;
+    }
+    const double limit = st_inexact_magnitude(job->moving);
+    double *converted = (void *)part->results, *elements = (void *)part->elements;
+    int is_exact = 1;
+    memset(elements, 0, (size_t)(part->length * rolling->size));
+    spread(rolling->size, input, row, part->slots, count, part->elements);
+    st_quantile_kernels_for(rolling->resources->isa)->interpolate(dtype, elements, NULL, NULL, (size_t)part->length, converted);
+    clear_empty_slots(job, part);
+    for (int64_t i = 0; i < count; i++) {
+        elements[part->slots[i]] = converted[part->slots[i]];
+        is_exact &= fabs(converted[part->slots[i]]) < limit;
+    }
+    return is_exact;
+}
+
+static void store_piece(const gapped_job *job, const piece *part, const char *results, int64_t quantile) {
+    const st_rolling_job *rolling = &job->moving->rolling;
+    const indexed_row row = indexed_from(&job->moving->bounds, part->first, rolling->request.value_col_stride);
+    const uint32_t *slots = part->slots + (part->first - part->low);
+    char *to = st_rolling_output(rolling, quantile, part->row, 0);
+    if (st_is_float(rolling->result))
+        collect(rolling->result_size, results, slots, part->end - part->first, to, row);
+    else
+        collect_integers(rolling->result_size, (const void *)results, slots, part->end - part->first, to, row);
+}
+
+/* ---- The job ---- */
+
+static st_status run_piece(const gapped_job *job, const piece *part) {
+    const st_rolling_job *rolling = &job->moving->rolling;
+    if (!load_piece(job, part)) return ST_UNFINISHED;
+    st_moving_job inner = job->inner;
+    inner.bounds.cols = inner.rolling.request.cols = inner.rolling.outputs = part->length;
+    inner.rolling.input = part->elements;
+    inner.rolling.values = part->results;
+    for (int64_t first = 0; first < rolling->request.count; first += MAX_QUANTILES) {
+        inner.rolling.q = rolling->q + first;
+        inner.rolling.request.count = st_rolling_min(rolling->request.count - first, MAX_QUANTILES);
+        const st_status status = st_run_window_methods(&inner);
+        if (status != ST_OK) return status;
+        for (int64_t i = 0; i < inner.rolling.request.count; i++)
+            store_piece(job, part, st_rolling_output(&inner.rolling, i, 0, 0), first + i);
+    }
+    return ST_OK;
+}
+
+/* Tiles are numbered in memory order, so that consecutive ones share cache lines. */
+static void run_tile(void *argument, int64_t item, int32_t worker) {
+    gapped_job *job = argument;
+    const st_rolling_job *rolling = &job->moving->rolling;
+    const int is_transposed = st_rolling_is_transposed(rolling);
+    piece part = {.row = is_transposed ? item % rolling->request.rows : item / job->tiles_per_row,
+                  .first = (is_transposed ? item / rolling->request.rows : item % job->tiles_per_row) * job->tile};
+    const int64_t end = st_rolling_min(part.first + job->tile, rolling->outputs);
+    lay_out(job, job->scratch + (uint64_t)worker * job->worker_bytes, &part);
+    for (; part.first < end && atomic_load(&job->status) == ST_OK; part.first = part.end) {
+        place_piece(job, &part, end);
+        /* A piece has room for its first window, unless another thread changes the times. */
+        const st_status status = part.end > part.first ? run_piece(job, &part) : ST_UNFINISHED;
+        if (status != ST_OK) atomic_store(&job->status, status);
+    }
+}
+
+static st_moving_job inner_job(const st_moving_job *moving, int64_t capacity) {
+    st_moving_job inner = *moving;
+    st_rolling_request *request = &inner.rolling.request;
+    inner.bounds = (st_moving_bounds){.before = moving->grid.before, .after = moving->grid.after};
+    inner.grid.window = 0;
+    request->rows = request->threads = 1;
+    request->col_stride = request->value_col_stride = 1;
+    request->value_stride = capacity;
+    if (!st_is_float(request->dtype)) {
+        request->dtype = inner.rolling.result = ST_F64;
+        inner.rolling.size = inner.rolling.result_size = sizeof(double);
+    }
+    return inner;
+}
+
+st_status st_moving_gapped_rows(const st_moving_job *moving) {
+    const st_rolling_job *rolling = &moving->rolling;
+    st_context *context = st_context_of(rolling->resources);
+    const int64_t longest = st_rolling_max(MIN_SLOTS, SLOTS_PER_WINDOW * moving->grid.window);
+    gapped_job job = {.moving = moving, .tiles_per_row = st_rolling_parts(rolling->outputs, longest)};
+    job.tile = st_rolling_parts(rolling->outputs, job.tiles_per_row);
+    job.capacity = 2 * (job.tile + moving->grid.window); /* so most tiles are one piece */
+    job.inner = inner_job(moving, job.capacity);
+    job.worker_bytes = lay_out(&job, NULL, &(piece){0});
+    const int64_t items = job.tiles_per_row * rolling->request.rows;
+    const int32_t workers = (int32_t)st_rolling_min(rolling->request.threads, items);
+    const double bytes = (double)job.worker_bytes * workers;
+    job.scratch = bytes < (double)PTRDIFF_MAX ? st_scratch_acquire(context, (size_t)bytes) : NULL;
+    if (job.scratch == NULL)
+        return st_fail(ST_E_MEMORY, "no memory for %.0f bytes of scratch; use a smaller window or fewer threads", bytes);
+    const int is_done = st_pool_run_stoppable(rolling->resources->pool, workers, items, run_tile, &job);
+    st_scratch_release(context, job.scratch);
+    const st_status status = atomic_load(&job.status);
+    if (!is_done || status == ST_E_STATE) return st_stopped();
+    return status >= ST_OK ? status : st_fail(status, "no memory for a piece of the row; use a smaller window or fewer threads");
+}
