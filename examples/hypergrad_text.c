@@ -9,7 +9,7 @@
 static st_status train(st_hypergrad *tape, const st_tensor *wave, const st_tensor *targets, st_tensor *weights, double *energy) {
     st_status status = st_hypergrad_accumulate_wave(tape, wave);
     if (status == ST_OK) status = st_hypergrad_accumulate_pair(tape, wave, targets);
-    if (status == ST_OK) status = st_hypergrad_apply(tape, weights);
+    if (status == ST_OK) status = st_hypergrad_apply_and_reset(tape, weights);
     if (status == ST_OK) status = st_tensor_squared_l2_norm(weights, energy);
     return status;
 }

@@ -279,6 +279,8 @@ ST_API st_value *st_value_recurrent(st_value *x, st_value *weight, st_value *bia
 /* Softmax and log-softmax. */
 ST_API st_value *st_value_softmax(st_value *x);
 ST_API st_value *st_value_log_softmax(st_value *x);
+/* The same along any axis; a negative one counts from the end. If is_log is not 0, the result is the log-softmax. */
+ST_API st_value *st_value_softmax_along(st_value *x, int32_t axis, int32_t is_log);
 /*
  * Layer norm is (x - mean) / sqrt(variance + epsilon) * weight + bias. RMS norm is x / sqrt(mean square + epsilon) * weight. weight and
  * bias may be NULL.

@@ -88,6 +88,14 @@ enum { ST_BACKEND_CANDIDATES = 256 };
  * A backend. `self` is the first argument of every call. All calls are made from any thread; requests and buffers that
  * arrive are already validated, their defaults and strides resolved. Positions in st_rank_buffers follow rank.h.
  *
+ * Only name and run are required; see examples/own_executor.c. run must return ST_E_UNSUPPORTED for a request that it cannot serve.
+ * A call that is NULL has this default:
+ *   device       an available device whose id is the name, with the caps of st_caps_cpu
+ *   legal        every pair                      describe     "custom"
+ *   estimate     0, which means unknown          candidates   none, so there is nothing to tune
+ *   kernel_hash  0                               normalise    changes nothing
+ *   workspace    0 bytes
+ *
  * device: fills *info (id is name plus ":N" for a device number, or the name alone), once, at registration.
  * The four pure calls need no device, and must answer for any caps of this backend:
  *   legal(kind, mk, mkd): 1 where that pair is legal.
@@ -134,7 +142,8 @@ typedef struct st_backend {
 /*
  * Adds a backend to a context; the struct and its memory's calls are copied, and what self points to must outlive the context.
  * Its device then appears in the list, can be named in st_plan_request, and is never picked by auto.
- * ST_E_ARGUMENT: a missing call, a bad or taken name; ST_E_CAPACITY: 16 are registered already. Not while other calls run.
+ * ST_E_ARGUMENT: no run, a missing call of memory, a bad or taken name; ST_E_CAPACITY: 16 are registered already.
+ * Not while other calls run.
  */
 ST_API st_status st_register_backend(st_context *context, const st_backend *backend);
 

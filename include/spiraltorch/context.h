@@ -48,6 +48,7 @@ typedef struct st_context_options {
     void *user;                /* handed to stops */
     int32_t (*stops)(void *user); /* whether to stop a call, as below; NULL: none is stopped */
     const char *hip_library;      /* the path of AMD's libamdhip64, or "none"; NULL: ST_HIP_LIBRARY, else one that is loaded, or the newest */
+    const char *warnings;         /* where they go unless the host has a `warn`: "stderr" or "none"; NULL: ST_WARNINGS, else "none" */
 } st_context_options;
 
 /*
@@ -62,7 +63,7 @@ typedef struct st_context_options {
  * library paths, PYTHONPATH and the locations of transfer.txt and the self-check's cache take effect later, when a GPU is first used.
  * On success *context is owned by the caller, who gives it to st_context_destroy.
  * ST_E_ARGUMENT: context is NULL, struct_size is not known, threads is outside 0..4096, heuristics is none of its values,
- * cpu_disable names an unknown instruction set; ST_E_MEMORY.
+ * cpu_disable names an unknown instruction set, warnings is neither of its values; ST_E_MEMORY.
  */
 ST_API st_status st_context_create(const st_context_options *options, st_context **context);
 

@@ -160,8 +160,11 @@
     X(SILU, 1, REAL, a * SIGMOID(a), MUL(g, MUL(SIGMOID(a), ADD(K(1), MUL(a, SUB(K(1), SIGMOID(a)))))))                                    \
     X(MISH, 1, REAL, a * TANH(SOFTPLUS(a, K(1), K(40))),                                                                                   \
       MUL(g, ADD(TANH(SOFTPLUS(a, K(1), K(40))), MUL(MUL(a, SIGMOID(a)), SUB(K(1), SQUARE(TANH(SOFTPLUS(a, K(1), K(40)))))))))             \
-    X(GELU, 1, REAL, a * NDTR(a), MUL(g, ADD(NDTR(a), MUL(a, NORMAL_PDF(a)))))                                                             \
-    X(GELU_GATE, 1, REAL, SIGMOID(K(1.5957691216057308) * a * (K(1) + K(0.044715) * a * a)),                                               \
+    /* Far below 0, where PyTorch's GELUs are 0, these are too. Their tails would become subnormals, which are slow on Intel CPUs. */      \
+    X(GELU, 1, REAL, a * pick(a < K(-8.5), K(0), NDTR(a)), MUL(g, GELU_SLOPE(a)))                                                          \
+    X(GELU_GATE, 1, REAL,                                                                                                                  \
+      GE(a, K(-7.5)) * SIGMOID(K(1.5957691216057308) * CLAMP(a, K(-7.5), K(7.5)) *                                                         \
+                               (K(1) + K(0.044715) * CLAMP(a, K(-7.5), K(7.5)) * CLAMP(a, K(-7.5), K(7.5)))),                              \
       MUL(MUL(g, MUL(y, SUB(K(1), y))), MUL(K(1.5957691216057308), ADD(K(1), MUL(K(3 * 0.044715), CLAMP_MAX(SQUARE(a), K(1e4)))))))        \
     X(GELU_TANH, 1, REAL, a * GELU_GATE(a),                                                                                                \
       MUL(g, ADD(GELU_GATE(a), MUL(MUL(MUL(MUL(GELU_GATE(a), SUB(K(1), GELU_GATE(a))), K(1.5957691216057308)), a),                         \
@@ -170,7 +173,9 @@
     X(HARDSWISH, 1, REAL, a * CLAMP(a + K(3), K(0), K(6)) / K(6),                                                                          \
       WHERE(LE(a, K(-3)), K(0), WHERE(LT(a, K(3)), MUL(g, ADD(DIV(a, K(3)), K(0.5))), g)))                                                 \
     X(HARDTANH, 3, ORDERED, CLAMP(a, b, c), WHERE(GT(a, b), WHERE(LT(a, c), g, K(0)), K(0)), FIXED, FIXED)                                 \
-    X(HUBER, 2, REAL, CLAMP(a, -b, b) * (a - K(0.5) * CLAMP(a, -b, b)), MUL(g, CLAMP(a, NEG(b), b)), FIXED)
+    X(HUBER, 2, REAL, CLAMP(a, -b, b) * (a - K(0.5) * CLAMP(a, -b, b)), MUL(g, CLAMP(a, NEG(b), b)), FIXED)                                \
+    /* GELU's derivative, NDTR(a) + a NORMAL_PDF(a). In float32 it is 0 below -8.5. */                                                     \
+    X(GELU_SLOPE, 1, REAL, fn_gelu_slope(a), MUL(g, SUB(MUL(K(2), NORMAL_PDF(a)), MUL(a, MUL(a, NORMAL_PDF(a))))))
 /* clang-format on */
 
 #endif

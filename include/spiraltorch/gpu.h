@@ -71,6 +71,7 @@ ST_API st_status st_gpu_prepare_quantiles(st_context *context, const st_quantile
  *
  * After st_memory_upload, call st_gpu_address on that memory before using it on your own stream. You may destroy the plan and memory from
  * st_memory_create right after this call: they are kept alive until the run finishes, or for the lifetime of a graph that captured it.
+ * Synchronize your stream before st_memory_download, which does not wait for it.
  *
  * Errors: ST_E_ARGUMENT (names the field), ST_E_UNSUPPORTED (a row list, or non-contiguous output rows over 4 GiB), ST_E_DEVICE,
  * ST_E_MEMORY (while recording what a graph uses). Thread-safe.

@@ -13,7 +13,7 @@ extern "C" {
 
 /*
  * The services of a host program. Every pointer may be NULL: then the library uses libc's realloc and POSIX threads, and
- * drops warnings. All callbacks may be called from any thread, and must be safe for that.
+ * handles warnings as st_context_options.warnings says. All callbacks may be called from any thread, and must be safe for that.
  *
  * The library calculates with rounding to nearest, denormals as they are, and no traps, whatever its caller does. The caller's
  * floating-point state is set aside meanwhile, so these callbacks, and all others that a program gives it, run in that plain one. Host

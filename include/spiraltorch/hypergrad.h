@@ -119,6 +119,9 @@ ST_API st_status st_hypergrad_apply(st_hypergrad *tape, st_tensor *weights);
 /* Forgets the gradients; no row is touched any more. Momentum and what else the optimiser has learnt stay. */
 ST_API st_status st_hypergrad_reset(st_hypergrad *tape);
 
+/* st_hypergrad_apply, then st_hypergrad_reset: the step of a training loop. After an error, the gradients stay. */
+ST_API st_status st_hypergrad_apply_and_reset(st_hypergrad *tape, st_tensor *weights);
+
 /* Copies the gathered gradients into `out` (rows x cols), as they were added: partial derivatives, not Riemannian gradients. */
 ST_API st_status st_hypergrad_gradient(const st_hypergrad *tape, st_tensor *out);
 

@@ -49,14 +49,15 @@ ST_API st_status st_pure_hypergrad_with_topos(double curvature, double learning_
 ST_API void st_pure_hypergrad_free(st_hypergrad *hypergrad);
 
 /*
- * st_hypergrad_absorb_text, _accumulate_pair, _apply after _check_weights, _gradient and _reset. ST_E_ARGUMENT: count is not
- * rows * cols.
+ * st_hypergrad_absorb_text, _accumulate_pair, _apply and _apply_and_reset after _check_weights, _gradient and _reset.
+ * ST_E_ARGUMENT: count is not rows * cols.
  */
 ST_API st_status st_pure_hypergrad_absorb_text(st_hypergrad *hypergrad, const st_wave_encoder *encoder, const char *text,
                                                int64_t length);
 ST_API st_status st_pure_hypergrad_accumulate_pair(st_hypergrad *hypergrad, const float *prediction, const float *target,
                                                    int64_t count);
 ST_API st_status st_pure_hypergrad_apply(st_hypergrad *hypergrad, float *weights, int64_t count);
+ST_API st_status st_pure_hypergrad_apply_and_reset(st_hypergrad *hypergrad, float *weights, int64_t count);
 ST_API st_status st_pure_hypergrad_gradient(const st_hypergrad *hypergrad, float *gradient, int64_t count);
 ST_API st_status st_pure_hypergrad_reset(st_hypergrad *hypergrad);
 

@@ -338,3 +338,9 @@ fn fn_normal_pdf(a: T) -> T {
     let x = a * 0.707106781f;
     return 0.39894228f * fn_exp(-x * x);
 }
+
+// 0 below -8.5, as on the CPU.
+fn fn_gelu_slope(a: T) -> T {
+    let kept = select(1.0f, 0.0f, a < -8.5f);
+    return kept * (fn_normal_cdf(a) + a * fn_normal_pdf(a));
+}

@@ -112,6 +112,18 @@ def test_example(processes):
     assert run(processes, "examples/spread_latencies") == shown
 
 
+@pytest.mark.parametrize("processes, lanes, options", [(1, "32", []), (4, "64", []), (2, "32", ["--merge-early"])])
+def test_three_stage_topk_on_the_hip_emulator(processes, lanes, options):
+    program, emulator = BUILD / "examples/three_stage_topk", BUILD / "tests/simt/libsimt.so"
+    if not (program.is_file() and emulator.is_file()):
+        pytest.skip("the example or the GPU emulator was not built")
+    done = start(processes, [str(program), *options], ST_HIP_LIBRARY=str(emulator), ST_SIMT_LANES=lanes)
+    if options:
+        assert done.returncode != 0 and "0 of 2 processes" in done.stdout
+    else:
+        assert (done.returncode, done.stdout) == (0, f"{processes} of {processes} processes have the bits of st_topk\n"), done.stderr
+
+
 def test_program_on_the_page(tmp_path):
     """It is built as the page says, against the installed library."""
     if shutil.which("mpicc") is None or not (BUILD / "mpi").is_dir():

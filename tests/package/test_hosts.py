@@ -122,3 +122,17 @@ def test_install_rules_can_be_left_out(game, tmp_path):
     folder, _ = game
     run(["cmake", "--install", folder, "--prefix", tmp_path / "installed"])
     assert not (tmp_path / "installed").exists()
+
+
+def test_the_recipe_for_fetchcontent_compiles_less_than_half(tmp_path):
+    page = (ROOT / "docs/getting-started/c.md").read_text(encoding="utf-8")
+    for name, language in ("CMakeLists.txt", "cmake"), ("median.c", "c"):
+        (tmp_path / name).write_text(re.search(rf"^```{language}\n(.*?)^```", page, re.M | re.S)[1], encoding="utf-8")
+
+    def compiled(*options):
+        run(["cmake", "-G", "Ninja", "-S", tmp_path, "-B", tmp_path / "build", f"-DFETCHCONTENT_SOURCE_DIR_SPIRALTORCH={ROOT}", *options])
+        return re.findall(r" -c (\S+)", run(["ninja", "-C", tmp_path / "build", "-t", "commands"]))
+
+    few, everything = compiled(), compiled("-DST_COMPONENTS=all")
+    assert str(tmp_path / "median.c") in few and not [path for path in few if "/src/ml/" in path or path.startswith(f"{ROOT}/cli/")]
+    assert len(few) < len(everything) / 2

@@ -65,6 +65,19 @@ def test_a_tape_learns(bridge):
     assert weights == pytest.approx(target, abs=1e-3)
 
 
+def test_a_stream_converges_without_calls_of_reset(bridge):
+    hypergrad = bridge.hypergrad(-1.0, 1.0, 1, 2)
+    weights, target = [0.0] * 2, [0.3, -0.2]
+    for _ in range(100):
+        hypergrad.accumulate_pair(weights, target)
+        weights = hypergrad.apply_and_reset(weights)
+    assert weights == pytest.approx(target, abs=1e-4) and hypergrad.gradient() == [0, 0]
+    hypergrad.accumulate_pair([1, 2], [0, 0])
+    with pytest.raises(ValueError, match="weights"):
+        hypergrad.apply_and_reset([0.0])
+    assert hypergrad.gradient() == [1, 2]
+
+
 def test_a_tape_keeps_to_its_topos(bridge):
     with bridge.topos(-1.0, 1e-6, 8.0, 256, 4096) as topos:
         hypergrad = bridge.hypergrad(-1.0, 0.1, 1, 4, topos=topos)

@@ -12,6 +12,7 @@ NOT_BOUND = {
     r"st_value_(add|subtract|multiply|divide|maximum|minimum|pow|where|scale|exp|log|sqrt|tanh|sigmoid|relu|gelu|gelu_tanh|silu|abs|sin|cos"
     r"|clamp|less|less_equal|equal|sum|mean|max|argmax|gather|concatenate|cast)": "special cases of the primitives, which are called",
     r"st_value_conv(_transpose)?2d": "their grouped forms with one group, which are called",
+    r"st_value_(log_)?softmax": "st_value_softmax_along with the last axis",
     r"st_value_max_pool2d": "is st_value_max_pool2d_padded with a padding of 0",
     r"st_value_set_(gradient|elements)": "tensors use st_value_assign_gradient and st_value_set_data, which have PyTorch's semantics",
     r"st_model_to": "Module.to moves each tensor with st_value_to",

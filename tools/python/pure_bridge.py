@@ -30,6 +30,7 @@ _ARGUMENTS = {
     "hypergrad_absorb_text": (_HANDLE, _HANDLE, _TEXT, _INT),
     "hypergrad_accumulate_pair": (_HANDLE, _FLOATS, _FLOATS, _INT),
     "hypergrad_apply": (_HANDLE, _FLOATS, _INT),
+    "hypergrad_apply_and_reset": (_HANDLE, _FLOATS, _INT),
     "hypergrad_gradient": (_HANDLE, _FLOATS, _INT),
     "hypergrad_reset": (_HANDLE,),
 }
@@ -156,6 +157,12 @@ class Hypergrad(_Object):
         """The weights after one step. The gradient stays until reset."""
         values, pointer = _floats(weights)
         self._call("apply", pointer, len(values))
+        return values.tolist()
+
+    def apply_and_reset(self, weights):
+        """The weights after one step, which also clears the gradient."""
+        values, pointer = _floats(weights)
+        self._call("apply_and_reset", pointer, len(values))
         return values.tolist()
 
     def gradient(self):

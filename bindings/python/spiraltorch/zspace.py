@@ -166,17 +166,24 @@ class Hypergrad:
         return _wrap(made)
 
     def apply(self, weights: object) -> typing.Any:
-        """Update the weights in place by one step, and return them.
+        """Update the weights in place by one step, and return them. The gradient stays until `reset`.
 
         Raises ValueError unless weights is a writable, C-contiguous float32 array of shape (rows, cols).
         """
+        return self._step(weights, 3)
+
+    def apply_and_reset(self, weights: object) -> typing.Any:
+        """Like `apply`, but also clear the gradient, as a training loop needs. After an error, the gradient stays."""
+        return self._step(weights, 5)
+
+    def _step(self, weights: object, operation: int) -> typing.Any:
         array = unmasked_array(weights, "weights")
         if array.dtype != "float32" or not array.flags.c_contiguous or not array.flags.writeable:
             raise ValueError("weights: are updated in place; give a writable, C-contiguous float32 array")
         _engine.hypergrad_run(self._held, 2, array, None)
         if isinstance(weights, Tensor):
             weights._changed()
-        _engine.hypergrad_run(self._held, 3, array, None)
+        _engine.hypergrad_run(self._held, operation, array, None)
         return weights
 
 

@@ -7,12 +7,13 @@
 #ifndef __wasi__
 #include <signal.h>
 #endif
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #ifdef __linux__
 #include <sys/mman.h>
-#include <unistd.h>
 #endif
+#include <unistd.h>
 
 #include "base/fail.h"
 #include "base/struct_compat.h"
@@ -96,6 +97,26 @@ static void drop_warning(void *user, const char *text) {
     (void)user;
     (void)text;
 }
+
+#ifdef ST_BROWSER /* which have no standard error */
+
+void st_host_print_warnings(st_host *resolved) { (void)resolved; }
+
+#else
+
+/* One write keeps the lines of several threads apart. It also avoids stdio's streams, which an R package must not refer to. */
+static void print_warning(void *user, const char *text) {
+    char line[1024];
+    const int length = snprintf(line, sizeof line, "spiraltorch: warning: %.1000s\n", text);
+    (void)user;
+    if (length > 0 && write(STDERR_FILENO, line, (unsigned)length) < 0) return; /* there is nowhere to report that */
+}
+
+void st_host_print_warnings(st_host *resolved) {
+    if (resolved->warn == drop_warning) resolved->warn = print_warning;
+}
+
+#endif
 
 st_status st_host_resolve(const st_host *host, st_host *resolved) {
     st_host own = {.struct_size = sizeof own};

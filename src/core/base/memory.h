@@ -12,6 +12,9 @@
 /* A copy of *host (NULL allowed) with every callback filled in. ST_E_ARGUMENT: struct_size, or half a thread pair. */
 st_status st_host_resolve(const st_host *host, st_host *resolved);
 
+/* Makes a resolved host write warnings to standard error, unless it has a `warn` of its own. Does nothing in a browser. */
+void st_host_print_warnings(st_host *resolved);
+
 /*
  * Allocates size bytes (0 gives NULL); NULL on failure. Free with the same size. With libc on Linux, blocks of at least 4 MiB ask for huge
  * pages. A caller's own allocator decides that for itself.

@@ -74,18 +74,61 @@ static st_status check_memory_calls(const st_backend_memory *memory) {
     return ST_OK;
 }
 
-static st_status check_calls(const st_backend *backend) {
-    const char *missing = backend->device == NULL        ? "device"
-                          : backend->legal == NULL       ? "legal"
-                          : backend->describe == NULL    ? "describe"
-                          : backend->estimate == NULL    ? "estimate"
-                          : backend->candidates == NULL  ? "candidates"
-                          : backend->kernel_hash == NULL ? "kernel_hash"
-                          : backend->normalise == NULL   ? "normalise"
-                          : backend->workspace == NULL   ? "workspace"
-                          : backend->run == NULL         ? "run"
-                                                         : NULL;
-    if (missing != NULL) return st_fail(ST_E_ARGUMENT, "backend.%s is NULL; every call but band, transform and close is needed", missing);
+/* ---- defaults for the calls that a caller's backend leaves out; backend.h lists them ---- */
+
+static int32_t always_legal(void *self, int32_t kind, int32_t mk, int32_t mkd) {
+    (void)self, (void)kind, (void)mk, (void)mkd;
+    return 1;
+}
+
+static void describe_as_custom(void *self, const st_rank_request *request, const st_choice *choice, const st_device_caps *caps,
+                               char name[64]) {
+    (void)self, (void)request, (void)choice, (void)caps;
+    memcpy(name, "custom", sizeof "custom");
+}
+
+static double no_estimate(void *self, const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
+    (void)self, (void)request, (void)choice, (void)caps;
+    return 0;
+}
+
+static int32_t no_candidates(void *self, const st_rank_request *request, const st_device_caps *caps, st_choice *choices, int32_t capacity) {
+    (void)self, (void)request, (void)caps, (void)choices, (void)capacity;
+    return 0;
+}
+
+static uint64_t no_kernel_hash(void *self) {
+    (void)self;
+    return 0;
+}
+
+static void keep_choice(void *self, const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
+    (void)self, (void)request, (void)caps, (void)choice;
+}
+
+static uint64_t no_workspace(void *self, const st_plan *plan, const st_backend_services *services) {
+    (void)self, (void)plan, (void)services;
+    return 0;
+}
+
+/* `device` stays NULL, because its default needs the backend's name. */
+static st_status complete_calls(st_backend *backend) {
+    if (backend->run == NULL) return st_fail(ST_E_ARGUMENT, "backend.run is NULL; a backend needs a name and run");
+    if (backend->legal == NULL) backend->legal = always_legal;
+    if (backend->describe == NULL) backend->describe = describe_as_custom;
+    if (backend->estimate == NULL) backend->estimate = no_estimate;
+    if (backend->candidates == NULL) backend->candidates = no_candidates;
+    if (backend->kernel_hash == NULL) backend->kernel_hash = no_kernel_hash;
+    if (backend->normalise == NULL) backend->normalise = keep_choice;
+    if (backend->workspace == NULL) backend->workspace = no_workspace;
+    return ST_OK;
+}
+
+static st_status default_device(const char *name, st_device_info *info) {
+    snprintf(info->id, sizeof info->id, "%s", name);
+    snprintf(info->name, sizeof info->name, "%s", name);
+    info->available = 1;
+    info->caps = st_caps_cpu();
     return ST_OK;
 }
 
@@ -100,7 +143,7 @@ static int id_fits(const char *id, const char *name) {
 
 static st_status ask_device(const st_backend *backend, st_device_info *info) {
     *info = (st_device_info){.struct_size = sizeof *info};
-    const st_status status = backend->device(backend->self, info);
+    const st_status status = backend->device != NULL ? backend->device(backend->self, info) : default_device(backend->name, info);
     if (status != ST_OK) return status;
     info->id[sizeof info->id - 1] = info->name[sizeof info->name - 1] = '\0';
     info->driver[sizeof info->driver - 1] = info->reason[sizeof info->reason - 1] = '\0';
@@ -120,7 +163,7 @@ static st_status ask_device(const st_backend *backend, st_device_info *info) {
 static st_status read_backend(const st_backend *given, st_backend *backend, st_backend_memory *memory) {
     if (given == NULL) return st_fail(ST_E_ARGUMENT, "backend is NULL");
     st_status status = ST_SIZED_READ(st_backend, backend, given, "backend");
-    if (status == ST_OK) status = check_calls(backend);
+    if (status == ST_OK) status = complete_calls(backend);
     if (status != ST_OK || backend->memory == NULL) return status;
     status = ST_SIZED_READ(st_backend_memory, memory, backend->memory, "(*backend.memory)");
     return status == ST_OK ? check_memory_calls(memory) : status;

@@ -26,8 +26,9 @@ st_value *st_linear_rule(st_value *y, st_value *dy, int32_t input) {
 
 st_value *st_softmax_rule(st_value *y, st_value *dy, int32_t input) {
     (void)input;
-    if (y->params.softmax.is_log) return st_value_subtract(dy, st_value_multiply(st_value_exp(y), st_sum_keeping(dy, -1)));
-    return st_value_multiply(y, st_value_subtract(dy, st_sum_keeping(st_value_multiply(dy, y), -1)));
+    const int32_t axis = y->params.softmax.axis;
+    if (y->params.softmax.is_log) return st_value_subtract(dy, st_value_multiply(st_value_exp(y), st_sum_keeping(dy, axis)));
+    return st_value_multiply(y, st_value_subtract(dy, st_sum_keeping(st_value_multiply(dy, y), axis)));
 }
 
 /* softmax - 1 at the label, in the rows that count, which have equal shares. */

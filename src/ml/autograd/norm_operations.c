@@ -49,8 +49,10 @@ static st_value *softmax(const st_operation *operation, st_value *x, int logs) {
     st_value *result;
     if (!st_inputs_fused(operation->name, 1, 1, &x, 0, &tape, &result)) return result;
     result = st_record(tape, operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);
-    if (st_is_error_value(result) || st_count_of(x) == 0) return result;
+    if (st_is_error_value(result)) return result;
     result->params.softmax.is_log = logs;
+    result->params.softmax.axis = -1;
+    if (st_count_of(x) == 0) return result;
     if (result->device != NULL && st_run_on_device(&st_device_softmax, result, 1, &x)) return st_result_or_error(result);
     row_pass p = {.tape = tape, .cols = x->tensor.cols, .x = x->tensor.elements, .out = result->tensor.elements, .logs = logs};
     st_tape_parallel_for(tape, x->tensor.rows, 3 * (double)p.cols, softmax_rows, &p);
@@ -59,6 +61,95 @@ static st_value *softmax(const st_operation *operation, st_value *x, int logs) {
 
 st_value *st_value_softmax(st_value *x) { return softmax(&softmax_operation, x, 0); }
 st_value *st_value_log_softmax(st_value *x) { return softmax(&log_softmax_operation, x, 1); }
+
+/* ---- softmax along another axis ---------------------------------------------------------------------------------------- */
+
+/* With fewer elements after the axis, vectors stay too empty, and transposing is faster. */
+enum { MIN_SOFTMAX_COLUMNS = 16 };
+
+/* The tensor as matrices of rows x cols, where the rows are the axis. An item is a strip of columns of one matrix. */
+typedef struct column_pass {
+    const st_value *y;
+    size_t rows, cols, strips;
+    const char *x; /* NULL: the backward pass */
+    char *out;
+    int add;
+} column_pass;
+
+static void softmax_strips(void *argument, size_t first, size_t end) {
+    const column_pass *p = argument;
+    const st_tape *tape = p->y->tape;
+    const char *y = p->y->tensor.elements, *dy = p->y->gradient.elements;
+    const int logs = p->y->params.softmax.is_log;
+    for (size_t item = first; item < end; item++) {
+        const size_t col = item % p->strips * ST_SOFTMAX_COLUMNS, left = p->cols - col;
+        const size_t width = left < ST_SOFTMAX_COLUMNS ? left : ST_SOFTMAX_COLUMNS;
+        const size_t at = (item / p->strips * p->rows * p->cols + col) * tape->size;
+        if (p->x != NULL)
+            tape->kernels->softmax_columns(p->rows, width, p->cols, p->x + at, p->out + at, logs);
+        else
+            tape->kernels->softmax_columns_back(p->rows, width, p->cols, y + at, dy + at, p->out + at, p->add, logs);
+    }
+}
+
+static size_t elements_after(const st_value *x, int32_t axis) {
+    size_t count = 1;
+    while (++axis < x->tensor.axes) count *= (size_t)x->tensor.shape[axis];
+    return count;
+}
+
+static void run_strips(column_pass *p) {
+    const int32_t axis = p->y->params.softmax.axis;
+    p->rows = (size_t)p->y->tensor.shape[axis];
+    p->cols = elements_after(p->y, axis);
+    p->strips = (p->cols + ST_SOFTMAX_COLUMNS - 1) / ST_SOFTMAX_COLUMNS;
+    const size_t items = st_count_of(p->y) / (p->rows * p->cols) * p->strips;
+    st_tape_parallel_for(p->y->tape, items, 3 * (double)st_count_of(p->y) / (double)items, softmax_strips, p);
+}
+
+static void back_softmax_columns(st_value *value) {
+    column_pass p = {.y = value};
+    p.out = st_gradient_of(value, 0, &p.add);
+    if (p.out != NULL) run_strips(&p);
+}
+
+static const st_operation column_operations[] = {{.name = "softmax", .back = back_softmax_columns, .rule = st_softmax_rule},
+                                                 {.name = "log_softmax", .back = back_softmax_columns, .rule = st_softmax_rule}};
+
+static st_value *softmax_by_transposing(st_tape *tape, st_value *x, int32_t axis, int logs) {
+    const int32_t axes = x->tensor.axes;
+    int32_t order[ST_TENSOR_AXES];
+    for (int32_t i = 0; i < axes; i++) order[i] = i;
+    order[axis] = axes - 1;
+    order[axes - 1] = axis;
+    const st_scope scope = st_scope_open(tape);
+    st_value *rows = st_value_permute(st_tape_use(tape, x), axes, order);
+    rows = logs ? st_value_log_softmax(rows) : st_value_softmax(rows);
+    return st_scope_return(tape, scope, st_value_permute(rows, axes, order));
+}
+
+st_value *st_value_softmax_along(st_value *x, int32_t axis, int32_t is_log) {
+    ST_PLAIN_FLOATS;
+    const int logs = is_log != 0;
+    const st_operation *operation = &column_operations[logs];
+    st_tape *tape;
+    st_value *result;
+    int64_t strides[ST_TENSOR_AXES];
+    if (!st_inputs_placed(operation->name, 1, 1, &x, &tape, &result) || (axis = st_axis_of(tape, operation->name, x, axis)) < 0)
+        return result;
+    if (axis == x->tensor.axes - 1) return logs ? st_value_log_softmax(x) : st_value_softmax(x);
+    st_strides_of(x, strides);
+    /* A contiguous axis, as in the channels-last layout, is transposed without a copy. GPUs have only the kernel for rows. */
+    if (x->device != NULL || strides[axis] == 1 || elements_after(x, axis) < MIN_SOFTMAX_COLUMNS || st_count_of(x) == 0)
+        return softmax_by_transposing(tape, x, axis, logs);
+    if (!st_inputs_ready(operation->name, 1, 1, &x, 0, &tape, &result)) return result;
+    result = st_record(tape, operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);
+    if (st_is_error_value(result)) return result;
+    result->params.softmax.is_log = logs;
+    result->params.softmax.axis = axis;
+    run_strips(&(column_pass){.y = result, .x = x->tensor.elements, .out = result->tensor.elements});
+    return st_finish(result);
+}
 
 /* ---- norms of rows ---------------------------------------------------------------------------------------------------- */
 

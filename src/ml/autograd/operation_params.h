@@ -75,7 +75,7 @@ typedef union st_operation_params {
         int32_t kind, is_reversed;
     } recurrent;
     struct {
-        int32_t is_log;
+        int32_t is_log, axis;
     } softmax;
     struct {
         int32_t is_centered; /* 1: layer norm; 0: RMS norm */

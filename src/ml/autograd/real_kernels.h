@@ -58,6 +58,8 @@ typedef enum st_tiny_weights {
     ST_SCALE_TINY /* multiply all weights of the tile by 2^64, or 2^256 for doubles */
 } st_tiny_weights;
 
+enum { ST_SOFTMAX_COLUMNS = 512 };
+
 typedef struct st_real_kernels {
     void (*fill)(size_t count, double number, void *to, int add);
     void (*add_scaled)(size_t count, double factor, const void *from, void *to, int add); /* to (+)= factor * from */
@@ -77,6 +79,9 @@ typedef struct st_real_kernels {
     /* Softmax of each row, or log-softmax with `logs`. In both cases, softmax_back takes the forward output y. */
     void (*softmax)(size_t rows, size_t cols, const void *x, void *y, int logs);
     void (*softmax_back)(size_t rows, size_t cols, const void *y, const void *dy, void *dx, int add, int logs);
+    /* The same for each of `cols` columns, at most ST_SOFTMAX_COLUMNS, of `rows` rows that are `stride` apart. */
+    void (*softmax_columns)(size_t rows, size_t cols, size_t stride, const void *x, void *y, int logs);
+    void (*softmax_columns_back)(size_t rows, size_t cols, size_t stride, const void *y, const void *dy, void *dx, int add, int logs);
     /* y += exp(x) * factor, or y = exp(x) * factor without `add`. */
     void (*scaled_exp)(size_t count, const void *x, double factor, void *y, int add);
 

@@ -57,6 +57,18 @@ INLINE T fn_normal_pdf(T x) {
     return density;
 }
 
+/* PyTorch's float32 gradient is 0 below -6.2, and its float64 gradient is not. The density is never computed where it would underflow. */
+INLINE T fn_gelu_slope(T x) {
+#if defined(IS_F32)
+    const int is_far = fabsf(x) > 8.5f;
+#else
+    const int is_far = 0;
+#endif
+    T density;
+    const T cdf = VECTORIZED(normal)(is_far ? 0 : x, &density), step = x < 0 ? (T)0 : (T)1;
+    return (is_far ? step : cdf) + x * (is_far ? 0 : density);
+}
+
 INLINE T host_nextafter(T x, T toward) { return LIBM(nextafter)(x, toward); }
 INLINE T host_erfc(T x) { return LIBM(erfc)(x); }
 INLINE T host_erfinv(T x) { return (T)st_erfinv((double)x); }

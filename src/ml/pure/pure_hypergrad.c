@@ -54,6 +54,11 @@ st_status st_pure_hypergrad_apply(st_hypergrad *hypergrad, float *weights, int64
     return status;
 }
 
+st_status st_pure_hypergrad_apply_and_reset(st_hypergrad *hypergrad, float *weights, int64_t count) {
+    const st_status status = st_pure_hypergrad_apply(hypergrad, weights, count);
+    return status == ST_OK ? st_pure_hypergrad_reset(hypergrad) : status;
+}
+
 st_status st_pure_hypergrad_gradient(const st_hypergrad *hypergrad, float *gradient, int64_t count) {
     st_tensor *viewed;
     st_status status = view(hypergrad, "gradient", gradient, count, &viewed);

@@ -330,6 +330,12 @@ st_status st_hypergrad_reset(st_hypergrad *tape) {
     return ST_OK;
 }
 
+st_status st_hypergrad_apply_and_reset(st_hypergrad *tape, st_tensor *weights) {
+    ST_PLAIN_FLOATS;
+    const st_status status = st_hypergrad_apply(tape, weights);
+    return status == ST_OK ? st_hypergrad_reset(tape) : status;
+}
+
 st_status st_hypergrad_gradient(const st_hypergrad *tape, st_tensor *out) {
     ST_PLAIN_FLOATS;
     if (tape == NULL) return missing_tape();

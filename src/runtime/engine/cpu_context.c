@@ -54,6 +54,7 @@ st_status st_context_open_cpu(const st_host *host, const st_settings *settings, 
                                      .isa = st_processor_best(&processor),
                                      .features = processor.features,
                                      .stops = {settings->options.stops, settings->options.user}};
+    if (settings->prints_warnings) st_host_print_warnings(&made->resources.host);
     made->number = atomic_fetch_add(&contexts, 1) + 1;
     atomic_store(&made->users, 1);
     status = st_pool_create(&made->resources.host, made->resources.threads, &made->resources.pool);

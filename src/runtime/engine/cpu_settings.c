@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* cpu_settings.c - the options of a context, and the environment variables for its threads and instruction sets. */
+/* cpu_settings.c - the options of a context, and the environment variables for its threads, instruction sets and warnings. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,6 +29,18 @@ static st_status read_threads(const char *text, int32_t *threads) {
     return ST_OK;
 }
 
+static st_status read_warnings(st_settings *settings) {
+    const char *name = "options.warnings", *text = settings->options.warnings;
+    if (text == NULL) {
+        name = "ST_WARNINGS";
+        text = variable(name);
+    }
+    if (text == NULL || strcmp(text, "none") == 0) return ST_OK;
+    if (strcmp(text, "stderr") != 0) return st_fail(ST_E_ARGUMENT, "%s is \"%.40s\"; use \"stderr\" or \"none\"", name, text);
+    settings->prints_warnings = 1;
+    return ST_OK;
+}
+
 st_status st_cpu_settings_read(const st_context_options *options, st_settings *settings) {
     memset(settings, 0, sizeof *settings);
     if (options != NULL) {
@@ -50,5 +62,5 @@ st_status st_cpu_settings_read(const st_context_options *options, st_settings *s
     }
     if (settings->cpu_disable == NULL) settings->cpu_disable = variable("ST_CPU_DISABLE");
     if (settings->cpu_disable == NULL) settings->cpu_disable = "";
-    return ST_OK;
+    return read_warnings(settings);
 }

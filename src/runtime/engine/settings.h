@@ -20,6 +20,7 @@ typedef struct st_settings {
     int32_t threads;         /* 0: as many as the process may use */
     int32_t heuristics;      /* ST_HEURISTICS_* */
     const char *cpu_disable; /* "" for none; the caller's string, or the environment's */
+    int32_t prints_warnings; /* to standard error, unless the host takes them */
     st_priorities priorities;
     /* Rule programs, the environment's strings; NULL where they are not set. */
     const char *rules_all, *rules_over_all, *rules_midk, *rules_bottomk;
@@ -29,14 +30,14 @@ typedef struct st_settings {
 } st_settings;
 
 /*
- * Reads options (NULL allowed) and the environment: ST_NUM_THREADS and ST_CPU_DISABLE where an option leaves them open,
+ * Reads options (NULL allowed) and the environment: ST_NUM_THREADS, ST_CPU_DISABLE and ST_WARNINGS where an option leaves them open,
  * ST_DEVICE_AUTO_PRIORITIES, and those of SPIRAL_HEUR_* that options->heuristics leaves something to say. Backends read their own
  * (device/probe.h). A variable that is set but empty counts as not set.
  * ST_E_ARGUMENT names option or variable; rule programs are not looked at here.
  */
 st_status st_settings_read(const st_context_options *options, st_settings *settings);
 
-/* Its first step: only the options, ST_NUM_THREADS and ST_CPU_DISABLE. */
+/* Its first step: only the options, ST_NUM_THREADS, ST_CPU_DISABLE and ST_WARNINGS. */
 st_status st_cpu_settings_read(const st_context_options *options, st_settings *settings);
 
 #endif

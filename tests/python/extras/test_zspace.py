@@ -195,3 +195,14 @@ def test_a_cooperative_push_lets_the_consumer_run(options, wanted):
 
     asyncio.run(produce())
     assert seen == wanted
+
+
+def test_only_apply_and_reset_clears_the_gradient():
+    weights, tape = st.zeros(1, 2), zspace.Hypergrad(1, 2, lr=1.0)
+    for _ in range(100):
+        tape.accumulate_pair(weights, [[0.3, -0.2]])
+        assert tape.apply_and_reset(weights) is weights
+    assert weights.tolist()[0] == pytest.approx([0.3, -0.2], abs=1e-4) and tape.gradient().tolist() == [[0, 0]]
+    tape.accumulate_wave([[0.5, 0.25]])
+    tape.apply(weights)
+    assert tape.gradient().tolist() == [[0.5, 0.25]]

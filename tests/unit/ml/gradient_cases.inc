@@ -109,6 +109,9 @@ static st_value *grouped_attention(st_tape *t, st_value **x) {
 static st_value *self_attention(st_tape *t, st_value **x) { return (void)t, st_value_attention(x[0], x[0], x[0], 1, 1); }
 static st_value *softmax(st_tape *t, st_value **x) { return (void)t, st_value_softmax(x[0]); }
 static st_value *log_softmax(st_tape *t, st_value **x) { return (void)t, st_value_log_softmax(x[0]); }
+static st_value *softmax_along(st_tape *t, st_value **x) {
+    return (void)t, st_value_add(st_value_softmax_along(x[0], 1, 0), st_value_softmax_along(x[0], -3, 1));
+}
 static st_value *layer_norm(st_tape *t, st_value **x) { return (void)t, st_value_layer_norm(x[0], x[1], x[2], 1e-5); }
 static st_value *rms_norm(st_tape *t, st_value **x) { return (void)t, st_value_rms_norm(x[0], x[1], 1e-6); }
 static st_value *batch_norm(st_tape *t, st_value **x) {
@@ -330,6 +333,8 @@ static const operation operations[] = {
     {"scaled_attention", grouped_attention, {{4, 2, 4, 3, 2}, {4, 2, 2, 5, 2}, {4, 2, 2, 5, 3}}, 3, 0},
     {"attention to itself", self_attention, {{3, 1, 70, 3}}, 1, 0},
     {"softmax", softmax, {{2, 3, 21}}, 1, 0},
+    {"softmax along columns", softmax_along, {{3, 2, 3, 17}}, 1, 0},
+    {"softmax along a transposed axis", softmax_along, {{3, 2, 3, 4}}, 1, 0},
     {"log_softmax", log_softmax, {{2, 3, 21}}, 1, 0},
     {"layer_norm", layer_norm, {{3, 3, 5, 21}, {1, 21}, {1, 21}}, 3, 0},
     {"rms_norm", rms_norm, {{2, 11, 21}, {1, 21}}, 2, 0},

@@ -157,6 +157,27 @@ static void test_waves_of_pairs_and_texts(void **state) {
     st_hypergrad_destroy(tape);
 }
 
+static void test_apply_and_reset(void **state) {
+    (void)state;
+    st_hypergrad *tapes[2] = {tape_of(ST_OPTIMISER_ADAM, 0, 1, 2, 0.1), tape_of(ST_OPTIMISER_ADAM, 0, 1, 2, 0.1)};
+    st_tensor *weights[2] = {tensor_of(1, 2, NULL), tensor_of(1, 2, NULL)}, *wave = tensor_of(1, 2, (float[]){0.5f, -1});
+    st_tensor *gradient = tensor_of(1, 2, NULL), *invalid = tensor_of(1, 2, (float[]){NAN, 0});
+    for (int step = 0; step < 3; step++) {
+        for (int i = 0; i < 2; i++) assert_int_equal(st_hypergrad_accumulate_wave(tapes[i], wave), ST_OK);
+        assert_int_equal(st_hypergrad_apply(tapes[0], weights[0]), ST_OK);
+        assert_int_equal(st_hypergrad_reset(tapes[0]), ST_OK);
+        assert_int_equal(st_hypergrad_apply_and_reset(tapes[1], invalid), ST_E_RANGE); /* which keeps the gradient */
+        assert_int_equal(st_hypergrad_apply_and_reset(tapes[1], weights[1]), ST_OK);
+        assert_memory_equal(st_tensor_data(weights[0]), st_tensor_data(weights[1]), 2 * sizeof(float));
+    }
+    assert_int_equal(st_hypergrad_gradient(tapes[1], gradient), ST_OK);
+    assert_true(st_tensor_data(weights[1])[0] < 0 && st_tensor_data(gradient)[0] == 0 && st_tensor_data(gradient)[1] == 0);
+    assert_int_equal(st_hypergrad_apply_and_reset(NULL, wave), ST_E_ARGUMENT);
+    st_tensor *const tensors[] = {weights[0], weights[1], wave, gradient, invalid};
+    for (int i = 0; i < 5; i++) st_tensor_destroy(tensors[i]);
+    for (int i = 0; i < 2; i++) st_hypergrad_destroy(tapes[i]);
+}
+
 static void test_a_topos_rewrites(void **state) {
     (void)state;
     const float wave[3] = {NAN, -9, 0.5f};
@@ -351,6 +372,7 @@ int main(void) {
         cmocka_unit_test(test_threads_share_the_rows),
         cmocka_unit_test(test_waves_of_pairs_and_texts),
         cmocka_unit_test(test_a_topos_rewrites),
+        cmocka_unit_test(test_apply_and_reset),
         cmocka_unit_test(test_defaults),
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_rows_that_nothing_was_added_to),

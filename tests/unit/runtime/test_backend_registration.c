@@ -473,25 +473,9 @@ static void test_bad_descriptions(void **state) {
         backend = backend_of(&searcher, names[i].name);
         refused(st_register_backend(context, &backend), ST_E_ARGUMENT, names[i].words);
     }
-    for (int call = 0; call < 9; call++) {
-        static const char *const calls[] = {"device",      "legal",     "describe",  "estimate", "candidates",
-                                            "kernel_hash", "normalise", "workspace", "run"};
-        backend = backend_of(&searcher, "searcher");
-        switch (call) {
-            case 0: backend.device = NULL; break;
-            case 1: backend.legal = NULL; break;
-            case 2: backend.describe = NULL; break;
-            case 3: backend.estimate = NULL; break;
-            case 4: backend.candidates = NULL; break;
-            case 5: backend.kernel_hash = NULL; break;
-            case 6: backend.normalise = NULL; break;
-            case 7: backend.workspace = NULL; break;
-            default: backend.run = NULL; break;
-        }
-        char words[64];
-        snprintf(words, sizeof words, "backend.%s is NULL", calls[call]);
-        refused(st_register_backend(context, &backend), ST_E_ARGUMENT, words);
-    }
+    backend = backend_of(&searcher, "searcher");
+    backend.run = NULL;
+    refused(st_register_backend(context, &backend), ST_E_ARGUMENT, "backend.run is NULL");
     static const char *const ids[] = {"", "cpu", "search", "searcher:", "searcher:x", "searcher:0x", "searchers", "searcher:12345678"};
     for (size_t i = 0; i < sizeof ids / sizeof ids[0]; i++) {
         searcher = searcher_of(ids[i]);
@@ -507,6 +491,47 @@ static void test_bad_descriptions(void **state) {
     assert_int_equal(st_device_count(context), 5);
     st_context_destroy(context);
     assert_int_equal(searcher.closes, 0); /* what was refused is not closed */
+}
+
+/* Reports the plan's merge kind as its only index. */
+static st_status report_choice(void *self, const st_plan *plan, const st_rank_buffers *buffers, const st_backend_services *services) {
+    (void)self, (void)services;
+    assert_null(buffers->workspace);
+    *(int64_t *)buffers->indices = plan->choice.mk;
+    return ST_OK;
+}
+
+static void test_a_name_and_run_suffice(void **state) {
+    (void)state;
+    st_context *context = context_of();
+    assert_int_equal(st_register_backend(context, &(st_backend){.struct_size = sizeof(st_backend), .name = "mine", .run = report_choice}),
+                     ST_OK);
+    st_device_info info = {.struct_size = sizeof info};
+    assert_int_equal(st_device_at(context, 5, &info), ST_OK);
+    assert_string_equal(info.id, "mine");
+    assert_true(info.available && info.caps.backend == ST_BACKEND_CALLER);
+
+    static const char *const rules[] = {"", "mk: 2; tile: 512", "soft(mk, 3, 0.5, k < 8)"};
+    static const int64_t kinds[] = {ST_MK_BITONIC, ST_MK_WARP, ST_MK_RADIX};
+    const float input[COLS] = {0};
+    st_rank_request request;
+    st_plan plan;
+    for (int i = 0; i < 3; i++) {
+        int64_t index = -1;
+        st_rank_request_init(&request, ST_TOPK + i, 1, COLS, 1);
+        request.outputs = ST_OUT_INDICES;
+        assert_int_equal(st_context_set_rules(context, "rules", rules[i], strlen(rules[i])), ST_OK);
+        assert_int_equal(st_plan_request(context, &request, "mine", NULL, &plan), ST_OK);
+        assert_string_equal(plan.kernel, "custom");
+        assert_true(plan.predicted_ns == 0);
+        const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input, .indices = &index};
+        assert_int_equal(st_execute_rank(context, &plan, &buffers), ST_OK);
+        assert_int_equal(index, kinds[i]);
+    }
+    int32_t count = 9;
+    assert_int_equal(st_rank_candidates(context, &request, "mine", NULL, 0, &count), ST_OK);
+    assert_int_equal(count, 0);
+    st_context_destroy(context);
 }
 
 static void test_sixteen(void **state) {
@@ -548,7 +573,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_plans_run_on_it),  cmocka_unit_test(test_illegal_choices), cmocka_unit_test(test_failures_pass_through),
         cmocka_unit_test(test_bad_descriptions), cmocka_unit_test(test_sixteen),         cmocka_unit_test(test_caps_need_a_name),
-        cmocka_unit_test(test_bands),            cmocka_unit_test(test_transforms),
+        cmocka_unit_test(test_bands),            cmocka_unit_test(test_transforms),      cmocka_unit_test(test_a_name_and_run_suffice),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -18,6 +19,8 @@ static int clean_environment(void **state) {
     unsetenv("ST_NUM_THREADS");
     unsetenv("ST_CPU_DISABLE");
     unsetenv("ST_DEVICE_AUTO_PRIORITIES");
+    unsetenv("ST_WARNINGS");
+    unsetenv("SPIRAL_HEUR_K");
     return 0;
 }
 
@@ -292,6 +295,54 @@ static void test_missing_arguments(void **state) {
     st_context_destroy(context);
 }
 
+/* What standard error receives while a context is created. */
+static const char *printed_by(const st_context_options *options) {
+    static char text[2000];
+    st_context *context = NULL;
+    const int saved = dup(STDERR_FILENO);
+    FILE *file = tmpfile();
+    assert_non_null(file);
+    dup2(fileno(file), STDERR_FILENO);
+    const st_status status = st_context_create(options, &context);
+    dup2(saved, STDERR_FILENO);
+    close(saved);
+    assert_int_equal(status, ST_OK);
+    st_context_destroy(context);
+    rewind(file);
+    text[fread(text, 1, sizeof text - 1, file)] = '\0';
+    fclose(file);
+    return text;
+}
+
+static void count_warning(void *count, const char *text) { *(int *)count += strstr(text, "SPIRAL_HEUR_K") != NULL; }
+
+static void test_warnings(void **state) {
+    st_context *context;
+    st_context_options options = {.struct_size = sizeof options, .warnings = "stderr"};
+    assert_string_equal(printed_by(&options), "");
+    setenv("SPIRAL_HEUR_K", "mk: (", 1);
+    assert_string_equal(printed_by(NULL), "");
+    const char *line = printed_by(&options);
+    assert_ptr_equal(strstr(line, "spiraltorch: warning: "), line);
+    assert_non_null(strstr(line, "SPIRAL_HEUR_K"));
+    assert_ptr_equal(strchr(line, '\n'), line + strlen(line) - 1);
+
+    setenv("ST_WARNINGS", "stderr", 1);
+    assert_non_null(strstr(printed_by(NULL), "SPIRAL_HEUR_K"));
+    options.warnings = "none"; /* an option wins over the variable */
+    assert_string_equal(printed_by(&options), "");
+    int count = 0;
+    const st_host host = {.struct_size = sizeof host, .user = &count, .warn = count_warning};
+    assert_string_equal(printed_by(&(st_context_options){.struct_size = sizeof options, .host = &host, .warnings = "stderr"}), "");
+    assert_int_equal(count, 1);
+
+    options.warnings = "stdout";
+    refused(st_context_create(&options, &context), "options.warnings is \"stdout\"");
+    setenv("ST_WARNINGS", "loud", 1);
+    refused(st_context_create(NULL, &context), "ST_WARNINGS is \"loud\"; use \"stderr\" or \"none\"");
+    clean_environment(state);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_defaults, clean_environment),
@@ -299,6 +350,7 @@ int main(void) {
         cmocka_unit_test_setup(test_thread_variable, clean_environment),
         cmocka_unit_test_setup(test_disabled_instruction_sets, clean_environment),
         cmocka_unit_test_setup(test_priorities_variable, clean_environment),
+        cmocka_unit_test_setup(test_warnings, clean_environment),
         cmocka_unit_test_setup(test_version, clean_environment),
         cmocka_unit_test_setup(test_every_allocation_may_fail, clean_environment),
         cmocka_unit_test_setup(test_no_context, clean_environment),

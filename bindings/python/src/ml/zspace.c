@@ -136,7 +136,7 @@ static st_tensor *matrix_of(PyObject *module, const st_hypergrad *tape, st_py_vi
     return tensor;
 }
 
-enum { ADD_WAVE, ADD_PAIR, CHECK, APPLY, GRADIENT };
+enum { ADD_WAVE, ADD_PAIR, CHECK, APPLY, GRADIENT, APPLY_AND_RESET };
 
 static st_status run(st_hypergrad *tape, int what, st_tensor *first, st_tensor *second) {
     switch (what) {
@@ -144,6 +144,7 @@ static st_status run(st_hypergrad *tape, int what, st_tensor *first, st_tensor *
         case ADD_PAIR: return st_hypergrad_accumulate_pair(tape, first, second);
         case CHECK: return st_hypergrad_check_weights(tape, first);
         case APPLY: return st_hypergrad_apply(tape, first);
+        case APPLY_AND_RESET: return st_hypergrad_apply_and_reset(tape, first);
         default: return st_hypergrad_gradient(tape, first);
     }
 }

@@ -106,8 +106,7 @@ static st_value *scaled_attention(const call *c) {
     X(cache_tokens, st_value_cache_tokens(x[0], x[1], x[2], x[3], x[4], x[5]))                                                             \
     X(gated_linear, st_value_gated_linear(x[0], x[1], x[2]))                                                                               \
     X(recurrent, st_value_recurrent(x[0], x[1], x[2], x[3], order[0], order[1]))                                                           \
-    X(softmax, st_value_softmax(x[0]))                                                                                                     \
-    X(log_softmax, st_value_log_softmax(x[0]))                                                                                             \
+    X(softmax, st_value_softmax_along(x[0], order[0], order[1]))                                                                           \
     X(layer_norm, st_value_layer_norm(x[0], x[1], x[2], c->d[0]))                                                                          \
     X(rms_norm, st_value_rms_norm(x[0], x[1], c->d[0]))                                                                                    \
     X(batch_norm, st_value_batch_norm(x[0], x[1], x[2], x[3], x[4], c->d[0], c->d[1]))                                                     \

@@ -185,26 +185,24 @@ def logsumexp(x: Tensor, dim: Dims, keepdim: bool = False) -> Tensor:
     return in_floats(function, real_only("logsumexp", x))
 
 
-def _normalize(operation: int, x: Tensor, dim: int, dtype: DTypeLike) -> Tensor:
-    """Apply a fused operation that the engine defines on the last axis along axis `dim`."""
+def _normalize(x: Tensor, dim: int, dtype: DTypeLike, is_log: bool) -> Tensor:
     x = ops._as_float(x if dtype is None else real_only("softmax", x.to(dtype_of(dtype))))
-    if x._axis(dim) == len(x._shape) - 1:
-        return ops._run(operation, x)
+    integers = (x._axis(dim), is_log)
     if not x._shape:
-        return ops._run(operation, x.reshape(1)).reshape(())
-    return ops._run(operation, x.transpose(dim, -1)).transpose(dim, -1)
+        return ops._run(ops._SOFTMAX, x.reshape(1), integers=integers).reshape(())
+    return ops._run(ops._SOFTMAX, x, integers=integers)
 
 
 @op()
 def softmax(x: Tensor, dim: int, dtype: DTypeLike = None) -> Tensor:
     """Return ``exp(x) / sum(exp(x))`` along `dim`, which is required. The elements are first converted to `dtype`."""
-    return _normalize(ops._SOFTMAX, x, dim, dtype)
+    return _normalize(x, dim, dtype, False)
 
 
 @op()
 def log_softmax(x: Tensor, dim: int, dtype: DTypeLike = None) -> Tensor:
     """Return the logarithm of the softmax along `dim`, computed in a numerically stable way."""
-    return _normalize(ops._LOG_SOFTMAX, x, dim, dtype)
+    return _normalize(x, dim, dtype, True)
 
 
 @op(function=False)

@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The C examples of an executor, the ND indexer and the causal graph print what they should. ST_BUILD names the build."""
+import os
+import subprocess
+
+import pytest
+from project_paths import BUILD
+
+EMULATOR = BUILD / "tests/simt/libsimt.so"
+SEGMENTS = [f"segment {column}: elements {8 + column} {4 + column} {column}" for column in range(4)]
+
+
+def run(name: str, *arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([BUILD / "examples" / name, *arguments], capture_output=True, text=True, timeout=900, check=False,
+                          env={**os.environ, **variables})
+
+
+def lines_of(name: str, *arguments: str, **variables: str) -> list[str]:
+    done = run(name, *arguments, **variables)
+    assert (done.returncode, done.stderr) == (0, "")
+    return done.stdout.splitlines()
+
+
+def test_an_executor_agrees_with_the_cpu_and_rejects_other_requests() -> None:
+    own, cpu, rejection = lines_of("own_executor")
+    assert (own, cpu) == ("argmax: 9 at 1, nan at 2", "cpu: 9 at 1, nan at 2")
+    assert rejection.startswith("k = 2: argmax finds only the top 1")
+
+
+def test_the_indexer_turns_a_matrix() -> None:
+    assert lines_of("strided_indexer") == SEGMENTS
+    done = run("strided_indexer", "abacus:0")
+    assert done.returncode == 1 and "abacus:0" in done.stderr
+
+
+@pytest.mark.skipif(not EMULATOR.is_file(), reason="the GPU emulator was not built")
+def test_the_indexer_on_a_gpu() -> None:
+    assert lines_of("strided_indexer", "hip:0", ST_HIP_LIBRARY=str(EMULATOR)) == SEGMENTS
+
+
+def test_the_causal_graph_skips_by_influence_and_by_time() -> None:
+    minimum = "minimum: skipped, too little influence"
+    assert lines_of("causal_graph") == ["median: 15", "tail: 40", minimum, "-- after observing that the tail takes an hour --",
+                                        "median: 15", "tail: skipped, no time", minimum]

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Softmax along any axis agrees with its formula, on both sides of the choice between the kernels for rows and for columns."""
+import pytest
+
+numpy = pytest.importorskip("numpy")
+st = pytest.importorskip("spiraltorch")
+
+
+def log_softmax(x, axis):
+    shifted = x.astype("float64") - x.max(axis, keepdims=True)
+    return shifted - numpy.log(numpy.exp(shifted).sum(axis, keepdims=True))
+
+
+@pytest.mark.parametrize("dtype, tolerance", [("float32", 1e-5), ("float64", 1e-13)])
+@pytest.mark.parametrize("shape, axis", [((2, 5, 15), 1), ((2, 5, 16), 1), ((3, 21, 23, 47), 1), ((1, 600), 0), ((900, 4, 5), -3)])
+def test_values_and_gradients(shape, axis, dtype, tolerance):
+    rng = numpy.random.default_rng(1)
+    numbers, upstream = (3 * rng.standard_normal(shape) + 100).astype(dtype), rng.standard_normal(shape).astype(dtype)
+    logs, x = log_softmax(numbers, axis), st.tensor(numbers, dtype=getattr(st, dtype), requires_grad=True)
+    shares, dy = numpy.exp(logs), st.tensor(upstream, dtype=x.dtype)
+    found = x.softmax(axis), x.log_softmax(axis)
+    ((found[0] + found[1]) * dy).sum().backward()  # so one gradient is added to the other
+    gradient = shares * (upstream - (shares * upstream).sum(axis, keepdims=True)) + upstream - shares * upstream.sum(axis, keepdims=True)
+    for tensor, expected in zip((*found, x.grad), (shares, logs, gradient), strict=True):
+        numpy.testing.assert_allclose(tensor.detach().numpy(), expected, rtol=tolerance, atol=tolerance)
+
+
+def test_special_values_stay_in_their_column():
+    x = numpy.zeros((3, 20), "float32")
+    x[0, 0] = x[2, 1] = numpy.nan
+    x[1, 2], x[:, 3], x[0, 4] = numpy.inf, -numpy.inf, -numpy.inf
+    found = st.tensor(x).softmax(0).numpy()
+    assert numpy.isnan(found[:, :4]).all() and found[:, 4].tolist() == [0, 0.5, 0.5] and (found[:, 5:] == numpy.float32(1 / 3)).all()
+
+
+@pytest.mark.usefixtures("both_semantics")
+def test_views_and_empty_tensors():
+    numbers = numpy.random.default_rng(2).standard_normal((2, 40, 6)).astype("float32")
+    for view in (lambda a: a.swapaxes(1, 2)), (lambda a: a[:, ::2].swapaxes(0, 2)), (lambda a: a[:, :, 1:].swapaxes(1, 2)[:, ::2]):
+        numpy.testing.assert_allclose(view(st.tensor(numbers)).log_softmax(1).numpy(), log_softmax(view(numbers), 1), atol=1e-5)
+    assert st.zeros(0, 3, 20).softmax(1).shape == (0, 3, 20) and st.zeros(2, 0, 20).softmax(1).shape == (2, 0, 20)
