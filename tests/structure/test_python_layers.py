@@ -19,7 +19,7 @@ LAYERS = """
     capi causal kdsl torch transformers tuning
     _core
     _environment _inputs _jax_devices
-    _search amp statistics
+    _results _search amp statistics
     _select
     _partitioned
     _accelerate _jax _statistics dask numpy planning spark

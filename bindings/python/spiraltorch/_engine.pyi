@@ -83,6 +83,8 @@ class Grouped(NamedTuple):
     keys: Any
     values: Any
     indices: Any
+    def to_pandas(self, *, by: Any = None, x: Any = None, q: Any = None) -> Any: ...
+    def to_polars(self, *, by: Any = None, x: Any = None, q: Any = None) -> Any: ...
 
 class Sample(NamedTuple):
     tokens: Any

@@ -69,7 +69,9 @@ static int add(PyObject *module, const char *name, PyObject *object) {
 }
 
 static int add_groups(PyObject *module) {
-    PyObject *type = named_tuple_type("Grouped", "keys values indices", "The distinct keys, and the values and row numbers for each key.");
+    PyObject *home = PyImport_ImportModule("spiraltorch._results.grouped");
+    PyObject *type = home == NULL ? NULL : PyObject_GetAttrString(home, "Grouped");
+    Py_XDECREF(home);
     const int failed = add(module, "Grouped", type) < 0;
     Py_XDECREF(type);
     return failed || PyModule_AddFunctions(module, st_py_group_functions) < 0 ? -1 : PyModule_AddFunctions(module, st_py_key_functions);

@@ -13,6 +13,7 @@ from .. import _engine
 from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
+from .._results.labels import attach
 
 if TYPE_CHECKING:
     from .._engine import _Method, _NanUse
@@ -81,7 +82,9 @@ def _spread(statistic: tuple[Any, ...], x: Any, dim: Any, axis: Any, keepdim: bo
     if statistic[1] not in ("propagate", "omit", "error"):
         raise ValueError(f"nan: expected 'propagate', 'omit' or 'error', got {statistic[1]!r}")
     found = _engine.robust_statistic(x, statistic, *named_dim(dim, axis), keepdim, by) if by is None or axis is ... else None
-    return implementation("spread_of")(statistic, x, dim, axis, keepdim, by) if found is None else found
+    if found is None:
+        found = implementation("spread_of")(statistic, x, dim, axis, keepdim, by)
+    return found if by is None else attach(found, False, None, dim if axis is ... else axis, x, by)
 
 
 def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, scale: float | Literal["normal"] = 1.0,
@@ -189,7 +192,10 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
         found = _engine.clip_axes(x, rule, *named_dim(dim, axis), keepdim)
     else:
         found = _engine.clip_by_key(x, rule, dim, by) if axis is ... and not keepdim else None
-    return Clipped._make(found[:3] if found else implementation("clip_input")(x, dim, axis, keepdim, rule, by))
+    clipped = Clipped._make(found[:3] if found else implementation("clip_input")(x, dim, axis, keepdim, rule, by))
+    if by is not None:
+        clipped.upper._st_labels = attach(clipped.lower, False, None, dim if axis is ... else axis, x, by)._st_labels
+    return clipped
 
 
 set_module("spiraltorch", Clipped, iqr, mad, sigma_clip)

@@ -10,6 +10,7 @@
 #include "select/explain.h"
 #include "arrays/adapter.h"
 #include "arrays/lengths.h"
+#include "select/grouped_labels.h"
 #include "select/grouping.h"
 #include "arrays/outcomes.h"
 #include "select/selecting.h"
@@ -240,7 +241,8 @@ PyObject *st_py_topk(PyObject *module, PyObject *const *arguments, Py_ssize_t co
                             .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7], .out = v[8]};
     if (!st_py_has_groups(NULL, v[11])) return answer(module, &asked);
     PyObject *result = answer_by_key(module, &asked, v[11]);
-    return st_py_is_declined(result) ? st_py_hand_over_vector("grouped_topk", arguments, count, keywords) : result;
+    if (st_py_is_declined(result)) result = st_py_hand_over_vector("grouped_topk", arguments, count, keywords);
+    return st_py_with_labels(state, result, (st_py_labels){.is_ranks = 1, .x = v[0], .by = v[11], .dim = v[2]});
 }
 
 PyObject *st_py_explain(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -286,7 +288,8 @@ static PyObject *answer_ascending(PyObject *module, int32_t kind, PyObject *cons
                             .lengths = v[5], .device = v[6], .out = v[7]};
     if (!has_groups || !st_py_has_groups(NULL, v[10])) return answer(module, &asked);
     PyObject *result = answer_by_key(module, &asked, v[10]);
-    return st_py_is_declined(result) ? st_py_hand_over_vector("grouped_bottomk", arguments, count, keywords) : result;
+    if (st_py_is_declined(result)) result = st_py_hand_over_vector("grouped_bottomk", arguments, count, keywords);
+    return st_py_with_labels(st_py_state_of(module), result, (st_py_labels){.is_ranks = 1, .x = v[0], .by = v[10], .dim = v[2]});
 }
 
 PyObject *st_py_midk(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -331,7 +334,9 @@ PyObject *st_py_rank_window(PyObject *module, PyObject *const *arguments, Py_ssi
     int is_descending;
     if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
-    if (st_py_has_groups(v[11], v[12])) return st_py_hand_over_vector("grouped_rank_window", arguments, count, keywords);
+    if (st_py_has_groups(v[11], v[12]))
+        return st_py_with_labels(state, st_py_hand_over_vector("grouped_rank_window", arguments, count, keywords),
+                                 (st_py_labels){.is_ranks = 1, .x = v[0], .by = v[12], .dim = v[3], .axis = v[10]});
     if (st_py_read_alias(&v[3], &axis_name, v[10], "axis") < 0 || st_py_read_flag(v[4], 0, &is_descending) < 0) return NULL;
     const question asked = {.kind = ST_WINDOW, .descending = is_descending, .axis_name = axis_name, .x = v[0], .lo = v[1], .hi = v[2],
                             .dim = v[3], .sorted = v[5], .nan = v[6], .lengths = v[7], .device = v[8], .out = v[9]};

@@ -11,6 +11,7 @@
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/narrow.h"
+#include "select/grouped_labels.h"
 #include "select/grouping.h"
 #include "select/reduction.h"
 #include "select/robust_rows.h"
@@ -230,8 +231,9 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
     const int has_keys = is_given(values[BY]), has_weights = is_given(values[WEIGHTS]), has_lengths = is_given(values[LENGTHS]);
     const int names_device = is_given(values[DEVICE]) && values[DEVICE] != ST_PY_INTERNED(state, auto);
     const int has_rare_options = has_weights || has_lengths || names_device || values[METHOD] == Py_None;
+    const st_py_labels labels = {.x = given, .by = values[BY], .q = values[Q], .dim = values[DIM], .axis = values[AXIS]};
     if (is_given(values[OFFSETS]) || (has_keys && has_rare_options))
-        return st_py_hand_over_vector("grouped_quantile", arguments, count, keywords);
+        return st_py_with_labels(state, st_py_hand_over_vector("grouped_quantile", arguments, count, keywords), labels);
     place where = {.dim = values[DIM], .axis = values[AXIS], .keepdim = values[KEEPDIM], .keepdims = values[KEEPDIMS]};
     st_py_job work = {.compute = st_py_compute_quantiles};
     double one = 0, *q = NULL;
@@ -259,8 +261,8 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
         else if (x.is_on_gpu) result = st_py_answer_on_gpu(quantile_on_gpu, &(call){arguments, count, keywords});
     }
     free(q);
-    if (!st_py_is_declined(result)) return result;
-    return st_py_hand_over_vector(has_keys ? "grouped_quantile" : "quantile", arguments, count, keywords);
+    if (st_py_is_declined(result)) result = st_py_hand_over_vector(has_keys ? "grouped_quantile" : "quantile", arguments, count, keywords);
+    return has_keys ? st_py_with_labels(state, result, labels) : result;
 }
 
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments) {
@@ -312,12 +314,13 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
     if (!(request.proportion >= 0 && request.proportion < 0.5))
         return PyErr_Format(PyExc_ValueError, "proportiontocut: the fraction cut from each end must be at least 0 and below 0.5");
     if (st_py_read_nan_use(nan, &request.nan) < 0 || st_py_read_device(device_name, &device) < 0) return NULL;
+    const st_py_labels labels = {.x = given, .by = by, .dim = where.dim};
     if (is_given(by) && !where.keeps && device == NULL) {
         PyObject *result = st_py_reduce_by_key(module, given, where.dim, by, &(st_py_job){.robust = &request, .scale = 1}, -1);
-        if (!st_py_is_declined(result)) return result;
+        if (!st_py_is_declined(result)) return st_py_with_labels(state, result, labels);
     }
     const int found = is_given(by) ? 0 : st_py_input_open(state, given, "x", (st_py_reading){.takes_times = 1}, &x);
-    if (found <= 0) return found == 0 ? st_py_hand_over("trimmed_mean", arguments, words) : NULL;
+    if (found <= 0) return found == 0 ? st_py_with_labels(state, st_py_hand_over("trimmed_mean", arguments, words), labels) : NULL;
     int32_t axis;
     if (is_list(where.dim) && st_py_read_axis(where.dim, where.name, x.dims, &axis) < 0) { /* as for tensors, it takes one axis or all */
         st_py_array_release(&x);

@@ -1,0 +1,291 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Grouped.to_pandas and Grouped.to_polars.
+
+A column is first restored in the library that it came from. If that is not the target, the libraries' own conversion follows, so that
+the result joins with the caller's frame after the same conversion.
+"""
+from __future__ import annotations
+
+import pickle
+from importlib import import_module
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from .._inputs.adapter import read
+from .._inputs.base import NDArray
+from .._inputs.lists import objects_of
+from .labels import attach
+
+_PLAIN: tuple[Any, ...] = None, None, False, False  # what attach would remember of a NumPy array
+
+
+class _Labels(NamedTuple):
+    """What labels.attach remembers. values and keys are None for plain arrays."""
+
+    is_ranks: bool | None = None  # None if nothing was remembered
+    q: float | list[float] | None = None
+    axis: Any = None
+    values: Any = None
+    keys: Any = None
+
+
+class _Table(NamedTuple):
+    keys: list[_Column]
+    columns: list[_Column]
+    is_ranks: bool
+    names: list[Any] | None = None  # of the columns of x, if each has its own results
+    q: list[float] | None = None  # if each has its own column
+
+
+class _Column(NamedTuple):
+    data: NDArray
+    name: Any = None
+    dtype: Any = None  # of any library
+    nan_is_null: Any = True
+
+
+def _field(keys: NDArray, number: int, count: int) -> NDArray:
+    """Return one of the columns of keys that came from a table or a struct."""
+    if count == 1:
+        return keys
+    if not all(isinstance(key, tuple) and len(key) == count for key in keys):
+        raise ValueError(f"by: has {count} columns, unlike the keys of this result; pass the by of its call")
+    items = [key[number] for key in keys]
+    types = set(map(type, items)) - {type(None)}
+    if types in ({float}, {np.datetime64}, {np.timedelta64}):
+        return np.array(items, np.asarray(next(item for item in items if item is not None)).dtype)
+    return objects_of(items)
+
+
+# ---- One column, in each library ----
+
+
+def _arrow_array(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
+    pa = import_module("pyarrow")
+    if pa.types.is_run_end_encoded(dtype) or pa.types.is_dictionary(dtype):
+        values = _arrow_array(data, dtype.value_type, nan_is_null)
+        return values.dictionary_encode().cast(dtype) if pa.types.is_dictionary(dtype) else values
+    if pa.types.is_null(dtype):
+        return pa.nulls(len(data))
+    if pa.types.is_struct(dtype):
+        fields = [_arrow_array(_field(data, number, len(dtype)), field.type, True) for number, field in enumerate(dtype)]
+        return pa.StructArray.from_arrays(fields, [field.name for field in dtype])
+    if hasattr(dtype, "to_pandas_dtype") and getattr(dtype, "extension_name", "").startswith("pandas."):
+        return pa.array(import_module("pandas").array(data, dtype.to_pandas_dtype()))
+    if hasattr(dtype, "storage_type"):
+        items = [getattr(key, "bytes", int(key) if isinstance(key, bool) else key) for key in data.tolist()]  # UUIDs and bool8
+        return dtype.wrap_array(pa.array(items, dtype.storage_type))
+    if data.dtype.kind == "O":
+        return pa.array(data.tolist(), dtype)
+    values = pa.array(data, from_pandas=bool(nan_is_null) or data.dtype.kind != "f")
+    return (values.cast("int64").cast(f"int{dtype.bit_width}") if pa.types.is_time(dtype) else values).cast(dtype)
+
+
+def _polars_series(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
+    pl = import_module("polars")
+    if dtype == pl.Struct:
+        fields = {field.name: _polars_series(_field(data, number, len(dtype.fields)), field.dtype, True)
+                  for number, field in enumerate(dtype.fields)}
+        return pl.DataFrame(fields).to_struct()
+    if data.dtype.kind in "OUSTV":
+        try:
+            return pl.Series(data.tolist(), dtype=dtype)
+        except (TypeError, OverflowError, pl.exceptions.PolarsError):  # keys of several types
+            return pl.Series(data.tolist(), dtype=pl.Object)
+    if data.dtype.kind in "Mm" and data.dtype != "M8[D]" and np.datetime_data(data.dtype)[0] in ("Y", "M", "W", "D", "h", "m", "s"):
+        data = data.astype(f"{data.dtype.kind}8[ms]")  # polars has no coarser unit
+    series = pl.Series(data.copy(), nan_to_null=bool(nan_is_null))
+    return series if dtype is None else (series.to_physical() if dtype == pl.Time else series).cast(dtype)
+
+
+def _pandas_series(data: NDArray, dtype: Any) -> Any:
+    pd = import_module("pandas")
+    if hasattr(dtype, "categories"):
+        entries = dtype.categories.dtype
+        return pd.Series(pd.Categorical(_pandas_series(data, entries if entries.kind in "Mm" else np.dtype(object)), dtype=dtype))
+    if hasattr(dtype, "pyarrow_dtype"):
+        return pd.Series(pd.arrays.ArrowExtensionArray(_arrow_array(data, dtype.pyarrow_dtype, True)))
+    if hasattr(dtype, "tz"):
+        return pd.Series(pd.to_datetime(data, utc=True).tz_convert(dtype.tz)).astype(dtype)
+    if isinstance(dtype, np.dtype) and (dtype.kind not in "Ofiub" or (dtype.kind in "iub" and pd.isna(data).any())):
+        dtype = None  # pandas has other dtypes for these
+    if dtype is None and data.dtype.kind in "OSV":
+        return pd.Series(_with_null_integers(data) if set(map(type, data)) == {int, type(None)} else data.tolist())
+    return pd.Series(data, dtype=dtype.newbyteorder("=") if isinstance(dtype, np.dtype) else dtype, copy=True)
+
+
+def _with_null_integers(data: NDArray) -> Any:
+    """pandas would make floats of them, which rounds large ones."""
+    try:
+        return import_module("pandas").array(data.tolist(), "Int64")
+    except (TypeError, OverflowError):
+        return data
+
+
+def _series(column: _Column, target: str) -> Any:
+    """Return a column as a Series of pandas or polars."""
+    data, name, dtype, nan_is_null = column
+    library = "pyarrow" if hasattr(dtype, "extension_name") else type(dtype).__module__.partition(".")[0]
+    if dtype is ... and data.dtype.kind == "M" and data.dtype != "M8[D]":
+        raise ValueError(f"the time zone of {name or 'a column'} is unknown; pass by= or x= as columns of pandas, polars or PyArrow")
+    if target == "polars":
+        if library == "pyarrow":
+            return import_module("polars").from_arrow(_arrow_array(data, dtype, nan_is_null))
+        if library == "pandas" and not hasattr(dtype, "fill_value"):  # polars takes no sparse columns
+            return import_module("polars").from_pandas(_pandas_series(data, dtype))
+        return _polars_series(data, dtype if library == "polars" else None, nan_is_null)
+    if library not in ("pyarrow", "polars"):
+        return _pandas_series(data, dtype if library in ("pandas", "numpy") else None)
+    series = (_arrow_array if library == "pyarrow" else _polars_series)(data, dtype, nan_is_null).to_pandas()
+    return _pandas_series(data, None) if data.dtype.kind == "O" and series.dtype.kind == "f" else series  # integers with nulls
+
+
+# ---- The rows and columns ----
+
+
+def _labels_of(result: Any, by: Any, x: Any, q: Any) -> _Labels:
+    """Return the remembered labels, with those of the given arguments in their place."""
+    fields, has_key_list = result._st_labels, type(result.keys) is tuple
+    if fields is None and by is None:
+        raise ValueError("by: this result does not know the names, types and time zones of its keys; pass the by of its call")
+    is_list = isinstance(by, (list, tuple)) and any(hasattr(item, "__len__") and not isinstance(item, (str, bytes, tuple)) for item in by)
+    if by is not None and (is_list != has_key_list or (is_list and len(by) != len(result.keys))):
+        wanted = f"a list of {len(result.keys)} key columns" if has_key_list else "one key column or table"
+        raise ValueError(f"by: expected {wanted}, as in the call")
+    if isinstance(by, str) or isinstance(x, str):
+        raise TypeError(f"{'by' if isinstance(by, str) else 'x'}: expected the column of the call, not its name")
+    own = _Labels(*(pickle.loads(fields) if isinstance(fields, bytes) else fields or ()))
+    axis = own.axis if fields else 0
+    given = _Labels(*attach(result._replace(keys=None if by is None else result.keys), False, None, axis, x, by)._st_labels)
+    if getattr(x, "ndim", 1) == 2 and not given.values[3]:  # a matrix, whose columns are numbered
+        given = given._replace(values=(range(x.shape[1 - (axis or 0) % 2]), None, None, True))
+    return _Labels(own.is_ranks, own.q if q is None else np.asarray(q, float).tolist(), given.axis,
+                   own.values if x is None else given.values, own.keys if by is None else given.keys)
+
+
+def _columns_of(source: Any, count: int) -> list[tuple[Any, Any, Any]]:
+    """Return the name, the dtype, and whether NaN stands for null, for each column of an argument. Those of a matrix are numbered."""
+    names, dtypes, nulls, is_table = _PLAIN if source is None else source
+    if is_table:
+        return list(zip(names, [None] * len(names) if dtypes is None else dtypes, nulls or [True] * len(names), strict=True))
+    return [(names, dtypes, nulls)] if count < 0 else [(number, None, True) for number in range(count)]
+
+
+def _keys(result: Any, labels: _Labels) -> list[_Column]:
+    arrays = result.keys if type(result.keys) is tuple else [result.keys]
+    found = []
+    for keys, source in zip(arrays, labels.keys or [None] * len(arrays), strict=True):
+        columns = _columns_of(source, -1)
+        found += [_Column(_field(np.asarray(keys), number, len(columns)), *each) for number, each in enumerate(columns)]
+    return found
+
+
+def _layout(result: Any, labels: _Labels, shape: tuple[int, ...], groups: int) -> tuple[bool, Any, int]:
+    """Return whether the result has ranks, the quantiles if they are an axis, and the axis of x that the keys ran along."""
+    is_ranks, q, axis = labels.is_ranks, labels.q if isinstance(labels.q, list) else None, int(labels.axis or 0) % 2
+    if is_ranks is None:
+        is_table = labels.values is not None and labels.values[3]
+        has_more_axes = len(shape) > 1 + (q is not None) + is_table
+        if has_more_axes and labels.values is None and q is None and shape[1] == groups and (shape[0] == groups or len(shape) > 2):
+            raise ValueError(f"x: the axes of values of shape {shape} are ambiguous; pass the x and the q of the call")
+        if has_more_axes and q is None and shape[0] != groups:
+            q = list(range(shape[0]))
+        is_ranks = has_more_axes and q is None and result.indices is not None
+    return is_ranks, q, axis
+
+
+def _value_column(data: NDArray, name: Any, dtype: Any, is_like_x: bool) -> _Column:
+    """is_like_x: the values are elements of x, or times between them. Other statistics only keep the way that pandas marks nulls."""
+    dtype = dtype.categories.dtype if hasattr(dtype, "categories") else getattr(dtype, "value_type", dtype)
+    if np.ma.isMaskedArray(data):
+        missing: Any = {"f": np.nan, "M": "NaT", "m": "NaT"}.get(data.dtype.kind)
+        data = objects_of(data.tolist()) if missing is None and np.ma.is_masked(data) else np.ma.filled(data, missing)
+    if is_like_x or data.dtype.kind == "M":
+        return _Column(data, name, dtype)
+    if hasattr(dtype, "pyarrow_dtype"):
+        return _Column(data, name, type(dtype)(import_module("pyarrow").from_numpy_dtype(data.dtype)))
+    return _Column(data, name, import_module("pandas").array(data[:0]).dtype if hasattr(dtype, "numpy_dtype") else None)
+
+
+def _table(result: Any, labels: _Labels) -> _Table:
+    keys, given = _keys(result, labels), result.values
+    values = given if np.ma.isMaskedArray(given) else np.asarray(given if isinstance(given, np.ndarray) else read(given).numbers())
+    is_ranks, q, axis = _layout(result, labels, values.shape, len(keys[0].data))
+    dims = values.ndim - is_ranks - (q is not None)
+    if dims > 2:
+        raise ValueError(f"x: has {dims} axes, but a table has two; reshape x, or use keys and values")
+
+    def arranged(array: NDArray) -> NDArray:
+        """Return the axes (columns, groups, ranks or quantiles)."""
+        array = np.moveaxis(array, axis * (dims - 1) + 1 if is_ranks else 0, -1) if array.ndim > dims else array[..., None]
+        return array[None] if dims == 1 else array.swapaxes(0, 1 - axis)
+
+    if dims < 1 or (values := arranged(values)).shape[1] != len(keys[0].data) or (q is not None and len(q) != values.shape[2]):
+        raise ValueError(f"values: have the shape {np.shape(given)}, which does not fit {len(keys[0].data)} keys and q={labels.q}")
+    columns = _columns_of(labels.values, len(values) if dims == 2 else -1)
+    if len(columns) != len(values):
+        raise ValueError(f"x: has {len(columns)} columns, but this result has {len(values)}; pass the x of its call")
+    names, dtypes = [each[0] for each in columns], [each[1] for each in columns]
+    if is_ranks:
+        return _selected(keys, values, arranged(np.asarray(result.indices)), names, dtypes, dims == 2)
+    is_like_x = result.indices is not None or (labels.q is not None and values.dtype.kind == "m")
+    found = [_value_column(data, names[number], dtypes[number], is_like_x) for number, part in enumerate(values) for data in part.T]
+    return _Table(keys, found, False, names if dims == 2 else None, q)
+
+
+def _selected(keys: list[_Column], values: NDArray, positions: NDArray, names: list[Any], dtypes: list[Any], is_table: bool) -> _Table:
+    """Return a row for each selected element. names and dtypes are those of the columns of x."""
+    selected = column, group, _ = np.nonzero(positions >= 0)
+    is_uniform = len(set(map(str, dtypes))) == 1
+    has_zones = any(getattr(getattr(each, "pyarrow_dtype", each), word, None) for each in dtypes for word in ("tz", "time_zone"))
+    if has_zones and not is_uniform:
+        raise ValueError("x: its columns have several time zones or units, but the selected values share a column; cast them to one dtype")
+    name = "value" if is_table or names[0] is None else names[0]
+    found = [_value_column(values[selected], name, dtypes[0] if is_uniform else None, True), _Column(positions[selected], "position")]
+    if is_table:
+        found.insert(0, _Column(objects_of(names)[column], "column"))
+    return _Table([key._replace(data=key.data[group]) for key in keys], found, True)
+
+
+def _unique(names: list[Any]) -> list[Any]:
+    found: dict[Any, None] = {}
+    for name in names:
+        while name in found:
+            name = f"{name}_"
+        found[name] = None
+    return list(found)
+
+
+def to_pandas(result: Any, by: Any, x: Any, q: Any) -> Any:
+    pd, labels = import_module("pandas"), _labels_of(result, by, x, q)
+    keys, columns, is_ranks, names, q = _table(result, labels)
+    levels = [_series(key, "pandas") for key in keys]
+    levels = [level.astype("f4") if level.dtype.name == "float16" else level for level in levels]  # which no Index holds
+    index = pd.MultiIndex.from_arrays(levels) if len(levels) > 1 else pd.Index(levels[0], levels[0].dtype)
+    frame = pd.DataFrame({number: _series(column, "pandas") for number, column in enumerate(columns)}, pd.RangeIndex(len(index)))
+    frame.index = index.set_names([key.name for key in keys])
+    if is_ranks:
+        frame.columns = _unique([column.name for column in columns])
+    elif names is None and q is None:
+        frame = frame[0]
+        frame.name = columns[0].name
+    elif names is None:
+        frame.columns = q
+    else:
+        own = labels.values[0] if labels.values and isinstance(labels.values[0], pd.Index) else pd.Index(names)
+        if q is not None:
+            own = pd.MultiIndex.from_arrays([*(own.get_level_values(level).repeat(len(q)) for level in range(own.nlevels)), q * len(own)])
+        frame.columns = own.copy()
+    return frame
+
+
+def to_polars(result: Any, by: Any, x: Any, q: Any) -> Any:
+    keys, columns, _, _, q = _table(result, _labels_of(result, by, x, q))
+    unnamed = ["key"] if len(keys) == 1 else [f"key_{number}" for number in range(len(keys))]
+    names = [default if key.name is None else str(key.name) for key, default in zip(keys, unnamed, strict=True)]
+    for number, column in enumerate(columns):
+        name = "value" if column.name is None else str(column.name)
+        names.append(name if q is None else f"{name}_{q[number % len(q)]:.7g}")
+    named = zip(keys + columns, _unique(names), strict=True)
+    return import_module("polars").DataFrame([_series(column, "polars").alias(name) for column, name in named])
