@@ -111,7 +111,8 @@ def _pandas_series(data: NDArray, dtype: Any) -> Any:
     if isinstance(dtype, np.dtype) and (dtype.kind not in "Ofiub" or (dtype.kind in "iub" and pd.isna(data).any())):
         dtype = None  # pandas has other dtypes for these
     if dtype is None and data.dtype.kind in "OSV":
-        return pd.Series(_with_null_integers(data) if set(map(type, data)) == {int, type(None)} else data.tolist())
+        items = _with_null_integers(data) if set(map(type, data)) == {int, type(None)} else data.tolist()
+        return pd.Series(items, dtype=None if len(data) else object)
     return pd.Series(data, dtype=dtype.newbyteorder("=") if isinstance(dtype, np.dtype) else dtype, copy=True)
 
 
