@@ -54,6 +54,7 @@
 #include "primitives.h"
 #include "pure.h"
 #include "quantile.h"
+#include "quantile_formula.h"
 #include "quantile_stream.h"
 #include "rank.h"
 #include "rank_axis.h"

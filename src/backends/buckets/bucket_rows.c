@@ -14,6 +14,7 @@
 #include "cpu/strided_copy.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
+#include "rank/formula_steps.h"
 #include "rank/quantile_points.h"
 #include "spiraltorch/rank.h"
 
@@ -225,8 +226,8 @@ st_status st_bucket_quantiles(const st_bucket_options *options, const st_quantil
     if (sorted == NULL) return st_fail(ST_E_MEMORY, "no memory for the ranks of the quantiles");
     int64_t *order = (int64_t *)(sorted + count);
     st_quantile_points_sort(q, request->count, sorted, order, order + count);
-    job.points = (st_quantile_points){
-        request->dtype, st_quantile_dtype(request->dtype, request->method), request->method, request->count, .q = sorted, .order = order};
+    const st_dtype result = st_formula_dtype(options->formula, request->dtype, request->method);
+    job.points = (st_quantile_points){request->dtype, result, request->method, request->count, sorted, order, .formula = options->formula};
     const st_status status = run_rows(&job, options, is_done);
     st_release(&options->resources->host, sorted, 3 * count * 8);
     return status;

@@ -5,7 +5,7 @@
 
 #include "base/resources.h"
 #include "spiraltorch/order_statistics.h"
-#include "spiraltorch/quantile.h"
+#include "spiraltorch/quantile_formula.h"
 
 #ifdef ST_WITHOUT_BUCKETS /* the browser modules omit them, to stay small */
 enum { ST_HAS_BUCKETS = 0 };
@@ -16,7 +16,8 @@ enum { ST_HAS_BUCKETS = 1 };
 typedef struct st_bucket_options {
     const st_resources *resources;
     int32_t threads;
-    int one_pass_only; /* declines a row that would probably take two passes */
+    int one_pass_only;                  /* declines a row that would probably take two passes */
+    const st_quantile_formula *formula; /* of quantiles; NULL: that of the method */
 } st_bucket_options;
 
 /*

@@ -7,7 +7,7 @@
 
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
-#include "rank/quantile_math.h"
+#include "rank/formula_steps.h"
 
 /* By merging ever longer runs. */
 static void sort_places(const double *q, int64_t count, int64_t *order, int64_t *room) {
@@ -36,7 +36,7 @@ void st_quantile_points_set(st_quantile_points *all, int64_t n) {
     all->of = n;
     for (int64_t i = 0; i < all->count; i++) {
         st_quantile_point *point = &all->points[i];
-        st_quantile_place_unchecked(all->method, all->q[i], n, &point->below, &point->above, &point->way);
+        st_formula_place(all->formula, all->method, all->q[i], n, &point->below, &point->above, &point->way);
     }
 }
 
@@ -44,8 +44,13 @@ int64_t st_quantile_points_ranks(const st_quantile_points *all, int64_t *ranks) 
     int64_t count = 0;
     for (int64_t i = 0; i < all->count; i++) {
         const int64_t both[] = {all->points[i].below, all->points[i].above};
-        for (int j = 0; j < 2; j++)
-            if (count == 0 || both[j] > ranks[count - 1]) ranks[count++] = both[j];
+        for (int j = 0; j < 2; j++) {
+            int64_t at = count; /* rounding can give a slightly greater q a lower rank */
+            while (at > 0 && ranks[at - 1] > both[j]) at--;
+            if (at > 0 && ranks[at - 1] == both[j]) continue;
+            for (int64_t to = count++; to > at; to--) ranks[to] = ranks[to - 1];
+            ranks[at] = both[j];
+        }
     }
     return count;
 }
@@ -62,10 +67,10 @@ void st_quantile_points_write(const st_quantile_points *all, const int64_t *rank
         while (at > 0 && ranks[at] > point->below) at--;
         while (ranks[at] < point->below) at++;
         const char *below = values + at * size, *above = point->above == point->below ? below : below + size;
-        if (all->result == all->dtype && below == above)
+        if (all->formula == NULL && all->result == all->dtype && below == above)
             st_store_bits((size_t)size, st_load_bits((size_t)size, below), result_at(all, to, stride, i));
         else
-            st_quantile_between_unchecked(all->dtype, below, above, point->way, all->result, result_at(all, to, stride, i));
+            st_formula_between(all->formula, all->dtype, below, above, point->way, all->result, result_at(all, to, stride, i));
     }
 }
 

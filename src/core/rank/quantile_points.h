@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "spiraltorch/quantile.h"
+#include "spiraltorch/quantile_formula.h"
 
 typedef struct st_quantile_point {
     int64_t below, above; /* ranks */
@@ -16,10 +16,11 @@ typedef struct st_quantile_points {
     st_dtype dtype, result;
     int32_t method;
     int64_t count;
-    const double *q;           /* ascending */
-    const int64_t *order;      /* the caller's index of each */
-    st_quantile_point *points; /* one per quantile, valid for rows of `of` elements */
-    int64_t of;                /* 0: not computed yet */
+    const double *q;                    /* ascending */
+    const int64_t *order;               /* the caller's index of each */
+    st_quantile_point *points;          /* one per quantile, valid for rows of `of` elements */
+    int64_t of;                         /* 0: not computed yet */
+    const st_quantile_formula *formula; /* NULL: that of the method */
 } st_quantile_points;
 
 /* Sorts `count` validated quantiles into q, and stores their original indices in order. `room` is scratch for `count` integers. */

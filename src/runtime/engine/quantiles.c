@@ -15,6 +15,7 @@
 #include "engine/quantiles.h"
 #include "engine/statistic_job.h"
 #include "rank/element_number.h"
+#include "rank/formula_steps.h"
 #include "rank/quantile_points.h"
 #include "rank/request.h"
 #include "spiraltorch/band.h"
@@ -161,8 +162,8 @@ static st_status check_shape(const st_context *context, const st_quantile_reques
     return st_order_statistics_check(&alike, NULL, NULL, NULL, context->resources.threads, &checked);
 }
 
-st_status st_quantiles_check(const st_context *context, const st_quantile_request *request, const void *input, const double *q,
-                             const void *values) {
+static st_status check(const st_context *context, const st_quantile_request *request, const st_quantile_formula *formula, const void *input,
+                       const double *q, const void *values) {
     int64_t down, across, bytes;
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_quantile_request, request) != ST_OK) return ST_E_ARGUMENT;
@@ -177,7 +178,7 @@ st_status st_quantiles_check(const st_context *context, const st_quantile_reques
         return st_fail(ST_E_ARGUMENT, "value_row_stride or value_stride is negative");
     if (request->rows == 0 || request->count == 0) return ST_OK;
     if (request->cols == 0) return st_fail(ST_E_ARGUMENT, "cols is 0; a row without elements has no quantiles");
-    const int64_t size = st_dtype_size(st_quantile_dtype(request->dtype, request->method));
+    const int64_t size = st_dtype_size(st_formula_dtype(formula, request->dtype, request->method));
     if (!st_multiply_i64(request->rows - 1, request->value_row_stride, &down) ||
         !st_multiply_i64(request->count - 1, request->value_stride, &across) || !st_add_i64(down, across, &down) ||
         !st_add_i64(down, 1, &down) || !st_multiply_i64(down, size, &bytes) || request->count > MOST_RANKS * (int64_t)1024)
@@ -190,6 +191,11 @@ st_status st_quantiles_check(const st_context *context, const st_quantile_reques
     for (int64_t i = 0; i < request->count; i++)
         if (!(q[i] >= 0 && q[i] <= 1)) return st_fail(ST_E_ARGUMENT, "q[%lld] is %g; it must be in 0 to 1", (long long)i, q[i]);
     return ST_OK;
+}
+
+st_status st_quantiles_check(const st_context *context, const st_quantile_request *request, const void *input, const double *q,
+                             const void *values) {
+    return check(context, request, NULL, input, q, values);
 }
 
 static st_status find_rows(struct quantiles *all, const char *input, int64_t most) {
@@ -220,7 +226,8 @@ st_status st_quantiles_from_ranks(st_context *context, const st_statistic_job *j
                             .job = job,
                             .to = job->values,
                             .points = {.dtype = request->dtype,
-                                       .result = st_quantile_dtype(request->dtype, request->method),
+                                       .result = st_formula_dtype(job->formula, request->dtype, request->method),
+                                       .formula = job->formula,
                                        .method = request->method,
                                        .count = count,
                                        .q = sorted}};
@@ -236,16 +243,39 @@ st_status st_quantiles_from_ranks(st_context *context, const st_statistic_job *j
     return status;
 }
 
-st_status st_quantiles(st_context *context, const st_quantile_request *request, const void *input, const double *q, void *values) {
-    ST_PLAIN_FLOATS;
+static st_status run(st_context *context, const st_quantile_request *request, const st_quantile_formula *formula, const void *input,
+                     const double *q, void *values) {
     st_status checked = st_context_or_default(&context);
-    if (checked == ST_OK) checked = st_quantiles_check(context, request, input, q, values);
+    if (checked == ST_OK) checked = check(context, request, formula, input, q, values);
     if (checked != ST_OK || request->rows == 0 || request->count == 0) return checked;
     checked = st_input_check(input, request->dtype, request->rows, request->cols, request->row_stride, request->col_stride);
     if (checked != ST_OK) return checked;
-    st_statistic_job job = {.request = *request, .input = input, .values = values, .q = q};
+    st_statistic_job job = {.request = *request, .input = input, .values = values, .q = q, .formula = formula};
+    if (formula != NULL) {
+        const char *device = request->device;
+        if (device != NULL && strcmp(device, "auto") != 0 && strcmp(device, "cpu") != 0)
+            return st_fail(ST_E_ARGUMENT, "device is %s, but a formula runs on the CPU; use \"cpu\"", device);
+        job.request.device = "cpu";
+    }
     if (request->threads == 0 || request->threads > context->resources.threads) job.request.threads = context->resources.threads;
     return st_statistic_run(context, &job);
+}
+
+st_status st_quantiles(st_context *context, const st_quantile_request *request, const void *input, const double *q, void *values) {
+    ST_PLAIN_FLOATS;
+    return run(context, request, NULL, input, q, values);
+}
+
+st_status st_quantiles_by_formula(st_context *context, const st_quantile_request *request, const st_quantile_formula *formula,
+                                  const void *input, const double *q, void *values) {
+    ST_PLAIN_FLOATS;
+    if (formula == NULL) return st_fail(ST_E_ARGUMENT, "formula is NULL; for the methods' own formulas, use st_quantiles");
+    if (formula->struct_size != sizeof *formula)
+        return st_fail(ST_E_ARGUMENT, "formula.struct_size is %u; set it to sizeof(st_quantile_formula)", formula->struct_size);
+    if (formula->combine == NULL) return st_fail(ST_E_ARGUMENT, "formula.combine is NULL");
+    if (!st_is_float(formula->result))
+        return st_fail(ST_E_ARGUMENT, "formula.result is %d; use a float type, ST_F32 (1) to ST_BF16 (4)", formula->result);
+    return run(context, request, formula, input, q, values);
 }
 
 st_status st_quantile(st_context *context, st_dtype dtype, const void *input, int64_t rows, int64_t cols, double q, void *values) {

@@ -13,12 +13,13 @@
 #include "cpu/quantiles/sample_select.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
-#include "rank/quantile_math.h"
+#include "rank/formula_steps.h"
 
 enum { BUFFER_BYTES = ST_MAX_PICKED * 8 + ST_MAX_VECTOR_BYTES };
 
 typedef struct small_row {
     const st_filter_kernels *kernels;
+    const st_quantile_formula *formula;
     st_dtype dtype;
     size_t size, count;
     _Alignas(ST_MAX_VECTOR_BYTES) char numbers[BUFFER_BYTES]; /* without NaN, in their original order */
@@ -74,20 +75,21 @@ static void find_keys(const small_row *row, point *points, int64_t count) {
 }
 
 static void store_quantile(const small_row *row, const point *at, st_dtype result, void *to) {
-    if (at->below == at->above && result == row->dtype) {
+    if (at->below == at->above && result == row->dtype && row->formula == NULL) {
         store_element(row, at->keys.low, at->below, to);
         return;
     }
     uint64_t below, above;
     store_element(row, at->keys.low, at->below, &below);
     store_element(row, at->keys.high, at->above, &above);
-    st_quantile_between_unchecked(row->dtype, &below, &above, at->weight, result, to);
+    st_formula_between(row->formula, row->dtype, &below, &above, at->weight, result, to);
 }
 
-int st_small_quantiles(st_isa isa, const st_quantile_request *request, const void *input, const double *q, const int64_t *ranks,
-                       void *values) {
+int st_small_quantiles(st_isa isa, const st_quantile_request *request, const st_quantile_formula *formula, const void *input,
+                       const double *q, const int64_t *ranks, void *values) {
     const int64_t count = request->count;
     small_row row;
+    row.formula = formula;
     row.dtype = request->dtype;
     row.size = (size_t)st_dtype_size(row.dtype);
     ST_INVARIANT(request->rows == 1 && request->cols <= ST_MAX_PICKED && count <= ST_MAX_SMALL_RESULTS && row.size >= 4);
@@ -96,7 +98,7 @@ int st_small_quantiles(st_isa isa, const st_quantile_request *request, const voi
     const int has_nan = row.count < (size_t)request->cols;
     if (has_nan && (ranks != NULL || request->nan == ST_QUANTILE_NAN_REFUSED)) return 0;
 
-    const st_dtype result = st_is_float(row.dtype) ? row.dtype : st_quantile_dtype(row.dtype, request->method);
+    const st_dtype result = formula == NULL && st_is_float(row.dtype) ? row.dtype : st_formula_dtype(formula, row.dtype, request->method);
     const int64_t step = count == 1 ? 0 : request->value_stride * st_dtype_size(result);
     if (row.count == 0 || (has_nan && request->nan == ST_QUANTILE_NAN_PROPAGATES)) {
         for (int64_t i = 0; i < count; i++) st_element_store(result, (char *)values + i * step, NAN);
@@ -108,7 +110,7 @@ int st_small_quantiles(st_isa isa, const st_quantile_request *request, const voi
             const int64_t rank = (int64_t)st_min((size_t)ranks[i], row.count - 1); /* another thread may have changed it */
             points[i] = (point){.below = rank, .above = rank};
         } else {
-            st_quantile_place_unchecked(request->method, q[i], (int64_t)row.count, &points[i].below, &points[i].above, &points[i].weight);
+            st_formula_place(formula, request->method, q[i], (int64_t)row.count, &points[i].below, &points[i].above, &points[i].weight);
         }
     }
     find_keys(&row, points, count);

@@ -4,7 +4,7 @@
 #define ST_ENGINE_SMALL_QUANTILES_H
 
 #include "base/processor.h"
-#include "spiraltorch/quantile.h"
+#include "spiraltorch/quantile_formula.h"
 
 /* In a browser, JavaScript takes longer over a small call than planning does, and the download's size matters. */
 #ifdef __wasm__
@@ -19,7 +19,7 @@ enum { ST_MAX_SMALL_RESULTS = 2 };
  * Answers a checked request for a row of up to ST_MAX_PICKED elements of 4 or 8 bytes. Unless NULL, the ranks replace q. Returns 0, having
  * written nothing, for a NaN that is refused or must be ranked.
  */
-int st_small_quantiles(st_isa isa, const st_quantile_request *request, const void *input, const double *q, const int64_t *ranks,
-                       void *values);
+int st_small_quantiles(st_isa isa, const st_quantile_request *request, const st_quantile_formula *formula, const void *input,
+                       const double *q, const int64_t *ranks, void *values);
 
 #endif

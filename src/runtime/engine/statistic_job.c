@@ -13,6 +13,7 @@
 #include "engine/quantiles.h"
 #include "engine/small_quantiles.h"
 #include "rank/element_number.h"
+#include "rank/formula_steps.h"
 
 /* Kernels for quantiles treat NaN as missing. If it ranks last, they still find the ranks before it. */
 static int32_t nan_policy_of(int32_t nan_rule) {
@@ -96,7 +97,7 @@ static st_status run_copied_band(st_context *context, st_statistic_job job, size
     copy.from.rows = rows;
     const size_t pieces = (copy.from.cols - 1) / copy.piece_cols + 1;
     if (!st_pool_run_stoppable(context->resources.pool, job.request.threads, (int64_t)pieces, copy_piece, &copy)) return st_stopped();
-    const int64_t result_size = st_dtype_size(st_quantile_dtype(job.request.dtype, job.request.method));
+    const int64_t result_size = st_dtype_size(st_formula_dtype(job.formula, job.request.dtype, job.request.method));
     job.input = copies.data;
     job.values = (char *)job.values + (int64_t)first * job.request.value_row_stride * result_size;
     if (job.ranks != NULL) job.ranks += (int64_t)first * job.ranks_stride;
@@ -137,6 +138,7 @@ static st_status run_row_kernels(st_context *context, const st_statistic_job *jo
                            .request = &job->request,
                            .input = job->input,
                            .q = job->q,
+                           .formula = job->formula,
                            .ranks = job->ranks,
                            .values = job->values};
     const st_status status = st_cpu_run_quantiles(&run, &services);
@@ -148,7 +150,7 @@ static st_status run_row_kernels(st_context *context, const st_statistic_job *jo
 }
 
 static st_status run_buckets(st_context *context, const st_statistic_job *job, int one_pass_only, int *is_done) {
-    const st_bucket_options options = {&context->resources, job->request.threads, one_pass_only};
+    const st_bucket_options options = {&context->resources, job->request.threads, one_pass_only, job->formula};
     if (job->ranks == NULL) return st_bucket_quantiles(&options, &job->request, job->input, job->q, job->values, is_done);
     const st_order_statistics_request request = ranks_request_of(job);
     return st_bucket_order_statistics(&options, &request, job->input, job->ranks, job->values, is_done);
@@ -173,7 +175,8 @@ st_status st_statistic_run(st_context *context, st_statistic_job *job) {
     for (;;) {
         const st_statistic_method method = is_for_cpu ? st_statistic_method_of(job, context->resources.isa) : ST_METHOD_WINDOW;
         if (ST_HAS_SMALL_QUANTILES && method == ST_METHOD_SMALL) { /* too short to be canceled */
-            if (st_small_quantiles(context->resources.isa, &job->request, job->input, job->q, job->ranks, job->values)) return ST_OK;
+            if (st_small_quantiles(context->resources.isa, &job->request, job->formula, job->input, job->q, job->ranks, job->values))
+                return ST_OK;
         } else {
             st_stoppable call;
             int is_done = 1;

@@ -22,7 +22,7 @@
 #define ST_ENGINE_STATISTIC_METHODS_H
 
 #include "base/processor.h"
-#include "spiraltorch/quantile.h"
+#include "spiraltorch/quantile_formula.h"
 
 typedef enum st_statistic_method {
     ST_METHOD_SMALL,
@@ -44,8 +44,9 @@ typedef struct st_statistic_job {
     const int64_t *ranks; /* as in st_order_statistics_request */
     int64_t ranks_stride;
     int32_t nan_rule;
-    int skips_nan_rows; /* the results of rows with NaN may be anything */
-    unsigned declined;  /* a bit for each method that must not be chosen */
+    int skips_nan_rows;                 /* the results of rows with NaN may be anything */
+    unsigned declined;                  /* a bit for each method that must not be chosen */
+    const st_quantile_formula *formula; /* of quantiles; NULL: that of the method */
 } st_statistic_job;
 
 /* For a job on the CPU. May read a few of its elements. */

@@ -56,7 +56,7 @@ static void check_row(st_context *context, st_dtype dtype, int64_t cols, uint64_
     uint64_t expected[16] = {0}, found[16] = {0};
     const st_status status = st_quantiles(context, &request, first, q, expected);
     request.rows = 1;
-    assert_int_equal(st_small_quantiles(st_resources_of(context)->isa, &request, first, q, NULL, found), status == ST_OK);
+    assert_int_equal(st_small_quantiles(st_resources_of(context)->isa, &request, NULL, first, q, NULL, found), status == ST_OK);
     if (status == ST_OK) assert_memory_equal(found, expected, 32);
     assert_int_equal(st_quantiles(context, &request, first, q, found), status);
     free(elements);

@@ -25,8 +25,8 @@
 #include "cpu/quantiles/quantile_kernels.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_number.h"
+#include "rank/formula_steps.h"
 #include "rank/order.h"
-#include "rank/quantile_math.h"
 #include "spiraltorch/quantile.h"
 
 /* A batch's tiles should fit the L1 cache, but it also reads enough of each plane to use whole bursts of memory. */
@@ -138,11 +138,14 @@ static void add_points(st_network *network, size_t nans) {
         if (spec->ranks != NULL) /* NaN sorts last, and so does not move them */
             below = above = (int64_t)st_min((size_t)spec->ranks[i], spec->cols - 1);
         else if (nans < spec->cols)
-            st_quantile_place_unchecked(spec->method, spec->q[i], (int64_t)(spec->cols - nans), &below, &above, &weight);
+            st_formula_place(spec->formula, spec->method, spec->q[i], (int64_t)(spec->cols - nans), &below, &above, &weight);
         ST_INVARIANT(nans >= spec->cols || (below <= above && above < (int64_t)(spec->cols - nans)));
         network->points[i * network->points_per_quantile + nans] = (st_lane_point){(uint32_t)below, (uint32_t)above, weight};
         double *shared = &network->shared_weights[i];
-        if (nans == 0 || weight != 0) *shared = nans == 0 || *shared == 0 || *shared == weight ? weight : WEIGHTS_DIFFER;
+        if (spec->formula != NULL) /* it gets every weight, 0 too */
+            *shared = nans == 0 ? weight : nans == spec->cols || *shared == weight ? *shared : WEIGHTS_DIFFER;
+        else if (nans == 0 || weight != 0)
+            *shared = nans == 0 || *shared == 0 || *shared == weight ? weight : WEIGHTS_DIFFER;
     }
     network->has_points[nans] = 1;
     network->points_known++;
@@ -165,7 +168,7 @@ st_network *st_network_init(const st_network_spec *spec, void *scratch) {
     network->kernels =
         spec->dtype == ST_F64 ? &network->all_kernels->network_f64 : &network->all_kernels->network[st_size_class(network->size)];
     network->lanes = network->all_kernels->vector_bytes >> st_size_class(network->size);
-    const st_dtype result = st_quantile_dtype(spec->dtype, spec->method);
+    const st_dtype result = st_formula_dtype(spec->formula, spec->dtype, spec->method);
     network->keeps_dtype = result == spec->dtype;
     network->result_size = (size_t)st_dtype_size(result);
     network->batch.cols = spec->cols;
@@ -187,12 +190,17 @@ st_network *st_network_init(const st_network_spec *spec, void *scratch) {
 
 /*
  * Turns network->below and network->above into one quantile of each row. `weight` is that of all rows that interpolate, or 0 if none does,
- * or WEIGHTS_DIFFER if they are in network->weights.
+ * or WEIGHTS_DIFFER if they are in network->weights. Without has_above, the upper neighbors are the lower ones.
  */
-static void write_quantile(const st_network *network, double weight, size_t rows, char *to, ptrdiff_t row_stride) {
+static void write_quantile(const st_network *network, double weight, int has_above, size_t rows, char *to, ptrdiff_t row_stride) {
     const st_dtype dtype = network->spec.dtype;
     char *results = row_stride == 1 ? to : network->results;
-    if (weight == 0 && network->keeps_dtype) {
+    const st_quantile_formula *formula = network->spec.formula;
+    if (formula != NULL) {
+        const int differ = weight == WEIGHTS_DIFFER;
+        formula->combine(formula->user, network->below, has_above ? network->above : network->below, differ ? network->weights : &weight,
+                         (size_t)differ, rows, results);
+    } else if (weight == 0 && network->keeps_dtype) {
         results = network->below;
     } else if (!network->all_kernels->interpolate_evenly(dtype, network->below, network->above, weight, rows, results)) {
         for (size_t row = 0; row < (weight > 0 ? rows : 0); row++) network->weights[row] = weight;
@@ -244,19 +252,20 @@ static int run_batch(st_network *network, const void *const *planes, size_t offs
     for (size_t i = 0; i < network->spec.count; i++) {
         const st_lane_point *points = network->points + i * network->points_per_quantile;
         const double weight = by_row ? network->shared_weights[i] : points->weight;
+        const int has_above = by_row ? weight != 0 || network->spec.formula != NULL : points->above != points->below;
         if (by_row) {
             network->kernels->take_points(batch, points, network->below, network->above,
                                           weight == WEIGHTS_DIFFER ? network->weights : NULL);
         } else {
             network->kernels->take_rank(batch, split, points->below, network->below);
-            if (weight > 0) network->kernels->take_rank(batch, split, points->above, network->above);
+            if (has_above) network->kernels->take_rank(batch, split, points->above, network->above);
         }
         if ((flags & ST_BATCH_HAS_NEGATIVE_ZERO) != 0) {
             network->kernels->restore_zeros(batch, points, by_row, 0, network->below);
-            if (weight != 0) network->kernels->restore_zeros(batch, points, by_row, 1, network->above);
+            if (has_above) network->kernels->restore_zeros(batch, points, by_row, 1, network->above);
         }
         const ptrdiff_t at = (ptrdiff_t)first * output->row_stride + (ptrdiff_t)i * output->stride;
-        write_quantile(network, weight, rows, (char *)output->values + at * (ptrdiff_t)network->result_size, output->row_stride);
+        write_quantile(network, weight, has_above, rows, (char *)output->values + at * (ptrdiff_t)network->result_size, output->row_stride);
     }
     return has_nan;
 }

@@ -8,7 +8,7 @@
 
 #include "base/processor.h"
 #include "cpu/quantiles/quantile_kernels.h"
-#include "spiraltorch/dtype.h"
+#include "spiraltorch/quantile_formula.h"
 
 enum { ST_NETWORK_MAX_COLS = 2048 };
 
@@ -16,13 +16,14 @@ enum { ST_NETWORK_MAX_COLS = 2048 };
 typedef struct st_network_spec {
     st_isa isa;
     st_dtype dtype;
-    int32_t method;       /* ST_QUANTILE_* */
-    size_t cols;          /* 1 to ST_NETWORK_MAX_COLS */
-    size_t min_count;     /* 1 to cols. NaNs are omitted, and a row with fewer numbers gives NaN. So `cols` propagates NaN */
-    const double *q;      /* in any order; must outlive the network */
-    size_t count;         /* of q; at least 1 */
-    size_t max_rows;      /* at least 1: the usual rows per run, which keeps the scratch memory of small jobs small */
-    const int64_t *ranks; /* unless NULL, these replace q, and the method must keep the dtype */
+    int32_t method;                     /* ST_QUANTILE_* */
+    size_t cols;                        /* 1 to ST_NETWORK_MAX_COLS */
+    size_t min_count;                   /* 1 to cols. NaNs are omitted, and a row with fewer numbers gives NaN. So `cols` propagates NaN */
+    const double *q;                    /* in any order; must outlive the network */
+    size_t count;                       /* of q; at least 1 */
+    size_t max_rows;                    /* at least 1: the usual rows per run, which keeps the scratch memory of small jobs small */
+    const int64_t *ranks;               /* unless NULL, these replace q, and the method must keep the dtype */
+    const st_quantile_formula *formula; /* NULL: that of the method */
 } st_network_spec;
 
 /* Quantile i of a run's row r goes to values[r * row_stride + i * stride], as an element of st_quantile_dtype(dtype, method). */

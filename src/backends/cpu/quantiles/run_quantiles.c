@@ -14,6 +14,7 @@
 #include "cpu/quantiles/network_quantiles.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "cpu/quantiles/sample_select.h"
+#include "rank/formula_steps.h"
 
 /* The smallest browser modules omit the networks, which would be a tenth of their size. They have no rolling windows either. */
 #ifdef ST_WITHOUT_NETWORKS
@@ -134,7 +135,8 @@ static size_t plan_network(struct job *job, const st_quantile_run *run) {
                                      .q = run->q,
                                      .ranks = run->ranks,
                                      .count = (size_t)request->count,
-                                     .max_rows = (size_t)request->rows};
+                                     .max_rows = (size_t)request->rows,
+                                     .formula = run->formula};
     job->item_rows = (ITEM_ELEMENTS / cols / 256 + 1) * 256;
     return st_network_bytes(&job->network);
 }
@@ -175,7 +177,8 @@ static size_t plan_sampler(struct job *job, const st_quantile_run *run, const st
                                      .count = (size_t)request->count,
                                      .pool = shares_rows ? services->pool : NULL,
                                      .workers = shares_rows ? services->threads : 1,
-                                     .max_band = band};
+                                     .max_band = band,
+                                     .formula = run->formula};
     if (is_interleaved) plan_band(job);
     return st_sampler_bytes(&job->sampler);
 }
@@ -187,7 +190,7 @@ st_status st_cpu_run_quantiles(st_quantile_run *run, const st_backend_services *
                       .values = run->values,
                       .uses_network = HAS_NETWORKS && run->uses_network,
                       .size = (size_t)st_dtype_size(request->dtype),
-                      .result_size = (size_t)st_dtype_size(st_quantile_dtype(request->dtype, request->method))};
+                      .result_size = (size_t)st_dtype_size(st_formula_dtype(run->formula, request->dtype, request->method))};
     size_t bytes = job.uses_network ? plan_network(&job, run) : plan_sampler(&job, run, services);
     const size_t items = ((size_t)request->rows - 1) / job.item_rows + 1;
     const int is_serial = items == 1 || job.sampler.workers > 1 || request->rows <= MIN_SHARED / request->cols;

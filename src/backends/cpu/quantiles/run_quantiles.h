@@ -5,7 +5,7 @@
 
 #include "base/processor.h"
 #include "spiraltorch/backend.h"
-#include "spiraltorch/quantile.h"
+#include "spiraltorch/quantile_formula.h"
 
 typedef struct st_quantile_run {
     st_isa isa;
@@ -13,6 +13,7 @@ typedef struct st_quantile_run {
     const st_quantile_request *request; /* validated, with at least one row and result */
     const void *input;
     const double *q;
+    const st_quantile_formula *formula; /* NULL: that of the method */
     const int64_t *ranks; /* ascending, in place of q; or NULL. A row that NaN leaves unanswered gets NaN as its last result */
     void *values;
     int has_nan, gave_up; /* outputs. If sampling gave up, the values are unspecified */

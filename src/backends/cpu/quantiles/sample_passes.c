@@ -8,7 +8,7 @@
 #include "base/min_max.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_number.h"
-#include "spiraltorch/quantile.h"
+#include "rank/formula_steps.h"
 
 enum { ITEM = 8 * ST_SAMPLER_CHUNK };
 
@@ -132,7 +132,7 @@ st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch) {
                      .results = 1,
                      .all_kernels = kernels,
                      .kernels = st_filter_kernels_of(kernels, spec->dtype),
-                     .result = st_quantile_dtype(spec->dtype, spec->method),
+                     .result = st_formula_dtype(spec->formula, spec->dtype, spec->method),
                      .size = (size_t)st_dtype_size(spec->dtype),
                      .lane_size = lane_size,
                      .all_keys = st_is_float(spec->dtype) ? (st_key_range){-infinity, infinity} : (st_key_range){-largest - 1, largest},

@@ -31,7 +31,7 @@
 #include "cpu/quantiles/sample_shortcuts.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
-#include "rank/quantile_math.h"
+#include "rank/formula_steps.h"
 #include "spiraltorch/quantile.h"
 
 /* Up to FEW elements are compared with each other. */
@@ -98,8 +98,8 @@ static void locate(st_sampler *sampler, double q) {
     if (sampler->point.q == q && sampler->point.numbers == sampler->numbers) return;
     sampler->point.q = q;
     sampler->point.numbers = sampler->numbers;
-    st_quantile_place_unchecked(sampler->spec.method, q, (int64_t)sampler->numbers, &sampler->point.below, &sampler->point.above,
-                                &sampler->point.weight);
+    st_formula_place(sampler->spec.formula, sampler->spec.method, q, (int64_t)sampler->numbers, &sampler->point.below,
+                     &sampler->point.above, &sampler->point.weight);
 }
 
 /* Sets the target's rank from the current row's NaN count. Returns 0 if the row's quantiles are NaN. */
@@ -362,7 +362,7 @@ static int store_quantile(st_sampler *sampler, const found_keys *found, st_sampl
     uint64_t below, above;
     const size_t rank = (size_t)sampler->point.below;
     const int interpolates = sampler->point.above != sampler->point.below;
-    if (!interpolates && sampler->results == 1 && sampler->result == sampler->spec.dtype)
+    if (!interpolates && sampler->results == 1 && sampler->result == sampler->spec.dtype && sampler->spec.formula == NULL)
         return store_element(sampler, found->key, rank, to);
     if (!store_element(sampler, found->key, rank, &below)) return 0;
     above = below;
@@ -375,7 +375,7 @@ static int store_quantile(st_sampler *sampler, const found_keys *found, st_sampl
         st_store_bits(sampler->size, st_load_bits(sampler->size, &below), to);
         st_store_bits(sampler->size, st_load_bits(sampler->size, &above), (char *)to + sampler->result_step);
     } else {
-        st_quantile_between_unchecked(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
+        st_formula_between(sampler->spec.formula, sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
     }
     return 1;
 }

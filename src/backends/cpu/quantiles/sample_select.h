@@ -9,7 +9,7 @@
 #include "base/pool.h"
 #include "base/processor.h"
 #include "cpu/quantiles/quantile_kernels.h"
-#include "spiraltorch/dtype.h"
+#include "spiraltorch/quantile_formula.h"
 
 /* Rows of up to ST_SAMPLER_SHORT_ROW elements are filtered at once, and longer ones in chunks. */
 enum { ST_SAMPLER_SHORT_ROW = 1 << 15, ST_SAMPLER_MAX_BAND = 16 };
@@ -27,6 +27,7 @@ typedef struct st_sampler_spec {
     int32_t workers;
     size_t max_band;      /* the most rows for st_sampler_run_band, up to ST_SAMPLER_MAX_BAND; 0 if it is not used */
     const int64_t *ranks; /* unless NULL, these replace q, and the method must keep the dtype. Beyond a row's numbers they give NaN */
+    const st_quantile_formula *formula; /* NULL: that of the method */
 } st_sampler_spec;
 
 /* The results that the search for result i gives: two neighboring ranks share one, as those around a quantile do. */
