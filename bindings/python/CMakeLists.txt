@@ -28,7 +28,7 @@ st_link_found(spiraltorch_python HIREDIS hiredis)
 # Python keeps functions in slots for data pointers, which POSIX and Windows allow, and ISO C does not.
 set_source_files_properties(${binding_sources} PROPERTIES COMPILE_OPTIONS -Wno-pedantic)
 # With errno or traps, loops that take roots or choose between two values do not vectorize.
-set_property(SOURCE src/tensor/twister.c APPEND PROPERTY COMPILE_OPTIONS -fno-math-errno -fno-trapping-math)
+set_property(SOURCE src/tensor/twister.c src/select/library_formulas.c APPEND PROPERTY COMPILE_OPTIONS -fno-math-errno -fno-trapping-math)
 if(NOT APPLE AND NOT WIN32)
     set(module_map "${CMAKE_CURRENT_SOURCE_DIR}/src/_engine.map")
     target_link_options(spiraltorch_python PRIVATE "LINKER:--version-script=${module_map}")

@@ -1,67 +1,84 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Drop-in replacements for NumPy's medians, quantiles and percentiles, with its signatures, result dtypes and warnings.
+"""Drop-in replacements for NumPy's medians, quantiles, percentiles and top_k, with its signatures, result dtypes and warnings.
 
 >>> import numpy, spiraltorch.numpy
 >>> float(spiraltorch.numpy.median(numpy.array([1, 2, 3, 4])))
 2.5
 
-The engine handles plain arrays and lists of integers or floats. NumPy itself handles everything else: ``out``, ``weights``, subclasses,
-other dtypes, empty input, infinite results and errors. The input is never modified by the engine, even with ``overwrite_input``.
+The engine handles plain arrays and lists of integers or floats, and never modifies them, even with ``overwrite_input``. NumPy itself
+handles subclasses, other dtypes, a float32 or float16 q, empty input, an ``out`` that overlaps the input, and errors. It also gets the
+slices whose result is infinite.
 
-Results are those of the installed NumPy, with two exceptions. Interpolated float32 and float16 quantiles may differ by a rounding error.
-And where NumPy's interpolation overflows, or gives an infinite neighbor the weight 0, the result is the correct number instead of NaN or
-garbage.
+Results are those of the installed NumPy, with one exception. Where its interpolation overflows, or gives an infinite neighbor the weight 0,
+the result is the correct number instead of NaN or garbage.
 """
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ._select import numpy_functions as _functions
+import numpy as _np
+
+from ._core.declined import DECLINING_ERRORS as _DECLINING_ERRORS
+from ._core.declined import bypass as _bypass
+from ._select import numpy_top_k as _top_k
 from ._select.accepted_arrays import unwrapped as _unwrapped
-from ._select.middle import small_median as _small_median
 from ._select.numpy_functions import DEFAULT as _DEFAULT
+from ._select.numpy_functions import Function as _Function
 
 if TYPE_CHECKING:
     from ._core.dtypes import ArrayLike
 
-__all__ = ["median", "nanmedian", "nanpercentile", "nanquantile", "percentile", "quantile"]
+__all__ = ["median", "nanmedian", "nanpercentile", "nanquantile", "percentile", "quantile", "top_k"]
+
+_FUNCTIONS = {name: _Function(name) for name in __all__ if name != "top_k"}
 
 
 def median(a: ArrayLike, axis: Any = None, out: object = None, overwrite_input: bool = False, keepdims: object = False) -> Any:
     """``numpy.median``: the middle element, or the mean of the middle two, along the given axes. A slice with NaN gives NaN."""
-    a = _unwrapped(a, overwrite_input)
-    if axis is None and out is None and keepdims is False and (result := _small_median(a, "propagate")) is not None:
-        return result
-    return _functions.call("median", a, axis, out, overwrite_input, keepdims)
+    return _FUNCTIONS["median"].call(_unwrapped(a, overwrite_input), 0.5, axis, out, overwrite_input, "midpoint", keepdims, {})
 
 
 def nanmedian(a: ArrayLike, axis: Any = None, out: object = None, overwrite_input: bool = False, keepdims: object = _DEFAULT) -> Any:
     """``numpy.nanmedian``: the median without NaNs. A slice with only NaNs gives NaN and a RuntimeWarning."""
-    a = _unwrapped(a, overwrite_input)
-    if axis is None and out is None and keepdims is _DEFAULT and (result := _small_median(a, "omit")) is not None:
-        return result
-    return _functions.call("nanmedian", a, axis, out, overwrite_input, keepdims)
+    return _FUNCTIONS["nanmedian"].call(_unwrapped(a, overwrite_input), 0.5, axis, out, overwrite_input, "midpoint", keepdims, {})
 
 
 def quantile(a: ArrayLike, q: ArrayLike, axis: Any = None, out: object = None, overwrite_input: bool = False, method: str = "linear",
              keepdims: object = False, **options: Any) -> Any:
     """``numpy.quantile``: the quantiles q, in [0, 1], along the given axes. `options` are NumPy's, such as ``weights``."""
-    return _functions.call("quantile", _unwrapped(a, overwrite_input), q, axis, out, overwrite_input, method, keepdims, **options)
+    return _FUNCTIONS["quantile"].call(_unwrapped(a, overwrite_input), q, axis, out, overwrite_input, method, keepdims, options)
 
 
 def nanquantile(a: ArrayLike, q: ArrayLike, axis: Any = None, out: object = None, overwrite_input: bool = False, method: str = "linear",
                 keepdims: object = _DEFAULT, **options: Any) -> Any:
     """``numpy.nanquantile``: quantiles without NaNs. A slice with only NaNs gives NaN and a RuntimeWarning."""
-    return _functions.call("nanquantile", _unwrapped(a, overwrite_input), q, axis, out, overwrite_input, method, keepdims, **options)
+    return _FUNCTIONS["nanquantile"].call(_unwrapped(a, overwrite_input), q, axis, out, overwrite_input, method, keepdims, options)
 
 
 def percentile(a: ArrayLike, q: ArrayLike, axis: Any = None, out: object = None, overwrite_input: bool = False, method: str = "linear",
                keepdims: object = False, **options: Any) -> Any:
     """``numpy.percentile``: like `quantile`, with q in [0, 100]."""
-    return _functions.call("percentile", _unwrapped(a, overwrite_input), q, axis, out, overwrite_input, method, keepdims, **options)
+    return _FUNCTIONS["percentile"].call(_unwrapped(a, overwrite_input), q, axis, out, overwrite_input, method, keepdims, options)
 
 
 def nanpercentile(a: ArrayLike, q: ArrayLike, axis: Any = None, out: object = None, overwrite_input: bool = False, method: str = "linear",
                   keepdims: object = _DEFAULT, **options: Any) -> Any:
     """``numpy.nanpercentile``: like `nanquantile`, with q in [0, 100]."""
-    return _functions.call("nanpercentile", _unwrapped(a, overwrite_input), q, axis, out, overwrite_input, method, keepdims, **options)
+    return _FUNCTIONS["nanpercentile"].call(_unwrapped(a, overwrite_input), q, axis, out, overwrite_input, method, keepdims, options)
+
+
+def top_k(a: ArrayLike, k: int, /, *, axis: int | None = -1, mode: str = "largest", sorted: bool = True) -> tuple[Any, Any]:
+    """``numpy.top_k`` of NumPy 2.6, for every version: the k "largest" or "smallest" elements along an axis, and their indices.
+
+    Both arrays have the shape of `a`, with k elements along the axis; None flattens the input. NaN comes last in either mode. Raises
+    ValueError if k is negative or exceeds the length of the axis.
+
+    >>> top_k([3.0, float("nan"), 9.0, 4.0], 2)
+    (array([9., 4.]), array([2, 3]))
+    """
+    try:
+        return _top_k.by_engine(a, k, axis=axis, mode=mode, sorted=sorted)
+    except _DECLINING_ERRORS:
+        pass  # so that NumPy's own error does not chain this one
+    with _bypass:
+        return getattr(_np, "top_k", _top_k.by_sorting)(a, k, axis=axis, mode=mode, sorted=sorted)

@@ -26,6 +26,7 @@
 #include "select/function_table.h"
 #include "select/gpu_select.h"
 #include "select/grouping.h"
+#include "select/library_quantiles.h"
 #include "select/merge.h"
 #include "select/rankdata.h"
 #include "select/ranking.h"
@@ -218,6 +219,7 @@ static PyMethodDef functions[] = {
     {"stream_topk", FAST(stream_topk), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_STREAM_TOPK},
     {"merge", FAST(st_py_merge), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_MERGE},
     {"quantile", FAST(st_py_quantile), METH_FASTCALL | METH_KEYWORDS, ST_PY_DOC_QUANTILE},
+    {"library_quantile", FAST(st_py_library_quantile), METH_FASTCALL, "Quantiles with the rounding of another library, or None."},
     {"plain_median", FAST(st_py_plain_median), METH_FASTCALL, "median of what the reader takes, or None."},
     {"rolling_quantile", FAST(st_py_rolling_quantile), METH_FASTCALL | METH_KEYWORDS, ST_PY_DOC_ROLLING_QUANTILE},
     {"roll", FAST(st_py_roll), METH_FASTCALL, "A rolling statistic of common containers and windows, or None."},

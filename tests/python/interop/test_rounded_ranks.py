@@ -7,7 +7,7 @@ import pytest
 
 import spiraltorch as st
 import spiraltorch.numpy
-from spiraltorch._select import numpy_functions
+from spiraltorch._select import numpy_functions, quantile_rules
 
 METHODS = ["linear", "lower", "higher", "midpoint", "nearest"]
 QUANTILES = [0.999, 0.9985, 0.29, 0.573, 0.001, 0.0, 1.0]
@@ -40,9 +40,14 @@ def test_a_rank_between_two_elements_is_rounded_as_by_the_installed_numpy(method
 @pytest.fixture
 def replace_nanquantile(monkeypatch):
     """Make a function stand for the installed NumPy's."""
-    numpy_functions._dtypes.cache_clear()
-    yield functools.partial(monkeypatch.setitem, numpy_functions.ORIGINALS, "nanquantile")
-    numpy_functions._dtypes.cache_clear()
+    def forget():
+        for each in (quantile_rules.model, quantile_rules.rank_dtype):
+            each.cache_clear()
+        st.numpy._FUNCTIONS["nanquantile"].rules.clear()
+
+    forget()
+    yield functools.partial(monkeypatch.setitem, quantile_rules.ORIGINALS, "nanquantile")
+    forget()
 
 
 @pytest.mark.parametrize("method", METHODS)
@@ -55,8 +60,8 @@ def test_a_numpy_that_rounds_q_to_the_dtype_is_matched(method, replace_nanquanti
     for q in QUANTILES:
         a = np.tile(np.arange(1001) - round(q * 1000), (3, 1)).astype("f4")
         a[1, :2] = np.nan
-        for args in ((a[0], q), (a, q, 1)):
-            found = numpy_functions.try_engine("nanquantile", args, {"method": method})
+        for args in ((a[0], q, None), (a, q, 1)):
+            found = numpy_functions.Function("nanquantile").answer(*args, None, method, False)
             np.testing.assert_array_equal(found, rounding(*args, method=method), strict=True)
 
 

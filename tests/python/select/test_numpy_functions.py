@@ -24,13 +24,13 @@ def recorded(function, *args, **kwargs):
         return function(*args, **kwargs), [(str(warning.message), warning.category) for warning in caught]
 
 
-def assert_as_numpy(name, *args, tolerance=0, **kwargs):
+def assert_as_numpy(name, *args, **kwargs):
     (found, ours), (wanted, theirs) = (recorded(getattr(module, name), *args, **kwargs) for module in (st.numpy, np))
     assert (type(found), found.dtype, found.shape, ours) == (type(wanted), wanted.dtype, wanted.shape, theirs), (name, args, kwargs)
-    np.testing.assert_allclose(found, wanted, rtol=0, atol=tolerance, err_msg=repr((name, args, kwargs)))
+    np.testing.assert_array_equal(found, wanted, err_msg=repr((name, args, kwargs)))
 
 
-@pytest.mark.parametrize("name", st.numpy.__all__)
+@pytest.mark.parametrize("name", sorted(set(st.numpy.__all__) - {"top_k"}))
 @pytest.mark.parametrize("dtype", ["f8", ">f8", "f4", "f2", "i8", "i2", "u1"])
 def test_random_calls(name, dtype):
     random = np.random.default_rng(0)
@@ -44,8 +44,7 @@ def test_random_calls(name, dtype):
             continue
         scale = 100 if "percentile" in name else ONE
         q = [0.3 * scale, scale, np.float64(0.5), [0, ONE], random.random(3) * scale][random.integers(5)]
-        tolerance = {"f4": 1e-5, "f2": 0.07}.get(dtype, 0)
-        assert_as_numpy(name, a, q, method=METHODS[random.integers(13)], tolerance=tolerance, **options)
+        assert_as_numpy(name, a, q, method=METHODS[random.integers(13)], **options)
 
 
 @pytest.mark.parametrize("method", METHODS)
@@ -56,7 +55,7 @@ def test_ranks_near_a_boundary(dtype, method):
         a = np.tile(np.arange(1001) - round(q * 10), (3, 1)).astype(dtype)
         with_nan = a.copy()
         with_nan[1, 0] = with_nan[2] = np.nan
-        options = {"method": method, "tolerance": np.finfo(dtype).eps}
+        options = {"method": method}
         for form in (lambda q: q, np.float64, np.array, lambda q: [q]):
             assert_as_numpy("percentile", a[0], form(q), **options)
             assert_as_numpy("quantile", a.T, form(q / 100), axis=0, keepdims=True, **options)
@@ -107,7 +106,7 @@ def test_handles_nest_count_and_restore():
     code = function.__code__
     with st.accelerate() as outer:
         with st.accelerate() as inner:
-            np.median([1, 2]), np.median([1, 2], out=np.empty(()))
+            np.median([1, 2]), np.median([True, False])
         assert np.percentile([1, 3], 50) == 2 and function.__code__ is not code
     assert function.__code__ is code and np.median([1, 2]) == 1.5
     assert inner.calls == {"numpy.median": (1, 1)} and outer.calls == {"numpy.median": (1, 1), "numpy.percentile": (1, 0)}

@@ -7,7 +7,6 @@ version. So NumPy itself issues the warning, for a small array, in a stack frame
 from __future__ import annotations
 
 import sys
-import warnings
 from collections.abc import Callable
 from types import FrameType, FunctionType
 from typing import Any
@@ -32,13 +31,6 @@ def calling_frame() -> FrameType:
     """Return the frame that has called the hooked function."""
     frame = hooked_frame()
     return frame.f_back if frame.f_back and OUTCOME in frame.f_code.co_varnames else frame
-
-
-def visible_repeats(count: int) -> int:
-    """Return how many of `count` identical RuntimeWarnings can have an effect."""
-    actions = {action for action, _, category, _, _ in warnings.filters if issubclass(RuntimeWarning, category)}
-    has_other_filters = getattr(sys.flags, "context_aware_warnings", False)
-    return count if has_other_filters or actions & {"always", "all"} else min(count, 1)
 
 
 def warn(caller: FrameType, function: Callable[..., Any], shape: tuple[int, ...], *arguments: Any) -> None:

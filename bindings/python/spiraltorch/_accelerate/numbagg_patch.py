@@ -8,31 +8,21 @@ import numpy as np
 
 from .._core.declined import require
 from .._select.accepted_arrays import NUMBERS_AND_FLOAT16, NDArray, keeping_subclass
-from .._select.middle import middle_two
-from .._select.numpy_functions import check_options
+from .._select.numpy_functions import plain_axis
+from .._select.quantile_rules import Arithmetic, Rule, quantiles_by
 from .._select.rows import axes_of
-from . import layout, neighbors
+from . import layout
 from .hooks import Library
 
 library = Library("numbagg")
 install = library.install
 
+_RULE = Rule(Arithmetic.FROM_LOWER, "linear", omits_nan=True)
+
 
 def _values_and_axes(a: Any, axis: Any) -> tuple[NDArray, tuple[int, ...]]:
     require(isinstance(a, np.ndarray), f"the input's type is {type(a).__name__}")
-    axis = tuple(axis) if type(axis) is list else axis  # as Dask passes them
-    check_options(axis, False)
-    return keeping_subclass(a, NUMBERS_AND_FLOAT16), axes_of(axis, ..., a.ndim)
-
-
-def _interpolate(lower: Any, upper: Any, weight: Any) -> NDArray:
-    """numbagg's formula."""
-    with np.errstate(all="ignore", over="raise"):
-        result = np.asarray(np.subtract(upper, lower, dtype="f8"))
-        require(not (np.isinf(lower).any() or np.isinf(upper).any()), "a result is infinite")
-        result *= weight
-        result += lower
-    return result
+    return keeping_subclass(a, NUMBERS_AND_FLOAT16), axes_of(plain_axis(axis, False), ..., a.ndim)
 
 
 def _model(x: NDArray, axis: Any, has_quantile_axis: bool) -> NDArray:
@@ -50,8 +40,7 @@ def _in_original_order(result: NDArray, x: NDArray, axis: Any, has_quantile_axis
 @library.hook("numbagg", "nanmedian", min_size=1)
 def _nanmedian(a: Any, *, axis: Any = None) -> Any:
     x, axes = _values_and_axes(a, axis)
-    lower, upper = middle_two(x, axes, False, "omit")
-    return _in_original_order(_interpolate(lower, upper, 0.5), x, axis, False)
+    return _in_original_order(quantiles_by(_RULE, x, [0.5], axes)[0, ...], x, axis, False)
 
 
 @library.hook("numbagg", "nanquantile", min_size=1)
@@ -59,5 +48,5 @@ def _nanquantile(a: Any, quantiles: Any, axis: Any = None) -> Any:
     points = np.asarray(quantiles)
     require(points.dtype.kind in "fiu" and points.ndim <= 1 and 0 <= points.min() <= points.max() <= 1, "this quantiles= is not supported")
     x, axes = _values_and_axes(a, axis)
-    result = _interpolate(*neighbors.select_linear(x, axes, "omit", points.astype("f8").ravel()))
+    result = quantiles_by(_RULE, x, points.astype("f8").ravel(), axes)
     return _in_original_order(result if points.ndim else result[0, ...], x, axis, points.ndim == 1)

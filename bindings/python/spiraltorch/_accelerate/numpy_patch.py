@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Hooks for NumPy's medians, quantiles and stable argsort, and the median of masked arrays."""
+"""Hooks for NumPy's medians, quantiles, top_k and stable argsort, and the median of masked arrays."""
 from __future__ import annotations
 
 import functools
@@ -11,8 +11,10 @@ import numpy as np
 from .. import _engine
 from .._core.declined import TOO_SMALL, require
 from .._core.numpy_originals import originals_of
+from .._select import numpy_top_k
 from .._select.accepted_arrays import NUMBERS_AND_FLOAT16, PLAIN_TYPES, keeping_subclass, wrappers
 from .._select.presorted import PRESORTED, looks_presorted
+from . import layout
 from .hooks import Library, require_finite_sums, require_gain
 
 _MIN_SORTED = 4096
@@ -56,11 +58,31 @@ def _argsort(a: Any, axis: Any = -1, kind: Any = None, order: Any = None, **opti
     return indices.view(np.memmap) if type(a) is np.memmap else indices
 
 
+def _original_top_k(x: Any, part: int, k: int, axis: int, sorted: bool) -> Any:
+    return np.top_k(x, k, axis=axis, sorted=sorted)[part]  # type: ignore[attr-defined]
+
+
+def _top_k(a: Any, k: Any, /, *, axis: Any = -1, mode: Any = "largest", sorted: Any = True) -> Any:
+    """NumPy leaves the order of ties, and of unsorted results, unspecified."""
+    require(type(a) is not np.memmap, "the input's type is memmap")
+    a = keeping_subclass(a, NUMBERS_AND_FLOAT16)
+    found = numpy_top_k.by_engine(a, k, axis=axis, mode=mode, sorted=sorted)
+    if a.ndim == 1 or k == 0:
+        return found
+    return tuple(layout.like_original(each, _original_top_k, a, part=part, k=min(k, 2), axis=axis, sorted=bool(sorted))
+                 for part, each in enumerate(found))
+
+
+if hasattr(np, "top_k"):
+    library.hook("numpy", "top_k", min_size=0)(_top_k)
+
+
 def _reduce(kind: str, name: str, a: Any, /, *args: Any, **kwargs: Any) -> Any:
     function = getattr(_functions(), kind)
     if type(a) in PLAIN_TYPES:
         return function(name, a, *args, **kwargs)
     if type(a) in wrappers and a.dtype.kind == "f":
+        require("out" not in kwargs, "out= is given for a subclass")
         return wrappers[type(a)](a, function(name, a.view(np.ndarray), *args, **kwargs))
     return function(name, keeping_subclass(a, NUMBERS_AND_FLOAT16), *args, **kwargs)
 

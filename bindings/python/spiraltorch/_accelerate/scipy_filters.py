@@ -12,7 +12,8 @@ from .._core.declined import Declined, bypass, require
 from .._inputs.base import native
 from .._select.accepted_arrays import PLAIN_TYPES, NDArray
 from .._select.filter_windows import Window, constant_of, window_of
-from .._select.numpy_functions import ORIGINALS
+from .._select.numpy_functions import visible_repeats
+from .._select.quantile_rules import ORIGINALS
 from . import nan_warnings
 from .hooks import Library, require_gain
 from .scipy_inputs import array_of
@@ -110,7 +111,7 @@ def _generic_filter(input: Any, function: Any, size: object = None, footprint: o
         require(max(limits.min, -2**53) <= found.min() and found.max() <= min(limits.max, 2**53), "a result does not fit the dtype")
     with np.errstate(all="ignore"):
         result = found.astype(x.dtype.name, copy=False)
-    for _ in range(nan_warnings.visible_repeats(int(np.count_nonzero(np.isnan(found)))) if omits_nan else 0):
+    for _ in range(visible_repeats(int(np.count_nonzero(np.isnan(found)))) if omits_nan else 0):
         nan_warnings.warn(nan_warnings.hooked_frame(), function, (1,))
     return _written(result, output)
 

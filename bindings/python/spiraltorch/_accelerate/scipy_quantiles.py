@@ -13,32 +13,21 @@ from typing import Any
 
 import numpy as np
 
-from .._core.declined import bypass, require
+from .._core.declined import bypass
 from .._select.accepted_arrays import NDArray
-from . import neighbors, numpy_quantiles
-
-_ROUNDINGS = {"lower": np.floor, "higher": np.ceil, "nearest": np.rint}
-
-
-def _locate(q: NDArray, method: str, count: Any) -> tuple[NDArray, NDArray, NDArray]:
-    require(np.max(count) <= 2 ** (np.finfo(q.dtype).nmant + 1), "SciPy rounds the number of elements")
-    count = q.dtype.type(count)
-    if method == "linear":
-        upper, weight = np.divmod(q * count + (1 - q), 1)
-        return (upper - 1).clip(0, count - 1), upper.clip(0, count - 1), weight * (upper >= 1)
-    ranks = q * (count - 1)
-    return neighbors.around(ranks if method == "midpoint" else _ROUNDINGS[method](ranks))
+from .._select.quantile_rules import Arithmetic, Rule, quantiles_by
 
 
 def _by_weighted_mean(x: NDArray, q: NDArray, axes: tuple[int, ...], method: str, nan: str, dtype: Any) -> Any:
-    lower, upper, weight = neighbors.select(x, axes, nan, functools.partial(_locate, q.astype(dtype), method))
-    if method == "linear":
-        return (1 - weight) * lower.astype(dtype, copy=False) + weight * upper.astype(dtype, copy=False)
-    return (lower + upper) / 2 if method == "midpoint" else lower
+    """It has the nine methods of Hyndman and Fan, and NumPy's four others."""
+    arithmetic = Arithmetic.MEAN if method in ("lower", "higher", "nearest", "midpoint") else Arithmetic.WEIGHTED_MEAN
+    is_widened = dtype == "f8"
+    rule = Rule(arithmetic, method, is_widened, has_narrow_ranks=not is_widened, omits_nan=nan == "omit")
+    return quantiles_by(rule, x, q, axes).astype(dtype, copy=False)
 
 
 def _by_numpy(x: NDArray, q: NDArray, axes: tuple[int, ...], method: str, nan: str, dtype: Any) -> Any:
-    return numpy_quantiles.FUNCTIONS["quantile"].quantiles(x, q, axes, method, False, nan, dtype)
+    return quantiles_by(Rule(Arithmetic.FROM_NEARER, method, dtype == "f8", omits_nan=nan == "omit"), x, q, axes)
 
 
 @functools.cache

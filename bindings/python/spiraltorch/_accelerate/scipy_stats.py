@@ -12,7 +12,8 @@ import numpy as np
 from .. import _engine
 from .._core.declined import Declined, bypass, require
 from .._select.accepted_arrays import NDArray
-from .._select.numpy_functions import ORIGINALS, check_options
+from .._select.numpy_functions import check_options
+from .._select.quantile_rules import ORIGINALS
 from .._select.rankdata import rankdata
 from .._select.robust import NORMAL_MAD
 from .._select.rows import axes_of, reduced_shape

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""NumPy's median and quantile functions on the engine. A call that the engine might answer differently raises Declined."""
+"""NumPy's medians and quantiles on the engine, for `spiraltorch.numpy` and `accelerate`. A call that must go to NumPy raises Declined."""
 from __future__ import annotations
 
-import functools
 import inspect
 import math
+import operator
+import sys
 import warnings
 from typing import Any
 
@@ -12,38 +13,15 @@ import numpy as np
 
 from .. import _engine
 from .._core.declined import DECLINING_ERRORS, Declined, bypass, require
-from .._core.numpy_originals import originals_of
-from . import rounded_ranks
-from .accepted_arrays import NUMBERS_AND_FLOAT16, keeping_subclass
-from .middle import mean_of_middle, small_median
-from .rows import axes_of, reduced_shape, rows_of
+from .accepted_arrays import NUMBERS_AND_FLOAT16, PLAIN_TYPES, NDArray, keeping_subclass
+from .quantile_rules import ORIGINALS, Form, Rules, model, native, rank_dtype
+from .rows import axes_of
 
-ORIGINALS = originals_of(np)
 DEFAULT: Any = inspect.signature(ORIGINALS["nanmedian"]).parameters["keepdims"].default
 
-_SCALARS: tuple[type, ...] = (int, float, np.float64, np.int64, np.int32)
-_FLOAT64 = np.dtype("f8")
-_CALLER = 7  # the stack level of the user's code: two calls lead from there to try_engine
-
-
-class Function:
-    """One of NumPy's functions, and the steps that `accelerate` takes differently."""
-
-    def __init__(self, name: str) -> None:
-        self.name, self.omits_nan = name, name.startswith("nan")
-
-    def quantiles(self, a: Any, q: Any, axis: Any, method: Any, keepdims: bool, nan: Any, dtype: Any) -> Any:
-        """Return the quantiles with at least the precision of `dtype`."""
-        is_widened = a.dtype.kind == "f" and dtype.itemsize > a.itemsize
-        return _engine.quantile(a.astype(dtype) if is_widened else a, q, axis, method=method, keepdim=keepdims, nan=nan, device="cpu")
-
-    def warn(self, a: Any, axis: Any, slices: int) -> None:
-        """Warn that this many slices have only NaN."""
-        for _ in range(slices):
-            warnings.warn("All-NaN slice encountered", RuntimeWarning, stacklevel=_CALLER)
-
-
-_FUNCTIONS = {name: Function(name) for name in ORIGINALS}
+_library_quantile = _engine.library_quantile
+_PICKING_METHODS = ("lower", "higher", "nearest", "inverted_cdf", "closest_observation")
+_CALLER = 6  # the stack level of the user's code, seen from Function.warn
 
 
 def check_options(axis: Any, keepdims: Any, out: Any = None) -> None:
@@ -57,161 +35,156 @@ def check_options(axis: Any, keepdims: Any, out: Any = None) -> None:
         require(all(type(one) is int or isinstance(one, np.integer) for one in axes), "this axis= is not supported")
 
 
-def _check_result(result: Any, a: Any, axis: Any, function: Function, per_slice: int) -> Any:
-    """Warn about all-NaN slices as NumPy does. Decline if infinities took part, because NumPy has its own results and warnings then."""
-    if a.dtype.kind != "f" or (math.isfinite(result) if result.ndim == 0 else np.isfinite(result).all()):
-        return result
-    nan_slices = np.count_nonzero((np.all if function.omits_nan else np.any)(np.isnan(a), axis))
-    require(nan_slices * per_slice == np.count_nonzero(~np.isfinite(result)), "a result is infinite")
-    if function.omits_nan:
-        function.warn(a, axis, int(nan_slices))
-    return result
+def plain_axis(axis: Any, keepdims: Any) -> Any:
+    """Check both options, and return the axis as None, an int or a tuple of them."""
+    axis = tuple(axis) if type(axis) is list else axis  # as Dask passes them
+    check_options(axis, keepdims)
+    return axis if axis is None else tuple(map(operator.index, axis)) if type(axis) is tuple else operator.index(axis)
 
 
-def median_of(function: Function, a: Any, axis: Any = None, out: Any = None, overwrite_input: Any = False, keepdims: Any = False) -> Any:
-    check_options(axis, keepdims, out)
-    a = keeping_subclass(a, NUMBERS_AND_FLOAT16)
-    keepdims, nan = keepdims is True, "omit" if function.omits_nan else "propagate"
-    if axis is None and not keepdims and (result := small_median(a, nan)) is not None:
-        return result
-    return _check_result(mean_of_middle(a, axis, keepdims, nan), a, axis, function, 1)
+def visible_repeats(count: int) -> int:
+    """Return how many of `count` identical RuntimeWarnings can have an effect."""
+    actions = {action for action, _, category, _, _ in warnings.filters if issubclass(RuntimeWarning, category)}
+    has_other_filters = getattr(sys.flags, "context_aware_warnings", False)
+    return count if has_other_filters or actions & {"always", "all"} else min(count, 1)
 
 
-def _q_like(value: float, q_type: type, q_dtype: Any, q_ndim: int) -> Any:
-    """Return `value` in the form of the caller's q, on which NumPy's rules depend."""
-    return q_type(value) if q_type in _SCALARS else np.full((1,) * q_ndim, value, q_dtype)
-
-
-def _rank_dtype(name: str, dtype: Any, form: tuple[type, Any, int], method: Any) -> Any:
-    """Return the dtype in which the installed NumPy computes ranks, or None if its formula for `method` is not the engine's."""
-    original, scale = ORIGINALS[name], 100 if name.endswith("percentile") else 1
-    only_extremes = form[1].kind == "i" and scale == 1
-    x = np.array([1, 9, 25, 49, 81, 121], dtype)  # its quartiles are ties, which versions break differently
-    for q in (0, 1) if only_extremes else (0, 0.25, 0.5, 0.75, 1):
-        theirs = np.ravel(original(x, _q_like(q * scale, *form), method=method))[0]
-        if abs(float(theirs) - float(_engine.quantile(x, q, method=method, device="cpu"))) > 0.5:
-            return None
-    if dtype.kind != "f" or dtype.itemsize == 8 or only_extremes:
-        return _FLOAT64
-    q = 99 if scale == 100 else 0.99
-    fraction = original(np.arange(-989, 11, dtype=dtype), _q_like(q, *form)).item()  # of the rank, with all its digits
-    for each in (_FLOAT64, dtype):
-        if abs(float(each.type(q) / each.type(scale) * each.type(999)) - 989 - fraction) < 0.02 * float(np.finfo(dtype).eps):
-            return each
-    return None
-
-
-@functools.lru_cache(256)
-def _dtypes(name: str, dtype: Any, ndim: int, reduced: int, form: tuple[type, Any, int], method: str) -> tuple[Any, Any]:
-    """Return the dtypes of the result and of the ranks, as tiny calls of the same kind show them. NumPy's rules differ between versions."""
-    with bypass, np.errstate(all="ignore"):
-        result = ORIGINALS[name](np.ones((1,) * ndim, dtype), _q_like(0, *form), tuple(range(reduced)), method=method)
-        return result.dtype, _rank_dtype(name, dtype.newbyteorder("="), form, method)
-
-
-def _at_rounded_rank(a: Any, q: Any, axis: Any, count: int, method: str, nan: Any) -> Any:
-    """Return one quantile of slices with `count` elements each. Its rank and the interpolation are computed in the dtype of q."""
-    points, weights = rounded_ranks.neighbors(q, count, method)
-    found = _engine.quantile(a, points, axis, method="nearest", nan=nan, device="cpu")
-    if weights is None:
-        return found[0]
-    with np.errstate(all="ignore"):
-        span = found[1:] - found[:1]
-        return (found[:1] + span * weights[0] if weights[0] < 0.5 else found[1:] - span * (1 - weights)[0])[0]
-
-
-def _rounded_quantile(a: Any, q: Any, axis: Any, method: str, keepdims: bool, omits_nan: bool) -> Any:
-    """Return the quantile for an array q with one element. Slices with equally many NaNs have the same rank, and share a call."""
-    axes = axes_of(axis, ..., a.ndim)
-    count = math.prod(a.shape[each] for each in axes)
-    if omits_nan and (is_nan := np.isnan(a)).any():
-        rows, counts = rows_of(a, axes), count - np.ravel(np.count_nonzero(is_nan, axes))
-        result = np.full(len(rows), np.nan, q.dtype)
-        for each in np.unique(counts[counts > 0]).tolist():
-            result[counts == each] = _at_rounded_rank(rows[counts == each], q, 1, each, method, "omit")
-    else:
-        result = _at_rounded_rank(a, q, axis, count, method, "propagate")
-    return np.reshape(result, reduced_shape(a.shape, axes, keepdims))[()]
-
-
-@functools.lru_cache(256)
-def _model(name: str, kind: type, dtype: Any, ndim: int, axis: Any, keepdims: Any, form: tuple[type, Any, int], method: str,
-           weights_ndim: int | None) -> Any:
-    """Return NumPy's result for a tiny call of the same kind. With weights or a memory map, its type and byte order are irregular."""
-    options = {} if weights_ndim is None else {"weights": np.ones((1,) * weights_ndim)}
-    with bypass:
-        return ORIGINALS[name](np.ones((1,) * ndim, dtype).view(kind), _q_like(1, *form), axis, method=method, keepdims=keepdims, **options)
-
-
-def _like(result: Any, model: Any) -> Any:
-    array = np.asarray(result, model.dtype)
-    return array.view(type(model)) if isinstance(model, np.ndarray) else array[()]
-
-
-def _weighted_quantile(a: Any, q: Any, axis: Any, keepdims: bool, omits_nan: bool, weights: Any) -> Any:
-    require(type(axis) is not tuple, "weights= is given with several axes")
-    is_shared = axis is not None and not omits_nan and weights.shape == (a.shape[axis],)
-    require(weights.shape == a.shape or is_shared, "this shape of weights= is not supported")
-    least = weights.min()
-    require(least >= 0 and np.isfinite(weights.max()), "a weight is negative or not finite")
-    require(least > 0 or q.min() > 0, "q is 0, and so is a weight")  # versions differ
-    result = _engine.quantile(a, q, axis, method="inverted_cdf", keepdim=keepdims, nan="omit" if omits_nan else "propagate", device="cpu",
-                              weights=weights)
-    require(not np.isnan(result).any(), "weights= is given, and a result is NaN")
-    return result
-
-
-def quantile_of(function: Function, a: Any, q: Any, axis: Any = None, out: Any = None, overwrite_input: Any = False,
-                method: Any = "linear", keepdims: Any = False, *, weights: Any = None) -> Any:
-    name = function.name
-    check_options(axis, keepdims, out)
-    kind, a = np.memmap if type(a) is np.memmap else np.ndarray, keeping_subclass(a, NUMBERS_AND_FLOAT16)
-    is_known_q = type(q) in _SCALARS or type(q) is np.ndarray
-    require(is_known_q or not hasattr(type(q), "__array_function__"), "this q= is not supported")
+def _plain_q(q: Any) -> tuple[Any, Form]:
+    if type(q) in (float, int, np.float64):
+        return q, (type(q), np.dtype(type(q)), 0)
+    is_known = type(q) in (np.ndarray, np.int64, np.int32)
+    require(is_known or not hasattr(type(q), "__array_function__"), "this q= is not supported")
     points = np.asarray(q)
     require(points.dtype.char in "ilqd", "the dtype of q is neither float64 nor an integer")  # NumPy finds ranks in the precision of q
-    require(points.ndim <= 1 and points.size > 0 and (points.ndim > 0 or is_known_q), "this q= is not supported")
-    reduced = a.ndim if axis is None else len(axis) if type(axis) is tuple else 1
-    form: Any = (type(q), points.dtype, points.ndim)
-    dtype, rank_dtype = _dtypes(name, a.dtype, a.ndim, reduced, form, method)
-    require(rank_dtype is not None, "this version of NumPy has another formula for this method")
-    omits_nan, is_widened = function.omits_nan, a.dtype.kind == "f" and dtype.itemsize > a.itemsize
-    if weights is not None:
-        require(rank_dtype.itemsize == 8, "this version of NumPy rounds the cumulative weights")
-        weights = keeping_subclass(weights)
-        model = _model(name, kind, a.dtype, a.ndim, axis, keepdims, form, method, weights.ndim)
-        points = points / 100 if name.endswith("percentile") else points
-        return _like(_weighted_quantile(a, points, axis, keepdims is True, omits_nan, weights), model)
-    model = None if kind is np.ndarray else _model(name.removeprefix("nan"), kind, a.dtype, a.ndim, axis, keepdims, form, method, None)
-    is_mapped = type(model) is np.memmap
-    require(not (is_mapped and omits_nan), "the input is a memory map, and the method picks elements")  # the type depends on the data
-    if rank_dtype.itemsize < 8:
-        require(points.ndim == 0 and dtype == rank_dtype and 0 <= q <= 100, "this version of NumPy rounds these ranks")
-        narrow_q = points.astype(dtype).reshape(1) / dtype.type(100 if name.endswith("percentile") else 1)
-        result = _check_result(_rounded_quantile(a, narrow_q, axis, method, keepdims is True, omits_nan), a, axis, function, 1)
-        return _like(result, model) if is_mapped else result
-    levels = points if points.ndim else points.item()  # Python's own number is quicker to divide and to read
-    if name.endswith("percentile"):
-        levels = levels / 100
-    elif dtype.kind != "f" and points.dtype.kind == "i":  # the minimum or the maximum, which stay integers
-        method = "lower"
-    result = function.quantiles(a, levels, axis, method, keepdims is True, "omit" if omits_nan else "propagate", dtype)
-    if (is_widened or not a.dtype.isnative) and (omits_nan or result.size == 1) and np.isnan(result.flat[0]):
-        raise Declined("the first result is NaN, and the dtype changes")  # NumPy may then keep the input's dtype
-    result = _check_result(result if result.dtype == dtype else result.astype(dtype), a, axis, function, points.size)
-    return _like(result, model) if is_mapped else result
+    require(points.ndim <= 1 and points.size > 0 and (points.ndim > 0 or is_known), "this q= is not supported")
+    return native(points), (np.ndarray, points.dtype, points.ndim)
 
 
-def try_engine(name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-    """Return the result of NumPy's function `name`. If NumPy has to compute it, or to reject the call, raise one of DECLINING_ERRORS."""
-    return (median_of if name.endswith("median") else quantile_of)(_FUNCTIONS[name], *args, **kwargs)
+def _like(result: Any, example: Any) -> Any:
+    array = np.asarray(result, example.dtype)
+    return array.view(type(example)) if isinstance(example, np.ndarray) else array[()]
 
 
-def call(name: str, *args: Any, **kwargs: Any) -> Any:
-    """Return the result of NumPy's function `name`, from the engine where possible."""
-    try:
-        return try_engine(name, args, kwargs)
-    except DECLINING_ERRORS:
-        pass  # so that NumPy's own error does not chain this one
-    with bypass:
-        return ORIGINALS[name](*args, **kwargs)
+class Function:
+    """One of NumPy's functions. A median has the q 0.5 and the method "midpoint".
+
+    marks_overflow: leave slices whose finite neighbors overflow to NumPy, instead of giving the correct number.
+    """
+
+    def __init__(self, name: str, marks_overflow: bool = False) -> None:
+        self.name, self.rules = name, Rules(name, marks_overflow)
+        self.omits_nan, self.is_median = name.startswith("nan"), name.endswith("median")
+
+    def call(self, a: Any, q: Any, axis: Any, out: Any, overwrite_input: Any, method: Any, keepdims: Any,
+                 options: dict[str, Any]) -> Any:
+        """Return the result, from the engine where possible."""
+        try:
+            if not options:  # unpacking them would take a tenth of a small call
+                return self.answer(a, q, axis, out, method, keepdims)
+            return self.answer(a, q, axis, out, method, keepdims, **options)
+        except DECLINING_ERRORS:
+            pass  # so that NumPy's own error does not chain this one
+        return self._original(a, q, axis, out, method, overwrite_input=overwrite_input, keepdims=keepdims, **options)
+
+    def _original(self, a: Any, q: Any, axis: Any, out: Any, method: Any, **options: Any) -> Any:
+        with bypass:
+            if self.is_median:
+                return ORIGINALS[self.name](a, axis, out, **options)
+            return ORIGINALS[self.name](a, q, axis, out, method=method, **options)
+
+    def warn(self, a: NDArray, axis: Any, slices: int) -> None:
+        """Warn that this many slices have only NaN."""
+        for _ in range(visible_repeats(slices)):
+            warnings.warn("All-NaN slice encountered", RuntimeWarning, stacklevel=_CALLER)
+
+    def answer(self, a: Any, q: Any, axis: Any, out: Any, method: Any, keepdims: Any, *, weights: Any = None) -> Any:
+        """Return the result. If NumPy has to compute it, or to reject the call, raise one of DECLINING_ERRORS."""
+        found = None
+        if out is None and weights is None:
+            found = _library_quantile(self.rules, a, q, axis, method, keepdims is not DEFAULT and keepdims)
+            if found is not None and type(found) is not tuple:
+                return found
+        kind = np.memmap if type(a) is np.memmap else np.ndarray
+        a, axis, keepdims = keeping_subclass(a, NUMBERS_AND_FLOAT16), plain_axis(axis, keepdims), keepdims is True
+        q, form = _plain_q(q)
+        if out is not None:
+            require(type(out) in PLAIN_TYPES and out.flags.writeable and weights is None, "this out= is not supported")
+            require(not np.may_share_memory(a, out), "out= overlaps the input")
+        if weights is not None:
+            return self._weighted(kind, a, np.asarray(q), form, axis, method, keepdims, keeping_subclass(weights))
+        return self._complete(found, kind, a, q, form, axis, out, method, keepdims)
+
+    def _complete(self, found: Any, kind: type, a: NDArray, q: Any, form: Form, axis: Any, out: Any, method: Any, keepdims: bool) -> Any:
+        """Do what the engine leaves: slices with infinite results, NumPy's irregular types, its warnings and `out`."""
+        if found is None:
+            found = _library_quantile(self.rules, native(a), q, axis, method, keepdims)
+            require(found is not None, "this q=, axis= or method= is not supported")
+        result, has_marks = found if type(found) is tuple else (found, False)
+        if out is not None:
+            require(out.shape == result.shape and (out.dtype.kind == "f" or out.dtype == result.dtype), "this out= is not supported")
+            if not self.omits_nan and (out.dtype != result.dtype or out.dtype.char == "e"):
+                return self._interpolate_into(out, a, q, form, axis, method, keepdims)
+        is_missing = np.isnan(result[0] if form[2] else result) if type(found) is tuple else np.False_
+        if has_marks:
+            self._redo_marked(result, a, q, axis, method)
+        starts_missing = bool(is_missing.flat[0])
+        if not self.is_median and (starts_missing or kind is np.memmap or not a.dtype.isnative):
+            if kind is np.memmap and self.omits_nan:  # if the method picks elements, the type depends on the data
+                require(self._interpolates(form, method), "the input is a memory map, and the method picks elements")
+            result = _like(result, model(self.name, kind, a.dtype, a.ndim, axis, keepdims, form, method, starts_missing=starts_missing))
+        if self.omits_nan and (slices := int(np.count_nonzero(is_missing))):
+            self.warn(a, axis, slices)
+        if out is None:
+            return result
+        out[...] = result
+        return out
+
+    def _interpolates(self, form: Form, method: str) -> bool:
+        return method not in _PICKING_METHODS and (form[1].kind == "f" or self.name.endswith("percentile"))
+
+    def _has_exact_ranks(self, a: NDArray, form: Form, method: str) -> bool:
+        return bool(rank_dtype(self.name, a.dtype.newbyteorder("="), form, method) == "f8")
+
+    def _redo_marked(self, result: Any, a: NDArray, q: Any, axis: Any, method: str) -> None:
+        """Let NumPy compute the slices that the engine has marked as infinite, with its own results and warnings."""
+        axes = axes_of(axis, ..., a.ndim)
+        require(len(axes) < a.ndim, "a result is infinite")
+        slices = np.moveaxis(a, axes, range(-len(axes), 0))
+        results = result.reshape(-1, *slices.shape[:-len(axes)])  # a view
+        is_marked = np.isinf(results).any(0)
+        rows = slices[is_marked]
+        results[:, is_marked] = self._original(rows.reshape(len(rows), -1), q, 1, None, method)
+
+    def _interpolate_into(self, out: NDArray, a: NDArray, q: Any, form: Form, axis: Any, method: str, keepdims: bool) -> NDArray:
+        """NumPy does a part of its arithmetic in the dtype of `out`. So it gets the neighbors of each quantile as slices of their own."""
+        axes = axes_of(axis, ..., a.ndim)
+        count, scale = math.prod(a.shape[each] for each in axes), 100 if self.name == "percentile" else 1
+        if not self.is_median:
+            require(self._interpolates(form, method) and self._has_exact_ranks(a, form, method), "this out= is not supported")
+        places = _engine.quantile_places(np.divide(q, scale), method, count)
+        ranks = [rank / max(count - 1, 1) for below, above, _ in places for rank in (below, above)]
+        pairs = _engine.quantile(a, ranks, axes, method="nearest", device="cpu")
+        pairs = pairs.astype("f8") if a.dtype.kind != "f" and a.itemsize < 8 else pairs  # whose differences do not overflow
+        target = np.asarray(out).squeeze(tuple(each + form[2] for each in axes) if keepdims else ())
+        with bypass:
+            for i, (below, above, weight) in enumerate(places):
+                pair, part = pairs[2 * i:2 * i + 1 + above - below], target[i:i + 1] if form[2] else target
+                if self.is_median:
+                    ORIGINALS["median"](pair, 0, part)
+                else:
+                    ORIGINALS["quantile"](pair, weight if form[0] in (int, float) else np.full((1,) * form[2], weight), 0, part)
+        return out
+
+    def _weighted(self, kind: type, a: NDArray, q: NDArray, form: Form, axis: Any, method: Any, keepdims: bool, weights: NDArray) -> Any:
+        example = model(self.name, kind, a.dtype, a.ndim, axis, keepdims, form, method, weights_ndim=weights.ndim)
+        require(self._has_exact_ranks(a, form, method), "this version of NumPy rounds the cumulative weights")
+        require(type(axis) is not tuple, "weights= is given with several axes")
+        is_shared = axis is not None and not self.omits_nan and weights.shape == (a.shape[axis],)
+        require(weights.shape == a.shape or is_shared, "this shape of weights= is not supported")
+        least = weights.min()
+        require(least >= 0 and np.isfinite(weights.max()), "a weight is negative or not finite")
+        require(least > 0 or q.min() > 0, "q is 0, and so is a weight")  # versions differ
+        result = _engine.quantile(a, q / 100 if self.name.endswith("percentile") else q, axis, method="inverted_cdf", keepdim=keepdims,
+                                  nan="omit" if self.omits_nan else "propagate", device="cpu", weights=weights)
+        require(not np.isnan(result).any(), "weights= is given, and a result is NaN")
+        return _like(result, example)

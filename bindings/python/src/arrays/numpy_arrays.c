@@ -232,6 +232,13 @@ st_py_ndarray st_py_ndarray_of(PyObject *array) {
                            .is_swapped = is_swapped(given->descr)};
 }
 
+int st_py_numpy_is_float64(const st_py_state *state, PyObject *object) {
+    PyObject *descr = state->numpy.descr_from_type(DOUBLE); /* built in, so this cannot fail */
+    const int is_float64 = Py_TYPE(object) == ((const struct descr *)descr)->scalar;
+    Py_DECREF(descr);
+    return is_float64;
+}
+
 /* NumPy 2 has moved this field of a dtype. */
 Py_ssize_t st_py_numpy_item_size(PyObject *array) {
     const st_py_ndarray header = st_py_ndarray_of(array);

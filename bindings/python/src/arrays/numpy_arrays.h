@@ -21,6 +21,9 @@ st_py_ndarray st_py_ndarray_of(PyObject *array);
 /* Returns the bytes of an element, or -1 with an exception. */
 Py_ssize_t st_py_numpy_item_size(PyObject *array);
 
+/* Whether an object's type is exactly numpy.float64. */
+int st_py_numpy_is_float64(const st_py_state *state, PyObject *object);
+
 static inline int st_py_is_time_kind(char kind) { return kind == 'M' || kind == 'm'; }
 
 /* Imports an array of times as ST_I64. Results of that dtype are times again. Returns 1 or -1. */

@@ -5,6 +5,7 @@
 
 #include "select/row_blocks.h"
 #include "spiraltorch/context.h"
+#include "spiraltorch/quantile_formula.h"
 #include "spiraltorch/robust.h"
 #include "spiraltorch/times.h"
 
@@ -14,9 +15,10 @@ typedef struct st_py_job {
     int32_t nan, method;
     int64_t count; /* results of a row: one for each of q */
     const double *q;
-    const st_robust_request *robust; /* its options replace nan, method and q */
-    double scale;                    /* divides a robust statistic */
-    const st_py_rows *weights;       /* float64, as a matrix; or NULL */
+    const st_quantile_formula *formula; /* of quantiles; or NULL */
+    const st_robust_request *robust;    /* its options replace nan, method and q */
+    double scale;                       /* divides a robust statistic */
+    const st_py_rows *weights;          /* float64, as a matrix; or NULL */
     st_status (*compute)(st_context *engine, const struct st_py_job *work, const st_py_rows *rows, char *to);
 } st_py_job;
 

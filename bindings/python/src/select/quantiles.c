@@ -23,8 +23,9 @@ static st_status visit(const st_py_block *block, void *argument) {
     request.value_row_stride = block->step;
     request.value_stride = all->rows;
     request.device = work->device;
-    const st_status status =
-        st_quantiles(all->engine, &request, block->data, work->q, all->to + block->first * st_dtype_size(work->result));
+    char *to = all->to + block->first * st_dtype_size(work->result);
+    const st_status status = work->formula != NULL ? st_quantiles_by_formula(all->engine, &request, work->formula, block->data, work->q, to)
+                                                   : st_quantiles(all->engine, &request, block->data, work->q, to);
     return status == ST_E_NAN ? st_py_place_nan(block->first) : status;
 }
 

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* float16_x86.c - see float16_x86.h. */
+#include "select/float16_x86.h"
+
+#if defined(__x86_64__)
+#include <cpuid.h>
+#include <immintrin.h>
+#include <math.h>
+#include <stdatomic.h>
+
+#define WITH_F16C __attribute__((target("avx,f16c")))
+
+enum { LANES = 8 };
+
+static int has_f16c(void) {
+    enum { UNKNOWN, NO, YES, SAVES_YMM = 6 };
+    static atomic_int answer;
+    if (atomic_load(&answer) == UNKNOWN) {
+        const unsigned needed = bit_OSXSAVE | bit_AVX | bit_F16C;
+        unsigned a, b, features, d, saved = 0;
+        if (__get_cpuid(1, &a, &b, &features, &d) && (features & needed) == needed)
+            __asm__ volatile("xgetbv" : "=a"(saved), "=d"(d) : "c"(0));
+        atomic_store(&answer, (saved & SAVES_YMM) == SAVES_YMM ? YES : NO);
+    }
+    return atomic_load(&answer) == YES;
+}
+
+WITH_F16C static inline __m256 rounded(__m256 x) { return _mm256_cvtph_ps(_mm256_cvtps_ph(x, _MM_FROUND_TO_NEAREST_INT)); }
+
+/* The steps from the nearer neighbors, rounded once to float16. Those from the upper one have the sign bit. */
+WITH_F16C static inline __m128 steps_of(__m256d weights) {
+    const __m256d is_upper = _mm256_cmp_pd(weights, _mm256_set1_pd(0.5), _CMP_GE_OQ);
+    const __m256d size = _mm256_min_pd(weights, 1 - weights);
+    const __m256d shift = _mm256_max_pd(_mm256_and_pd(size, _mm256_set1_pd(INFINITY)), _mm256_set1_pd(0x1p-14)) * 0x1.8p42;
+    return _mm256_cvtpd_ps(_mm256_or_pd((size + shift) - shift, _mm256_and_pd(is_upper, _mm256_set1_pd(-0.0))));
+}
+
+/* Without AVX2, GCC 12 compiles _mm256_blendv_ps lane by lane. */
+WITH_F16C static inline __m256 nearer(__m256 a, __m256 b, __m256 steps) {
+    const __m256 signs = _mm256_or_ps(_mm256_and_ps(steps, _mm256_set1_ps(-0.0F)), _mm256_set1_ps(1));
+    const __m256 is_upper = _mm256_cmp_ps(signs, _mm256_setzero_ps(), _CMP_LT_OQ);
+    return _mm256_or_ps(_mm256_andnot_ps(is_upper, a), _mm256_and_ps(is_upper, b));
+}
+
+WITH_F16C static size_t combine(int is_mean, st_py_neighbors of, int *is_special) {
+    const __m128 first_step = steps_of(_mm256_set1_pd(of.weights[0]));
+    __m256 steps = _mm256_set_m128(first_step, first_step), special = _mm256_setzero_ps();
+    for (size_t i = 0; i < of.count / LANES; i++) {
+        const __m256 a = _mm256_cvtph_ps(_mm_loadu_si128((const __m128i_u *)of.below + i));
+        const __m256 b = _mm256_cvtph_ps(_mm_loadu_si128((const __m128i_u *)of.above + i));
+        if (of.weight_stride != 0)
+            steps =
+                _mm256_set_m128(steps_of(_mm256_loadu_pd(of.weights + LANES * i + 4)), steps_of(_mm256_loadu_pd(of.weights + LANES * i)));
+        const __m256 result = is_mean ? rounded(a + b) * 0.5F : nearer(a, b, steps) + rounded(rounded(b - a) * steps);
+        special = _mm256_or_ps(special, _mm256_and_ps(_mm256_cmp_ps(a, a, _CMP_ORD_Q), _mm256_cmp_ps(a, result * 0, _CMP_UNORD_Q)));
+        _mm_storeu_si128((__m128i_u *)of.results + i, _mm256_cvtps_ph(result, _MM_FROUND_TO_NEAREST_INT));
+    }
+    *is_special = _mm256_movemask_ps(special) != 0;
+    return of.count / LANES * LANES;
+}
+
+size_t st_py_combine_float16_x86(int is_mean, st_py_neighbors of, int *is_special) {
+    return of.count >= LANES && has_f16c() ? combine(is_mean, of, is_special) : 0;
+}
+#else
+size_t st_py_combine_float16_x86(int is_mean, st_py_neighbors of, int *is_special) {
+    (void)is_mean;
+    (void)of;
+    *is_special = 0;
+    return 0;
+}
+#endif
