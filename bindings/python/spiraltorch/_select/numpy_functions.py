@@ -130,7 +130,8 @@ class Function:
         starts_missing = bool(is_missing.flat[0])
         if not self.is_median and (starts_missing or kind is np.memmap or not a.dtype.isnative):
             if kind is np.memmap and self.omits_nan:  # if the method picks elements, the type depends on the data
-                require(self._interpolates(form, method), "the input is a memory map, and the method picks elements")
+                plain = model(self.name.removeprefix("nan"), kind, a.dtype, a.ndim, axis, keepdims, form, method)
+                require(type(plain) is not np.memmap, "the input is a memory map, and the method picks elements")
             result = _like(result, model(self.name, kind, a.dtype, a.ndim, axis, keepdims, form, method, starts_missing=starts_missing))
         if self.omits_nan and (slices := int(np.count_nonzero(is_missing))):
             self.warn(a, axis, slices)
@@ -138,9 +139,6 @@ class Function:
             return result
         out[...] = result
         return out
-
-    def _interpolates(self, form: Form, method: str) -> bool:
-        return method not in _PICKING_METHODS and (form[1].kind == "f" or self.name.endswith("percentile"))
 
     def _has_exact_ranks(self, a: NDArray, form: Form, method: str) -> bool:
         return bool(rank_dtype(self.name, a.dtype.newbyteorder("="), form, method) == "f8")
@@ -160,7 +158,8 @@ class Function:
         axes = axes_of(axis, ..., a.ndim)
         count, scale = math.prod(a.shape[each] for each in axes), 100 if self.name == "percentile" else 1
         if not self.is_median:
-            require(self._interpolates(form, method) and self._has_exact_ranks(a, form, method), "this out= is not supported")
+            interpolates = method not in _PICKING_METHODS and (form[1].kind == "f" or scale == 100)
+            require(interpolates and self._has_exact_ranks(a, form, method), "this out= is not supported")
         places = _engine.quantile_places(np.divide(q, scale), method, count)
         ranks = [rank / max(count - 1, 1) for below, above, _ in places for rank in (below, above)]
         pairs = _engine.quantile(a, ranks, axes, method="nearest", device="cpu")
