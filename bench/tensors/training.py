@@ -21,7 +21,7 @@ from pathlib import Path
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 
 import report
-from tensors import sparse_models
+from tensors import sparse_models, vision_models
 
 WARM_UP = 3
 
@@ -87,11 +87,13 @@ def gpt(torch: typing.Any) -> tuple[typing.Any, tuple[int, ...], int]:
     return Letters(), (12, 64), 80
 
 
-DENSE = {"mlp": mlp, "cnn": cnn, "mobilenet": mobilenet, "gpt": gpt}
+DENSE = {"mlp": mlp, "cnn": cnn, "mobilenet": mobilenet, "resnet": vision_models.resnet, "unet": vision_models.unet, "gpt": gpt}
 MODELS = {
     "mlp": "MLP 784-256-10, batch 64",
     "cnn": "CNN with 16 and 32 channels, batch 64",
     "mobilenet": "5 MobileNetV2 blocks, batch 32 of 32 x 32",
+    "resnet": "ResNet-18, batch 4 of 224 x 224",
+    "unet": "U-Net with 64 to 1,024 channels, one image of 96 x 96",
     "gpt": "GPT with 4 layers of width 128, batch 12 x 64",
     "experts": "Mixture of experts, 2 of 16 active, batch 256",
     "autoencoder": "Sparse autoencoder, 32 of 8,192 features active, batch 256",
@@ -107,7 +109,7 @@ def prepare(torch: typing.Any, model: str) -> typing.Callable[[], None]:
         return lambda: (step(images, labels), None)[1]
     network, shape, classes = DENSE[model](torch)
     x = torch.randint(0, 80, shape) if model == "gpt" else torch.rand(*shape)
-    y = torch.randint(0, classes, (shape[0] * 64 if model == "gpt" else shape[0],))
+    y = torch.randint(0, classes, {"gpt": (shape[0] * 64,), "unet": (shape[0], *shape[2:])}.get(model, shape[:1]))
     optimiser = sparse_models.adam(torch, network)
 
     def dense_step() -> None:

@@ -43,6 +43,14 @@ void st_convolve_group_for_weights(st_tape *tape, const st_convolution *c, char 
 int st_is_better_by_outputs(const st_convolution *c);
 int st_convolve_by_outputs(st_tape *tape, const st_convolution *c, const void *bias, char *y);
 
+/* The same kernel for the input gradient. */
+int st_is_better_back_by_channels(const st_convolution *c);
+void st_convolve_back_by_channels(st_tape *tape, const st_convolution *c, char *dx, int add);
+
+/* The weight and bias gradients for a large weight, in convolution_weight_panels.c. */
+int st_is_better_by_panels(const st_convolution *c);
+void st_convolve_panels_for_weights(st_tape *tape, const st_convolution *c, char *dw, int add_dw, char *db, int add_db);
+
 /* ---- the same for groups of one input channel, in depthwise_convolution.c ---- */
 
 int st_convolve_depthwise(st_tape *tape, const st_convolution *c, const char *bias, char *y);

@@ -50,7 +50,10 @@ void st_convolve_back(st_tape *tape, const st_convolution *c, char *dx, int add)
     for (size_t group = 0; group < c->groups && !st_tape_failed(tape); group++) {
         group_offsets at;
         const st_convolution part = group_of(c, group, &at);
-        st_convolve_group_back(tape, &part, dx + at.x, add);
+        if (st_is_better_back_by_channels(&part))
+            st_convolve_back_by_channels(tape, &part, dx + at.x, add);
+        else
+            st_convolve_group_back(tape, &part, dx + at.x, add);
     }
 }
 
@@ -63,6 +66,10 @@ void st_convolve_for_weights(st_tape *tape, const st_convolution *c, char *dw, i
     for (size_t group = 0; group < c->groups && !st_tape_failed(tape); group++) {
         group_offsets at;
         const st_convolution part = group_of(c, group, &at);
-        st_convolve_group_for_weights(tape, &part, dw != NULL ? dw + at.weight : NULL, add_dw, db != NULL ? db + at.bias : NULL, add_db);
+        char *own_dw = dw != NULL ? dw + at.weight : NULL, *own_db = db != NULL ? db + at.bias : NULL;
+        if (st_is_better_by_panels(&part))
+            st_convolve_panels_for_weights(tape, &part, own_dw, add_dw, own_db, add_db);
+        else
+            st_convolve_group_for_weights(tape, &part, own_dw, add_dw, own_db, add_db);
     }
 }

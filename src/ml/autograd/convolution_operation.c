@@ -15,7 +15,8 @@
  * The input gradient is a convolution of the output gradient with the flipped kernel. The weight gradient is a sum over pixels, vectorized
  * across output channels. It splits the images into GROUPS groups and adds their sums in order, so the thread count does not affect it.
  *
- * With many output channels, convolution_by_outputs.c computes the same result faster.
+ * With many channels, convolution_by_outputs.c computes the result and the input gradient faster, and convolution_weight_panels.c the
+ * weight gradient.
  */
 #include <string.h>
 

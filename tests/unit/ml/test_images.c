@@ -47,13 +47,17 @@ typedef struct sizes {
 
 /*
  * What is seldom drawn. By outputs: bands of a wide image, several pieces of whole images, terms in several parts with a last block of
- * outputs that is not whole, and a stride. Then a weight of 1 x 1, as a product.
+ * outputs that is not whole, and a stride. Then a weight of 1 x 1, as a product. Then many channels, for the backward pass: several groups
+ * and bands with a shorter last one; uneven pieces of images; 1 x 1 on small planes; strides that skip pixels, have phases of several
+ * sizes, or a phase that meets only padding; and more padding than kernel.
  */
-static const sizes rare[] = {{{1, 4, 29, 31}, {32, 4, 3, 3}, {1, 32, 29, 31}, 1, 1},
-                             {{5, 4, 13, 15}, {25, 4, 3, 3}, {5, 25, 13, 15}, 1, 1},
-                             {{2, 35, 7, 7}, {57, 35, 3, 3}, {2, 57, 7, 7}, 1, 1},
-                             {{1, 3, 60, 57}, {26, 3, 4, 3}, {1, 26, 30, 29}, 2, 1},
-                             {{2, 5, 12, 11}, {17, 5, 1, 1}, {2, 17, 12, 11}, 1, 0}};
+static const sizes rare[] = {
+    {{1, 4, 29, 31}, {32, 4, 3, 3}, {1, 32, 29, 31}, 1, 1},   {{5, 4, 13, 15}, {25, 4, 3, 3}, {5, 25, 13, 15}, 1, 1},
+    {{2, 35, 7, 7}, {57, 35, 3, 3}, {2, 57, 7, 7}, 1, 1},     {{1, 3, 60, 57}, {26, 3, 4, 3}, {1, 26, 30, 29}, 2, 1},
+    {{2, 5, 12, 11}, {17, 5, 1, 1}, {2, 17, 12, 11}, 1, 0},   {{1, 59, 29, 29}, {65, 59, 3, 2}, {1, 65, 29, 30}, 1, 1},
+    {{7, 32, 11, 11}, {64, 32, 2, 4}, {7, 64, 12, 10}, 1, 1}, {{3, 445, 3, 5}, {70, 445, 1, 1}, {3, 70, 3, 5}, 1, 0},
+    {{2, 64, 7, 8}, {257, 64, 1, 1}, {2, 257, 4, 4}, 2, 0},   {{2, 32, 8, 7}, {120, 32, 3, 3}, {2, 120, 4, 4}, 2, 1},
+    {{1, 32, 1, 9}, {256, 32, 3, 2}, {1, 256, 1, 4}, 3, 1},   {{1, 63, 2, 3}, {66, 63, 2, 2}, {1, 66, 7, 8}, 1, 3}};
 enum { RARE = sizeof rare / sizeof *rare };
 
 static sizes sizes_of(st_random *random) {
@@ -115,9 +119,10 @@ static void test_convolutions(void **state) {
     st_random random;
     (void)state;
     st_random_seed(&random, 17);
-    for (int round = 0; round < ROUNDS + RARE; round++) {
-        const sizes s = round < ROUNDS ? sizes_of(&random) : rare[round - ROUNDS];
-        const st_dtype dtype = st_random_chance(&random, 1, 3) ? ST_F64 : ST_F32;
+    for (int round = 0; round < ROUNDS + 2 * RARE; round++) {
+        const sizes s = round < ROUNDS ? sizes_of(&random) : rare[(round - ROUNDS) / 2];
+        const int is_double = round < ROUNDS ? st_random_chance(&random, 1, 3) : round % 2;
+        const st_dtype dtype = is_double ? ST_F64 : ST_F32;
         st_tensor *in[] = {drawn(&random, dtype, 4, s.x, 0), drawn(&random, dtype, 4, s.weight, 0), drawn(&random, dtype, 1, s.y + 1, 0)};
         st_tensor *dy = drawn(&random, dtype, 4, s.y, 0);
         double *expected[4];
