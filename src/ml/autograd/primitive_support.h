@@ -90,4 +90,7 @@ static inline st_value *st_invalid_below(st_tape *tape, st_value *indices, int64
 /* For each position on an axis, the product of the elements before it, or with reverse = 1 after it; in scan_operation.c. */
 st_value *st_exclusive_product(st_value *x, int32_t axis, int32_t reverse);
 
+/* The result of st_value_take along a nonnegative axis, with its gradient but without elements, for a caller that has them already. */
+st_value *st_record_taken(st_tape *tape, st_value *x, int32_t axis, st_value *index);
+
 #endif

@@ -345,6 +345,13 @@ st_value *st_value_take(st_value *x, const st_indexing *indexing) {
     return st_tape_failed(tape) ? st_abandon_result(result) : st_finish(result);
 }
 
+st_value *st_record_taken(st_tape *tape, st_value *x, int32_t axis, st_value *index) {
+    st_value *result =
+        st_record(tape, &take_operation, 2, (st_value *[]){x, index}, x->tensor.dtype, index->tensor.axes, index->tensor.shape);
+    if (!st_is_error_value(result)) save_indexing(result, &(st_indexing){.axis = axis, .along = 1});
+    return result;
+}
+
 /* ---- put ---- */
 
 /* The elements that equal the maximum or minimum share its gradient evenly. */

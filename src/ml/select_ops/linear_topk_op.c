@@ -61,7 +61,7 @@ static int find_block(const st_value *x, const st_value *weight, const st_value 
                                 .out = block,
                                 .out_row = outputs};
     if (!st_multiply(x->tape, "linear_topk", &product)) return 0;
-    if (!st_selection_run(x->tape, "linear_topk", asked, block, indices)) return 0;
+    if (!st_selection_run(x->tape, "linear_topk", asked, block, NULL, indices)) return 0;
     for (size_t i = 0; i < rows * k; i++) values[i] = block[i / k * outputs + (size_t)indices[i]];
     return 1;
 }

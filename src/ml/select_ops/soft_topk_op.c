@@ -103,7 +103,7 @@ st_value *st_value_soft_topk(st_value *x, int64_t k, double temperature) {
         return st_finish(result);
     }
     int64_t *places = st_tape_alloc(tape, "soft_topk", x->tensor.rows * sizeof *places);
-    if (places == NULL || !st_selection_run(tape, "soft_topk", &asked, x->tensor.elements, places)) {
+    if (places == NULL || !st_selection_run(tape, "soft_topk", &asked, x->tensor.elements, NULL, places)) {
         st_tape_free(tape, places);
         return st_abandon_result(result);
     }

@@ -32,16 +32,22 @@ static int is_matrix(const st_tape *tape, const st_ndarray *x, st_rank_request *
 }
 
 /* A tape without a context has only the scalar reference, which takes matrices. */
-static void select_from_copy(st_tape *tape, const st_ndarray *x, const st_rank_request *request, const st_ndarray *positions) {
-    const size_t index_bytes = (size_t)st_strided_count(positions) * sizeof(int64_t);
-    char *scratch = st_tape_alloc(tape, "sort", index_bytes + (size_t)(st_strided_count(x) * st_dtype_size(request->dtype)));
+static void select_from_copy(st_tape *tape, const st_ndarray *x, const st_rank_request *request, const st_ndarray *positions,
+                             char *values) {
+    const size_t count = (size_t)st_strided_count(positions), size = (size_t)st_dtype_size(request->dtype);
+    char *scratch = st_tape_alloc(tape, "sort", count * (sizeof(int64_t) + size) + (size_t)st_strided_count(x) * size);
     if (scratch == NULL) return;
-    st_ndarray copy, found;
+    st_ndarray copy, found, found_values, to = *positions;
     st_strided_contiguous(&found, scratch, ST_I64, positions->axes, positions->shape);
-    st_strided_contiguous(&copy, scratch + index_bytes, x->dtype, x->axes, x->shape);
+    st_strided_contiguous(&found_values, found.data + count * sizeof(int64_t), x->dtype, positions->axes, positions->shape);
+    st_strided_contiguous(&copy, found_values.data + count * size, x->dtype, x->axes, x->shape);
     st_strided_copy(st_tape_workers(tape), x, &copy);
-    if (st_selection_run(tape, "sort", request, copy.data, (int64_t *)(void *)found.data))
+    if (st_selection_run(tape, "sort", request, copy.data, found_values.data, (int64_t *)(void *)found.data)) {
         st_strided_copy(st_tape_workers(tape), &found, positions);
+        to.data = values;
+        to.dtype = x->dtype;
+        if (values != NULL) st_strided_copy(st_tape_workers(tape), &found_values, &to);
+    }
     st_tape_free(tape, scratch);
 }
 
@@ -58,21 +64,22 @@ static int select_on_device(st_tape *tape, const st_ndarray *x, const rank_windo
     return st_task_finish(&task, tape, "sort") || !st_arrays_fall_back(tape, "sort", 2, arrays, 0);
 }
 
-/* Selects ranks from `lo` on along the last axis of x, one for each element along that of positions. */
-static void select_on_host(st_tape *tape, const st_ndarray *x, int32_t descending, int64_t lo, const st_ndarray *positions) {
+/* Selects ranks from `lo` on along the last axis of x, one for each element along that of positions. `values` is NULL, or has the strides
+ * of positions. */
+static void select_on_host(st_tape *tape, const st_ndarray *x, int32_t descending, int64_t lo, const st_ndarray *positions, char *values) {
     const int64_t length = x->shape[x->axes - 1];
     st_rank_request request;
     st_rank_request_init(&request, ST_WINDOW, st_strided_count(x) / length, length, 0);
     request.dtype = x->dtype == ST_BOOL ? ST_U8 : x->dtype;
-    request.outputs = ST_OUT_INDICES;
+    request.outputs = values != NULL ? ST_OUT_VALUES | ST_OUT_INDICES : ST_OUT_INDICES;
     request.descending = descending;
     request.lo = lo;
     request.hi = lo + positions->shape[x->axes - 1];
     st_context *context = st_context_of(st_tape_workers(tape));
     if (st_is_dense(positions->axes, positions->shape, positions->strides) && is_matrix(tape, x, &request)) {
-        st_selection_run(tape, "sort", &request, x->data, (int64_t *)(void *)positions->data);
+        st_selection_run(tape, "sort", &request, x->data, values, (int64_t *)(void *)positions->data);
     } else if (context == NULL) {
-        select_from_copy(tape, x, &request, positions);
+        select_from_copy(tape, x, &request, positions, values);
     } else {
         const st_rank_arrays arrays = {.struct_size = sizeof arrays,
                                        .axes = x->axes,
@@ -80,6 +87,8 @@ static void select_on_host(st_tape *tape, const st_ndarray *x, int32_t descendin
                                        .shape = x->shape,
                                        .input = x->data,
                                        .input_strides = x->strides,
+                                       .values = values,
+                                       .values_strides = positions->strides,
                                        .indices = positions->data,
                                        .indices_strides = positions->strides};
         const st_status status = st_rank_axis(context, &request, &arrays);
@@ -87,7 +96,8 @@ static void select_on_host(st_tape *tape, const st_ndarray *x, int32_t descendin
     }
 }
 
-static void find_positions(st_tape *tape, const st_value *x, int32_t axis, const rank_windows *windows, st_value *positions) {
+/* Also writes the elements to `values`, unless that is NULL. */
+static void find_positions(st_tape *tape, const st_value *x, int32_t axis, const rank_windows *windows, st_value *positions, char *values) {
     st_ndarray from, to;
     st_strided_of(x, &from);
     st_strided_of(positions, &to);
@@ -97,9 +107,25 @@ static void find_positions(st_tape *tape, const st_value *x, int32_t axis, const
     st_ndarray window = to;
     window.shape[to.axes - 1] = windows->width;
     for (int64_t i = 0; i < windows->count && !st_tape_failed(tape); i++) {
-        window.data = to.data + i * windows->width * to.strides[to.axes - 1] * (int64_t)sizeof(int64_t);
-        select_on_host(tape, &from, windows->descending, windows->first_ranks[i], &window);
+        const int64_t offset = i * windows->width * to.strides[to.axes - 1];
+        window.data = to.data + offset * (int64_t)sizeof(int64_t);
+        select_on_host(tape, &from, windows->descending, windows->first_ranks[i], &window,
+                       values != NULL ? values + offset * (int64_t)st_size_of(x) : NULL);
     }
+}
+
+/* Fills in `positions`, and returns the elements there. On the CPU the engine writes both, which saves a gather that misses the caches. */
+static st_value *select_values(st_tape *tape, st_value *x, int32_t axis, const rank_windows *windows, st_value *positions) {
+    const int is_empty = st_count_of(positions) == 0;
+    if (is_empty || x->device != NULL) {
+        const st_indexing along = {.struct_size = sizeof along, .axis = axis, .count = 1, .along = 1, .indices = &positions};
+        if (!is_empty) find_positions(tape, x, axis, windows, positions, NULL);
+        return st_value_take(x, &along);
+    }
+    st_value *values = st_record_taken(tape, x, axis, positions);
+    if (st_is_error_value(values)) return values;
+    find_positions(tape, x, axis, windows, positions, values->tensor.elements);
+    return st_tape_failed(tape) ? st_abandon_result(values) : st_finish(values);
 }
 
 /* Returns an error value if a window is not within the axis, else NULL. *size receives the number of ranks in all windows. */
@@ -128,9 +154,7 @@ static st_value *sort_windows(st_value *x, int32_t axis, const rank_windows *win
     if (error != NULL) return error;
     st_value *positions = st_record(tape, &sort_operation, 1, &x, ST_I64, x->tensor.axes, shape);
     if (st_is_error_value(positions)) return positions;
-    if (st_count_of(positions) > 0) find_positions(tape, x, axis, windows, positions);
-    result =
-        st_value_take(x, &(st_indexing){.struct_size = sizeof(st_indexing), .axis = axis, .count = 1, .along = 1, .indices = &positions});
+    result = select_values(tape, x, axis, windows, positions);
     if (indices != NULL && !st_is_error_value(result))
         *indices = positions;
     else

@@ -46,9 +46,9 @@ static st_status rank_alone(const st_tape *tape, const st_rank_request *asked, c
     return status == ST_OK ? st_reference_rank(&tape->resources->host, asked, &checked) : status;
 }
 
-int st_selection_run(st_tape *tape, const char *name, const st_rank_request *asked, const void *elements, int64_t *indices) {
+int st_selection_run(st_tape *tape, const char *name, const st_rank_request *asked, const void *elements, void *values, int64_t *indices) {
     st_context *context = st_context_of(st_tape_workers(tape));
-    st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = elements, .indices = indices};
+    st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = elements, .values = values, .indices = indices};
     st_plan plan;
     uint64_t bytes = 0;
     if (asked->rows == 0 || st_request_width(asked) == 0) return 1;
@@ -83,7 +83,7 @@ st_value *st_value_select(st_value *x, const st_rank_request *request, st_value 
     st_value *places = st_record(tape, &places_operation, 0, NULL, ST_I64, x->tensor.axes, shape);
     if (st_is_error_value(places)) return result;
     places->device = x->device;
-    if (st_selection_run(tape, "select", &asked, x->tensor.elements, places->tensor.elements)) result = st_value_gather(x, places);
+    if (st_selection_run(tape, "select", &asked, x->tensor.elements, NULL, places->tensor.elements)) result = st_value_gather(x, places);
     if (indices != NULL && !st_is_error_value(result))
         *indices = places;
     else if (tape->options.held)

@@ -12,8 +12,9 @@
  */
 int st_selection_ask(const char *name, const st_value *x, const st_rank_request *given, st_rank_request *asked, int64_t *width);
 
-/* Runs the request on `elements`, and writes rows x width indices. On failure, stores an error on the tape and returns 0. */
-int st_selection_run(st_tape *tape, const char *name, const st_rank_request *asked, const void *elements, int64_t *indices);
+/* Runs the request on `elements`, and writes rows x width values and indices, as far as it asks for them. On failure, stores an error on
+ * the tape and returns 0. */
+int st_selection_run(st_tape *tape, const char *name, const st_rank_request *asked, const void *elements, void *values, int64_t *indices);
 
 /* Puts the message of a call that failed on the tape. Returns 0. */
 int st_selection_fail(st_tape *tape, const char *name, st_status status);
