@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Softmax along any axis agrees with its formula, on both sides of the choice between the kernels for rows and for columns."""
+"""Softmax along any axis and cross-entropy agree with their formulas, with the kernels for rows and with those for columns."""
 import pytest
 
 numpy = pytest.importorskip("numpy")
@@ -39,3 +39,18 @@ def test_views_and_empty_tensors():
     for view in (lambda a: a.swapaxes(1, 2)), (lambda a: a[:, ::2].swapaxes(0, 2)), (lambda a: a[:, :, 1:].swapaxes(1, 2)[:, ::2]):
         numpy.testing.assert_allclose(view(st.tensor(numbers)).log_softmax(1).numpy(), log_softmax(view(numbers), 1), atol=1e-5)
     assert st.zeros(0, 3, 20).softmax(1).shape == (0, 3, 20) and st.zeros(2, 0, 20).softmax(1).shape == (2, 0, 20)
+
+
+@pytest.mark.usefixtures("both_semantics")
+@pytest.mark.parametrize("shape", [(2, 8, 7, 73), (2, 8, 16, 32), (80, 7, 15)])
+def test_the_cross_entropy_of_a_segmentation(shape):
+    rng = numpy.random.default_rng(3)
+    numbers, labels = rng.standard_normal(shape).astype("float32"), rng.integers(0, shape[1], (shape[0], *shape[2:]))
+    logs, x = log_softmax(numbers, 1), st.tensor(numbers, requires_grad=True)
+    is_label, counts = numpy.moveaxis(numpy.eye(shape[1])[labels], -1, 1), (labels != 2)[:, None]
+    loss = st.nn.functional.cross_entropy(x, st.tensor(labels), ignore_index=2)
+    loss.backward()
+    assert loss.item() == pytest.approx(-(logs * is_label * counts).sum() / counts.sum(), rel=1e-6)
+    numpy.testing.assert_allclose(x.grad.numpy() * counts.sum(), (numpy.exp(logs) - is_label) * counts, atol=1e-6)
+    with pytest.raises(ValueError, match=f"there are {shape[1]} classes"):
+        st.nn.functional.cross_entropy(x, st.tensor(labels + 1))

@@ -7,7 +7,7 @@ import math
 from ... import _engine
 from ..._core import torch_mode
 from ..._core.dtypes import int64
-from ..._core.errors import ArgumentError
+from ..._core.errors import ArgumentBoundsError, ArgumentError, BoundsError
 from ..._tensor import functions as T, ops
 from ..._tensor.operators.primitives import as_tensor, positions
 from ..._tensor.replay import is_recording
@@ -18,6 +18,7 @@ from .losses import check_labels, reduced, reduction_of
 from .padding import padded
 
 _IMPOSSIBLE = -1e30  # stands for log(0), whose gradients would be NaN
+_MIN_SEGMENTATION = 8192  # for fewer logits, the calls of several operators cost more than transposing
 
 
 def _warn_of_negative_labels(target: Tensor, ignore_index: int) -> None:
@@ -33,8 +34,18 @@ def _labels(target: Tensor, ignore_index: int) -> Tensor:
     return target if ignore_index < 0 else target.long().masked_fill(target.long() == ignore_index, -1)
 
 
+def _batched(x: Tensor) -> Tensor:
+    return x if x.ndim > 1 else x.unsqueeze(0)
+
+
 def _classes_last(x: Tensor) -> Tensor:
-    return x.movedim(1, -1) if x.ndim > 2 else x if x.ndim > 1 else x.unsqueeze(0)
+    return x.movedim(1, -1) if x.ndim > 2 else _batched(x)
+
+
+def _is_segmentation(x: Tensor) -> bool:
+    """Whether logits have whole planes per class on the CPU, which the fused loss would have to transpose."""
+    has_planes = math.prod(x._shape[2:]) >= 16 and x.numel() >= _MIN_SEGMENTATION
+    return has_planes and x._device is None and x._is_dense and x.is_floating_point()
 
 
 def _check_probabilities(x: Tensor, target: Tensor) -> None:
@@ -49,19 +60,23 @@ def _check_probabilities(x: Tensor, target: Tensor) -> None:
 
 
 def _of_labels(logs: Tensor, target: Tensor, weight: OptionalTensor, reduction: str, smoothing: float = 0.0) -> Tensor:
-    """Return the negative log-likelihood for log-probabilities of shape (..., classes). Negative labels are ignored."""
-    shape, classes = logs._shape[:-1], logs._shape[-1]
+    """Return the negative log-likelihood for log-probabilities with the classes along axis 1. Negative labels are ignored."""
+    shape, classes = (logs._shape[0], *logs._shape[2:]), logs._shape[1]
     if target.numel() != math.prod(shape):
         raise ArgumentError(f"target: has shape {target._shape}; expected one label for each row of x, {shape}")
     if weight is not None and weight.numel() != classes:
         raise ArgumentError(f"weight: has shape {weight._shape}; expected one element for each of the {classes} classes")
-    labels = target.reshape(*shape, 1)
+    labels = target.reshape(shape[0], 1, *shape[1:])
     counted, labels = labels >= 0, labels.clamp(min=0)
+    try:
+        each = -_engine.take_along(logs, 1, labels)
+    except BoundsError:  # the fused loss raises ValueError, and PyTorch IndexError
+        raise ArgumentBoundsError(f"target: has the label {labels.amax().item()}; there are {classes} classes, from 0 on") from None
     factors = None if weight is None else _engine.take(weight.reshape(-1), 0, (labels,))
-    each = -_engine.take_along(logs, -1, labels)
     each = each if factors is None else each * factors
     if smoothing > 0:
-        each = each * (1 - smoothing) - (logs if weight is None else logs * weight).mean(-1, True) * smoothing
+        weighted = logs if weight is None else logs * weight.reshape(classes, *[1] * (logs.ndim - 2))
+        each = each * (1 - smoothing) - weighted.mean(1, True) * smoothing
     each = each.where(counted, 0)
     if reduction != "mean":
         return reduced(each.reshape(target._shape), reduction)
@@ -79,7 +94,7 @@ def nll_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_aver
     reduction = reduction_of(reduction, size_average, reduce)
     labels = _labels(target, ignore_index)
     check_labels(labels)
-    return _of_labels(_classes_last(x), labels, weight, reduction)
+    return _of_labels(_batched(x), labels, weight, reduction)
 
 
 @functional
@@ -93,18 +108,17 @@ def cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size
     Labels equal to `ignore_index` are ignored. Other negative labels are ignored too, with a warning.
     """
     reduction = reduction_of(reduction, size_average, reduce)
-    rows = _classes_last(x)
     if target.dtype.is_floating_point:
         _check_probabilities(x, target)
-        logs, shares = rows.log_softmax(-1), _classes_last(target)
+        logs, shares = _classes_last(x).log_softmax(-1), _classes_last(target)
         if label_smoothing > 0:
-            shares = shares * (1 - label_smoothing) + label_smoothing / rows._shape[-1]
+            shares = shares * (1 - label_smoothing) + label_smoothing / logs._shape[-1]
         each = -(logs * (shares if weight is None else shares * weight)).sum(-1)
         return reduced(each if x.ndim > 1 else each.squeeze(0), reduction)
     labels = _labels(target, ignore_index)
-    if reduction == "mean" and weight is None and label_smoothing == 0:
-        return ops._run(ops._CROSS_ENTROPY, rows, labels)
-    return _of_labels(rows.log_softmax(-1), labels, weight, reduction, label_smoothing)
+    if reduction == "mean" and weight is None and label_smoothing == 0 and not _is_segmentation(x):
+        return ops._run(ops._CROSS_ENTROPY, _classes_last(x), labels)
+    return _of_labels(_batched(x).log_softmax(1), labels, weight, reduction, label_smoothing)
 
 
 @functional
