@@ -32,7 +32,10 @@ def is_inference_mode_enabled() -> bool:
 
 def tracks_grad(*operands: object) -> bool:
     """Return whether gradient tracking is enabled and at least one operand is a tensor that requires a gradient."""
-    return any(isinstance(each, _engine.Value) and each.requires_grad for each in operands) and _engine.is_recording()
+    for each in operands:  # a generator would take three times as long
+        if isinstance(each, _engine.Value) and each.requires_grad:
+            return _engine.is_recording()
+    return False
 
 
 class _GradMode:

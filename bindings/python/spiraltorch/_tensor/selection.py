@@ -47,7 +47,8 @@ def _upload(result: typing.Any, x: Tensor) -> typing.Any:
 def _statistic(found: typing.Any, x: Tensor) -> Tensor:
     """Return the engine's result as a tensor. It has the dtype of x unless the statistic needed a wider one."""
     found = numpy.asarray(found)
-    return _wrap(found, x.dtype if x._kind != "bool" and found.dtype == x._kind.replace("bfloat16", "float32") else None).to(x.device)
+    result = _wrap(found, x.dtype if x._kind != "bool" and found.dtype == x._kind.replace("bfloat16", "float32") else None)
+    return result if x._device is None else result.to(x.device)
 
 
 def _is_own_device(x: Tensor, device: typing.Any) -> bool:
@@ -127,7 +128,7 @@ def _quantile(x: Tensor, q: typing.Any, dim: int | None = None, *, method: typin
     """Return the engine's result. If a gradient is needed, interpolate between the two neighboring order statistics instead."""
     if tracks_grad(q) or (not x._shape and dim is not None):
         return quantiles(x, q, dim, words.get("keepdim", False), method, nan == "omit")
-    if nan in ("propagate", "omit") and (axis is ... or dim is None) and _are_plain(x, words):
+    if x._device is not None and nan in ("propagate", "omit") and (axis is ... or dim is None) and _are_plain(x, words):
         along = dim if axis is ... else axis
         if stays_on_gpu(x, q, along):
             return gpu_quantiles(x, q, along, words.get("keepdim") is True or words.get("keepdims") is True, method, nan == "omit")
