@@ -218,6 +218,7 @@ INERT: dict[str, typing.Mapping[str, object]] = {
     "profiler": {"record_function": _no_op_context, "kineto_available": _false},
     "types": {"Number": typing.Union[int, float, bool], "Device": typing.Union[str, int, None],
               "_size": typing.Union[list[int], tuple[int, ...]]},
+    "utils._python_dispatch": {"is_traceable_wrapper_subclass": _false},  # such a subclass needs __torch_dispatch__
     "version": {"cuda hip xpu": None},
     "xpu": {"is_available is_current_stream_capturing": _false, "device_count": lambda: 0,
             "empty_cache manual_seed manual_seed_all": _no_op},

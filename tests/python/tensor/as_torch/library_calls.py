@@ -29,7 +29,9 @@ def test_hints_and_queries_have_their_eager_meaning():
 def test_names_that_supported_packages_import():
     from torch.distributed.tensor import Placement, Shard
     from torch.distributed.tensor.parallel import ColwiseParallel
+    from torch.utils._python_dispatch import is_traceable_wrapper_subclass
 
+    assert is_traceable_wrapper_subclass(nn.Parameter(torch.ones(1))) is False
     assert isinstance(Shard(0), Placement) and issubclass(torch.jit.TracerWarning, Warning) and not torch.backends.mkldnn.is_available()
     assert issubclass(torch.autograd.function.InplaceFunction, torch.autograd.Function) and not torch.ones(1).is_inference()
     assert torch.equal(torch._shape_as_tensor(torch.ones(2, 3)), torch.tensor([2, 3]))
