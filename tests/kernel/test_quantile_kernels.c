@@ -305,8 +305,9 @@ static void test_sampler_between_two_clusters(void **state) {
 static int run_dedicated_kernels(const example *of, st_isa isa) {
     st_host host;
     st_pool *pool;
-    const st_statistic_method method = st_statistic_method_of(
-        &(st_statistic_job){of->request, of->input, .q = of->q, .declined = 1U << ST_METHOD_SMALL | 1U << ST_METHOD_BUCKET_FILTER}, isa);
+    const unsigned others = 1U << ST_METHOD_SMALL | 1U << ST_METHOD_EXTREMES | 1U << ST_METHOD_BUCKET_FILTER;
+    const st_statistic_method method =
+        st_statistic_method_of(&(st_statistic_job){of->request, of->input, .q = of->q, .declined = others}, isa);
     if (method != ST_METHOD_NETWORK && method != ST_METHOD_SAMPLING) return 0;
     st_quantile_run run = {isa, method == ST_METHOD_NETWORK, &of->request, of->input, of->q, .values = of->values};
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);

@@ -10,6 +10,7 @@
 #include "buckets/bucket_rows.h"
 #include "cpu/cpu_backend.h"
 #include "cpu/quantiles/run_quantiles.h"
+#include "engine/extreme_quantiles.h"
 #include "engine/quantiles.h"
 #include "engine/small_quantiles.h"
 #include "rank/element_number.h"
@@ -162,6 +163,7 @@ static st_status run_method(st_context *context, const st_statistic_job *job, st
         return run_row_kernels(context, job, method == ST_METHOD_NETWORK, is_done);
     if (ST_HAS_BUCKETS && (method == ST_METHOD_BUCKET_FILTER || method == ST_METHOD_BUCKETS))
         return run_buckets(context, job, method == ST_METHOD_BUCKET_FILTER, is_done);
+    if (ST_HAS_EXTREME_QUANTILES && method == ST_METHOD_EXTREMES) return st_extreme_quantiles(context, job);
     if (ST_HAS_BANDS && method == ST_METHOD_COPY) return run_on_copies(context, job);
     if (job->ranks == NULL) return st_quantiles_from_ranks(context, job); /* the remaining methods know only ranks */
     if (method == ST_METHOD_MULTISELECT) return run_multiselect(context, job, ST_ALL_ROWS);

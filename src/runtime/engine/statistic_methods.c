@@ -13,6 +13,7 @@
 #include "cpu/quantiles/run_quantiles.h"
 #include "cpu/quantiles/sample_select.h"
 #include "cpu/strided/matrix_copy.h"
+#include "engine/extreme_quantiles.h"
 #include "engine/small_quantiles.h"
 #include "rank/element_number.h"
 
@@ -161,6 +162,12 @@ static int suits_small(const facts *of) {
            of->request->count <= ST_MAX_SMALL_RESULTS;
 }
 
+static int suits_extremes(const facts *of) {
+    enum { MIN_COLS = 4096, MAX_RESULTS = 2 };
+    return ST_HAS_EXTREME_QUANTILES && of->cols >= MIN_COLS && of->request->col_stride == 1 && of->request->count <= MAX_RESULTS &&
+           st_wants_extremes(of->job);
+}
+
 /* Short rows are ranked in batches, and a sample leaves little of a long one. Long strided rows would exceed the memory bound. */
 static int suits_window(const facts *of) {
     enum { SHORT_ROW = 512, LONG_ROW = 1 << 14, LONG_WIDE_ROW = 1 << 17, MAX_WIDTH = 32 };
@@ -228,6 +235,7 @@ st_statistic_method st_statistic_method_of(const st_statistic_job *job, st_isa i
     const st_quantile_request *request = &job->request;
     facts of = {job, request, .rows = (size_t)request->rows, .cols = (size_t)request->cols, .size = (size_t)st_dtype_size(request->dtype)};
     if (allows(job, ST_METHOD_SMALL) && suits_small(&of)) return ST_METHOD_SMALL;
+    if (allows(job, ST_METHOD_EXTREMES) && suits_extremes(&of)) return ST_METHOD_EXTREMES;
     of.searches = count_searches(job);
     of.has_dominant_value = has_dominant_value(&of);
     /* With a dominant value, multiselect is quick however the quantiles pair up. */

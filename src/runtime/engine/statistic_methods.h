@@ -4,6 +4,7 @@
  *
  *     method            serves                                       because
  *     small             1 or 2 results of one row of up to 64        any setup would take longer than selecting
+ *     extremes          the quantiles 0 and 1 of long rows           they are a top-1
  *     window            a few ranks at one end of a row              they are a top-k
  *     bucket filter     3 to 6 results (bytes: 2) of long rows       one pass serves them all, where sampling takes one each
  *     network           short rows, if they fill enough lanes        it sorts a vector of rows at once, without a branch
@@ -26,6 +27,7 @@
 
 typedef enum st_statistic_method {
     ST_METHOD_SMALL,
+    ST_METHOD_EXTREMES,
     ST_METHOD_BUCKET_FILTER,
     ST_METHOD_NETWORK,
     ST_METHOD_SAMPLING,

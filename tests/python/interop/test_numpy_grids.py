@@ -75,6 +75,16 @@ def test_overflows_are_corrected_but_not_under_the_flag(dtype, copies):
         np.testing.assert_equal(list(map(outcome, calls)), expected)
 
 
+@pytest.mark.parametrize("dtype", ["f8", "f4", "i8", "u1"])
+@pytest.mark.parametrize("name", ["percentile", "nanpercentile"])
+def test_the_extremes_of_long_slices(dtype, name):
+    a = grid("f8", (4, 5000)).clip(0).astype(dtype)
+    if a.dtype.kind == "f":
+        a[1, -1], a[2], a[3, 7] = np.nan, np.nan, np.inf
+    for q in (100.0, [100, 0], [0, 99.99]):
+        assert_as_numpy(name, a, q, axis=1)
+
+
 @pytest.mark.parametrize(("action", "count"), [("always", 7), ("default", 1), ("ignore", 0)])
 def test_empty_cells_warn_as_often_as_can_be_seen(action, count):
     a = grid("f4")

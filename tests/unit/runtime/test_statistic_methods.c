@@ -145,6 +145,27 @@ static void test_the_last_ranks_are_a_window(void **state) {
     check_against_sort(*state, &request);
 }
 
+static void test_the_quantiles_0_and_1_are_a_top_1(void **state) {
+    static const st_data kinds[] = {ST_DATA_NAN, ST_DATA_ZEROS, ST_DATA_ALL_NAN, ST_DATA_FEW, ST_DATA_BITS, ST_DATA_MASKED, ST_DATA_NORMAL};
+    for (size_t round = 0; round < 420 / ST_SLOWER; round++) {
+        const double q[] = {st_random_chance(&rng, 1, 2), st_random_chance(&rng, 1, 2)};
+        st_statistic_job job = {.input = input, .values = found, .q = q};
+        st_quantile_request_init(&job.request, round % 50 == 0 ? 300 : 2, 4100, st_random_between(&rng, 1, 2));
+        job.request.dtype = (st_dtype)st_random_between(&rng, ST_F32, round % 3 != 0 ? ST_BF16 : ST_U64);
+        job.request.method = (int32_t)st_random_below(&rng, 13);
+        job.request.nan = (int32_t)st_random_below(&rng, 2);
+        job.request.threads = 2;
+        st_random_fill(&rng, job.request.dtype, kinds[round % 7], input, (size_t)(job.request.rows * job.request.cols));
+        assert_int_equal(st_statistic_method_of(&job, st_resources_of(*state)->isa), ST_METHOD_EXTREMES);
+        assert_int_equal(st_statistic_run(*state, &job), ST_OK);
+        job.values = sorted;
+        job.declined = 1U << ST_METHOD_EXTREMES;
+        assert_int_equal(st_statistic_run(*state, &job), ST_OK);
+        const int64_t size = st_dtype_size(st_quantile_dtype(job.request.dtype, job.request.method));
+        assert_memory_equal(found, sorted, (size_t)(job.request.rows * job.request.count * size));
+    }
+}
+
 static void test_a_nan_in_a_later_copy_is_named(void **state) {
     st_order_statistics_request request = request_of((example){.rows = 100, .cols = 3000, .count = 20, .is_table = 1});
     request.nan_rule = ST_NAN_ERROR;
@@ -192,6 +213,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_method_has_the_bits_of_a_stable_sort),
                                        cmocka_unit_test(test_narrow_elements_are_counted_unless_one_value_is_frequent),
                                        cmocka_unit_test(test_the_last_ranks_are_a_window),
+                                       cmocka_unit_test(test_the_quantiles_0_and_1_are_a_top_1),
                                        cmocka_unit_test(test_repeated_values_change_the_method),
                                        cmocka_unit_test(test_a_nan_in_a_later_copy_is_named),
                                        cmocka_unit_test(test_columns_keep_the_memory_bound)};
