@@ -2,6 +2,7 @@
 """A randomly drawn call, and the calls of other libraries that compute the same result."""
 from __future__ import annotations
 
+import contextlib
 import random
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeVar
@@ -47,6 +48,7 @@ class Case:
         self.traits: dict[str, Any] = {}  # describe the call in reports
         self.peers: dict[str, Peer] = {}
         self.read: Reader = to_floats
+        self.around_ours: Callable[[], contextlib.AbstractContextManager[Any]] = contextlib.nullcontext  # not timed
         self.tolerance = 0.0  # absolute
         self.is_valid: Callable[[Any], bool] = lambda result: True  # checks what peers leave open, such as the order of ties
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Random statistics by key, of one column or of a table."""
+"""Random statistics by key, of one column, a table or a cube."""
 from __future__ import annotations
 
 from collections.abc import Callable
@@ -11,7 +11,7 @@ import polars as pl
 
 from random_workloads.case import Case, NDArray, to_floats
 from random_workloads.inputs import TABLE_DTYPES, Input, draw_container, draw_values, st
-from random_workloads.quantile_peers import DirectQuantiles
+from random_workloads.quantile_peers import DirectQuantiles, quantile_functions
 
 CONTAINERS = {"NumPy": 3, "pandas": 4, "polars": 3}
 COLUMN_TYPES: dict[str, Callable[..., Any]] = {"NumPy": np.asarray, "pandas": pd.Series, "polars": pl.Series}
@@ -158,6 +158,27 @@ def statistic_by_key(case: Case) -> None:
 def table_by_key(case: Case) -> None:
     statistic, columns = case.choose_trait("statistic", {"median": 3, "quantile": 1}), case.log_uniform(2, 30)
     add_statistic(case, *draw_grouped(case, [max(case.elements // columns, 30), columns]), statistic)
+
+
+def cube_by_key(case: Case) -> None:
+    """A climatology: the frames of a grid by their month, season or hour. The peers loop over the groups."""
+    groups, q = case.choose_trait("groups", [4, 12, 24]), case.choose_trait("q", [0.5, 0.5, 0.9])
+    length = groups * case.log_uniform(3, min(300, case.elements // (4 * groups)))
+    height = case.log_uniform(2, case.elements // length // 2)
+    values = draw_values(case, [length, height, max(case.elements // length // height, 2)], 0, TABLE_DTYPES)
+    data = draw_container(case, values, 0, {"NumPy": 1})
+    key = np.arange(length) % groups
+    case.ours, case.read = lambda: st.quantile(data.x, q, 0, by=key, nan=data.nan), lambda result: to_floats(result.values)
+
+    def add(name: str, function: Callable[[NDArray], Any]) -> None:
+        def loop() -> NDArray:
+            cube = data.to_numpy()
+            return np.stack([function(cube[key == group])[0] for group in range(groups)])
+
+        case.add_peer(name.rstrip("*") + "*", loop)
+
+    for name, function in quantile_functions(case, Input(values[::groups], values[::groups], 0, data.has_nan), [q]).items():
+        add(name, function)
 
 
 def topk_by_key(case: Case) -> None:

@@ -140,8 +140,19 @@ def draw_values(case: Case, shape: Sequence[int], axis: int = 0, dtypes: Mapping
     case.elements = values.size
     case.tolerance = RELATIVE_TOLERANCES.get(dtype, 1e-12) * np.abs(values).max()
     if dtype.startswith("float") and case.chance(nan_chance):
-        values[case.rng.random(values.shape, "float32") < case.choose_trait("NaN", [0.001, 0.02, 0.3])] = np.nan
+        share = case.choose_trait("NaN", [0.001, 0.02, 0.3, "region"])
+        if share == "region":  # like the land on a map of the ocean, or the years before a series begins
+            values[:len(values) // 3] = np.nan
+        else:
+            values[case.rng.random(values.shape, "float32") < float(share)] = np.nan
     return np.moveaxis(values, -1, axis).astype(dtype, order="C")
+
+
+def add_infinities(case: Case, values: NDArray) -> None:
+    """Sometimes make a few floats infinite, as divisions by zero do."""
+    if values.dtype.kind == "f" and case.chance(0.15):
+        count = case.choose_trait("infinities", [1, 3])
+        values.flat[case.rng.integers(values.size, size=count)] = case.rng.choice([np.inf, -np.inf], count)
 
 
 def draw_layout(case: Case, values: NDArray, for_tensor: bool = False) -> NDArray:
@@ -183,7 +194,7 @@ def draw_container(case: Case, values: NDArray, axis: int | None, weights: Mappi
     has_nan = "NaN" in case.traits
     containers: dict[str, Callable[[], Any]] = {
         "NumPy": lambda: draw_layout(case, values),
-        "masked": lambda: np.ma.masked_invalid(values),
+        "masked": lambda: np.ma.MaskedArray(values, np.isnan(values), copy=True),
         "xarray": lambda: xr.DataArray(draw_layout(case, values)),
         "torch.Tensor": lambda: torch.from_numpy(draw_layout(case, values, for_tensor=True)),
         "st.Tensor": lambda: st.from_numpy(draw_layout(case, values, for_tensor=True)),
@@ -219,10 +230,12 @@ def draw_slices(case: Case, min_length: int = 3, dtypes: Mapping[str, int] = DTY
     return draw_container(case, draw_values(case, shape, axis, dtypes, nan_chance), axis), axis
 
 
-def draw_sample(case: Case, min_length: int = 3, nan_chance: float = 0.25) -> Input:
+def draw_sample(case: Case, min_length: int = 3, nan_chance: float = 0.25, may_have_infinities: bool = False) -> Input:
     """Draw the input of a statistic. It may be masked, or be reduced over all axes."""
     shape, pattern_axis = draw_shape(case, min_length)
     values = draw_values(case, shape, pattern_axis, nan_chance=nan_chance)
+    if may_have_infinities:
+        add_infinities(case, values)
     axis: int | None = pattern_axis
     if values.ndim > 1 and case.chance(0.1):
         axis = case.record("axis", None)

@@ -34,7 +34,7 @@ def add_quantile_peers(case: Case, data: Input, q: list[float], method: str) -> 
 
 
 def median(case: Case) -> None:
-    data = draw_sample(case)
+    data = draw_sample(case, may_have_infinities=True)
     method = case.choose_trait("method", {"linear": 3, "lower": 1})
     case.ours = lambda: st.median(data.x, data.axis, method=method, nan=data.nan)
     add_quantile_peers(case, data, [0.5], method)
@@ -47,7 +47,7 @@ def median(case: Case) -> None:
 
 
 def quantile(case: Case) -> None:
-    data = draw_sample(case)
+    data = draw_sample(case, may_have_infinities=True)
     grids = [[i / parts for i in range(1, parts)] for parts in (10, 100, 256) if parts < data.length]
     q = case.choose(USUAL_QUANTILES + grids)
     case.record("quantiles", len(q))

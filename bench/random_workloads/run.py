@@ -24,10 +24,10 @@ import numpy as np
 import pyarrow as pa
 from report import print_versions, progress
 
-from random_workloads import filters, groups, ordering, reductions, windows
+from random_workloads import drop_in, filters, groups, ordering, reductions, windows
 from random_workloads.case import Case
 from random_workloads.inputs import st, torch, xr
-from random_workloads.measure import Outcome, refine_times, verify
+from random_workloads.measure import Outcome, refine_times, time_cold, verify
 from random_workloads.summary import labels, print_report
 
 WEIGHTS = {
@@ -37,7 +37,8 @@ WEIGHTS = {
     windows.rolling: 8, windows.rolling_mad: 1, windows.rolling_by_time: 3,
     filters.median_filter: 8, filters.median_filter_with_nan: 2,
     groups.statistic_by_key: 9, groups.table_by_key: 3, groups.topk_by_key: 4, groups.rankdata_by_key: 2, groups.rolling_by_key: 1,
-    groups.quantile_of_durations: 2,
+    groups.quantile_of_durations: 2, groups.cube_by_key: 2,
+    drop_in.numpy_quantile: 10, drop_in.numpy_top_k: 2, drop_in.flag_numpy_quantile: 4, drop_in.flag_pandas: 4,
 }
 NAMES = [family.__name__ for family in WEIGHTS]
 PEERS = ["numpy", "scipy", "bottleneck", "pandas", "polars", "torch", "xarray", "astropy"]
@@ -83,6 +84,7 @@ def run_case(number: int, new_case: Callable[[int], Case], is_timed: bool) -> Ou
     elif is_timed:
         count = min(MAX_VARIANTS, ROTATED_ELEMENTS // case.elements)
         refine_times(outcome, [case, *(complete(new_case(variant)) for variant in range(1, count))])
+        time_cold(outcome, case)
     return outcome
 
 

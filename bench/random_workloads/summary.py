@@ -14,6 +14,7 @@ from random_workloads.measure import OURS, Outcome
 SPEEDUP_EDGES = [0.25, 0.5, 1, 2, 4, 8, 16, 32]
 SIZE_EDGES = [3000, 100_000]
 BAR_WIDTH = 30
+LONG_CALL_SECONDS = 100e-6
 MIN_LOSSES, MAX_KINDS = 3, 12  # of the kinds that are named
 
 
@@ -99,10 +100,20 @@ def print_worst(outcomes: Sequence[Outcome], count: int) -> None:
                  for each in worst))
 
 
+def print_cold_and_long(outcomes: Sequence[Outcome]) -> None:
+    sentences = [f"With cold caches, the mean is {number(geometric_mean(outcome.cold_speedup for outcome in outcomes))}."]
+    if long_calls := [outcome for outcome in outcomes if outcome.seconds[OURS] > LONG_CALL_SECONDS]:
+        worst = min(long_calls, key=lambda outcome: outcome.speedup)
+        sentences.append(f"Among the {len(long_calls):,} calls that take over {1e6 * LONG_CALL_SECONDS:.0f} µs, the worst speedup is "
+                         f"{number(worst.speedup)} (case {worst.number}).")
+    print(*sentences, end="\n\n")
+
+
 def print_report(outcomes: Sequence[Outcome], worst: int) -> None:
     # The README and the manual's home page quote this paragraph, so it must make sense by itself.
     print(f"On {len(outcomes):,} calls drawn at random, the geometric mean speedup is **{number(mean_speedup(outcomes))}**. "
           f"**A peer is faster on {share_below(outcomes, 1):.1%}** of them, and {share_below(outcomes, 2):.1%} have a speedup under 2.\n")
+    print_cold_and_long(outcomes)
     print_histogram(outcomes)
     print_losing_kinds(outcomes)
     print_breakdown("Size", outcomes, size_class)

@@ -64,9 +64,10 @@ def test_the_report_names_the_kind_that_loses(bench, capsys):
     outcomes = []
     for call, dtype, speedup in [("sort", "int64", 0.5), ("sort", "uint8", 4), ("topk", "int64", 2), ("topk", "uint8", 4)] * 3:
         seconds = {bench.measure.OURS: 1.0, "fast": speedup, "slow": 100.0}
-        outcomes.append(bench.measure.Outcome(len(outcomes), 100, {"call": call, "dtype": dtype}, seconds=seconds))
+        outcomes.append(bench.measure.Outcome(len(outcomes), 100, {"call": call, "dtype": dtype}, seconds=seconds, cold_speedup=speedup * 0.75))
     bench.summary.print_report(outcomes, worst=1)
     report = capsys.readouterr().out
     assert "A peer is faster on 25.0%" in report and "mean speedup is **2.00**" in report
+    assert "With cold caches, the mean is 1.50. Among the 12 calls that take over 100 µs, the worst speedup is 0.50 (case 0)." in report
     assert f"| 0.5 to 1 | 3 | {'█' * 15} |" in report
     assert "| sort, int64 | 3 | 3 | 0.50 | `fast` |\n\n" in report
