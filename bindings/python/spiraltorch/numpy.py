@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 __all__ = ["median", "nanmedian", "nanpercentile", "nanquantile", "percentile", "quantile", "top_k"]
 
 _FUNCTIONS = {name: _Function(name) for name in __all__ if name != "top_k"}
+_original_top_k = getattr(_np, "top_k", _top_k.by_sorting)  # now, since a program may put ours in its place
 
 
 def median(a: ArrayLike, axis: Any = None, out: object = None, overwrite_input: bool = False, keepdims: object = False) -> Any:
@@ -81,4 +82,4 @@ def top_k(a: ArrayLike, k: int, /, *, axis: int | None = -1, mode: str = "larges
     except _DECLINING_ERRORS:
         pass  # so that NumPy's own error does not chain this one
     with _bypass:
-        return getattr(_np, "top_k", _top_k.by_sorting)(a, k, axis=axis, mode=mode, sorted=sorted)
+        return _original_top_k(a, k, axis=axis, mode=mode, sorted=sorted)
