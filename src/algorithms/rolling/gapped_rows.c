@@ -10,6 +10,9 @@
  *     element   5  8  6        9  7
  *
  * Only a piece of that row exists at a time, so a thread's memory grows with the window alone. Integers become doubles, to have a NaN.
+ *
+ * Interleaved groups share their cache lines. So a long row is cut into bands of columns, and a piece joins the spans that the groups have
+ * in one band, each with the neighbors that its windows cover.
  */
 #include <math.h>
 #include <stdatomic.h>
@@ -24,30 +27,42 @@
 /* A piece has at least MIN_SLOTS, and SLOTS_PER_WINDOW times those of a window, since neighboring pieces overlap by one. */
 enum { MIN_SLOTS = 1 << 14, SLOTS_PER_WINDOW = 32 };
 
+/* A band has at least MIN_BAND columns, and a span about SPAN_WINDOWS times those of a window. One work item takes a band of MAX_BAND. */
+enum { MIN_BAND = 1 << 15, MAX_BAND = 1 << 17, SPAN_WINDOWS = 6, MIN_SPAN = 128, MAX_SPANS = 128 };
+
 /* The quantiles whose results a piece holds at once. */
 enum { MAX_QUANTILES = 8 };
 
+/* A work item has the positions of one tile whose columns are in one band. */
 typedef struct gapped_job {
     const st_moving_job *moving;
-    st_moving_job inner;         /* for one piece, without its length and arrays */
-    int64_t capacity;            /* the slots of a piece */
-    int64_t tile, tiles_per_row; /* a work item has `tile` positions */
+    st_moving_job inner; /* for one piece, without its length and arrays */
+    int64_t capacity;    /* the slots of a piece */
+    int64_t tile, tiles, band, bands;
     char *scratch;
     uint64_t worker_bytes;
     _Atomic st_status status;
 } gapped_job;
 
 /* The windows of the positions [first, end) cover the positions [low, high). */
-typedef struct piece {
-    int64_t row, low, first, end, high;
-    int64_t length;  /* in slots */
+typedef struct span {
+    int64_t low, first, end, high;
     uint32_t *slots; /* by position, from `low` on */
+} span;
+
+typedef struct piece {
+    int64_t row;
+    int64_t length, positions, span_count; /* its slots, and those of them that are used */
+    int is_open;                           /* whether the last window reaches beyond the last slot */
+    span *spans;
+    uint32_t *slots;
     char *elements, *results;
 } piece;
 
 static uint64_t lay_out(const gapped_job *job, char *base, piece *part) {
     const int64_t quantiles = st_rolling_min(job->moving->rolling.request.count, MAX_QUANTILES);
     uint64_t used = 0;
+    part->spans = st_rolling_reserve(base, &used, MAX_SPANS * sizeof(span));
     part->slots = st_rolling_reserve(base, &used, job->capacity * 4);
     part->elements = st_rolling_reserve(base, &used, job->capacity * job->inner.rolling.size);
     part->results = st_rolling_reserve(base, &used, quantiles * job->capacity * 8);
@@ -66,7 +81,7 @@ static int64_t slots_before(const st_moving_job *job, int64_t position) {
 }
 
 /* Gives slots to the positions from part->high on, up to `end` or the capacity. Returns the next slot. They are all in one group. */
-static int64_t place_run(const gapped_job *job, piece *part, int64_t slot, int64_t end) {
+static int64_t place_run(const gapped_job *job, span *part, int64_t slot, int64_t end) {
     const int64_t capacity = job->capacity;
     uint32_t *slots = part->slots + (part->high - part->low);
     if (job->moving->bounds.times == NULL) {
@@ -85,25 +100,38 @@ static int64_t place_run(const gapped_job *job, piece *part, int64_t slot, int64
     return slot + (position == end);
 }
 
-/* Completes a piece that has its first position. It ends at `end`, or earlier if the slots run out. */
-static void place_piece(const gapped_job *job, piece *part, int64_t end) {
+static int64_t slot_of(const span *part, int64_t position) { return part->slots[position - part->low]; }
+
+/* Appends the windows of the positions from `first` up to `end`, as far as they fit. Returns the first position that is left. */
+static int64_t add_span(const gapped_job *job, piece *whole, int64_t first, int64_t end) {
     const st_moving_bounds *bounds = &job->moving->bounds;
     const st_window_grid *grid = &job->moving->grid;
     const int64_t whole_row[] = {0, bounds->cols}, after = st_rolling_max(grid->after, 0);
-    const int64_t *group = bounds->offsets != NULL ? st_moving_group_of(bounds, part->first) : whole_row;
+    const int64_t *group = bounds->offsets != NULL ? st_moving_group_of(bounds, first) : whole_row;
     const int64_t limit = st_rolling_min(end + after, bounds->cols);
-    part->low = part->first;
-    for (int64_t reach = 0; part->low > group[0] && (reach += slots_before(job->moving, part->low)) <= grid->before;) part->low--;
-    part->high = part->low;
-    int64_t slot = place_run(job, part, 0, st_rolling_min(group[1], limit));
-    while (bounds->offsets != NULL && part->high < limit && slot + grid->gap < job->capacity) {
+    span part = {.low = first, .first = first, .slots = whole->slots + whole->positions};
+    int64_t reach = 0;
+    for (int64_t step; part.low > group[0] && (step = slots_before(job->moving, part.low)) <= grid->before - reach; part.low--)
+        reach += step;
+    /* Spans need no gap if their windows stay inside them. A piece without NaN is faster. */
+    const int needs_gap = whole->length > 0 && (whole->is_open || reach < grid->before);
+    int64_t slot = whole->length + (needs_gap ? grid->gap : 0);
+    if (slot >= job->capacity || whole->span_count == MAX_SPANS) return first;
+    part.high = part.low;
+    slot = place_run(job, &part, slot, st_rolling_min(group[1], limit));
+    while (bounds->offsets != NULL && group[1] < end && slot + grid->gap < job->capacity) {
         group++;
-        if (group[1] > part->high) slot = place_run(job, part, slot + grid->gap, st_rolling_min(group[1], limit));
+        if (group[1] > part.high) slot = place_run(job, &part, slot + grid->gap, st_rolling_min(group[1], limit));
     }
-    part->length = part->slots[part->high - 1 - part->low] + 1;
-    part->end = st_rolling_min(end, part->high);
+    part.end = st_rolling_min(end, part.high);
     /* A window that reaches beyond the capacity may lack elements. */
-    while (part->high < limit && part->end > part->first && part->slots[part->end - 1 - part->low] + after >= job->capacity) part->end--;
+    while (part.high < limit && part.end > first && slot_of(&part, part.end - 1) + after >= job->capacity) part.end--;
+    if (part.end <= first) return first;
+    whole->length = slot_of(&part, part.high - 1) + 1;
+    whole->is_open = slot_of(&part, part.end - 1) + after >= whole->length;
+    whole->positions += part.high - part.low;
+    whole->spans[whole->span_count++] = part;
+    return part.end;
 }
 
 /* ---- Moving elements ---- */
@@ -150,7 +178,7 @@ static void collect_integers(int64_t size, const double *from, const uint32_t *s
 }
 
 static void clear_empty_slots(const gapped_job *job, const piece *part) {
-    const int64_t size = job->inner.rolling.size, count = part->high - part->low;
+    const int64_t size = job->inner.rolling.size, count = part->positions;
     uint64_t nan;
     st_element_store(job->inner.rolling.request.dtype, &nan, NAN);
     enum { STRETCH = 16 }; /* most have no gap */
@@ -162,40 +190,47 @@ static void clear_empty_slots(const gapped_job *job, const piece *part) {
 }
 
 /* Returns 0 if an integer is too large. */
-static int load_piece(const gapped_job *job, const piece *part) {
+static int convert_integers(const gapped_job *job, const piece *part) {
     const st_rolling_job *rolling = &job->moving->rolling;
-    const st_dtype dtype = rolling->request.dtype;
-    const int64_t count = part->high - part->low;
-    const char *input = st_rolling_input(rolling, part->row, 0);
-    const indexed_row row = indexed_from(&job->moving->bounds, part->low, rolling->request.col_stride);
-    if (st_is_float(dtype)) {
-        clear_empty_slots(job, part);
-        spread(rolling->size, input, row, part->slots, count, part->elements);
-        return 1;
-    }
     const double limit = st_inexact_magnitude(job->moving);
     double *converted = (void *)part->results, *elements = (void *)part->elements;
     int is_exact = 1;
-    memset(elements, 0, (size_t)(part->length * rolling->size));
-    spread(rolling->size, input, row, part->slots, count, part->elements);
-    st_quantile_kernels_for(rolling->resources->isa)->interpolate(dtype, elements, NULL, NULL, (size_t)part->length, converted);
+    st_quantile_kernels_for(rolling->resources->isa)
+        ->interpolate(rolling->request.dtype, elements, NULL, NULL, (size_t)part->length, converted);
     clear_empty_slots(job, part);
-    for (int64_t i = 0; i < count; i++) {
+    for (int64_t i = 0; i < part->positions; i++) {
         elements[part->slots[i]] = converted[part->slots[i]];
         is_exact &= fabs(converted[part->slots[i]]) < limit;
     }
     return is_exact;
 }
 
+/* Likewise. */
+static int load_piece(const gapped_job *job, const piece *part) {
+    const st_rolling_job *rolling = &job->moving->rolling;
+    const int is_float = st_is_float(rolling->request.dtype);
+    if (is_float)
+        clear_empty_slots(job, part);
+    else
+        memset(part->elements, 0, (size_t)(part->length * rolling->size));
+    for (const span *each = part->spans; each < part->spans + part->span_count; each++) {
+        const indexed_row row = indexed_from(&job->moving->bounds, each->low, rolling->request.col_stride);
+        spread(rolling->size, st_rolling_input(rolling, part->row, 0), row, each->slots, each->high - each->low, part->elements);
+    }
+    return is_float || convert_integers(job, part);
+}
+
 static void store_piece(const gapped_job *job, const piece *part, const char *results, int64_t quantile) {
     const st_rolling_job *rolling = &job->moving->rolling;
-    const indexed_row row = indexed_from(&job->moving->bounds, part->first, rolling->request.value_col_stride);
-    const uint32_t *slots = part->slots + (part->first - part->low);
     char *to = st_rolling_output(rolling, quantile, part->row, 0);
-    if (st_is_float(rolling->result))
-        collect(rolling->result_size, results, slots, part->end - part->first, to, row);
-    else
-        collect_integers(rolling->result_size, (const void *)results, slots, part->end - part->first, to, row);
+    for (const span *each = part->spans; each < part->spans + part->span_count; each++) {
+        const indexed_row row = indexed_from(&job->moving->bounds, each->first, rolling->request.value_col_stride);
+        const uint32_t *slots = each->slots + (each->first - each->low);
+        if (st_is_float(rolling->result))
+            collect(rolling->result_size, results, slots, each->end - each->first, to, row);
+        else
+            collect_integers(rolling->result_size, (const void *)results, slots, each->end - each->first, to, row);
+    }
 }
 
 /* ---- The job ---- */
@@ -218,21 +253,66 @@ static st_status run_piece(const gapped_job *job, const piece *part) {
     return ST_OK;
 }
 
-/* Tiles are numbered in memory order, so that consecutive ones share cache lines. */
-static void run_tile(void *argument, int64_t item, int32_t worker) {
+/* Adds the positions [first, end) to the piece, which is run and emptied whenever it is full. */
+static st_status add_positions(const gapped_job *job, piece *part, int64_t first, int64_t end) {
+    while (first < end && (first = add_span(job, part, first, end)) < end) {
+        /* An empty piece has room for a window, unless another thread changes the times. */
+        const st_status status = part->span_count > 0 ? run_piece(job, part) : ST_UNFINISHED;
+        if (status != ST_OK) return status;
+        part->length = part->positions = part->span_count = 0;
+    }
+    return ST_OK;
+}
+
+/* Reading a band in order is several times as fast as waiting for each line where a group first needs it. */
+static void prefetch_band(const gapped_job *job, int64_t row, int64_t band) {
+    const st_rolling_job *rolling = &job->moving->rolling;
+    const int64_t first = band * job->band, end = st_rolling_min(first + job->band, rolling->outputs);
+    const int64_t per_line = 64 / st_rolling_max(rolling->size, rolling->result_size);
+    for (int64_t col = first; col < end; col += per_line) {
+        __builtin_prefetch(st_rolling_input(rolling, row, col), 0, 2);
+        __builtin_prefetch(st_rolling_output(rolling, 0, row, col), 0, 2);
+    }
+}
+
+/* Like add_positions, for those of the positions whose columns are in a band. */
+static st_status add_band(const gapped_job *job, piece *part, int64_t first, int64_t end, int64_t band) {
+    const st_moving_bounds *bounds = &job->moving->bounds;
+    st_status status = ST_OK;
+    if (job->tiles == 1) prefetch_band(job, part->row, band);
+    for (const int64_t *group = st_moving_group_of(bounds, first); status == ST_OK && group[0] < end; group++) {
+        const int64_t high = st_rolling_min(group[1], end);
+        const int64_t start = st_moving_bisect(bounds->columns, st_rolling_max(group[0], first), high, band * job->band);
+        status = add_positions(job, part, start, st_moving_bisect(bounds->columns, start, high, (band + 1) * job->band));
+    }
+    return status;
+}
+
+/* Items are numbered in memory order, so that consecutive ones share cache lines. */
+static void run_item(void *argument, int64_t item, int32_t worker) {
     gapped_job *job = argument;
     const st_rolling_job *rolling = &job->moving->rolling;
+    if (atomic_load(&job->status) != ST_OK) return;
     const int is_transposed = st_rolling_is_transposed(rolling);
-    piece part = {.row = is_transposed ? item % rolling->request.rows : item / job->tiles_per_row,
-                  .first = (is_transposed ? item / rolling->request.rows : item % job->tiles_per_row) * job->tile};
-    const int64_t end = st_rolling_min(part.first + job->tile, rolling->outputs);
+    const int64_t per_row = job->tiles * job->bands, number = is_transposed ? item / rolling->request.rows : item % per_row;
+    const int64_t first = number % job->tiles * job->tile, end = st_rolling_min(first + job->tile, rolling->outputs);
+    piece part = {.row = is_transposed ? item % rolling->request.rows : item / per_row};
     lay_out(job, job->scratch + (uint64_t)worker * job->worker_bytes, &part);
-    for (; part.first < end && atomic_load(&job->status) == ST_OK; part.first = part.end) {
-        place_piece(job, &part, end);
-        /* A piece has room for its first window, unless another thread changes the times. */
-        const st_status status = part.end > part.first ? run_piece(job, &part) : ST_UNFINISHED;
-        if (status != ST_OK) atomic_store(&job->status, status);
-    }
+    st_status status = job->bands > 1 ? add_band(job, &part, first, end, number / job->tiles) : add_positions(job, &part, first, end);
+    if (status == ST_OK && part.span_count > 0) status = run_piece(job, &part);
+    if (status != ST_OK) atomic_store(&job->status, status);
+}
+
+static void cut_row(gapped_job *job) {
+    const st_moving_bounds *bounds = &job->moving->bounds;
+    const int64_t cols = bounds->cols, window = job->moving->grid.window;
+    const int64_t longest = st_rolling_max(MIN_SLOTS, SLOTS_PER_WINDOW * window);
+    const int64_t band = st_rolling_max(MIN_BAND, bounds->group_count * st_rolling_max(MIN_SPAN, SPAN_WINDOWS * window));
+    job->bands = bounds->offsets != NULL ? st_rolling_max(cols / band, 1) : 1;
+    job->band = st_rolling_parts(cols, job->bands);
+    job->tile = st_rolling_parts(cols, st_rolling_parts(job->band, job->bands > 1 ? MAX_BAND : longest));
+    job->tiles = st_rolling_parts(cols, job->tile);
+    job->capacity = 2 * (st_rolling_min(cols, longest) + window); /* so most tiles are one piece */
 }
 
 static st_moving_job inner_job(const st_moving_job *moving, int64_t capacity) {
@@ -253,19 +333,17 @@ static st_moving_job inner_job(const st_moving_job *moving, int64_t capacity) {
 st_status st_moving_gapped_rows(const st_moving_job *moving) {
     const st_rolling_job *rolling = &moving->rolling;
     st_context *context = st_context_of(rolling->resources);
-    const int64_t longest = st_rolling_max(MIN_SLOTS, SLOTS_PER_WINDOW * moving->grid.window);
-    gapped_job job = {.moving = moving, .tiles_per_row = st_rolling_parts(rolling->outputs, longest)};
-    job.tile = st_rolling_parts(rolling->outputs, job.tiles_per_row);
-    job.capacity = 2 * (job.tile + moving->grid.window); /* so most tiles are one piece */
+    gapped_job job = {.moving = moving};
+    cut_row(&job);
     job.inner = inner_job(moving, job.capacity);
     job.worker_bytes = lay_out(&job, NULL, &(piece){0});
-    const int64_t items = job.tiles_per_row * rolling->request.rows;
+    const int64_t items = job.tiles * job.bands * rolling->request.rows;
     const int32_t workers = (int32_t)st_rolling_min(rolling->request.threads, items);
     const double bytes = (double)job.worker_bytes * workers;
     job.scratch = bytes < (double)PTRDIFF_MAX ? st_scratch_acquire(context, (size_t)bytes) : NULL;
     if (job.scratch == NULL)
         return st_fail(ST_E_MEMORY, "no memory for %.0f bytes of scratch; use a smaller window or fewer threads", bytes);
-    const int is_done = st_pool_run_stoppable(rolling->resources->pool, workers, items, run_tile, &job);
+    const int is_done = st_pool_run_stoppable(rolling->resources->pool, workers, items, run_item, &job);
     st_scratch_release(context, job.scratch);
     const st_status status = atomic_load(&job.status);
     if (!is_done || status == ST_E_STATE) return st_stopped();

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * lane_windows.c - ranks and deviations of short windows of one size. Consecutive windows take consecutive SIMD lanes, so a vector loaded
- * at offset i holds element i of each. A tile of the row is converted to doubles, with NaN beyond its ends. For windows of 3:
+ * lane_windows.c - ranks and deviations of short windows of one size. A tile of the row is converted to doubles, with NaN beyond its ends.
+ *
+ * For ranks, consecutive windows take consecutive SIMD lanes, so a vector loaded at offset i holds element i of each. For windows of 3:
  *
  *     tile      NaN NaN  5   2   7   4
  *     offset 0  NaN NaN  5   2
@@ -9,16 +10,19 @@
  *     offset 2   5   2   7   4        the ranked elements
  *     ranks      1   1   3   2        1 + the smaller elements above each
  *
- * Deviations sort these vectors with a network. Their distances from the median then fall and rise, so a bitonic merge sorts those.
+ * So do the shortest deviations. For others, each lane takes a segment of the tile, and keeps its window sorted. One pass without branches
+ * exchanges an element, and half a pass finds the deviation. No deviation is ever sorted.
  */
 #include <math.h>
 #include <stdatomic.h>
 
 #include "base/dispatch.h"
+#include "base/fail.h"
 #include "base/invariant.h"
 #include "base/min_max.h"
 #include "base/widen_half.h"
 #include "cpu/quantiles/quantile_kernels.h"
+#include "engine/scratch.h"
 #include "rank/element_number.h"
 #include "rolling/lane_kernels.h"
 #include "rolling/moving_job.h"
@@ -26,19 +30,47 @@
 /* A tile's cache lines stay in L1 for the next row, if rows are adjacent. A thread takes about ITEM_WINDOWS at a time. */
 enum { TILE = 256, ITEM_WINDOWS = 1 << 13 };
 
-/* Longer windows, for each lane of a vector, are faster in sorted blocks (moving_blocks.c). */
-enum { RANKED_PER_LANE = 24, DEVIATED_PER_LANE = 8, MAX_LENGTH = 4 * RANKED_PER_LANE };
+/* A lane's segment has at least MIN_SEGMENT windows, and SEGMENT_WINDOWS times the length of one, since it starts by sorting one. */
+enum { MIN_SEGMENT = 56, SEGMENT_WINDOWS = 3 };
+
+/* Longer windows are faster in sorted blocks (moving_blocks.c). Lanes whose windows have different counts of NaN take turns. */
+typedef struct longest_windows {
+    int64_t ranked, deviated, deviated_without_nan;
+} longest_windows;
+
+static const longest_windows longest_by_isa[] = {
+    [ST_ISA_PORTABLE] = {48, 48, 80}, [ST_ISA_SIMD128] = {48, 96, 144}, [ST_ISA_AVX2] = {96, 96, 176}, [ST_ISA_AVX512] = {136, 128, 320}};
 
 typedef struct lanes_job {
     const st_moving_job *moving;
     const st_lane_kernels *kernels;
-    st_lane_kernel *kernel;
     st_lane_windows windows;
     int64_t before, after; /* the reach of a window, cut to the length of a row */
     double limit;          /* not 0: the pass only looks for a magnitude that reaches it */
-    int64_t tiles_per_row, tiles_per_item;
+    int declines_nan;
+    int64_t tile, tiles_per_row, tiles_per_item;
+    char *scratch;
+    uint64_t worker_bytes;
     atomic_int declines;
 } lanes_job;
+
+/* One worker's scratch memory. */
+typedef struct buffers {
+    double *x, *results;
+    double *segments, *sorted; /* one vector for each position */
+} buffers;
+
+static uint64_t lay_out(const lanes_job *job, char *base, buffers *own) {
+    const int64_t lanes = (int64_t)job->kernels->lanes, length = (int64_t)job->windows.length;
+    const int64_t bytes = (job->tile + length + 2 * ST_LANE_STEP) * 8;
+    uint64_t used = 0;
+    own->x = st_rolling_reserve(base, &used, bytes);
+    own->results = st_rolling_reserve(base, &used, bytes);
+    if (job->moving->statistic != &st_mad_statistic) return used;
+    own->segments = st_rolling_reserve(base, &used, bytes + length * lanes * 8);
+    own->sorted = st_rolling_reserve(base, &used, (length + 2) * lanes * 8);
+    return used;
+}
 
 /* ---- Tiles ---- */
 
@@ -47,7 +79,7 @@ static __attribute__((noinline)) double widen_half(st_dtype dtype, uint16_t bits
     return dtype == ST_F16 ? st_widen_float16(bits) : st_widen_bfloat16(bits);
 }
 
-static void load_doubles(const st_rolling_job *job, const char *from, int64_t count, double *to) {
+static void load_doubles(const st_rolling_job *job, const char *from, int64_t count, void *packed, double *to) {
     const st_dtype dtype = job->request.dtype;
     const int64_t stride = job->request.col_stride;
     if (dtype == ST_F64) {
@@ -57,7 +89,6 @@ static void load_doubles(const st_rolling_job *job, const char *from, int64_t co
     } else if (st_is_float(dtype)) {
         for (int64_t i = 0; i < count; i++) to[i] = widen_half(dtype, ((const uint16_t *)(const void *)from)[i * stride]);
     } else {
-        uint64_t packed[TILE + MAX_LENGTH];
         st_rolling_copy(job->size, count, from, stride, packed, 1);
         st_quantile_kernels_for(job->resources->isa)->interpolate(dtype, packed, NULL, NULL, (size_t)count, to); /* only converts */
     }
@@ -74,59 +105,51 @@ static void store_doubles(const st_rolling_job *job, const double *from, int64_t
     }
 }
 
-static void run_tile(lanes_job *job, int64_t row, int64_t first) {
+static void deviate_segments(const lanes_job *job, const buffers *own, size_t windows) {
+    const st_quantile_kernels *kernels = st_quantile_kernels_for(job->moving->rolling.resources->isa);
+    const size_t lanes = job->kernels->lanes, segment = windows / lanes;
+    const int doubles = st_size_class(sizeof(double));
+    kernels->transpose[doubles](own->x, (ptrdiff_t)segment, lanes, segment + job->windows.length - 1, own->segments, (ptrdiff_t)lanes);
+    job->kernels->mads(&job->windows, own->segments, segment, own->sorted);
+    kernels->transpose[doubles](own->segments, (ptrdiff_t)lanes, segment, lanes, own->results, (ptrdiff_t)segment);
+}
+
+static void run_tile(lanes_job *job, const buffers *own, int64_t row, int64_t first) {
     const st_rolling_job *rolling = &job->moving->rolling;
-    const int64_t cols = rolling->request.cols, count = st_rolling_min(TILE, cols - first), origin = first - job->before;
+    const int64_t cols = rolling->request.cols, count = st_rolling_min(job->tile, cols - first), origin = first - job->before;
     const int64_t start = st_rolling_max(origin, 0), end = st_rolling_min(first + count + job->after, cols);
     const size_t windows = st_round_up((size_t)count, ST_LANE_STEP), padded = windows + st_round_up(job->windows.length, ST_LANE_STEP);
-    ST_INVARIANT(start <= end && (size_t)(end - origin) <= padded && padded <= TILE + MAX_LENGTH);
-    double x[TILE + MAX_LENGTH], results[TILE];
-    for (int64_t i = 0; i < start - origin; i++) x[i] = (double)NAN;
-    load_doubles(rolling, st_rolling_input(rolling, row, start), end - start, x + (start - origin));
-    for (size_t i = (size_t)(end - origin); i < padded; i++) x[i] = (double)NAN;
+    ST_INVARIANT(start <= end && (size_t)(end - origin) <= padded);
+    double *const x = own->x;
+    const double outside = job->limit != 0 ? 0 : (double)NAN;
+    for (int64_t i = 0; i < start - origin; i++) x[i] = outside;
+    load_doubles(rolling, st_rolling_input(rolling, row, start), end - start, own->results, x + (start - origin));
+    for (size_t i = (size_t)(end - origin); i < padded; i++) x[i] = outside;
     if (job->limit != 0) {
-        if (job->kernels->reaches(x, padded, job->limit)) atomic_store(&job->declines, 1);
+        if (job->kernels->reaches(x, padded, job->limit, job->declines_nan)) atomic_store(&job->declines, 1);
         return;
     }
-    job->kernel(&job->windows, x, windows, results);
-    store_doubles(rolling, results, count, st_rolling_output(rolling, 0, row, first));
+    if (job->moving->statistic == &st_rank_statistic)
+        job->kernels->ranks(&job->windows, x, windows, own->results);
+    else if (job->windows.length <= ST_MAX_SHORT_MAD)
+        job->kernels->short_mads(&job->windows, x, windows, own->results);
+    else
+        deviate_segments(job, own, windows);
+    store_doubles(rolling, own->results, count, st_rolling_output(rolling, 0, row, first));
 }
 
 static void run_item(void *argument, int64_t item, int32_t worker) {
     lanes_job *job = argument;
     const int64_t rows = job->moving->rolling.request.rows;
     const int64_t end = st_rolling_min((item + 1) * job->tiles_per_item, rows * job->tiles_per_row);
-    (void)worker;
+    buffers own = {0};
+    lay_out(job, job->scratch + (uint64_t)worker * job->worker_bytes, &own);
     for (int64_t tile = item * job->tiles_per_item; tile < end && !atomic_load(&job->declines); tile++) {
         if (st_rolling_is_transposed(&job->moving->rolling)) /* neighboring rows share their cache lines */
-            run_tile(job, tile % rows, tile / rows * TILE);
+            run_tile(job, &own, tile % rows, tile / rows * job->tile);
         else
-            run_tile(job, tile / job->tiles_per_row, tile % job->tiles_per_row * TILE);
+            run_tile(job, &own, tile / job->tiles_per_row, tile % job->tiles_per_row * job->tile);
     }
-}
-
-/* ---- Networks. Both are those of the next power of two, without the comparators that would touch its padding of +inf ---- */
-
-static void add_comparator(st_lane_network *network, size_t low, size_t high) {
-    ST_INVARIANT(network->count < ST_MAX_LANE_PAIRS && low < high && high < ST_MAX_LANE_MAD);
-    network->pairs[network->count].low = (uint8_t)low;
-    network->pairs[network->count++].high = (uint8_t)high;
-}
-
-/* Batcher's odd-even merge sort, which has 191 comparators for 32 numbers. */
-static void build_sort(size_t length, st_lane_network *network) {
-    for (size_t run = 1; run < length; run *= 2)
-        for (size_t distance = run; distance > 0; distance /= 2)
-            for (size_t low = 0; low + distance < length; low++) {
-                const int is_within_merge = (low ^ (low + distance)) < 2 * run;
-                if (is_within_merge && (distance == run || (low & distance) != 0)) add_comparator(network, low, low + distance);
-            }
-}
-
-static void build_bitonic_merge(size_t length, st_lane_network *network) {
-    for (size_t distance = ST_MAX_LANE_MAD / 2; distance > 0; distance /= 2)
-        for (size_t low = 0; low + distance < length; low++)
-            if ((low & distance) == 0) add_comparator(network, low, low + distance);
 }
 
 /* ---- The call ---- */
@@ -138,15 +161,26 @@ static double limit_of(const st_moving_job *job) {
 }
 
 static const st_lane_kernels *kernels_of(const st_moving_job *job) {
-    return ST_FOR_ISA(job->rolling.resources->isa, &st_lane_kernels_portable, &st_lane_kernels_portable, &st_lane_kernels_avx2,
-                      &st_lane_kernels_avx2);
+    return ST_FOR_ISA(job->rolling.resources->isa, &st_lane_kernels_portable, &st_lane_kernels_simd128, &st_lane_kernels_avx2,
+                      &st_lane_kernels_avx512);
 }
 
 int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols) {
-    const int64_t lanes = (int64_t)kernels_of(job)->lanes;
-    (void)cols;
-    if (job->statistic == &st_rank_statistic) return window <= lanes * RANKED_PER_LANE;
-    return job->statistic == &st_mad_statistic && window <= lanes * DEVIATED_PER_LANE;
+    const longest_windows *longest = &longest_by_isa[job->rolling.resources->isa];
+    if (job->statistic == &st_rank_statistic) return window <= longest->ranked;
+    if (job->statistic != &st_mad_statistic) return 0;
+    /* Gaps are NaN. In short rows, truncated windows and the start of each segment take most of the time. */
+    if (window > longest->deviated) return window <= longest->deviated_without_nan && job->grid.window == 0 && cols >= 16 * window;
+    return window <= longest->deviated / 3 || cols >= 4 * window;
+}
+
+static st_status run_passes(lanes_job *job, int32_t workers, int64_t items) {
+    st_pool *pool = job->moving->rolling.resources->pool;
+    /* A quick first pass, so that an infinity near the end does not waste all results. */
+    if (job->limit != 0 && !st_pool_run_stoppable(pool, workers, items, run_item, job)) return st_stopped();
+    if (job->declines) return ST_UNFINISHED;
+    job->limit = 0;
+    return st_pool_run_stoppable(pool, workers, items, run_item, job) ? ST_OK : st_stopped();
 }
 
 st_status st_moving_lanes(const st_moving_job *moving) {
@@ -157,7 +191,6 @@ st_status st_moving_lanes(const st_moving_job *moving) {
     const size_t length = (size_t)(before + 1 + after);
     lanes_job job = {.moving = moving,
                      .kernels = kernels,
-                     .kernel = kernels->ranks,
                      .windows = {.length = length,
                                  .min_count = rolling->request.min_count,
                                  .own = st_min((size_t)before, length - 1), /* a window may end before its column */
@@ -168,18 +201,22 @@ st_status st_moving_lanes(const st_moving_job *moving) {
                      .before = before,
                      .after = after,
                      .limit = limit_of(moving),
-                     .tiles_per_row = st_rolling_parts(rolling->request.cols, TILE),
-                     .tiles_per_item = ITEM_WINDOWS / st_rolling_min(rolling->request.cols, TILE)};
-    if (moving->statistic == &st_mad_statistic) {
-        job.kernel = kernels->mads;
-        build_sort(length, &job.windows.sort);
-        build_bitonic_merge(length, &job.windows.merge);
-    }
+                     .declines_nan =
+                         (int64_t)length > longest_by_isa[rolling->resources->isa].deviated && moving->statistic == &st_mad_statistic,
+                     .tile = TILE};
+    if (moving->statistic == &st_mad_statistic) /* an odd number of cache lines for each segment */
+        job.tile = (int64_t)kernels->lanes * 8 * (st_rolling_max(MIN_SEGMENT, SEGMENT_WINDOWS * (int64_t)length) / 8 | 1);
+    job.tile = st_rolling_min(job.tile, rolling->request.cols);
+    job.tiles_per_row = st_rolling_parts(rolling->request.cols, job.tile);
+    job.tiles_per_item = st_rolling_parts(ITEM_WINDOWS, job.tile);
+    job.worker_bytes = lay_out(&job, NULL, &(buffers){0});
     const int64_t items = st_rolling_parts(rolling->request.rows * job.tiles_per_row, job.tiles_per_item);
-    st_pool *pool = rolling->resources->pool;
-    /* A quick first pass, so that an infinity near the end does not waste all results. */
-    if (job.limit != 0 && !st_pool_run_stoppable(pool, rolling->request.threads, items, run_item, &job)) return st_stopped();
-    if (job.declines) return ST_UNFINISHED;
-    job.limit = 0;
-    return st_pool_run_stoppable(pool, rolling->request.threads, items, run_item, &job) ? ST_OK : st_stopped();
+    const int32_t workers = (int32_t)st_rolling_min(rolling->request.threads, items);
+    const size_t bytes = (size_t)job.worker_bytes * (size_t)workers + 63;
+    char *memory = st_scratch_acquire(st_context_of(rolling->resources), bytes);
+    if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes of scratch; use fewer threads", bytes);
+    job.scratch = memory + (0 - (uintptr_t)memory) % 64;
+    const st_status status = run_passes(&job, workers, items);
+    st_scratch_release(st_context_of(rolling->resources), memory);
+    return status;
 }

@@ -75,9 +75,6 @@ st_status st_run_window_methods(const st_moving_job *given);
 
 /* ---- The methods ---- */
 
-/* A method returns this if it leaves results to the next one. */
-enum { ST_UNFINISHED = 1 };
-
 /* Whether st_moving_lanes is the fastest method for the job's statistic, in rows of `cols` with windows of one size. */
 int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols);
 

@@ -84,6 +84,8 @@ static uint64_t lay_out(const struct tiles *all, char *base, struct window *wind
 
 /* Negative if the heaps are never faster. */
 static int64_t max_between_of(const st_rolling_job *job) {
+    if (job->tree_time > 0)
+        return (int64_t)(2 * MAX_BETWEEN * job->tree_time) - MAX_BETWEEN; /* at best they take half the time of blocks */
     if (!st_rolling_is_short(job)) return MAX_BETWEEN;
     const int64_t slowdown = st_quantile_kernels_for(job->resources->isa)->vector_bytes < 32 ? 2 : 1;
     const int64_t spare_bytes = slowdown * job->window * job->size - MIN_WINDOW_BYTES;

@@ -88,6 +88,7 @@ INLINE int is_number(const st_order *order, uint64_t bits) { return (bits & orde
 /* The most steps in a sample for which this algorithm is the faster one. The time of a network grows with the bytes of a window. */
 static int64_t max_sampled_steps(const st_rolling_job *job) {
     if (!st_rolling_has_tiles(job)) return -1;
+    if (job->tree_time > 0) return st_rolling_is_transposed(job) ? -1 : (int64_t)(MAX_SAMPLED_STEPS * 1.3 * job->tree_time) - 2;
     if (!st_rolling_is_short(job)) return MAX_SAMPLED_STEPS;
     return st_rolling_is_transposed(job) ? -1 : st_rolling_min((job->window * job->size - 28) / 4, MAX_SAMPLED_STEPS);
 }

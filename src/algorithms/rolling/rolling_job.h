@@ -11,6 +11,9 @@
 /* The most columns of a window. Ranks within a block have 31 bits. */
 enum { ST_MAX_COVERED = 1 << 29 };
 
+/* A method returns this if it leaves results to the next one. */
+enum { ST_UNFINISHED = 1 };
+
 /* Which parts of the rows already have their results. */
 typedef struct st_finished_tiles {
     uint8_t *flags; /* [row][tile]; NULL: none is finished */
@@ -32,6 +35,7 @@ typedef struct st_rolling_job {
     const double *q;
     char *values;
     st_finished_tiles finished;
+    double tree_time; /* st_rolling_tree_time if the tree takes the unfinished tiles, otherwise 0 */
 } st_rolling_job;
 
 static inline int64_t st_rolling_min(int64_t a, int64_t b) { return a < b ? a : b; }
@@ -76,7 +80,11 @@ st_status st_rolling_periodic_windows(const st_rolling_job *job, st_finished_til
 /* Whether sorting each window is faster than sorting blocks. */
 int st_rolling_is_short(const st_rolling_job *job);
 
-/* Both finish the other tiles, with the same results. Errors: ST_E_MEMORY, ST_E_STATE. */
+/* Estimates the time of st_rolling_tree_windows, where that of st_rolling_long_windows is 1. Infinite if it cannot serve the job. */
+double st_rolling_tree_time(const st_rolling_job *rolling);
+
+/* These finish the other tiles, with the same results. The tree returns ST_UNFINISHED if it cannot. Errors: ST_E_MEMORY, ST_E_STATE. */
+st_status st_rolling_tree_windows(const st_rolling_job *rolling);
 st_status st_rolling_short_windows(const st_rolling_job *job);
 st_status st_rolling_long_windows(const st_rolling_job *job);
 

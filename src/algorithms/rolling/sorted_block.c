@@ -139,29 +139,45 @@ static void clear_incomplete(const st_rolling_job *job, const uint32_t *counts, 
 }
 
 /* A weight of 0 gives the lower element, whatever the other one is. A mask selects it, because the weights are unpredictable. */
-static void interpolate_as_pandas(int is_midpoint, const st_slide_chunk *chunk, size_t count, char *results) {
+INLINE void interpolate_as_pandas(int is_midpoint, st_window_pairs pairs, size_t count, char *restrict results) {
+    const char *restrict below = pairs.below, *restrict above = pairs.above;
+    const double *restrict weights = pairs.weights;
     for (size_t i = 0; i < count; i++) {
         double low, high;
-        memcpy(&low, &chunk->low[i], sizeof low);
-        memcpy(&high, &chunk->high[i], sizeof high);
-        const double between = is_midpoint ? (low + high) / 2 : low + (high - low) * chunk->weights[i];
-        const uint64_t is_low = -(uint64_t)(chunk->weights[i] == 0);
-        st_store_bits(8, (chunk->low[i] & is_low) | (st_load_bits(8, &between) & ~is_low), results + i * 8);
+        memcpy(&low, below + i * 8, sizeof low);
+        memcpy(&high, above + i * 8, sizeof high);
+        const double between = is_midpoint ? (low + high) / 2 : low + (high - low) * weights[i];
+        const uint64_t is_low = -(uint64_t)(weights[i] == 0);
+        st_store_bits(8, (st_load_bits(8, &low) & is_low) | (st_load_bits(8, &between) & ~is_low), results + i * 8);
     }
+}
+
+void st_interpolate_windows(const st_rolling_job *job, st_window_pairs pairs, size_t count, void *results) {
+    const st_quantile_kernels *kernels = st_quantile_kernels_for(job->resources->isa);
+    if (pairs.weight == 0 && !st_is_float(pairs.dtype)) {
+        kernels->interpolate(pairs.dtype, pairs.below, NULL, NULL, count, results); /* only converts */
+        return;
+    }
+    if (!job->rounds_as_pandas && kernels->interpolate_evenly(pairs.dtype, pairs.below, pairs.above, pairs.weight, count, results)) return;
+    for (size_t i = 0; i < (pairs.weight != ST_WEIGHTS_DIFFER ? count : 0); i++) pairs.weights[i] = pairs.weight;
+    if (!job->rounds_as_pandas)
+        kernels->interpolate(pairs.dtype, pairs.below, pairs.above, pairs.weights, count, results);
+    else if (job->request.method == ST_QUANTILE_MIDPOINT)
+        interpolate_as_pandas(1, pairs, count, results);
+    else
+        interpolate_as_pandas(0, pairs, count, results);
 }
 
 /* `weights` has one for each count of numbers in a window. */
 static void interpolate(const st_rolling_job *job, const double *weights, const st_slide_output *found, size_t count, st_slide_chunk *chunk,
                         void *results) {
-    const st_quantile_kernels *kernels = st_quantile_kernels_for(job->resources->isa);
-    const void *high = found->above != NULL ? chunk->high : chunk->low;
-    const double full = found->counts == NULL ? weights[job->window] : 0; /* all full windows have this weight */
-    if (!job->rounds_as_pandas && kernels->interpolate_evenly(job->request.dtype, chunk->low, high, full, count, results)) return;
-    for (size_t i = 0; i < count; i++) chunk->weights[i] = found->counts == NULL ? full : weights[found->counts[i]];
-    if (job->rounds_as_pandas)
-        interpolate_as_pandas(job->request.method == ST_QUANTILE_MIDPOINT, chunk, count, results);
-    else
-        kernels->interpolate(job->request.dtype, chunk->low, high, chunk->weights, count, results);
+    st_window_pairs pairs = {job->request.dtype, chunk->low, chunk->low, .weight = 0, .weights = chunk->weights};
+    if (found->above != NULL) {
+        pairs.above = chunk->high;
+        pairs.weight = found->counts == NULL ? weights[job->window] : ST_WEIGHTS_DIFFER; /* all full windows have one weight */
+        for (size_t i = 0; i < (found->counts != NULL ? count : 0); i++) chunk->weights[i] = weights[found->counts[i]];
+    }
+    st_interpolate_windows(job, pairs, count, results);
 }
 
 void st_evaluate_ranks(const st_rolling_job *job, const st_sorted_block *block, const st_quantile_places *places,

@@ -77,6 +77,19 @@ int64_t st_count_block_numbers(const st_rolling_job *job, const st_sorted_block 
 /* Writes the rank of each element, and returns that count. */
 int64_t st_rank_block(const st_rolling_job *job, const st_sorted_block *block, uint32_t *ranks);
 
+enum { ST_WEIGHTS_DIFFER = -1 };
+
+/* The elements around the quantile of each window. */
+typedef struct st_window_pairs {
+    st_dtype dtype;
+    const void *below, *above;
+    double weight;   /* of `above` in all windows, or ST_WEIGHTS_DIFFER */
+    double *weights; /* by window if they differ; otherwise scratch */
+} st_window_pairs;
+
+/* Writes `count` contiguous results, with the job's rounding. */
+void st_interpolate_windows(const st_rolling_job *job, st_window_pairs pairs, size_t count, void *results);
+
 /* Turns the ranks that the sliding loop found into `count` contiguous results. */
 void st_evaluate_ranks(const st_rolling_job *job, const st_sorted_block *block, const st_quantile_places *places,
                        const st_slide_output *found, int64_t count, st_slide_chunk *chunk, void *results);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "rank/element_number.h"
 #include "rolling/moving_job.h"
 
 /* With longer windows, the tiles of a row with gaps would be too few for the threads. */
@@ -11,7 +12,20 @@ enum { MAX_GAPPED_WINDOW = 1 << 11 };
 /* A shorter row does not repay a call of its own. */
 enum { MIN_GAPPED_COLS = 128 };
 
+/* The tree must have a margin over blocks, since NaN costs it more. */
+static const double max_tree_time = 0.85;
+
 /* ---- What each method serves ---- */
+
+/* A network has no elements to move between lanes, and sorts once for all quantiles. Each more of these windows repays one quantile. */
+static int is_network_faster_than_tree(const st_rolling_job *job) {
+    static const int64_t shortest_for_integers[] = {[1] = 31, [2] = 15, [4] = 9, [8] = 9}; /* by size */
+    const st_rolling_request *request = &job->request;
+    int64_t shortest = st_is_float(request->dtype) ? 5 : shortest_for_integers[job->size];
+    /* The tree pays more for truncated windows, which matters in short rows, and for NaN, except with a median. */
+    if (request->min_count < job->window && (request->cols < 4096 || job->q[0] != 0.5)) shortest += 3;
+    return st_rolling_is_short(job) && job->window / shortest < job->request.count;
+}
 
 static int has_no_results(const st_moving_job *job) {
     const st_rolling_request *request = &job->rolling.request;
@@ -20,6 +34,7 @@ static int has_no_results(const st_moving_job *job) {
 }
 
 static int is_sliding_quantile(const st_moving_job *job) { return job->rolling.window > 0; }
+static int suits_tree(const st_moving_job *job) { return job->rolling.tree_time > 0; }
 static int suits_networks(const st_moving_job *job) { return is_sliding_quantile(job) && st_rolling_is_short(&job->rolling); }
 
 static int suits_lanes(const st_moving_job *job) {
@@ -54,6 +69,7 @@ static st_status sampled_tiles(st_moving_job *job) {
     return status == ST_OK && has_rest ? ST_UNFINISHED : status;
 }
 
+static st_status tree(st_moving_job *job) { return st_rolling_tree_windows(&job->rolling); }
 static st_status networks(st_moving_job *job) { return st_rolling_short_windows(&job->rolling); }
 static st_status blocks_of_one_size(st_moving_job *job) { return st_rolling_long_windows(&job->rolling); }
 static st_status lanes(st_moving_job *job) { return st_moving_lanes(job); }
@@ -68,6 +84,7 @@ static const struct {
     {has_no_results, clear},
     /* Quantiles in windows of one size */
     {is_sliding_quantile, sampled_tiles},      /* where data repeats or is periodic: repeating_windows.c, periodic_windows.c */
+    {suits_tree, tree},                        /* tree_windows.c */
     {suits_networks, networks},                /* short_windows.c */
     {is_sliding_quantile, blocks_of_one_size}, /* long_windows.c */
     /* Ranks and deviations in windows of one size */
@@ -95,6 +112,9 @@ static void place_sliding_quantiles(st_moving_job *job) {
     rolling->before = st_rolling_min(bounds->before, bounds->cols - 1);
     rolling->after = st_rolling_min(bounds->after, bounds->cols - 1);
     rolling->window = rolling->before + 1 + rolling->after;
+    if (has_no_results(job) || is_network_faster_than_tree(rolling)) return;
+    const double time = st_rolling_tree_time(rolling);
+    rolling->tree_time = time <= max_tree_time ? time : 0;
 }
 
 st_status st_run_window_methods(const st_moving_job *given) {

@@ -316,7 +316,7 @@ static void test_several_blocks(void **state) { check_cases(state, 300, 2, 2500,
 static void test_several_tiles(void **state) { check_cases(state, 15, 2, 60000, 40, 40); }
 static void test_long_windows(void **state) { check_cases(state, 18, 1, 60000, 20000, 12); }
 
-/* Each length has its own networks. The longest ones are beyond those that take a lane each. */
+/* The shortest lengths have their own networks. The longest ones are beyond those that take a lane each. */
 static void test_every_short_length(void **state) {
     enum { COLS = 300 };
     double input[COLS], values[COLS];

@@ -13,7 +13,7 @@
 #include "rolling/moving_job.h"
 #include "rolling/rolling_checks.h"
 
-enum { COLS = 40000, MAX_QUANTILES = 9 };
+enum { COLS = 66000, MAX_QUANTILES = 9 };
 enum shape { IRREGULAR, ONE_SIZE, GRID };
 
 static const double q[MAX_QUANTILES] = {0.5, 0, 0.1, 0.25, 0.4, 0.6, 0.75, 0.9, 1};
@@ -179,6 +179,21 @@ static void test_groups_of_every_dtype(void **state) {
         }
 }
 
+/* Two bands, each with more spans than a piece has room for. The first groups lie in one band only. */
+static void test_bands_of_interleaved_groups(void **state) {
+    for (int i = 0; i < 8; i++) {
+        window_case test = new_case(ST_F64, ST_DATA_NORMAL, 6);
+        for (int32_t col = 0; col < COLS; col++) groups[col] = col % 7 == 0 && col < COLS / 3 ? col % 3 : 3 + col % 240;
+        test.request.groups = groups;
+        test.request.group_count = 243;
+        test.request.center = i % 2;
+        test.request.min_count = i / 2 % 2 ? 6 : 1;
+        for (int64_t col = 0; col < COLS; col++) times[col] = groups[col] < 3 ? col / 21 : col / 240;
+        if (i >= 4) test.request.times = times;
+        check(state, &test, GRID);
+    }
+}
+
 static void test_small_groups_need_full_windows(void **state) {
     window_case test = new_case(ST_F64, ST_DATA_NORMAL, 12);
     interleave_groups(&test, COLS / 12);
@@ -233,6 +248,7 @@ int main(void) {
         cmocka_unit_test(test_a_rank_before_its_column_needs_even_times),
         cmocka_unit_test(test_listed_bounds),
         cmocka_unit_test(test_groups_of_every_dtype),
+        cmocka_unit_test(test_bands_of_interleaved_groups),
         cmocka_unit_test(test_small_groups_need_full_windows),
         cmocka_unit_test(test_large_integers_are_left_to_blocks),
         cmocka_unit_test(test_gapped_rows_without_memory),

@@ -342,16 +342,16 @@ static void test_invalid_arguments(void **state) {
 enum { LONG_ROW = 1 << 18 };
 static float zeros[LONG_ROW], ramp[LONG_ROW], sawtooth[LONG_ROW], results[LONG_ROW];
 
-/* One input for each algorithm: short windows, long windows, repeating windows and periodic windows. */
+/* One input for each algorithm: networks, the merge tree, long windows, repeating windows and periodic windows. */
 static const struct {
     const float *input;
     int64_t window;
-} algorithms[] = {{ramp, 5}, {ramp, 500}, {zeros, 500}, {sawtooth, 500}};
+} algorithms[] = {{ramp, 3}, {ramp, 50}, {ramp, 1100}, {zeros, 1100}, {sawtooth, 1100}};
 enum { ALGORITHMS = sizeof algorithms / sizeof algorithms[0] };
 
 static void fill_inputs(void) {
     for (int i = 0; i < LONG_ROW; i++) ramp[i] = (float)i;
-    for (int i = 0; i < LONG_ROW; i++) sawtooth[i] = (float)(i % 501);
+    for (int i = 0; i < LONG_ROW; i++) sawtooth[i] = (float)(i % 1101);
 }
 
 /* Returns the status of a call whose n-th allocation or thread fails, and the memory that it added to the context's. */
