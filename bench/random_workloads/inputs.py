@@ -140,11 +140,11 @@ def draw_values(case: Case, shape: Sequence[int], axis: int = 0, dtypes: Mapping
     case.elements = values.size
     case.tolerance = RELATIVE_TOLERANCES.get(dtype, 1e-12) * np.abs(values).max()
     if dtype.startswith("float") and case.chance(nan_chance):
-        share = case.choose_trait("NaN", [0.001, 0.02, 0.3, "region"])
+        share: Any = case.choose_trait("NaN", [0.001, 0.02, 0.3, "region"])
         if share == "region":  # like the land on a map of the ocean, or the years before a series begins
             values[:len(values) // 3] = np.nan
         else:
-            values[case.rng.random(values.shape, "float32") < float(share)] = np.nan
+            values[case.rng.random(values.shape, "float32") < share] = np.nan
     return np.moveaxis(values, -1, axis).astype(dtype, order="C")
 
 

@@ -69,6 +69,7 @@ def test_overflows_are_corrected_but_not_under_the_flag(dtype, copies):
     assert st.numpy.quantile(a, 0.5, 1).tolist() == [0, 1.5, greatest] * copies
     assert st.numpy.quantile(np.array([[1, 2, np.inf]] * copies, dtype), 0.5, 1).tolist() == [2] * copies
     assert dtype == "f8" or st.numpy.median(a, 1).tolist() == [0, 1.5, greatest] * copies
+    assert_as_numpy("quantile", np.array([[greatest, np.inf], [-np.inf, -greatest]] * copies, dtype), 2 ** -12, 1)
     calls = [lambda: np.quantile(a, 0.5, 1), lambda: np.quantile(a, [0.5], 1), lambda: np.median(a, 1)]
     expected = list(map(outcome, calls))
     with st.accelerate():

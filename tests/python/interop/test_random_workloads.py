@@ -64,7 +64,8 @@ def test_the_report_names_the_kind_that_loses(bench, capsys):
     outcomes = []
     for call, dtype, speedup in [("sort", "int64", 0.5), ("sort", "uint8", 4), ("topk", "int64", 2), ("topk", "uint8", 4)] * 3:
         seconds = {bench.measure.OURS: 1.0, "fast": speedup, "slow": 100.0}
-        outcomes.append(bench.measure.Outcome(len(outcomes), 100, {"call": call, "dtype": dtype}, seconds=seconds, cold_speedup=speedup * 0.75))
+        traits = {"call": call, "dtype": dtype}
+        outcomes.append(bench.measure.Outcome(len(outcomes), 100, traits, seconds=seconds, cold_speedup=speedup * 0.75))
     bench.summary.print_report(outcomes, worst=1)
     report = capsys.readouterr().out
     assert "A peer is faster on 25.0%" in report and "mean speedup is **2.00**" in report

@@ -7,6 +7,7 @@ import pytest
 
 import spiraltorch as st
 import spiraltorch.numpy
+from spiraltorch._core.declined import Declined
 from spiraltorch._select import numpy_functions, quantile_rules
 
 METHODS = ["linear", "lower", "higher", "midpoint", "nearest"]
@@ -63,6 +64,9 @@ def test_a_numpy_that_rounds_q_to_the_dtype_is_matched(method, replace_nanquanti
         for args in ((a[0], q, None), (a, q, 1)):
             found = numpy_functions.Function("nanquantile").answer(*args, None, method, False)
             np.testing.assert_array_equal(found, rounding(*args, method=method), strict=True)
+    a = (np.arange(4100) - 2050).astype("f2")  # float16 rounds this count too
+    with pytest.raises(Declined):
+        numpy_functions.Function("nanquantile").answer(a, 0.5, None, None, method, False)
 
 
 def test_a_numpy_with_unknown_ranks_gets_the_call(replace_nanquantile):

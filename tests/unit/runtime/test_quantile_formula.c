@@ -22,7 +22,7 @@ static uint64_t next_random(uint64_t *seed) {
 /* The ranks leave the row at both ends and do not ascend with q. The weight is 0 or not, whether or not the neighbors differ. */
 static void place(void *user, double q, int64_t n, int64_t *below, int64_t *above, double *weight) {
     (void)user;
-    *below = (int64_t)(q * (double)n) - (int64_t)(q * 64) % 3;
+    *below = (int64_t)(q * (double)n) - 2 * ((int64_t)(q * 0x1p30) % 4);
     *above = *below + n % 3;
     *weight = (double)(n % 4) / 4;
 }
@@ -92,7 +92,9 @@ static void check_matrix(st_context *context, st_dtype dtype, int64_t rows, int6
         else
             st_element_store(dtype, input + i * size, next_random(seed) % 8 < nan_eighths ? (double)NAN : (double)value);
     }
-    for (int64_t i = 0; i < count; i++) q[i] = (double)(next_random(seed) % 65) / 64;
+    const int is_minimum = next_random(seed) % 4 == 0;
+    for (int64_t i = 0; i < count; i++)
+        q[i] = is_minimum ? 0 : fmin(1, (double)(next_random(seed) % 9) / 8 + (double)(next_random(seed) % 3) * 0x1p-30);
     const st_quantile_formula formula = {sizeof formula, ST_F64, next_random(seed) % 4 == 0 ? NULL : place, combine, &dtype};
     assert_int_equal(st_quantiles_by_formula(context, &request, &formula, input, q, values), ST_OK);
     for (int64_t row = 0; row < rows; row++)
@@ -101,7 +103,7 @@ static void check_matrix(st_context *context, st_dtype dtype, int64_t rows, int6
 }
 
 static void test_every_method(void **state) {
-    static const int64_t shapes[][2] = {{1, 1}, {1, 41}, {MAX_ROWS, 2}, {MAX_ROWS, 13}, {40, 150}, {3, 100}, {5, 3001}, {2, 140000}};
+    static const int64_t shapes[][2] = {{1, 1}, {1, 41}, {MAX_ROWS, 2}, {MAX_ROWS, 13}, {40, 150}, {3, 100}, {5, 4098}, {2, 140000}};
     static const st_dtype dtypes[] = {ST_F32, ST_F64, ST_F16, ST_U8};
     static const int64_t counts[] = {1, 2, 5, MAX_COUNT};
     (void)state;

@@ -122,7 +122,7 @@ class Function:
         result, has_marks = found if type(found) is tuple else (found, False)
         if out is not None:
             require(out.shape == result.shape and (out.dtype.kind == "f" or out.dtype == result.dtype), "this out= is not supported")
-            if not self.omits_nan and (out.dtype != result.dtype or out.dtype.char == "e"):
+            if not self.omits_nan and out.dtype != result.dtype:
                 return self._interpolate_into(out, a, q, form, axis, method, keepdims)
         is_missing = np.isnan(result[0] if form[2] else result) if type(found) is tuple else np.False_
         if has_marks:
