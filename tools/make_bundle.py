@@ -19,7 +19,8 @@ TEMPLATE_FOLDERS = {"Makefile": "", "not_in_bundle.h": "include/spiraltorch"}  #
 GROUPS = [ROOT / "src" / name for name in ("core", "backends", "runtime", "algorithms")]
 
 # The public headers whose functions the bundle offers.
-ROOTS = ("groups", "keys", "order_statistics", "parallel", "quantile", "rankdata", "robust", "rolling", "sigma_clip", "status", "dtype")
+ROOTS = ("groups", "keys", "order_statistics", "parallel", "quantile", "rankdata", "robust", "rolling", "sigma_clip", "status", "dtype",
+         "keyed_columns")
 MORE_ROOTS = ("st_context_create", "st_version", "st_rank", "st_rank_request_init")
 REPLACED = re.compile(r"engine/(context|left_out|fft_stubs|gpu_model_stubs)\.c$|/windows/")
 FORBIDDEN = re.compile(r"src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|runtime/(online|spiralk|table|tuner))/|/gpu_|json")

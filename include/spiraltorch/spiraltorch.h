@@ -36,6 +36,7 @@
 #include "io.h"
 #include "json.h"
 #include "json_parser.h"
+#include "keyed_columns.h"
 #include "keys.h"
 #include "learn.h"
 #include "linear_model.h"

@@ -153,6 +153,21 @@ SWEPT_CALL(test_grouping_quantiles) {
     return status;
 }
 
+/* One block for each method: whole rows, single columns, and integers with nulls, which are scattered. */
+SWEPT_CALL(test_keyed_column_quantiles) {
+    enum { LENGTH = SMALL / 4, RESULTS = 4 * GROUPS };
+    static const uint8_t validity[LENGTH / 8 + 1] = {0xfe};
+    const st_chunk rows = {input, LENGTH, 4, NULL, 0}, column = {input, LENGTH, 1, NULL, 0}, nulls = {input, LENGTH, 1, validity, 0};
+    float *values = (float *)(void *)result.values;
+    const st_column_block blocks[] = {{sizeof *blocks, ST_F32, &rows, 1, 4, 1, values, NULL, GROUPS},
+                                      {sizeof *blocks, ST_F32, &column, 1, 1, 0, values + RESULTS, NULL, 0},
+                                      {sizeof *blocks, ST_I32, &nulls, 1, 1, 0, values + RESULTS + GROUPS, result.indices, 0}};
+    st_quantile_request request;
+    st_quantile_request_init(&request, GROUPS, 1, 1);
+    request.method = ST_QUANTILE_LOWER;
+    return st_keyed_column_quantiles(context, &request, blocks, 3, codes, q);
+}
+
 /* ---- Moving windows ---- */
 
 static st_moving_request windows_by_time(int is_grouped) {
@@ -293,6 +308,7 @@ int main(void) {
         cmocka_unit_test(test_merge),
         cmocka_unit_test(test_sparse_rank),
         cmocka_unit_test(test_grouping_quantiles),
+        cmocka_unit_test(test_keyed_column_quantiles),
         cmocka_unit_test(test_moving_quantiles),
         cmocka_unit_test(test_moving_mads),
         cmocka_unit_test(test_moving_ranks),
