@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # Slices are the rows, columns or groups of x. Each statistic is defined once, on slices.
 
-# src/slices.c reads these fields by position. With groups, slice 1 has the elements whose key is NA.
-slices <- function(x, count, length, by_row = FALSE, groups = NULL) {
-  list(x = unclass(x), count = count, length = length, by_row = by_row, groups = groups)
+# src/slices.c reads these fields by position. With groups, the first slice of each column has the elements whose key is NA.
+slices <- function(x, count, length, by_row = FALSE, groups = NULL, columns = 1) {
+  list(x = unclass(x), count = count, length = length, by_row = by_row, groups = groups, columns = columns)
 }
 
-vector_slices <- function(x, groups) {
+vector_slices <- function(x, groups, columns = 1) {
   if (is.null(groups)) return(slices(x, 1, length(x)))
   rows <- length(groups$codes)
-  if (rows != length(x)) fail("'by' has %.0f elements; it needs one for each of the %.0f in 'x'", rows, length(x))
-  slices(x, groups$count + 1, rows, groups = groups$codes)
+  if (as.double(rows) * columns != length(x)) fail("'by' has %.0f elements; it needs one for each of the %.0f in 'x'", rows, length(x))
+  slices(x, (groups$count + 1) * columns, rows, groups = groups$codes, columns = columns)
 }
 
 with_values <- function(input, x) {
@@ -20,7 +20,7 @@ with_values <- function(input, x) {
 
 # Takes one value per slice, and returns that of each element.
 per_element <- function(input, values) {
-  if (!is.null(input$groups)) return(values[as.integer(input$groups) + 1L])
+  if (!is.null(input$groups)) return(c(matrix(values, ncol = input$columns)[as.integer(input$groups) + 1L, ]))
   if (input$by_row || input$count == 1) values else rep(values, each = input$length)
 }
 
@@ -40,7 +40,7 @@ skipping_incomplete <- function(input, na.rm, width, statistic) {
 # Returns a slices x probs vector. `empty` is the result for a slice without elements.
 slice_quantiles <- function(input, probs, type, na.rm, empty = NA_real_) {
   result <- skipping_incomplete(input, na.rm, length(probs), function(part) .Call(C_quantiles, part, probs, type, na.rm, empty))
-  if (is.integer(result) && !is.null(input$groups)) result[c(FALSE, tabulate(input$groups, input$count - 1) == 0L)] <- NA
+  if (is.integer(result) && !is.null(input$groups)) result[c(FALSE, tabulate(input$groups, input$count / input$columns - 1) == 0L)] <- NA
   result
 }
 

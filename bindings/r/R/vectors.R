@@ -12,7 +12,7 @@ summarize <- function(x, by, frame, name, statistic, restore, labels = NULL, wid
   }
   groups <- as_groups(by, if (frame) "frame" else "names")
   has_columns <- !is.null(by) && is.matrix(x) && length(groups$codes) == nrow(x)
-  result <- group_statistics(unclass(x), groups, has_columns, statistic, width)
+  result <- group_statistics(unclass(x), groups, if (has_columns) ncol(x) else 1L, statistic, width)
   if (frame) {
     rows <- if (is.null(by)) 1L else groups$first
     labels <- column_names(labels, width, name)
@@ -28,10 +28,10 @@ summarize <- function(x, by, frame, name, statistic, restore, labels = NULL, wid
 }
 
 # Returns groups x width x columns values, without those of the slice of NA keys.
-group_statistics <- function(x, groups, has_columns, statistic, width) {
+group_statistics <- function(x, groups, columns, statistic, width) {
   if (is.null(groups)) return(statistic(vector_slices(x, NULL)))
-  of_column <- function(column) matrix(statistic(vector_slices(column, groups)), groups$count + 1, width)[-1L, ]
-  if (has_columns) unlist(c(list(logical()), lapply(seq_len(ncol(x)), function(j) of_column(x[, j])))) else of_column(x)
+  result <- if (columns > 0L) statistic(vector_slices(x, groups, columns)) else logical()
+  c(aperm(array(result, c(groups$count + 1, columns, width))[-1L, , , drop = FALSE], c(1L, 3L, 2L)))
 }
 
 matrix_labels <- function(x, labels) {

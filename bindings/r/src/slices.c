@@ -10,7 +10,7 @@
 
 #include <R_ext/Memory.h>
 
-enum { VALUES, COUNT, LENGTH_OF_SLICE, BY_ROW, CODES };
+enum { VALUES, COUNT, LENGTH_OF_SLICE, BY_ROW, CODES, COLUMNS };
 
 static int has_na(const int *values, R_xlen_t length) {
     enum { BLOCK = 64 }; /* compilers vectorize a loop of fixed length at -O2 */
@@ -52,12 +52,13 @@ static const int32_t *read_codes(SEXP factor) {
 
 static slices read_shape(SEXP description) {
     slices input = {.count = (int64_t)Rf_asReal(VECTOR_ELT(description, COUNT)),
-                    .length = (int64_t)Rf_asReal(VECTOR_ELT(description, LENGTH_OF_SLICE))};
+                    .length = (int64_t)Rf_asReal(VECTOR_ELT(description, LENGTH_OF_SLICE)),
+                    .columns = (int64_t)Rf_asReal(VECTOR_ELT(description, COLUMNS))};
     const int by_row = Rf_asLogical(VECTOR_ELT(description, BY_ROW));
     SEXP values = VECTOR_ELT(description, VALUES), codes = VECTOR_ELT(description, CODES);
     /* A class's length() method may disagree with the storage. */
     const int is_grouped = !Rf_isNull(codes);
-    if (XLENGTH(values) != input.length * (is_grouped ? 1 : input.count) || (is_grouped && XLENGTH(codes) != input.length))
+    if (XLENGTH(values) != input.length * (is_grouped ? input.columns : input.count) || (is_grouped && XLENGTH(codes) != input.length))
         Rf_error("'x' does not store as many numbers as its length says; convert it with as.numeric()");
     input.slice_stride = by_row ? 1 : input.length;
     input.element_stride = by_row ? input.count : 1;
@@ -73,7 +74,7 @@ slices read_slices(SEXP description) {
 }
 
 slices read_vector(SEXP x) {
-    slices input = {.count = 1, .length = XLENGTH(x), .slice_stride = XLENGTH(x), .element_stride = 1};
+    slices input = {.count = 1, .length = XLENGTH(x), .slice_stride = XLENGTH(x), .element_stride = 1, .columns = 1};
     read_values(x, &input);
     return input;
 }
@@ -132,7 +133,9 @@ SEXP few_complete(SEXP description) {
     return result;
 }
 
-st_chunk chunk_of(const slices *input) { return (st_chunk){.data = input->data, .length = input->length, .stride = 1}; }
+st_chunk chunk_of(const slices *input, int64_t column) {
+    return (st_chunk){(const char *)input->data + column * input->length * st_dtype_size(input->dtype), input->length, .stride = 1};
+}
 
 /*
  * Page faults on a new result can take as long as computing it. This asks for huge pages, and maps the small pages at both ends with one
@@ -191,9 +194,10 @@ static census census_of_row(const slices *input, int64_t row, int omits) {
 }
 
 static census *census_of_groups(const slices *input) {
-    census *groups = (census *)R_alloc((size_t)input->count, sizeof *groups);
-    memset(groups, 0, (size_t)input->count * sizeof *groups);
-    for (int64_t i = 0; i < input->length; i++) count_element(&groups[input->codes[i]], ((const double *)input->data)[i]);
+    census *groups = memset(R_alloc((size_t)input->count, sizeof *groups), 0, (size_t)input->count * sizeof *groups);
+    const double *value = input->data;
+    for (census *column = groups; column < groups + input->count; column += input->count / input->columns)
+        for (int64_t i = 0; i < input->length; i++) count_element(&column[input->codes[i]], *value++);
     return groups;
 }
 
@@ -213,9 +217,9 @@ void mark_missing_quantiles(const slices *input, const st_quantile_request *requ
     double *values = REAL(results);
     const census *groups = NULL;
     for (int64_t i = 0; i < request->count; i++)
-        for (int64_t slice = input->codes != NULL; slice < input->count; slice++) {
+        for (int64_t slice = 0; slice < input->count; slice++) {
             double *value = &values[slice + i * input->count];
-            if (isfinite(*value)) continue;
+            if (isfinite(*value) || (input->codes != NULL && slice % request->rows == 0)) continue; /* R drops the group of NA keys */
             census counts = {0}; /* only an empty group of integers gets here */
             if (input->dtype == ST_F64 && input->codes != NULL) {
                 if (groups == NULL) groups = census_of_groups(input);

@@ -12,6 +12,7 @@ typedef struct slices {
     int64_t length; /* of a row, or with codes, of the vector */
     int64_t slice_stride, element_stride;
     const int32_t *codes; /* NULL, or the group of each element */
+    int64_t columns;      /* with codes, so many vectors follow each other, and `count` includes the groups of all */
 } slices;
 
 /* Reads what slices() in R/slices.R makes. Only integers with NA and codes with NA are copied, to memory that R frees. */
@@ -23,8 +24,8 @@ slices read_vector(SEXP x);
 /* If a sample says that most rows or columns have a missing value, returns the indices of the others, from 1. Otherwise returns NULL. */
 SEXP few_complete(SEXP description);
 
-/* The whole vector as one chunk. */
-st_chunk chunk_of(const slices *input);
+/* With codes, a whole column as one chunk. */
+st_chunk chunk_of(const slices *input, int64_t column);
 
 /* A vector for results of the library, and its elements. */
 SEXP allocate_results(st_dtype dtype, int64_t length);

@@ -42,7 +42,7 @@ static SEXP filled(int64_t length, double value) {
 /* Returns slices x probs. An empty group's result is 0 if it is an integer. */
 static SEXP quantiles_of(slices input, const double *q, int64_t count, int32_t method, int32_t nan, double empty) {
     st_quantile_request request;
-    st_quantile_request_init(&request, input.count, input.length, count);
+    st_quantile_request_init(&request, input.count / input.columns, input.length, count);
     if (input.length == 0) return filled(input.count * request.count, empty);
     DESCRIBE(request, input);
     request.method = method;
@@ -50,14 +50,14 @@ static SEXP quantiles_of(slices input, const double *q, int64_t count, int32_t m
     request.value_row_stride = 1;
     request.value_stride = input.count;
     SEXP result = PROTECT(allocate_results(st_quantile_dtype(input.dtype, request.method), input.count * request.count));
-    void *values = results_of(result);
-    const st_chunk chunk = chunk_of(&input);
+    const st_chunk chunk = chunk_of(&input, 0);
+    const st_column_block all = {sizeof all, input.dtype, &chunk, 1, input.columns, input.length, results_of(result), NULL, request.rows};
     library_call call;
     st_context *context = begin_call(&call);
     if (input.codes != NULL)
-        end_call(&call, st_keyed_quantiles(context, &request, &chunk, 1, input.codes, q, values, NULL));
+        end_call(&call, st_keyed_column_quantiles(context, &request, &all, 1, input.codes, q));
     else
-        end_call(&call, st_quantiles(context, &request, input.data, q, values));
+        end_call(&call, st_quantiles(context, &request, input.data, q, all.values));
     mark_missing_quantiles(&input, &request, q, empty, result);
     UNPROTECT(1);
     return result;
@@ -91,19 +91,20 @@ static SEXP robust(SEXP description, SEXP statistic, SEXP trim, SEXP na_rm) {
     const slices input = read_slices(description);
     if (input.length == 0) return filled(input.count, R_NaN);
     st_robust_request request;
-    st_robust_request_init(&request, Rf_asInteger(statistic), input.count, input.length);
+    st_robust_request_init(&request, Rf_asInteger(statistic), input.count / input.columns, input.length);
     DESCRIBE(request, input);
     request.nan = nan_policy(na_rm);
     request.proportion = Rf_asReal(trim);
     SEXP result = PROTECT(allocate_results(ST_F64, input.count));
-    double *values = REAL(result);
-    const st_chunk chunk = chunk_of(&input);
-    library_call call;
-    st_context *context = begin_call(&call);
-    if (input.codes != NULL)
-        end_call(&call, st_keyed_robust_statistic(context, &request, &chunk, 1, input.codes, values));
-    else
-        end_call(&call, st_robust_statistic(context, &request, input.data, values));
+    for (int64_t column = 0; column < input.columns; column++) {
+        const st_chunk chunk = chunk_of(&input, column);
+        library_call call;
+        st_context *context = begin_call(&call);
+        if (input.codes != NULL)
+            end_call(&call, st_keyed_robust_statistic(context, &request, &chunk, 1, input.codes, REAL(result) + column * request.rows));
+        else
+            end_call(&call, st_robust_statistic(context, &request, input.data, REAL(result)));
+    }
     UNPROTECT(1);
     return result;
 }
@@ -144,7 +145,7 @@ static SEXP top_indices(SEXP description, SEXP count, SEXP decreasing) {
     SEXP result = PROTECT(allocate_results(ST_F64, input.count * k));
     int64_t *indices = (int64_t *)R_alloc((size_t)(input.count * k), sizeof *indices);
     const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input.data, .indices = indices};
-    const st_chunk chunk = chunk_of(&input);
+    const st_chunk chunk = chunk_of(&input, 0);
     library_call call;
     st_context *context = begin_call(&call);
     if (input.codes != NULL)

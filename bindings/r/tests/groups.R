@@ -20,6 +20,21 @@ for (keys in alike) {
 }
 same(unname(st_median(x, by = as.POSIXlt(alike[[1L]][c(2, 1, 2, 1)]))), c(1.5, 15))
 
+cat("each column of a matrix gets the result that it would get alone\n")
+keys <- factor(c("b", "a", "b", NA, "a", "c", "c", "b"), c("a", "unused", "b", "c"))
+matrices <- list(
+  cbind(p = c(1, 5, 2, 9, 4, -Inf, Inf, 8), q = c(NA, 1, 2, 3, 4, 5, 6, 7), r = c(Inf, NaN, 3, 1, NA, Inf, Inf, 0)),
+  cbind(p = 1:8, q = 8:1), cbind(p = 1:8, q = c(NA, 7:1))
+)
+statistics <- list(
+  st_median, st_iqr, st_mad, st_trimmed_mean, function(...) st_mad(..., low = TRUE), function(...) st_mad(..., center = 2),
+  function(...) st_quantile(..., probs = c(0.9, 0.5)), function(...) st_quantile(..., probs = c(0.9, 0.5), type = 1)
+)
+for (columns in matrices) for (statistic in statistics) for (na.rm in c(FALSE, TRUE)) {
+  alone <- lapply(colnames(columns), function(name) statistic(columns[, name], na.rm = na.rm, by = keys))
+  same(as.vector(statistic(columns, na.rm = na.rm, by = keys)), unname(unlist(alone)))
+}
+
 cat("the names and order of tapply, and the rows of aggregate\n")
 pools <- list(
   c("b", "A", "a", "B", "", "NA", NA), c(-5L, 100000L, .Machine$integer.max, NA), c(0, -0, Inf, -Inf, 2.5, NA), c(TRUE, FALSE, NA),
