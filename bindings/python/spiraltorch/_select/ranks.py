@@ -15,6 +15,8 @@ from .._inputs.labels import Alike, check_labels
 from . import datetimes, groups, masked, sparse
 from .rows import axes_of, read_lengths
 
+_MIN_ROWS_PER_RANK = 256  # with fewer, a stream keeps so many candidates that selecting from a copy is faster
+
 
 def _of_array(array: Any, kind: str, descending: bool, required_ndim: int, **options: Any) -> Any:
     if required_ndim:
@@ -45,7 +47,7 @@ def _of_column(data: Input, kind: str, descending: bool, options: dict[str, Any]
         kind, options = "window", {**{name: each for name, each in options.items() if name != "k"}, "lo": first, "hi": first + int(end)}
     if not column.fits_floats():
         return _engine.TopK(*(part[0] for part in _of_groups(data, kind, descending, **options, offsets=[0, column.length])))
-    if kind == "window" or options.get("nan") == "error" or data.dtype.itemsize < 4:
+    if kind == "window" or options.get("nan") == "error" or data.dtype.itemsize < 4 or end > column.length // _MIN_ROWS_PER_RANK:
         return None
     return _engine.plain_stream_topk(column.blocks(), int(end), descending, options.get("sorted", True), nan=options.get("nan", "greatest"))
 
