@@ -2,7 +2,6 @@
 """Anything with the Arrow PyCapsule interface, such as the objects of PyArrow, nanoarrow and DuckDB."""
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -93,6 +92,7 @@ def input_of(x: Any, name: str, arrays: list[Array]) -> Input:
     return ArrowTable(x, name, arrays)
 
 
-def view_of(cls: type) -> Callable[[Any], object] | None:
+def view_of(cls: type) -> object:
     """Only columns and tables in memory have a view, because others may not be exported twice."""
-    return kinds.itself if hasattr(cls, "__len__") and kinds.packages_of(cls)[0] in ("pyarrow", "nanoarrow") else None
+    view = (kinds.itself, kinds.itself) if hasattr(cls, "columns") else kinds.itself
+    return view if hasattr(cls, "__len__") and kinds.packages_of(cls)[0] in ("pyarrow", "nanoarrow") else None

@@ -70,11 +70,11 @@ def has_numpy() -> bool:
         return False
 
 
-def route(cls: type) -> Callable[[Any], object] | bool | None:
+def route(cls: type) -> object:
     """Return how C reads a type.
 
     True: by itself. None: by itself if the object is a buffer or on a GPU. False: not at all. A function: that view returns the storage
-    for the reader, or None if the call must be handed over after all.
+    for the reader, or None if the call must be handed over after all. A pair: the two views of a data frame.
     """
     if kinds.is_traced(cls):
         return False

@@ -24,7 +24,6 @@ from .lists import objects_of
 _FIXED, _OFFSETS, _VIEWS = range(3)  # ST_KEYS_*
 _TEXT, _BYTES = ("u", "U", "vu"), ("z", "Z", "vz")
 _EXACT = {str, bytes, int, type(None)}  # types of keys that need no normalization
-_FEW_CATEGORIES = 256  # too few to pay for selecting those that are used
 _KEY_TYPES = "an integer, string, timestamp or duration type"
 
 
@@ -32,15 +31,14 @@ class Factors(NamedTuple):
     keys: NDArray  # the entry of the null key is arbitrary
     null_code: int  # -1 if no key is null
     codes: NDArray
-    may_repeat: bool = False  # the extension's result, in which several keys may be null or equal; see merged
+    may_repeat: bool = False  # the extension's result, in which several objects may be null or equal; see merged
 
     def keys_with_null(self) -> NDArray:
         """Return the keys. The null key is NaN or NaT if the dtype has one, and otherwise None in an object array."""
         if self.null_code < 0:
             return self.keys
-        missing = {"f": np.nan, "M": "NaT", "m": "NaT"}.get(self.keys.dtype.kind)
-        keys = self.keys.astype(object if missing is None else self.keys.dtype)
-        keys[self.null_code] = missing
+        keys = self.keys.astype(self.keys.dtype if self.keys.dtype.kind in "fMm" else object)
+        keys[self.null_code] = None
         return keys
 
     def converted(self, convert: Callable[[Any], object]) -> Factors:
@@ -49,31 +47,25 @@ class Factors(NamedTuple):
         return self._replace(keys=objects_of(keys))
 
 
-def _by_bytes(chunks: list[Chunk]) -> Factors:
+def of_fixed(chunks: list[Chunk]) -> Factors:
+    """Factorize NumPy arrays of one dtype."""
     pieces = [(_FIXED, len(data), np.ascontiguousarray(data).view("u1"), data.itemsize, (), *nulls) for data, *nulls in chunks]
     return Factors(*_engine.factorize(tuple(pieces), chunks[0].data))
 
 
 def merged(found: Factors, name: str = "by") -> Factors:
-    """Make one key of all nulls, NaNs and NaTs, of -0 and +0, and of all Trues. The rows are read again only if two groups join."""
+    """Make one key of all null objects, and of equal tensors. The rows are read again only if two groups join."""
     if not found.may_repeat:
         return found
-    keys = found.keys
-    if keys.dtype.kind == "O":
-        distinct = by_hash(keys if set(map(type, keys)) <= _EXACT else objects_of([_normalized(key, name) for key in keys]), name)
-    else:
-        if keys.dtype.kind == "f":
-            keys = keys + keys.dtype.type(0)  # turns -0 into +0
-        is_null, zeros = np.isnan(keys), len(keys) - np.count_nonzero(keys)
-        if zeros <= 1 and keys.dtype.kind != "b" and not np.count_nonzero(is_null):
-            return Factors(keys, found.null_code, found.codes)
-        distinct = _by_bytes([arrow.with_nulls(keys, is_null | (np.arange(len(keys)) == found.null_code))])
-    return Factors(distinct.keys, distinct.null_code, found.codes if len(distinct.keys) == len(keys) else distinct.codes.take(found.codes))
+    distinct = by_hash(objects_of([_normalized(key, name) for key in found.keys]), name)
+    codes = found.codes if len(distinct.keys) == len(found.keys) else distinct.codes.take(found.codes)
+    return Factors(distinct.keys, distinct.null_code, codes)
 
 
-def of_fixed(chunks: list[Chunk]) -> Factors:
-    """Factorize NumPy arrays of one dtype."""
-    return merged(_by_bytes(chunks))
+def keys_and_codes(fields: tuple[Any, ...]) -> tuple[NDArray, NDArray]:
+    """Complete a result of the extension's reader of keys."""
+    found = merged(Factors._make(fields))
+    return found.keys_with_null(), found.codes
 
 
 def _of_categories(chunks: list[Chunk], categories: NDArray) -> Factors:
@@ -82,42 +74,21 @@ def _of_categories(chunks: list[Chunk], categories: NDArray) -> Factors:
     return found._replace(keys=categories[found.keys] if len(categories) else np.zeros(len(found.keys), categories.dtype))
 
 
-# ---- Several columns ----
-
-
-def combine(parts: Sequence[Factors]) -> tuple[list[NDArray], NDArray]:
-    """Factorize rows of equally long columns. Return each column's code for each distinct row, and the codes of the rows.
-
-    The codes of the first part are overwritten.
-    """
-    codes, rows = parts[0].codes, len(parts[0].codes)
-    fields: list[NDArray] = []
-    count = len(parts[0].keys)
-    for part in parts[1:]:
-        pairs = np.empty((rows, 2), "i4")
-        count = _engine.combine_codes(codes, count, part.codes, len(part.keys), pairs, rows)
-        earlier, own = pairs[:count].T
-        fields = [*([field.take(earlier) for field in fields] or [earlier]), own]
-    return fields or [np.arange(count)], codes
-
-
 def _of_table(parts: Sequence[Factors], name: str) -> Factors:
     """With several columns, the keys are tuples, with None for nulls."""
     if not parts:
         raise ValueError(f"{name}: has no columns")
     if len(parts) == 1:
         return parts[0]
-    fields, codes = combine(parts)
-    keys, start = np.empty(sum(len(part.keys) for part in parts), object), 0
-    positions, tuples = np.empty((len(fields[0]), len(parts)), "i4"), np.empty(len(fields[0]), object)
-    for number, part in enumerate(parts):
+    starts = np.cumsum([0, *(len(part.keys) for part in parts)])
+    fields, codes = _engine.combine_keys([(np.arange(*starts[i:i + 2], dtype="i4"), part.codes) for i, part in enumerate(parts)])
+    keys, tuples = np.empty(starts[-1], object), np.empty(len(fields[0]), object)
+    for start, part in zip(starts, parts, strict=False):
         is_time = part.keys.dtype.kind in "Mm"  # a cast would turn some times into integers
         keys[start:start + len(part.keys)] = objects_of(part.keys) if is_time else part.keys
         if part.null_code >= 0:
             keys[start + part.null_code] = None
-        np.add(fields[number], start, out=positions[:, number])
-        start += len(part.keys)
-    _engine.key_tuples(keys, positions, len(parts), tuples)
+    _engine.key_tuples(keys, np.stack(fields, 1), len(parts), tuples)
     return Factors(tuples, -1, codes)
 
 
@@ -142,14 +113,10 @@ def _of_entries(entries: list[Array], positions: list[Chunk]) -> Factors:
     """Factorize entries[i] at positions[i], for each chunk i. The entries may differ by chunk, and have duplicates and nulls."""
     distinct, starts = arrow_values.distinct_entries(entries, positions)
     found = _of_arrow(distinct)
-    is_identity = len(distinct) == 1 and len(found.keys) == distinct[0].length and found.null_code < 0
     chunks = []
     for chunk, array, start in zip(positions, entries, starts, strict=True):
-        if not is_identity:
-            own = found.codes[start:start + array.length]
-            codes = own.take(chunk.data, mode="clip") if array.length else np.zeros_like(chunk.data, "i4")
-            chunk = arrow.with_nulls(codes, chunk.nulls() | (codes == found.null_code))
-        chunks.append(chunk)
+        codes = found.codes[start:start + array.length].take(chunk.data, mode="clip") if array.length else np.zeros_like(chunk.data, "i4")
+        chunks.append(arrow.with_nulls(codes, chunk.nulls() | (codes == found.null_code)))
     return _of_categories(chunks, found.keys)
 
 
@@ -266,14 +233,10 @@ def of_list(items: Sequence[object], name: str) -> Factors:
 
 
 def _of_categorical(codes: NDArray, categories: Input) -> Factors:
-    """Many categories are converted only as far as they are used."""
-    found = _by_bytes([Chunk(codes)])
-    is_null, positions = found.keys < 0, found.keys
-    if categories.shape[0] > 2 * len(positions) + _FEW_CATEGORIES:
-        categories, positions = read(categories.source.take(positions), categories.name), np.arange(len(positions))
-    entries = of_input(categories)
-    keys = entries.keys[entries.codes[positions]] if len(entries.codes) else np.zeros(len(positions), entries.keys.dtype)
-    return Factors(keys, int(is_null.argmax()) if np.count_nonzero(is_null) else -1, found.codes)
+    """Only the categories that are used are converted."""
+    found = of_fixed([arrow.with_nulls(codes, codes < 0)])
+    entries = of_input(read(categories.source.take(found.keys), categories.name) if categories.shape[0] else categories)
+    return found._replace(keys=entries.keys[entries.codes] if len(entries.codes) else np.zeros(len(found.keys), entries.keys.dtype))
 
 
 def has_columns(data: Input) -> bool:

@@ -2,7 +2,6 @@
 """pandas' Series, Index, DataFrame and extension arrays. Only columns that Arrow backs are read through Arrow: pandas copies the others."""
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -14,13 +13,6 @@ from .tables import Table
 from .viewed import converted
 
 _CASTS = {"period": "{name}.dt.to_timestamp()", "interval": "{name}.array.mid"}
-
-
-def _arrow_column(storage: Any) -> object:
-    """Return the chunks of an array that Arrow backs, or None. Those of an old PyArrow cannot be exported, so pandas converts them."""
-    is_arrow_backed = type(storage).__name__.startswith("Arrow") and hasattr(storage, "__arrow_array__")
-    column = storage.__arrow_array__() if is_arrow_backed else None
-    return column if column is not None and kinds.exports_arrow(type(column)) else None
 
 
 def _nullable_dtype(dtype: object) -> Any:
@@ -81,7 +73,9 @@ def read(x: Any, name: str) -> Input:
     if x.ndim == 2:
         return _DataFrame(x, name, x.shape, x.index, x.columns)
     data: Input = _Column(x, name)
-    if not isinstance(x.dtype, np.dtype) and (column := _arrow_column(getattr(x, "array", x))) is not None:
+    storage: Any = None if isinstance(x.dtype, np.dtype) else getattr(x, "array", x)
+    is_arrow_backed = type(storage).__name__.startswith("Arrow") and hasattr(storage, "__arrow_array__")
+    if is_arrow_backed and kinds.exports_arrow(type(column := storage.__arrow_array__())):  # pandas converts those of an old PyArrow
         data.arrow = arrow.import_chunks(column, name)
         if data.arrow[0].format not in ("u", "U", "vu"):  # only pandas can give strings values
             data = arrow_inputs.ArrowColumn(data.arrow, name, x)
@@ -94,12 +88,29 @@ def _column_storage(x: Any) -> object:
     storage = x._values
     if type(storage) is np.ndarray:
         return storage
-    if type(storage).__name__ in ("FloatingArray", "IntegerArray"):
+    name = type(storage).__name__
+    if name in ("FloatingArray", "IntegerArray", "BooleanArray"):
         return getattr(storage, "_data", None), getattr(storage, "_mask", None)
-    if type(storage).__name__ in ("DatetimeArray", "TimedeltaArray"):
+    if name in ("DatetimeArray", "TimedeltaArray"):
         return getattr(storage, "_ndarray", None)
-    column: Any = _arrow_column(storage)
-    return None if column is None or column.type.num_fields > 0 else column  # the reader would take structs for a table
+    if name == "Categorical":
+        return storage.codes, None, storage.categories
+    column: Any = storage.__arrow_array__() if name.startswith("Arrow") and hasattr(storage, "__arrow_array__") else None
+    return column if hasattr(column, "__arrow_c_stream__") and column.type.num_fields == 0 else None  # structs would be read as a table
+
+
+def _frame_columns(x: Any) -> object:
+    blocks: Any = getattr(getattr(x, "_mgr", None), "blocks", ())
+    if len(blocks) == 1 and type(blocks[0].values) is np.ndarray:
+        return blocks[0].values.T
+    columns: list[object] = [None] * len(x.columns)
+    for block in blocks:
+        values = block.values
+        if type(values) is not np.ndarray:
+            values = [(values._data, values._mask) if hasattr(values, "_mask") else getattr(values, "_pa_array", None)]
+        for number, column in zip(block.mgr_locs.as_array.tolist(), values, strict=False):
+            columns[number] = column
+    return columns
 
 
 def _promotes_exactly(values: NDArray) -> bool:
@@ -117,7 +128,7 @@ def _frame_storage(x: Any) -> object:
     return x._values if blocks else None
 
 
-def view_of(cls: type) -> Callable[[Any], object] | None:
+def view_of(cls: type) -> object:
     """The public accessors take longer than the median of a short column. Without these private ones, `read` takes over."""
-    view = _frame_storage if hasattr(cls, "columns") else _column_storage
+    view = (_frame_storage, _frame_columns) if hasattr(cls, "columns") else _column_storage
     return view if hasattr(cls, "_values") and kinds.packages_of(cls)[0] == "pandas" else None

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import functools
+import operator
 import sys
-from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -14,7 +14,7 @@ from .base import Input, NDArray
 from .tables import Table
 
 _CAST = "{name}.cast(polars.Float64)"
-_MAX_EXPORTED_COLUMNS = 24
+_MAX_EXPORTED_COLUMNS, _MIN_EXPORTED_ROWS = 24, 512
 _NUMBERS = {"Float32", "Float64", "Int8", "Int16", "Int32", "Int64", "UInt8", "UInt16", "UInt32", "UInt64"}
 
 
@@ -27,22 +27,18 @@ class _Objects(Input):
         return np.fromiter(self.source.to_list(), object, len(self.source)), np.array(self.source.is_null().to_list(), bool)
 
 
-@functools.lru_cache(4)
-def _exports_physical_types(version: str) -> bool:
-    return tuple(map(int, version.split(".")[:2])) < (1, 32)
-
-
-def _has_broken_export(x: Any) -> bool:
+@functools.lru_cache(64)
+def _has_broken_export(name: str, version: str) -> bool:
     """Before polars 1.32, the Arrow stream of a Series fails unless its type is stored as it is. That of a frame works."""
-    name = type(x.dtype).__name__
-    return name not in _NUMBERS and name not in ("String", "Boolean") and _exports_physical_types(sys.modules["polars"].__version__)
+    return name not in _NUMBERS and name not in ("String", "Boolean") and tuple(map(int, version.split(".")[:2])) < (1, 32)
 
 
 def _read_series(x: Any, name: str) -> Input:
     if type(x.dtype).__name__ == "Object":
         return _Objects(x, name, x.shape)
     x = x.rechunk() if arrow_inputs.has_tiny_chunks(len(x), x.n_chunks()) else x
-    arrays = arrow.columns_of(arrow.import_chunks(x.to_frame(), name))[0] if _has_broken_export(x) else arrow.import_chunks(x, name)
+    is_broken = _has_broken_export(type(x.dtype).__name__, sys.modules["polars"].__version__)
+    arrays = arrow.columns_of(arrow.import_chunks(x.to_frame(), name))[0] if is_broken else arrow.import_chunks(x, name)
     data = arrow_inputs.input_of(x, name, arrays)
     data.selects_float32, data.cast = True, _CAST
     return data
@@ -68,7 +64,7 @@ def _series_storage(x: Any) -> object:
     has_view = name in _NUMBERS and hasattr(inner, "to_numpy_view") and x.null_count() == 0 and x.n_chunks() == 1
     if has_view and (view := inner.to_numpy_view()) is not None:
         return view
-    return None if name == "Object" or _has_broken_export(x) else x
+    return None if name == "Object" or _has_broken_export(name, sys.modules["polars"].__version__) else x
 
 
 def _frame_storage(x: Any) -> object:
@@ -81,5 +77,13 @@ def _frame_storage(x: Any) -> object:
     return None if "Object" in types else x.clone()
 
 
-def view_of(cls: type) -> Callable[[Any], object] | None:
-    return _frame_storage if hasattr(cls, "columns") else _series_storage
+def _frame_columns(x: Any) -> object:
+    """Each column is exported by itself, which keeps its chunks. A frame of one column is that column, as a query's result would be."""
+    if x.width > _MAX_EXPORTED_COLUMNS and x.height < _MIN_EXPORTED_ROWS:
+        return _frame_storage(x)
+    are_numbers = x.width > 1 and set(map(operator.attrgetter("__class__.__name__"), x.dtypes)) <= _NUMBERS
+    return getattr(x, "_df", x).get_columns() if are_numbers else None
+
+
+def view_of(cls: type) -> object:
+    return (_frame_storage, _frame_columns) if hasattr(cls, "columns") else _series_storage

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""One grouping for many columns: those of a table, or the 1-D slices along an axis of an array.
+"""One grouping for the columns of a table or the slices of an array, in the cases that src/select/table_groups.c declines.
 
 A slab of w short slices is treated as one column, in which group g of slice j has the code j * groups + g. That column fits the cache.
 """
@@ -16,7 +16,7 @@ from .._inputs.adapter import read, read_values
 from .._inputs.base import Input, NDArray
 from .._inputs.columns import Column
 from .._inputs.tables import Table, common_dtype
-from .group_operations import Groups, Operation, Results
+from .group_operations import Groups, Operation, Quantiles, Results
 
 _SLAB = 1 << 16  # elements
 _MIN_BAND = 16  # slices that are transposed together, so that whole cache lines are read
@@ -73,7 +73,7 @@ def _of_slices(operation: Operation, data: Input, axis: int, groups: Groups) -> 
     for column, count in _slabs((values, nulls, mask), slices, width):
         if count != shared_width:
             codes = (np.arange(count, dtype="i4")[:, None] * np.int32(groups.count) + groups.rows).ravel()
-            shared, shared_width = Groups(codes, count * groups.count, is_shared=slices >= 2 * width and count == width), count
+            shared, shared_width = Groups(codes, count * groups.count), count
         found, rows = (part if part is None else _by_slice(part, operation.group_axis, count, groups.count)
                        for part in operation.run(column, shared))
         if rows is not None:
@@ -87,11 +87,10 @@ def _of_table(operation: Operation, data: Input, groups: Groups) -> Iterator[Res
         for values, indices in _of_slices(operation, matrix, 0, groups):
             yield values.copy(), None if indices is None else indices.copy()  # in C order, as below
         return
-    shared = Groups(groups.rows, groups.count, is_shared=data.shape[1] > 1)
     for column in data.columns():
         column.check_rankable()
     for column in data.columns():
-        values, indices = operation.run(column.column(), shared)
+        values, indices = operation.run(column.column(), groups)
         yield values[None], None if indices is None else indices[None]
 
 
@@ -106,6 +105,10 @@ def _in_place_of_axis(result: NDArray, shape: tuple[int, ...], axis: int, group_
 def run(operation: Operation, data: Input, axis: int, groups: Groups) -> Results:
     """Run an operation on each slice along a non-negative axis. The codes have no -1. Indices are positions along that axis."""
     by_column = axis == 0 and isinstance(data, Table) and data.shape[1] > 0
+    if type(operation) is Quantiles and (by_column or data.missing is None):
+        found = _engine.table_quantiles(data.source if by_column else data.values, axis, *groups, *operation.options)
+        if found is not None:
+            return found if by_column else (data.wrap(found[0], "element"), None if found[1] is None else data.wrap(found[1], "plain"))
     parts = list(_of_table(operation, data, groups) if by_column else _of_slices(operation, data, axis, groups))
     values, indices = (None if arrays[0] is None else _in_place_of_axis(_join(arrays), data.shape, axis, operation.group_axis)
                        for arrays in zip(*parts, strict=True))

@@ -2,8 +2,7 @@
 """What a call computes for each group of one column: a window of ranks, or a statistic."""
 from __future__ import annotations
 
-import functools
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -13,30 +12,16 @@ from .._inputs.columns import Column
 
 Results = tuple[Any, Any]  # values, and indices or None
 
-_BY_OFFSETS = -1
 
+class Groups(NamedTuple):
+    """int32 codes and their number, or else int64 offsets."""
 
-class Groups:
-    """int32 codes and their number, or else int64 offsets. If they are shared by several columns, quantiles sort the codes only once."""
-
-    def __init__(self, rows: NDArray, count: int = _BY_OFFSETS, is_shared: bool = False) -> None:
-        self.rows, self.count, self._is_shared = rows, count, is_shared
-        self._sorted_codes: object = None
-
-    @property
-    def sorted_codes(self) -> object:
-        if self._is_shared and self._sorted_codes is None:
-            self._sorted_codes = _engine.sort_codes(self.rows, self.count)
-        return self._sorted_codes
+    rows: NDArray
+    count: int = -1  # type: ignore[assignment] # hides tuple.count
 
     def without(self, mask: NDArray | None) -> Groups:
         """Return codes that skip the masked rows."""
         return self if mask is None or not mask.any() else Groups(np.where(mask, np.int32(-1), self.rows), self.count)
-
-    @functools.cached_property
-    def lengths(self) -> NDArray:
-        """The number of rows with each code."""
-        return np.bincount(self.rows + 1, minlength=self.count + 1)[1:]
 
 
 class Rank:
@@ -72,7 +57,10 @@ class Reduction:
 
     def masked(self, values: Any, column: Column, groups: Groups) -> Any:
         """Mask the results of a masked column's empty groups."""
-        return values if column.mask is None else np.ma.MaskedArray(values, np.broadcast_to(groups.lengths == 0, values.shape).copy())
+        if column.mask is None:
+            return values
+        is_empty = np.bincount(groups.rows + 1, minlength=groups.count + 1)[1:] == 0
+        return np.ma.MaskedArray(values, np.broadcast_to(is_empty, values.shape).copy())
 
     def of_segments(self, values: Any, indices: Any, lengths: NDArray) -> Any:
         return values
@@ -82,11 +70,10 @@ class Quantiles(Reduction):
     """Computes quantiles of each group. A scalar q has no axis."""
 
     def __init__(self, q: Any, method: Any, nan: Any) -> None:
-        self._q, self._method, self.nan = q, method, nan
+        self.options, self.nan = (q, method, nan), nan
 
     def _select(self, column: Column, groups: Groups) -> Results:
-        return _engine.group_quantiles(tuple(column.chunks), groups.rows, groups.count, self._q, self._method, self.nan,
-                                       None if column.has_integer_nulls else groups.sorted_codes, None, column.time_dtype is not None)
+        return _engine.group_quantiles(tuple(column.chunks), *groups, *self.options, None, column.time_dtype is not None)
 
     def run(self, column: Column, groups: Groups) -> Results:
         groups = groups.without(column.mask)

@@ -7,14 +7,14 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._inputs import arrow, arrow_values, factors
+from .._inputs import arrow, arrow_values
 from .._inputs.adapter import read, read_values
 from .._inputs.base import Input, ResultKind
 from .._inputs.columns import Column
 from .._inputs.plain import Plain
 from . import group_columns
 from .group_operations import Groups, Operation, Quantiles, Rank, Reduction
-from .keys import Keys, are_aligned_columns, keys_and_codes
+from .keys import Keys
 from .robust import either, integer_of
 from .rows import axes_of
 from .weighted import WeightedQuantiles
@@ -59,8 +59,8 @@ def groups_along(data: Input, dim: Any, by: object, has_companions: bool = False
     has_companions: further arguments, such as weights or times, must have the labels of the keys.
     """
     needs_labels = has_companions and type(by) is not np.ndarray
-    if data.ndim == 1 and not needs_labels and are_aligned_columns(data.source, by) and (found := factors.by_hash(by, "by")):
-        axis, (distinct, codes) = _axis_of(data, dim, None), keys_and_codes(found)
+    if data.ndim == 1 and not needs_labels and (found := _engine.read_groups(data.source, by)):
+        axis, (distinct, codes) = _axis_of(data, dim, None), found
     else:
         keys = Keys(by)
         axis = _axis_of(data, dim, keys.dimension)

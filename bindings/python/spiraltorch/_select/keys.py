@@ -9,6 +9,7 @@ from typing import Any
 
 import numpy as np
 
+from .. import _engine
 from .._inputs import factors, kinds
 from .._inputs.adapter import read
 from .._inputs.base import Input, NDArray
@@ -80,30 +81,32 @@ class Keys:
         for name, part in zip(self._sources, parts, strict=True):
             if len(part.codes) != len(parts[0].codes):
                 raise ValueError(f"{name}: has {len(part.codes)} keys, but by[0] has {len(parts[0].codes)}")
-        fields, codes = factors.combine(parts)
-        return tuple(part.keys_with_null().take(field) for part, field in zip(parts, fields, strict=True)), codes
+        combined: tuple[Any, NDArray] = _engine.combine_keys([(part.keys_with_null(), part.codes) for part in parts])
+        return combined
+
+
+def are_aligned(x: Any, keys: Sequence[Any]) -> bool:
+    """Return whether the extension may read these arguments, because the keys are no tables and the labels of the rows cannot differ."""
+    labeled = None if _label_kind(type(x)) == "unlabeled" else x  # type: ignore[arg-type] # types are hashable
+    for column in keys:
+        kind = _label_kind(type(column), True)  # type: ignore[arg-type]
+        if kind == "pandas" and labeled is not None and _label_kind(type(labeled)) == kind:  # type: ignore[arg-type]
+            if not labeled.index.equals(column.index):
+                return False
+        elif kind == "table" or (kind != "unlabeled" and labeled is not None):
+            return False
+        labeled = labeled if kind == "unlabeled" else column
+    return True
 
 
 def are_aligned_columns(x: Any, by: Any) -> bool:
-    """Return whether the extension may read two arguments as columns, because they are no tables and their labels cannot differ."""
-    own, other = _label_kind(type(x)), _label_kind(type(by))  # type: ignore[arg-type] # types are hashable
-    if "table" in (own, other):
-        return False
-    if own == other == "pandas":
-        return bool(x.index.equals(by.index))
-    return "unlabeled" in (own, other)
+    return _label_kind(type(x), True) != "table" and are_aligned(x, [by])  # type: ignore[arg-type]
 
 
 @functools.lru_cache(256)
-def _label_kind(cls: type) -> str:
-    if hasattr(cls, "columns") or hasattr(cls, "itercols"):
+def _label_kind(cls: type, must_be_column: bool = False) -> str:
+    if must_be_column and (hasattr(cls, "columns") or hasattr(cls, "itercols")):
         return "table"
     if hasattr(cls, "iloc"):
         return "pandas" if "pandas" in kinds.packages_of(cls) else "labeled"
     return "labeled" if hasattr(cls, "dims") else "unlabeled"
-
-
-def keys_and_codes(found: tuple[Any, ...]) -> tuple[NDArray, NDArray]:
-    """Complete a result of the extension's reader of keys."""
-    merged = factors.merged(factors.Factors._make(found))
-    return merged.keys_with_null(), merged.codes

@@ -84,4 +84,4 @@ class WeightedQuantiles(Quantiles):
     def _select(self, column: Column, groups: Groups) -> Results:
         slices = column.length // max(len(self._weights), 1)  # a slab has several
         weights = self._weights if slices == 1 else np.tile(self._weights, slices)
-        return _engine.group_quantiles(tuple(column.chunks), groups.rows, groups.count, self._q, self._method, self.nan, None, weights)
+        return _engine.group_quantiles(tuple(column.chunks), *groups, *self.options, weights)

@@ -35,7 +35,8 @@ static int classify(st_py_state *state, PyObject *object, PyObject **view) {
     PyObject *route = route_of(state, object);
     if (route == NULL) return -1;
     if (route != Py_True && route != Py_False && route != Py_None) {
-        *view = route;
+        *view = Py_NewRef(PyTuple_Check(route) ? PyTuple_GetItem(route, 0) : route);
+        Py_DECREF(route);
         return 0;
     }
     int is_plain = route == Py_True;
@@ -91,6 +92,22 @@ PyObject *st_py_storage_of(st_py_state *state, PyObject *object) {
     PyObject *storage = PyObject_CallFunctionObjArgs(view, object, NULL);
     Py_DECREF(view);
     return storage;
+}
+
+int st_py_is_frame(st_py_state *state, PyObject *object) {
+    if (Py_TYPE(object) == state->numpy.type) return 0;
+    PyObject *route = route_of(state, object);
+    const int is_frame = route == NULL ? -1 : PyTuple_Check(route);
+    Py_XDECREF(route);
+    return is_frame;
+}
+
+PyObject *st_py_columns_of(st_py_state *state, PyObject *frame) {
+    PyObject *route = route_of(state, frame);
+    if (route == NULL) return NULL;
+    PyObject *columns = PyTuple_Check(route) ? PyObject_CallFunctionObjArgs(PyTuple_GetItem(route, 1), frame, NULL) : Py_NewRef(Py_None);
+    Py_DECREF(route);
+    return columns;
 }
 
 static PyObject *read_object(st_py_state *state, PyObject *object, const char *name, st_py_reading how) {

@@ -3,7 +3,8 @@
  * adapter.h - the one way from C to the input adapter, spiraltorch/_inputs.
  *
  * A plain array is one that C reads in place: numbers without nulls, masks, labels or units. The adapter classifies each other type once,
- * and may give it a view: a function that returns an object's storage for the reader, or None. See reader.h.
+ * and may give it a view: a function that returns an object's storage for the reader, or None. See reader.h. A data frame has
+ * a second view, which returns its columns without joining them. See table_reader.h.
  */
 #ifndef ST_PY_ADAPTER_H
 #define ST_PY_ADAPTER_H
@@ -27,6 +28,12 @@ int st_py_common_open(st_py_state *state, PyObject *object, const char *name, st
 
 /* Returns the storage of a container, a NumPy array itself, or None for an object without a view. */
 PyObject *st_py_storage_of(st_py_state *state, PyObject *object);
+
+/* Returns 1 if an object's type has the second view of a data frame, 0 if not, or -1. */
+int st_py_is_frame(st_py_state *state, PyObject *object);
+
+/* Returns the result of that view, or None if there is none. */
+PyObject *st_py_columns_of(st_py_state *state, PyObject *frame);
 
 /* Returns whether a result is None, which asks for the call to be handed over, and releases it then. result may be NULL. */
 static inline int st_py_is_declined(PyObject *result) {

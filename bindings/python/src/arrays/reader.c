@@ -106,8 +106,8 @@ static int has_any(st_py_ndarray flags) {
 }
 
 static PyObject *read_with_nulls(st_py_state *state, PyObject *pair, st_py_reading how) {
-    PyObject *values, *nulls;
-    if (!PyArg_UnpackTuple(pair, "storage", 2, 2, &values, &nulls)) return NULL;
+    if (PyTuple_Size(pair) != 2) Py_RETURN_NONE; /* a categorical */
+    PyObject *values = PyTuple_GetItem(pair, 0), *nulls = PyTuple_GetItem(pair, 1);
     if (!is_readable(state, values, how) || !is_mask_of(state, nulls, values) || st_py_ndarray_of(values).dims != 1) Py_RETURN_NONE;
     if (!has_any(st_py_ndarray_of(nulls))) return Py_NewRef(values);
     const st_py_ndarray array = st_py_ndarray_of(values);

@@ -5,12 +5,15 @@
  */
 #include "select/factorize.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "arrays/numpy_arrays.h"
 #include "common/handles.h"
+#include "common/narrow.h"
 #include "select/grouping.h"
+#include "select/key_columns.h"
 
 /* The buffers of one chunk. Zero-initialize it. */
 typedef struct held_keys {
@@ -104,8 +107,6 @@ static int collect_keys(const st_py_state *state, const st_key_column *chunk, co
     found->keys = st_py_numpy_vector(state, is_fixed ? Py_NewRef(type) : st_py_numpy_descr_of_code(state, 'O'), count, &to);
     if (found->keys == NULL) return -1;
     found->null_code = -1;
-    found->may_repeat = strchr("fMm", st_py_ndarray_of(found->keys).kind) != NULL;
-    const int are_booleans = st_py_ndarray_of(found->keys).kind == 'b';
     int64_t chunk_first = 0;
     for (int32_t code = 0; code < count; code++, to += size) {
         while (first_rows[code] >= chunk_first + chunk->length) chunk_first += (chunk++)->length;
@@ -115,10 +116,6 @@ static int collect_keys(const st_py_state *state, const st_key_column *chunk, co
             if ((*(PyObject **)(void *)to = st_py_string_at(chunk, row, type)) == NULL) return -1;
         } else if (found->null_code == code) {
             memset(to, 0, size);
-        } else if (are_booleans) { /* every nonzero byte is True */
-            const uint8_t byte = ((const uint8_t *)chunk->items)[row];
-            *to = (char)(byte != 0);
-            found->may_repeat |= byte > 1;
         } else if (size == sizeof(int64_t)) { /* the usual size, without a call */
             memcpy(to, (const char *)chunk->items + (size_t)row * size, sizeof(int64_t));
         } else {
@@ -126,6 +123,83 @@ static int collect_keys(const st_py_state *state, const st_key_column *chunk, co
         }
     }
     return 0;
+}
+
+int st_py_can_be_null(PyObject *keys) { return strchr("fMmO", st_py_ndarray_of(keys).kind) != NULL; }
+
+int st_py_mark_null_key(const st_py_factors *found) {
+    return found->null_code >= 0 && st_py_can_be_null(found->keys) ? PySequence_SetItem(found->keys, found->null_code, Py_None) : 0;
+}
+
+int st_py_are_codes(PyObject *array) {
+    const st_py_ndarray codes = st_py_ndarray_of(array);
+    if (codes.dims != 1 || codes.dtype != ST_I32 || codes.is_swapped || (uintptr_t)codes.data % sizeof(int32_t) != 0) return 0;
+    return codes.shape[0] < 2 || codes.steps[0] == sizeof(int32_t);
+}
+
+PyObject *st_py_take_keys(const st_py_state *state, PyObject *keys, const int32_t *positions, int64_t step, int64_t count) {
+    const Py_ssize_t size = st_py_numpy_item_size(keys);
+    if (size < 0) return NULL;
+    char *to;
+    PyObject *taken = st_py_numpy_vector(state, Py_NewRef(st_py_ndarray_of(keys).descr), count, &to);
+    const st_py_ndarray from = st_py_ndarray_of(keys);
+    const int is_flat = from.dims == 1 && strchr("biufMmSUO", from.kind) != NULL;
+    for (int64_t i = 0; taken != NULL && i < count; i++, to += size) {
+        const int32_t at = positions[i * step];
+        if (!is_flat || at < 0 || at >= from.shape[0]) {
+            PyErr_SetString(PyExc_ValueError, "by: has a code outside its keys");
+            Py_CLEAR(taken);
+        } else if (size == sizeof(int64_t)) { /* the usual size, without a call */
+            memcpy(to, from.data + at * from.steps[0], sizeof(int64_t));
+        } else {
+            memcpy(to, from.data + at * from.steps[0], (size_t)size);
+        }
+        if (taken != NULL && from.kind == 'O') Py_XINCREF(*(PyObject **)(void *)to);
+    }
+    return taken;
+}
+
+/* Keys of one class are equal although their bytes may differ. */
+typedef enum key_class { NULLS, ZEROS, TRUES, UNIQUE } key_class;
+
+/* Gives a zero or a true boolean its usual bytes. */
+static key_class normalize(st_py_ndarray keys, char *key) {
+    if (keys.kind == 'b') return (*key = (char)(*key != 0)) ? TRUES : UNIQUE;
+    if (keys.kind != 'f') return *(const int64_t *)(const void *)key == ST_NAT ? NULLS : UNIQUE;
+    const double number = keys.dtype == ST_F64 ? *(const double *)(const void *)key : st_py_load(keys.dtype, key);
+    if (isnan(number)) return NULLS;
+    if (number != 0) return UNIQUE;
+    memset(key, 0, (size_t)st_dtype_size(keys.dtype));
+    return ZEROS;
+}
+
+/* Makes one key of each class. The rows are read again only if two keys join. */
+static int merge_classes(const st_py_state *state, st_py_factors *found) {
+    const st_py_ndarray keys = st_py_ndarray_of(found->keys), rows = st_py_ndarray_of(found->codes);
+    if (keys.kind != 'b' && (keys.dtype == 0 || strchr("fMm", keys.kind) == NULL)) return 0;
+    const int32_t count = (int32_t)keys.shape[0];
+    int32_t of_class[] = {[NULLS] = -1, [ZEROS] = -1, [TRUES] = -1, [UNIQUE] = -1}, kept = 0;
+    int32_t *new_codes = malloc(2 * (size_t)count * sizeof *new_codes + 1);
+    if (new_codes == NULL) {
+        PyErr_NoMemory();
+        return -1;
+    }
+    int32_t *old_codes = new_codes + count;
+    for (int32_t code = 0; code < count; code++) {
+        const key_class own = code == found->null_code ? NULLS : normalize(keys, keys.data + code * keys.steps[0]);
+        if (own == UNIQUE || of_class[own] < 0) old_codes[of_class[own] = kept++] = code;
+        new_codes[code] = of_class[own];
+    }
+    found->null_code = of_class[NULLS];
+    if (kept < count) {
+        int32_t *codes = (void *)rows.data;
+        for (Py_ssize_t row = 0; row < rows.shape[0]; row++) codes[row] = new_codes[codes[row]];
+        PyObject *all = found->keys;
+        found->keys = st_py_take_keys(state, all, old_codes, 1, kept);
+        Py_DECREF(all);
+    }
+    free(new_codes);
+    return found->keys == NULL ? -1 : st_py_mark_null_key(found);
 }
 
 int st_py_encode_keys(st_py_state *state, const st_key_column *chunks, int64_t count, PyObject *type, st_py_factors *found) {
@@ -147,7 +221,7 @@ int st_py_encode_keys(st_py_state *state, const st_key_column *chunks, int64_t c
         if (end_call(state, context, status) == 0) outcome = collect_keys(state, chunks, first_rows, key_count, type, found);
     }
     free(first_rows);
-    return outcome;
+    return outcome == 0 ? merge_classes(state, found) : -1;
 }
 
 PyObject *st_py_factors_finish(st_py_factors *found, int status) {
@@ -181,30 +255,6 @@ static PyObject *factorize(PyObject *module, PyObject *arguments) {
     free(held);
     free(chunks);
     return st_py_factors_finish(&found, status);
-}
-
-/* (codes, their count, other codes, their count, output for the pairs, rows). The first codes are replaced by the combined ones. */
-static PyObject *combine_codes(PyObject *module, PyObject *arguments) {
-    PyObject *first, *second, *output, *result = NULL;
-    int first_count, second_count;
-    Py_ssize_t rows;
-    if (!PyArg_ParseTuple(arguments, "OiOiOn", &first, &first_count, &second, &second_count, &output, &rows)) return NULL;
-    st_py_views views = {.count = 0};
-    int32_t *codes = st_py_views_open(&views, first, "first", rows, sizeof *codes, 1);
-    const int32_t *others = codes == NULL ? NULL : st_py_views_open(&views, second, "second", rows, sizeof *others, 0);
-    int32_t *pairs = others == NULL ? NULL : st_py_views_open(&views, output, "pairs", 2 * (int64_t)rows, sizeof *pairs, 1);
-    st_py_state *state = st_py_state_of(module);
-    st_py_context *context = pairs == NULL ? NULL : st_py_context_enter_here(state);
-    if (context != NULL) {
-        int64_t count;
-        PyThreadState *thread = PyEval_SaveThread();
-        const st_status status =
-            st_encode_pairs(st_py_context_engine(context), codes, first_count, others, second_count, rows, codes, pairs, &count);
-        PyEval_RestoreThread(thread);
-        if (end_call(state, context, status) == 0) result = PyLong_FromLongLong(count);
-    }
-    st_py_views_close(&views);
-    return result;
 }
 
 /* Opens a contiguous NumPy array of Python objects. Returns 0, or -1 with an exception. Release the view in either case. */
@@ -297,7 +347,9 @@ static PyObject *key_tuples(PyObject *module, PyObject *arguments) {
 
 PyMethodDef st_py_key_functions[] = {
     {"key_tuples", key_tuples, METH_VARARGS, "Fill an object array with tuples of the keys at each row of positions."},
-    {"combine_codes", combine_codes, METH_VARARGS, "Number the distinct pairs of two columns of codes, and return how many there are."},
+    {"combine_keys", st_py_combine_keys, METH_O,
+     "Number the distinct rows of several (keys, codes). Return each column's keys, and codes."},
+    {"read_groups", st_py_groups_of, METH_VARARGS, "Return the distinct keys and the codes of by=, or None if Python must read it."},
     {"factorize", factorize, METH_VARARGS, "Like read_keys, for chunks that Python has decoded."},
     {"read_keys", st_py_read_keys, METH_VARARGS, "Return (distinct keys, code of null, codes, whether keys may repeat), or None."},
     {NULL, NULL, 0, NULL}};

@@ -11,10 +11,8 @@
 #include "arrays/numpy_arrays.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
-#include "common/callbacks.h"
-#include "common/handles.h"
 #include "select/clipping.h"
-#include "select/factorize.h"
+#include "select/key_columns.h"
 #include "select/reduction.h"
 #include "select/robust_rows.h"
 #include "select/statistics.h"
@@ -38,10 +36,9 @@ typedef struct held_chunk {
 typedef struct grouped_call {
     held_chunk *held;
     st_chunk *chunks;
-    Py_ssize_t count;    /* of chunks that were imported */
-    Py_buffer grouping;  /* codes or offsets */
-    st_grouping *sorted; /* of the codes, or NULL */
-    Py_buffer by_row;    /* the weights of quantiles, or the mask that clipping writes */
+    Py_ssize_t count;   /* of chunks that were imported */
+    Py_buffer grouping; /* codes or offsets */
+    Py_buffer by_row;   /* the weights of quantiles, or the mask that clipping writes */
     int has_offsets, has_times;
     int64_t groups;
     st_py_outcome values, indices;
@@ -178,30 +175,6 @@ static PyObject *group_rank(PyObject *module, PyObject *arguments) {
     return result;
 }
 
-static const char grouping_type[] = "spiraltorch._engine.grouping";
-
-static void close_grouping(void *grouping) { st_grouping_close(grouping); }
-
-/* (int32 codes, number of groups) */
-static PyObject *sort_codes(PyObject *module, PyObject *arguments) {
-    PyObject *given, *handle = NULL;
-    long long groups;
-    Py_buffer codes;
-    if (!PyArg_ParseTuple(arguments, "OL", &given, &groups)) return NULL;
-    PyObject *view = PyMemoryView_FromObject(given); /* keeps the memory in place for the handle */
-    if (view != NULL && PyObject_GetBuffer(view, &codes, PyBUF_SIMPLE) == 0) {
-        st_grouping *grouping;
-        PyThreadState *thread = PyEval_SaveThread();
-        const st_status status = st_grouping_open(NULL, codes.buf, codes.len / (Py_ssize_t)sizeof(int32_t), groups, &grouping);
-        PyEval_RestoreThread(thread);
-        PyBuffer_Release(&codes);
-        handle =
-            status == ST_OK ? st_py_handle_new(grouping_type, grouping, close_grouping, view) : st_py_raise(st_py_state_of(module), status);
-    }
-    Py_XDECREF(view);
-    return handle;
-}
-
 static st_status compute_quantiles(const grouped_call *call, const st_quantile_request *request, const double *q, int64_t *indices) {
     st_context *engine = st_py_context_engine(call->context);
     void *values = call->values.array.data;
@@ -209,7 +182,6 @@ static st_status compute_quantiles(const grouped_call *call, const st_quantile_r
     if (call->by_row.obj != NULL)
         return st_keyed_weighted_quantiles(engine, request, call->chunks, call->count, call->grouping.buf, call->by_row.buf, q, values,
                                            indices);
-    if (call->sorted != NULL) return st_grouping_quantiles(engine, request, call->chunks, call->count, call->sorted, q, values, indices);
     return st_keyed_quantiles(engine, request, call->chunks, call->count, call->grouping.buf, q, values, indices);
 }
 
@@ -251,17 +223,16 @@ static PyObject *run_quantiles(st_py_state *state, grouped_call *call, st_quanti
 
 static PyObject *group_quantiles(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
-    PyObject *chunks, *grouping, *quantiles, *method, *nan, *sorted = Py_None, *weights = Py_None, *result = NULL;
+    PyObject *chunks, *grouping, *quantiles, *method, *nan, *weights = Py_None, *result = NULL;
     long long groups;
     double *q = NULL;
     int64_t lead;
     grouped_call call = {.count = 0};
-    if (!PyArg_ParseTuple(arguments, "O!OLOOO|OOp", &PyTuple_Type, &chunks, &grouping, &groups, &quantiles, &method, &nan, &sorted,
-                          &weights, &call.has_times))
+    if (!PyArg_ParseTuple(arguments, "O!OLOOO|Op", &PyTuple_Type, &chunks, &grouping, &groups, &quantiles, &method, &nan, &weights,
+                          &call.has_times))
         return NULL;
     st_quantile_request request;
     st_quantile_request_init(&request, 0, 0, 0);
-    if (sorted != Py_None && (call.sorted = st_py_handle_object(sorted, grouping_type)) == NULL) return NULL;
     if (st_py_read_method(method, &request.method) == 0 && st_py_read_nan_use(nan, &request.nan) == 0 &&
         st_py_read_quantiles(quantiles, &q, &lead) == 0 && open_call(state, chunks, grouping, groups, &call) == 0 &&
         (weights == Py_None || open_by_row(weights, PyBUF_SIMPLE, sizeof(double), &call) == 0))
@@ -335,97 +306,33 @@ static PyObject *group_clip(PyObject *module, PyObject *arguments) {
 
 /* ---- Columns that the readers take. Each step returns 1, 0 if Python must take over, or -1. ---- */
 
-static const char key_module[] = "spiraltorch._select.keys";
-
-static int are_aligned_columns(const st_py_state *state, PyObject *x, PyObject *dim, PyObject *by) {
-    if (dim != NULL && dim != Py_None) {
-        int overflows = 0;
-        const long axis = PyLong_CheckExact(dim) ? PyLong_AsLongAndOverflow(dim, &overflows) : 1;
-        if (overflows || (axis != 0 && axis != -1)) return 0;
-    }
-    if (Py_TYPE(x) == state->numpy.type && Py_TYPE(by) == state->numpy.type) return 1;
-    PyObject *answer = st_py_forward(key_module, "are_aligned_columns", (PyObject *[]){x, by}, 2, NULL);
-    const int are_aligned = answer == NULL ? -1 : PyObject_IsTrue(answer);
-    Py_XDECREF(answer);
-    return are_aligned;
-}
-
-/* Sets call->keys and *codes, which are new references. Python merges and represents null keys, and words the error for unhashable ones. */
-static int read_codes(st_py_state *state, PyObject *by, grouped_call *call, PyObject **codes) {
-    PyObject *found = st_py_keys_of(state, by, "by"), *keys, *own_codes;
-    int null_code = -1, may_repeat = 0;
-    if (found == Py_None || (found == NULL && PyErr_ExceptionMatches(PyExc_TypeError))) {
-        Py_XDECREF(found);
-        PyErr_Clear();
-        return 0;
-    }
-    int is_read = found != NULL && PyArg_ParseTuple(found, "OiOi", &keys, &null_code, &own_codes, &may_repeat);
-    if (is_read && (null_code >= 0 || may_repeat)) {
-        PyObject *merged = st_py_forward(key_module, "keys_and_codes", &found, 1, NULL);
-        Py_DECREF(found);
-        is_read = (found = merged) != NULL && PyArg_ParseTuple(found, "OO", &keys, &own_codes);
-    }
-    if (is_read) {
-        call->keys = Py_NewRef(keys);
-        *codes = Py_NewRef(own_codes);
-    }
-    Py_XDECREF(found);
-    return is_read ? 1 : -1;
+static int is_first_axis(PyObject *dim) {
+    int overflows = 0;
+    if (dim == NULL || dim == Py_None) return 1;
+    const long axis = PyLong_CheckExact(dim) ? PyLong_AsLongAndOverflow(dim, &overflows) : 1;
+    return !overflows && (axis == 0 || axis == -1);
 }
 
 static int open_columns(st_py_state *state, PyObject *x, PyObject *dim, PyObject *by, grouped_call *call) {
     const st_py_reading how = {.keeps_integers = 1, .max_copied = 1 << 14}; /* the library reads the chunks of a longer column in place */
     st_py_array values;
-    PyObject *codes = NULL;
-    int status = are_aligned_columns(state, x, dim, by);
+    st_py_groups groups = {.keys = NULL};
+    const int is_frame = st_py_is_frame(state, x);
+    if (is_frame != 0 || !is_first_axis(dim)) return is_frame < 0 ? -1 : 0;
+    int status = st_py_are_aligned(state, x, by);
     if (status != 1 || (status = st_py_common_open(state, x, "x", how, &values)) != 1) return status;
-    status = values.dims == 1 ? read_codes(state, by, call, &codes) : 0;
-    if (status == 1 && PyObject_Size(codes) != values.shape[0]) status = 0;
+    status = values.dims == 1 ? st_py_read_groups(state, by, &groups) : 0;
+    if (status == 1 && groups.rows != values.shape[0]) status = 0;
     if (status == 1) {
         PyObject *chunks = Py_BuildValue("((OOi))", values.object, Py_None, 0);
-        if (chunks == NULL || open_call(state, chunks, codes, PyObject_Size(call->keys), call) < 0) status = -1;
+        if (chunks == NULL || open_call(state, chunks, groups.codes, groups.count, call) < 0) status = -1;
         call->column = Py_NewRef(values.object);
+        call->keys = Py_NewRef(groups.keys);
         Py_XDECREF(chunks);
     }
-    Py_XDECREF(codes);
+    st_py_groups_release(&groups);
     st_py_array_release(&values);
     return status;
-}
-
-/* Closes the call, and takes over its (values, indices), which may be NULL. */
-static PyObject *finish_grouped(PyObject *module, grouped_call *call, int status, PyObject *pair) {
-    PyObject *type = pair == NULL ? NULL : PyDict_GetItemString(PyModule_GetDict(module), "Grouped");
-    PyObject *result = status == 0 ? Py_NewRef(Py_None) : NULL;
-    if (type != NULL) result = PyObject_CallFunctionObjArgs(type, call->keys, PyTuple_GetItem(pair, 0), PyTuple_GetItem(pair, 1), NULL);
-    Py_XDECREF(pair);
-    close_call(call);
-    return result;
-}
-
-PyObject *st_py_rank_by_key(PyObject *module, PyObject *x, PyObject *dim, PyObject *by, st_rank_request *request) {
-    st_py_state *state = st_py_state_of(module);
-    grouped_call call = {.count = 0};
-    const int status = open_columns(state, x, dim, by, &call);
-    return finish_grouped(module, &call, status, status == 1 ? run_rank(state, &call, request) : NULL);
-}
-
-static PyObject *run_job(st_py_state *state, grouped_call *call, const st_py_job *work, int64_t lead) {
-    if (work->robust != NULL) {
-        st_robust_request robust = *work->robust;
-        return run_robust(state, call, &robust, work->scale);
-    }
-    st_quantile_request request;
-    st_quantile_request_init(&request, 0, 0, 0);
-    request.method = work->method;
-    request.nan = work->nan;
-    return run_quantiles(state, call, &request, work->q, lead);
-}
-
-PyObject *st_py_reduce_by_key(PyObject *module, PyObject *x, PyObject *dim, PyObject *by, const st_py_job *work, int64_t lead) {
-    st_py_state *state = st_py_state_of(module);
-    grouped_call call = {.count = 0};
-    const int status = open_columns(state, x, dim, by, &call);
-    return finish_grouped(module, &call, status, status == 1 ? run_job(state, &call, work, lead) : NULL);
 }
 
 /* Returns the Grouped of one row of the bounds. */
@@ -473,6 +380,6 @@ PyMethodDef st_py_group_functions[] = {
     {"group_robust_statistic", group_robust_statistic, METH_VARARGS, "Return the MAD, IQR or trimmed mean of each group, and None."},
     {"group_clip", group_clip, METH_VARARGS, "Clip each group. Return the lower and upper bounds as one array, and None."},
     {"group_rank", group_rank, METH_VARARGS, "Return the values and indices of a rank window of each group."},
-    {"sort_codes", sort_codes, METH_VARARGS, "Return a handle with which group_quantiles need not sort the codes for each column."},
+    {"table_quantiles", st_py_table_quantiles, METH_VARARGS, "Like group_quantiles for all columns of a table. It may return None."},
     {"group_quantiles", group_quantiles, METH_VARARGS, "Return the quantiles of each group, and their rows or None."},
     {NULL, NULL, 0, NULL}};

@@ -11,6 +11,7 @@
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/narrow.h"
+#include "select/frame_quantiles.h"
 #include "select/grouped_labels.h"
 #include "select/grouping.h"
 #include "select/reduction.h"
@@ -206,6 +207,8 @@ PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ss
     st_py_job work = {.compute = st_py_compute_quantiles, .q = &half};
     st_py_array x;
     if (read_place(&where) < 0 || read_options(state, arguments[METHOD], arguments[NAN_USE], arguments[DEVICE], &work) < 0) return NULL;
+    PyObject *result = st_py_frame_quantiles(state, arguments[X], where.keeps ? NULL : where.dim, &work, -1);
+    if (!st_py_is_declined(result)) return result;
     const int found = st_py_common_open(state, arguments[X], "x", quantile_reading, &x);
     if (found == 0) return answer_masked_quantiles(state, &work, arguments[X], &where, -1);
     return found < 0 ? NULL : answer_quantiles(state, &work, &x, NULL, &where, -1);
@@ -253,8 +256,9 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
         result = Py_NewRef(Py_None);
     } else if (has_keys) {
         result = st_py_reduce_by_key(module, given, where.dim, values[BY], &work, lead);
-    } else {
+    } else if (st_py_is_declined(result = st_py_frame_quantiles(state, given, is_wider || where.keeps ? NULL : where.dim, &work, lead))) {
         st_py_array x;
+        result = NULL;
         const int found = (is_wider ? st_py_common_open : st_py_input_open)(state, given, "x", quantile_reading, &x);
         if (found == 1) result = answer_quantiles(state, &work, &x, values[WEIGHTS], &where, lead);
         else if (found == 0) result = has_weights ? Py_NewRef(Py_None) : answer_masked_quantiles(state, &work, given, &where, lead);

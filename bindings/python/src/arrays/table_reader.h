@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * table_reader.h - sees a data frame, a column or the slices of an array as the library's blocks of columns, without a copy.
+ *
+ * A frame's second view (see adapter.h) returns a NumPy matrix, an object that exports an Arrow table, a list with the storage of each
+ * column as in reader.h, or None. Only integers and floats are read, and nothing empty.
+ */
+#ifndef ST_PY_TABLE_READER_H
+#define ST_PY_TABLE_READER_H
+
+#include "arrays/arrays.h"
+#include "spiraltorch/keyed_columns.h"
+
+/* Zero-initialize it. The outputs of the blocks are for the caller to set. */
+typedef struct st_py_table {
+    st_column_block *blocks; /* all have the same width. Their columns are numbered in this order */
+    int64_t block_count, rows, columns;
+    int32_t dims, axis; /* the rows run along `axis` */
+    int64_t shape[ST_PY_MOST_DIMS];
+    int64_t steps[ST_PY_MOST_DIMS]; /* by axis, how much the number of a column grows along it */
+    /* What holds the memory: */
+    st_py_array array;
+    PyObject *owners;
+    st_chunk *chunks;
+    int64_t chunk_count, capacity;
+} st_py_table;
+
+/* Each returns 1, 0 if it declines, or -1 with an exception. Close the table in any case. */
+
+/* Opens what the second view of a frame has returned. */
+int st_py_table_of_frame(st_py_state *state, PyObject *storage, st_py_table *table);
+
+/*
+ * Opens a frame along its rows, a column, or a NumPy array along `dim`, if that has fewer than ST_PY_MOST_DIMS axes. dim may be NULL or
+ * None unless it is such an array.
+ */
+int st_py_table_open(st_py_state *state, PyObject *x, PyObject *dim, st_py_table *table);
+
+void st_py_table_close(st_py_table *table);
+
+int st_py_has_nulls(const st_column_block *block);
+
+/* Returns the dtype to which NumPy promotes two of its integers or floats. */
+st_dtype st_py_promoted(st_dtype a, st_dtype b);
+
+/*
+ * Reads a tuple of a NumPy vector in native byte order and its nulls. *values borrows the vector. Returns bytes with Arrow's validity
+ * bitmap, which are empty if nothing is null; None for another tuple; or NULL with an exception.
+ */
+PyObject *st_py_validity_of(st_py_state *state, PyObject *pair, PyObject **values);
+
+#endif

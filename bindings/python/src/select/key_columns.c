@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* key_columns.c - see key_columns.h. Each column is encoded by itself, and its codes are then paired with those of the earlier ones. */
+#include "select/key_columns.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "arrays/adapter.h"
+#include "arrays/numpy_arrays.h"
+#include "common/callbacks.h"
+#include "select/factorize.h"
+
+/* A longer list is more likely one of keys than one of columns. */
+enum { MAX_KEY_COLUMNS = 16 };
+
+static int is_list(PyObject *by) { return PyList_Check(by) || PyTuple_Check(by); }
+
+int st_py_are_aligned(st_py_state *state, PyObject *x, PyObject *by) {
+    if (Py_TYPE(by) == state->numpy.type) return 1;
+    if (is_list(by) && Py_SIZE(by) > MAX_KEY_COLUMNS) return 0;
+    PyObject *columns = is_list(by) ? PySequence_Tuple(by) : PyTuple_Pack(1, by);
+    if (columns == NULL) return -1;
+    int are_arrays = 1, has_lists = 0;
+    for (Py_ssize_t i = 0; i < PyTuple_Size(columns); i++) {
+        are_arrays &= Py_TYPE(PyTuple_GetItem(columns, i)) == state->numpy.type;
+        has_lists |= is_list(PyTuple_GetItem(columns, i));
+    }
+    int are_aligned = are_arrays;
+    if (!are_arrays && !has_lists) {
+        PyObject *answer = st_py_forward("spiraltorch._select.keys", "are_aligned", (PyObject *[]){x, columns}, 2, NULL);
+        are_aligned = answer == NULL ? -1 : PyObject_IsTrue(answer);
+        Py_XDECREF(answer);
+    }
+    Py_DECREF(columns);
+    return are_aligned;
+}
+
+void st_py_groups_release(st_py_groups *groups) {
+    Py_CLEAR(groups->keys);
+    Py_CLEAR(groups->codes);
+}
+
+/* Takes a pair (keys, codes). Its members must be contiguous vectors, and the codes int32. */
+static int unpack(st_py_state *state, PyObject *pair, st_py_groups *groups) {
+    PyObject *keys, *codes;
+    if (!PyArg_ParseTuple(pair, "OO", &keys, &codes)) return -1;
+    const int are_arrays = st_py_numpy_is_array(state, keys) && st_py_numpy_is_array(state, codes);
+    if (!are_arrays || st_py_ndarray_of(keys).dims != 1 || !st_py_are_codes(codes)) {
+        PyErr_SetString(PyExc_TypeError, "expected a vector of keys and one of int32 codes");
+        return -1;
+    }
+    *groups = (st_py_groups){Py_NewRef(keys), Py_NewRef(codes), st_py_ndarray_of(keys).shape[0], st_py_ndarray_of(codes).shape[0]};
+    return 1;
+}
+
+/* Python merges objects that are equal or null in other ways, represents a null integer, and words the error for unhashable keys. */
+static int read_column(st_py_state *state, PyObject *column, st_py_groups *groups) {
+    st_py_factors found = {.keys = NULL};
+    const int status = st_py_keys_of(state, column, "by", &found);
+    if (status == 1 && !found.may_repeat && (found.null_code < 0 || st_py_can_be_null(found.keys))) {
+        *groups = (st_py_groups){found.keys, found.codes, st_py_ndarray_of(found.keys).shape[0], st_py_ndarray_of(found.codes).shape[0]};
+        return 1;
+    }
+    PyObject *fields = st_py_factors_finish(&found, status == 1 ? 0 : -1);
+    if (status < 0 && PyErr_ExceptionMatches(PyExc_TypeError)) PyErr_Clear();
+    if (fields == NULL) return PyErr_Occurred() ? -1 : 0;
+    PyObject *pair = st_py_forward("spiraltorch._inputs.factors", "keys_and_codes", &fields, 1, NULL);
+    const int is_read = pair == NULL ? -1 : unpack(state, pair, groups);
+    Py_XDECREF(pair);
+    Py_DECREF(fields);
+    return is_read;
+}
+
+/* Replaces all->keys, a tuple, by one with the keys of each distinct pair. */
+static int take_fields(const st_py_state *state, const int32_t *pairs, PyObject *last, st_py_groups *all) {
+    const Py_ssize_t earlier = PyTuple_Size(all->keys);
+    PyObject *fields = PyTuple_New(earlier + 1);
+    for (Py_ssize_t i = 0; fields != NULL && i <= earlier; i++) {
+        PyObject *field = st_py_take_keys(state, i < earlier ? PyTuple_GetItem(all->keys, i) : last, pairs + (i == earlier), 2, all->count);
+        if (field == NULL || PyTuple_SetItem(fields, i, field) < 0) Py_CLEAR(fields);
+    }
+    Py_DECREF(all->keys);
+    return (all->keys = fields) == NULL ? -1 : 1;
+}
+
+/* Adds a column to those of *all, which may have none yet. Returns 1, 0 if their lengths differ, or -1. */
+static int add_column(st_py_state *state, const st_py_groups *column, st_py_groups *all) {
+    if (all->codes == NULL) {
+        *all = (st_py_groups){PyTuple_Pack(1, column->keys), Py_NewRef(column->codes), column->count, column->rows};
+        return all->keys == NULL ? -1 : 1;
+    }
+    if (column->rows != all->rows) return 0;
+    int32_t *pairs = malloc((size_t)all->rows * 2 * sizeof *pairs + 1), *codes = (void *)st_py_ndarray_of(all->codes).data;
+    const int32_t *others = (const void *)st_py_ndarray_of(column->codes).data;
+    if (pairs == NULL) PyErr_NoMemory();
+    st_py_context *context = pairs == NULL ? NULL : st_py_context_enter_here(state);
+    int outcome = -1;
+    if (context != NULL) {
+        PyThreadState *thread = PyEval_SaveThread();
+        const st_status status = st_encode_pairs(st_py_context_engine(context), codes, (int32_t)all->count, others, (int32_t)column->count,
+                                                 all->rows, codes, pairs, &all->count);
+        PyEval_RestoreThread(thread);
+        if (status != ST_OK) st_py_raise(state, status);
+        if (st_py_context_leave(context) == 0 && status == ST_OK) outcome = take_fields(state, pairs, column->keys, all);
+    }
+    free(pairs);
+    return outcome;
+}
+
+typedef int column_reader(st_py_state *state, PyObject *item, st_py_groups *groups);
+
+static int read_columns(st_py_state *state, PyObject *list, column_reader *read_one, st_py_groups *groups) {
+    PyObject *items = PySequence_Tuple(list); /* which no key's own methods can change */
+    int status = items == NULL ? -1 : PyTuple_Size(items) > 0;
+    for (Py_ssize_t i = 0; status == 1 && i < PyTuple_Size(items); i++) {
+        st_py_groups column = {.keys = NULL};
+        status = read_one(state, PyTuple_GetItem(items, i), &column);
+        if (status == 1) status = add_column(state, &column, groups);
+        st_py_groups_release(&column);
+    }
+    Py_XDECREF(items);
+    return status;
+}
+
+int st_py_read_groups(st_py_state *state, PyObject *by, st_py_groups *groups) {
+    return is_list(by) ? read_columns(state, by, read_column, groups) : read_column(state, by, groups);
+}
+
+static PyObject *finish(st_py_groups *groups, int status) {
+    PyObject *pair = status == 1 ? PyTuple_Pack(2, groups->keys, groups->codes) : NULL;
+    st_py_groups_release(groups);
+    return status == 0 ? Py_NewRef(Py_None) : pair;
+}
+
+PyObject *st_py_groups_of(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    st_py_groups groups = {.keys = NULL};
+    PyObject *x, *by;
+    if (!PyArg_ParseTuple(arguments, "OO:read_groups", &x, &by)) return NULL;
+    const int status = st_py_are_aligned(state, x, by);
+    return finish(&groups, status == 1 ? st_py_read_groups(state, by, &groups) : status);
+}
+
+PyObject *st_py_combine_keys(PyObject *module, PyObject *parts) {
+    st_py_groups groups = {.keys = NULL};
+    return finish(&groups, read_columns(st_py_state_of(module), parts, unpack, &groups));
+}
