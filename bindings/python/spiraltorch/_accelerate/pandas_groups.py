@@ -22,7 +22,6 @@ from .pandas_conventions import RANK_OPTIONS, private, rank_options
 
 library = Library("pandas")
 
-_MIN_WIDE = 4  # from this many columns on, sorting the rows once beats grouping each column
 _KERNELS = "pandas._libs.groupby"
 _VALUES = np.array([[3, np.nan, -np.inf, 3, 1, 8, np.inf, np.nan, 0.5], [2, 7, 1, 8, 2, 8, 1, 8, 2]]).T
 _LABELS = np.array([0, 2, 0, 0, -1, 0, 3, 3, 3], np.intp)
@@ -46,15 +45,9 @@ def _median_samples() -> Iterator[tuple[Any, ...]]:
 
 def _middle_two(values: NDArray, labels: NDArray, sizes: NDArray, nan: Any) -> NDArray:
     """Return an array of the shape (2, columns, groups), with NaN for an empty group. The first group, and size, is that of label -1."""
-    q, (rows, columns) = middle_quantiles(len(values)), values.shape
-    if columns >= _MIN_WIDE:
-        grouped = values.T.take(_engine.bottomk(labels, rows, device="cpu").indices, 1)
-        offsets = np.append(0, np.tile(sizes, columns).cumsum())
-        return np.reshape(_engine.quantile(grouped.ravel(), q, offsets=offsets, method="nearest", nan=nan, device="cpu"), (2, columns, -1))
-    middle = np.full((2, columns, len(sizes)), np.nan)
-    for column, each in enumerate(values.T):
-        found = _engine.quantile(each, q, by=labels, method="nearest", nan=nan, device="cpu")
-        middle[:, column, found.keys + 1] = found.values
+    found = _engine.quantile(values, middle_quantiles(len(values)), 0, by=labels, method="nearest", nan=nan)
+    middle = np.full((2, values.shape[1], len(sizes)), np.nan)
+    middle[:, :, found.keys + 1] = found.values.transpose(0, 2, 1)
     return middle
 
 
