@@ -34,6 +34,7 @@ st_add_arm(cortex-a72 unit rolling)            # these, on windows
 st_add_arm(cortex-a72 unit buckets)            # bucket_kernels_simd128.c
 st_add_arm(cortex-a72 unit rankdata)           # rankdata_kernels_simd128.c
 st_add_arm(cortex-a72 unit filter)             # window_filter_kernels_simd128.c
+st_add_arm(cortex-a72 unit filter_methods)     # its pivots and networks
 st_add_arm(cortex-a72 unit sigma_clip)         # clip_kernels_simd128.c
 st_add_arm(cortex-a72 kernel weight_kernels)   # weight_kernels_simd128.c
 st_add_arm(cortex-a72 kernel hamming_kernels)  # hamming_kernels_neon.c

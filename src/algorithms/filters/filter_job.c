@@ -34,6 +34,28 @@ void st_window_offsets(const st_filter_job *job, const st_tile_layout *layout, u
     } while (st_filter_next(job->dimensions, box, index));
 }
 
+size_t st_edge_offsets(const st_filter_job *job, const st_tile_layout *layout, int32_t axis, int64_t step, uint32_t *offsets) {
+    int64_t index[ST_FILTER_DIMENSIONS] = {0}, box[ST_FILTER_DIMENSIONS];
+    size_t count = 0;
+    for (int32_t i = 0; i < job->dimensions; i++) box[i] = job->axes[i].size;
+    const int is_face = job->footprint == NULL;
+    const int64_t depth = is_face ? box[axis] : 1, shift = step < 0 ? 0 : depth;
+    if (is_face) box[axis] = 1;
+    do {
+        if (job->footprint != NULL) {
+            const int is_member = st_window_has(job, index);
+            index[axis] += step;
+            const int is_covered = st_window_has(job, index);
+            index[axis] -= step;
+            if (!is_member || is_covered) continue;
+        }
+        if (offsets != NULL)
+            offsets[count] = (uint32_t)(st_filter_offset(job->dimensions, layout->strides, index) + shift * layout->strides[axis]);
+        count++;
+    } while (st_filter_next(job->dimensions, box, index));
+    return count;
+}
+
 void st_layout_complete(const st_filter_job *job, st_tile_layout *layout) {
     layout->keys = job->channels;
     for (int32_t i = job->x; i >= 0; i--) {

@@ -7,8 +7,8 @@
 #include "filters/window_filter_kernels.h"
 #include "spiraltorch/filter.h"
 
-/* The longest windows for which a network is built. */
-enum { ST_NETWORK_WINDOW = 640 };
+/* The longest windows for which a network is built, and one that omits NaN. */
+enum { ST_NETWORK_WINDOW = 640, ST_STAGED_WINDOW = 128 };
 
 typedef struct st_job_axis {
     int64_t extent, stride, value_stride, size;
@@ -108,6 +108,12 @@ int st_window_has(const st_filter_job *job, const int64_t *index);
 
 /* Lists the offsets of a window's `count` keys from its position. */
 void st_window_offsets(const st_filter_job *job, const st_tile_layout *layout, uint32_t *offsets);
+
+/*
+ * Lists the keys that leave the window (step -1) or enter it (step 1) when it moves forward along an axis, and returns their count.
+ * `layout` and `offsets` may both be NULL.
+ */
+size_t st_edge_offsets(const st_filter_job *job, const st_tile_layout *layout, int32_t axis, int64_t step, uint32_t *offsets);
 
 /* Sets the strides and the number of keys from the extents. */
 void st_layout_complete(const st_filter_job *job, st_tile_layout *layout);

@@ -1,5 +1,17 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* filter_plan.c - picks the cheapest algorithm for a job, and divides its tiles among the threads. */
+/*
+ * filter_plan.c - picks the cheapest algorithm for a job, and divides its tiles among the threads. The estimated cycles mostly give:
+ *
+ *   window                                       method               file
+ *   3 x 3 or 5 x 5 median                        fixed networks       small_medians.c
+ *   any, up to 100 to 600 elements (by dtype)    a compiled network   network_tiles.c
+ *   a longer one along one axis                  rolling quantiles    rolling_lines.c
+ *   a larger rectangle of bytes                  column histograms    histogram_tiles.c
+ *   a larger box, disk or ball                   a line of pivots     ordinal_tiles.c
+ *   any other                                    a set of ranks       ordinal_tiles.c
+ *
+ * The first three reject a tile with NaN. It goes to nan_repair.c if it has few, and otherwise to staged_tiles.c or ordinal_tiles.c.
+ */
 #include "filters/filter_plan.h"
 
 #include "base/fail.h"
@@ -8,6 +20,9 @@
 
 /* A second thread pays for its wake-up from this many cycles on. */
 enum { MIN_SHARED_CYCLES = 1 << 19 };
+
+/* Unlike a histogram, the ordinal transform takes so much longer on smooth data than on noise. */
+static const double ORDINAL_SPREAD = 1.3;
 
 typedef struct tile_work {
     const st_filter_job *job;
@@ -25,6 +40,7 @@ static st_status run_plans(const tile_work *work, const st_filter_job *job, cons
     st_status status = work->plan->run(job, work->plan, tile, memory);
     if (status == ST_E_NAN && work->for_few_nan != NULL) status = work->for_few_nan->run(job, work->for_few_nan, tile, memory);
     if (status != ST_E_NAN || work->for_nan == NULL) return status;
+    if (work->for_nan->takes_channels) return work->for_nan->run(job, work->for_nan, tile, memory);
     status = ST_OK;
     for (int64_t channel = 0; channel < job->channels && status == ST_OK; channel++) {
         const st_filter_job plane = st_channel_job(job, channel);
@@ -87,26 +103,45 @@ static st_status run_tiles(tile_work *work) {
     return status == ST_OK || status == ST_E_NAN ? status : st_fail(status, "no memory for a tile; use a smaller window or fewer threads");
 }
 
-/* Returns the cheapest plan, or NULL if the ordinal transform is cheaper. It is one of `simple` and `network`. */
-static st_status choose(const st_filter_job *job, st_filter_plan *simple, st_network_plan *network, const st_filter_plan **chosen) {
-    *chosen = simple;
-    if (st_plan_small_median(job, simple)) return ST_OK;
+/* The plans that a call may use. */
+typedef struct candidates {
+    st_filter_plan simple;
+    st_network_plan network;
+    st_ordinal_plan ordinal;
+    st_staged_plan staged;
+    st_repair_plan *repair;
+} candidates;
+
+/* Picks the cheapest plan for tiles without NaN. */
+static st_status choose(const st_filter_job *job, const int64_t *extents, candidates *all, const st_filter_plan **chosen) {
     const st_filter_job plane = st_channel_job(job, 0);
-    double cycles = st_ordinal_cycles(job);
-    if ((st_plan_rolling_lines(&plane, simple) || st_plan_histogram(&plane, simple)) && simple->cycles < cycles)
-        cycles = simple->cycles;
-    else
-        *chosen = NULL;
-    const st_status status = st_plan_network(job, network);
-    if (network->plan.run != NULL && network->plan.cycles < cycles) *chosen = &network->plan;
+    st_ordinal_examine(&plane, &all->ordinal);
+    *chosen = &all->simple;
+    if (st_plan_small_median(job, &all->simple)) return ST_OK;
+    st_ordinal_lay_out(&plane, extents, &all->ordinal);
+    const int has_simple = st_plan_rolling_lines(&plane, &all->simple) || st_plan_histogram(&plane, &all->simple);
+    if (!has_simple || all->simple.cycles >= ORDINAL_SPREAD * all->ordinal.plan.cycles) *chosen = &all->ordinal.plan;
+    const st_status status = st_plan_network(job, (*chosen)->cycles, &all->network);
+    if (status != ST_OK) return status;
+    if (all->network.plan.run != NULL) *chosen = &all->network.plan;
+    return *chosen == &all->ordinal.plan ? st_plan_ordinal(&plane, &all->ordinal) : ST_OK;
+}
+
+/* Picks the plans for the tiles that the first one rejects. */
+static st_status choose_for_nan(const st_filter_job *job, candidates *all, tile_work *work) {
+    const st_filter_job plane = st_channel_job(job, 0), *first_job = work->plan->takes_channels ? job : &plane;
+    const int64_t *extents = work->plan->layout.extents;
+    st_ordinal_lay_out(&plane, extents, &all->ordinal);
+    st_status status = st_plan_staged(first_job, extents, all->ordinal.plan.cycles, &all->staged);
+    work->for_nan = all->staged.plan.run != NULL ? &all->staged.plan : &all->ordinal.plan;
+    if (status == ST_OK && work->for_nan == &all->ordinal.plan) status = st_plan_ordinal(&plane, &all->ordinal);
+    if (st_plan_repair(first_job, work->plan, work->for_nan->cycles, all->repair)) work->for_few_nan = &all->repair->plan;
     return status;
 }
 
 st_status st_filter_run(const st_filter_job *job) {
-    st_filter_plan simple = {.run = NULL};
-    st_network_plan network = {.segment = 0};
-    st_ordinal_plan ordinal = {.inner = 0};
-    st_repair_plan repair;
+    st_repair_plan repair; /* too large to clear for each call */
+    candidates all = {.repair = &repair};
     st_output_blocks blocks;
     tile_work work = {.job = job, .status = ST_OK};
     for (int32_t i = 0; i < job->dimensions; i++) work.whole.extents[i] = job->axes[i].extent;
@@ -118,18 +153,12 @@ st_status st_filter_run(const st_filter_job *job) {
         extents = blocks.extents;
         for (int32_t i = 0; i < job->dimensions; i++) region.axes[i].extent = extents[i];
     }
-    const st_filter_job plane = st_channel_job(&region, 0);
-    st_status status = choose(&region, &simple, &network, &work.plan);
-    if (status == ST_OK && work.plan == NULL) {
-        status = st_plan_ordinal(&plane, extents, &ordinal);
-        work.plan = &ordinal.plan;
-    } else if (status == ST_OK && job->code.infinity != 0 && job->nan != ST_QUANTILE_NAN_REFUSED) {
-        status = st_plan_ordinal(&plane, work.plan->layout.extents, &ordinal);
-        work.for_nan = &ordinal.plan;
-        if (st_plan_repair(work.plan->takes_channels ? job : &plane, work.plan, &repair)) work.for_few_nan = &repair.plan;
-    }
+    st_status status = choose(&region, extents, &all, &work.plan);
+    const int accepts_nan = job->code.infinity != 0 && job->nan != ST_QUANTILE_NAN_REFUSED;
+    if (status == ST_OK && accepts_nan && work.plan != &all.ordinal.plan) status = choose_for_nan(&region, &all, &work);
     if (status == ST_OK) status = run_tiles(&work);
-    st_ordinal_plan_close(job, &ordinal);
-    st_network_plan_close(job, &network);
+    st_ordinal_plan_close(job, &all.ordinal);
+    st_network_close(&job->resources->host, &all.network.network);
+    st_network_close(&job->resources->host, &all.staged.network);
     return status;
 }

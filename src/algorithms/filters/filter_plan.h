@@ -41,6 +41,14 @@ static inline void st_layout_plane(const st_filter_job *job, int64_t lines, int6
     st_layout_complete(job, layout);
 }
 
+/* The fewest pixels that fill whole slots of a network. */
+static inline int64_t st_block_pixels(const st_filter_job *job) {
+    const int64_t lanes = ST_NETWORK_WIDTH / job->size;
+    int64_t pixels = lanes;
+    while (pixels > 1 && pixels / 2 * job->channels % lanes == 0) pixels /= 2;
+    return pixels;
+}
+
 /* These return whether they apply: to 3 x 3 and 5 x 5 medians, to rectangles of 1-byte elements, and to windows along x only. */
 int st_plan_small_median(const st_filter_job *job, st_filter_plan *plan);
 int st_plan_histogram(const st_filter_job *job, st_filter_plan *plan);
@@ -50,42 +58,62 @@ int st_plan_rolling_lines(const st_filter_job *job, st_filter_plan *plan);
 typedef struct st_network_plan {
     st_filter_plan plan;
     st_network network;
-    int64_t segment;    /* the results per lane if a line is folded into lanes, or 0 */
-    size_t input_bytes; /* of network.input */
+    int64_t group, strip; /* the lines that share a list, and those of a run of the network */
+    int64_t segment;      /* the results per lane if a line is folded into lanes, or 0 */
 } st_network_plan;
 
-/* Completes a zeroed plan. Its `run` stays NULL if no network applies. Close it in any case. Errors: ST_E_MEMORY. */
-st_status st_plan_network(const st_filter_job *job, st_network_plan *plan);
-void st_network_plan_close(const st_filter_job *job, st_network_plan *plan);
+/* Completes a zeroed plan. Its `run` stays NULL unless it takes at most `max_cycles`. Close its network in any case. Errors: ST_E_MEMORY.
+ */
+st_status st_plan_network(const st_filter_job *job, double max_cycles, st_network_plan *plan);
+
+/* The cycles per result of each operation of a network, if all lanes are used. */
+double st_operation_cycles(const st_filter_job *job, int uses_doubles);
+
+/* A network for small windows that omits any number of NaNs. It accepts tiles of any size. */
+typedef struct st_staged_plan {
+    st_filter_plan plan;
+    st_network network;
+    uint32_t offsets[ST_STAGED_WINDOW]; /* of the window's elements */
+    uint32_t q;                         /* see st_window_stage */
+} st_staged_plan;
+
+/* Like st_plan_network, for regions of up to these extents. */
+st_status st_plan_staged(const st_filter_job *job, const int64_t *extents, double max_cycles, st_staged_plan *plan);
 
 /* The ordinal transform, for every job. It handles any number of NaNs, and accepts tiles of any size. */
 typedef struct st_ordinal_plan {
     st_filter_plan plan;
+    st_window_edge edges[ST_FILTER_DIMENSIONS];
+    int suits_pivots, uses_pivots; /* whether the window can move a line at a time, and whether that is faster */
+    int32_t z;                     /* for pivots: the window's third axis, or -1 */
+    int64_t squared_radius;        /* and 0 for a box */
+    size_t max_tries;
     st_plan sort;
     uint64_t workspace_bytes;
     uint32_t *offsets; /* of the window's elements, followed by those of the edges */
     size_t offset_bytes;
-    st_window_edge edges[ST_FILTER_DIMENSIONS];
-    int32_t inner; /* the axis along which the window moves most often */
+    int32_t inner; /* the axis along which a single window moves most often */
 } st_ordinal_plan;
 
-double st_ordinal_cycles(const st_filter_job *job);
+/* The steps of planning, in order: from a zeroed plan; for regions of up to these extents, which sets the cycles and may be repeated. */
+void st_ordinal_examine(const st_filter_job *job, st_ordinal_plan *plan);
+void st_ordinal_lay_out(const st_filter_job *job, const int64_t *extents, st_ordinal_plan *plan);
 
-/* Completes a zeroed plan for regions of up to these extents. Close it even after an error. Errors: ST_E_MEMORY. */
-st_status st_plan_ordinal(const st_filter_job *job, const int64_t *extents, st_ordinal_plan *plan);
+/* Completes the plan. Close it even after an error. Errors: ST_E_MEMORY. */
+st_status st_plan_ordinal(const st_filter_job *job, st_ordinal_plan *plan);
 void st_ordinal_plan_close(const st_filter_job *job, st_ordinal_plan *plan);
 
 /* Runs another plan on a tile with NaN, and then corrects the windows that have one. */
 typedef struct st_repair_plan {
-    st_filter_plan plan; /* returns ST_E_NAN if the ordinal transform is cheaper for the tile */
+    st_filter_plan plan; /* returns ST_E_NAN if the tile has too many NaNs */
     const st_filter_plan *first;
     double max_share;                      /* of a tile's windows that are worth selecting from again */
     uint32_t offsets[ST_NETWORK_WINDOW];   /* of the window's elements */
     uint8_t goes_below[ST_NETWORK_WINDOW]; /* for the n-th NaN of a window: whether the least key replaces it, or the greatest */
 } st_repair_plan;
 
-/* Returns whether it applies. The job is the one that `first` runs on. */
-int st_plan_repair(const st_filter_job *job, const st_filter_plan *first, st_repair_plan *plan);
+/* Returns whether it applies. The job is the one that `first` runs on. `max_cycles` are those of the plan for any number of NaNs. */
+int st_plan_repair(const st_filter_job *job, const st_filter_plan *first, double max_cycles, st_repair_plan *plan);
 
 /* Picks an algorithm, and runs it on the job's threads. Errors: ST_E_NAN without a message, ST_E_MEMORY, ST_E_STATE. */
 st_status st_filter_run(const st_filter_job *job);

@@ -29,6 +29,6 @@ int st_plan_histogram(const st_filter_job *job, st_filter_plan *plan) {
     st_layout_plane(job, TILE_LINES, TILE_COLUMNS, &plan->layout);
     plan->bytes = 2 * st_filter_bytes(layout->keys, 1) + (layout->extents[job->x] + width) * ST_HISTOGRAM_BINS;
     const double overlap = (double)layout->keys / (double)(layout->extents[job->y] * layout->extents[job->x]);
-    plan->cycles = 4.5 * overlap * ST_HISTOGRAM_BINS / (double)job->kernels->vector_bytes;
+    plan->cycles = overlap * (28 + 1.8 * ST_HISTOGRAM_BINS / (double)job->kernels->vector_bytes);
     return 1;
 }

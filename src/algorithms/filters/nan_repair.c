@@ -27,6 +27,9 @@ enum { BATCH = 240 };
 /* Rough costs per element of the window: of marking one result, and of selecting again. */
 static const double MARK_CYCLES = 0.05, SELECT_CYCLES = 6;
 
+/* And per byte of a result: of loading the tile again. */
+static const double LOAD_CYCLES = 0.4;
+
 /* A bit for each of 64 consecutive results of a line. */
 typedef struct window_marks {
     uint64_t gives_nan, needs_selection;
@@ -189,9 +192,8 @@ static st_status run(const st_filter_job *job, const st_filter_plan *given, cons
 
 /* ---- The plan ---- */
 
-int st_plan_repair(const st_filter_job *job, const st_filter_plan *first, st_repair_plan *plan) {
-    const int is_signal = job->count == job->axes[job->x].size; /* its ordinal tiles are small and overlap little */
-    const double spare_cycles = (is_signal ? 0.55 : 1) * st_ordinal_cycles(job) - first->cycles - MARK_CYCLES * (double)job->count;
+int st_plan_repair(const st_filter_job *job, const st_filter_plan *first, double max_cycles, st_repair_plan *plan) {
+    const double spare_cycles = max_cycles - first->cycles - LOAD_CYCLES * (double)job->size - MARK_CYCLES * (double)job->count;
     if (job->count > ST_NETWORK_WINDOW || spare_cycles <= 0) return 0;
     repair_memory unused;
     plan->plan = (st_filter_plan){.run = run, .bytes = lay_out(job, first, NULL, &unused)};

@@ -11,7 +11,11 @@
 enum {
     ST_WIDEST_VECTOR = 64, /* bytes */
     ST_MEDIAN_KEY_LINES = 6,
-    ST_HISTOGRAM_BINS = 256
+    ST_HISTOGRAM_BINS = 256,
+    ST_STAGE_BITS = 16,          /* of the fraction that stands for q */
+    ST_PIVOT_SIDE = 255,         /* the most keys along an axis of a tile; a coordinate is a byte */
+    ST_PIVOT_KEYS = 65536 - 128, /* in a tile; ranks and pivots have 16 bits */
+    ST_PIVOT_PADDING = 64        /* after the keys, in the arrays of such a tile */
 };
 
 /*
@@ -70,6 +74,42 @@ typedef struct st_ordinal_window {
     double q;
 } st_ordinal_window;
 
+/* A box, a disk or a ball on a tile that was sorted, with NaNs last. The axes are in the order x, y, z. */
+typedef struct st_pivot_tile {
+    uint32_t *order;         /* the positions by rank */
+    uint32_t *found;         /* by position: the rank of the result */
+    int16_t *ranks;          /* scratch, by position */
+    char *coordinates;       /* scratch: 6 bytes for each rank */
+    size_t keys, numbers;    /* ranks from `numbers` on belong to NaNs */
+    size_t pitch, lines;     /* the keys along x and y */
+    size_t extents[3];       /* of the results */
+    size_t sizes[3], count;  /* of the window; the count is at most INT16_MAX */
+    size_t squared_radius;   /* 0 for a box. No key of the tile is 256 or more from a window's center */
+    const uint32_t *offsets; /* of the window's elements */
+    st_window_edge edges[3];
+    size_t max_tries; /* the blocks of ranks that a result may search, on average */
+    int omits_nan;
+    double q;
+} st_pivot_tile;
+
+/* A window on keys in which all NaNs have the same key. */
+typedef struct st_window_stage {
+    const uint32_t *offsets; /* of its elements */
+    size_t count;
+    uint64_t nan;
+    uint32_t q; /* the wanted rank of n numbers is n * q >> ST_STAGE_BITS */
+} st_window_stage;
+
+/* Runs the code of a network on the keys of one slot's width. */
+typedef void (*st_network_kernel)(const uint32_t *code, const char *keys, char *slots, char *results);
+
+/* Most keys of 8 bytes order like doubles with the same sign and the magnitude as their bits. */
+typedef struct st_double_kernels {
+    int (*fit)(const char *keys, size_t count); /* whether none of these doubles would be NaN */
+    void (*swap)(char *keys, size_t count);     /* converts keys that fit to doubles, or back */
+    st_network_kernel run_network;
+} st_double_kernels;
+
 typedef struct st_window_filter_kernels {
     size_t vector_bytes;
     /* Copies a line's elements to contiguous memory, pixel by pixel. */
@@ -78,12 +118,18 @@ typedef struct st_window_filter_kernels {
     int (*recode)(const st_key_code *code, const char *from, char *to, size_t count);
     /* Sets bit i % 64 of marks[i / 64] to whether key i is that of a NaN. Reads 64 * words keys of floats. */
     void (*mark_nan)(const st_key_code *code, const char *keys, size_t words, uint64_t *marks);
+    /* Gives every NaN the key of the positive quiet NaN, which is above all numbers. Returns the count of numbers. */
+    size_t (*unify_nan)(const st_key_code *code, char *keys, size_t count);
     void (*median_lines)(const st_key_code *code, int side, const st_median_lines *lines);
-    /* Runs a network on one block. An input is at keys + source, and output i goes to results + i * pitch. Offsets are in bytes. */
-    void (*run_network)(size_t size, const st_network *network, const char *keys, char *slots, char *results, size_t pitch);
+    st_network_kernel run_network[4]; /* for keys of 1, 2, 4 and 8 bytes */
+    const st_double_kernels *doubles; /* NULL unless they are faster */
+    /* Copies a slot's width of adjacent windows to `count` slots. Each NaN becomes the greatest or the least key; see nan_repair.c. */
+    void (*stage_windows)(size_t size, const st_window_stage *stage, const char *keys, char *to);
     void (*slide_histogram)(const st_histogram_tile *tile);
     /* Moves the window `steps` times by `stride` positions, which may be negative, and records the result after each move. */
     void (*slide_ordinal)(st_ordinal_window *window, const st_window_edge *edge, ptrdiff_t stride, size_t steps);
+    /* Finds a tile's results, or returns 0 once it has exceeded `max_tries`. NULL in the portable table, where it would not gain. */
+    int (*slide_pivots)(const st_pivot_tile *tile);
 } st_window_filter_kernels;
 
 extern const st_window_filter_kernels st_window_filter_portable, st_window_filter_simd128, st_window_filter_avx2, st_window_filter_avx512;

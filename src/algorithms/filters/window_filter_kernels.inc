@@ -65,6 +65,28 @@ static void mark_nan(const st_key_code *code, const char *keys, size_t words, ui
     }
 }
 
+/* Adds 1 to the lanes of `nans` that have a NaN. */
+INLINE vec unified(size_t size, uint64_t infinity, vec keys, vec *nans) {
+    const vec is_nan = v_less(signed_lane(size), v_splat(size, infinity), keys ^ v_less(signed_lane(size), keys, v_zero()));
+    *nans = v_sub(4, *nans, size == 2 ? (vec)(((vec_i32)is_nan >> 16) + ((vec_i32)((vec_u32)is_nan << 16) >> 16)) : is_nan);
+    return v_select(is_nan, v_splat(size, st_quiet_nan(infinity)), keys);
+}
+
+INLINE size_t unify_nan_sized(size_t size, uint64_t infinity, char *keys, size_t count) {
+    const size_t whole = count * size / VECTOR_BYTES * VECTOR_BYTES, rest = count * size - whole;
+    vec nans = v_zero(), last = v_zero();
+    for (size_t at = 0; at < whole; at += VECTOR_BYTES) v_store(keys + at, unified(size, infinity, v_load(keys + at), &nans));
+    memcpy(&last, keys + whole, rest);
+    last = unified(size, infinity, last, &nans);
+    memcpy(keys + whole, &last, rest);
+    return count - v_sum(4, nans) / (size == 8 ? 2 : 1); /* a key of 8 bytes counts in two lanes */
+}
+
+static size_t unify_nan(const st_key_code *code, char *keys, size_t count) {
+    if (code->size == 2) return unify_nan_sized(2, code->infinity, keys, count);
+    return code->size == 4 ? unify_nan_sized(4, code->infinity, keys, count) : unify_nan_sized(8, code->infinity, keys, count);
+}
+
 /* ---- Networks in registers ---- */
 
 /* Applies the comparators among the first `length` items. For a sorting network, that is the network of this length. */
@@ -80,68 +102,28 @@ INLINE void compare_pairs(st_dtype type, vec *items, size_t length, const uint8_
 
 #define APPLY(pairs, type, items, length) compare_pairs(type, items, length, pairs, sizeof(pairs) / sizeof *(pairs))
 
-/* ---- Networks that were built at run time ---- */
-
-INLINE void sort_run(size_t size, size_t length, const st_network_input *input, const char *keys, char *slots) {
-#pragma GCC unroll 1
-    for (size_t at = 0; at < ST_NETWORK_WIDTH; at += VECTOR_BYTES) {
-        vec items[ST_NETWORK_RUN];
-#pragma GCC unroll 8
-        for (size_t i = 0; i < length; i++) items[i] = v_load(keys + at + input[i].source);
-        APPLY(st_network_8, signed_lane(size), items, length);
-#pragma GCC unroll 8
-        for (size_t i = 0; i < length; i++) v_store(slots + i * ST_NETWORK_WIDTH + at, items[i]);
-    }
-}
-
-INLINE void copy_block(const char *from, char *to) {
-#pragma GCC unroll 8
-    for (size_t at = 0; at < ST_NETWORK_WIDTH; at += VECTOR_BYTES) v_store(to + at, v_load(from + at));
-}
-
-INLINE void compare_blocks(size_t size, const st_network *network, const char *keys, char *slots) {
-    for (size_t i = 0; i < network->inputs; i += network->input[i].run) {
-        const st_network_input *input = network->input + i;
-        char *sorted = slots + i * ST_NETWORK_WIDTH;
-        switch (input->run) {
-            case 1: copy_block(keys + input->source, sorted); break;
-            case 2: sort_run(size, 2, input, keys, sorted); break;
-            case 3: sort_run(size, 3, input, keys, sorted); break;
-            case 4: sort_run(size, 4, input, keys, sorted); break;
-            case 5: sort_run(size, 5, input, keys, sorted); break;
-            case 6: sort_run(size, 6, input, keys, sorted); break;
-            case 7: sort_run(size, 7, input, keys, sorted); break;
-            default: sort_run(size, 8, input, keys, sorted); break;
-        }
-    }
-    if (network->count == 0) return; /* the comparators may be NULL */
-    const st_comparator *end = network->comparators + network->count;
-    for (const st_comparator *next = network->comparators; next != end; next++) {
-        const char *first = slots + next->first, *second = slots + next->second;
-        char *low = slots + next->low, *high = slots + next->high;
-#pragma GCC unroll 8
-        for (size_t at = 0; at < ST_NETWORK_WIDTH; at += VECTOR_BYTES) {
-            const vec a = v_load(first + at), b = v_load(second + at);
-            v_store(low + at, v_min(signed_lane(size), a, b));
-            v_store(high + at, v_max(signed_lane(size), a, b));
-        }
-    }
-}
-
-static void run_network(size_t size, const st_network *network, const char *keys, char *slots, char *results, size_t pitch) {
-    switch (size) {
-        case 1: compare_blocks(1, network, keys, slots); break;
-        case 2: compare_blocks(2, network, keys, slots); break;
-        case 4: compare_blocks(4, network, keys, slots); break;
-        default: compare_blocks(8, network, keys, slots); break;
-    }
-    for (size_t i = 0; i < network->outputs; i++) copy_block(slots + network->results[i], results + i * pitch);
-}
-
 #include "filters/gather_kernel.inc"
 #include "filters/histogram_kernel.inc"
 #include "filters/median_kernel.inc"
+#include "filters/network_kernels.inc"
 #include "filters/ordinal_kernel.inc"
+#if !defined(VECTOR_PORTABLE)
+#include "filters/pivot_kernel.inc"
+#endif
 
-const st_window_filter_kernels KERNELS = {VECTOR_BYTES, gather_line, recode,          mark_nan,
-                                          median_lines, run_network, slide_histogram, slide_ordinal};
+const st_window_filter_kernels KERNELS = {
+    .vector_bytes = VECTOR_BYTES,
+    .gather_line = gather_line,
+    .recode = recode,
+    .mark_nan = mark_nan,
+    .unify_nan = unify_nan,
+    .median_lines = median_lines,
+    .run_network = {run_network_i8, run_network_i16, run_network_i32, run_network_i64},
+    .doubles = DOUBLE_KERNELS,
+    .stage_windows = stage_windows,
+    .slide_histogram = slide_histogram,
+    .slide_ordinal = slide_ordinal,
+#if !defined(VECTOR_PORTABLE)
+    .slide_pivots = slide_pivots,
+#endif
+};

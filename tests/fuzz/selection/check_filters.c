@@ -110,11 +110,28 @@ static const uint8_t *choose_footprint(fuzz_case *test, int64_t box) {
     return footprint;
 }
 
-/* Small squares have kernels of their own, and large ones take histograms. */
+/* A disk or a ball if the box holds it, and otherwise a shape that only resembles one. Sometimes one element differs. */
+static const uint8_t *choose_round_footprint(fuzz_case *test, const filter_call *call) {
+    const int64_t radius = call->axes[2].size / 2, squared_radius = choose(test, radius * radius, (radius + 1) * (radius + 1));
+    uint8_t *footprint = case_allocate(test, call->box, 1);
+    for (int64_t i = 0; i < call->box; i++) {
+        int64_t distance = 0;
+        for (int64_t axis = AXES - 1, rest = i; axis >= 0; rest /= call->axes[axis--].size) {
+            const int64_t offset = rest % call->axes[axis].size - call->axes[axis].size / 2;
+            distance += offset * offset;
+        }
+        footprint[i] = distance <= squared_radius;
+    }
+    if (choose_one_in(test, 8)) footprint[draw(test, 0, call->box - 1)] = 1;
+    return footprint;
+}
+
+/* Small squares have kernels of their own. Large squares, cubes, disks and balls take histograms or pivots. */
 static void choose_window(fuzz_case *test, filter_call *call) {
     const int64_t max_box = min_of(MAX_BOX, MAX_FILTERED / (call->input.rows * call->input.cols));
     int64_t side = choose_one_in(test, 3) ? 2 * choose(test, 1, 3) + 1 : 0;
     if (call->dimensions == 2 && choose_one_in(test, 4)) side = choose(test, 1, (int64_t)sqrt((double)max_box));
+    if (call->dimensions == 3 && choose_one_in(test, 4)) side = choose(test, 1, (int64_t)cbrt((double)max_box));
     call->box = 1;
     for (int i = AXES - 1; i >= AXES - call->dimensions; i--) {
         st_filter_axis *axis = &call->axes[i];
@@ -125,6 +142,7 @@ static void choose_window(fuzz_case *test, filter_call *call) {
         describe("; axis %d: extent %ld, size %ld, origin %ld, mode %d", i, axis->extent, axis->size, axis->origin, axis->mode);
     }
     if (choose_one_in(test, 4)) call->footprint = choose_footprint(test, call->box);
+    if (side > 0 && choose_one_in(test, 3)) call->footprint = choose_round_footprint(test, call);
 }
 
 static st_status run_filter(const fuzz_case *test, const filter_call *call) {

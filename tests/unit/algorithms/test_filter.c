@@ -417,6 +417,7 @@ static void test_failing_allocations(void **state) {
             st_failing_host_open(&failing, 0);
             st_context *context = open_context(&failing.host, 1, NULL);
             st_filter_request_init(&request, 1, (const int64_t[]){LINE}, size);
+            request.nan = ST_QUANTILE_NAN_OMITTED; /* which builds a second network */
             failing.fail_at = failing.events + n;
             const st_status status = st_quantile_filter(context, &request, line, 0.5, results);
             assert_true(status == ST_OK || status == ST_E_MEMORY);
