@@ -10,7 +10,7 @@ import sys
 import time
 
 import pytest
-from patience import with_growing_patience
+from patience import require_in_time, with_growing_patience
 
 PROGRAM = os.environ["SPIRALTORCH"]
 os.environ.pop("ST_BENCH_WORKER", None)  # the one of whoever runs these tests has no part in them
@@ -166,6 +166,7 @@ def test_a_worker_that_breaks_them(tmp_path, name, patience=1):
     # Only a silent worker is given up. Waiting for any other would run into the timeout of `run`.
     seconds = str(patience) if words.startswith("no answer") else "3600"
     done = run(*SMALL, "--against", "twin", "--worker-timeout", seconds, worker=twin(tmp_path, body))
+    require_in_time(words in done.stderr or "no answer" not in done.stderr)  # an earlier answer was late
     assert done.returncode == 1, done.stderr
     assert done.stdout == ""
     lines = [line for line in done.stderr.splitlines() if line.startswith("spiraltorch")]

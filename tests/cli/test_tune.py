@@ -9,7 +9,7 @@ import time
 import pytest
 
 from cli_program import PROGRAM, SANITIZER, answer, error, run
-from patience import with_growing_patience
+from patience import require_in_time, with_growing_patience
 
 SMALL = ["tune", "--shapes", "1x300,8x1000", "-k", "1,20", "--dtypes", "f32", "--kinds", "topk,midk", "--threads", "1",
          "--budget", "600"]
@@ -189,11 +189,11 @@ def test_runs_add_up(tmp_path, home):
 def test_a_short_budget_covers_everything(tmp_path, home, patience=1):
     done = tune(tmp_path, home, "tune", "--budget", 2 * patience, "--kinds", "bottomk", "--dtypes", "u8", "--threads", 1)
     entries = table(tmp_path)
-    assert max(e["cols_max"] for e in entries) >= 1000 and min(e["k_min"] for e in entries) == 1
+    require_in_time(entries and max(e["cols_max"] for e in entries) >= 1000 and min(e["k_min"] for e in entries) == 1)
     assert "--resume" in done.out
     said = json.loads(tune(tmp_path, home, "tune", "--budget", 1, "--kinds", "bottomk", "--dtypes", "u8", "--threads", 1,
                            "--resume", "--json").out)
-    assert said["cells"] > len({(e["rows"], e["cols_min"]) for e in entries}) / 4
+    require_in_time(said["cells"] > len({(e["rows"], e["cols_min"]) for e in entries}) / 4)
 
 
 @pytest.mark.skipif(SANITIZER is not None, reason="a grid's cells take too long under a sanitizer")
@@ -220,16 +220,18 @@ def test_an_interrupt_keeps_what_was_measured(tmp_path, home, patience=1):
         said, complaint = process.communicate(timeout=900)
     finally:
         process.kill()
+    require_in_time(process.returncode != -signal.SIGINT and os.listdir(tmp_path / "out"))  # the signal came before the first cell
     assert process.returncode == 130, complaint
     assert said == "" and "--resume" in complaint
     assert os.listdir(tmp_path / "out") == ["tuner.json.state"]
     kept = int(complaint.splitlines()[-1].split(":")[1].split()[0])
-    assert kept > 0
+    require_in_time(kept > 0)
 
     said = error("tune", *["topk" if word == "midk" else word for word in lists], "--out", out, "--resume", status=1, env=home)
     assert said.endswith("tuner.json.state belongs to another run: kinds midk there, kinds topk here")
     said = json.loads(run("tune", *lists, "--out", out, "--resume", "--budget", "1", "--json", check=0, env=home, timeout=900).out)
-    assert said["cells"] > kept
+    assert said["cells"] >= kept
+    require_in_time(said["cells"] > kept)
 
     # A run over other lists leaves it alone, has a state of its own, and both go on.
     state = tmp_path / "out/tuner.json.state"

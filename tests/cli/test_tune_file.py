@@ -6,7 +6,7 @@ import struct
 import numpy as np
 import pytest
 from cli_program import answer, error, run, to_bf16
-from patience import with_growing_patience
+from patience import require_in_time, with_growing_patience
 
 SLOW = {"SPIRAL_HEUR_K": "mk: bitonic"}
 
@@ -22,6 +22,7 @@ def home(tmp_path, monkeypatch):
 @with_growing_patience
 def test_a_slow_rule_shows_as_a_gain(home, patience=1):
     said = answer("tune", "data.npy", "-k", 8, "--budget", 4 * patience, env=SLOW)
+    require_in_time(any(each["verdict"] == "faster" for each in said["gains"]))  # the budget has to suffice for a verdict
     (gain,) = said["gains"]
     assert (gain["kind"], gain["dtype"], gain["rows"], gain["cols"], gain["k"]) == ("topk", "f32", 1, 1 << 17, 8)
     assert gain["verdict"] == "faster" and "bitonic" in gain["before"]["kernel"] and "bitonic" not in gain["after"]["kernel"]

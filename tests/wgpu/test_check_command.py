@@ -13,7 +13,7 @@ import time
 import pytest
 from cli_program import PROGRAM, answer, run
 from mock_drivers import faulty, inexact, needs_mock_drivers, take_dispatches
-from patience import with_growing_patience
+from patience import require_in_time, with_growing_patience
 from project_paths import BUILD
 
 pytestmark = needs_mock_drivers
@@ -163,6 +163,8 @@ def test_a_device_that_stops_ends_with_a_report(tmp_path, fault: str, message: s
     driver = {**faulty(tmp_path, fault=fault, kernel="filter"), "ST_WGPU_TIMEOUT": str(2 * patience)}
     options = {"hang": ["--timeout", 5 * patience], "stall": []}.get(fault, PATIENT)
     report = json.loads(run("check", "wgpu:0", *options, "--json", env=driver, check=1).out)
+    details = " ".join(case["detail"] for case in report["cases"])
+    require_in_time(message in details or not ("hung" in details or "did not finish" in details))  # another step was late
     assert len(report["cases"]) == 1
     last = report["cases"][0]
     assert (report["result"], report["complete"], last["name"]) == ("failed", False, "topk/filter/f32") and message in last["detail"]

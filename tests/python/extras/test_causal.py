@@ -15,7 +15,7 @@ import time
 
 import pytest
 from doc_examples import page_examples, run_docstring, run_examples
-from patience import with_growing_patience
+from patience import require_in_time, with_growing_patience
 
 from spiraltorch import causal
 
@@ -64,10 +64,11 @@ def test_arguments_threads_and_context(ask):
 @pytest.mark.parametrize("is_async", [False, True])
 @with_growing_patience
 def test_what_is_left_behind_is_ended(ask, is_async, patience=1):
-    ended = threading.Event()
+    began, ended = threading.Event(), threading.Event()
 
     def plain(x):
         try:
+            began.set()
             while True:
                 time.sleep(0.001)
         except causal.LeftBehind:
@@ -75,6 +76,7 @@ def test_what_is_left_behind_is_ended(ask, is_async, patience=1):
 
     async def waiting(x):
         try:
+            began.set()
             await asyncio.sleep(100)
         except asyncio.CancelledError:
             ended.set()
@@ -82,14 +84,19 @@ def test_what_is_left_behind_is_ended(ask, is_async, patience=1):
 
     graph = graph_with(waiting if is_async else plain)
     answer = ask(graph, 1, ceiling=patience)
-    assert (answer.value, answer.used, answer.left_behind, answer.late) == (1, (), ("better",), False) and ended.wait(10)
+    require_in_time(began.is_set() and not answer.late)
+    assert (answer.value, answer.used, answer.left_behind) == (1, (), ("better",)) and ended.wait(600)
 
 
 @with_growing_patience
 def test_a_call_that_still_runs_keeps_its_stage_out_but_not_in_a_child(ask, patience=1):
-    free, ended = threading.Event(), []
-    graph = graph_with(lambda x: ended.append(free.wait(60)) if x else "quick", stops=False)
-    assert ask(graph, 1, ceiling=0.5 * patience).left_behind and ask(graph, 0, ceiling=100).value == 0
+    began, free, ended = threading.Event(), threading.Event(), []
+    graph = graph_with(lambda x: began.set() or ended.append(free.wait(600)) if x else "quick", stops=False)
+    answer = ask(graph, 1, ceiling=0.5 * patience)
+    if not began.is_set():
+        free.set()
+    require_in_time(not free.is_set())
+    assert answer.left_behind and ask(graph, 0, ceiling=100).value == 0
     if "asan" not in os.environ.get("LD_PRELOAD", ""):
         child = os.fork()
         if child == 0:
@@ -121,11 +128,14 @@ def test_time_left_and_more_of_it(ask, patience=1):
     def slow(x):
         before = causal.time_left()
         causal.extend(100)
+        extended.append(time.monotonic())
         time.sleep(0.7 * patience)
         return before, causal.time_left()
 
+    extended, start = [], time.monotonic()
     answer = ask(graph_with(slow), 0, ceiling=0.6 * patience)
-    assert answer.used and answer.value[0] < 0.6 * patience and answer.value[1] > 90 and not answer.late
+    require_in_time(extended and extended[0] - start < 0.3 * patience)
+    assert answer.used and answer.value[0] < 0.6 * patience and answer.value[1] > 100 - (time.monotonic() - start) and not answer.late
     assert causal.time_left() == 86400
 
 
@@ -227,13 +237,15 @@ def test_stopping_a_stage_collects_no_garbage_under_the_lock_of_the_thread_list(
 @with_growing_patience
 def test_a_closed_loop_keeps_no_stage_out(patience=1):
     async def waiting(x):
+        began.set()
         await asyncio.sleep(x)
         return "better"
 
-    graph, loop = graph_with(waiting, max_abandoned=1), asyncio.new_event_loop()
-    assert loop.run_until_complete(graph.start(100, ceiling=0.2 * patience)).left_behind == ("better",)
+    began, graph, loop = threading.Event(), graph_with(waiting, max_abandoned=1), asyncio.new_event_loop()
+    answer = loop.run_until_complete(graph.start(100, ceiling=0.2 * patience))
     loop.close()
-    assert graph(0, ceiling=10).value == "better"
+    require_in_time(began.is_set())
+    assert answer.left_behind == ("better",) and graph(0, ceiling=600).value == "better"
 
 
 def test_stages_run_after_the_main_thread_has_returned():

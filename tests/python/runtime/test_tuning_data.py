@@ -7,7 +7,7 @@ import types
 
 import numpy as np
 import pytest
-from patience import with_growing_patience
+from patience import require_in_time, with_growing_patience
 
 import spiraltorch as st
 
@@ -30,6 +30,7 @@ def slow_rule(monkeypatch):
 def test_a_slow_rule_shows_as_a_gain(slow_rule, capsys, patience=1):
     found = st.tune(data=np.random.default_rng(0).normal(size=1 << 17).astype("float32"), k=[8], budget=4 * patience)
     printed = capsys.readouterr().out
+    require_in_time(any(each.verdict == "faster" for each in found.gains))  # the budget has to suffice for a verdict
     (gain,) = found.gains
     assert gain[:7] == ("topk", "float32", 1, 1 << 17, 8, st.get_num_threads(), "faster") and "bitonic" in gain.kernel_before
     assert 1 < gain.low <= gain.speedup <= gain.high and gain.speedup == pytest.approx(gain.before_ns / gain.after_ns)
