@@ -23,6 +23,7 @@
 
 #include "autograd/convolution.h"
 #include "autograd/padded_planes.h"
+#include "autograd/prefetch_rows.h"
 #include "tensor/pieces.h"
 #include "tensor/strided_matmul_kernels.h"
 
@@ -59,16 +60,18 @@ static size_t least(size_t a, size_t b) { return a < b ? a : b; }
 static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
 static size_t whole_lines(size_t bytes) { return parts_of(bytes, CACHE_LINE) * CACHE_LINE; }
 
-static void add_terms(const work *w, const piece *p, size_t first, size_t depth) {
+static void add_terms(const work *w, const piece *p, size_t first, size_t depth, st_prefetch_rows ahead) {
     const st_convolution *c = w->c;
     const size_t tiles = parts_of(c->out_width, c->kernels->rows), plane = w->copy.lines * w->copy.pitch;
     const size_t narrow = c->out_width / tiles, wider = c->out_width % tiles; /* so many tiles have one place more */
+    const size_t rate = st_prefetch_rate(&ahead, p->images * p->lines * tiles);
     char *sums = p->sums;
     for (size_t image = 0; image < p->images; image++)
         for (size_t line = 0; line < p->lines; line++) {
             const char *from = p->copy + (image * c->channels * plane + line * c->stride * w->copy.pitch) * c->size;
             for (size_t tile = 0; tile < tiles; tile++) {
                 const size_t places = narrow + (tile < wider);
+                st_prefetch_next(&ahead, rate);
                 c->kernels->convolve_outputs(places, c->stride, depth, w->offsets + first, p->weights, from, sums);
                 from += places * c->stride * c->size;
                 sums += places * w->block * c->size;
@@ -80,12 +83,9 @@ static void add_terms(const work *w, const piece *p, size_t first, size_t depth)
 static void turn_exchanged(const work *w, size_t first_output, size_t outputs, size_t first, size_t depth, char *to) {
     const st_convolution *c = w->c, *whole = w->back->whole;
     const size_t taps = c->rows * c->cols, all_taps = whole->rows * whole->cols, row = w->block * c->size;
-    const size_t pitch = whole->channels * all_taps * c->size, ahead = depth / taps;
+    const size_t pitch = whole->channels * all_taps * c->size;
     const char *from = c->weight + (first_output * all_taps + w->back->row * whole->cols + w->back->col) * c->size + first / taps * pitch;
     for (size_t channel = first / taps; channel < (first + depth) / taps; channel++, from += pitch) {
-        /* Each channel's weights are in another page, where the hardware does not prefetch. */
-        for (size_t at = 0; channel + ahead < c->channels && at < outputs * all_taps * c->size; at += CACHE_LINE)
-            __builtin_prefetch(from + ahead * pitch + at, 0, 2);
         if (all_taps == 1) {
             memcpy(to, from, outputs * c->size);
         } else if (taps == all_taps) {
@@ -135,6 +135,29 @@ static void place_block(const work *w, const piece *p, size_t first_output, size
     }
 }
 
+/* The weights that follow those of the terms before `first`: of the same block of outputs, or else of the next. */
+static st_prefetch_rows next_weights(const work *w, size_t first_output, size_t first) {
+    const st_convolution *c = w->c;
+    if (first == w->terms) {
+        first = 0;
+        first_output += w->block;
+    }
+    if (first_output >= c->outputs) return (st_prefetch_rows){0};
+    const size_t outputs = least(w->block, c->outputs - first_output), depth = least(w->depth, w->terms - first);
+    if (w->back == NULL)
+        return (st_prefetch_rows){.base = c->weight,
+                                  .row = (first_output * w->terms + first) * c->size,
+                                  .rows = outputs,
+                                  .bytes = depth * c->size,
+                                  .pitch = w->terms * c->size};
+    const size_t taps = c->rows * c->cols, kernel = w->back->whole->rows * w->back->whole->cols * c->size;
+    return (st_prefetch_rows){.base = c->weight,
+                              .row = (first / taps * c->outputs + first_output) * kernel,
+                              .rows = depth / taps,
+                              .bytes = outputs * kernel,
+                              .pitch = c->outputs * kernel};
+}
+
 static void convolve_block(const work *w, const piece *p, size_t first_output) {
     const st_convolution *c = w->c;
     const size_t outputs = least(w->block, c->outputs - first_output), places = p->lines * c->out_width, row = w->block * c->size;
@@ -152,7 +175,7 @@ static void convolve_block(const work *w, const piece *p, size_t first_output) {
         else
             st_turn(w->turning, c->size, outputs, depth, c->weight + (first_output * w->terms + first) * c->size, w->terms, p->weights,
                     w->block);
-        add_terms(w, p, first, depth);
+        add_terms(w, p, first, depth, next_weights(w, first_output, first + depth));
     }
     place_block(w, p, first_output, outputs);
 }

@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "autograd/convolution.h"
+#include "autograd/prefetch_rows.h"
 #include "tensor/pieces.h"
 #include "tensor/strided_matmul_kernels.h"
 
@@ -65,42 +66,49 @@ static void pack_dy(void *argument, int64_t block, int32_t worker) {
                 panel + image * pixels * w->block * c->size, w->block);
 }
 
-/* The image's row or column at a position of a panel. In the padding before the image, it wraps around. */
-static size_t seen_at(const st_convolution *c, size_t position, size_t step) {
-    return (step == c->stride ? position : position / step * c->stride + position % step) - c->padding;
-}
-
-static void pack_line(const work *w, size_t channels, const char *from, char *to) {
+/* Copies one row of one channel to every `tile`-th element of a line of a panel. */
+static void pack_line(const work *w, const char *from, char *to) {
     const st_convolution *c = w->c;
-    const size_t size = c->size, plane = c->height * c->width * size;
-    for (size_t position = 0; position < w->pitch; position++, to += w->tile * size) {
-        const size_t col = seen_at(c, position, w->col_step);
-        if (col >= c->width) continue;
-        const char *pixel = from + col * size;
-        if (size == sizeof(float)) /* a size that the compiler knows is no call */
-            for (size_t i = 0; i < channels; i++) memcpy(to + i * sizeof(float), pixel + i * plane, sizeof(float));
-        else
-            for (size_t i = 0; i < channels; i++) memcpy(to + i * sizeof(double), pixel + i * plane, sizeof(double));
+    const size_t size = c->size, step = w->tile * size;
+    if (w->col_step == c->stride && size == sizeof(float)) { /* the usual case needs no test for each element */
+        const size_t count = least(c->width, w->pitch - least(c->padding, w->pitch));
+        _Pragma("GCC unroll 4") for (size_t col = 0; col < count; col++)
+            memcpy(to + (c->padding + col) * step, from + col * sizeof(float), sizeof(float));
+        return;
     }
+    for (size_t first = 0, col = -c->padding; first < w->pitch; first += w->col_step, col += c->stride)
+        for (size_t i = 0; i < least(w->col_step, w->pitch - first); i++) {
+            if (col + i >= c->width) continue; /* in the padding before the image, it wraps around */
+            if (size == sizeof(float))         /* a size that the compiler knows is no call */
+                memcpy(to + (first + i) * step, from + (col + i) * sizeof(float), sizeof(float));
+            else
+                memcpy(to + (first + i) * step, from + (col + i) * sizeof(double), sizeof(double));
+        }
 }
 
 static void pack_x(const work *w, size_t first_channel, size_t channels, char *panel) {
     const st_convolution *c = w->c;
+    const size_t line_bytes = w->pitch * w->tile * c->size;
     memset(panel, 0, w->panel_bytes);
-    for (size_t image = w->image; image < w->image + w->images; image++)
-        for (size_t line = 0; line < w->panel_lines; line++, panel += w->pitch * w->tile * c->size) {
-            const size_t row = seen_at(c, w->line * w->row_step + line, w->row_step);
-            if (row < c->height)
-                pack_line(w, channels, c->x + (image * c->x_image + (first_channel * c->height + row) * c->width) * c->size, panel);
+    for (size_t image = w->image; image < w->image + w->images; image++, panel += w->panel_lines * line_bytes)
+        for (size_t channel = 0; channel < channels; channel++) {
+            const char *plane = c->x + (image * c->x_image + (first_channel + channel) * c->height * c->width) * c->size;
+            size_t row = w->line * c->stride - c->padding; /* above the image, it wraps around */
+            for (size_t line = 0; line < w->panel_lines; row += c->stride)
+                for (size_t i = 0; i < w->row_step && line < w->panel_lines; i++, line++)
+                    if (row + i < c->height)
+                        pack_line(w, plane + (row + i) * c->width * c->size, panel + line * line_bytes + channel * c->size);
         }
 }
 
 /* ---- the product ------------------------------------------------------------------------------------------------------ */
 
 /* `sums` receives tiles x taps x channels of the tile x outputs. */
-static void multiply_panels(const work *w, size_t channels, const char *x_panels, const char *dy_panel, char *sums) {
+static void multiply_panels(const work *w, size_t channels, const char *x_panels, const char *dy_panel, char *sums,
+                            st_prefetch_rows ahead) {
     const st_convolution *c = w->c;
     const size_t row = w->block * c->size, run = even_part(w->pixels, RUN_BYTES / row);
+    const size_t rate = st_prefetch_rate(&ahead, parts_of(w->pixels, run) * parts_of(channels, w->tile) * w->taps);
     memset(sums, 0, channels * w->taps * row);
     for (size_t first = 0; first < w->pixels; first += run) {
         const char *panel = x_panels;
@@ -108,9 +116,11 @@ static void multiply_panels(const work *w, size_t channels, const char *x_panels
         for (size_t channel = 0; channel < channels; channel += w->tile, panel += w->panel_bytes) {
             const size_t count = least(w->tile, channels - channel);
             for (size_t i = 0; i < c->rows; i++)
-                for (size_t j = 0; j < c->cols; j++, to += count * row)
+                for (size_t j = 0; j < c->cols; j++, to += count * row) {
+                    st_prefetch_next(&ahead, rate);
                     c->kernels->convolve_outputs(count, 1, least(run, w->pixels - first), w->offsets + first, dy_panel + first * row,
                                                  panel + (i * w->pitch + j) * w->tile * c->size, to);
+                }
         }
     }
 }
@@ -124,6 +134,10 @@ static void store_sums(const work *w, size_t channels, size_t outputs, char *sum
         for (size_t tap = 0; tap < w->taps; tap++)
             for (size_t channel = first; channel < least(first + w->tile, channels); channel++, from += row)
                 memcpy(ordered + (channel * w->taps + tap) * row, from, row);
+    if (!w->add) {
+        st_turn(w->turning, c->size, terms, outputs, ordered, w->block, dw, dw_row);
+        return;
+    }
     st_turn(w->turning, c->size, terms, outputs, ordered, w->block, sums, terms);
     for (size_t output = 0; output < outputs; output++)
         c->tape->kernels->add_scaled(terms, 1, sums + output * terms * c->size, dw + output * dw_row * c->size, w->add);
@@ -138,10 +152,11 @@ static void multiply_group(void *argument, int64_t item, int32_t worker) {
     for (size_t channel = 0; channel < channels; channel += w->tile)
         pack_x(w, first + channel, least(w->tile, channels - channel), x_panels + channel / w->tile * w->panel_bytes);
     for (size_t block = st_part_begin(share, w->shares, w->blocks); block < end; block++) {
-        const size_t output = block * w->block;
-        multiply_panels(w, channels, x_panels, w->dy_panels + output * w->pixels * c->size, sums);
-        store_sums(w, channels, least(w->block, c->outputs - output), sums, ordered,
-                   w->dw + (output * c->channels + first) * w->taps * c->size);
+        const size_t output = block * w->block, outputs = least(w->block, c->outputs - output), kernel = w->taps * c->size;
+        char *dw = w->dw + (output * c->channels + first) * kernel;
+        const st_prefetch_rows ahead = {.base = dw, .rows = outputs, .bytes = channels * kernel, .pitch = c->channels * kernel};
+        multiply_panels(w, channels, x_panels, w->dy_panels + output * w->pixels * c->size, sums, ahead);
+        store_sums(w, channels, outputs, sums, ordered, dw);
     }
 }
 

@@ -139,8 +139,9 @@ st_value *st_value_softmax_along(st_value *x, int32_t axis, int32_t is_log) {
         return result;
     if (axis == x->tensor.axes - 1) return logs ? st_value_log_softmax(x) : st_value_softmax(x);
     st_strides_of(x, strides);
-    /* A contiguous axis, as in the channels-last layout, is transposed without a copy. GPUs have only the kernel for rows. */
-    if (x->device != NULL || strides[axis] == 1 || elements_after(x, axis) < MIN_SOFTMAX_COLUMNS || st_count_of(x) == 0)
+    /* A contiguous axis, as in the channels-last layout, is transposed without a copy. GPUs and f64 have only kernels for rows. */
+    if (x->device != NULL || x->tensor.dtype != ST_F32 || strides[axis] == 1 || elements_after(x, axis) < MIN_SOFTMAX_COLUMNS ||
+        st_count_of(x) == 0)
         return softmax_by_transposing(tape, x, axis, logs);
     if (!st_inputs_ready(operation->name, 1, 1, &x, 0, &tape, &result)) return result;
     result = st_record(tape, operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);

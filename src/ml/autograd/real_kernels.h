@@ -79,7 +79,7 @@ typedef struct st_real_kernels {
     /* Softmax of each row, or log-softmax with `logs`. In both cases, softmax_back takes the forward output y. */
     void (*softmax)(size_t rows, size_t cols, const void *x, void *y, int logs);
     void (*softmax_back)(size_t rows, size_t cols, const void *y, const void *dy, void *dx, int add, int logs);
-    /* The same for each of `cols` columns, at most ST_SOFTMAX_COLUMNS, of `rows` rows that are `stride` apart. */
+    /* The same for each of `cols` columns, at most ST_SOFTMAX_COLUMNS, of `rows` rows that are `stride` apart. NULL for f64. */
     void (*softmax_columns)(size_t rows, size_t cols, size_t stride, const void *x, void *y, int logs);
     void (*softmax_columns_back)(size_t rows, size_t cols, size_t stride, const void *y, const void *dy, void *dx, int add, int logs);
     /* y += exp(x) * factor, or y = exp(x) * factor without `add`. */

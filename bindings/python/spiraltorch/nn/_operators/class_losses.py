@@ -43,9 +43,9 @@ def _classes_last(x: Tensor) -> Tensor:
 
 
 def _is_segmentation(x: Tensor) -> bool:
-    """Whether logits have whole planes per class on the CPU, which the fused loss would have to transpose."""
+    """Whether float32 logits have whole planes per class on the CPU, which the fused loss would have to transpose."""
     has_planes = math.prod(x._shape[2:]) >= 16 and x.numel() >= _MIN_SEGMENTATION
-    return has_planes and x._device is None and x._is_dense and x.is_floating_point()
+    return has_planes and x._device is None and x._is_dense and x._kind == "float32"
 
 
 def _check_probabilities(x: Tensor, target: Tensor) -> None:
