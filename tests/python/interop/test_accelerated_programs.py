@@ -16,7 +16,7 @@ from numpy import median
 def work(seed):
     import spiraltorch
     x = np.arange(100.0) + seed
-    return median(x), np.median(x, out=np.empty(())).item(), spiraltorch.get_num_threads()
+    return median(x), np.median(x + 0j).real.item(), spiraltorch.get_num_threads()
 
 if __name__ == "__main__":
     np.median([1, 2])
@@ -58,7 +58,7 @@ def test_workers_are_accelerated_on_one_thread_and_counted(tmp_path, pool):
     output, report = run(tmp_path, WORK + POOLS[pool] + "    print([(float(a), b, c) for a, b, c in found])", "--report")
     assert output == f"{[(49.5 + seed, 49.5 + seed, 1) for seed in range(4)]}\n"
     assert "numpy.median: 5 of 9 calls accelerated" in report
-    assert sum(bool(re.fullmatch(r"passed on: [\d.]+ s in 4 calls of numpy.median: out= is given", line)) for line in report) == 1
+    assert sum(bool(re.fullmatch(r"passed on: [\d.]+ s in 4 calls of numpy.median: the dtype is complex128", line)) for line in report) == 1
 
 
 def test_a_thread_that_waits_to_record_its_call_keeps_later_calls(tmp_path):
