@@ -5,7 +5,7 @@
 Prints a Markdown table: the speedup on a million random float64 values, and the time that a hook adds on a hundred. The first compares the
 least CPU times of interleaved runs, and the second is the median difference of many pairs of runs. Every result is checked.
 
-usage: PYTHONPATH=build/release/python python3 bench/acceleration/accelerated_libraries.py [--only TEXT]
+usage: PYTHONPATH=build/release/python python3 bench/acceleration/accelerated_libraries.py [--tables] [--only TEXT]
 """
 from __future__ import annotations
 
@@ -98,7 +98,35 @@ CASES = [
 ]
 
 
+def of_table(call: Callable[[Any], Any], dtype: str = "f8") -> Callable[[Any, np.ndarray], Callable[[], Any]]:
+    """Return a Case.prepare for a table with a thousand rows for each `key`, and a column `x` of which 1 % is missing."""
+    def prepare(pandas: Any, x: np.ndarray) -> Callable[[], Any]:
+        keys = np.random.default_rng(1).integers(0, max(x.size // 1000, 3), x.size)
+        table = pandas.DataFrame({"key": keys, "x": np.where(np.arange(x.size) % 100 == 7, np.nan, x)}).astype({"x": dtype})
+        return lambda: call(table)
+
+    return prepare
+
+
+TABLE_CASES = [
+    Case("`Series.nlargest(10)`", "pandas", of_table(lambda table: table.x.nlargest(10))),
+    Case("`Series.nlargest(10)`, nullable", "pandas", of_table(lambda table: table.x.nlargest(10), "Float64")),
+    Case("`DataFrame.nlargest(10)`", "pandas", of_table(lambda table: table.nlargest(10, "x"))),
+    Case("`groupby().nlargest(3)`", "pandas", of_table(lambda table: table.groupby("key").x.nlargest(3))),
+    Case("`groupby().quantile`", "pandas", of_table(lambda table: table.groupby("key").x.quantile(0.95))),
+    Case("`groupby().rolling(20).median`", "pandas", of_table(lambda table: table.groupby("key").x.rolling(20).median())),
+    Case("`groupby().rank`, nullable", "pandas", of_table(lambda table: table.groupby("key").x.rank(), "Float64")),
+    Case("`groupby().rank`, Arrow", "pandas", of_table(lambda table: table.groupby("key").x.rank(), "float64[pyarrow]")),
+    Case("`Series.rank`, nullable", "pandas", of_table(lambda table: table.x.rank(), "Float64")),
+    Case("`Series.rank`, Arrow", "pandas", of_table(lambda table: table.x.rank(), "float64[pyarrow]")),
+    Case("`Series.median`, nullable", "pandas", of_table(lambda table: table.x.median(), "Float64")),
+    Case("`stats.quantile`", "scipy.stats", calling("quantile", p=0.95)),
+]
+
+
 def values_of(result: Any) -> np.ndarray:
+    if hasattr(result, "iloc"):
+        return np.asarray(result.to_numpy("f8", na_value=np.nan))
     return np.asarray(result.filled(np.nan) if isinstance(result, np.ma.MaskedArray) else result)
 
 
@@ -131,9 +159,11 @@ def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(allow_abbrev=False, description=(__doc__ or "").rpartition("usage:")[0])
     parser.add_argument("--repeats", type=int, default=2)
+    parser.add_argument("--tables", action="store_true", help="time selections from tables instead")
     parser.add_argument("--only", default="", metavar="TEXT", help="run only the calls whose label contains this text")
     options = parser.parse_args()
-    cases, repeats = [case for case in CASES if options.only in case.label], max(options.repeats, 1)
+    cases = [case for case in (TABLE_CASES if options.tables else CASES) if options.only in case.label]
+    repeats = max(options.repeats, 1)
     print_versions(*sorted({case.module.partition(".")[0] for case in cases}))
     st.set_num_threads(1)
     with st.accelerate():  # as under `python -m spiraltorch --accelerate`: some libraries bind the functions of others on import

@@ -25,6 +25,7 @@
 #include "select/filtering.h"
 #include "select/function_table.h"
 #include "select/gpu_select.h"
+#include "select/group_elements.h"
 #include "select/grouping.h"
 #include "select/library_quantiles.h"
 #include "select/merge.h"
@@ -260,6 +261,7 @@ static PyMethodDef functions[] = {
     {"embedding_row", st_py_embedding_row, METH_VARARGS, "One of the points as text, its numbers parted by a character."},
     {"write_file", st_py_write_file, METH_VARARGS, "Write an iterable of buffers as a file, atomically."},
     {"attempt_or_call", FAST(st_py_attempt_or_call), METH_VARARGS | METH_KEYWORDS, "Calls a hook, and if it declines, the original."},
+    {"group_elements", st_py_group_elements, METH_VARARGS, "The elements around the quantiles of each group."},
     {"kdsl_check", st_py_kdsl_check, METH_O, "Counts the statements of a program."},
     {"kdsl_format", st_py_kdsl_format, METH_O, "Lays out a program."},
     {"kdsl_eval", FAST(st_py_kdsl_eval), METH_VARARGS | METH_KEYWORDS, "What a program says of a request: a dict and a list."},

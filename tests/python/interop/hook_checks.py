@@ -69,7 +69,7 @@ def assert_same(ours: Any, theirs: Any, rtol: float) -> None:
         assert all(mine.identical(other) for mine, other in zip(ours.axes, theirs.axes, strict=True))
         assert memory_order(ours.to_numpy()) == memory_order(theirs.to_numpy())
     else:
-        assert ours == theirs
+        assert ours is theirs or ours == theirs
 
 
 def compare(name: str, calls: Iterable[Callable[[], Any]], min_share: float, rtol: float = 0) -> None:

@@ -44,6 +44,16 @@ SUITES = [
     Suite("pandas-groups", [f"pandas.tests.groupby.{name}" for name in (
         "test_rank", "methods.test_rank", "test_function", "test_reductions", "test_libgroupby", "aggregate.test_cython")],
           "test_rank or median", ["pandas.GroupBy.median", "pandas.GroupBy.rank"]),
+    Suite("pandas-largest", [f"pandas.tests.{name}" for name in (
+        "series.methods.test_nlargest", "frame.methods.test_nlargest", "groupby.methods.test_nlargest_nsmallest", "groupby.test_function",
+        "groupby.test_categorical", "groupby.test_groupby")], "nlargest or nsmallest",
+          ["pandas.Series.nlargest", "pandas.DataFrame.nsmallest", "pandas.GroupBy.nlargest"]),
+    Suite("pandas-group-quantiles", [f"pandas.tests.groupby.{name}" for name in (
+        "test_quantile", "methods.test_quantile", "test_categorical", "test_groupby", "test_groupby_dropna", "test_groupby_subclass",
+        "test_numeric_only", "test_raises", "transform.test_transform")], "quantile", ["pandas.GroupBy.quantile"]),
+    Suite("pandas-nullable", ["pandas.tests.extension.test_masked", "pandas.tests.extension.test_arrow"], "median or rank",
+          ["pandas.Series.median"]),
+    Suite("scipy-quantile", ["scipy.stats.tests.test_quantile"], "TestQuantile", ["scipy.stats.quantile"]),
     Suite("numbagg", ["numbagg.test.test_funcs"], "quantile or median", ["numbagg.nanmedian", "numbagg.nanquantile"]),
     Suite("skimage", ["skimage.filters.rank.tests.test_rank"], "median or percentile",
           ["skimage.filters.rank.median", "skimage.filters.rank.percentile"], is_quick=True),

@@ -125,3 +125,29 @@ def test_small_arrays_go_to_the_original() -> None:
     with st.accelerate() as handle:
         assert (stats.iqr(np.arange(101)), stats.iqr(np.arange(100_001))) == (50, 50_000)
     assert handle.calls["scipy.stats.iqr"] == (1, 1)
+
+
+@pytest.mark.parametrize("method", ["linear", "inverted_cdf", "averaged_inverted_cdf", "closest_observation", "interpolated_inverted_cdf",
+                                    "hazen", "weibull", "median_unbiased", "normal_unbiased"])
+def test_quantile_of_scipy(method):
+    pytest.importorskip("scipy", "1.17")
+    stats = pytest.importorskip("scipy.stats")
+    inputs = [*arrays("f8", "f4", "i2"), *map(np.asfortranarray, arrays("f8"))]
+    points = [(0.3, {}), (np.float64(0.5), {"axis": 1, "keepdims": True}), ([0.0, 0.25, 0.5, 0.9, 1.0], {"axis": -1}),
+              (np.float32([[0.1], [0.75]]), {"axis": 1}), ([0.2, 0.5], {"axis": None}), (1.0, {"axis": None}), ([0.5], {"axis": 2})]
+    calls = (late(stats, "quantile", x, p, method=method, nan_policy=policy, **options) for x in inputs for p, options in points
+             for policy in ("omit", "propagate"))
+    compare("scipy.stats.quantile", calls, 0.6)
+
+
+def test_quantile_of_scipy_passes_on_rare_options():
+    pytest.importorskip("scipy", "1.17")
+    stats = pytest.importorskip("scipy.stats")
+    x = list(arrays("f8", shape=(6, 3)))[1]
+    cases = [(p, {}) for p in (1, 1.5, np.nan, [0.1, 0.2, 0.3], [[[0.5]]], [], np.float16(0.5))]
+    cases += [(0.5, each) for each in ({"method": "harrell-davis"}, {"weights": np.ones((6, 3))}, {"axis": 2}, {"axis": (0, 1)},
+                                       {"nan_policy": "raise"}, {"keepdims": 2})]
+    cases += [([0.1, 0.2], {"axis": 1, "keepdims": False}), ([0.1, 0.2], {"axis": None, "keepdims": False})]
+    calls = [late(stats, "quantile", x, p, **options) for p, options in cases]
+    calls += [late(stats, "quantile", each, 0.5) for each in (x[:0], x > 0, np.ma.masked_invalid(x), 2.0)]
+    compare("scipy.stats.quantile", calls, 0)

@@ -99,14 +99,16 @@ def test_a_notebook_loads_the_extension_after_its_imports(tmp_path, monkeypatch)
     for variable in ("IPYTHONDIR", "JUPYTER_DATA_DIR"):
         monkeypatch.setenv(variable, str(tmp_path))
     use = "print(median([1, 2]), nanmedian([3.0, 1.0] * 10000))"
-    cells = ["from numpy import median\nfrom bottleneck import nanmedian", "%load_ext spiraltorch", use, "%unload_ext spiraltorch", use]
+    cells = ["from numpy import median\nfrom bottleneck import nanmedian", "%load_ext spiraltorch", use, "_ = median([1j])",
+             "%unload_ext spiraltorch", use]
     messages = []
     with pytest.importorskip("jupyter_client").run_kernel(startup_timeout=900) as client:
         for cell in cells:
             reply = client.execute_interactive(cell, timeout=900, output_hook=messages.append)["content"]
             assert reply["status"] == "ok", reply
     printed = "".join(each["content"]["text"] for each in messages if each["msg_type"] == "stream").splitlines()
-    assert printed == ["1.5 2.0", "bottleneck.nanmedian: 1 of 1 calls accelerated", "numpy.median: 1 of 1 calls accelerated", "1.5 2.0"]
+    assert printed.pop(3).endswith("in 1 call of numpy.median: the dtype is complex128")
+    assert printed == ["1.5 2.0", "bottleneck.nanmedian: 1 of 1 calls accelerated", "numpy.median: 1 of 2 calls accelerated", "1.5 2.0"]
 
 
 def test_a_function_that_cloudpickle_sends_by_value_works_without_spiraltorch():

@@ -5,10 +5,12 @@ from __future__ import annotations
 import functools
 import importlib.util
 import inspect
+import io
 import pickle
 import subprocess
 import sys
 import types
+import warnings
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -19,7 +21,9 @@ import pytest
 
 import spiraltorch as st
 from spiraltorch._accelerate import counts
-from spiraltorch._accelerate.hooks import Library, Private, bypass, ignoring_cost, require_gain
+from spiraltorch._accelerate.hooks import Library, bypass, ignoring_cost, require_gain
+from spiraltorch._accelerate.trials import Private
+from spiraltorch._core.declined import require
 
 SOURCE = '''
 import warnings
@@ -55,6 +59,7 @@ def toy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
     (tmp_path / "toy/__init__.py").write_text(f"__version__ = '2.10.1rc1'\n{SOURCE}", encoding="utf-8")
     (tmp_path / "toy/late.py").write_text(SOURCE, encoding="utf-8")
     monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(counts, "_announced", set())
     yield importlib.import_module("toy")
     for name in ("toy", "toy.late"):
         sys.modules.pop(name, None)
@@ -158,26 +163,92 @@ def test_a_hook_that_runs_during_another_import_makes_it_skip_no_finder(toy: Any
     remove()
 
 
-@pytest.mark.parametrize(("function", "attribute", "newest", "reason"), [
-    (lambda values: values.sum(), "total", (2, 9), "toy 2.10.1rc1 is not among the supported versions, 1.0 to 2.9"),
-    (lambda values: values.sum() + 1, "total", (2, 10), "a trial call of total gave another result than the original"),
-    (lambda values: values.sum(dtype="f4"), "total", (2, 10), "a trial call of total gave another result than the original"),
-    (lambda values: {}["key"], "total", (2, 10), "a trial call of total raised KeyError: 'key'"),
-    (lambda values: values.sum(), "gone", (2, 10), "toy has no gone")])
-def test_a_private_hook_stays_out(toy: Any, function: Callable[..., Any], attribute: str, newest: tuple[int, int], reason: str) -> None:
-    with st.accelerate() as handle:
-        install(function, attribute=attribute, name="sums", private=Private((1, 0), newest, lambda: [(TEN,)]))
-        assert [repr(toy.total(TEN)) for _ in range(2)] == [repr(TEN.sum())] * 2
-    assert not handle.calls and f"sums: not accelerated: {reason}" in handle.report().splitlines()
+def private(oldest: tuple[int, int] = (1, 0), newest: tuple[int, int] = (2, 10), parameters: str = "values, scale=1",
+            quick: Any = (TEN,), full: Any = (TEN, 2)) -> Private:
+    return Private(oldest, newest, parameters, lambda: [quick], lambda: [full])
+
+
+def scaled(values: Any, scale: int = 1) -> Any:
+    return values.sum() * scale
+
+
+def unscaled(values: Any, scale: int = 1) -> Any:
+    return values.sum()
+
+
+@pytest.mark.parametrize(("function", "attribute", "conditions", "reason"), [
+    (scaled, "total", private(newest=(1, 99)), "toy 2.10.1rc1 is not among the supported versions, 1.0 to 1.x"),
+    (scaled, "total", private((2, 11), (3, 0)), "toy 2.10.1rc1 is not among the supported versions, 2.11 to 3.x"),
+    (scaled, "total", private(newest=(2, 9), parameters="values, scale=2"), "total has other parameters in toy 2.10.1rc1"),
+    (scaled, "total", private(newest=(2, 9), parameters="values, *, scale=1"), "total has other parameters in toy 2.10.1rc1"),
+    (unscaled, "total", private(newest=(2, 9)), "a trial call of total gave another result than the original"),
+    (scaled, "total", private(newest=(2, 9), full=(TEN, -1)), "a trial call of total gave other warnings than the original"),
+    (lambda values: values.sum() + 1, "total", private(), "a trial call of total gave another result than the original"),
+    (lambda values: values.sum(dtype="f4"), "total", private(), "a trial call of total gave another result than the original"),
+    (lambda values: {}["key"], "total", private(), "a trial call of total raised KeyError: 'key'"),
+    (lambda values: require(False, "never"), "total", private(), "a trial call of total was declined"),
+    (scaled, "gone", private(), "toy has no gone")])
+def test_a_private_hook_stays_out(toy: Any, capsys: pytest.CaptureFixture[str], function: Callable[..., Any], attribute: str,
+                                  conditions: Private, reason: str) -> None:
+    for _ in range(2):
+        with st.accelerate() as handle, warnings.catch_warnings():
+            warnings.simplefilter("error")
+            remove = install(function, attribute=attribute, name="sums", private=conditions)
+            assert [repr(toy.total(TEN)) for _ in range(2)] == [repr(TEN.sum())] * 2
+            remove()
+        assert not handle.calls and f"sums: not accelerated: {reason}" in handle.report().splitlines()
+    notices = [line for line in capsys.readouterr().err.splitlines() if "sums" in line]
+    assert notices == [f"spiraltorch: sums is not accelerated: {reason}. The report lists all such functions."]
     with st.accelerate() as handle:
         assert "sums" not in handle.report()
+
+
+@pytest.mark.parametrize(("function", "conditions"), [(scaled, private(newest=(2, 9))), (unscaled, private(parameters="other"))])
+def test_a_later_minor_version_needs_more_than_a_known_one(toy: Any, capsys: pytest.CaptureFixture[str], function: Callable[..., Any],
+                                                           conditions: Private) -> None:
+    with st.accelerate() as handle:
+        install(function, private=conditions)
+        assert toy.total(TEN) == 45
+    assert handle.calls == {"toy.total": (1, 0)} and "toy" not in capsys.readouterr().err
+
+
+def test_internals_that_a_trial_has_missed_do_not_break_a_later_version(toy: Any) -> None:
+    with st.accelerate(report=True) as handle:
+        install(lambda values, scale=1: values.gone if scale == 3 else scaled(values, scale), private=private(newest=(2, 9)))
+        assert toy.total(TEN, 3) == 135
+    assert "the internals of toy have changed" in handle.report()
+
+
+@pytest.mark.parametrize(("versions", "expected"), [({"since": (2, 10)}, -1), ({"since": (2, 11)}, 45), ({"before": (2, 11)}, -1),
+                                                    ({"before": (2, 10)}, 45)])
+def test_a_hook_for_other_versions_is_not_missed(toy: Any, versions: dict[str, Any], expected: int) -> None:
+    with st.accelerate() as handle:
+        install(lambda values: -1, **versions)
+        assert toy.total(TEN) == expected
+    assert "toy.total: not accelerated" not in handle.report()
+
+
+def test_a_worker_leaves_the_notice_to_its_parent(toy: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setattr(counts, "is_worker", True)
+    install(scaled, attribute="gone")
+    assert not capsys.readouterr().err
+
+
+@pytest.mark.parametrize("is_closed", [False, True])
+def test_the_notice_needs_no_standard_error(toy: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str],
+                                            is_closed: bool) -> None:
+    stream = io.StringIO()
+    stream.close()
+    monkeypatch.setattr(sys, "stderr", stream if is_closed else None)
+    install(scaled, attribute="gone")
+    assert not capsys.readouterr().out
 
 
 def test_a_trial_call_compares_labels(toy: Any) -> None:
     pd = pytest.importorskip("pandas")
     table = pd.DataFrame({"a": TEN})
     with st.accelerate() as handle:
-        install(lambda values: values.sum().rename({"a": "b"}), private=Private((2, 10), (2, 10), lambda: [(table,)]))
+        install(lambda values: values.sum().rename({"a": "b"}), private=private(quick=(table,)))
         assert toy.total(table).to_dict() == {"a": 45}
     assert "gave another result" in handle.report()
 
@@ -186,7 +257,7 @@ def test_a_private_hook_is_compared_once_at_its_first_use(toy: Any) -> None:
     sizes = []
     library = Library("toy")
 
-    @library.hook("toy", "total", min_size=5, private=Private((2, 10), (2, 10), lambda: [(TEN[:2],)]))
+    @library.hook("toy", "total", min_size=5, private=private(quick=(TEN[:2],)))
     def total(values: Any) -> Any:
         sizes.append(values.size)
         return values.sum()

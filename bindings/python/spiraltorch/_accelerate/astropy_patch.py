@@ -2,6 +2,7 @@
 """Hooks for astropy's sigma clipping and medians of quantities."""
 from __future__ import annotations
 
+import itertools
 import math
 import operator
 import sys
@@ -16,7 +17,8 @@ from .._select.accepted_arrays import keeping_subclass, wrappers
 from .._select.clipping import Outcome, Rule, clip
 from .._select.rows import axes_of
 from . import layout
-from .hooks import Library, Private, require_gain
+from .hooks import Library, require_gain
+from .trials import Private, Samples, columns, crossed
 
 library = Library("astropy")
 
@@ -65,7 +67,7 @@ def _as_a_whole(data: Any, found: Outcome, masked: bool, copy: bool, rule: Rule)
     return result, type(one * rule.sigma_lower)(found.lower), type(one * rule.sigma_upper)(found.upper)
 
 
-def _samples() -> Iterator[tuple[Any, ...]]:
+def _samples() -> Samples:
     """Cases whose results have changed between versions, or could. The MAD is free of rounding errors."""
     clipper = sys.modules["astropy.stats"].SigmaClip(1.5, maxiters=3, stdfunc="mad_std")
     values = np.array([[3, 1, 4, 1, 5, 9, 2, 6, 50], [-40, 3, 5, 8, 9, 7, 9, 3, 2]])
@@ -73,9 +75,25 @@ def _samples() -> Iterator[tuple[Any, ...]]:
         yield from ((clipper, data, axis, masked, True) for axis in (None, 1) for masked in (True, False))
 
 
+def _clipped_inputs() -> Iterator[Any]:
+    for column in columns(size=32):
+        if column.dtype.kind == "f" or column.max() < 100:
+            values = column.reshape(2, 16)
+            yield from (values, np.ma.masked_where(values == values[0, 5], values), values << sys.modules["astropy.units"].m)
+
+
+def _all_samples() -> Samples:
+    """The bounds are not compared, because their rounding differs. No value lies that close to one."""
+    rules = itertools.product(("median", "mean"), ("std", "mad_std"), (((1.37, 1.37), 1), ((2.11, 1.63), None)))
+    sigma_clip = sys.modules["astropy.stats"].SigmaClip
+    clippers = [sigma_clip(3, *sigmas, maxiters, center, spread) for center, spread, (sigmas, maxiters) in rules]
+    for data, clipper, axis, masked, copy in crossed(_clipped_inputs(), clippers, (None, 1, (0, 1)), (True, False), (True, False)):
+        yield clipper, data, axis, masked, False, copy
+
+
 # The method is public, and sigma_clip and sigma_clipped_stats call it. But the hook also has to keep the object's private state.
 @library.hook("astropy.stats", "SigmaClip.__call__", name="astropy.stats.sigma_clip", min_size=0,
-              private=Private(oldest=(7, 0), newest=(8, 0), samples=_samples))
+              private=Private((7, 0), (8, 0), "self, data, axis=None, masked=True, return_bounds=False, copy=True", _samples, _all_samples))
 def _sigma_clip(self: Any, data: Any, axis: Any = None, masked: Any = True, return_bounds: Any = False, copy: Any = True) -> Any:
     require_gain(getattr(data, "size", 0) >= _MIN_CLIPPED, TOO_SMALL)
     is_quantity, has_mask = type(data) is sys.modules["astropy.units"].Quantity, type(data) is np.ma.MaskedArray

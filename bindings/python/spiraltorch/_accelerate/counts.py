@@ -2,6 +2,8 @@
 """The calls of each patched function, why some were passed on and what those cost, and which functions could not be patched."""
 from __future__ import annotations
 
+import contextlib
+import sys
 import time
 from collections.abc import Callable
 from typing import Any, NamedTuple
@@ -21,6 +23,8 @@ ACCELERATED = ""
 _totals: dict[Key, list[Any]] = {}
 objections: dict[str, str] = {}  # the reason, for each function that the active handles have left as it is
 is_timing = False
+is_worker = False
+_announced: set[str] = set()  # libraries
 on_change: Callable[[Key, list[Any]], None] | None = None  # gets the changed tally itself. An objection is a tally without calls.
 
 
@@ -44,6 +48,15 @@ def add_objection(name: str, reason: str) -> None:
     objections[name] = reason
     if on_change is not None:
         on_change((name, reason), [0, 0.0])
+
+
+def announce(library: str, name: str, reason: str) -> None:
+    """Say that a hook is off, once for each library. It is not a warning, because test suites turn those into errors."""
+    if library in _announced or is_worker or sys.stderr is None:
+        return
+    _announced.add(library)
+    with contextlib.suppress(OSError, ValueError):  # the stream is closed
+        print(f"spiraltorch: {name} is not accelerated: {reason}. The report lists all such functions.", file=sys.stderr)
 
 
 def pass_on(name: str, reason: str) -> Callable[[], None] | None:

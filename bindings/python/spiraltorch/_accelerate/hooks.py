@@ -16,16 +16,17 @@ import pkgutil
 import re
 import sys
 import types
-from collections.abc import Callable, Iterable, Iterator
-from typing import Any, NamedTuple, TypeVar
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
 
 import numpy as np
 
 from .. import _engine
 from .._core.declined import DECLINING_ERRORS, TOO_SMALL, Declined, bypass, reason_of
 from .._core.import_hooks import AfterImport
-from . import counts
+from . import counts, trials
 from .prologue import Attempt, code_with_prologue
+from .trials import Private, Version
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
@@ -68,33 +69,6 @@ def ignoring_cost() -> Iterator[None]:
         yield
     finally:
         _ignores_cost = previous
-
-
-class Private(NamedTuple):
-    """The conditions for replacing a function that its library may change without notice."""
-
-    oldest: tuple[int, int]
-    newest: tuple[int, int]  # inclusive
-    samples: Callable[[], Iterable[tuple[Any, ...]]]  # arguments for which the hook must return, and write, what the original does
-
-
-def _is_same(ours: Any, theirs: Any) -> bool:
-    if type(ours) is not type(theirs):
-        return False
-    if isinstance(ours, tuple):
-        return len(ours) == len(theirs) and all(map(_is_same, ours, theirs))
-    if isinstance(ours, np.ndarray) and not np.array_equal(getattr(ours, "mask", False), getattr(theirs, "mask", False)):
-        return False
-    if not all(mine.identical(other) for mine, other in zip(getattr(ours, "axes", ()), getattr(theirs, "axes", ()), strict=True)):
-        return False
-    ours, theirs = np.asarray(ours), np.asarray(theirs)
-    return ours.dtype == theirs.dtype and np.array_equal(ours, theirs, equal_nan=ours.dtype.kind == "f")
-
-
-def _outcome(function: Callable[..., Any], sample: tuple[Any, ...]) -> tuple[Any, ...]:
-    """Return the result of a trial call, and the arrays that it may have written to."""
-    arguments = [each.copy() if type(each) is np.ndarray else each for each in sample]
-    return function(*arguments), *(each for each in arguments if type(each) is np.ndarray)
 
 
 class _Wrapper:
@@ -151,10 +125,11 @@ class _Hook:
     """One function of a library, and the function that tries to answer its calls."""
 
     def __init__(self, function: Callable[..., Any], module: str, attribute: str, name: str, min_size: int, size: Callable[[Any], int],
-                 private: Private | None, name_of: Callable[..., str | None] | None) -> None:
+                 private: Private | None, name_of: Callable[..., str | None] | None, versions: tuple[Version, Version | None]) -> None:
         self._function, self._module, self._attribute, self._name = function, module, attribute, name
         self._min_size, self._size, self._private, self._name_of = min_size, size, private, name_of
-        self._is_installed = self._is_checked = False
+        self._library, self._versions = module.partition(".")[0], versions
+        self._is_installed = self._is_checked = self._is_later_version = False
         self._objection: str | None = None
         self._trial: Callable[[], str | None] | None = None
         self._new_code = functools.cache(lambda function, code: code_with_prologue(function, self._attempt))
@@ -167,10 +142,12 @@ class _Hook:
         """Return the result in a tuple, or else what to call after the original."""
         if _is_being_compiled() or not self._is_installed or bypass.depth:  # a program may keep a wrapper after its removal
             return None
-        name = self._name if self._name_of is None else self._name_of(*args, **kwargs)
-        if name is None:
-            return None
+        name = self._name
         try:
+            if self._name_of is not None:
+                if (purpose := self._name_of(*args, **kwargs)) is None:
+                    return None
+                name = purpose
             if self._min_size and not _ignores_cost and self._size(args[0] if args else kwargs.get(self._first_parameter)) < self._min_size:
                 return counts.pass_on(name, TOO_SMALL)
             if not self._agrees():
@@ -178,6 +155,10 @@ class _Hook:
             result = self._function(*args, **kwargs)
         except DECLINING_ERRORS as error:
             return counts.pass_on(name, reason_of(error))
+        except (AttributeError, KeyError):
+            if not self._is_later_version:
+                raise
+            return counts.pass_on(name, f"the internals of {self._library} have changed")
         counts.add(name)
         return (result,)
 
@@ -186,44 +167,37 @@ class _Hook:
         if (trial := self._trial) is not None:  # threads may both run it
             self._objection, self._trial = trial(), None
             if self._objection is not None:
-                counts.add_objection(self._name, self._objection)
+                self._stay_off(self._objection)
         return self._objection is None
 
-    def _check_version(self, private: Private) -> str | None:
-        """Return why the installed version's private function must not be replaced, or None."""
-        library = self._module.partition(".")[0]
-        version = getattr(sys.modules[library], "__version__", "unknown")
-        if private.oldest <= tuple(map(int, re.findall(r"\d+", version)[:2])) <= private.newest:
-            return None
-        oldest, newest = (f"{major}.{minor}" for major, minor in (private.oldest, private.newest))
-        return f"{library} {version} is not among the supported versions, {oldest} to {newest}"
+    def _stay_off(self, reason: str) -> None:
+        counts.add_objection(self._name, reason)
+        counts.announce(self._library, self._name, reason)
 
-    def _compare(self, private: Private, original: Callable[..., Any]) -> str | None:
-        """Return how the hook differs from the original in trial calls, or None."""
-        try:
-            with bypass:
-                if all(_is_same(_outcome(self._function, sample), _outcome(original, sample)) for sample in private.samples()):
-                    return None
-        except Exception as error:  # whatever has changed must not break the program
-            return f"a trial call of {self._attribute} raised {type(error).__name__}: {error}"
-        return f"a trial call of {self._attribute} gave another result than the original"
+    def _check(self, private: Private, original: Callable[..., Any]) -> None:
+        self._is_checked, self._is_later_version = True, trials.version_of(self._library) > private.newest
+        self._objection = trials.objection_to_version(private, self._library, self._attribute, original)
+        self._trial = functools.partial(trials.objection_from_trial, private, self._is_later_version, self._attribute, self._function,
+                                        original)
 
     def _replace(self, undo: contextlib.ExitStack) -> None:
+        version, (since, before) = trials.version_of(self._library), self._versions
+        if version < since or (before is not None and version >= before):
+            return
         *owners, name = self._attribute.split(".")
         try:
             owner = functools.reduce(getattr, owners, sys.modules[self._module])
             original = getattr(owner, name)
         except AttributeError:
-            counts.add_objection(self._name, f"{self._module} has no {self._attribute}")
+            self._stay_off(f"{self._module} has no {self._attribute}")
             return
         if _is_substitute(original, self._module, name):
             counts.add_objection(self._name, f"the program has replaced {self._attribute}")
             return
         if self._private is not None and not self._is_checked:
-            self._objection, self._is_checked = self._check_version(self._private), True
-            self._trial = functools.partial(self._compare, self._private, original)
+            self._check(self._private, original)
         if self._objection is not None:
-            counts.add_objection(self._name, self._objection)
+            self._stay_off(self._objection)
             return
         is_inherited = isinstance(owner, type) and name not in vars(owner)
         if is_inherited or not self._exchange_body(original, undo):  # other classes share an inherited body
@@ -274,19 +248,22 @@ class Library:
         self._hooks: list[_Hook] = []
 
     def hook(self, module: str, attribute: str, *, min_size: int, name: str | None = None, size: Callable[[Any], int] = size_of,
-             private: Private | None = None, name_of: Callable[..., str | None] | None = None) -> Callable[[_Function], _Function]:
+             private: Private | None = None, name_of: Callable[..., str | None] | None = None, since: Version = (),
+             before: Version | None = None) -> Callable[[_Function], _Function]:
         """Return a decorator that declares a hook for `attribute` of `module`, such as "Series.median" of "pandas".
 
         min_size: calls go straight to the original if size(first argument) is less.
         name: what the report calls the function; by default, its full name.
         private: required for a function that is not public.
         name_of: for a function with several purposes, gets the arguments, and returns the name to count under, or None to ignore the call.
+        since, before: the hook does not exist for other versions of the library, which lack the function or have another hook for it.
         """
         if module.partition(".")[0] != self._package:
             raise ValueError(f"module: {module} is not part of {self._package}")
 
         def declare(function: _Function) -> _Function:
-            self._hooks.append(_Hook(function, module, attribute, name or f"{module}.{attribute}", min_size, size, private, name_of))
+            self._hooks.append(_Hook(function, module, attribute, name or f"{module}.{attribute}", min_size, size, private, name_of,
+                                     (since, before)))
             return function
 
         return declare

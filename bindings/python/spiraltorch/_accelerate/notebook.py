@@ -11,7 +11,9 @@ _handles: list[Acceleration] = []
 
 def load_ipython_extension(shell: object) -> None:
     """Start `accelerate`, also for the functions that earlier cells have imported. IPython calls this for ``%load_ext spiraltorch``."""
-    _handles.append(Acceleration())
+    handle = Acceleration(report=True)
+    handle._prints_report = False  # a notebook shows standard error as if something had failed
+    _handles.append(handle)
     if "numpy" in sys.modules:
         from .hooks import rebind_imported_names
 
@@ -19,7 +21,7 @@ def load_ipython_extension(shell: object) -> None:
 
 
 def unload_ipython_extension(shell: object) -> None:
-    """Stop the acceleration, and print its report. IPython calls this for ``%unload_ext spiraltorch``."""
+    """Stop the acceleration, and print its report, with reasons. IPython calls this for ``%unload_ext spiraltorch``."""
     while _handles:
         handle = _handles.pop()
         handle.stop()

@@ -1,20 +1,21 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""What the hooks for pandas share: the versions whose private functions are known, and the options of ranks."""
+"""What the hooks for pandas share: the known versions, the options of ranks, and how to read columns and groups."""
 from __future__ import annotations
 
 import functools
-from typing import Any
+import sys
+from typing import Any, NamedTuple
+
+import numpy as np
 
 from .._core.declined import require
-from .hooks import Private
+from .._select.accepted_arrays import NUMBERS, NDArray, keeping_subclass
+from .trials import Private, version_of
 
 private = functools.partial(Private, (1, 5), (3, 1))
 
-# For trial calls: method, na_option, ascending and pct.
-RANK_OPTIONS = (("average", "keep", True, True), ("first", "top", False, False), ("dense", "bottom", True, True),
-                ("max", "bottom", False, True))
-
 _METHODS = {"average": "average", "min": "min", "max": "max", "dense": "dense", "first": "ordinal"}
+_EXACT_INTEGERS = 2**53  # float64 holds all below
 
 
 def rank_options(method: str, na_option: str, ascending: bool, pct: bool) -> dict[str, Any]:
@@ -22,3 +23,112 @@ def rank_options(method: str, na_option: str, ascending: bool, pct: bool) -> dic
     require(method in _METHODS and na_option in ("keep", "top", "bottom"), "this method= or na_option= is not supported")
     nan = "greatest" if (na_option == "bottom") == bool(ascending) else "least"
     return {"method": _METHODS[method], "ascending": bool(ascending), "pct": bool(pct), "nan": "omit" if na_option == "keep" else nan}
+
+
+def is_before(*version: int) -> bool:
+    """Return whether the installed pandas is older."""
+    return version_of("pandas") < version
+
+
+def require_plain(table: Any) -> None:
+    """Decline a subclass of Series or DataFrame."""
+    pandas = sys.modules["pandas"]
+    require(type(table) is pandas.Series or type(table) is pandas.DataFrame, "the input is a subclass")
+
+
+# ---- Columns ----
+
+
+def is_nullable(dtype: Any) -> bool:
+    """Return whether this is a masked or an Arrow-backed dtype of numbers."""
+    plain = getattr(dtype, "numpy_dtype", None)
+    if plain is None or plain.char not in NUMBERS:
+        return False
+    if type(dtype) is getattr(sys.modules["pandas"], "ArrowDtype", None):
+        return not is_before(2, 1) and str(dtype.pyarrow_dtype).startswith(("int", "uint", "float", "double"))
+    return isinstance(dtype, sys.modules["pandas.core.dtypes.dtypes"].BaseMaskedDtype)
+
+
+def masked_as_nan(values: NDArray, mask: NDArray | None) -> NDArray:
+    """Return numbers in the same order, with NaN for the masked ones and for no others."""
+    if mask is None:
+        return values
+    missing = np.count_nonzero(mask)
+    is_float = values.dtype.kind == "f"
+    if missing:
+        values = values.astype(values.dtype if is_float else "f8")
+        np.copyto(values, np.nan, where=mask)
+        if not is_float:
+            _require_exact(values)
+    require(not is_float or np.count_nonzero(np.isnan(values)) == missing, "a nullable column has NaN")
+    return values
+
+
+def _require_exact(floats: NDArray) -> None:
+    """Decline if these integers may have been rounded."""
+    is_huge = np.fmin.reduce(floats, None) <= -_EXACT_INTEGERS or np.fmax.reduce(floats, None) >= _EXACT_INTEGERS
+    require(not is_huge, "float64 does not hold the integers")
+
+
+def numbers_of(array: Any) -> NDArray:
+    """Return the values of a NumPy, masked or Arrow-backed array as a plain array, with NaN for nulls."""
+    if isinstance(array, np.ndarray):
+        require(array.dtype.isnative, "pandas rejects this byte order")
+        return keeping_subclass(array)
+    require(is_nullable(array.dtype), "the dtype is a time, or an extension type without numbers")
+    if hasattr(array, "_mask"):
+        return masked_as_nan(keeping_subclass(array._data), array._mask)
+    arrow = array.__arrow_array__()
+    values = keeping_subclass(arrow.to_numpy())  # with nulls, these are floats
+    require(values.dtype.kind != "f" or np.count_nonzero(np.isnan(values)) == arrow.null_count, "a nullable column has NaN")
+    if arrow.null_count and array.dtype.kind != "f":
+        _require_exact(values)
+    return values
+
+
+def array_like(values: NDArray, dtype: Any) -> Any:
+    """Convert numbers to an array of a NumPy, masked or Arrow-backed dtype, with nulls for NaN. This may overwrite them."""
+    is_missing = np.isnan(values)
+    if values.dtype.kind == "f" and dtype.kind != "f":
+        _require_exact(values)
+    if isinstance(dtype, np.dtype):
+        require(dtype.kind == "f" or not is_missing.any(), "an integer result is missing")
+        return values.astype(dtype, copy=False)
+    if dtype.kind != "f":
+        values[is_missing] = 0
+    values = values.astype(dtype.numpy_dtype, copy=False)
+    if hasattr(dtype, "pyarrow_dtype"):
+        return dtype.construct_array_type()(sys.modules["pyarrow"].array(values, mask=is_missing if is_missing.any() else None))
+    return dtype.construct_array_type()(values, is_missing)
+
+
+# ---- Groups ----
+
+
+class Groups(NamedTuple):
+    """How a groupby object divides its rows."""
+
+    grouper: Any
+    codes: NDArray  # int32: the group of each row, or -1
+    total: int  # of groups, which may be empty
+
+
+def codes_of(labels: NDArray, total: int) -> NDArray:
+    """Convert the group of each row to the engine's type. It then need not look for the distinct keys."""
+    require(0 < total < 2**31, "there are no groups, or too many")
+    return labels.astype("i4")
+
+
+def sizes_of(labels: NDArray, total: int) -> NDArray:
+    """Count the rows of each group."""
+    return np.bincount(np.add(labels, 1, dtype=np.intp), minlength=total + 1)[1:]
+
+
+def groups_of(groupby: Any) -> Groups:
+    """Return the groups, unless they come from resampling, or divide the columns."""
+    grouper = groupby.grouper if is_before(2, 2) else groupby._grouper
+    require(type(grouper).__name__ == "BaseGrouper" and not vars(groupby).get("axis"), "the groups are time bins or columns")
+    require_plain(groupby.obj)
+    require(not groupby.obj.attrs and groupby.obj.flags.allows_duplicate_labels, "the input has attrs or flags")
+    labels = grouper.group_info[0] if is_before(3, 0) else grouper.ids
+    return Groups(grouper, codes_of(labels, grouper.ngroups), grouper.ngroups)

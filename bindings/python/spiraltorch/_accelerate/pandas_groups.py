@@ -1,30 +1,41 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The hooks of pandas_patch.py for medians and ranks of groupby.
+"""The hooks of pandas_patch.py for medians, ranks and quantiles of groupby.
 
-They replace private kernels, which get values of the shape (rows, columns) and the group of each row, or -1, and fill `out`.
+The first two replace private kernels, which get values of the shape (rows, columns) and the group of each row, or -1, and fill `out`.
+Nullable and Arrow-backed columns reach them with a mask. Quantiles replace the method, because it sorts the rows before its kernel runs.
 """
 from __future__ import annotations
 
+import functools
 import sys
-from collections.abc import Iterator
 from typing import Any
 
 import numpy as np
 
 from .. import _engine
-from .._core.declined import TOO_SMALL, require
-from .._select.accepted_arrays import NDArray, keeping_subclass
+from .._core.declined import TOO_SMALL, bypass, require
+from .._select.accepted_arrays import NDArray
 from .._select.middle import middle_quantiles
 from .._select.presorted import PRESORTED, looks_presorted
-from .._select.rankdata import rankdata
+from . import pandas_samples as samples
 from .hooks import Library, require_gain
-from .pandas_conventions import RANK_OPTIONS, private, rank_options
+from .pandas_conventions import (
+    Groups,
+    array_like,
+    codes_of,
+    groups_of,
+    is_before,
+    masked_as_nan,
+    numbers_of,
+    private,
+    rank_options,
+    sizes_of,
+)
 
 library = Library("pandas")
 
+_MIN_QUANTILE_ROWS = 65536
 _KERNELS = "pandas._libs.groupby"
-_VALUES = np.array([[3, np.nan, -np.inf, 3, 1, 8, np.inf, np.nan, 0.5], [2, 7, 1, 8, 2, 8, 1, 8, 2]]).T
-_LABELS = np.array([0, 2, 0, 0, -1, 0, 3, 3, 3], np.intp)
 
 
 def forget_kernels() -> None:
@@ -34,47 +45,108 @@ def forget_kernels() -> None:
 
 
 def _numbers(values: NDArray, mask: Any, is_datetimelike: bool) -> NDArray:
-    require(mask is None and not is_datetimelike, "the dtype is a time or an extension type")
-    require(values.dtype.isnative, "pandas rejects this byte order")
-    return keeping_subclass(values)
+    require(not is_datetimelike, "the dtype is a time")
+    return masked_as_nan(numbers_of(values), None if mask is None else mask.view(bool))
 
 
-def _median_samples() -> Iterator[tuple[Any, ...]]:
-    yield np.full((4, 2), np.nan), np.zeros(4, np.int64), np.clip(_VALUES, -9, 9), _LABELS
-
-
-def _middle_two(values: NDArray, labels: NDArray, sizes: NDArray, nan: Any) -> NDArray:
-    """Return an array of the shape (2, columns, groups), with NaN for an empty group. The first group, and size, is that of label -1."""
-    found = _engine.quantile(values, middle_quantiles(len(values)), 0, by=labels, method="nearest", nan=nan)
-    middle = np.full((2, values.shape[1], len(sizes)), np.nan)
-    middle[:, :, found.keys + 1] = found.values.transpose(0, 2, 1)
-    return middle
+def _middle_two(values: NDArray, labels: NDArray, total: int, nan: Any) -> NDArray:
+    """Return an array of the shape (2, columns, groups), with NaN for an empty group."""
+    q, middle = middle_quantiles(len(values)), np.full((2, values.shape[1], total + 1), np.nan)
+    if values.shape[1] == 1:
+        middle[:, 0, 1:] = _engine.group_elements(values[:, 0], codes_of(labels, total), total, q, ("nearest",), nan)[0]
+    else:
+        found = _engine.quantile(values, q, 0, by=labels, method="nearest", nan=nan)
+        middle[:, :, found.keys + 1] = found.values.transpose(0, 2, 1)
+    return middle[..., 1:]  # without the group of label -1
 
 
 # The first argument is not the input, so these hooks check the size themselves.
-@library.hook(_KERNELS, "group_median_float64", name="pandas.GroupBy.median", min_size=0, private=private(_median_samples))
+@library.hook(_KERNELS, "group_median_float64", name="pandas.GroupBy.median", min_size=0, private=private(
+    "out, counts, values, labels, min_count=-1, mask=None, result_mask=None, is_datetimelike=False, skipna=True", samples.group_medians,
+    samples.all_group_medians))
 def _group_median(out: NDArray, counts: NDArray, values: NDArray, labels: NDArray, min_count: int = -1, mask: Any = None,
                   result_mask: Any = None, is_datetimelike: bool = False, skipna: bool = True) -> None:
     require_gain(values.size >= 131072, TOO_SMALL)
     require_gain(len(values) >= 64 * len(counts), "there are few rows for each group")
     require_gain(not looks_presorted(values), PRESORTED)
-    require(min_count == -1 and result_mask is None, "these arguments are not supported")
-    sizes = np.bincount(labels + 1, minlength=len(counts) + 1)
-    lower, upper = _middle_two(_numbers(values, mask, is_datetimelike), labels, sizes, "omit" if skipna else "propagate")
+    require(min_count == -1 and (mask is None) == (result_mask is None), "these arguments are not supported")
+    lower, upper = _middle_two(_numbers(values, mask, is_datetimelike), labels, len(counts), "omit" if skipna else "propagate")
     with np.errstate(all="ignore", over="raise"):
-        out[...] = ((lower + upper) / 2).T[1:]
-    counts[...] = sizes[1:]
+        out[...] = ((lower + upper) / 2).T
+    if result_mask is not None:
+        result_mask[...] = np.isnan(lower).T
+    counts[...] = sizes_of(labels, len(counts))
 
 
-def _rank_samples() -> Iterator[tuple[Any, ...]]:
-    return ((np.full(_VALUES.shape, np.nan), _VALUES, _LABELS, 4, False, method, ascending, pct, na_option)
-            for method, na_option, ascending, pct in RANK_OPTIONS)
-
-
-@library.hook(_KERNELS, "group_rank", name="pandas.GroupBy.rank", min_size=0, private=private(_rank_samples))
+@library.hook(_KERNELS, "group_rank", name="pandas.GroupBy.rank", min_size=0, private=private(
+    "out, values, labels, ngroups, is_datetimelike, ties_method='average', ascending=True, pct=False, na_option='keep', mask=None",
+    samples.group_ranks, samples.all_group_ranks))
 def _group_rank(out: NDArray, values: NDArray, labels: NDArray, ngroups: int, is_datetimelike: bool, ties_method: str = "average",
                 ascending: bool = True, pct: bool = False, na_option: str = "keep", mask: Any = None) -> None:
     require_gain(len(values) >= 2048, TOO_SMALL)
     require_gain(not (looks_presorted(values) and looks_presorted(labels)), PRESORTED)
-    ranks = rankdata(_numbers(values, mask, is_datetimelike), 0, by=labels, **rank_options(ties_method, na_option, ascending, pct))
-    np.copyto(out, ranks, where=(labels >= 0)[:, None])
+    rule, codes = rank_options(ties_method, na_option, ascending, pct), codes_of(labels, ngroups)
+    has_group = (codes >= 0)[:, None] if codes.min() < 0 else True
+    if mask is not None and mask.shape[1] == 1 and na_option == "keep":  # rows without a group get NaN too, and need no copy of the values
+        np.copyto(codes, -1, where=mask[:, 0].view(bool))
+        require(values.dtype.kind != "f" or not (np.isnan(values) > mask.view(bool)).any(), "a nullable column has NaN")
+        mask = None
+    columns = _numbers(values, mask, is_datetimelike).T
+    ranks = _engine.rank_elements(columns, -1, "axis", rule["method"], not ascending, rule["pct"], rule["nan"], codes, ngroups)
+    np.copyto(out, ranks.T, where=has_group)
+
+
+# ---- Quantiles ----
+
+
+@functools.lru_cache(256)
+def _quantile_dtype(dtype: Any, interpolation: str) -> Any:
+    with bypass:
+        return sys.modules["pandas"].Series([1, 2], dtype=dtype).groupby(np.zeros(2, int)).quantile(0.5, interpolation).dtype
+
+
+def _quantiles(values: NDArray, groups: Groups, sizes: NDArray, q: NDArray, interpolation: str) -> Any:
+    """Return float64 of the shape (quantiles, groups). The engine selects the neighbors, and this interpolates with pandas' rounding."""
+    methods = ("lower", "higher") if interpolation in ("linear", "midpoint") else (interpolation,)
+    found: NDArray = _engine.group_elements(values, groups.codes, groups.total, q, methods, "omit").astype("f8", copy=False)
+    found[..., sizes == 0] = np.nan
+    if len(methods) == 1:
+        return found[0]
+    lower, upper = found
+    counts = sizes - sizes_of(groups.codes[np.isnan(values)], groups.total) if values.dtype.kind == "f" else sizes
+    ranks = q[:, None] * (counts - 1)
+    fraction = ranks - np.floor(ranks)
+    with np.errstate(all="ignore"):
+        between = lower + (upper - lower) * fraction if interpolation == "linear" else (lower + upper) / 2
+    require((np.isfinite(between) | (counts == 0)).all(), "a result is not finite")
+    return between
+
+
+def _rows(groupby: Any) -> int:
+    return len(groupby.obj)
+
+
+@library.hook("pandas.core.groupby.groupby", "GroupBy.quantile", name="pandas.GroupBy.quantile", min_size=_MIN_QUANTILE_ROWS, size=_rows,
+              private=private("self, q=0.5, interpolation='linear', numeric_only=False", samples.group_quantiles,
+                              samples.all_group_quantiles))
+def _group_quantile(self: Any, q: Any = 0.5, interpolation: Any = "linear", numeric_only: Any = False) -> Any:
+    is_known = interpolation in ("linear", "lower", "higher", "midpoint") or (interpolation == "nearest" and not is_before(3, 0))
+    require(is_known, "this interpolation= is not supported")  # earlier versions do not round halves to even
+    points = np.asarray(q)
+    is_valid = points.dtype.kind in "iuf" and points.ndim == (not np.isscalar(q)) and points.size and 0 <= points.min() <= points.max() <= 1
+    require(is_valid, "this q= is not supported")
+    points, groups, table = points.astype("f8").ravel(), groups_of(self), self._obj_with_exclusions
+    if table.ndim == 2 and numeric_only:
+        table = table._get_numeric_data()
+    columns = [table._values] if table.ndim == 1 else [column._values for _, column in table.items()]
+    require(columns, "there are no columns")
+    numbers = list(map(numbers_of, columns))
+    require_gain(not (looks_presorted(groups.codes) and all(map(looks_presorted, numbers))), PRESORTED)
+    sizes = sizes_of(groups.codes, groups.total)
+    found = [array_like(_quantiles(values, groups, sizes, points, interpolation).ravel("F"), _quantile_dtype(column.dtype, interpolation))
+             for values, column in zip(numbers, columns, strict=True)]
+    if table.ndim == 1:
+        result = type(table)(found[0], name=table.name)
+    else:
+        result = type(table)(dict(enumerate(found))).set_axis(table.columns, axis=1)
+    return self._wrap_aggregated_output(result, qs=None if np.isscalar(q) else points)

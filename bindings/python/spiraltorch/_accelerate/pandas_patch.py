@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Hooks for pandas' medians, quantiles and ranks."""
+"""Hooks for pandas' medians, quantiles, ranks and largest values. This file has those of whole columns."""
 from __future__ import annotations
 
+import functools
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -12,32 +13,33 @@ from .._core.declined import bypass, require
 from .._select.accepted_arrays import NDArray, keeping_subclass
 from .._select.middle import middle_two
 from .._select.rankdata import rankdata
-from . import pandas_groups, pandas_windows
+from . import pandas_groups, pandas_largest, pandas_samples as samples, pandas_windows
 from .hooks import Library, install_all, require_finite_sums
-from .pandas_conventions import RANK_OPTIONS, private, rank_options
+from .pandas_conventions import array_like, is_before, numbers_of, private, rank_options, require_plain
 
 library = Library("pandas")
 
 
 @library.hook("pandas", "Series.median", min_size=65536, size=len)
 def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
-    require(type(self) is sys.modules["pandas"].Series, "the input is a subclass")
-    require(isinstance(self.dtype, np.dtype), "the dtype is an extension type")
+    require_plain(self)
     require(type(skipna) is bool and axis == 0, "this skipna= or axis= is not supported")
-    middle = middle_two(keeping_subclass(self.values), None, False, "omit" if skipna else "propagate").astype(self.dtype)
-    require(not (skipna and np.isnan(middle[0])), "all elements are NaN")  # there may be a warning
+    is_plain = isinstance(self.dtype, np.dtype)
+    require(is_plain or not is_before(2, 0), "the dtype is an extension type")  # the type of the result then depends on the nulls
+    values = keeping_subclass(self.values) if is_plain else numbers_of(self.array)
+    middle = middle_two(values, None, False, "omit" if skipna else "propagate")
+    require(not (np.isnan(middle[0]) and (skipna or not is_plain)), "the result is missing")  # there may be a warning
     require_finite_sums(middle, 2)
+    few = array_like(middle[:1] if middle[0] == middle[1] else middle, self.dtype)
     with bypass:  # the type and the rounding of the result depend on the version, on options, and on whether Bottleneck is installed
-        return type(self)(middle[:1] if middle[0] == middle[1] else middle).median(skipna=skipna)
+        return type(self)(few).median(skipna=skipna)
 
 
-def _rank_samples() -> Iterator[tuple[Any, ...]]:
-    values = np.array([[3, np.nan, -np.inf, 3, 1], [np.inf, np.nan, 0, 5, np.nan]])
-    for method, na_option, ascending, pct in RANK_OPTIONS:
-        yield from ((each, axis, method, na_option, ascending, pct) for each, axis in ((values.ravel(), 0), (values, 1)))
+_RANK_OPTIONS = "axis=0, method='average', na_option='keep', ascending=True, pct=False"
 
 
-@library.hook("pandas.core.algorithms", "rank", name="pandas.rank", min_size=512, private=private(_rank_samples))
+@library.hook("pandas.core.algorithms", "rank", name="pandas.rank", min_size=512,
+              private=private(f"values, {_RANK_OPTIONS}, mask=None", samples.ranks, samples.all_ranks))
 def _rank(values: Any, axis: int = 0, method: str = "average", na_option: str = "keep", ascending: bool = True, pct: bool = False,
           mask: Any = None) -> NDArray:
     """Series.rank and DataFrame.rank call this."""
@@ -48,11 +50,33 @@ def _rank(values: Any, axis: int = 0, method: str = "average", na_option: str = 
     return ranks.swapaxes(axis, -1)  # pandas' layout
 
 
-def _correlation_samples() -> Iterator[tuple[Any, ...]]:
-    yield (np.array([[3, 1, 4, 1, 5, 9, 2], [2, 7, 1, 8, 2, 8, 1], [5] * 7, [-3, -1, -4, -1, -5, -9, -2]], "f8").T,)
+def _nullable_ranks(array: Any, float_dtype: Any, integer_dtype: Any, *, axis: int = 0, method: str = "average", na_option: str = "keep",
+                    ascending: bool = True, pct: bool = False) -> Any:
+    require(axis == 0 and array.ndim == 1, "this axis= is not supported")
+    ranks = rankdata(numbers_of(array), 0, **rank_options(method, na_option, ascending, pct))
+    return array_like(ranks, float_dtype if method == "average" or pct else integer_dtype)
 
 
-@library.hook("pandas._libs.algos", "nancorr_spearman", name="pandas.DataFrame.corr", min_size=2048, private=private(_correlation_samples))
+def _nullable_rank_hook(module: str, owner: str, storage: str, since: tuple[int, int]) -> Callable[[Callable[..., Any]], object]:
+    quick, full = (functools.partial(samples.nullable_ranks, storage, is_full) for is_full in (False, True))
+    return library.hook(f"pandas.core.arrays.{module}", f"{owner}._rank", name="pandas.rank", min_size=512, size=len, since=since,
+                        private=private(f"self, *, {_RANK_OPTIONS}", quick, full))
+
+
+@_nullable_rank_hook("masked", "BaseMaskedArray", "masked", (3, 0))  # earlier versions call the function above
+def _masked_rank(self: Any, **options: Any) -> Any:
+    pandas = sys.modules["pandas"]
+    return _nullable_ranks(self, pandas.Float64Dtype(), pandas.UInt64Dtype(), **options)
+
+
+@_nullable_rank_hook("arrow.array", "ArrowExtensionArray", "arrow", (2, 1))
+def _arrow_rank(self: Any, **options: Any) -> Any:
+    dtype, arrow = sys.modules["pandas"].ArrowDtype, sys.modules["pyarrow"]
+    return _nullable_ranks(self, dtype(arrow.float64()), dtype(arrow.uint64()), **options)
+
+
+@library.hook("pandas._libs.algos", "nancorr_spearman", name="pandas.DataFrame.corr", min_size=2048,
+              private=private("mat, minp=1", samples.correlations, samples.all_correlations))
 def _spearman(mat: NDArray, minp: int = 1) -> NDArray:
     """Centered ranks are multiples of 1/2. So up to 300,000 rows, their products add up exactly, in any order."""
     require(mat.dtype == np.float64 and len(mat) >= minp, "there are fewer rows than min_periods")
@@ -68,4 +92,4 @@ def _spearman(mat: NDArray, minp: int = 1) -> NDArray:
 def install() -> Callable[[], None]:
     """Install the hooks, and return the function that removes them."""
     pandas_groups.forget_kernels()
-    return install_all(library, pandas_groups.library, pandas_windows.library)
+    return install_all(library, pandas_groups.library, pandas_largest.library, pandas_windows.library)

@@ -2,12 +2,14 @@
 """The hooks of pandas_patch.py for rolling and expanding windows.
 
 Rolling, Expanding and their grouped forms compute the bounds of the windows, and pass each float64 column to a private kernel. Those
-kernels are replaced, and so are the methods that would call them for each column of a frame.
+kernels are replaced, and so are the methods that would call them for each column of a frame. For groups, so is the method that computes
+the bounds of each group in turn, and the index of the result.
 """
 from __future__ import annotations
 
+import functools
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -15,8 +17,9 @@ import numpy as np
 from .. import _engine
 from .._core.declined import TOO_SMALL, require
 from .._select.accepted_arrays import NUMBERS, NDArray
+from . import pandas_samples as samples
 from .hooks import Library, require_gain
-from .pandas_conventions import private
+from .pandas_conventions import is_before, private, require_plain
 
 library = Library("pandas")
 
@@ -24,7 +27,6 @@ _MIN_ROLLED = 2000
 _WINDOWS = "pandas.core.window.rolling"
 _KERNELS = "pandas._libs.window.aggregations"
 _INTERPOLATIONS = ("linear", "lower", "higher", "nearest", "midpoint")
-_SAMPLE = np.array([3, 1, np.nan, 4, 1, 5, 5, np.nan, 2, 6, 5, 3.5])
 
 
 def _windows(values: NDArray, start: NDArray, end: NDArray, minp: int, statistic: tuple[object, ...]) -> NDArray:
@@ -56,7 +58,7 @@ def _roll_frame(self: Any, numeric_only: bool, roll: Callable[..., NDArray], *op
     """Do what BaseWindow._apply does for each column, for all of them at once."""
     frame = self._create_data(self._selected_obj, numeric_only)
     require_gain(frame.size >= _MIN_ROLLED, TOO_SMALL)
-    require(type(frame) is sys.modules["pandas"].DataFrame, "the input is a subclass")
+    require_plain(frame)
     require(all(isinstance(each, np.dtype) and each.char in NUMBERS + "?" for each in set(frame.dtypes)), "a column is not plain numbers")
     values = frame.to_numpy("f8")
     if (is_infinite := np.isinf(values)).any():
@@ -83,29 +85,89 @@ def _frame_rank(self: Any, method: str = "average", ascending: bool = True, pct:
     return _roll_frame(self, numeric_only, _roll_rank, pct, method, ascending)
 
 
-def _declare(method: str, kernel: str, for_column: Callable[..., NDArray], column_options: list[tuple[Any, ...]],
-             for_frame: Callable[..., Any], frame_options: tuple[Any, ...]) -> None:
-    """Declare both hooks of a method. The options are the arguments of trial calls."""
+def _declare(method: str, kernel: str, for_column: Callable[..., NDArray], column_parameters: str, for_frame: Callable[..., Any],
+             frame_parameters: str) -> None:
+    """Declare both hooks of a method."""
     name = f"pandas.Rolling.{method}"
-
-    def columns() -> Iterator[tuple[Any, ...]]:
-        end = np.arange(1, len(_SAMPLE) + 1, dtype=np.int64)
-        return ((_SAMPLE, np.maximum(end - size, 0), end, minp, *options) for size, minp in ((1, 0), (4, 3), (20, 1))
-                for options in column_options)
-
-    def frames() -> Iterator[tuple[Any, ...]]:
-        yield sys.modules["pandas"].DataFrame(np.append(_SAMPLE, (np.inf, 0)).reshape(7, 2)).rolling(3, min_periods=2), *frame_options
 
     def name_if_frame(self: Any, *args: Any, **kwargs: Any) -> str | None:
         is_ungrouped = type(self).__name__ in ("Rolling", "Expanding")
         return name if is_ungrouped and self.method == "single" and not vars(self).get("axis") and self._selected_obj.ndim == 2 else None
 
-    library.hook(_KERNELS, kernel, name=name, min_size=_MIN_ROLLED, private=private(columns))(for_column)
-    library.hook(_WINDOWS, f"RollingAndExpandingMixin.{method}", name=name, min_size=0, private=private(frames),
-                 name_of=name_if_frame)(for_frame)
+    columns, frames = ([functools.partial(each, method, is_full) for is_full in (False, True)]
+                       for each in (samples.rolled_columns, samples.rolled_frames))
+    library.hook(_KERNELS, kernel, name=name, min_size=_MIN_ROLLED,
+                 private=private(f"values, start, end, minp{column_parameters}", *columns))(for_column)
+    library.hook(_WINDOWS, f"RollingAndExpandingMixin.{method}", name=name, min_size=0, name_of=name_if_frame,
+                 private=private(f"self, {frame_parameters}", *frames))(for_frame)
 
 
-_declare("median", "roll_median_c", _roll_median, [()], _frame_median, ())
-_declare("quantile", "roll_quantile", _roll_quantile, [(0.25, name) for name in _INTERPOLATIONS], _frame_quantile, (0.25, "higher"))
-_declare("rank", "roll_rank", _roll_rank, [(False, "average", True), (True, "min", False), (False, "max", True)], _frame_rank,
-         ("min", False, True))
+_declare("median", "roll_median_c", _roll_median, "", _frame_median, "numeric_only=False, engine=None, engine_kwargs=None")
+_declare("quantile", "roll_quantile", _roll_quantile, ", quantile, interpolation", _frame_quantile,
+         "q, interpolation='linear', numeric_only=False")
+_declare("rank", "roll_rank", _roll_rank, ", percentile, method, ascending", _frame_rank,
+         "method='average', ascending=True, pct=False, numeric_only=False")
+
+
+# ---- Groups ----
+
+
+def _bounds_in_groups(self: Any, sizes: NDArray, minp: int) -> tuple[NDArray, NDArray]:
+    """Return the bounds of all windows, for rows that are sorted by group."""
+    rows = int(sizes.sum())
+    if not isinstance(self.window, (int, np.integer)):
+        start, end = self._get_window_indexer().get_window_bounds(rows, minp, self.center, self.closed, None)
+        return start, end
+    window = int(self.window)
+    require(0 < window < 2**62, "this window= is not supported")
+    ahead = (window - 1) // 2 if self.center else 0
+    start = np.arange(rows, dtype="i8") + (ahead + 1 - window - (self.closed in ("left", "both")))
+    end = np.arange(rows, dtype="i8") + (ahead + 1 - (self.closed in ("left", "neither")))
+    limits = sizes.cumsum()
+    np.maximum(start, np.repeat(limits - sizes, sizes), out=start)
+    if ahead:
+        np.minimum(end, np.repeat(limits, sizes), out=end)
+    return start, end
+
+
+def _index_in_groups(grouper: Any, index: Any, order: NDArray) -> Any:
+    """Return the keys and the labels of the rows in this order. Increasing labels are their own level, which saves hashing them."""
+    pandas = sys.modules["pandas"]
+    is_plain = isinstance(index.dtype, np.dtype) and index.dtype.kind in "iuM"
+    if is_plain and len(order) == len(index) and index.is_monotonic_increasing and index.is_unique:
+        levels, codes = [pandas.Index(index.to_numpy())], [order]
+    else:
+        inner = index.take(order) if isinstance(index, pandas.MultiIndex) else pandas.MultiIndex.from_arrays([index.take(order)])
+        levels, codes = inner.levels, inner.codes
+    return pandas.MultiIndex([*grouper.levels, *levels], [*(each.take(order) for each in grouper.codes), *codes],
+                             names=[*grouper.names, *index.names], verify_integrity=False)
+
+
+def _roll_groups(self: Any, func: Callable[..., NDArray], name: str, numeric_only: bool = False, **options: Any) -> Any:
+    """`func` is the kernel, which has its own hook."""
+    require(self.method == "single" and not vars(self).get("axis"), "this method= or axis= is not supported")
+    require(isinstance(self.window, (int, np.integer)) or self._win_freq_i8 is not None, "the window is an indexer")
+    require_plain(self.obj)
+    are_levels = {key is not None and key in self.obj.index.names for key in self._grouper.names}
+    require(len(are_levels) == 1, "the keys are both columns and levels")  # pandas then drops columns
+    members = list(self._grouper.indices.values())
+    sizes = np.fromiter(map(len, members), "i8", len(members))
+    require(len(sizes) and sizes.all(), "a group is empty")
+    minp = self.min_periods if self.min_periods is not None else self.window
+    start, end = _bounds_in_groups(self, sizes, minp)
+    for_each_column = self._apply_blockwise if is_before(2, 2) else self._apply_columnwise
+    with np.errstate(all="ignore"):
+        result = for_each_column(lambda values: func(values, start, end, minp), name, numeric_only)
+    result.index = _index_in_groups(self._grouper, self.obj.index, np.concatenate(members))
+    return result if self._as_index else result.reset_index(list(range(len(self._grouper.names))))
+
+
+def _name_if_selection(self: Any, func: Any, name: str, *args: Any, **kwargs: Any) -> str | None:
+    return "pandas.GroupBy.rolling" if name in ("median", "quantile", "rank") and type(self).__name__.startswith("Rolling") else None
+
+
+_group_hook = functools.partial(
+    library.hook, _WINDOWS, name="pandas.GroupBy.rolling", min_size=0, name_of=_name_if_selection,
+    private=private("self, func, name, numeric_only=False, numba_args=(), **kwargs", samples.rolled_groups, samples.all_rolled_groups))
+_group_hook("BaseWindowGroupby._apply", since=(2, 0), before=(3, 1))(_roll_groups)
+_group_hook("BaseWindowGroupBy._apply", since=(3, 1))(_roll_groups)

@@ -10,6 +10,7 @@ import numpy as np
 from .._core.declined import require
 from .._select.accepted_arrays import NDArray, dropping_subclass, keeping_subclass
 
+NAN_USES = {"propagate": "propagate", "omit": "omit", "raise": "error"}  # the engine's names for nan_policy
 _USES_ARRAY_API = bool(os.environ.get("SCIPY_ARRAY_API"))  # SciPy reads it on import, too. It then keeps or rejects other types.
 
 

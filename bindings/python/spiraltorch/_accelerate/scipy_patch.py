@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from . import scipy_filters, scipy_groups, scipy_stats
+from . import scipy_filters, scipy_groups, scipy_sample_quantiles, scipy_stats
 from .hooks import install_all
 
 
 def install() -> Callable[[], None]:
     """Install the hooks, and return the function that removes them."""
-    return install_all(scipy_filters.library, scipy_groups.library, scipy_stats.library)
+    return install_all(scipy_filters.library, scipy_groups.library, scipy_sample_quantiles.library, scipy_stats.library)

@@ -18,7 +18,7 @@ from .._select.accepted_arrays import NDArray
 from .._select.quantile_rules import Arithmetic, Rule, quantiles_by
 
 
-def _by_weighted_mean(x: NDArray, q: NDArray, axes: tuple[int, ...], method: str, nan: str, dtype: Any) -> Any:
+def by_weighted_mean(x: NDArray, q: NDArray, axes: tuple[int, ...], method: str, nan: str, dtype: Any) -> Any:
     """It has the nine methods of Hyndman and Fan, and NumPy's four others."""
     arithmetic = Arithmetic.MEAN if method in ("lower", "higher", "nearest", "midpoint") else Arithmetic.WEIGHTED_MEAN
     is_widened = dtype == "f8"
@@ -36,7 +36,7 @@ def installed_formula() -> Callable[..., Any] | None:
     rows = (np.sqrt(np.arange(2, 162)).reshape(20, 8) * 1000 % 1).astype("f4")
     with bypass:
         expected = sys.modules["scipy.stats"].iqr(rows, 1, (10, 77))
-    for formula in (_by_weighted_mean, _by_numpy):
+    for formula in (by_weighted_mean, _by_numpy):
         first, second = formula(rows, np.array([10, 77]) / 100, (1,), "linear", "propagate", expected.dtype)
         if np.array_equal(second - first, expected):
             return formula

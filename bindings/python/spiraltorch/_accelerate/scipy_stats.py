@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import sys
-from collections.abc import Iterator
 from typing import Any
 
 import numpy as np
@@ -19,13 +18,13 @@ from .._select.robust import NORMAL_MAD
 from .._select.rows import axes_of, reduced_shape
 from .._select.spreads import Statistic, of_array
 from . import layout
-from .hooks import Library, Private, require_finite_sums
-from .scipy_inputs import array_of
+from .hooks import Library, require_finite_sums
+from .scipy_inputs import NAN_USES, array_of
 from .scipy_quantiles import installed_formula
+from .trials import Private, Samples, columns
 
 library = Library("scipy")
 
-_NAN_USES = {"propagate": "propagate", "omit": "omit", "raise": "error"}
 _HUGE_SPREAD = 1e30  # around a median whose sum overflows, floats lie further apart
 
 
@@ -48,7 +47,7 @@ def _in_original_order(result: Any, name: str, x: NDArray, **options: Any) -> An
 def _checked(x: Any, axis: Any, keepdims: Any, scale: Any, nan_policy: Any) -> NDArray:
     check_options(axis, keepdims)
     is_scale = scale == "normal" if isinstance(scale, str) else type(scale) in (int, float, np.float64) and scale != 0
-    require(is_scale and nan_policy in _NAN_USES, "this scale= or nan_policy= is not supported")
+    require(is_scale and nan_policy in NAN_USES, "this scale= or nan_policy= is not supported")
     return array_of(x, keeps_subclass=True)
 
 
@@ -64,7 +63,7 @@ def _median_abs_deviation(x: Any, axis: Any = 0, center: Any = None, scale: Any 
     x = _checked(x, axis, keepdims, scale, nan_policy)
     dtype = _result_dtype("median_abs_deviation", x.dtype, x.ndim, axis=axis, scale=scale, nan_policy=nan_policy, **keep)
     with np.errstate(all="raise"):
-        statistic = Statistic("mad", _NAN_USES[nan_policy], rounds_integers=True)
+        statistic = Statistic("mad", NAN_USES[nan_policy], rounds_integers=True)
         spread = of_array(statistic, x, axis, keepdims)
         if x.dtype.kind == "f" and ((spread == 0) | (spread > _HUGE_SPREAD)).any():
             require_finite_sums(x, 2)
@@ -94,7 +93,7 @@ def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_po
     if formula is None:
         raise Declined("this version of SciPy interpolates in an unknown way")
     with np.errstate(all="raise"):
-        first, second = formula(x, np.array(sorted(rng)) / 100, axes, interpolation, _NAN_USES[nan_policy], dtype)
+        first, second = formula(x, np.array(sorted(rng)) / 100, axes, interpolation, NAN_USES[nan_policy], dtype)
         spread = (second - first).reshape(reduced_shape(x.shape, axes, keepdims))
         result = _scaled(spread, dtype, scale, _normal_iqr() if scale == "normal" else 1.0)
     return _in_original_order(result, "iqr", x, axis=axis, nan_policy=nan_policy, interpolation=interpolation, keepdims=keepdims)
@@ -127,34 +126,64 @@ def _rank_dtype(dtype: Any, method: str, has_nan: bool, nan_policy: str) -> Any:
 
 @library.hook("scipy.stats", "rankdata", min_size=32)
 def _rankdata(a: Any, method: Any = "average", *, axis: Any = None, nan_policy: Any = "propagate") -> Any:
-    require(nan_policy in _NAN_USES and (axis is None or type(axis) is int), "this axis= or nan_policy= is not supported")
+    require(nan_policy in NAN_USES and (axis is None or type(axis) is int), "this axis= or nan_policy= is not supported")
     x = array_of(a)
     x, axis = (x.ravel(), 0) if axis is None else (x, axis)
     if x.dtype.kind == "f" and not hasattr(sys.modules["scipy.stats._stats_py"], "_rankdata"):  # older versions find NaN by a sum
         require(float(np.abs(x).max()) * x.size < np.finfo(x.dtype).max, "the input has NaN, infinities or huge numbers")
     dtype = _rank_dtype(x.dtype, method, x.dtype.kind == "f" and bool(np.isnan(x.min())), nan_policy)
-    nan: Any = _NAN_USES[nan_policy]
+    nan: Any = NAN_USES[nan_policy]
     ranks: NDArray = rankdata(x.swapaxes(axis, -1), -1, method=method, nan=nan)
     ranks = ranks.astype(dtype, copy=False).swapaxes(axis, -1)
     return layout.like_original(ranks, sys.modules["scipy.stats"].rankdata, x, method=method, axis=axis)
 
 
-def _rank_samples() -> Iterator[tuple[Any, ...]]:
-    values = np.array([[3, 1, 3, 3, 0], [2, 2, 7, -1, 7]])
-    yield from ((each, "average", has_ties) for each in (values, values[0].astype("f4")) for has_ties in (False, True))
-    yield values / 2, "min", False
-
-
-@library.hook("scipy.stats._stats_py", "_rankdata", name="scipy.stats rank tests", min_size=32,
-              private=Private(oldest=(1, 13), newest=(1, 17), samples=_rank_samples))
-def _ranks_and_ties(x: Any, method: Any, return_ties: bool = False, xp: Any = None) -> Any:
-    """spearmanr, mannwhitneyu and other tests get their ranks here. The size of a tie stands at its first position in sorted order."""
-    require(type(x) is np.ndarray and (method == "average" or not return_ties), "these arguments are not supported")
+def _ranks_and_ties(x: Any, method: Any, return_ties: bool) -> tuple[NDArray, NDArray | None]:
+    """Return float64 arrays. The size of a tie stands at its first position in sorted order."""
+    require(type(x) is np.ndarray and (method in ("average", "min") or not return_ties), "these arguments are not supported")
     values = array_of(x)
     if not return_ties:
-        return rankdata(values, -1, method=method, nan="error").astype("f8" if method == "average" else int, copy=False)
+        return rankdata(values, -1, method=method, nan="error"), None
     lowest = rankdata(values, -1, method="min", nan="error")
     places = lowest.astype(np.intp)
     places += np.arange(-1, x.size - 1, x.shape[-1]).reshape(*x.shape[:-1], 1)
     ties = np.bincount(places.ravel(), minlength=x.size).astype("f8")
-    return lowest + (ties[places] - 1) / 2, ties.reshape(x.shape)
+    return lowest if method == "min" else lowest + (ties[places] - 1) / 2, ties.reshape(x.shape)
+
+
+def _rank_samples() -> Samples:
+    values = np.array([[3, 1, 3, 3, 0], [2, 2, 7, -1, 7]])
+    yield from ((each, "average", {"return_ties": has_ties}) for each in (values, values[0].astype("f4")) for has_ties in (False, True))
+    yield values / 2, "min"
+
+
+def _all_rank_samples() -> Samples:
+    for column in columns():
+        values = np.where(column == column, column, column.dtype.type(1))  # the hook takes no NaN
+        for x in (values, values.reshape(2, 3, -1)):
+            yield from ((x, method) for method in ("average", "min", "max", "dense", "ordinal"))
+            yield from ((x, method, {"return_ties": True}) for method in ("average", "min"))
+
+
+# spearmanr, mannwhitneyu and other tests get their ranks here.
+_rank_hook = functools.partial(
+    library.hook, "scipy.stats._stats_py", "_rankdata", name="scipy.stats rank tests", min_size=32,
+    private=Private((1, 13), (1, 18), "x, method, return_sorted=False, return_ties=False, xp=None", _rank_samples, _all_rank_samples))
+
+
+@_rank_hook(since=(1, 13), before=(1, 18))
+def _ranks_of_tests_before_1_18(x: Any, method: Any, return_ties: bool = False, xp: Any = None) -> Any:
+    ranks, ties = _ranks_and_ties(x, method, return_ties)
+    ranks = ranks.astype("f8" if method == "average" else int, copy=False)
+    return (ranks, ties) if return_ties else ranks
+
+
+@_rank_hook(since=(1, 18))
+def _ranks_of_tests(x: Any, method: Any, return_sorted: bool = False, return_ties: bool = False, xp: Any = None) -> Any:
+    """SciPy returns the sorted values even if they are not asked for."""
+    ranks, ties = _ranks_and_ties(x, method, return_ties)
+    dtype = x.dtype if x.dtype.kind == "f" else np.dtype("f8")
+    require(x.shape[-1] <= 2 ** np.finfo(dtype).nmant, "SciPy rounds the ranks")
+    if ties is not None:
+        ties = ties.astype(dtype, copy=False)
+    return ranks.astype(dtype, copy=False), None if method == "ordinal" else np.sort(x), ties

@@ -7,7 +7,8 @@ borders and skip masked pixels, which is the engine's rule for NaN. An empty win
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Iterator
+import itertools
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -15,7 +16,8 @@ import numpy as np
 from .._core.declined import require
 from .._select.accepted_arrays import NDArray
 from .._select.filter_windows import window_of
-from .hooks import Library, Private
+from .hooks import Library
+from .trials import Private, Samples, scattered
 
 library = Library("skimage")
 install = library.install
@@ -32,7 +34,7 @@ def _filter(image: NDArray, footprint: NDArray, mask: NDArray | None, out: NDArr
     out[..., 0] = np.fmax(found, 0, out=found)
 
 
-def _samples(ndim: int, *quantiles: float) -> Iterator[tuple[Any, ...]]:
+def _samples(ndim: int, *quantiles: float) -> Samples:
     shape = (5, 6, 4)[:ndim]
     image = (np.arange(np.prod(shape)) * 37 % 101).astype("u1").reshape(shape)
     footprint = (np.arange(3 ** (ndim - 1) * 4) % 5 > 0).astype("u1").reshape((3,) * (ndim - 1) + (4,))
@@ -41,24 +43,38 @@ def _samples(ndim: int, *quantiles: float) -> Iterator[tuple[Any, ...]]:
         yield from ([(*arguments, q, 0.0, 256) for q in quantiles] or [(*arguments, 256)])
 
 
-def _hook(module: str, attribute: str, name: str, *sample_options: Any) -> Callable[[Callable[..., None]], object]:
-    return library.hook(f"skimage.filters.rank.{module}", attribute, name=f"skimage.filters.rank.{name}", min_size=1000,
-                        private=Private(oldest=(0, 19), newest=(0, 26), samples=functools.partial(_samples, *sample_options)))
+def _all_samples(ndim: int, *quantiles: float) -> Samples:
+    """The sparse mask leaves some windows empty."""
+    shape = (9, 8, 3)[:ndim]
+    noise = scattered(int(np.prod(shape)), 4096).reshape(shape)
+    images = (noise % 256).astype("u1"), (noise % 3 * 127).astype("u1"), noise.astype("u2"), (noise % 5).astype("u2")
+    footprints = [np.ones((size,) * ndim, "u1") for size in (1, 2, 3)] + [(scattered(5 ** ndim, 3) > 0).astype("u1").reshape((5,) * ndim)]
+    masks = None, (noise % 7 > 1).astype("u1"), (noise % 7 == 0).astype("u1")
+    for image, footprint, mask in itertools.product(images, footprints, masks):
+        for shifts in ((0, 0), (1, 0), (-1, 1)) if ndim == 2 and len(footprint) > 2 else ((0,) * ndim,):
+            arguments, bins = (image, footprint, mask, np.zeros((*shape, 1), image.dtype), *shifts), max(int(image.max()) + 1, 256)
+            yield from ([(*arguments, q, 0.0, bins) for q in (*quantiles, 0.1, 0.5, 0.9)] if quantiles else [(*arguments, bins)])
 
 
-@_hook("generic_cy", "_median", "median", 2)
+def _hook(module: str, attribute: str, name: str, last_parameters: str, *sample_options: Any) -> Callable[[Callable[..., None]], object]:
+    quick, full = (functools.partial(samples, *sample_options) for samples in (_samples, _all_samples))
+    private = Private((0, 19), (0, 26), f"image, footprint, mask, out, shift_x, shift_y, {last_parameters}", quick, full)
+    return library.hook(f"skimage.filters.rank.{module}", attribute, name=f"skimage.filters.rank.{name}", min_size=1000, private=private)
+
+
+@_hook("generic_cy", "_median", "median", "n_bins", 2)
 def _median(image: NDArray, footprint: NDArray, mask: NDArray | None, out: NDArray, shift_x: int, shift_y: int, n_bins: int) -> None:
     _filter(image, footprint, mask, out, (shift_y, shift_x), 0.5)
 
 
-@_hook("generic_cy", "_median_3D", "median", 3)
+@_hook("generic_cy", "_median_3D", "median", "shift_z, n_bins", 3)
 def _median_3d(image: NDArray, footprint: NDArray, mask: NDArray | None, out: NDArray, shift_x: int, shift_y: int, shift_z: int,
                n_bins: int) -> None:
     require(shift_x == shift_y == shift_z == 0, "the footprint of a volume is shifted")
     _filter(image, footprint, mask, out, (0, 0, 0), 0.5)
 
 
-@_hook("percentile_cy", "_percentile", "percentile", 2, 0.0, 0.25, 1.0)
+@_hook("percentile_cy", "_percentile", "percentile", "p0, p1, n_bins", 2, 0.0, 0.25, 1.0)
 def _percentile(image: NDArray, footprint: NDArray, mask: NDArray | None, out: NDArray, shift_x: int, shift_y: int, p0: float, p1: float,
                 n_bins: int) -> None:
     _filter(image, footprint, mask, out, (shift_y, shift_x), p0)

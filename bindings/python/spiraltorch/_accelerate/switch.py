@@ -29,7 +29,7 @@ class Acceleration:
     """The handle that `accelerate` returns. As a context manager, it stops on exit."""
 
     def __init__(self, report: bool = False) -> None:
-        self._prints_report = report
+        self._prints_report = self._gives_reasons = report
         self._earlier = counts.since({})
         self._final: counts.Tallies | None = None
         with _lock:
@@ -57,7 +57,7 @@ class Acceleration:
         After accelerate(report=True), it also says why calls were passed on, and how long they took, the longest time first.
         """
         lines = [f"{name}: {calls.accelerated:,} of {sum(calls):,} calls accelerated" for name, calls in self.calls.items()]
-        reasons = counts.describe_passed_on(self._tallies()) if self._prints_report else []
+        reasons = counts.describe_passed_on(self._tallies()) if self._gives_reasons else []
         objections = [f"{name}: not accelerated: {reason}" for name, reason in sorted(self._objections.items())]
         return "\n".join((lines or ["no calls to accelerate"]) + reasons + objections)
 
@@ -68,8 +68,8 @@ class Acceleration:
                 return
             self._final = self._tallies()
             _active.remove(self)
-            if self._prints_report:
-                counts.is_timing = any(handle._prints_report for handle in _active)
+            if self._gives_reasons:
+                counts.is_timing = any(handle._gives_reasons for handle in _active)
             if not _active:
                 _undo.close()
         atexit.unregister(self.stop)
@@ -98,9 +98,9 @@ def accelerate(*, report: bool = False) -> Acceleration:
     stay with PyTorch. Smaller tensors do too, and take a few microseconds longer per call. After as_torch(),
     PyTorch is not patched.
 
-    pandas, SciPy, scikit-image, astropy, Bottleneck and numbagg: medians, ranks, rolling statistics, rank filters and sigma clipping of
-    large arrays. The guide lists them. A private function is accelerated only in known versions, after a trial call; otherwise the report
-    says why it was not.
+    pandas, SciPy, scikit-image, astropy, Bottleneck and numbagg: medians, quantiles, ranks, nlargest, rolling statistics, rank filters and
+    sigma clipping. The guide lists them. A private function is accelerated only in known major versions, and if trial calls agree with
+    it. Otherwise one line on standard error says so, and the report has the reasons.
 
     No library is imported: each is patched when the program imports it.
 

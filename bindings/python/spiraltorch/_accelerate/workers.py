@@ -62,6 +62,7 @@ def _become_worker(folder: str | None) -> None:
     if not os.environ.get("ST_NUM_THREADS"):
         _engine.set_num_threads(1)  # as many as the originals use, and so as many as the program has planned for
     counts.reset()
+    counts.is_worker = True
     counts.on_change = None if folder is None else _TallyFile(folder).write
 
 
