@@ -122,7 +122,7 @@ endfunction()
 #   peers    the reference environment (default); without ST_TEST_PEERS it means bare
 #   system   the system's Python and its packages
 #   bare     the system's Python with optional packages hidden
-#   newest   ST_TEST_NEWEST: the newest Python, with only NumPy
+#   newest   ST_TEST_NEWEST: the newest Python, with tests/requirements-newest.txt
 function(st_add_pytest name)
     cmake_parse_arguments(PARSE_ARGV 1 arg "" "PYTHON" "")
     if(arg_PYTHON STREQUAL "system")

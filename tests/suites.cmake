@@ -161,13 +161,13 @@ if(TARGET spiraltorch_python)
         # `ci` leaves out slow files that mostly exercise the C library, other programs, or what other files cover too.
         set(slow causal examples index_store indexes install_as_torch interrupts kernel_switching planning search_server selection_benchmark
             without_jansson archive_limits damaged_models large_checkpoints prefix_cache save_round_trip on_cuda nvrtc_versions
-            random_workloads)
+            random_workloads jax_devices scipy_suite)
         list(JOIN slow "|" slow)
         set(slow_files ${python_files})
         list(FILTER slow_files INCLUDE REGEX "/test_(${slow})\\.py$")
         list(REMOVE_ITEM python_files ${slow_files})
         set(on_newest PYTHON newest NEEDS newest_bytecode)
-        st_add_pytest(newest/python ARGS ${python_files} tests/released/test_python_objects.py SIZE ci COST 65 ${on_newest})
+        st_add_pytest(newest/python ARGS ${python_files} tests/released/test_python_objects.py SIZE ci COST 130 ${on_newest})
         st_add_pytest(newest/slow ARGS ${slow_files} COST 40 ${on_newest})
         st_add_pytest(newest/released ARGS tests/released -k "test_python_interface or test_stored_" ${on_newest})
     else()

@@ -113,6 +113,7 @@ def test_no_reference_leaks():
              lambda a: st.rolling_median(x, 2, by=a), lambda a: st.rolling_mad(x, 2, times=a, by=codes), _engine.packed,
              lambda a: st.rolling_median(a, 2, times=np.arange(6)), lambda a: st.rolling_rank(a, "2s", times=times)]
     watched = [*inputs, codes, word, x.dtype, times.dtype, *map(np.dtype, "iO?B"), None, str]
+    watched = [each for each in watched if sys.getrefcount(each) < 2**30]  # the counts of immortal objects only grow
 
     def counts(repeats):
         columns = [*map(pa.array, (x.tolist(), times, [1, None] * 3, words)), pa.array(words).dictionary_encode(),
