@@ -2,6 +2,7 @@
 """Grouped.to_pandas: the rows and columns of each function's table, and what a result remembers."""
 import copy
 import gc
+import io
 import pickle
 import subprocess
 import sys
@@ -143,6 +144,44 @@ def test_a_pickle_loads_without_pandas():
     assert done.stdout.strip() == b"[[3], [2], [4]]"
 
 
+class OnlyNumPy(pickle.Unpickler):
+    def find_class(self, module, name):
+        assert module.startswith("numpy") or (module, name) == ("spiraltorch", "Grouped")
+        return super().find_class(module, name)
+
+
+def assert_plain_pickle(found):
+    stored = pickle.dumps(found)
+    assert stored.count(pickle.PROTO + bytes([pickle.DEFAULT_PROTOCOL]) + pickle.FRAME) == 1  # none is hidden from the unpickler
+    assert_same(OnlyNumPy(io.BytesIO(stored)).load().to_pandas(), found.to_pandas())
+
+
+def test_pandas_labels_are_pickled_as_plain_data():
+    table = FRAME[["ms", "size"]]
+    keys = [FRAME.day, FRAME.day.astype("category"), FRAME.host, FRAME.host.astype("string"), FRAME["size"].astype("Int8"),
+            FRAME.host.astype(pd.CategoricalDtype(list("cba"), ordered=True))]
+    for columns in (table.columns, pd.RangeIndex(2, name="n"), pd.MultiIndex.from_arrays([DAYS[:2], [1, 2]])):
+        assert_plain_pickle(st.quantile(table.set_axis(columns, axis=1), [0.5, 1], by=keys))
+
+
+def test_polars_and_arrow_labels_are_pickled_as_plain_data():
+    pl, pa = pytest.importorskip("polars"), pytest.importorskip("pyarrow")
+    frame = pl.from_pandas(FRAME).with_columns(kind=pl.col("host").cast(pl.Categorical), level=pl.col("host").cast(pl.Enum(["b", "a"])))
+    for table in (frame, frame.to_arrow()):
+        assert_plain_pickle(st.median(table["ms"], by=[table[name] for name in ("day", "size", "kind", "level")]))
+    assert_plain_pickle(st.median(FRAME.ms, by=FRAME["size"].astype(pd.ArrowDtype(pa.int8()))))
+    found = st.median(frame["ms"], by=pl.Series([size << 62 for size in FRAME["size"]], dtype=pl.Int128))
+    assert found.to_pandas().index.tolist() == [size << 62 for size in FRAME["size"]]
+    found._st_labels = False, None, None, None, [(None, {"polars": ("read_csv", "absent.csv")}, 0, False)]
+    with pytest.raises(ValueError, match="not a dtype"):
+        found.to_polars()
+
+
+def test_rare_labels_are_pickled_as_usual():
+    found = st.median(FRAME.ms.rename(DAYS[0]), by=FRAME.day.dt.tz_convert("dateutil/Asia/Tokyo"))
+    assert_same(pickle.loads(pickle.dumps(found)).to_pandas(), found.to_pandas())
+
+
 def test_a_name_that_cannot_be_pickled_is_dropped():
     x = FRAME["size"].copy()
     x.name = lambda: 0
@@ -156,19 +195,28 @@ def test_without_labels_by_is_needed():
         with pytest.raises(ValueError, match="by: this result does not know"):
             bare.to_pandas()
         assert_same(bare.to_pandas(by=FRAME.day), found.to_pandas().rename(None))
-    top = st.topk(FRAME.ms.to_numpy(), 2, by=FRAME.day)
-    assert_same(top._replace().to_pandas(by=FRAME.day), top.to_pandas())
-    matrix = FRAME[["ms", "size"]].to_numpy()
-    for numbered, x in [(st.quantile(FRAME["size"], [0, 1], by=FRAME.day), None), (st.mad(matrix, 0, by=FRAME.day), None),
-                        (st.median(matrix, 0, by=FRAME.day), matrix)]:
-        assert numbered._replace().to_pandas(by=FRAME.day, x=x).columns.tolist() == [0, 1]
+
+
+@pytest.mark.parametrize(("call", "x"), [
+    (st.median, FRAME[["ms", "size"]]), (st.median, FRAME[["ms"]]), (st.mad, FRAME[["ms", "size"]]), (st.median, FRAME.day),
+    (lambda x, by: st.median(x, 0, by=by), np.eye(6, 2)), (lambda x, by: st.topk(x, 2, by=by), FRAME.ms),
+    (lambda x, by: st.topk(x, 2, by=by), FRAME[["ms", "size"]])])
+def test_without_labels_ranks_columns_and_zones_are_not_guessed(call, x):
+    found = call(x, by=FRAME.day)
+    with pytest.raises(ValueError, match="x: this result does not know"):
+        found._replace().to_pandas(by=FRAME.day)
+    assert_same(found._replace().to_pandas(by=FRAME.day, x=x), found.to_pandas())
+
+
+def test_without_labels_quantiles_are_not_guessed():
+    results = [(st.quantile(FRAME.ms, q, by=FRAME.day, method="lower"), q) for q in ([0.1, 0.9], [0.1, 0.5, 0.9])]
+    for found, q in [*results, (st.topk(FRAME.ms, 3, by=FRAME.day), ())]:  # there are three groups
+        with pytest.raises(ValueError, match="q: this result may have"):
+            found._replace().to_pandas(by=FRAME.day, x=FRAME.ms)
+        assert_same(found._replace().to_pandas(by=FRAME.day, x=FRAME.ms, q=q), found.to_pandas())
 
 
 def test_arguments_that_do_not_fit():
-    square = st.topk(FRAME.ms, 3, by=FRAME.day)
-    with pytest.raises(ValueError, match="ambiguous"):
-        square._replace().to_pandas(by=FRAME.day)
-    assert_same(square._replace().to_pandas(by=FRAME.day, x=FRAME.ms), square.to_pandas())
     one, two = st.quantile(FRAME[["ms", "size"]], [0, 1], by=FRAME.day), st.median(FRAME.ms, by=[FRAME.day, FRAME.host])
     for found, options, message in [(two, {"by": FRAME.day}, "a list of 2"), (one, {"by": FRAME[["day", "host"]]}, "by: has 2 columns"),
                                     (one, {"q": [0.5]}, "does not fit"), (one, {"x": FRAME}, "x: has 4 columns"),

@@ -13,7 +13,7 @@ class Grouped(collections.namedtuple("Grouped", "keys values indices")):
     """The distinct keys, and the values and row numbers for each key."""
 
     __module__ = "spiraltorch"
-    _st_labels: Any = None  # the fields of to_frames._Labels, or their pickle; see labels.py
+    _st_labels: Any = None  # the fields of to_frames._Labels; see labels.py and plain_labels.py
 
     def to_pandas(self, *, by: Any = None, x: Any = None, q: Any = None) -> Any:
         """Return a pandas Series or DataFrame whose index has the keys, with the names, types and time zones of the key columns.
@@ -22,10 +22,10 @@ class Grouped(collections.namedtuple("Grouped", "keys values indices")):
         Top-k gives a row for each selected element, with its value and its "position" in x; for a table, also with its "column".
 
         by, x, q: the arguments of the call, whose names and types replace the remembered ones. A result that was made by hand or by
-            _replace, or pickled by 0.6.0 or earlier, remembers none. It needs by, and also x if that was a table, and q if a sequence.
-            Its keys must have run along axis 0.
+            _replace, or pickled by 0.6.0 or earlier, remembers none. It needs by, q if that was a sequence, and x for top-k, tables
+            and times. Its keys must have run along axis 0. If k equals the number of groups, q=() tells that these are not quantiles.
 
-        The result shares no memory with this tuple. Raises ValueError if by is needed, or if x had more than two axes.
+        The result shares no memory with this tuple. Raises ValueError if one of these is needed, or if x had more than two axes.
         """
         from .to_frames import to_pandas
 
@@ -42,11 +42,15 @@ class Grouped(collections.namedtuple("Grouped", "keys values indices")):
         return to_polars(self, by, x, q)
 
     def __getstate__(self) -> dict[str, Any] | None:
-        """The labels are pickled separately, so that the result loads without their library, or with another version of it."""
+        """The labels are pickled as plain data, so that the result loads without their library, or with another version of it."""
+        if not vars(self):
+            return None
         import pickle
 
+        from .plain_labels import plain
+
         try:
-            labels = pickle.dumps(self._st_labels, 4) if isinstance(self._st_labels, tuple) else self._st_labels
+            labels = plain(self._st_labels)
         except (pickle.PickleError, AttributeError, TypeError):  # a name may be any object
             labels = None
-        return {**vars(self), "_st_labels": labels} if vars(self) else None
+        return {**vars(self), "_st_labels": labels}

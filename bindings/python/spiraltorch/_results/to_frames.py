@@ -6,7 +6,6 @@ the result joins with the caller's frame after the same conversion.
 """
 from __future__ import annotations
 
-import pickle
 from importlib import import_module
 from typing import Any, NamedTuple
 
@@ -16,6 +15,7 @@ from .._inputs.adapter import read
 from .._inputs.base import NDArray
 from .._inputs.lists import objects_of
 from .labels import attach
+from .plain_labels import restored
 
 _PLAIN: tuple[Any, ...] = None, None, False, False  # what attach would remember of a NumPy array
 
@@ -138,6 +138,8 @@ def _series(column: _Column, target: str) -> Any:
         return _polars_series(data, dtype if library == "polars" else None, nan_is_null)
     if library not in ("pyarrow", "polars"):
         return _pandas_series(data, dtype if library in ("pandas", "numpy") else None)
+    if library == "polars" and str(dtype).endswith("Int128"):  # which polars cannot convert
+        return _pandas_series(data, None)
     series = (_arrow_array if library == "pyarrow" else _polars_series)(data, dtype, nan_is_null).to_pandas()
     return _pandas_series(data, None) if data.dtype.kind == "O" and series.dtype.kind == "f" else series  # integers with nulls
 
@@ -156,13 +158,13 @@ def _labels_of(result: Any, by: Any, x: Any, q: Any) -> _Labels:
         raise ValueError(f"by: expected {wanted}, as in the call")
     if isinstance(by, str) or isinstance(x, str):
         raise TypeError(f"{'by' if isinstance(by, str) else 'x'}: expected the column of the call, not its name")
-    own = _Labels(*(pickle.loads(fields) if isinstance(fields, bytes) else fields or ()))
+    own = _Labels(*fields or ())
     axis = own.axis if fields else 0
     given = _Labels(*attach(result._replace(keys=None if by is None else result.keys), False, None, axis, x, by)._st_labels)
     if getattr(x, "ndim", 1) == 2 and not given.values[3]:  # a matrix, whose columns are numbered
         given = given._replace(values=(range(x.shape[1 - (axis or 0) % 2]), None, None, True))
     return _Labels(own.is_ranks, own.q if q is None else np.asarray(q, float).tolist(), given.axis,
-                   own.values if x is None else given.values, own.keys if by is None else given.keys)
+                   restored(own.values) if x is None else given.values, restored(own.keys) if by is None else given.keys)
 
 
 def _columns_of(source: Any, count: int) -> list[tuple[Any, Any, Any]]:
@@ -182,18 +184,20 @@ def _keys(result: Any, labels: _Labels) -> list[_Column]:
     return found
 
 
-def _layout(result: Any, labels: _Labels, shape: tuple[int, ...], groups: int) -> tuple[bool, Any, int]:
+def _layout(result: Any, labels: _Labels, values: NDArray, groups: int) -> tuple[bool, Any, int]:
     """Return whether the result has ranks, the quantiles if they are an axis, and the axis of x that the keys ran along."""
-    is_ranks, q, axis = labels.is_ranks, labels.q if isinstance(labels.q, list) else None, int(labels.axis or 0) % 2
-    if is_ranks is None:
-        is_table = labels.values is not None and labels.values[3]
-        has_more_axes = len(shape) > 1 + (q is not None) + is_table
-        if has_more_axes and labels.values is None and q is None and shape[1] == groups and (shape[0] == groups or len(shape) > 2):
-            raise ValueError(f"x: the axes of values of shape {shape} are ambiguous; pass the x and the q of the call")
-        if has_more_axes and q is None and shape[0] != groups:
-            q = list(range(shape[0]))
-        is_ranks = has_more_axes and q is None and result.indices is not None
-    return is_ranks, q, axis
+    q, axis = labels.q if isinstance(labels.q, list) else None, int(labels.axis or 0) % 2
+    if labels.is_ranks is not None:
+        return labels.is_ranks, q, axis
+    # Nothing was remembered. An axis of the values could hold ranks, columns or quantiles, so the arguments must tell.
+    q, is_table = q or None, labels.values is not None and labels.values[3]
+    has_more_axes = values.ndim > 1 + (q is not None) + is_table
+    if labels.values is None and (has_more_axes or values.dtype.kind == "M"):
+        unknown = "whether its values are ranks, columns or quantiles" if has_more_axes else "the time zone of its values"
+        raise ValueError(f"x: this result does not know {unknown}; pass the x of its call")
+    if has_more_axes and labels.q is None and values.shape[1] == groups:
+        raise ValueError("q: this result may have several quantiles; pass the q of its call, or q=() if it had none")
+    return has_more_axes and not labels.q and result.indices is not None, q, axis
 
 
 def _value_column(data: NDArray, name: Any, dtype: Any, is_like_x: bool) -> _Column:
@@ -212,7 +216,7 @@ def _value_column(data: NDArray, name: Any, dtype: Any, is_like_x: bool) -> _Col
 def _table(result: Any, labels: _Labels) -> _Table:
     keys, given = _keys(result, labels), result.values
     values = given if np.ma.isMaskedArray(given) else np.asarray(given if isinstance(given, np.ndarray) else read(given).numbers())
-    is_ranks, q, axis = _layout(result, labels, values.shape, len(keys[0].data))
+    is_ranks, q, axis = _layout(result, labels, values, len(keys[0].data))
     dims = values.ndim - is_ranks - (q is not None)
     if dims > 2:
         raise ValueError(f"x: has {dims} axes, but a table has two; reshape x, or use keys and values")
