@@ -10,7 +10,7 @@ handles subclasses, other dtypes, a float32 or float16 q, empty input, an ``out`
 slices whose result is infinite.
 
 Results are those of the installed NumPy, with one exception. Where its interpolation overflows, or gives an infinite neighbor the weight 0,
-the result is the correct number instead of NaN or garbage.
+the result is the correct number instead of NaN or garbage. Its "invalid value" warnings come only from the slices that it gets.
 """
 from __future__ import annotations
 

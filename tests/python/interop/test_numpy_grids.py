@@ -180,6 +180,28 @@ def test_top_k(function, dtype):
             function(a, k, **options)
 
 
+@pytest.mark.filterwarnings("ignore::PendingDeprecationWarning")
+def test_top_k_of_a_flattened_matrix():
+    assert [each.tolist() for each in numpy_top_k.by_sorting(np.matrix([[1, 7], [9, 3]]), 2, axis=None)] == [[[9, 7]], [[2, 1]]]
+
+
+@pytest.mark.filterwarnings("ignore:All-NaN slice")
+def test_a_trial_call_leaves_the_warning_filters_as_they_were(monkeypatch):
+    """Another thread may enter catch_warnings during the trial, and leave it afterward. It then restores the filters that it found."""
+    before, other_thread, original = list(warnings.filters), warnings.catch_warnings(), quantile_rules.ORIGINALS["nanquantile"]
+
+    def overlapped(a, *args, **kwargs):
+        if np.isnan(a).all():
+            other_thread.__enter__()
+        return original(a, *args, **kwargs)
+
+    monkeypatch.setitem(quantile_rules.ORIGINALS, "nanquantile", overlapped)
+    quantile_rules.model.cache_clear()
+    st.numpy.nanquantile(np.array([[np.nan, 1], [np.nan, 2]], "f4"), [0.5], 0)
+    other_thread.__exit__()
+    assert warnings.filters == before
+
+
 @pytest.mark.skipif(not hasattr(np, "top_k"), reason="needs NumPy 2.6")
 def test_the_flag_answers_top_k():
     a = grid("f4")

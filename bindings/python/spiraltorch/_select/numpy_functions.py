@@ -150,8 +150,8 @@ class Function:
         slices = np.moveaxis(a, axes, range(-len(axes), 0))
         results = result.reshape(-1, *slices.shape[:-len(axes)])  # a view
         is_marked = np.isinf(results).any(0)
-        rows = slices[is_marked]
-        results[:, is_marked] = self._original(rows.reshape(len(rows), -1), q, 1, None, method)
+        rows = slices[is_marked]  # a copy
+        results[:, is_marked] = self._original(rows.reshape(len(rows), -1), q, 1, None, method, overwrite_input=True)
 
     def _interpolate_into(self, out: NDArray, a: NDArray, q: Any, form: Form, axis: Any, method: str, keepdims: bool) -> NDArray:
         """NumPy does a part of its arithmetic in the dtype of `out`. So it gets the neighbors of each quantile as slices of their own."""

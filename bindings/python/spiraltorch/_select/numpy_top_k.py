@@ -32,7 +32,7 @@ def by_sorting(a: Any, k: Any, /, *, axis: Any = -1, mode: Any = "largest", sort
     if mode not in ("largest", "smallest"):
         raise ValueError(f'mode: {mode!r} is neither "largest" nor "smallest"')
     x = np.asanyarray(a)
-    x, axis = (x.ravel(), 0) if axis is None else (x, axis)
+    x, axis = (x.ravel(), -1) if axis is None else (x, axis)  # a matrix becomes one row
     x = np.moveaxis(x, operator.index(axis), -1)
     if operator.index(k) > x.shape[-1]:
         raise ValueError(f"k: {k} exceeds the length of the axis, {x.shape[-1]}")

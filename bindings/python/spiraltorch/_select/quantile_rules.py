@@ -2,10 +2,14 @@
 """Tells the engine how another library rounds its quantiles. NumPy's rules differ between versions, so tiny calls find them out."""
 from __future__ import annotations
 
+import contextlib
 import enum
 import functools
+import re
+import sys
 import warnings
-from typing import Any, NamedTuple
+from collections.abc import Callable
+from typing import Any, NamedTuple, cast
 
 import numpy as np
 
@@ -15,6 +19,7 @@ from .._core.numpy_originals import originals_of
 
 ORIGINALS = originals_of(np)
 
+_IGNORE_NAN_WARNING = "ignore", re.compile("All-NaN slice encountered"), RuntimeWarning, None, 0
 _FLOAT64, _INT64 = np.dtype("f8"), np.dtype("i8")
 Form = tuple[type, Any, int]  # of q: its type, dtype and number of axes
 Q_FORMS: list[Form] = [(float, _FLOAT64, 0), (int, _INT64, 0), (np.ndarray, _FLOAT64, 0), (np.ndarray, _INT64, 0),
@@ -84,6 +89,20 @@ def rank_dtype(name: str, dtype: Any, form: Form, method: Any) -> Any:
     return None
 
 
+def _without_nan_warning(call: Callable[[], Any]) -> Any:
+    """If catch_warnings overlaps that of another thread, its filters stay for good. So add one filter in place, and remove it again."""
+    if getattr(sys.flags, "context_aware_warnings", False):  # each thread has its own filters
+        with warnings.catch_warnings(action="ignore"):
+            return call()
+    filters = cast("list[Any]", warnings.filters)
+    filters.insert(0, _IGNORE_NAN_WARNING)
+    try:
+        return call()
+    finally:
+        with contextlib.suppress(ValueError):  # another thread has reset the filters
+            filters.remove(_IGNORE_NAN_WARNING)
+
+
 @functools.lru_cache(256)
 def model(name: str, kind: type, dtype: Any, ndim: int, axis: Any, keepdims: bool, form: Form, method: str, *, starts_missing: bool = False,
           weights_ndim: int | None = None) -> Any:
@@ -92,10 +111,7 @@ def model(name: str, kind: type, dtype: Any, ndim: int, axis: Any, keepdims: boo
     x: Any = np.full((1,) * ndim, np.nan if starts_missing else 1, dtype).view(kind)
     call = functools.partial(ORIGINALS[name], x, q_like(0, *form), axis, method=method, keepdims=keepdims, **options)
     with bypass:
-        if not starts_missing:
-            return call()
-        with warnings.catch_warnings(action="ignore"):
-            return call()
+        return _without_nan_warning(call) if starts_missing else call()
 
 
 class Rules(dict[tuple[Any, int, int, int, str], Rule | None]):
