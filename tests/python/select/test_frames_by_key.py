@@ -94,10 +94,11 @@ def test_columns_with_nulls(library, name):
 def test_a_frame_by_two_keys_takes_few_python_calls(library, name):
     codes = np.arange(60) % 7
     keys = pd.DataFrame({"int": codes, "float": np.where(codes == 3, np.nan, codes), "text": codes.astype(str),
-                         "time": pd.to_datetime(codes, unit="D", utc=True), "category": pd.Categorical(codes.astype(str))})
+                         "time": pd.to_datetime(codes, unit="D", utc=True), "category": pd.Categorical(codes.astype(str)),
+                         "bool": codes > 2, "nullable": pd.Series(codes, dtype="Int64").mask(codes == 3)})
     keys = in_library(library, keys)
     table = in_library(library, pd.DataFrame({"a": np.arange(60.0), "b": np.arange(60), "c": np.arange(60, dtype="f4")}))
-    for kind in ("int", "float", "text", "time", "category"):
+    for kind in ("int", "float", "text", "time", "category", "bool", "nullable"):
         by = [keys[kind], keys["text"]]
         names = python_calls(lambda: CALLS[name](table, by))  # noqa: B023 # it is called at once
         assert len(names) <= 10 + 2 * (name in ("iqr", "mad")), (kind, names)  # those two check their arguments in Python

@@ -31,7 +31,6 @@ class Factors(NamedTuple):
     keys: NDArray  # the entry of the null key is arbitrary
     null_code: int  # -1 if no key is null
     codes: NDArray
-    may_repeat: bool = False  # the extension's result, in which several objects may be null or equal; see merged
 
     def keys_with_null(self) -> NDArray:
         """Return the keys. The null key is NaN or NaT if the dtype has one, and otherwise None in an object array."""
@@ -50,22 +49,13 @@ class Factors(NamedTuple):
 def of_fixed(chunks: list[Chunk]) -> Factors:
     """Factorize NumPy arrays of one dtype."""
     pieces = [(_FIXED, len(data), np.ascontiguousarray(data).view("u1"), data.itemsize, (), *nulls) for data, *nulls in chunks]
-    return Factors(*_engine.factorize(tuple(pieces), chunks[0].data))
+    return Factors(*_engine.factorize(tuple(pieces), chunks[0].data)[:3])
 
 
-def merged(found: Factors, name: str = "by") -> Factors:
+def merged(keys: NDArray, codes: NDArray, name: str = "by") -> Factors:
     """Make one key of all null objects, and of equal tensors. The rows are read again only if two groups join."""
-    if not found.may_repeat:
-        return found
-    distinct = by_hash(objects_of([_normalized(key, name) for key in found.keys]), name)
-    codes = found.codes if len(distinct.keys) == len(found.keys) else distinct.codes.take(found.codes)
-    return Factors(distinct.keys, distinct.null_code, codes)
-
-
-def keys_and_codes(fields: tuple[Any, ...]) -> tuple[NDArray, NDArray]:
-    """Complete a result of the extension's reader of keys."""
-    found = merged(Factors._make(fields))
-    return found.keys_with_null(), found.codes
+    objects, null_code, own, _ = _read_keys(objects_of([_normalized(key, name) for key in keys]), name)
+    return Factors(objects, null_code, codes if len(objects) == len(keys) else own.take(codes))
 
 
 def _of_categories(chunks: list[Chunk], categories: NDArray) -> Factors:
@@ -106,7 +96,7 @@ def _string_piece(array: Array) -> tuple[object, ...]:
 
 
 def _of_strings(arrays: list[Array]) -> Factors:
-    return Factors(*_engine.factorize(tuple(map(_string_piece, arrays)), str if arrays[0].format in _TEXT else bytes))
+    return Factors(*_engine.factorize(tuple(map(_string_piece, arrays)), str if arrays[0].format in _TEXT else bytes)[:3])
 
 
 def _of_entries(entries: list[Array], positions: list[Chunk]) -> Factors:
@@ -211,19 +201,23 @@ def _normalized(key: Any, name: str) -> object:
     return _with_none(key.item() if is_tensor else key)
 
 
-def by_hash(column: object, name: str) -> Any:
-    """Return the Factors of the extension's reader, or None if it declines the column. It takes every vector of objects."""
+def _read_keys(column: object, name: str) -> Any:
     try:
-        found = _engine.read_keys(column, name)
+        return _engine.read_keys(column, name)
     except TypeError as error:
         raise TypeError(f"{name}: expected one hashable key per row ({error}); convert lists to tuples, or pass a list of key "
                         "columns") from None
-    return found and Factors(*found)
+
+
+def by_hash(column: object, name: str) -> Any:
+    """Return the Factors of the extension's reader, or None if it declines the column. It takes every vector of objects."""
+    found = _read_keys(column, name)
+    return found and (merged(found[0], found[2], name) if found[3] else Factors(*found[:3]))
 
 
 def of_list(items: Sequence[object], name: str) -> Factors:
     """Factorize a list of keys. They stay Python objects unless all are integers: NumPy would turn mixed keys into strings or floats."""
-    found = merged(by_hash(objects_of(items), name), name)
+    found: Factors = by_hash(objects_of(items), name)
     are_integers = all(isinstance(key, (int, np.integer)) and not isinstance(key, np.timedelta64) for key in found.keys)
     integers = np.array(found.keys.tolist()) if are_integers else found.keys
     return found._replace(keys=integers) if integers.dtype.kind in "iub" else found
@@ -266,8 +260,9 @@ def of_input(data: Input) -> Factors:
     """Factorize a column, or the rows of a table. Nulls, NaN, NaT and masked elements are one key."""
     if has_columns(data):
         return _of_table([of_input(column) for column in data.columns()], data.name)
-    if found := by_hash(data.source, data.name):
-        return merged(found, data.name)
+    found: Factors = by_hash(data.source, data.name)
+    if found is not None:
+        return found
     if data.arrow is not None:
         return _of_arrow(data.arrow)
     if data.ndim != 1:
@@ -280,4 +275,5 @@ def of_input(data: Input) -> Factors:
     values, is_missing = data.values, data.missing
     if values.dtype.kind in "iubfMmSU" and 0 < values.itemsize and values.dtype.type is not np.longdouble:
         return of_fixed([Chunk(values) if is_missing is None else arrow.with_nulls(values, is_missing)])
-    return merged(by_hash(objects_of(_with_none_at(values, is_missing).tolist()), data.name), data.name)
+    found = by_hash(objects_of(_with_none_at(values, is_missing).tolist()), data.name)
+    return found

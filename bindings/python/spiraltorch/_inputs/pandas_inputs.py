@@ -56,9 +56,6 @@ class _Column(Input):
 
 
 class _DataFrame(Table):
-    def is_uniform(self) -> bool:
-        return len(getattr(getattr(self.source, "_mgr", None), "blocks", ())) == 1
-
     def _read_columns(self) -> list[Input]:
         return [read(column, self.name) for _, column in self.source.items()]
 

@@ -47,9 +47,6 @@ def _read_series(x: Any, name: str) -> Input:
 class _DataFrame(Table):
     selects_float32, cast = True, _CAST
 
-    def is_uniform(self) -> bool:
-        return len(set(map(type, self.source.dtypes))) == 1
-
     def _read_columns(self) -> list[Input]:
         return [_read_series(column, self.name) for column in self.source.get_columns()]
 

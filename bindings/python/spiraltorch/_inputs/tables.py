@@ -49,10 +49,6 @@ class Table(Input):
     def _read_columns(self) -> list[Input]:
         raise NotImplementedError
 
-    def is_uniform(self) -> bool:
-        """Return whether the columns are known to have one type, without reading them."""
-        return False
-
     def columns(self) -> list[Input]:
         if self._columns is None:
             self._columns = self._read_columns()

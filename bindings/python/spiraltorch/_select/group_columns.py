@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._inputs.adapter import read, read_values
+from .._inputs.adapter import read
 from .._inputs.base import Input, NDArray
 from .._inputs.columns import Column
 from .._inputs.tables import Table, common_dtype
@@ -82,9 +82,10 @@ def _of_slices(operation: Operation, data: Input, axis: int, groups: Groups) -> 
 
 
 def _of_table(operation: Operation, data: Input, groups: Groups) -> Iterator[Results]:
-    is_short = isinstance(data, Table) and 0 < data.shape[0] < _SLAB // 16 and data.is_uniform()  # a call for each column would be slower
-    if is_short and (matrix := read_values(data.source, data.name, True)).is_numbers:
-        for values, indices in _of_slices(operation, matrix, 0, groups):
+    is_short = data.shape[1] > 1 and 0 < data.shape[0] < _SLAB // 16  # a call for each column would be slower
+    is_uniform = is_short and len(set(map(type, getattr(data.source, "dtypes", ())))) == 1
+    if is_uniform and (matrix := _engine.read_values(data.source, True)) is not None and matrix.dtype.kind in "iuf":
+        for values, indices in _of_slices(operation, read(matrix), 0, groups):
             yield values.copy(), None if indices is None else indices.copy()  # in C order, as below
         return
     for column in data.columns():

@@ -40,6 +40,10 @@ void st_py_groups_release(st_py_groups *groups) {
     Py_CLEAR(groups->codes);
 }
 
+static st_py_groups groups_of(PyObject *keys, PyObject *codes) {
+    return (st_py_groups){Py_NewRef(keys), Py_NewRef(codes), st_py_ndarray_of(keys).shape[0], st_py_ndarray_of(codes).shape[0]};
+}
+
 /* Takes a pair (keys, codes). Its members must be contiguous vectors, and the codes int32. */
 static int unpack(st_py_state *state, PyObject *pair, st_py_groups *groups) {
     PyObject *keys, *codes;
@@ -49,26 +53,41 @@ static int unpack(st_py_state *state, PyObject *pair, st_py_groups *groups) {
         PyErr_SetString(PyExc_TypeError, "expected a vector of keys and one of int32 codes");
         return -1;
     }
-    *groups = (st_py_groups){Py_NewRef(keys), Py_NewRef(codes), st_py_ndarray_of(keys).shape[0], st_py_ndarray_of(codes).shape[0]};
+    *groups = groups_of(keys, codes);
     return 1;
 }
 
-/* Python merges objects that are equal or null in other ways, represents a null integer, and words the error for unhashable keys. */
+/* Python merges the objects that are equal or null in other ways. */
+static int merge_objects(st_py_state *state, const st_py_factors *found, st_py_groups *groups) {
+    PyObject *merged = st_py_forward("spiraltorch._inputs.factors", "merged", (PyObject *[]){found->keys, found->codes}, 2, NULL);
+    PyObject *pair = merged == NULL ? NULL : Py_BuildValue("(OO)", PyTuple_GetItem(merged, 0), PyTuple_GetItem(merged, 2));
+    const int status = pair == NULL ? -1 : unpack(state, pair, groups);
+    Py_XDECREF(pair);
+    Py_XDECREF(merged);
+    return status;
+}
+
+/* Python words the error for unhashable keys. */
 static int read_column(st_py_state *state, PyObject *column, st_py_groups *groups) {
     st_py_factors found = {.keys = NULL};
-    const int status = st_py_keys_of(state, column, "by", &found);
-    if (status == 1 && !found.may_repeat && (found.null_code < 0 || st_py_can_be_null(found.keys))) {
-        *groups = (st_py_groups){found.keys, found.codes, st_py_ndarray_of(found.keys).shape[0], st_py_ndarray_of(found.codes).shape[0]};
-        return 1;
+    int status = st_py_keys_of(state, column, "by", &found);
+    if (status < 0 && PyErr_ExceptionMatches(PyExc_TypeError)) {
+        PyErr_Clear();
+        status = 0;
     }
-    PyObject *fields = st_py_factors_finish(&found, status == 1 ? 0 : -1);
-    if (status < 0 && PyErr_ExceptionMatches(PyExc_TypeError)) PyErr_Clear();
-    if (fields == NULL) return PyErr_Occurred() ? -1 : 0;
-    PyObject *pair = st_py_forward("spiraltorch._inputs.factors", "keys_and_codes", &fields, 1, NULL);
-    const int is_read = pair == NULL ? -1 : unpack(state, pair, groups);
-    Py_XDECREF(pair);
-    Py_DECREF(fields);
-    return is_read;
+    if (status == 1 && found.null_code >= 0 && !st_py_can_be_null(found.keys)) {
+        PyObject *own = found.keys;
+        found.keys = PyObject_CallMethod(own, "astype", "s", "O");
+        Py_DECREF(own);
+        if (found.keys == NULL || st_py_mark_null_key(&found) < 0) status = -1;
+    }
+    if (status == 1 && found.may_repeat)
+        status = merge_objects(state, &found, groups);
+    else if (status == 1)
+        *groups = groups_of(found.keys, found.codes);
+    Py_XDECREF(found.keys);
+    Py_XDECREF(found.codes);
+    return status;
 }
 
 /* Replaces all->keys, a tuple, by one with the keys of each distinct pair. */

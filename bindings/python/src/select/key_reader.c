@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * key_reader.c - the reader of keys: NumPy vectors with or without nulls, pandas' categoricals, and Arrow columns of numbers, times, dates,
- * strings, or indices into dictionaries of these.
+ * booleans, strings, or indices into dictionaries of these.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -167,6 +167,36 @@ static int encode_chunks(st_py_state *state, const st_py_arrow *arrow, st_py_fac
     return status == 0 && has_days(&arrow->schema) ? replace_keys(found, PyObject_CallMethod(found->keys, "astype", "s", "M8[D]")) : status;
 }
 
+/* Arrow has a bit for each boolean, and the library needs a byte. */
+static int read_booleans(st_py_state *state, const st_py_arrow *arrow, st_py_factors *found) {
+    int64_t rows = 0;
+    for (const arrow_array *chunk = arrow->chunks; chunk < arrow->chunks + arrow->count; rows += (chunk++)->length) {
+        if (chunk->length > max_rows - rows || chunk->offset > max_rows) return DECLINED;
+        if (chunk->length > 0 && (chunk->buffer_count != 2 || chunk->buffers[1] == NULL)) return DECLINED;
+    }
+    st_key_column *columns = malloc((size_t)arrow->count * sizeof *columns + (size_t)rows);
+    if (columns == NULL) {
+        PyErr_NoMemory();
+        return -1;
+    }
+    PyObject *descr = st_py_numpy_descr_of_code(state, '?');
+    int status = -1;
+    if (descr != NULL) {
+        uint8_t *to = (uint8_t *)(columns + arrow->count);
+        for (int64_t i = 0; i < arrow->count; i++) {
+            const arrow_array *chunk = &arrow->chunks[i];
+            columns[i] = (st_key_column){sizeof *columns, ST_KEYS_FIXED, chunk->length, to, 1, .validity_offset = chunk->offset};
+            columns[i].validity = st_py_arrow_validity(chunk, 0, chunk->length);
+            for (int64_t bit = chunk->offset; bit < chunk->offset + chunk->length; bit++)
+                *to++ = ((const uint8_t *)chunk->buffers[1])[bit / 8] >> bit % 8 & 1;
+        }
+        status = st_py_encode_keys(state, columns, arrow->count, descr, found);
+    }
+    Py_XDECREF(descr);
+    free(columns);
+    return status;
+}
+
 static int share_buffers(const arrow_array *a, const arrow_array *b) {
     int is_same = a->length == b->length && a->offset == b->offset && a->buffer_count == b->buffer_count;
     for (int64_t i = 0; i < a->buffer_count && is_same; i++) is_same = a->buffers[i] == b->buffers[i];
@@ -226,7 +256,8 @@ static int translate_chunk(const arrow_schema *schema, const arrow_array *chunk,
     describe_format(schema, &column);
     if (!describe_chunk(chunk, &column, &unused) || (uintptr_t)column.items % (uintptr_t)column.item_size != 0) return 0;
     uint64_t end = (uint64_t)chunk->dictionary->length;
-    if (strchr("csi", schema->format[0]) != NULL) end = Py_MIN(end, (uint64_t)1 << (8 * column.item_size - 1)); /* the rest is negative */
+    if (strchr("csi", schema->format[0]) != NULL && column.item_size < 8) /* the rest is negative */
+        end = Py_MIN(end, (uint64_t)1 << (8 * column.item_size - 1));
     for (int64_t row = 0, bit = column.validity_offset; row < column.length; row++, bit++) {
         const int is_null = column.validity != NULL && (column.validity[bit / 8] >> bit % 8 & 1) == 0;
         const uint64_t index = index_at(column.items, column.item_size, row);
@@ -311,8 +342,12 @@ static int read_storage(st_py_state *state, PyObject *storage, const char *name,
     PyObject *owner = st_py_arrow_open(state, storage, name, 0, &arrow);
     if (owner == NULL) return -1;
     int status = DECLINED;
-    if (arrow->count > 0)
-        status = arrow->schema.dictionary != NULL ? read_dictionary(state, arrow, found) : encode_chunks(state, arrow, found);
+    if (arrow->count > 0 && arrow->schema.dictionary != NULL)
+        status = read_dictionary(state, arrow, found);
+    else if (arrow->count > 0 && strcmp(arrow->schema.format, "b") == 0 && !st_py_arrow_is_extension(&arrow->schema))
+        status = read_booleans(state, arrow, found);
+    else if (arrow->count > 0)
+        status = encode_chunks(state, arrow, found);
     Py_DECREF(owner);
     return status;
 }
