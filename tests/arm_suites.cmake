@@ -31,6 +31,7 @@ st_add_arm(cortex-a72 kernel rank_axis)        # strided_kernels_simd128.c
 st_add_arm(cortex-a72 kernel long_argmax)      # the streams of argmax_simd128.c
 st_add_arm(cortex-a72 kernel quantile_kernels) # quantile_kernels_simd128.c
 st_add_arm(cortex-a72 unit rolling)            # these, on windows
+st_add_arm(cortex-a72 unit lane_methods)       # tree_kernels_simd128.c, lane_kernels_simd128.c
 st_add_arm(cortex-a72 unit buckets)            # bucket_kernels_simd128.c
 st_add_arm(cortex-a72 unit rankdata)           # rankdata_kernels_simd128.c
 st_add_arm(cortex-a72 unit filter)             # window_filter_kernels_simd128.c

@@ -75,9 +75,8 @@ static uint64_t lay_out(const gapped_job *job, char *base, piece *part) {
 static int64_t slots_before(const st_moving_job *job, int64_t position) {
     const int64_t *times = job->bounds.times;
     if (times == NULL) return 1;
-    const uint64_t pause = (uint64_t)times[position] - (uint64_t)times[position - 1], step = (uint64_t)job->grid.step;
-    if (pause <= step) return 1;
-    return pause > (uint64_t)job->grid.reach ? job->grid.gap + 1 : (int64_t)(pause / step);
+    const uint64_t pause = (uint64_t)times[position] - (uint64_t)times[position - 1];
+    return pause > (uint64_t)job->grid.reach ? job->grid.gap + 1 : st_rolling_max(st_steps_in(pause, job->grid.per_tick), 1);
 }
 
 /* Gives slots to the positions from part->high on, up to `end` or the capacity. Returns the next slot. They are all in one group. */

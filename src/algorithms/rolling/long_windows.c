@@ -58,7 +58,9 @@ struct block {
 static void cut_rows(struct blocks *all) {
     const st_rolling_job *job = all->job;
     const int64_t cols = job->request.cols;
-    all->length = st_rolling_min(st_block_length(job->window), cols);
+    enum { MAX_IN_SHORT_BLOCKS = 192 }; /* their fast sort does not repay the overlap of longer windows */
+    const int is_nearly_long = job->window > MAX_IN_SHORT_BLOCKS && job->window <= 256;
+    all->length = st_rolling_min(is_nearly_long ? 6 * job->window : st_block_length(job->window), cols);
     all->step = all->length == cols ? cols : all->length - job->window + 1;
     all->per_row = st_rolling_parts(cols, all->step);
     all->step = st_rolling_parts(cols, all->per_row);

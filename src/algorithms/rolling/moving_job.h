@@ -39,9 +39,17 @@ typedef struct st_moving_statistic {
 typedef struct st_window_grid {
     int64_t window;        /* in slots; 0 if the job has no grid */
     int64_t before, after; /* as in st_moving_bounds */
-    int64_t step, reach;   /* with times: the time of a slot, and the longest pause that a window spans */
+    double per_tick;       /* with times: the slots in one unit of time */
+    int64_t reach;         /* and the longest pause that a window spans */
     int64_t gap;           /* the empty slots between groups, and in place of a longer pause */
+    double slots_per_column;
 } st_window_grid;
+
+/* Divides a pause below 2^63 by a step that divides it, given as its inverse. Quotients are limited to twice the longest window. */
+static inline int64_t st_steps_in(uint64_t pause, double per_tick) {
+    const double steps = (double)(int64_t)pause * per_tick + 0.5;
+    return (int64_t)(steps < 2.0 * ST_MAX_COVERED ? steps : 2.0 * ST_MAX_COVERED);
+}
 
 struct st_moving_job {
     st_rolling_job rolling; /* the arrays, strides, dtypes, quantiles and min_count */

@@ -80,6 +80,7 @@ static int survey_pauses(const int64_t *times, int64_t first, int64_t end, time_
         survey->covered += (double)survey->step * (double)(end - first);
         return survey->step != 0;
     }
+    double per_tick = survey->step != 0 ? 1 / (double)survey->step : 0;
     for (int64_t i = first; i < end; i++) {
         const uint64_t pause = pause_before(times, i);
         if (pause == 0) return 0;
@@ -87,10 +88,13 @@ static int survey_pauses(const int64_t *times, int64_t first, int64_t end, time_
             survey->breaks++;
             continue;
         }
-        if (pause != survey->step) {
+        /* Holes are unpredictable, but a new step is rare. A quotient that rounding spoils only leads to the exact division. */
+        if ((uint64_t)st_steps_in(pause, per_tick) * survey->step != pause) {
             survey->has_holes |= survey->step != 0;
             survey->step = common_divisor(pause, survey->step);
+            per_tick = 1 / (double)survey->step;
         }
+        survey->has_holes |= pause != survey->step;
         survey->covered += (double)pause;
     }
     return 1;
@@ -116,7 +120,8 @@ static void set_grid(st_moving_job *job, st_window_grid grid, double slots, int6
     /* If a window needs all of its elements, one missing element separates as well as many. */
     const int needs_all = job->rolling.request.min_count > grid.before + grid.after;
     grid.gap = needs_all ? 1 : st_rolling_max(grid.before, grid.after);
-    if (slots + (double)breaks * (double)grid.gap > MAX_SLOTS_PER_COLUMN * (double)job->bounds.cols) return;
+    grid.slots_per_column = (slots + (double)breaks * (double)grid.gap) / (double)job->bounds.cols;
+    if (grid.slots_per_column > MAX_SLOTS_PER_COLUMN) return;
     grid.window = grid.before + 1 + grid.after;
     job->grid = grid;
 }
@@ -132,7 +137,7 @@ static void find_time_grid(st_moving_job *job) {
     time_survey survey = {.reach = (uint64_t)st_rolling_max(bounds->before, bounds->after)};
     if (!survey_times(bounds, &survey)) return;
     const int64_t step = (int64_t)survey.step, breaks = survey.breaks + count_group_breaks(bounds);
-    const st_window_grid grid = {.step = step,
+    const st_window_grid grid = {.per_tick = 1 / (double)step,
                                  .reach = (int64_t)survey.reach,
                                  .before = bounds->before / step,
                                  .after = bounds->after < 0 ? -1 : bounds->after / step};

@@ -83,7 +83,10 @@ int st_rolling_is_short(const st_rolling_job *job);
 /* Estimates the time of st_rolling_tree_windows, where that of st_rolling_long_windows is 1. Infinite if it cannot serve the job. */
 double st_rolling_tree_time(const st_rolling_job *rolling);
 
-/* These finish the other tiles, with the same results. The tree returns ST_UNFINISHED if it cannot. Errors: ST_E_MEMORY, ST_E_STATE. */
+/*
+ * These finish the other tiles, with the same results. The tree returns ST_UNFINISHED if it cannot. It alone accepts integer results with
+ * a min_count that some windows lack, and leaves those unwritten. Errors: ST_E_MEMORY, ST_E_STATE.
+ */
 st_status st_rolling_tree_windows(const st_rolling_job *rolling);
 st_status st_rolling_short_windows(const st_rolling_job *job);
 st_status st_rolling_long_windows(const st_rolling_job *job);

@@ -24,7 +24,8 @@ typedef struct tiling {
     int is_across;   /* whether the lanes are rows */
     int64_t segment; /* the most windows of a lane */
     int64_t rows, cols, per_row, total;
-    double steps; /* the vectors of windows that all tiles compute, with an allowance for starting each */
+    int is_aligned; /* whether tiles start at cache lines of the output, which shortens the first of a row */
+    double steps;   /* the vectors of windows that all tiles compute, with an allowance for starting each */
 } tiling;
 
 typedef struct planned_quantile {
@@ -63,7 +64,8 @@ static tiling cut_tiles(const tree_job *job, int is_across) {
     const int64_t segment = st_rolling_min(longest, st_rolling_parts(windows, segments * job->group) * job->group);
     tiling tiles = {.is_across = is_across, .segment = segment, .rows = job->lanes / segments, .cols = segments * segment};
     const int64_t bands = st_rolling_parts(job->rolling->request.rows, tiles.rows);
-    tiles.per_row = st_rolling_parts(windows, tiles.cols);
+    tiles.is_aligned = !is_across && windows > 3 * tiles.cols && job->rolling->request.value_col_stride == 1;
+    tiles.per_row = st_rolling_parts(windows + (tiles.is_aligned ? 64 / job->rolling->result_size - 1 : 0), tiles.cols);
     tiles.total = tiles.per_row * bands;
     /* Truncated windows need more ranks, which doubles the time of their tile. */
     const int64_t truncated =
@@ -235,7 +237,9 @@ static void store_tile(const tree_job *job, const tile *part, int64_t quantile, 
         copy_matrix(job, size, part->rows, count, results, (lane_matrix){to, rolling->request.value_row_stride, stride});
         return;
     }
-    const int is_direct = stride == 1 && windows == count * job->lanes && rolling->result_size == size;
+    /* Vectors that straddle cache lines would take longer to store than a second copy. */
+    const int is_direct =
+        (uintptr_t)to % job->kernels->vector_bytes == 0 && stride == 1 && windows == count * job->lanes && rolling->result_size == size;
     copy_matrix(job, size, job->lanes, count, results, (lane_matrix){is_direct ? to : part->staged, count, 1});
     if (rolling->result_size < size)
         narrow_to_bytes((const void *)part->staged, windows, (void *)to, stride);
@@ -243,12 +247,12 @@ static void store_tile(const tree_job *job, const tile *part, int64_t quantile, 
         st_rolling_copy(size, windows, part->staged, 1, to, stride);
 }
 
-/* Writes NaN to the columns [first, end) of the tile's rows. */
+/* Writes NaN to the columns [first, end) of the tile's rows. Integer results stay as they are. */
 static void clear_columns(const tree_job *job, const tile *part, int64_t first, int64_t end) {
     const st_rolling_job *rolling = job->rolling;
     const st_rolling_request *request = &rolling->request;
     const int is_down = part->rows > 1 && request->value_row_stride < request->value_col_stride;
-    for (int64_t i = 0; i < request->count && first < end; i++) {
+    for (int64_t i = 0; i < request->count && first < end && st_is_float(rolling->result); i++) {
         for (int64_t col = first; is_down && col < end; col++)
             st_rolling_clear(rolling, st_rolling_output(rolling, i, part->row, col), request->value_row_stride, part->rows);
         for (int64_t row = part->row; !is_down && row < part->row + part->rows; row++)
@@ -307,11 +311,14 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
     for (int64_t number = item * job->tiles_per_item; number < end; number++) {
         part.row = (is_transposed ? number % bands : number / tiles->per_row) * tiles->rows;
         part.rows = st_rolling_min(tiles->rows, rolling->request.rows - part.row);
-        part.first = job->first + (is_transposed ? number / bands : number % tiles->per_row) * tiles->cols;
-        part.end = st_rolling_min(part.first + tiles->cols, job->end);
-        if (part.first == job->first) clear_columns(job, &part, 0, job->first);
-        if (part.end == job->end) clear_columns(job, &part, job->end, rolling->request.cols);
-        if (!skip_finished(rolling, &part)) run_tile(job, &part);
+        const int64_t place = is_transposed ? number / bands : number % tiles->per_row;
+        const int64_t misalignment = (int64_t)((uintptr_t)st_rolling_output(rolling, 0, part.row, job->first) % 64) / rolling->result_size;
+        const int64_t start = job->first + place * tiles->cols - (tiles->is_aligned ? misalignment : 0);
+        part.first = st_rolling_max(start, job->first);
+        part.end = st_rolling_min(start + tiles->cols, job->end);
+        if (place == 0) clear_columns(job, &part, 0, job->first);
+        if (place == tiles->per_row - 1) clear_columns(job, &part, job->end, rolling->request.cols);
+        if (part.first < part.end && !skip_finished(rolling, &part)) run_tile(job, &part);
     }
 }
 

@@ -9,6 +9,9 @@
 /* With longer windows, the tiles of a row with gaps would be too few for the threads. */
 enum { MAX_GAPPED_WINDOW = 1 << 11 };
 
+/* Longer windows gain too little to pay for many empty slots. */
+enum { MAX_SPARSE_WINDOW = 254 };
+
 /* A shorter row does not repay a call of its own. */
 enum { MIN_GAPPED_COLS = 128 };
 
@@ -19,11 +22,12 @@ static const double max_tree_time = 0.85;
 
 /* A network has no elements to move between lanes, and sorts once for all quantiles. Each more of these windows repays one quantile. */
 static int is_network_faster_than_tree(const st_rolling_job *job) {
-    static const int64_t shortest_for_integers[] = {[1] = 31, [2] = 15, [4] = 9, [8] = 9}; /* by size */
+    static const int64_t shortest_for_integers[] = {[1] = 21, [2] = 15, [4] = 9, [8] = 9}; /* by size */
     const st_rolling_request *request = &job->request;
     int64_t shortest = st_is_float(request->dtype) ? 5 : shortest_for_integers[job->size];
     /* The tree pays more for truncated windows, which matters in short rows, and for NaN, except with a median. */
-    if (request->min_count < job->window && (request->cols < 4096 || job->q[0] != 0.5)) shortest += 3;
+    const int may_pay_for_nan = st_is_float(request->dtype) && job->q[0] != 0.5;
+    if (request->min_count < job->window && (request->cols < 4096 || may_pay_for_nan)) shortest += 3;
     return st_rolling_is_short(job) && job->window / shortest < job->request.count;
 }
 
@@ -46,6 +50,7 @@ static int suits_lanes(const st_moving_job *job) {
 static int suits_gapped_rows(const st_moving_job *job) {
     const int64_t window = job->grid.window, cols = job->bounds.cols;
     if (window == 0 || window > MAX_GAPPED_WINDOW || cols < MIN_GAPPED_COLS) return 0;
+    if (window > MAX_SPARSE_WINDOW && job->grid.slots_per_column > 1.15) return 0;
     return job->statistic == &st_quantile_statistic || st_suits_lanes(job, window, cols);
 }
 

@@ -320,10 +320,23 @@ static void test_networks_compare_doubles_where_keys_fit(void **state) {
         st_context *context = contexts[i / 2];
         if (context == NULL) continue;
         method_case next = {{1, 40, 100}, {1, 4, 4}, extremes, .dtype = ST_F64};
-        if (i % 2 == 1) next = (method_case){{1, 1, 4000}, {1, 1, 11}, extremes, .dtype = ST_F64};
+        if (i % 2 == 1) next = (method_case){{1, 1, 4000}, {1, 1, 8}, extremes, .dtype = ST_F64};
         assert_int_equal(run_case(context, next), kernels_of(context)->doubles != NULL ? DOUBLES : INTEGERS);
         next.values = minus_infinity;
         assert_int_equal(run_case(context, next), INTEGERS);
+    }
+}
+
+/* The tree is none of the filters' kernels. Other instruction sets may prefer their networks of doubles. */
+static void test_long_windows_along_lines_take_the_merge_tree(void **state) {
+    st_context **contexts = *state;
+    for (int i = 0; i < 2 * CONTEXTS; i++) {
+        st_context *context = contexts[i / 2];
+        if (context == NULL) continue;
+        method_case lines = {{2, 45, 700}, {1, 1, 100 + i}, noise, .q = 0.125 * i};
+        if (i % 2 == 1) lines = (method_case){{1, 3, 16000}, {1, 1, 480 + i}, noise, .dtype = ST_F64};
+        const int kernels = run_case(context, lines);
+        if (st_resources_of(context)->isa == ST_ISA_AVX512) assert_int_equal(kernels, 0);
     }
 }
 
@@ -344,6 +357,7 @@ static void test_small_windows_omit_nan_in_a_network(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_networks_select_every_rank),
+                                       cmocka_unit_test(test_long_windows_along_lines_take_the_merge_tree),
                                        cmocka_unit_test(test_pivots_move_boxes_disks_and_balls),
                                        cmocka_unit_test(test_other_shapes_move_alone),
                                        cmocka_unit_test(test_limits_of_pivots),
