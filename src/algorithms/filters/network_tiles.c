@@ -17,6 +17,7 @@ enum {
     TILE_LINES = 32, /* unless a strip has more */
     MAX_STRIP = 128,
     LINE_BYTES = 2048,
+    SIGNAL_BYTES = 8192, /* of a tile with a single line */
     TILE_DEPTH = 4,    /* along other axes with a window */
     MAX_BOX = 1 << 12, /* of the sizes; bounds the memory of a tile */
     MAX_KEYS = 1 << 18,
@@ -114,7 +115,8 @@ static void lay_out_blocks(const st_filter_job *job, st_network_plan *plan) {
     plan->group = group_of(job, y->size, y->extent);
     plan->strip = strip_of(job, y->size, y->extent, plan->group);
     const int64_t lines = st_filter_round_up(st_filter_max(TILE_LINES, 4 * plan->group), plan->strip);
-    st_layout_plane(job, lines, st_filter_round_up(LINE_BYTES / (job->channels * job->size), pixels), layout);
+    const int64_t line_bytes = y->extent == 1 ? SIGNAL_BYTES : LINE_BYTES;
+    st_layout_plane(job, lines, st_filter_round_up(line_bytes / (job->channels * job->size), pixels), layout);
     layout->extents[job->y] = st_filter_round_up(layout->extents[job->y], plan->strip);
     layout->extents[job->x] = st_filter_round_up(layout->extents[job->x], pixels);
     st_layout_complete(job, layout);
