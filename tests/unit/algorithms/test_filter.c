@@ -260,6 +260,7 @@ static void test_large_cases(void **state) {
     st_random random;
     st_random_seed(&random, 1);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) check_case(*state, &random, cases[i]);
+    check_case(*state, &random, (filter_case){4, {9, 10, 10, 32}, {5, 6, 6, 6}, ST_I16, 1}); /* an axis too many for pivots */
 }
 
 /* ---- Layouts ---- */

@@ -302,7 +302,8 @@ static void test_other_shapes_move_alone(void **state) {
 static void test_limits_of_pivots(void **state) {
     expect_large(state, PIVOTS, (method_case){{1, 150, 150}, {1, 181, 181}, noise, .q = 1});
     expect_large(state, ALONE, (method_case){{1, 20, 20}, {1, 182, 181}, noise, .q = 1});
-    expect_large(state, PIVOTS, (method_case){{1, 100, 112}, {1, 60, 200}, noise, .q = 1});
+    expect_large(state, PIVOTS, (method_case){{1, 100, 112}, {1, 60, 200}, noise, .q = 0.5});
+    expect_large(state, PIVOTS, (method_case){{30, 30, 32}, {25, 25, 25}, noise, .q = 0.5});
     expect_large(state, ALONE, (method_case){{1, 20, 20}, {1, 60, 256}, noise, .q = 1});
     expect_large(state, PIVOTS, (method_case){{1, 153, 155}, {1, 101, 101}, noise, .squared_radius = 2500});
 }
@@ -355,6 +356,18 @@ static void test_small_windows_omit_nan_in_a_network(void **state) {
     }
 }
 
+static void test_nan_that_propagates_is_never_staged(void **state) {
+    const method_case given = {{1, 40, 128}, {1, 3, 3}, gaps, .nan = ST_QUANTILE_NAN_PROPAGATES};
+    st_context *context = *(st_context **)*state;
+    uint8_t footprint[9];
+    st_filter_job job = job_of(&given, ST_F32, footprint);
+    st_staged_plan plan = {.q = 0};
+    job.resources = st_resources_of(context);
+    job.kernels = kernels_of(context);
+    assert_int_equal(st_plan_staged(&job, given.shape, INFINITY, &plan), ST_OK);
+    assert_true(plan.plan.run == NULL);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_networks_select_every_rank),
                                        cmocka_unit_test(test_long_windows_along_lines_take_the_merge_tree),
@@ -363,6 +376,7 @@ int main(void) {
                                        cmocka_unit_test(test_limits_of_pivots),
                                        cmocka_unit_test(test_pivots_skip_ties_but_give_up_on_long_searches),
                                        cmocka_unit_test(test_networks_compare_doubles_where_keys_fit),
-                                       cmocka_unit_test(test_small_windows_omit_nan_in_a_network)};
+                                       cmocka_unit_test(test_small_windows_omit_nan_in_a_network),
+                                       cmocka_unit_test(test_nan_that_propagates_is_never_staged)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }
