@@ -57,7 +57,7 @@ INLINE const uint32_t *NAMED(run_sort)(size_t n, size_t count, const uint32_t *o
     for (size_t at = 0; at < ST_NETWORK_WIDTH; at += sizeof(ITEM)) {
         FORGET(at);
         const char *from = keys + at;
-        ITEM items[ST_NETWORK_RUN];
+        ITEM items[ST_NETWORK_RUN] RUN_INITIALIZER;
         FORGET(from);
         UNROLL_RUN for (size_t i = 0; i < n; i++) items[i] = NAMED(load)(i + 1 < n ? from + operands[1 + i] : last + at);
         NAMED(sort)(items, n);
@@ -74,7 +74,7 @@ INLINE const uint32_t *NAMED(run_merge)(size_t n, const uint32_t *operands, char
     for (size_t at = 0; at < ST_NETWORK_WIDTH; at += sizeof(ITEM)) {
         FORGET(at);
         char *from = slots + at;
-        ITEM items[ST_NETWORK_RUN];
+        ITEM items[ST_NETWORK_RUN] RUN_INITIALIZER;
         FORGET(from);
         UNROLL_RUN for (size_t i = 0; i < n; i++) items[i] = NAMED(load)(from + operands[3 + i]);
         if (clamps & ST_HAS_FLOORS) {

@@ -13,9 +13,11 @@
 #if defined(ST_CHECK_INVARIANTS) || defined(ST_EMULATED_AVX512)
 #define UNROLLS_RUNS 0
 #define UNROLL_RUN
+#define RUN_INITIALIZER = {0} /* GCC cannot tell that only the loaded items are read */
 #else
 #define UNROLLS_RUNS 1
 #define UNROLL_RUN UNROLL
+#define RUN_INITIALIZER
 #endif
 
 #define DOUBLE_INFINITY UINT64_C(0x7ff0000000000000)

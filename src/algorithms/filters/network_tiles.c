@@ -18,8 +18,8 @@ enum {
     MAX_STRIP = 128,
     LINE_BYTES = 2048,
     SIGNAL_BYTES = 8192, /* of a tile with a single line */
-    TILE_DEPTH = 4,    /* along other axes with a window */
-    MAX_BOX = 1 << 12, /* of the sizes; bounds the memory of a tile */
+    TILE_DEPTH = 4,      /* along other axes with a window */
+    MAX_BOX = 1 << 12,   /* of the sizes; bounds the memory of a tile */
     MAX_KEYS = 1 << 18,
     BUILD_CYCLES = 3 /* for each operation of a network */
 };
