@@ -27,7 +27,7 @@
 #include "tensor/pieces.h"
 #include "tensor/strided_matmul_kernels.h"
 
-enum { DEPTH = 144, PLACES = 800, MOST_COPY_BYTES = 1 << 21, CACHE_LINE = 64 };
+enum { DEPTH = 144, PLACES = 800, MIN_TILE = 4, MOST_COPY_BYTES = 1 << 21, CACHE_LINE = 64 };
 
 /* A phase of the input gradient of `whole`: its first tap, and the row and column of dy that this meets for the phase's first pixel. */
 typedef struct phase {
@@ -44,6 +44,7 @@ typedef struct work {
     size_t terms, *offsets, block; /* block: outputs of a tile */
     size_t depth;                  /* terms whose weights are transposed together */
     size_t images, band;           /* of a piece: whole images, or one and so many lines of the result */
+    size_t woven;                  /* 1, or `images` if the copy interleaves them pixel by pixel */
     size_t bands, pieces, groups;  /* groups: items of a piece */
     const char *bias;
     char *y, *workspaces;
@@ -62,13 +63,14 @@ static size_t whole_lines(size_t bytes) { return parts_of(bytes, CACHE_LINE) * C
 
 static void add_terms(const work *w, const piece *p, size_t first, size_t depth, st_prefetch_rows ahead) {
     const st_convolution *c = w->c;
-    const size_t tiles = parts_of(c->out_width, c->kernels->rows), plane = w->copy.lines * w->copy.pitch;
-    const size_t narrow = c->out_width / tiles, wider = c->out_width % tiles; /* so many tiles have one place more */
-    const size_t rate = st_prefetch_rate(&ahead, p->images * p->lines * tiles);
+    const size_t width = c->out_width * w->woven, images = p->images / w->woven, pitch = w->copy.pitch * w->woven;
+    const size_t tiles = parts_of(width, c->kernels->rows), plane = w->copy.lines * pitch;
+    const size_t narrow = width / tiles, wider = width % tiles; /* so many tiles have one place more */
+    const size_t rate = st_prefetch_rate(&ahead, images * p->lines * tiles);
     char *sums = p->sums;
-    for (size_t image = 0; image < p->images; image++)
+    for (size_t image = 0; image < images; image++)
         for (size_t line = 0; line < p->lines; line++) {
-            const char *from = p->copy + (image * c->channels * plane + line * c->stride * w->copy.pitch) * c->size;
+            const char *from = p->copy + (image * c->channels * plane + line * c->stride * pitch) * c->size;
             for (size_t tile = 0; tile < tiles; tile++) {
                 const size_t places = narrow + (tile < wider);
                 st_prefetch_next(&ahead, rate);
@@ -124,13 +126,13 @@ static void place_block(const work *w, const piece *p, size_t first_output, size
     const size_t line_step = adds ? w->back->whole->stride * w->back->whole->width : c->out_width;
     char *turned = p->sums + w->sums_bytes;
     for (size_t image = 0; image < p->images; image++) {
-        const char *sums = p->sums + image * places * w->block * c->size;
+        const char *sums = p->sums + image * (w->woven > 1 ? 1 : places) * w->block * c->size;
         char *to = w->y + ((p->image + image) * c->y_image + first_output * plane + p->line * line_step) * c->size;
         if (!adds) {
-            st_turn(w->turning, c->size, places, outputs, sums, w->block, to, plane);
+            st_turn(w->turning, c->size, places, outputs, sums, w->woven * w->block, to, plane);
             continue;
         }
-        st_turn(w->turning, c->size, places, outputs, sums, w->block, turned, places);
+        st_turn(w->turning, c->size, places, outputs, sums, w->woven * w->block, turned, places);
         for (size_t i = 0; i < outputs; i++) add_to_plane(w, p->lines, turned + i * places * c->size, to + i * plane * c->size);
     }
 }
@@ -192,9 +194,11 @@ static void convolve_item(void *argument, int64_t item, int32_t worker) {
     p.sums = p.weights + w->weight_bytes;
     st_padded_planes copy = w->copy;
     copy.top += (int64_t)(p.line * c->stride);
+    const size_t padded = copy.planes * copy.lines * copy.pitch;
+    char *apart = w->woven > 1 ? p.copy + w->copy_bytes / 2 : p.copy;
     for (size_t image = 0; image < p.images; image++)
-        st_copy_planes(&copy, c->size, c->x + (p.image + image) * c->x_image * c->size,
-                       p.copy + image * copy.planes * copy.lines * copy.pitch * c->size);
+        st_copy_planes(&copy, c->size, c->x + (p.image + image) * c->x_image * c->size, apart + image * padded * c->size);
+    if (w->woven > 1) st_turn(w->turning, c->size, w->woven, padded, apart, padded, p.copy, w->woven);
     for (size_t block = st_part_begin(group, w->groups, blocks); block < st_part_begin(group + 1, w->groups, blocks); block++)
         convolve_block(w, &p, block * w->block);
 }
@@ -208,6 +212,9 @@ static void cut_pieces(work *w, size_t threads) {
     w->band = parts_of(c->out_height, parts_of(c->out_height, lines));
     w->bands = parts_of(c->out_height, w->band);
     w->images = lines > c->out_height ? parts_of(c->images, parts_of(c->images, lines / c->out_height)) : 1;
+    /* A tile of very few pixels waits for its multiply-adds. Interleaved images make long lines of short ones, such as those of 7. */
+    const int has_small_tiles = c->out_width / parts_of(c->out_width, c->kernels->rows) < MIN_TILE;
+    w->woven = has_small_tiles && c->stride == 1 && c->images % w->images == 0 ? w->images : 1;
     w->pieces = parts_of(c->images, w->images) * w->bands;
     w->groups = threads == 1 ? 1 : least(parts_of(2 * threads, w->pieces), parts_of(c->outputs, w->block));
     w->copy = (st_padded_planes){.planes = c->channels,
@@ -243,7 +250,7 @@ static int run(st_tape *tape, const st_convolution *c, const phase *back, const 
               .y = y};
     const size_t threads = (size_t)st_tape_workers(tape)->threads, offsets_bytes = whole_lines(w.terms * sizeof(size_t));
     cut_pieces(&w, threads);
-    w.copy_bytes = whole_lines(w.images * c->channels * w.copy.lines * w.copy.pitch * c->size);
+    w.copy_bytes = (w.woven > 1 ? 2 : 1) * whole_lines(w.images * c->channels * w.copy.lines * w.copy.pitch * c->size);
     w.weight_bytes = whole_lines(w.depth * w.block * c->size);
     w.sums_bytes = whole_lines(w.images * w.band * c->out_width * w.block * c->size);
     w.workspace = w.copy_bytes + w.weight_bytes + (back != NULL ? 2 : 1) * w.sums_bytes;
@@ -256,7 +263,7 @@ static int run(st_tape *tape, const st_convolution *c, const phase *back, const 
         for (size_t row = 0; row < c->rows; row++)
             for (size_t col = 0; col < c->cols; col++) {
                 const size_t tap = row * w.copy.pitch + col;
-                w.offsets[term++] = channel * w.copy.lines * w.copy.pitch + (back != NULL ? last_tap - tap : tap);
+                w.offsets[term++] = w.woven * (channel * w.copy.lines * w.copy.pitch + (back != NULL ? last_tap - tap : tap));
             }
     st_resources_run(st_tape_workers(tape), (int64_t)(w.pieces * w.groups), convolve_item, &w);
     st_tape_free(tape, memory);

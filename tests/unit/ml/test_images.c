@@ -49,7 +49,7 @@ typedef struct sizes {
  * What is seldom drawn. By outputs: bands of a wide image, several pieces of whole images, terms in several parts with a last block of
  * outputs that is not whole, and a stride. Then a weight of 1 x 1, as a product. Then many channels, for the backward pass: several groups
  * and bands with a shorter last one; uneven pieces of images; 1 x 1 on small planes; strides that skip pixels, have phases of several
- * sizes, or a phase that meets only padding; and more padding than kernel.
+ * sizes, or a phase that meets only padding; and more padding than kernel. Last, short lines: of interleaved images, and of uneven pieces.
  */
 static const sizes rare[] = {
     {{1, 4, 29, 31}, {32, 4, 3, 3}, {1, 32, 29, 31}, 1, 1},   {{5, 4, 13, 15}, {25, 4, 3, 3}, {5, 25, 13, 15}, 1, 1},
@@ -57,7 +57,8 @@ static const sizes rare[] = {
     {{2, 5, 12, 11}, {17, 5, 1, 1}, {2, 17, 12, 11}, 1, 0},   {{1, 59, 29, 29}, {65, 59, 3, 2}, {1, 65, 29, 30}, 1, 1},
     {{7, 32, 11, 11}, {64, 32, 2, 4}, {7, 64, 12, 10}, 1, 1}, {{3, 445, 3, 5}, {70, 445, 1, 1}, {3, 70, 3, 5}, 1, 0},
     {{2, 64, 7, 8}, {257, 64, 1, 1}, {2, 257, 4, 4}, 2, 0},   {{2, 32, 8, 7}, {120, 32, 3, 3}, {2, 120, 4, 4}, 2, 1},
-    {{1, 32, 1, 9}, {256, 32, 3, 2}, {1, 256, 1, 4}, 3, 1},   {{1, 63, 2, 3}, {66, 63, 2, 2}, {1, 66, 7, 8}, 1, 3}};
+    {{1, 32, 1, 9}, {256, 32, 3, 2}, {1, 256, 1, 4}, 3, 1},   {{1, 63, 2, 3}, {66, 63, 2, 2}, {1, 66, 7, 8}, 1, 3},
+    {{4, 32, 5, 3}, {32, 32, 3, 3}, {4, 32, 5, 3}, 1, 1},     {{91, 25, 3, 3}, {25, 25, 3, 3}, {91, 25, 3, 3}, 1, 1}};
 enum { RARE = sizeof rare / sizeof *rare };
 
 static sizes sizes_of(st_random *random) {
