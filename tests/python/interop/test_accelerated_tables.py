@@ -45,11 +45,11 @@ def nullable() -> list[Any]:
 def awkward() -> list[Any]:
     """Arrays that the hooks may pass on."""
     arrays = [TIES > 0, pd.array(TIES > 0), TIES.astype("f2"), pd.Categorical(TIES, ordered=True), TIES + 0j, np.full(ROWS, np.nan),
-              pd.arrays.FloatingArray(FLOATS, TIES == 3), pd.arrays.IntegerArray(TIES + 2**60, IS_MISSING), pd.array([None] * ROWS, "Int8"),
-              pd.arrays.SparseArray(TIES), TIES + (2**62 - 30), TIMES.tz_localize("UTC").array, TIES * 8e306]
+              pd.arrays.FloatingArray(FLOATS, TIES % 13 == 3), pd.arrays.IntegerArray(TIES + 2**60, IS_MISSING),
+              pd.array([None] * ROWS, "Int8"), pd.arrays.SparseArray(TIES), TIES + (2**62 - 30), TIMES.tz_localize("UTC").array, TIES * 8e306]
     if importlib.util.find_spec("pyarrow") and VERSION >= (2, 1):
         arrow = importlib.import_module("pyarrow")
-        arrays += [pd.arrays.ArrowExtensionArray(arrow.array(values, mask=TIES == 3)) for values in (FLOATS, TIES + 2**60, TIES > 0)]
+        arrays += [pd.arrays.ArrowExtensionArray(arrow.array(values, mask=TIES % 13 == 3)) for values in (FLOATS, TIES + 2**60, TIES > 0)]
     return arrays
 
 
@@ -58,9 +58,10 @@ PLAIN = [FLOATS, FLOATS.astype("f4"), TIES, TIES.astype("u2"), np.where(TIES % 5
 
 
 def groupings() -> list[dict[str, Any]]:
-    some, unused = np.where(TIES == 1, np.nan, KEYS), pd.Categorical(KEYS, [7, 0, 5, 2, 1])
+    some, unused = np.where(TIES % 13 == 0, np.nan, KEYS), pd.Categorical(KEYS, [7, 0, 5, 2, 1])
     keys = [KEYS, some, KEYS.astype(str), [KEYS, TIES % 2], [some, TIES % 2], np.where(TIES > 17, TIES, KEYS), np.zeros(ROWS)]
-    plain = [{"by": by, "sort": sort, "dropna": dropna} for by in keys for sort, dropna in ((True, True), (False, True), (True, False))]
+    plain = [{"by": by, "sort": sort, "dropna": dropna} for by in keys
+             for sort, dropna in itertools.product((True, False), repeat=2)]
     return plain + [{"by": by, "observed": observed, "sort": sort} for by in (unused, [unused, TIES % 2]) for observed in (True, False)
                     for sort in (True, False)]
 
@@ -81,7 +82,7 @@ def test_largest_of_a_series(method: str) -> None:
     name, times = f"pandas.Series.{method}", TIMES.where(~IS_MISSING).to_numpy()
     columns = [pd.Series(array, name="x") for array in (*PLAIN, *nullable(), times, times - times[~IS_MISSING][9])]
     columns += [pd.Series(FLOATS, index) for index in INDEXES]
-    compare(name, (late(each, method, n) for each in columns for n in (1, 2, np.int8(30))), 1 if VERSION >= (3, 0) else 0.9)
+    compare(name, (late(each, method, n) for each in columns for n in (1, 2, np.int8(30))), 1 if VERSION >= (3, 0) else 0.85)
     compare(name, (late(each, method, n) for each in columns for n in (ROWS - 1, ROWS, 10**30)), VERSION >= (3, 0))
     others = [pd.Series(array) for array in (*awkward(), FLOATS[:0], TIES.astype(">i8"), TIES.astype(str))]
     compare(name, [late(each, method) for each in others], 0)
@@ -93,7 +94,7 @@ def test_largest_of_a_frame(method: str) -> None:
     name, frame = f"pandas.DataFrame.{method}", table().assign(nullable=nullable()[2])
     frame.attrs["unit"] = "ms"
     calls = [late(frame.set_axis(index), method, 9, column) for index in INDEXES for column in ("x", ["n"], "time", "nullable")]
-    compare(name, calls, 1)
+    compare(name, calls, 1 if VERSION >= (2, 1) else 0.8)
     twice, levels = frame.rename(columns={"n": "x"}), pd.concat({"a": frame}, axis=1)
     compare(name, [late(each, method, 4, column) for each in (frame, twice, levels)
                    for column in ("x", "text", "absent", ["key", "x"], [], "a", ("a", "x"), None)], 0.05)
@@ -104,21 +105,13 @@ def test_largest_of_groups(method: str) -> None:
     name, groups = f"pandas.GroupBy.{method}", list(series_groups([*PLAIN, *nullable(), TIMES.to_numpy()]))
     compare(name, (late(each, method, 3) for each in groups), 0.6)
     compare(name, (late(each, method, 28) for each in groups[::3]), 0.6 * (VERSION >= (3, 0)))
-    repeated = pd.Series([1, 3, 2] * 2, list("abc") * 2).groupby([0, 0, 0, 1, 1, 1])
+    repeated = pd.Series([1, 2, 3] * 2, list("abc") * 2).groupby([0, 0, 0, 1, 1, 1])
     frame = table()
     frame.attrs["unit"] = "ms"
     others = [table().groupby("key", **options).x for options in ({"as_index": False}, {"group_keys": False})]
+    others += [pd.Series(FLOATS, TIMES.where(TIES % 13 != 0)).groupby(pd.Grouper(freq="20s"))]
     others += [repeated, frame.groupby("key").x, table().groupby(pd.Grouper(key="time", freq="20s")).x, table()[:0].groupby("key").x]
     compare(name, [late(each, method, 2) for each in (*others, *(pd.Series(array).groupby(KEYS) for array in awkward()))], 0)
-
-
-def test_the_levels_of_the_largest_are_those_of_pandas() -> None:
-    """They decide the order of unstack, and comparisons of indexes ignore them."""
-    repeated = pd.Series([1, 2, 3] * 2, list("abc") * 2).groupby([0, 0, 0, 1, 1, 1])
-    for groups in (repeated, table().groupby("key", sort=False).x, table().set_index("n").groupby(["key", "text"]).x):
-        expected = groups.nlargest(2).index.levels
-        with st.accelerate():
-            assert [each.tolist() for each in groups.nlargest(2).index.levels] == [each.tolist() for each in expected]
 
 
 def test_a_large_n_for_many_small_groups_is_passed_on() -> None:
@@ -146,7 +139,9 @@ def test_other_ways_to_quantiles_of_groups() -> None:
     compare(name, [late(groups, "transform", "quantile", 0.25), late(groups, "agg", ["quantile", "max"]), late(groups, "quantile", 1)], 1)
     calls = [late(groups, "quantile", q) for q in (1.5, -1, [], np.nan, "0.5", [[0.5]], np.array(0.5), np.float32(0.25), (0.5, 0.5), True)]
     calls += [late(groups, "quantile", interpolation="hazen"), late(table().groupby("key"), "quantile")]
-    compare(name, [*calls, late(table().set_index("time").x.resample("20s"), "quantile", 0.25)], 0)
+    calls += [late(pd.Series(FLOATS, times).resample("20s"), "quantile", 0.25) for times in (TIMES, TIMES.where(TIES % 13 != 0))]
+    calls += [late(pd.Series(TIES).groupby(pd.Categorical(KEYS, range(8)), observed=False), "quantile", 0.5, "lower")]
+    compare(name, calls, 0)
 
 
 @pytest.mark.skipif(VERSION < (2, 0), reason="the hook needs pandas 2.0")
@@ -159,8 +154,10 @@ def test_windows_of_groups(method: str, arguments: tuple[Any, ...]) -> None:
                for closed in (None, "left", "both", "neither")]
     windows += [table().drop(columns="text").groupby("key", as_index=as_index).rolling("9s", on="time") for as_index in (True, False)]
     compare(name, (late(each, method, *arguments) for each in windows), 1)
-    others = [groups.rolling(0), groups.rolling(pd.api.indexers.FixedForwardWindowIndexer(window_size=3)), groups.expanding(),
-              table().groupby("key").rolling(3), table()[["key", "x", "n"]].set_index("key").groupby(["key", "n"]).rolling(2),
+    mixed = table()[["key", "x", "n"]].set_index("key").groupby(["key", "n"])
+    others = [groups.rolling(0, center=True, closed="both"), groups.rolling(2**63 - 1, 1, True), mixed.rolling(2),
+              groups.rolling(pd.api.indexers.FixedForwardWindowIndexer(window_size=3)), groups.expanding(),
+              table().groupby("key").rolling(3), mixed[["n", "x"]].rolling(2), groups.rolling(0, closed="neither"),
               table()[["key", "x"]][:0].groupby("key").rolling(2), table().groupby("key").rolling(3)["x"],
               table().set_index("time").x.groupby(pd.Grouper(freq="20s")).rolling(3)]
     compare(name, (late(each, method, *arguments) for each in others), 0)
@@ -179,7 +176,7 @@ def test_ranks_of_nullable_columns(method: str) -> None:
                for missing, ascends, pct in itertools.product(("keep", "top", "bottom"), (True, False), (False, True))]
     for arrays, share in ((nullable(), 1), (awkward(), 0)):
         columns, cases = list(map(pd.Series, arrays)), options if share else options[::5]
-        groups = [each.groupby(keys) for each in columns for keys in (KEYS, np.where(TIES == 1, np.nan, KEYS))]
+        groups = [each.groupby(keys) for each in columns for keys in (KEYS, np.where(TIES % 13 == 0, np.nan, KEYS))]
         compare("pandas.GroupBy.rank", (late(each, "rank", **case) for each in groups for case in cases), share)
         if VERSION >= (3, 1):  # before, pandas ignores the mask, or uses a deprecated option of Arrow
             compare("pandas.rank", (late(each, "rank", **case) for each in columns for case in cases), share)

@@ -31,6 +31,7 @@ def _ranked(column: Any, n: Any, keep: Any) -> NDArray:
     require(isinstance(keep, str) and keep == "first", "this keep= is not supported")
     require((type(n) is int or isinstance(n, np.integer)) and n > 0, "this n= is not supported")
     require(column.ndim == 1, "several columns have this name")
+    require(not is_before(2, 1) or column.index.nlevels == 1, "pandas before 2.1 rebuilds the levels of the index")
     if isinstance(column.dtype, np.dtype) and column.dtype.kind in "mM" and len(column):
         return np.asarray(column)
     return numbers_of(column._values)
