@@ -46,7 +46,8 @@ def awkward() -> list[Any]:
     """Arrays that the hooks may pass on."""
     arrays = [TIES > 0, pd.array(TIES > 0), TIES.astype("f2"), pd.Categorical(TIES, ordered=True), TIES + 0j, np.full(ROWS, np.nan),
               pd.arrays.FloatingArray(FLOATS, TIES % 13 == 3), pd.arrays.IntegerArray(TIES + 2**60, IS_MISSING),
-              pd.array([None] * ROWS, "Int8"), pd.arrays.SparseArray(TIES), TIES + (2**62 - 30), TIMES.tz_localize("UTC").array, TIES * 8e306]
+              pd.array([None] * ROWS, "Int8"), pd.arrays.SparseArray(TIES), TIES + (2**62 - 30), TIMES.tz_localize("UTC").array,
+              TIES * 8e306]
     if importlib.util.find_spec("pyarrow") and VERSION >= (2, 1):
         arrow = importlib.import_module("pyarrow")
         arrays += [pd.arrays.ArrowExtensionArray(arrow.array(values, mask=TIES % 13 == 3)) for values in (FLOATS, TIES + 2**60, TIES > 0)]
