@@ -2,6 +2,7 @@
 """The types that the package states: mypy reads calls by them, and compares them with what is there at run time."""
 import os
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -48,6 +49,13 @@ def test_calls_have_the_types_that_they_should(mypy, tmp_path):
         assert f"wrong_calls.py:{line}: error" in said, said
 
 
+def private_cached_functions():
+    for path in (PACKAGES / "spiraltorch").rglob("*.py"):
+        module = ".".join(path.relative_to(PACKAGES).with_suffix("").parts).removesuffix(".__init__")
+        found = re.findall(r"^@(?:functools\.)?(?:lru_)?cache\b.*\ndef (\w+)", path.read_text(encoding="utf-8"), re.MULTILINE)
+        yield from (f"{module}.{name}" for name in found if "._" in f"{module}.{name}")
+
+
 def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     # The slot of the buffer protocol has that name from Python 3.12 on; without PyTorch's types its classes have none; and the
     # last goes once it has been read. Dask, JAX and xarray may not be there. matplotlib gives each class of artists a method set.
@@ -58,13 +66,7 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     names += (r"spiraltorch\.(_tensor\.(creation|random|operators\.\w+)|nn\._operators\.\w+)\.[^.]+", "spiraltorch.return_types.*",
               *(f"spiraltorch._tensor.methods.TensorMethods.{name}" for name in st._moved.load("_tensor.operators.absent").NAMES))
     # mypy does not follow functools.cache, and its marker for disjoint bases needs typing_extensions at run time.
-    names += ("spiraltorch._tensor.self_check.passes", "spiraltorch._select.weighted._jitter", "spiraltorch.tuning.Tuning",
-              "spiraltorch._accelerate.torch_patch._float32_rank_dtype", "spiraltorch._select.numpy_functions._dtypes",
-              "spiraltorch.cuda._suggest_webgpu_once", "spiraltorch._accelerate.numpy_patch._functions",
-              "spiraltorch._inputs.adapter._reader", "spiraltorch._inputs.entry.implementation",
-              "spiraltorch._tensor.subclasses._intercepting_base", "spiraltorch._accelerate.scipy_stats._rank_dtype",
-              "spiraltorch._select.numpy_functions._model", "spiraltorch._accelerate.layout._original_order",
-              "spiraltorch._accelerate.scipy_quantiles.installed_formula")
+    names += (*private_cached_functions(), "spiraltorch.tuning.Tuning")
     # A call that is a property, an attribute that a subclass sets in its constructor, and an alias of a Literal.
     names += ("spiraltorch._accelerate.hooks._Wrapper.__call__", "spiraltorch._inputs.arrow_inputs.ArrowColumn.arrow",
               "spiraltorch._inputs.base.ResultKind")
@@ -86,8 +88,8 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
               r"spiraltorch\._inputs\.adapter\.Numbers\.(dims|is_table|labels|unit)", "spiraltorch._statistics")
     names += (r"spiraltorch\.xarray\._keeps_attrs", "spiraltorch._inputs.polars_inputs._exports_physical_types",
               "spiraltorch._search.transactions._alias_class")
-    # A cached function, and a named tuple with a __dict__, which a stub cannot mark as a disjoint base.
-    names += ("spiraltorch._results.labels._kind_of", r"spiraltorch\.(_engine|_results\.grouped)\.Grouped(@base1)?")
+    # A named tuple with a __dict__, which a stub cannot mark as a disjoint base.
+    names += (r"spiraltorch\.(_engine|_results\.grouped)\.Grouped(@base1)?",)
     # A type variable that only type checkers see.
     names += ("spiraltorch._search.transactions.Result",)
     # The operators of batched tensors are made at run time.
