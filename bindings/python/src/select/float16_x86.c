@@ -3,26 +3,21 @@
 #include "select/float16_x86.h"
 
 #if defined(__x86_64__)
-#include <cpuid.h>
 #include <immintrin.h>
 #include <math.h>
 #include <stdatomic.h>
+
+#include "spiraltorch/device.h"
 
 #define WITH_F16C __attribute__((target("avx,f16c")))
 
 enum { LANES = 8 };
 
+/* The library's kernels for AVX2, with their eight lanes, require F16C too. */
 static int has_f16c(void) {
-    enum { UNKNOWN, NO, YES, SAVES_YMM = 6 };
-    static atomic_int answer;
-    if (atomic_load(&answer) == UNKNOWN) {
-        const unsigned needed = bit_OSXSAVE | bit_AVX | bit_F16C;
-        unsigned a, b, features, d, saved = 0;
-        if (__get_cpuid(1, &a, &b, &features, &d) && (features & needed) == needed)
-            __asm__ volatile("xgetbv" : "=a"(saved), "=d"(d) : "c"(0));
-        atomic_store(&answer, (saved & SAVES_YMM) == SAVES_YMM ? YES : NO);
-    }
-    return atomic_load(&answer) == YES;
+    static atomic_int lanes;
+    if (atomic_load(&lanes) == 0) atomic_store(&lanes, st_caps_cpu().lanes);
+    return atomic_load(&lanes) >= LANES;
 }
 
 WITH_F16C static inline __m256 rounded(__m256 x) { return _mm256_cvtph_ps(_mm256_cvtps_ph(x, _MM_FROUND_TO_NEAREST_INT)); }
