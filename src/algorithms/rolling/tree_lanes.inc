@@ -90,8 +90,11 @@ NOT_INLINE void NAME(finish_parts)(vec *v, size_t n, size_t parts);
 INLINE void NAME(sort_from)(enum source source, const vec *a, const vec *b, vec *to, size_t n, vec *next) {
     if (n == 8 && source != JOINED) {
         NAME(pass)(source, 8, a, b, to, 8, next);
-    } else if (n == 16) {
+    } else if (n == 16 && (VECTOR_BYTES == 64 || source == JOINED)) {
         NAME(pass)(source, 16, a, b, to, 16, next);
+    } else if (n == 16) { /* elsewhere that code is large, and short of registers */
+        NAME(pass)(source, 2, a, b, to, n, next);
+        NAME(finish_parts)(to, 8, 2);
     } else if (n == 32) {
         NAME(pass)(source, 4, a, b, to, n, next);
         NAME(finish_parts)(to, 8, 4);
@@ -136,7 +139,7 @@ INLINE void NAME(finish_four)(int has_above, size_t window, window_span span, in
 }
 
 INLINE void NAME(finish_eight)(int has_above, size_t window, window_span span, const vec *candidates, vec next) {
-    UNROLL for (int first = 0; first < 8; first += 4) {
+    _Pragma("GCC unroll 1") for (int first = 0; first < 8; first += 4) { /* unrolled, this would be a twentieth of the code */
         vec four[4];
         const vec after_four = NAME(narrow)(4, first > 0, span.keys, window, candidates, next, four);
         NAME(finish_four)(has_above, window, span, first, four, after_four);

@@ -330,7 +330,7 @@ double st_rolling_tree_time(const st_rolling_job *rolling) {
     const size_t vector_bytes = job.kernels->vector_bytes;
     const double levels = __builtin_ctzll((uint64_t)job.group), quantiles = (double)request->count;
     const double max_missing = (double)(rolling->window - request->min_count);
-    double step = (vector_bytes == 64 ? 0.75 : 0.5) * levels * levels;
+    double step = (vector_bytes == 64 ? 0.75 : 0.45) * levels * levels;
     if (job.kernel == job.kernels->of_64_bit_integers && vector_bytes < 64) step *= 2; /* their minimum takes several instructions */
     step += (double)(job.lanes * job.result_size) / 8;                                 /* moving and interpolating */
     const double elements = (double)request->rows * (double)request->cols;
