@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * trace.h - what the selections of rank.h really did: which kernel ran, whether it switched to another because of the data, and why.
+ * A trace also names the fast paths that selections, quantiles, groups, ranks, windows and filters took.
  *
  *     st_trace trace = {.struct_size = sizeof trace};
  *     st_trace_begin(&trace);
@@ -29,6 +30,7 @@ typedef struct st_trace {
     char kernel[64];       /* the kernel that started the last call, as in st_plan, after any change by online autotuning */
     char next_kernel[64];  /* the kernel that took over in the first call that switched; "" if none did */
     char reason[128];      /* why, such as "rows are ascending" or "33% of the elements are NaN" */
+    char paths[1024];      /* set by st_trace_end: the fast paths that ran, such as "bands/blocks rank/row_sort"; up to 64, as fit */
 } st_trace;
 
 /*
@@ -40,6 +42,9 @@ ST_API st_status st_trace_begin(st_trace *trace);
 
 /* Ends this thread's trace, if it has one. */
 ST_API void st_trace_end(void);
+
+/* For bindings: adds a fast path of their own to this thread's trace, if it has one. `name` has no spaces, and must outlive the trace. */
+ST_API void st_trace_note_path(const char *name);
 
 #ifdef __cplusplus
 }

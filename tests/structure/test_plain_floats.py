@@ -24,6 +24,7 @@ NEED_NONE = {
     "only links values, or copies their elements":
         r"st_tape_(create_shared|at_fork|set_\w+)|st_value_(expand|flip|diagonal|unfold|as_strided|reinterpret|storage|write|rebase)"
         r"|st_value_(copy_gradient|callback|callback_output|add_hook|visit_callbacks)",
+    "notes names": r"st_trace_(end|note_path)",
     "hands a lock over": r"st_index_(suspend|resume)",
     "leaves numbers to st_format_element": r"st_json_\w+",
     "calls public functions alone": r"st_pure_\w+|st_(topk|midk|bottomk)",

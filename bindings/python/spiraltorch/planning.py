@@ -35,7 +35,7 @@ class Plan:
     device, kernel: where it runs, and on what. source: "dsl", "softlogic", "table" or "fallback". predicted_ns: the device
     model's time. choice: the fields of the Choice, a dict. advice: of explain() alone, a sentence or two on each thing that makes
     the call slower than it need be. trace: None, but after explain(run=True) a dict of kernel, rows, switched_rows, and, if that is not
-    0, next_kernel and reason.
+    0, next_kernel and reason. Its paths names the fast paths that ran, separated by spaces; the names may change between releases.
     """
 
     __slots__ = ("advice", "choice", "device", "kernel", "predicted_ns", "source", "trace", "_json", "_text")

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "base/fast_paths.h"
 #include "clipping/clip_job.h"
 #include "cpu/quantiles/network_quantiles.h"
 
@@ -64,6 +65,7 @@ static void store(const st_clip_job *job, size_t first, size_t rows, const batch
 }
 
 st_status st_clip_short_rows(const st_clip_job *job, size_t first, size_t rows, char *scratch, st_clip_summary *summary) {
+    ST_NOTE_PATH("robust/clipped_lanes");
     batch_memory *memory = (batch_memory *)(void *)scratch;
     const st_clip_bounds last = {memory->lower, memory->upper}, kept = {memory->kept_lower, memory->kept_upper};
     const st_network_spec spec = network_for(job);

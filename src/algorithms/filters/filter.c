@@ -9,6 +9,7 @@
 #include "base/checked.h"
 #include "base/dispatch.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/overlap.h"
 #include "base/request_size.h"
@@ -196,7 +197,9 @@ static void arrange(const st_filter_request *request, st_filter_job *job) {
         const st_filter_axis *axis = &request->axes[i];
         if (axis->size > 1 || axis->extent == 1 || axis->value_stride != 1) continue;
         arrange_axes(request, i, job);
-        if (profits_from_channels(job)) return;
+        if (!profits_from_channels(job)) continue;
+        ST_NOTE_PATH("filter/channels");
+        return;
     }
     arrange_axes(request, -1, job);
 }

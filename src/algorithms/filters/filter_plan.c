@@ -15,6 +15,7 @@
 #include "filters/filter_plan.h"
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "engine/scratch.h"
 #include "filters/output_blocks.h"
 
@@ -148,6 +149,7 @@ st_status st_filter_run(const st_filter_job *job) {
     const int64_t *extents = work.whole.extents;
     st_filter_job region = *job; /* what the tiles must divide evenly: the array, or a block */
     if (st_needs_output_blocks(job)) {
+        ST_NOTE_PATH("filter/output_blocks");
         st_plan_output_blocks(job, &blocks);
         work.blocks = &blocks;
         extents = blocks.extents;

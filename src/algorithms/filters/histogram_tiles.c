@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* histogram_tiles.c - rectangular windows on 1-byte elements, in constant time per result. See histogram_kernel.inc. */
+#include "base/fast_paths.h"
 #include "filters/filter_plan.h"
 
 enum { TILE_LINES = 512, TILE_COLUMNS = 512 };
 
 static st_status run(const st_filter_job *job, const st_filter_plan *plan, const st_filter_tile *tile, char *memory) {
+    ST_NOTE_PATH("filter/histogram");
     const int64_t bytes = st_filter_bytes(plan->layout.keys, 1);
     const st_histogram_tile histogram = {.keys = (const int8_t *)memory,
                                          .results = (int8_t *)memory + bytes,

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/bit_select.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "filters/filter_plan.h"
 #include "rank/element_bits.h"
@@ -186,6 +187,7 @@ static st_status run(const st_filter_job *job, const st_filter_plan *given, cons
     tolerant.ignores_nan = 1;
     lay_out(job, plan->first, memory, &arrays);
     if (!mark_tile(job, plan, tile, &arrays)) return ST_E_NAN;
+    ST_NOTE_PATH("filter/nan_repair");
     const st_status status = plan->first->run(&tolerant, plan->first, tile, memory);
     return status == ST_OK ? correct_tile(job, plan, tile, &arrays) : status;
 }

@@ -9,6 +9,7 @@
 
 #include "base/dispatch.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/memory.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "filters/filter_plan.h"
@@ -57,6 +58,7 @@ static void store_results(const st_filter_job *job, const st_tile_layout *layout
 
 /* Results replace the keys. Each is at the first key of its window, which the windows that follow in C order do not have. */
 static st_status run_blocks(const st_filter_job *job, const st_filter_plan *given, const st_filter_tile *tile, char *memory) {
+    ST_NOTE_PATH("filter/network");
     const st_network_plan *plan = (const st_network_plan *)given;
     const st_tile_layout *layout = &given->layout;
     char *slots = memory + st_filter_bytes(layout->keys, job->size);
@@ -78,6 +80,7 @@ static st_status run_blocks(const st_filter_job *job, const st_filter_plan *give
 }
 
 static st_status run_folded(const st_filter_job *job, const st_filter_plan *given, const st_filter_tile *tile, char *memory) {
+    ST_NOTE_PATH("filter/folded_network");
     const st_network_plan *plan = (const st_network_plan *)given;
     const int64_t size = job->size, lanes = lanes_of(job), segment = plan->segment, lines = segment + job->axes[job->x].size - 1;
     char *folded = memory + st_filter_bytes(given->layout.keys, size), *slots = folded + lines * ST_NETWORK_WIDTH;

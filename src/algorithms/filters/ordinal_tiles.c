@@ -8,6 +8,7 @@
 
 #include "base/checked.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/inline.h"
 #include "base/memory.h"
 #include "filters/filter_plan.h"
@@ -160,6 +161,7 @@ static st_status run_tile(const st_filter_job *job, const st_ordinal_plan *plan,
     st_status status = st_execute_rank(st_context_of(job->resources), &plan->sort, &buffers);
     if (status != ST_OK) return status;
     const int is_done = plan->uses_pivots && move_lines(job, plan, tile, arrays, numbers);
+    ST_NOTE_PATH(is_done ? "filter/pivots" : "filter/rank_set");
     if (!is_done && (status = move_window(job, plan, tile, arrays, numbers)) != ST_OK) return status;
     gather(job, layout, tile, arrays);
     st_tile_store(job, layout, tile, arrays->results);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* rolling_lines.c - windows along one axis. They are rolling quantiles of the padded lines, whose time hardly grows with the size. */
+#include "base/fast_paths.h"
 #include "filters/filter_plan.h"
 #include "rolling/rolling_job.h"
 
@@ -28,6 +29,7 @@ static st_rolling_job full_windows(const st_filter_job *job, const st_tile_layou
 }
 
 static st_status run_tree(const st_filter_job *job, const st_filter_plan *plan, const st_filter_tile *tile, char *memory) {
+    ST_NOTE_PATH("filter/tree_lines");
     const double q = st_lower_quantile_of(job);
     st_rolling_job lines = full_windows(job, &plan->layout, tile->extents);
     lines.q = &q;
@@ -40,6 +42,7 @@ static st_status run_tree(const st_filter_job *job, const st_filter_plan *plan, 
 }
 
 static st_status run_blocks(const st_filter_job *job, const st_filter_plan *plan, const st_filter_tile *tile, char *memory) {
+    ST_NOTE_PATH("filter/block_lines");
     char *results = memory + st_filter_bytes(plan->layout.keys, job->size);
     const double q = st_lower_quantile_of(job);
     st_rolling_request request;

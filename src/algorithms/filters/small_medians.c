@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* small_medians.c - 3 x 3 and 5 x 5 medians. They are limited by memory, so a tile's lines pass through a small ring. */
+#include "base/fast_paths.h"
 #include "filters/filter_plan.h"
 #include "rolling/rolling_job.h"
 
@@ -16,6 +17,7 @@ static const char *contiguous_input(const st_filter_job *job, const st_filter_ti
 }
 
 static st_status run(const st_filter_job *job, const st_filter_plan *plan, const st_filter_tile *tile, char *memory) {
+    ST_NOTE_PATH("filter/small_median");
     const int64_t side = job->axes[job->x].size, step = RING + 1 - side, pitch = pitch_of(job, plan), height = tile->extents[job->y];
     const int64_t columns = st_line_length(job, tile), stride = st_line_stride(job), pixel = job->channels * job->size;
     const int is_wide = columns * job->size >= ST_WIDEST_VECTOR, is_direct = is_wide && stride == 1;

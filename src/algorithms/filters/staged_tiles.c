@@ -5,6 +5,7 @@
  */
 #include <math.h>
 
+#include "base/fast_paths.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "filters/filter_plan.h"
 
@@ -32,6 +33,7 @@ static void run_tile(const st_filter_job *job, const st_staged_plan *plan, const
 }
 
 static st_status run(const st_filter_job *job, const st_filter_plan *plan, const st_filter_tile *region, char *memory) {
+    ST_NOTE_PATH("filter/staged");
     for (int64_t i = 0, tiles = st_tiles_count(job, plan->layout.extents, region); i < tiles; i++) {
         const st_filter_tile tile = st_tile_at(job, plan->layout.extents, region, i);
         run_tile(job, (const st_staged_plan *)plan, &tile, memory);

@@ -23,6 +23,7 @@
 
 #include "base/cancellation.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "base/memory.h"
 #include "base/min_max.h"
@@ -367,6 +368,7 @@ st_status st_encode_dense_keys(const st_key_source *source, st_dense_range range
     st_status status = read_rows(&job, NULL, 0, job.prefix);
     if (status == ST_OK && job.prefix < source->count)
         status = affords_tables && expects_more_keys(&job) ? encode_with_private_tables(&job) : encode_stripes(&job);
+    if (status == ST_OK) ST_NOTE_PATH("keys/dense");
     st_release(source->host, job.table, (size_t)bytes);
     return status;
 }

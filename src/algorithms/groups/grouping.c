@@ -6,6 +6,7 @@
 #include "groups/grouping.h"
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/memory.h"
 
 static st_status allocate_arrays(st_grouping *grouping) {
@@ -84,6 +85,7 @@ st_status st_grouping_arrange(st_grouping *grouping, const st_keyed_rows *rows) 
         grouping->is_sorted = status == ST_OK;
         return status;
     }
+    ST_NOTE_PATH("groups/shared_sort");
     arranging job = {grouping->positions, grouping->elements, rows->size};
     return st_keyed_pass(rows, scatter_block, &job);
 }

@@ -15,6 +15,7 @@
  *
  * A frequent key is nearly alone in its bucket, so most of its rows are dropped, and buckets have similar sizes however skewed the keys.
  */
+#include "base/fast_paths.h"
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "groups/key_encoder.h"
@@ -332,5 +333,6 @@ st_status st_encode_key_buckets(const st_key_source *source, st_key_codes *resul
                       .morsels = (size_t)((source->count - 1) / MORSEL + 1)};
     while (job.bucket_bits < MAX_BUCKET_BITS && source->count >> job.bucket_bits > ROWS_PER_BUCKET) job.bucket_bits++;
     job.buckets = (size_t)1 << job.bucket_bits;
+    ST_NOTE_PATH("keys/buckets");
     return allocate_and_run(&job, &result->count);
 }

@@ -4,6 +4,7 @@
 
 #include "base/cancellation.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "groups/key_source.h"
@@ -80,6 +81,7 @@ static st_status number_pairs(const st_resources *resources, pairing *job) {
     const st_key_column keys = {sizeof keys, ST_KEYS_FIXED, job->length, job->keys, .item_size = (int64_t)job->key_size};
     const st_key_source source = {&resources->host, workers, &keys, &(int64_t){0}, 1, job->length};
     const int is_dense = job->key_size == 4 && possible / MAX_CELLS_PER_ROW <= job->length;
+    if (is_dense) ST_NOTE_PATH("keys/dense_pairs");
     st_status status = st_run_tasks(workers, (job->length - 1) / ROWS_PER_ITEM + 1, make_keys, job);
     if (status == ST_OK && is_dense) status = st_encode_dense_keys(&source, (st_dense_range){0, (uint64_t)possible}, &job->result);
     if (status == ST_OK && !is_dense) status = st_encode_source(&source, &job->result);

@@ -12,6 +12,7 @@
  * A stripe that adds no key is finished after one pass. On one thread, the prefix is the whole column.
  */
 #include "base/cancellation.h"
+#include "base/fast_paths.h"
 #include "base/memory.h"
 #include "groups/key_encoder.h"
 #include "groups/key_source.h"
@@ -120,6 +121,7 @@ static st_status encode_stripes(stripe_job *job) {
 }
 
 st_status st_encode_key_stripes(const st_key_source *source, int64_t prefix, st_key_codes *result) {
+    ST_NOTE_PATH(prefix < source->count ? "keys/stripes" : "keys/one_table");
     stripe_job job = {.source = source, .result = result, .prefix = prefix};
     st_status status = st_key_encoder_open(source->host, &job.encoder);
     if (status == ST_OK) status = encode_rows(&job, job.encoder, 0, prefix);

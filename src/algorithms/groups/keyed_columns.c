@@ -12,6 +12,7 @@
 #include "base/cancellation.h"
 #include "base/checked.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/min_max.h"
@@ -115,6 +116,7 @@ static st_status gather_blocks(const table *all, const st_column_block *const *b
     for (size_t i = 0; i < count; i++) job.width += (size_t)blocks[i]->width;
     if (!st_multiply_i64((int64_t)job.width, all->rows.count, &elements)) elements = INT64_MAX;
     job.workers = st_workers_for(all->workers, elements, ST_KEYED_ROWS_PER_THREAD);
+    ST_NOTE_PATH(job.gathers_rows ? "groups/gathered_rows" : "groups/gathered_columns");
     return st_stack_quantiles(&job);
 }
 

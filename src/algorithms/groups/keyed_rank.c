@@ -9,6 +9,7 @@
  */
 #include "base/cancellation.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/min_max.h"
@@ -124,6 +125,7 @@ static st_status rank_directly(const ranking *job, const st_keyed_rows *rows) {
     int is_complete = 0;
     const st_status status = st_heaps_suit(rows, job->request) ? st_rank_by_heaps(rows, job->request, job->indices, &is_complete) : ST_OK;
     if (status == ST_OK && !is_complete) return rank_by_partition(job, rows);
+    ST_NOTE_PATH("groups/heaps");
     if (status != ST_OK || job->values == NULL) return status;
     return gather_values(rows, job->indices, rows->groups * job->width, job->values);
 }
@@ -140,6 +142,7 @@ static st_status rank_range(void *argument, const st_group_range *range) {
 /* The first pass checks all rows, so an error still names the first invalid one. */
 static st_status rank_skewed(ranking *job, const st_keyed_rows *rows, size_t frequent_groups) {
     st_keyed_rows frequent = *rows, rare = *rows;
+    ST_NOTE_PATH("groups/frequent_heaps");
     frequent.groups = frequent_groups;
     frequent.later_groups = rows->groups - frequent_groups;
     rare.rejects_nan = 0;

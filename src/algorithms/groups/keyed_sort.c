@@ -11,6 +11,7 @@
 #include "groups/keyed_sort.h"
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/memory.h"
 #include "base/min_max.h"
 
@@ -95,6 +96,7 @@ static int64_t max_short_of(const st_keyed_rows *rows, size_t ranges) {
 static st_status run_ranges(range_job *job, int64_t *end) {
     const st_keyed_rows *rows = job->rows;
     choose_ranges(rows, &job->sorted);
+    ST_NOTE_PATH(job->sorted.singles > 0 ? "groups/frequent_singles" : job->sorted.has_heavy ? "groups/heavy_group" : "groups/ranges");
     job->count = st_bin_count(rows->groups, &job->sorted);
     job->max_short = max_short_of(rows, job->count);
     const size_t bytes = (job->count + 1) * sizeof *job->sorted.offsets + (size_t)rows->count * sizeof *job->sorted.tags;
@@ -244,6 +246,7 @@ static int64_t end_of_group(const st_keyed_rows *rows, int64_t row, int32_t grou
 }
 
 static st_status borrow_partition(const st_keyed_rows *rows, st_partition *partition) {
+    ST_NOTE_PATH("groups/sorted");
     st_keyed_rows without_elements = *rows;
     without_elements.count = 0;
     const st_status status = allocate_partition(&without_elements, rows->groups + 1, 0, partition);

@@ -15,6 +15,7 @@
  */
 #include <stdatomic.h>
 
+#include "base/fast_paths.h"
 #include "base/flag_list.h"
 #include "base/invariant.h"
 #include "base/memory.h"
@@ -264,6 +265,7 @@ st_status st_encode_skewed_keys(const st_key_source *source, st_key_codes *resul
     job.slots = job.rows + job.capacity;
     job.scratches = job.slots + (1 << SLOT_BITS);
     const st_status status = run_steps(&job);
+    if (status == ST_OK) ST_NOTE_PATH("keys/skewed");
     st_release(source->host, job.copies, (size_t)bytes);
     return status;
 }

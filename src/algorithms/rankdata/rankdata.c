@@ -5,6 +5,7 @@
 #include "base/checked.h"
 #include "base/dispatch.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/min_max.h"
 #include "base/overlap.h"
@@ -137,6 +138,7 @@ static void rank_item(void *argument, int64_t item, int32_t worker) {
 static void rank_tiny_item(void *argument, int64_t item, int32_t worker) {
     slices *all = argument;
     const st_rankdata_request *request = &all->job->request;
+    ST_NOTE_PATH("ranks/tiny_rows");
     const size_t cols = (size_t)request->cols, end = st_min(((size_t)item + 1) * ITEM_ELEMENTS / cols, (size_t)request->rows);
     for (size_t first = (size_t)item * ITEM_ELEMENTS / cols; first < end; first += ST_TINY_BATCH) {
         const size_t rows = st_min(ST_TINY_BATCH, end - first);

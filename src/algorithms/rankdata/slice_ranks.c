@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/fast_paths.h"
 #include "base/min_max.h"
 #include "base/sample_offset.h"
 
@@ -131,6 +132,7 @@ static double rank_by_pairs(const st_slice *slice) {
     const size_t count = slice->count;
     const st_rank_counter counter = st_rank_counter_of(slice);
     slice->job->kernels->compare_pairs(slice->keys, count, less, greater);
+    ST_NOTE_PATH("ranks/pairs");
     if (slice->job->request.ties == ST_TIES_DENSE) {
         uint8_t dense[ST_MAX_PAIRWISE] = {0};
         for (size_t i = 0; i < count; i++) dense[less[i]] = 1;
@@ -157,6 +159,7 @@ static void fill_run(st_rank_counter *counter, double *ranks, size_t length) {
 }
 
 static double rank_in_order(const st_slice *slice, int is_reversed) {
+    ST_NOTE_PATH(is_reversed ? "ranks/reversed" : "ranks/in_order");
     const ptrdiff_t step = is_reversed ? -1 : 1, end = is_reversed ? -1 : (ptrdiff_t)slice->count;
     const uint64_t *keys = slice->keys;
     st_rank_counter counter = st_rank_counter_of(slice);

@@ -15,6 +15,7 @@
  * as in samplesort, and each part is sorted and ranked separately. The partition is stable, so a part with one key is already sorted.
  */
 #include "base/cancellation.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "base/min_max.h"
 #include "rank/entry.h"
@@ -342,5 +343,6 @@ static double rank_in_parts(const st_slice *slice, const st_word_format *format)
 
 double st_rank_by_sorting(const st_slice *slice) {
     const st_word_format format = format_of(slice, &slice->bounds);
+    if (slice->threads > 1) ST_NOTE_PATH("ranks/parts");
     return slice->threads > 1 ? rank_in_parts(slice, &format) : rank_alone(slice, &format);
 }

@@ -13,6 +13,7 @@
  */
 #include <string.h>
 
+#include "base/fast_paths.h"
 #include "base/inline.h"
 #include "base/min_max.h"
 #include "rankdata/slice_ranks.h"
@@ -186,6 +187,7 @@ INLINE double rank_range(const st_slice *slice, size_t width, size_t shards) {
 }
 
 static double rank_by_range(const st_slice *slice, size_t width, size_t tallies) {
+    ST_NOTE_PATH("ranks/range");
     counting job;
     job.slice = slice;
     job.shards = slice->threads == 1 ? 1 : st_min((size_t)slice->threads, tallies / width);
@@ -310,11 +312,13 @@ double st_rank_by_tallies(const st_slice *slice) {
     const uint64_t range = slice->bounds.greatest - slice->bounds.least;
     uint64_t frequent;
     const double last = rank_by_listing(slice);
+    if (last > 0) ST_NOTE_PATH("ranks/listed");
     if (last > 0) return last;
     if (range < tallies) return rank_by_range(slice, (size_t)range + 1, tallies);
     if (slice->samples == 0) return 0;
     const size_t estimate = estimate_distinct(slice);
     if (estimate > slots / EXPECTED_LOAD) return 0;
     if (st_find_frequent_key(slice, slice->samples / 3 * 2, &frequent)) return 0; /* so few others are left that sorting them is faster */
+    ST_NOTE_PATH("ranks/hashed");
     return rank_by_hashing(slice, slots, estimate);
 }

@@ -11,6 +11,7 @@
  */
 #include <math.h>
 
+#include "base/fast_paths.h"
 #include "base/min_max.h"
 #include "rank/quantile_math.h"
 #include "robust/batch_selection.h"
@@ -127,6 +128,7 @@ static st_status find_distances(deviations *job, st_row_batch *copy) {
     copy->size = job->size;
     copy->set = (st_row_set){job->distances, set->rows, set->cols, (ptrdiff_t)set->cols, 1, set->offsets};
     if (!by_columns) return st_row_pass(batch, write_distances, job);
+    ST_NOTE_PATH("robust/mad_columns");
     copy->set.row_stride = 1;
     copy->set.col_stride = (ptrdiff_t)(set->rows + PADDING);
     write_columns_of_distances(job, set->rows + PADDING);
@@ -134,6 +136,7 @@ static st_status find_distances(deviations *job, st_row_batch *copy) {
 }
 
 static st_status mad_by_counting(const st_row_batch *batch) {
+    ST_NOTE_PATH("robust/counted_mad");
     for (size_t row = 0; row < batch->set.rows; row++) {
         const st_counted_row counted = {.dtype = batch->job->dtype,
                                         .elements = st_row_element(batch, row, 0),
@@ -249,6 +252,7 @@ st_status st_batch_iqr(const st_row_batch *batch) {
     const st_status status = st_batch_find_quantiles(batch, &both, quantiles);
     if (status != ST_OK) return status;
     if (selected == ST_F32) {
+        ST_NOTE_PATH("robust/float_iqr");
         store_float_ranges(batch, (const float *)quantiles, (const float *)quantiles + rows);
         return ST_OK;
     }

@@ -16,6 +16,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/fast_paths.h"
 #include "base/min_max.h"
 #include "rank/integer_interpolation.h"
 #include "robust/batch_selection.h"
@@ -158,6 +159,7 @@ static int trim_in_lanes(const st_row_batch *batch) {
     }
     double means[ST_LANE_ROWS];
     if (!robust->kernels->trim_short_rows(&some, means)) return 0;
+    ST_NOTE_PATH("robust/trimmed_lanes");
     st_robust_store(batch, means);
     return 1;
 }

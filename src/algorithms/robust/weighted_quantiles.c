@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "robust/stable_order.h"
 #include "robust/weighted_rows.h"
 #include "spiraltorch/rank.h"
@@ -144,6 +145,7 @@ static st_status answer_row(const st_row_batch *one, const st_stable_sorter *sor
     const st_status status = suits_search(one) ? st_weighted_search(one, &is_done) : ST_OK;
     if (status != ST_OK) return status;
     if (!is_done) return has_groups(one) && one->set.cols < ST_LONG_ROW ? sort_group(one, sorter) : sort_matrix(one);
+    if (one->set.cols > 0) ST_NOTE_PATH("robust/weighted_search");
     if (has_groups(one) && st_robust_job_of(one)->indices != NULL) find_rows(one, &sorter->order);
     return ST_OK;
 }

@@ -18,6 +18,7 @@
 #include <stdatomic.h>
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
 #include "rank/element_bits.h"
@@ -330,6 +331,7 @@ static st_moving_job inner_job(const st_moving_job *moving, int64_t capacity) {
 }
 
 st_status st_moving_gapped_rows(const st_moving_job *moving) {
+    ST_NOTE_PATH(moving->bounds.times != NULL ? "rolling/gapped_times" : "rolling/gapped_groups");
     const st_rolling_job *rolling = &moving->rolling;
     st_context *context = st_context_of(rolling->resources);
     gapped_job job = {.moving = moving};

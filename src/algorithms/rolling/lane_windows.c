@@ -18,6 +18,7 @@
 
 #include "base/dispatch.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "base/min_max.h"
 #include "base/widen_half.h"
@@ -179,6 +180,7 @@ static st_status run_passes(lanes_job *job, int32_t workers, int64_t items) {
     /* A quick first pass, so that an infinity near the end does not waste all results. */
     if (job->limit != 0 && !st_pool_run_stoppable(pool, workers, items, run_item, job)) return st_stopped();
     if (job->declines) return ST_UNFINISHED;
+    ST_NOTE_PATH(job->moving->statistic == &st_rank_statistic ? "rolling/lane_ranks" : "rolling/lane_mads");
     job->limit = 0;
     return st_pool_run_stoppable(pool, workers, items, run_item, job) ? ST_OK : st_stopped();
 }

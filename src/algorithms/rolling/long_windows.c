@@ -18,6 +18,7 @@
 #include <stdatomic.h>
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "engine/scratch.h"
 #include "rolling/sorted_block.h"
@@ -241,6 +242,7 @@ static st_status run_batches(struct blocks *all, int32_t workers, int64_t items)
 }
 
 st_status st_rolling_long_windows(const st_rolling_job *job) {
+    ST_NOTE_PATH("rolling/blocks_of_one_size");
     struct blocks all = {.job = job, .kernels = st_slide_kernels_for(job->resources->isa)};
     struct buffers unused;
     cut_rows(&all);

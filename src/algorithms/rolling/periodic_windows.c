@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/min_max.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
@@ -321,6 +322,7 @@ st_status st_rolling_periodic_windows(const st_rolling_job *job, st_finished_til
     const int64_t tiles = st_cut_tiles(job, finished);
     if (finished->cols > SHORT_TILE && tiles < job->request.threads / THREADS_PER_TILE) return ST_OK;
     if (!st_preview_tiles(job, finished, has_close_pairs, &all)) return ST_OK;
+    ST_NOTE_PATH("rolling/periodic");
     const st_status status = st_allocate_tile_flags(job, finished);
     return status == ST_OK ? run_tiles(&all, tiles) : status;
 }

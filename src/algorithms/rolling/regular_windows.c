@@ -5,6 +5,7 @@
  * Over evenly spaced times, a duration is a number of columns, and pandas lists the bounds of even its simplest windows. Such bounds are
  * rewritten. Groups, and times on a grid, have windows of one size in a row with gaps (gapped_rows.c).
  */
+#include "base/fast_paths.h"
 #include "rolling/moving_job.h"
 
 enum { CHUNK = 256 };
@@ -48,6 +49,7 @@ static void compare_bounds(st_moving_job *job) {
         if (!follow_positions(is_listed ? bounds->starts + first : starts, first, count, -before, cols)) return;
         if (!follow_positions(is_listed ? bounds->ends + first : ends, first, count, after + 1, cols)) return;
     }
+    ST_NOTE_PATH("rolling/regular_bounds");
     set_one_size(bounds, before, after);
 }
 
@@ -142,6 +144,7 @@ static void find_time_grid(st_moving_job *job) {
                                  .before = bounds->before / step,
                                  .after = bounds->after < 0 ? -1 : bounds->after / step};
     if (bounds->offsets == NULL && breaks == 0 && !survey.has_holes) {
+        ST_NOTE_PATH("rolling/regular_times");
         set_one_size(bounds, grid.before, grid.after);
         return;
     }

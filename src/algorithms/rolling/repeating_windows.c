@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/inline.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
@@ -316,6 +317,7 @@ st_status st_rolling_repeating_windows(const st_rolling_job *job, st_finished_ti
                         .max_sampled_steps = max_sampled_steps(job)};
     const int64_t tiles = st_cut_tiles(job, finished);
     if (!st_preview_tiles(job, finished, has_few_steps, &all)) return ST_OK;
+    ST_NOTE_PATH("rolling/repeating");
     const st_status status = st_allocate_tile_flags(job, finished);
     return status == ST_OK ? run_tiles(&all, tiles) : status;
 }

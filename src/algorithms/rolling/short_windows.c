@@ -4,6 +4,7 @@
  * row, or the same window of consecutive rows. The truncated windows at the ends of rows always use the second layout.
  */
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "cpu/quantiles/network_quantiles.h"
 #include "engine/scratch.h"
 #include "rolling/rolling_job.h"
@@ -117,6 +118,7 @@ static void cut_tiles(struct tiles *all) {
 }
 
 st_status st_rolling_short_windows(const st_rolling_job *job) {
+    ST_NOTE_PATH("rolling/networks");
     st_context *context = st_context_of(job->resources);
     struct tiles all = {.job = job};
     cut_tiles(&all);

@@ -8,6 +8,7 @@
 
 #include "base/dispatch.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
@@ -339,6 +340,7 @@ double st_rolling_tree_time(const st_rolling_job *rolling) {
 }
 
 st_status st_rolling_tree_windows(const st_rolling_job *rolling) {
+    ST_NOTE_PATH("rolling/tree");
     st_context *context = st_context_of(rolling->resources);
     tree_job job;
     if (!plan_job(rolling, &job)) return ST_UNFINISHED;

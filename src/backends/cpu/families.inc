@@ -139,9 +139,11 @@ static size_t NAME(lanes)(const st_cpu_row *row, const st_cpu_selection *selecti
     const size_t hi = selection->hi, block = selection->shape.block;
     size_t held = 0;
     if (selection->columns > 0) {
+        ST_NOTE_PATH("rank/blocks");
         held = NAME(blocks)(row, hi, selection->columns, block, most, entries, room);
     } else if (selection->sample.groups > 0) {
         int is_crowded;
+        ST_NOTE_PATH("rank/sampled_bound");
         const uint64_t bound = sampled_bound(row, selection, room, &is_crowded);
         progress watch = {.budget = 4 * hi + 4 * EXCESS + row->length / 64, .has_bound = 1};
         held = NAME(watched_filter)(row, hi, 0, bound, is_crowded ? short_block(row, block, CROWDED_PARTS) : block, most, entries, &watch);
@@ -354,6 +356,7 @@ static size_t NAME(candidates)(const st_cpu_row *row, const st_cpu_selection *se
         case ST_CPU_BITONIC: return NAME(bitonic)(row, hi, layout->entries / 2, entries);
         case ST_CPU_RADIX: return NAME(radix)(row, selection->lo, hi, entries, words, skipped, watch);
         case ST_CPU_FILTER:
+            ST_NOTE_PATH("rank/filter");
             return NAME(watched_filter)(row, hi, 0, row->order.mask, block, layout->entries - block, entries,
                                         watch->budget < SIZE_MAX ? watch : NULL);
         case ST_CPU_LANES: break;
@@ -366,6 +369,7 @@ static size_t NAME(candidates)(const st_cpu_row *row, const st_cpu_selection *se
     /* One row in 200 misses its window at first, and none the next time. Where there was no room, wider bounds would let even more through. */
     size_t count = selection->picks > 0 ? NAME(between)(row, selection, 0, layout->entries, entries, skipped) : 0;
     if (count == 0 && selection->picks > 0 && *skipped < SIZE_MAX) count = NAME(between)(row, selection, 1, layout->entries, entries, skipped);
+    if (count > 0) ST_NOTE_PATH("rank/two_bounds");
     if (count > 0) return count;
     *skipped = 0;
     return NAME(lanes)(row, selection, layout->entries - block, entries, words);
@@ -396,12 +400,14 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
     size_t lo = selection->lo, hi = selection->hi, skipped = 0, capacity = selection->layout.entries + selection->layout.spare;
     ENTRY *entries = scratch;
     if (selection->by_argmax) {
+        ST_NOTE_PATH("rank/row_argmax");
         entries[0] = NAME(entry_at)(row, best_column(row));
         *window = entries;
         return 1;
     }
     const size_t column = selection->by_value && hi - lo == 1 ? st_find_rank(row, lo, history, scratch, selection->layout.bytes) : SIZE_MAX;
     if (column != SIZE_MAX) {
+        ST_NOTE_PATH("rank/by_value");
         entries[0] = NAME(entry_at)(row, column);
         *window = entries;
         return 1;
@@ -409,6 +415,7 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
     const int may_guess = history != NULL && lo == 0 && (shape->family == ST_CPU_LANES || shape->family == ST_CPU_FILTER);
     size_t count = may_guess ? NAME(from_guess)(row, selection, history, entries) : 0;
     if (count > 0) {
+        ST_NOTE_PATH("rank/guessed_bound");
         st_history_note_switch(history, row, ST_SWITCH_GUESSED, !history->is_over_budget);
     } else {
         progress watch = {.budget = history != NULL ? selection->budget : SIZE_MAX};
@@ -431,6 +438,7 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
     const int keeps_order = row->unsorted && lo == 0 && hi > 0 && 2 * count <= capacity;
     ENTRY last = LAST_ENTRY;
     if (keeps_order) {
+        ST_NOTE_PATH("rank/kept_in_order");
         last = NAME(keep_in_order)(row, entries, count, hi);
     } else if (row->ascending && lo == 0) {
         SORT_FIRST(row, entries, count, hi, capacity - count);

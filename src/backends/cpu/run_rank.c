@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/cancellation.h"
+#include "base/fast_paths.h"
 #include "base/pool.h"
 #include "cpu/sort/entry_sort.h"
 #include "cpu/sort/byte_sort.h"
@@ -167,6 +168,7 @@ static int sort_row(const struct job *job, int64_t position, const st_cpu_row *r
                                .window = window, .to = outputs_at(job, position, 0), .pool = pool,
                                .workers = job->room.splits ? job->room.workers : 1, .scratch = scratch};
     if (!(has_bytes ? st_sort_byte_row(&whole) : st_sort_row(&whole))) return 0;
+    ST_NOTE_PATH(has_bytes ? "rank/byte_sort" : "rank/row_sort");
     fill_rest(job, position, window.hi - window.lo);
     return 1;
 }
@@ -178,6 +180,7 @@ static void rank_row(const struct job *job, int64_t position, const st_cpu_row *
         const st_cpu_outputs to = outputs_at(job, position, 0);
         const size_t copied = st_copy_window(row, selection, own.history, own.scratch, &to);
         if (copied != SIZE_MAX) {
+            ST_NOTE_PATH("rank/copied_window");
             fill_rest(job, position, copied);
             return;
         }
@@ -202,6 +205,7 @@ static int rank_by_tournament(const struct job *job, int64_t position, const cha
     if (job->kernels->batch == NULL || job->request->col_stride != 1 || window.lo == window.hi ||
         !st_cpu_suits_tournament(length, window) || rank_batch(job, job->kernels->batch->short_rows, position, 1, elements, length, own) != 0)
         return 0;
+    ST_NOTE_PATH("rank/tournament");
     fill_rest(job, position, window.hi - window.lo);
     return 1;
 }
@@ -213,6 +217,7 @@ static int64_t rank_tied_rows(const struct job *job, int64_t position, int64_t e
     const st_cpu_selection selection = prepare_row(job, position, &row);
     if (own.history->pattern == ST_ROWS_UNSEEN && selection.lo == 0) st_history_probe(own.history, &row, selection.hi);
     for (; position < end && own.history->pattern == ST_ROWS_TIED; position++) {
+        ST_NOTE_PATH("batch/tied_rows");
         row.elements = elements_of(job, position);
         rank_row(job, position, &row, &selection, own);
     }
@@ -236,9 +241,13 @@ static void rank_pending(const struct job *job, int64_t position, uint64_t pendi
 /* Rows that differ in their distribution share no threshold, and best blocks are faster for them. */
 static st_batch_kernel *batch_kernel(const struct job *job, struct worker own) {
     const st_batch_kernels *batch = job->kernels->batch;
-    if (job->batching == ST_BATCH_SHORT) return batch->short_rows;
+    if (job->batching == ST_BATCH_SHORT) {
+        ST_NOTE_PATH("batch/short_rows");
+        return batch->short_rows;
+    }
     const int do_rows_differ = job->size >= 4 && own.history != NULL && own.history->batch.pause > 0;
     const int takes_blocks = job->batching == ST_BATCH_BLOCKS || (do_rows_differ && st_best_blocks_take((size_t)job->request->cols, job->room.hi));
+    ST_NOTE_PATH(takes_blocks ? "batch/best_blocks" : "batch/threshold");
     return takes_blocks ? batch->best_blocks : batch->threshold;
 }
 
@@ -246,6 +255,7 @@ static st_batch_kernel *batch_kernel(const struct job *job, struct worker own) {
 static void rank_together(const struct job *job, int64_t first, int64_t end, struct worker own) {
     const size_t cols = (size_t)job->request->cols;
     if (job->batching == ST_BATCH_TINY) {
+        ST_NOTE_PATH("batch/tiny_rows");
         rank_batch(job, st_rank_tiny_rows, first, (size_t)(end - first), elements_of(job, first), cols, own);
         return;
     }
@@ -309,10 +319,12 @@ static void rank_uneven(const struct job *job, int64_t first, int64_t end, struc
         if (window.lo == window.hi) {
             fill_rest(job, position, 0);
         } else if (few.length <= (few.wide ? ST_HANDFUL : HANDFUL)) {
+            ST_NOTE_PATH("rank/handful");
             rank_handful(job, position, &few, window);
         } else if (few.length <= FEW) {
             const int is_selective = few.wide || (few.length > 20 && window.hi <= 8); /* otherwise, sorting is faster */
             if (is_selective && rank_by_tournament(job, position, few.elements, few.length, own)) continue;
+            ST_NOTE_PATH("rank/few_sorted");
             (few.wide ? sort_few_wide : sort_few)(job, position, &few, window);
         } else {
             if (job->shape.family == ST_CPU_LANES && rank_by_tournament(job, position, few.elements, few.length, own)) continue;
@@ -413,6 +425,7 @@ static int close_split_row(struct job *job, st_pool *pool, void *window, size_t 
         close_row(job, job->position, &job->row, window, count);
         return !st_is_stopped();
     }
+    ST_NOTE_PATH("split/sorted_parts");
     job->window = window;
     job->count = count;
     for (job->half = 1; 2 * job->half < job->parts;) job->half *= 2;
@@ -444,12 +457,14 @@ static int rank_split_row(struct job *job, int64_t position, st_pool *pool) {
     if (sort_row(job, position, &job->row, pool, job->workspace)) return !st_is_stopped();
     if (count > 0 && job->room.by_ranges && st_key_ranges_find(&job->row, count, pool, job->room.workers, job->workspace, &ranges)) {
         job->row.ascending = 1;
+        ST_NOTE_PATH("split/key_ranges");
         job->ranges = &ranges;
         const int is_done = st_pool_run_stoppable(pool, job->room.workers, ranges.count, rank_range, job);
         job->ranges = NULL;
         fill_rest(job, position, count);
         return is_done && !st_is_stopped();
     }
+    ST_NOTE_PATH(job->room.by_keys ? "split/by_keys" : "split/pieces");
     if (count > 0)
         count = job->room.by_keys
                     ? st_cpu_split_select(&job->row, &job->room.split, pool, job->lo, job->hi, job->workspace, &window)
@@ -498,6 +513,7 @@ static void report_all(const struct job *job) {
 
 /* The one row of a call. Setting up what threads share would take as long as a short row does. */
 static void rank_alone(struct job *job) {
+    ST_NOTE_PATH("rank/one_row");
     st_row_history history = {0};
     const struct worker own = {job->workspace, is_adaptive(job) ? &history : NULL};
     size_t length;

@@ -23,6 +23,7 @@
 #include <string.h>
 
 #include "base/cancellation.h"
+#include "base/fast_paths.h"
 #include "base/checked.h"
 #include "cpu/argmax/argmax.h"
 #include "cpu/sort/entry_sort.h"

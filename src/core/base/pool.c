@@ -26,6 +26,7 @@
 #include "base/cancellation.h"
 #include "base/clock.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/fork_detection.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
@@ -88,6 +89,7 @@ struct st_pool {
     int64_t items, unit; /* unit: items handed out as one, so that runs of units fit in 32 bits */
     int32_t workers;
     st_stoppable *call; /* what may stop the work; NULL: all of it is done */
+    st_path_log *paths; /* the caller's, or NULL */
     char apart_too[LINE];
 
     atomic_int awake;         /* workers that will see the gate soon: they neither sleep nor nap */
@@ -152,7 +154,9 @@ static void do_runs(st_pool *pool, int32_t worker) {
 /* On another thread than the caller's. */
 static void do_runs_elsewhere(st_pool *pool, int32_t worker, int asks) {
     const st_working_for before = st_work_for((st_working_for){pool->call, asks});
+    st_path_log *const own_paths = ST_HAS_PATH_LOGS ? st_swap_path_log(pool->paths) : NULL;
     do_runs(pool, worker);
+    if (ST_HAS_PATH_LOGS) st_swap_path_log(own_paths);
     st_work_for(before);
 }
 
@@ -511,6 +515,7 @@ static int run(st_pool *pool, int32_t workers, int64_t items, void (*work)(void 
     pool->items = items;
     pool->workers = workers;
     pool->call = call;
+    if (ST_HAS_PATH_LOGS) pool->paths = st_current_path_log();
     share_out(pool, workers, items);
     if (pool->host.parallel_for != NULL)
         run_on_host(pool, workers);

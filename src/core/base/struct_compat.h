@@ -78,6 +78,7 @@
 #define ST_LAST_st_table_problem field
 #define ST_LAST_st_text_block labels
 #define ST_LAST_st_text_options line_limit
+#define ST_LAST_st_trace reason
 #define ST_LAST_st_tuner_options wrong
 
 /* The minimum valid struct_size: the end of the last field in the struct's first release. */

@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/fast_paths.h"
 #include "engine/statistic_job.h"
 #include "rank/element_number.h"
 #include "rank/formula_steps.h"
@@ -61,6 +62,7 @@ static st_status find_block(st_context *context, const st_statistic_job *job, in
 }
 
 st_status st_extreme_quantiles(st_context *context, const st_statistic_job *job) {
+    ST_NOTE_PATH("quantile/extremes");
     st_status status = ST_OK;
     for (int64_t first = 0; first < job->request.rows && status == ST_OK; first += BLOCK_ROWS) {
         const int64_t rows = job->request.rows - first < BLOCK_ROWS ? job->request.rows - first : BLOCK_ROWS;

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/default_json_parser.h"
+#include "base/fast_paths.h"
 #include "base/memory.h"
 #include "base/poison.h"
 #include "device/gpu_rules.h"
@@ -178,7 +179,9 @@ static int check(const st_context *context, int32_t position, const st_plan *pla
     buffers.indices = indices_row == 0 ? NULL : own + (indices_at + 7) / 8 * 8;
     buffers.indices_stride = width;
     st_trace *const trace = st_swap_trace(NULL);
+    st_path_log *const paths = st_swap_path_log(NULL);
     *ns = time_of(context, position, plan, ST_WORKSPACE_ASKED, &buffers, run, &status);
+    st_swap_path_log(paths);
     st_swap_trace(trace);
     int outcome = status == ST_OK ? ST_CHECK_SAME : ST_CHECK_FAILED;
     if (status == ST_OK &&
@@ -209,7 +212,9 @@ static int check_in_bucket(const st_context *context, const st_plan *plan) {
     const st_robustness_check bucket = {.context = (st_context *)(uintptr_t)context, .plan = plan, .range = bucket_range(&plan->request)};
     char where[ST_REASON_BYTES];
     st_trace *const trace = st_swap_trace(NULL);
+    st_path_log *const paths = st_swap_path_log(NULL);
     const st_status status = st_verify_in_range(&bucket, where);
+    st_swap_path_log(paths);
     st_swap_trace(trace);
     if (status != ST_OK) return ST_CHECK_FAILED;
     return where[0] == '\0' ? ST_CHECK_SAME : ST_CHECK_DIFFERENT;

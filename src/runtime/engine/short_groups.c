@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/cancellation.h"
+#include "base/fast_paths.h"
 #include "base/memory.h"
 #include "cpu/cpu_backend.h"
 #include "cpu/strided_copy.h"
@@ -230,6 +231,7 @@ static st_status run_job(batch_job *job, st_group_rows *groups, int64_t max_leng
     const st_resources *resources = &job->context->resources;
     job->groups = groups;
     if (!is_worth_batching(job, max_length)) return ST_OK;
+    ST_NOTE_PATH(job->rank != NULL ? "groups/batched_ranks" : "groups/batched_quantiles");
     groups->batched = max_length;
     job->items = st_group_items(groups);
     const int32_t workers = (int32_t)min_i64(job->items, threads);

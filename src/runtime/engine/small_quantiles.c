@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "base/min_max.h"
 #include "cpu/quantiles/sample_select.h"
@@ -104,6 +105,7 @@ int st_small_quantiles(st_isa isa, const st_quantile_request *request, const st_
         for (int64_t i = 0; i < count; i++) st_element_store(result, (char *)values + i * step, NAN);
         return 1;
     }
+    ST_NOTE_PATH("quantile/small");
     point points[ST_MAX_SMALL_RESULTS];
     for (int64_t i = 0; i < count; i++) {
         if (ranks != NULL) {

@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "buckets/bucket_rows.h"
@@ -109,6 +110,7 @@ static st_status run_copied_band(st_context *context, st_statistic_job job, size
 }
 
 static st_status run_on_copies(st_context *context, const st_statistic_job *job) {
+    ST_NOTE_PATH("quantile/copied");
     const st_strided_matrix input = input_of(job);
     const size_t band_rows = st_statistic_copied_rows(job), stride = st_padded_stride(input.cols, input.size);
     const size_t bytes = band_rows * stride * input.size;
@@ -126,6 +128,7 @@ static st_status run_on_copies(st_context *context, const st_statistic_job *job)
 /* ---- The other methods ---- */
 
 static st_status run_multiselect(st_context *context, const st_statistic_job *job, st_wanted_rows rows) {
+    ST_NOTE_PATH("quantile/multiselect");
     const st_order_statistics_request request = ranks_request_of(job);
     const st_backend_services services = st_services_of(context, request.threads);
     const st_backend *cpu = &context->registry.items[ST_BACKEND_CPU - 1].backend;
@@ -145,6 +148,7 @@ static st_status run_row_kernels(st_context *context, const st_statistic_job *jo
     const st_status status = st_cpu_run_quantiles(&run, &services);
     if (status != ST_OK) return status;
     *is_done = !run.gave_up && !(run.has_nan && job->request.nan == ST_QUANTILE_NAN_REFUSED); /* which multiselect names */
+    if (*is_done) ST_NOTE_PATH(uses_network ? "quantile/network" : "quantile/sampling");
     /* These kernels write the default NaN, but an order statistic keeps the bits of the NaN at its rank. */
     const int needs_nan_bits = run.has_nan && job->ranks != NULL && !job->skips_nan_rows;
     return *is_done && needs_nan_bits ? run_multiselect(context, job, ST_ROWS_THAT_END_IN_NAN) : ST_OK;
@@ -152,9 +156,12 @@ static st_status run_row_kernels(st_context *context, const st_statistic_job *jo
 
 static st_status run_buckets(st_context *context, const st_statistic_job *job, int one_pass_only, int *is_done) {
     const st_bucket_options options = {&context->resources, job->request.threads, one_pass_only, job->formula};
-    if (job->ranks == NULL) return st_bucket_quantiles(&options, &job->request, job->input, job->q, job->values, is_done);
     const st_order_statistics_request request = ranks_request_of(job);
-    return st_bucket_order_statistics(&options, &request, job->input, job->ranks, job->values, is_done);
+    const st_status status = job->ranks == NULL
+                                 ? st_bucket_quantiles(&options, &job->request, job->input, job->q, job->values, is_done)
+                                 : st_bucket_order_statistics(&options, &request, job->input, job->ranks, job->values, is_done);
+    if (*is_done) ST_NOTE_PATH(one_pass_only ? "quantile/bucket_filter" : "quantile/buckets");
+    return status;
 }
 
 /* Clears *is_done if the method declines. */
@@ -168,6 +175,7 @@ static st_status run_method(st_context *context, const st_statistic_job *job, st
     if (job->ranks == NULL) return st_quantiles_from_ranks(context, job); /* the remaining methods know only ranks */
     if (method == ST_METHOD_MULTISELECT) return run_multiselect(context, job, ST_ALL_ROWS);
     const st_order_statistics_request request = ranks_request_of(job);
+    ST_NOTE_PATH("quantile/window");
     return st_ranks_by_windows(context, &request, job->input, job->ranks, job->values);
 }
 

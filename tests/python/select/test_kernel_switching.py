@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """CPU kernels adapt to the data: explain(run=True) shows what they did, and the results stay those of a stable sort."""
 
+from unittest.mock import ANY
+
 import numpy as np
 import pytest
 
@@ -72,7 +74,7 @@ def test_nan_that_ranks_last_is_not_the_reason():
 def test_the_default_keeps_its_kernel_on_normal_data():
     x = array_of("normal")
     plan = st.explain(x, K, device="cpu", run=True)
-    assert plan.trace == {"kernel": plan.kernel, "rows": ROWS, "switched_rows": 0, "next_kernel": None, "reason": None}
+    assert plan.trace == {"kernel": plan.kernel, "rows": ROWS, "switched_rows": 0, "next_kernel": None, "reason": None, "paths": ANY}
     assert plan.as_dict()["trace"] == plan.trace
     assert f"ran        {plan.kernel} throughout" in repr(plan)
     assert st.explain(x, K).trace is None

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* test_trace.c - traces count what the calling thread selects, and can keep a kernel from switching. */
+/* test_trace.c - traces count what the calling thread selects, name fast paths, and can keep a kernel from switching. */
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
 #include <cmocka.h>
 
+#include "base/memory.h"
+#include "base/pool.h"
 #include "spiraltorch/spiraltorch.h"
 
 enum { ROWS = 8, COLS = 20000, K = 10 };
@@ -73,7 +77,62 @@ static void test_misuse_is_an_error(void **state) {
     st_trace_end();
 }
 
+static void test_paths_are_named_once_if_they_fit(void **state) {
+    st_trace trace = {.struct_size = sizeof trace, .paths = "stale"};
+    char too_long[sizeof trace.paths - 3] = {0};
+    const char copy[] = "a/b";
+    (void)state;
+    memset(too_long, 'x', sizeof too_long - 1);
+    st_trace_note_path("before");
+    assert_int_equal(st_trace_begin(&trace), ST_OK);
+    const char *const names[] = {"a/b", NULL, copy, too_long, "c", "a/b"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) st_trace_note_path(names[i]);
+    st_trace_end();
+    assert_string_equal(trace.paths, "a/b c");
+    assert_int_equal(st_trace_begin(&trace), ST_OK);
+    st_trace_end();
+    assert_string_equal(trace.paths, "");
+}
+
+static void test_an_earlier_struct_gets_no_paths(void **state) {
+    st_trace trace = {.struct_size = offsetof(st_trace, paths), .paths = "the caller's"};
+    (void)state;
+    assert_int_equal(st_trace_begin(&trace), ST_OK);
+    st_trace_note_path("a/b");
+    st_trace_end();
+    assert_int_equal(trace.struct_size, offsetof(st_trace, paths));
+    assert_string_equal(trace.paths, "the caller's");
+}
+
+/* The caller waits, so that the other thread gets an item. */
+static void note_on_worker(void *is_noted, int64_t item, int32_t worker) {
+    (void)item;
+    if (worker > 0) {
+        st_trace_note_path("worker");
+        atomic_store((atomic_int *)is_noted, 1);
+    }
+    while (!atomic_load((atomic_int *)is_noted)) sched_yield();
+}
+
+static void test_workers_report_to_their_caller(void **state) {
+    st_trace trace = {.struct_size = sizeof trace};
+    st_host host;
+    st_pool *pool;
+    atomic_int is_noted = 0;
+    (void)state;
+    assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
+    assert_int_equal(st_pool_create(&host, 2, &pool), ST_OK);
+    assert_int_equal(st_trace_begin(&trace), ST_OK);
+    st_pool_run(pool, 2, 2, note_on_worker, &is_noted);
+    st_trace_end();
+    st_pool_destroy(pool);
+    assert_string_equal(trace.paths, "worker");
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_heap_switches_unless_it_is_kept), cmocka_unit_test(test_misuse_is_an_error)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_heap_switches_unless_it_is_kept), cmocka_unit_test(test_misuse_is_an_error),
+                                       cmocka_unit_test(test_paths_are_named_once_if_they_fit),
+                                       cmocka_unit_test(test_an_earlier_struct_gets_no_paths),
+                                       cmocka_unit_test(test_workers_report_to_their_caller)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

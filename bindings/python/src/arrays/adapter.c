@@ -113,6 +113,7 @@ PyObject *st_py_columns_of(st_py_state *state, PyObject *frame) {
 static PyObject *read_object(st_py_state *state, PyObject *object, const char *name, st_py_reading how) {
     PyObject *storage = st_py_storage_of(state, object);
     PyObject *values = storage == NULL ? NULL : st_py_read_storage(state, storage, name, how);
+    if (values != NULL && values == storage && values != object && values != Py_None) st_trace_note_path("reader/container");
     Py_XDECREF(storage);
     return values;
 }

@@ -78,6 +78,7 @@ static PyObject *copy_pieces(st_py_state *state, const table *given, PyObject *c
         to += piece->axes->length * piece->axes->to_step;
     }
     const int is_exact = st_py_convert(state, given->pieces, given->piece_count);
+    if (is_exact == 1) st_trace_note_path("reader/arrow_copy");
     if (is_exact == 1) return copy;
     Py_DECREF(copy);
     return is_exact < 0 ? NULL : Py_NewRef(Py_None);
@@ -92,6 +93,7 @@ static PyObject *join_pieces(st_py_state *state, table *given, st_dtype dtype, P
     const int64_t rows = given->elements / given->columns;
     st_py_array layout = {.dtype = dtype, .dims = 1 + given->has_fields, .shape = {rows, given->columns}, .strides = {1, rows}};
     if (has_numpy && given->piece_count > 0 && given->is_contiguous && !given->has_nulls) {
+        st_trace_note_path("reader/arrow_view");
         layout.data = (char *)(uintptr_t)given->pieces->from;
         return st_py_numpy_new(state, st_py_arrow_descr(state, schema), &layout, owner);
     }

@@ -71,7 +71,11 @@ static int has_shape(PyObject *items, const int64_t *shape, int32_t dims) {
 static PyObject *copy_as(st_py_state *state, PyObject *list, list_copy copy, st_dtype dtype, st_py_reading how) {
     copy.array.dtype = dtype;
     PyObject *made = st_py_new_numbers(state, &copy.array);
-    if (made == NULL || (append_all(&copy, list, 0) && (dtype == ST_I64 || copy.has_floats || !how.keeps_integers))) return made;
+    if (made == NULL) return NULL;
+    if (append_all(&copy, list, 0) && (dtype == ST_I64 || copy.has_floats || !how.keeps_integers)) {
+        st_trace_note_path("reader/list");
+        return made;
+    }
     Py_DECREF(made);
     Py_RETURN_NONE;
 }

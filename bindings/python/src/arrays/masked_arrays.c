@@ -44,6 +44,7 @@ int st_py_masked_open(st_py_state *state, PyObject *object, st_py_array *array) 
     int found = 0;
     if (parts != Py_None) found = PyArg_UnpackTuple(parts, "parts", 2, 2, &values, &mask) ? has_moderate_values(state, values, mask) : -1;
     if (found == 1) {
+        st_trace_note_path("reader/masked_array");
         PyObject *copy = st_py_fill_masked(state, values, mask, NULL);
         found = copy == NULL ? -1 : st_py_plain_import(state, copy, "x", 0, array);
         if (found == 1) array->view = Py_NewRef(copy);

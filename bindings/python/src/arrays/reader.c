@@ -109,11 +109,15 @@ static PyObject *read_with_nulls(st_py_state *state, PyObject *pair, st_py_readi
     if (PyTuple_Size(pair) != 2) Py_RETURN_NONE; /* a categorical */
     PyObject *values = PyTuple_GetItem(pair, 0), *nulls = PyTuple_GetItem(pair, 1);
     if (!is_readable(state, values, how) || !is_mask_of(state, nulls, values) || st_py_ndarray_of(values).dims != 1) Py_RETURN_NONE;
-    if (!has_any(st_py_ndarray_of(nulls))) return Py_NewRef(values);
+    if (!has_any(st_py_ndarray_of(nulls))) {
+        st_trace_note_path("reader/nullable_view");
+        return Py_NewRef(values);
+    }
     const st_py_ndarray array = st_py_ndarray_of(values);
     if (!st_py_may_copy(how, array.shape[0]) || (how.keeps_integers && array.kind != 'f')) Py_RETURN_NONE;
     int is_exact = 1;
     PyObject *copy = fill_masked(state, values, nulls, NULL, &is_exact);
+    if (is_exact) st_trace_note_path("reader/nullable_copy");
     if (copy == NULL || is_exact) return copy;
     Py_DECREF(copy);
     Py_RETURN_NONE;

@@ -151,6 +151,7 @@ static int add_masked(st_py_state *state, PyObject *pair, st_py_table *table) {
     PyObject *values = NULL, *bitmap = st_py_validity_of(state, pair, &values);
     if (st_py_is_declined(bitmap)) return 0;
     if (keep(table, bitmap) < 0) return -1;
+    st_trace_note_path("reader/nullable_column");
     return add_vector(state, values, PyBytes_Size(bitmap) > 0 ? (const uint8_t *)PyBytes_AsString(bitmap) : NULL, table);
 }
 
@@ -159,6 +160,7 @@ static int add_arrow(const st_py_arrow *arrow, int64_t field, st_py_table *table
     const arrow_schema *schema = field < 0 ? &arrow->schema : arrow->schema.children[field];
     const st_dtype dtype = st_py_arrow_dtype(schema);
     if (dtype == 0 || schema->format[0] == 't' || schema->dictionary != NULL) return 0;
+    st_trace_note_path("reader/arrow_column");
     add_column(table, dtype);
     int status = 1;
     for (int64_t i = 0; i < arrow->count && status == 1; i++) {

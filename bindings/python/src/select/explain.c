@@ -159,7 +159,7 @@ PyObject *st_py_trace(PyObject *module, PyObject *function) {
     if (result == NULL) return NULL;
     Py_DECREF(result);
     const int has_switched = trace.switched_rows > 0;
-    return Py_BuildValue("{szsLsLszsz}", "kernel", trace.rows > 0 ? trace.kernel : NULL, "rows", (long long)trace.rows, "switched_rows",
+    return Py_BuildValue("{szsLsLszszss}", "kernel", trace.rows > 0 ? trace.kernel : NULL, "rows", (long long)trace.rows, "switched_rows",
                          (long long)trace.switched_rows, "next_kernel", has_switched ? trace.next_kernel : NULL, "reason",
-                         has_switched ? trace.reason : NULL);
+                         has_switched ? trace.reason : NULL, "paths", trace.paths);
 }

@@ -143,6 +143,7 @@ PyObject *st_py_frame_quantiles(st_py_state *state, PyObject *x, PyObject *dim, 
     int status = open_long_frame(state, x, dim, &call);
     if (status == 1) {
         const int64_t columns = call.table.columns;
+        st_trace_note_path("reader/long_frame");
         st_py_array results = {.dims = 2, .shape = {lead, columns}, .strides = {columns, 1}};
         if (lead < 0) results = (st_py_array){.dims = 1, .shape = {columns}, .strides = {1}};
         results.dtype = st_quantile_dtype(call.common, work->method);

@@ -321,6 +321,7 @@ static PyObject *answer(PyObject *module, PyObject *x, PyObject *dim, PyObject *
     if (status == 1) status = st_py_read_groups(state, by, &groups);
     if (status == 1 && groups.rows != call->table.rows) status = 0;
     if (status == 1) {
+        st_trace_note_path("reader/grouped_table");
         call->codes = (const void *)st_py_ndarray_of(groups.codes).data;
         call->groups = groups.count;
         status = run(state, call);

@@ -3,6 +3,7 @@
 #include "cpu/argmax/run_argmax.h"
 
 #include "base/cancellation.h"
+#include "base/fast_paths.h"
 #include "base/pool.h"
 #include "cpu/argmax/argmax.h"
 #include "cpu/output.h"
@@ -120,6 +121,7 @@ st_status st_cpu_run_argmax(st_isa isa, const st_rank_request *request, const st
                               .indices_stride = (ptrdiff_t)buffers->indices_stride,
                               .index_size = request->index_dtype == ST_I32 ? sizeof(int32_t) : sizeof(int64_t)}};
     const size_t pieces = (size_t)st_cpu_pieces(request, choice), block = (size_t)st_cpu_argmax_block(request);
+    ST_NOTE_PATH(pieces > 1 ? "top1/split" : request->col_stride != 1 ? "top1/strided" : "top1/rows");
     if (pieces > 1) return run_split(&job, pieces, block, pool, request->threads);
     job.share = job.all.rows == 1 ? 1 : (ITEM_BYTES / job.size / (job.all.columns + ROW_BYTES / job.size) / block + 1) * block;
     if (job.all.rows <= job.share) {

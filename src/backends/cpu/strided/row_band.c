@@ -15,6 +15,7 @@
 #include "cpu/strided/row_band.h"
 
 #include "base/cancellation.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "base/min_max.h"
 #include "cpu/run.h"
@@ -167,6 +168,7 @@ static void copy_piece(const st_row_band *band, const piece *part) {
 }
 
 static st_status copy_rows(const st_row_band *band) {
+    ST_NOTE_PATH("bands/copied");
     for (size_t row = 0; band->lengths != NULL && row < band->rows; row++) { /* the last columns, which are not shared */
         if (band->lengths[row] == 0) continue;
         const st_strided_matrix from = st_band_run_at(band, row, 1).input;
@@ -317,11 +319,13 @@ static void end_rows_at_nan(st_row_band *band) {
     for (size_t row = 0; row < band->rows; row++)
         if (band->kernels->find_nan(&order, copies_for(band, &plan->of_blocks, row, 0).data, 1, blocks) == blocks) return;
     band->longest = start.longest;
+    ST_NOTE_PATH("bands/early_nan");
 }
 
 static st_status select_by_blocks(st_row_band *band) {
     const st_band_plan *plan = band->plan;
     const size_t block = plan->shape.block;
+    ST_NOTE_PATH("bands/blocks");
     end_rows_at_nan(band);
     const int needs_lengths = band->lengths != NULL || band->buffers->row_list != NULL || band->longest < (size_t)plan->request->cols;
     int64_t *lengths = needs_lengths ? integers_at(band, plan->memory.stage_lengths) : NULL;

@@ -8,6 +8,7 @@
 #include "base/fail.h"
 #include "base/fnv.h"
 #include "base/memory.h"
+#include "gpu/filter_paths.h"
 #include "simt/native/compile.h"
 #include "simt/native/in_flight.h"
 
@@ -131,6 +132,7 @@ int st_simt_launch(const st_simt_device *device, const st_simt_kernel *kernel, c
     uint64_t addresses[ST_GPU_BINDINGS];
     void *arguments[ST_GPU_BINDINGS];
     st_gpu_numbers numbers = step->numbers;
+    st_gpu_note_filter_path(&step->variant);
     for (int i = 0; i < ST_GPU_BINDINGS; i++) {
         const st_gpu_slice *slice = slice_of(step, i);
         const st_gpu_span *span = &bindings->span[i];

@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "gpu/filter_paths.h"
 #include "wgpu/native/device_state.h"
 
 /* A uniform block in WGSL ends on 16 bytes. */
@@ -92,6 +93,7 @@ static st_status encode(st_wgpu_device *device, const st_gpu_program *program, c
             group = bind(device, step, bindings, numbers);
         }
         if (group == NULL) break;
+        st_gpu_note_filter_path(&step->variant);
         call->ComputePassEncoderSetPipeline(pass, pipelines[i]);
         call->ComputePassEncoderSetBindGroup(pass, 0, group, 1, &offset);
         call->ComputePassEncoderDispatchWorkgroups(pass, step->groups[0], step->groups[1], 1);
