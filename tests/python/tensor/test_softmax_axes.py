@@ -54,3 +54,23 @@ def test_the_cross_entropy_of_a_segmentation(shape):
     numpy.testing.assert_allclose(x.grad.numpy() * counts.sum(), (numpy.exp(logs) - is_label) * counts, atol=1e-6)
     with pytest.raises(ValueError, match=f"there are {shape[1]} classes"):
         st.nn.functional.cross_entropy(x, st.tensor(labels + 1))
+
+
+@pytest.mark.usefixtures("both_semantics")
+@pytest.mark.parametrize("side", [4, 64])
+@pytest.mark.parametrize("logits", [[0, numpy.nan], [0, numpy.inf], [-numpy.inf, -numpy.inf], [-numpy.inf, 0]])
+def test_an_ignored_pixel_has_no_gradient_whatever_its_logits(side, logits):
+    numbers, labels = numpy.zeros((2, 2, side, side), "float32"), numpy.ones((2, side, side), "int64")
+    numbers[1, :, 2, 3], labels[1, 2, 3] = logits, 255
+    x = st.tensor(numbers, requires_grad=True)
+    loss = st.nn.functional.cross_entropy(x, st.tensor(labels), ignore_index=255)
+    loss.backward()
+    assert loss.item() == pytest.approx(numpy.log(2))
+    expected = numpy.stack([labels == 1, labels == 1], 1) * numpy.reshape([0.5, -0.5], (2, 1, 1)) / (labels.size - 1)
+    numpy.testing.assert_allclose(x.grad.numpy(), expected, rtol=1e-6)
+
+
+def test_the_mean_of_a_segmentation_is_finite_if_each_loss_is():
+    x = st.zeros(1, 2, 64, 64)
+    x[:, 0] = -1e36
+    assert st.nn.functional.cross_entropy(x, st.zeros(1, 64, 64).long()).item() == pytest.approx(1e36, rel=1e-5)

@@ -83,6 +83,17 @@ def _of_labels(logs: Tensor, target: Tensor, weight: OptionalTensor, reduction: 
     return each.sum() / (counted if factors is None else factors.detach().where(counted, 0)).sum()
 
 
+def _mean_cross_entropy(x: Tensor, labels: Tensor) -> Tensor:
+    """Return the fused loss, or for a segmentation the same from operators that need no transpose."""
+    if _is_segmentation(x):
+        logs = x.log_softmax(1)
+        loss = _of_labels(logs, labels, None, "mean")
+        # Only the fused loss sums without overflow, and gives an ignored pixel a gradient of 0 even if its softmax is NaN.
+        if math.isfinite(loss.item()) and not math.isnan(logs.detach()[:, 0].sum().item()):
+            return loss
+    return ops._run(ops._CROSS_ENTROPY, _classes_last(x), labels)
+
+
 @functional
 @rounds_once
 def nll_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_average: bool | None = None, ignore_index: int = -100,
@@ -116,8 +127,8 @@ def cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size
         each = -(logs * (shares if weight is None else shares * weight)).sum(-1)
         return reduced(each if x.ndim > 1 else each.squeeze(0), reduction)
     labels = _labels(target, ignore_index)
-    if reduction == "mean" and weight is None and label_smoothing == 0 and not _is_segmentation(x):
-        return ops._run(ops._CROSS_ENTROPY, _classes_last(x), labels)
+    if reduction == "mean" and weight is None and label_smoothing == 0:
+        return _mean_cross_entropy(x, labels)
     return _of_labels(_batched(x).log_softmax(1), labels, weight, reduction, label_smoothing)
 
 
