@@ -113,9 +113,8 @@ class Hypergrad:
     >>> tape = Hypergrad(1, 2, lr=0.5)
     >>> weights = numpy.zeros((1, 2), "float32")
     >>> for _ in range(100):
-    ...     tape.reset()
     ...     tape.accumulate_pair(weights, [[0.3, -0.2]])
-    ...     _ = tape.apply(weights)
+    ...     _ = tape.apply_and_reset(weights)
     >>> weights.round(4).tolist()[0] == numpy.array([0.3, -0.2], "float32").round(4).tolist()
     True
     """
@@ -180,6 +179,8 @@ class Hypergrad:
         array = unmasked_array(weights, "weights")
         if array.dtype != "float32" or not array.flags.c_contiguous or not array.flags.writeable:
             raise ValueError("weights: are updated in place; give a writable, C-contiguous float32 array")
+        if array.size != self.shape[0] * self.shape[1]:
+            raise ValueError(f"weights: has shape {array.shape}; expected {self.shape}")
         _engine.hypergrad_run(self._held, 2, array, None)
         if isinstance(weights, Tensor):
             weights._changed()
@@ -292,7 +293,6 @@ def ranking_loss(points: ArrayLike, lists: Lists, curvature: float = -1.0) -> Ra
     >>> points = numpy.array([[0.1, 0.0], [-0.4, 0.1], [0.2, 0.1]], "float32")
     >>> lists, tape = [(0, [1], [2])], Hypergrad(3, 2, lr=0.3)
     >>> for _ in range(30):
-    ...     tape.reset()
     ...     tape.accumulate_rows(*ranking_loss(points, lists)[1:])
     ...     _ = tape.apply(points)
     >>> ranking_quality(points, lists)

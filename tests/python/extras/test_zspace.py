@@ -205,4 +205,6 @@ def test_only_apply_and_reset_clears_the_gradient():
     assert weights.tolist()[0] == pytest.approx([0.3, -0.2], abs=1e-4) and tape.gradient().tolist() == [[0, 0]]
     tape.accumulate_wave([[0.5, 0.25]])
     tape.apply(weights)
+    with pytest.raises(ValueError, match=r"weights: has shape \(2, 2\); expected \(1, 2\)"):
+        tape.apply_and_reset(st.zeros(2, 2))
     assert tape.gradient().tolist() == [[0.5, 0.25]]
