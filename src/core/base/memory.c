@@ -98,7 +98,7 @@ static void drop_warning(void *user, const char *text) {
     (void)text;
 }
 
-#ifdef ST_BROWSER /* which have no standard error */
+#ifdef ST_BROWSER /* browsers have no standard error */
 
 void st_host_print_warnings(st_host *resolved) { (void)resolved; }
 
