@@ -32,11 +32,12 @@ NOT_QUICK = re.findall(r"^\S+::\S+", (ROOT / "tests/not_quick.txt").read_text(en
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--hide-optional-packages", action="store_true", help="run as if only NumPy and pytest were installed")
+    parser.addoption("--keep-package", action="append", default=[], metavar="NAME", help="an exception to --hide-optional-packages")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     if config.getoption("--hide-optional-packages"):
-        hidden_packages.hide()
+        hidden_packages.hide(config.getoption("--keep-package"))
     os.environ.update(ST_BUILD=str(BUILD), SPIRALTORCH=str(PROGRAM))
     package = BUILD / "python"
     if package.is_dir() and str(package) not in sys.path:

@@ -4,7 +4,7 @@
 # A test's name is PART/NAME. Its labels are the part, which `sh ./test.sh PART` selects, and the sizes of run that include it.
 
 set(ST_TEST_PYTHON "" CACHE FILEPATH "A Python with NumPy and pytest; empty: the one that the package is built for, or python3")
-set(ST_TEST_PEERS "" CACHE PATH "The virtual environment that tools/get_python_peers.sh creates; empty: test without optional packages")
+set(ST_TEST_PEERS "" CACHE PATH "The virtual environment that tools/get_python_peers.sh creates; empty: test with NumPy and pandas alone")
 set(ST_TEST_NEWEST "" CACHE PATH "The virtual environment that tools/get_newest_python.sh creates; empty: skip its tests")
 
 set(test_cache "$ENV{XDG_CACHE_HOME}/spiraltorch")
@@ -119,7 +119,7 @@ function(st_add_cmocka prefix folder)
 endfunction()
 
 # st_add_pytest(PART/NAME ARGS path... [PYTHON peers|system|bare|newest] [options]): one pytest process.
-#   peers    the reference environment (default); without ST_TEST_PEERS it means bare
+#   peers    the reference environment (default); without ST_TEST_PEERS it means bare, but with pandas
 #   system   the system's Python and its packages
 #   bare     the system's Python with optional packages hidden
 #   newest   ST_TEST_NEWEST: the newest Python, with tests/requirements-newest.txt
@@ -129,8 +129,10 @@ function(st_add_pytest name)
         set(pytest "${system_python}" -m pytest)
     elseif(arg_PYTHON STREQUAL "newest")
         set(pytest "${ST_TEST_NEWEST}/bin/python" -m pytest)
-    elseif(arg_PYTHON STREQUAL "bare" OR NOT ST_TEST_PEERS)
+    elseif(arg_PYTHON STREQUAL "bare")
         set(pytest "${system_python}" -m pytest --hide-optional-packages)
+    elseif(NOT ST_TEST_PEERS)
+        set(pytest "${system_python}" -m pytest --hide-optional-packages --keep-package=pandas)
     else()
         set(pytest "${ST_TEST_PEERS}/bin/python" -m pytest)
         file(GLOB packages "${ST_TEST_PEERS}/lib/python3.*/site-packages")

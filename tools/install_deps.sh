@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.." || exit 1
 . tools/packages.sh
 
 need_packages cmake ninja-build gcc g++ libc6-dev pkgconf libjansson-dev libcmocka-dev python3 python3-numpy python3-pytest \
-    libopenblas-dev zlib1g-dev git || exit 1
+    python3-pandas libopenblas-dev zlib1g-dev git || exit 1
 # redis-tools includes the server, and unlike redis-server starts no service.
 need_packages libhiredis-dev redis-tools locales mandoc abigail-tools python3-venv python3-dev python3-pip libvulkan1 \
     mesa-vulkan-drivers || echo "The tests that need these packages will be skipped."
@@ -18,7 +18,7 @@ for part in "$@"; do
     case $part in
     peers) more="dataset-fashion-mnist ferret-datasets scid-spell-data libhwy-dev liburing-dev libpng-dev libfreetype-dev fonts-dejavu-core
         wordnet-base libzmq3-dev" ;;
-    oldest | asan) more="python3-torch python3-scipy python3-matplotlib python3-dask python3-distributed python3-pandas python3-xarray
+    oldest | asan) more="python3-torch python3-scipy python3-matplotlib python3-dask python3-distributed python3-xarray
         python3-skimage python3-zmq" ;;
     cli) more="valgrind xz-utils zstd" ;;
     scaling) more="valgrind" ;;

@@ -13,5 +13,6 @@ class PathFinderWithoutOptionalPackages(PathFinder):
         return None if name in OPTIONAL else super().find_spec(name, path, target)
 
 
-def hide():
+def hide(kept):
+    OPTIONAL.difference_update(kept)
     sys.meta_path[sys.meta_path.index(PathFinder)] = PathFinderWithoutOptionalPackages
