@@ -22,6 +22,8 @@ CALLS = {
     "table of keys": (lambda x, w: st.median(x, by=KEYS.to_frame(), weights=w).values, column([9.0, 1, 1, 9]), [1, 4]),
     "two keys": (lambda x, k: st.median(x, by=[KEYS, k]).values, KEYS, [1, 3]),
     "times and keys": (lambda x, k: st.rolling_median(x, 2, times=column([0, 1, 2, 3]), by=k), KEYS, [1, 1.5, 3, 3.5]),
+    "times and listed keys": (lambda x, k: st.rolling_median(x, 2, times=column([0, 1, 2, 3]), by=[np.zeros(4), k]), KEYS,
+                              [1, 1.5, 3, 3.5]),
     "the same for a spread": (lambda x, k: st.rolling_mad(x, 2, times=column([0, 1, 2, 3]), by=k), KEYS, [0, 0.5, 0, 0.5]),
     "starts and ends": (lambda x, e: st.rolling_median(x, (column([0, 0, 0, 0]), e)), column([1, 2, 3, 4]), [1, 1.5, 2, 2.5]),
     "weights and lengths": (lambda x, n: st.median(MATRIX, 1, weights=pd.DataFrame([[1, 9]] * 4, ROWS), lengths=n), column([1, 2, 1, 2]),

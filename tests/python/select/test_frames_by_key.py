@@ -99,9 +99,9 @@ def test_a_frame_by_two_keys_takes_few_python_calls(library, name):
     keys = in_library(library, keys)
     table = in_library(library, pd.DataFrame({"a": np.arange(60.0), "b": np.arange(60), "c": np.arange(60, dtype="f4")}))
     for kind in ("int", "float", "text", "time", "category", "bool", "nullable"):
-        by = [keys[kind], keys["text"]]
+        by = [keys[kind], keys["category"]]
         names = python_calls(lambda: CALLS[name](table, by))  # noqa: B023 # it is called at once
-        assert len(names) <= 10 + 2 * (name in ("iqr", "mad")), (kind, names)  # those two check their arguments in Python
+        assert len(names) <= 10, (kind, names)
 
 
 def test_equal_keys_with_other_bytes_are_one_key():

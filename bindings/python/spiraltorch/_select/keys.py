@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import array
-import functools
 from collections.abc import Sequence
 from typing import Any
 
@@ -83,30 +82,3 @@ class Keys:
                 raise ValueError(f"{name}: has {len(part.codes)} keys, but by[0] has {len(parts[0].codes)}")
         combined: tuple[Any, NDArray] = _engine.combine_keys([(part.keys_with_null(), part.codes) for part in parts])
         return combined
-
-
-def are_aligned(x: Any, keys: Sequence[Any]) -> bool:
-    """Return whether the extension may read these arguments, because the keys are no tables and the labels of the rows cannot differ."""
-    labeled = None if _label_kind(type(x)) == "unlabeled" else x  # type: ignore[arg-type] # types are hashable
-    for column in keys:
-        kind = _label_kind(type(column), True)  # type: ignore[arg-type]
-        if kind == "pandas" and labeled is not None and _label_kind(type(labeled)) == kind:  # type: ignore[arg-type]
-            if not labeled.index.equals(column.index):
-                return False
-        elif kind == "table" or (kind != "unlabeled" and labeled is not None):
-            return False
-        labeled = labeled if kind == "unlabeled" else column
-    return True
-
-
-def are_aligned_columns(x: Any, by: Any) -> bool:
-    return _label_kind(type(x), True) != "table" and are_aligned(x, [by])  # type: ignore[arg-type]
-
-
-@functools.lru_cache(256)
-def _label_kind(cls: type, must_be_column: bool = False) -> str:
-    if must_be_column and (hasattr(cls, "columns") or hasattr(cls, "itercols")):
-        return "table"
-    if hasattr(cls, "iloc"):
-        return "pandas" if "pandas" in kinds.packages_of(cls) else "labeled"
-    return "labeled" if hasattr(cls, "dims") else "unlabeled"

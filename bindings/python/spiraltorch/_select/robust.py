@@ -77,8 +77,9 @@ def interpolates(method: _Method) -> bool:
     return not isinstance(_engine.quantile(array.array("b", [0]), 0.5, method=method), int)
 
 
-def _spread(statistic: tuple[Any, ...], x: Any, dim: Any, axis: Any, keepdim: bool, by: Any) -> Any:
+def _spread(statistic: tuple[Any, ...], x: Any, dim: Any, axis: Any, keepdim: bool, keepdims: Any, by: Any) -> Any:
     """statistic has the fields of spreads.Statistic."""
+    keepdim = bool(keepdim) if keepdims is ... else _keeps(keepdim, keepdims)
     if statistic[1] not in ("propagate", "omit", "error"):
         raise ValueError(f"nan: expected 'propagate', 'omit' or 'error', got {statistic[1]!r}")
     found = _engine.robust_statistic(x, statistic, *named_dim(dim, axis), keepdim, by) if by is None or axis is ... else None
@@ -105,7 +106,7 @@ def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     if unknown:
         check_keywords("mad", unknown)
     statistic = "mad", nan, "linear", (0.5, 0.5), False, 0.0, divisor_of(scale, NORMAL_MAD)
-    return _spread(statistic, x, dim, axis, _keeps(keepdim, keepdims), by)
+    return _spread(statistic, x, dim, axis, keepdim, keepdims, by)
 
 
 def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, q: Sequence[float] = (0.25, 0.75),
@@ -131,7 +132,7 @@ def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     except (TypeError, ValueError):
         raise ValueError(f"q: expected two quantiles, such as (0.25, 0.75), got {q!r}") from None
     statistic = "iqr", nan, method, (low, high) if low < high else (high, low), False, 0.0, divisor_of(scale, NORMAL_IQR)
-    return _spread(statistic, x, dim, axis, _keeps(keepdim, keepdims), by)
+    return _spread(statistic, x, dim, axis, keepdim, keepdims, by)
 
 
 def _sigma(value: float, name: str) -> float:

@@ -17,7 +17,6 @@ import numpy as np
 from .._inputs.adapter import read
 from .._inputs.base import Input, NDArray
 from .._inputs.times import NAT, SECONDS, seconds_per_tick
-from .keys import are_aligned_columns
 
 # The spellings of NumPy's units in pandas and polars. Case matters: "M" and "MS" are months.
 _UNITS = {spelling: unit for unit, spellings in {
@@ -173,8 +172,7 @@ def _whole_length(window: Any, dtype: np.dtype[Any]) -> Any:
     return placement.get("window", placement.get("float_window")) if is_whole else None
 
 
-def plain_length(x: object, times: object, by: object, window: object, dtype: np.dtype[Any]) -> Any:
+def plain_length(window: object, dtype: np.dtype[Any]) -> Any:
     """Return the window in the unit of times, whose dtype the extension has read, or None if the call needs more checks."""
     is_immutable = isinstance(window, (str, int, float, datetime.timedelta, np.generic))
-    is_aligned = type(times) is np.ndarray or (are_aligned_columns(x, times) and (by is None or are_aligned_columns(by, times)))
-    return _whole_length(window, dtype) if is_immutable and is_aligned else None
+    return _whole_length(window, dtype) if is_immutable else None

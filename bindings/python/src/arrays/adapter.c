@@ -94,6 +94,14 @@ PyObject *st_py_storage_of(st_py_state *state, PyObject *object) {
     return storage;
 }
 
+int st_py_has_view(st_py_state *state, PyObject *object) {
+    PyObject *view;
+    if (classify(state, object, &view) < 0) return -1;
+    const int has_view = view != NULL;
+    Py_XDECREF(view);
+    return has_view;
+}
+
 int st_py_is_frame(st_py_state *state, PyObject *object) {
     if (Py_TYPE(object) == state->numpy.type) return 0;
     PyObject *route = route_of(state, object);

@@ -29,6 +29,9 @@ int st_py_common_open(st_py_state *state, PyObject *object, const char *name, st
 /* Returns the storage of a container, a NumPy array itself, or None for an object without a view. */
 PyObject *st_py_storage_of(st_py_state *state, PyObject *object);
 
+/* Returns 1 if an object's type has a view, 0 if not, or -1. */
+int st_py_has_view(st_py_state *state, PyObject *object);
+
 /* Returns 1 if an object's type has the second view of a data frame, 0 if not, or -1. */
 int st_py_is_frame(st_py_state *state, PyObject *object);
 

@@ -15,25 +15,61 @@ enum { MAX_KEY_COLUMNS = 16 };
 
 static int is_list(PyObject *by) { return PyList_Check(by) || PyTuple_Check(by); }
 
+/* ---- Labels ---- */
+
+/* What a container may have. Only pandas' own indexes are compared here. */
+enum { NO_LABELS, PANDAS_INDEX, OTHER_LABELS };
+
+/* Returns one of these, or -1. */
+static int labels_of(st_py_state *state, PyObject *object) {
+    PyObject *type = (PyObject *)Py_TYPE(object);
+    if (Py_TYPE(object) == state->numpy.type) return NO_LABELS;
+    if (!PyObject_HasAttr(type, ST_PY_INTERNED(state, iloc)))
+        return PyObject_HasAttr(type, ST_PY_INTERNED(state, dims)) ? OTHER_LABELS : NO_LABELS;
+    const int is_pandas = st_py_has_view(state, object);
+    if (is_pandas < 0) return -1;
+    return is_pandas ? PANDAS_INDEX : OTHER_LABELS;
+}
+
+static int have_equal_indexes(const st_py_state *state, PyObject *a, PyObject *b) {
+    PyObject *ours = PyObject_GetAttr(a, ST_PY_INTERNED(state, index));
+    PyObject *theirs = ours == NULL ? NULL : PyObject_GetAttr(b, ST_PY_INTERNED(state, index));
+    PyObject *answer = theirs == NULL ? NULL : PyObject_CallMethodObjArgs(ours, ST_PY_INTERNED(state, equals), theirs, NULL);
+    const int are_equal = answer == NULL ? -1 : PyObject_IsTrue(answer);
+    Py_XDECREF(answer);
+    Py_XDECREF(theirs);
+    Py_XDECREF(ours);
+    return are_equal;
+}
+
+/* Compares each column that has labels with the first object that has. */
+static int compare_labels(st_py_state *state, PyObject *x, PyObject *columns) {
+    PyObject *first = x;
+    int known = labels_of(state, x), status = known < 0 ? -1 : 1;
+    for (Py_ssize_t i = 0; i < PyTuple_Size(columns) && status == 1; i++) {
+        PyObject *column = PyTuple_GetItem(columns, i);
+        const int own = labels_of(state, column), is_table = own < 0 ? -1 : st_py_is_frame(state, column);
+        if (is_table != 0) return is_table < 0 ? -1 : 0;
+        if (known == NO_LABELS) {
+            first = column;
+            known = own;
+        } else if (own != NO_LABELS) {
+            status = known == PANDAS_INDEX && own == PANDAS_INDEX ? have_equal_indexes(state, first, column) : 0;
+        }
+    }
+    return status;
+}
+
 int st_py_are_aligned(st_py_state *state, PyObject *x, PyObject *by) {
     if (Py_TYPE(by) == state->numpy.type) return 1;
     if (is_list(by) && Py_SIZE(by) > MAX_KEY_COLUMNS) return 0;
     PyObject *columns = is_list(by) ? PySequence_Tuple(by) : PyTuple_Pack(1, by);
-    if (columns == NULL) return -1;
-    int are_arrays = 1, has_lists = 0;
-    for (Py_ssize_t i = 0; i < PyTuple_Size(columns); i++) {
-        are_arrays &= Py_TYPE(PyTuple_GetItem(columns, i)) == state->numpy.type;
-        has_lists |= is_list(PyTuple_GetItem(columns, i));
-    }
-    int are_aligned = are_arrays;
-    if (!are_arrays && !has_lists) {
-        PyObject *answer = st_py_forward("spiraltorch._select.keys", "are_aligned", (PyObject *[]){x, columns}, 2, NULL);
-        are_aligned = answer == NULL ? -1 : PyObject_IsTrue(answer);
-        Py_XDECREF(answer);
-    }
-    Py_DECREF(columns);
-    return are_aligned;
+    const int status = columns == NULL ? -1 : compare_labels(state, x, columns);
+    Py_XDECREF(columns);
+    return status;
 }
+
+/* ---- Keys ---- */
 
 void st_py_groups_release(st_py_groups *groups) {
     Py_CLEAR(groups->keys);

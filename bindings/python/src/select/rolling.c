@@ -12,6 +12,7 @@
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/signals.h"
+#include "select/key_columns.h"
 #include "select/statistics.h"
 #include "spiraltorch/times.h"
 
@@ -208,15 +209,26 @@ static int has_missing(const st_py_array *times) {
     return is_found;
 }
 
+/* Python compares the labels of a data frame, whose windows may move along either axis. */
+static int are_times_aligned(st_py_state *state, PyObject *const *given) {
+    PyObject *times = given[ROW_TIMES];
+    if (Py_TYPE(times) == state->numpy.type || PyList_Check(times) || PyTuple_Check(times)) return 1;
+    const int is_frame = st_py_is_frame(state, given[X]);
+    if (is_frame != 0) return is_frame < 0 ? -1 : 0;
+    const int status = st_py_are_aligned(state, given[X], times);
+    return status == 1 && is_given(given[BY]) ? st_py_are_aligned(state, times, given[BY]) : status;
+}
+
 static int read_times(st_py_state *state, rolling_call *call) {
     PyObject **given = call->given;
     const st_py_array *times = &call->times;
-    const int found = st_py_common_open(state, given[ROW_TIMES], "times", (st_py_reading){.takes_times = 1}, &call->times);
+    int found = are_times_aligned(state, given);
+    if (found == 1) found = st_py_common_open(state, given[ROW_TIMES], "times", (st_py_reading){.takes_times = 1}, &call->times);
     if (found != 1) return found < 0 ? decline_invalid() : 0;
     const int is_vector = times->library == ST_PY_NUMPY && times->dims == 1 && times->strides[0] == 1;
     if (!is_vector || (times->dtype != ST_I64 && times->dtype != ST_F64) || has_missing(times)) return 0;
-    PyObject *const arguments[] = {given[X], given[ROW_TIMES], is_given(given[BY]) ? given[BY] : Py_None, given[WINDOW], times->held};
-    PyObject *length = st_py_forward("spiraltorch._select.time_windows", "plain_length", arguments, 5, NULL);
+    PyObject *const arguments[] = {given[WINDOW], times->held};
+    PyObject *length = st_py_forward("spiraltorch._select.time_windows", "plain_length", arguments, 2, NULL);
     if (length == NULL) return decline_invalid();
     if (st_py_is_declined(length)) return 0;
     if (times->dtype == ST_F64) {
