@@ -62,6 +62,17 @@ def test_every_pair_of_dtypes(name):
         check_columns(CALLS[name], pd.DataFrame(dict(enumerate(columns))), columns, by)
 
 
+def test_a_frame_is_joined_as_numpy_promotes_its_columns():
+    for dtypes in [*itertools.permutations(DTYPES, 2), *itertools.permutations(["i1", "u1", "f2"]), ("i2", "u2", "f4")]:
+        columns = [np.array([100, 3, 0 if dtype[0] == "u" else -7], dtype) for dtype in dtypes]
+        found = st._engine.read_values(pd.DataFrame(dict(enumerate(columns)))[::-1])
+        assert found.dtype == np.result_type(*dtypes) and found.tolist() == np.stack(columns, 1)[::-1].tolist()
+    frame = pd.DataFrame({"a": pd.array([1, None], "Float32"), "b": np.array([4, 3], "i2"), "c": pd.array([None, 2], "Int8"), "d": 0.5})
+    for names, row, dtype in ("ab", [np.nan, 3], "f4"), ("ad", [np.nan, 0.5], "f8"), ("bc", [3, np.nan], "f8"):
+        found = st.median(frame[list(names)], 0)
+        assert found.dtype == dtype and np.array_equal(found, row, equal_nan=True)
+
+
 @pytest.mark.parametrize("library", ["numpy", "pandas", "polars", "pyarrow"])
 @pytest.mark.parametrize("name", CALLS)
 def test_many_short_columns(library, name):

@@ -14,7 +14,6 @@ from .. import _engine
 
 _NUMBERS = {"c": "i1", "C": "u1", "s": "i2", "S": "u2", "i": "i4", "I": "u4", "l": "i8", "L": "u8", "e": "f2", "f": "f4", "g": "f8"}
 TIME_UNITS = {"s": "s", "m": "ms", "u": "us", "n": "ns"}
-_OFFSET_TYPES = {"u": "i4", "z": "i4", "+l": "i4", "U": "i8", "Z": "i8", "+L": "i8"}
 _PARAMETERS = {"d": r"\d+,-?\d+(,(32|64|128|256))?", "w": r"\d+", "+w": r"\d+"}  # what follows the colon of a format
 _DESCRIPTIONS = {"b": "booleans", "u": "strings", "U": "strings", "vu": "strings", "d:": "decimals", "+l": "lists", "+L": "lists",
                  "+w": "lists", "+v": "list views", "+s": "structs", "+m": "maps", "+u": "unions", "tt": "times of day",
@@ -44,14 +43,6 @@ def with_nulls(data: Any, nulls: Any) -> Chunk:
 
 def _bits(bitmap: Any, first: int, count: int) -> Any:
     return np.unpackbits(bitmap, count=first + count, bitorder="little")[first:].view(bool)
-
-
-class _Memory:
-    """Read-only memory for numpy.asarray, which keeps its owner alive."""
-
-    def __init__(self, owner: object, address: int, dtype: Any, count: int) -> None:
-        self.owner = owner
-        self.__array_interface__ = {"version": 3, "data": (address, True), "typestr": dtype.str, "shape": (count,)}
 
 
 class Array(NamedTuple):
@@ -92,7 +83,7 @@ class Array(NamedTuple):
             return np.empty(0, dtype)
         if count < 0 or not 0 <= number < len(self.addresses) or self.addresses[number] == 0:
             raise ValueError(f"{self.name}: is an invalid Arrow array, whose buffer {number} is missing or has a negative size")
-        return np.asarray(_Memory(self.owner, self.addresses[number] + start * dtype.itemsize, dtype, count))
+        return _engine.arrow_bytes(self.owner, self.addresses[number] + start * dtype.itemsize, count * dtype.itemsize).view(dtype)
 
     def _bitmap(self, number: int) -> Any:
         return self.buffer(number, "u1", self.offset // 8, (self.offset % 8 + self.length + 7) // 8)
@@ -105,8 +96,8 @@ class Array(NamedTuple):
         return chunk if self.null_count > 0 or chunk.nulls().any() else Chunk(data)
 
     def offsets(self) -> Any:
-        """Return the length + 1 offsets of strings or lists."""
-        dtype = _OFFSET_TYPES[self.format]
+        """Return the length + 1 offsets of lists."""
+        dtype = "i4" if self.format == "+l" else "i8"
         return self.buffer(1, dtype, self.offset, self.length + 1) if self.length else np.zeros(1, dtype)
 
     def fixed_dtype(self) -> Any:

@@ -54,44 +54,38 @@ def _decimals(arrays: list[Array]) -> list[Chunk]:
     return [with_nulls(values, nulls)]
 
 
-def _looked_up(entries: tuple[NDArray, NDArray | None], positions: NDArray, nulls: NDArray) -> Chunk:
-    values, null_entries = entries
+def looked_up(values: NDArray, null_entries: NDArray | None, positions: Chunk) -> Chunk:
+    """Return the entries at a chunk of the positions that entries_of gives."""
     if len(values) == 0:
-        return with_nulls(np.zeros(len(positions), values.dtype), nulls)
-    nulls = nulls if null_entries is None else nulls | null_entries.take(positions, mode="clip")
-    return with_nulls(values.take(positions, mode="clip"), nulls)
+        return positions._replace(data=np.zeros(len(positions.data), values.dtype))
+    nulls = positions.nulls() if null_entries is None else positions.nulls() | null_entries.take(positions.data, mode="clip")
+    return with_nulls(values.take(positions.data, mode="clip"), nulls)
 
 
-def distinct_entries(entries: list[Array], positions: list[Chunk]) -> tuple[list[Array], list[int]]:
-    """Return the chunks' dictionaries without consecutive repeats, and where each chunk's starts in their concatenation.
-
-    Raises ValueError if one of positions[i] is outside entries[i].
-    """
-    distinct: list[Array] = []
-    starts, total = [], 0
-    for array, chunk in zip(entries, positions, strict=True):
-        if not distinct or array != distinct[-1]:
-            distinct.append(array)
-            total += array.length
-        used = chunk.data if chunk.validity is None else chunk.data[~chunk.nulls()]
-        if used.size and not 0 <= used.min() <= used.max() < array.length:
-            raise ValueError(f"{array.name}: is an invalid Arrow array, with an index outside its dictionary")
-        starts.append(total - array.length)
-    return distinct, starts
-
-
-def _from_entries(entries: list[Array], positions: list[Chunk]) -> list[Chunk]:
-    """Return entries[i] at positions[i], for each chunk i. Chunks that share their entries decode them once."""
-    distinct, starts = distinct_entries(entries, positions)
-    decoded = joined(decode(distinct))
-    return [_looked_up(decoded, chunk.data.astype("i8") + start, chunk.nulls()) for chunk, start in zip(positions, starts, strict=True)]
-
-
-def runs(array: Array) -> Chunk:
+def _runs(array: Array) -> Chunk:
     """Return the number of each row's run."""
     if _child(array).format not in ("s", "i", "l"):
         raise ValueError(f"{array.name}: is an invalid Arrow array, whose run ends are not integers")
     return Chunk(np.searchsorted(_child(array).chunk().data, np.arange(array.offset, array.offset + array.length), "right"))
+
+
+def entries_of(arrays: list[Array]) -> tuple[list[Array], list[Chunk]]:
+    """Return the entries of a dictionary-encoded or run-end-encoded column, and each row's position in their concatenation.
+
+    Consecutive chunks that share their entries list them once. Raises ValueError if an index is outside its dictionary.
+    """
+    distinct: list[Array] = []
+    positions, total = [], 0
+    for array in arrays:
+        entries, chunk = (_child(array, 1), _runs(array)) if array.dictionary is None else (array.dictionary, array.chunk())
+        if not distinct or entries != distinct[-1]:
+            distinct.append(entries)
+            total += entries.length
+        used = chunk.data if chunk.validity is None else chunk.data[~chunk.nulls()]
+        if used.size and not 0 <= used.min() <= used.max() < entries.length:
+            raise ValueError(f"{array.name}: is an invalid Arrow array, with an index outside its dictionary")
+        positions.append(chunk._replace(data=chunk.data.astype("i8") + (total - entries.length)))
+    return distinct, positions
 
 
 def _converted(chunks: list[Chunk], dtype: str) -> list[Chunk]:
@@ -105,8 +99,10 @@ def decode(arrays: list[Array]) -> list[Chunk]:
         return _converted([array.chunk() for array in arrays], "?")
     if first.extension is not None:
         raise first.unsupported(_RANKABLE)
-    if first.dictionary is not None:
-        return _from_entries([array.dictionary for array in arrays if array.dictionary is not None], [array.chunk() for array in arrays])
+    if first.dictionary is not None or first.format == "+r":
+        entries, positions = entries_of(arrays)
+        decoded = joined(decode(entries))
+        return [looked_up(*decoded, chunk) for chunk in positions]
     if first.fixed_dtype() is not None:
         return [array.chunk() for array in arrays]
     if first.format.startswith("d:"):
@@ -114,8 +110,6 @@ def decode(arrays: list[Array]) -> list[Chunk]:
     if first.format in ("tts", "ttm", "ttu", "ttn"):  # times of day become durations since midnight
         unit = first.format[2]
         return _converted([array.items("i4" if unit in "sm" else "i8") for array in arrays], f"m8[{TIME_UNITS[unit]}]")
-    if first.format == "+r":
-        return _from_entries([_child(array, 1) for array in arrays], [runs(array) for array in arrays])
     raise first.unsupported(_RANKABLE)
 
 

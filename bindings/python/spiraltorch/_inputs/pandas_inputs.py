@@ -8,17 +8,11 @@ import numpy as np
 
 from . import arrow, arrow_inputs, kinds
 from .base import Input, NDArray
-from .columns import are_below
 from .tables import Table
 from .viewed import converted
 
 _CASTS = {"period": "{name}.dt.to_timestamp()", "interval": "{name}.array.mid"}
-
-
-def _nullable_dtype(dtype: object) -> Any:
-    """Return the NumPy dtype of a nullable numeric or boolean dtype, and None for any other."""
-    stored: Any = None if isinstance(dtype, np.dtype) else getattr(dtype, "numpy_dtype", None)
-    return stored if stored is not None and stored.kind in "iufb" else None
+_MASKED = ("FloatingArray", "IntegerArray", "BooleanArray")
 
 
 class _Column(Input):
@@ -45,13 +39,13 @@ class _Column(Input):
         x = self.source
         if isinstance(self._type, np.dtype):
             return x.to_numpy(), None
-        if hasattr(self._type, "tz"):
-            return np.asarray(x, f"M8[{self._type.unit}]"), None
         if self.categorical is not None:
             codes, categories = self.categorical
             return categories.values[codes] if categories.shape[0] else np.zeros(len(codes)), codes < 0
-        if (stored := _nullable_dtype(self._type)) is not None:
-            return x.to_numpy(dtype=stored, na_value=stored.type(0)), np.asarray(x.isna())
+        if hasattr(self._type, "tz"):
+            return np.asarray(x, f"M8[{self._type.unit}]"), None
+        if type(storage := _column_storage(x)) is tuple:
+            return storage
         return converted(x, self.name), np.asarray(x.isna())
 
 
@@ -81,13 +75,13 @@ def read(x: Any, name: str) -> Input:
     return data
 
 
-def _column_storage(x: Any) -> object:
-    storage = x._values
+def _column_storage(x: Any) -> Any:
+    storage = x._values if hasattr(type(x), "_values") else getattr(x, "array", x)
     if type(storage) is np.ndarray:
         return storage
     name = type(storage).__name__
-    if name in ("FloatingArray", "IntegerArray", "BooleanArray"):
-        return getattr(storage, "_data", None), getattr(storage, "_mask", None)
+    if name in _MASKED and hasattr(storage, "_data") and hasattr(storage, "_mask"):
+        return storage._data, storage._mask
     if name in ("DatetimeArray", "TimedeltaArray"):
         return getattr(storage, "_ndarray", None)
     if name == "Categorical":
@@ -104,28 +98,13 @@ def _frame_columns(x: Any) -> object:
     for block in blocks:
         values = block.values
         if type(values) is not np.ndarray:
-            values = [(values._data, values._mask) if hasattr(values, "_mask") else getattr(values, "_pa_array", None)]
+            values = [(values._data, values._mask) if type(values).__name__ in _MASKED else getattr(values, "_pa_array", None)]
         for number, column in zip(block.mgr_locs.as_array.tolist(), values, strict=False):
             columns[number] = column
     return columns
 
 
-def _promotes_exactly(values: NDArray) -> bool:
-    """Return whether a block holds numbers that keep their values when pandas joins it with other blocks."""
-    if values.dtype.kind in "iu":
-        return values.itemsize < 8 or are_below(values, 2**53)
-    return bool(values.dtype.kind == "f")
-
-
-def _frame_storage(x: Any) -> object:
-    blocks: Any = getattr(getattr(x, "_mgr", None), "blocks", ())
-    for block in blocks:
-        if type(block.values) is not np.ndarray or (len(blocks) > 1 and not _promotes_exactly(block.values)):
-            return None
-    return x._values if blocks else None
-
-
 def view_of(cls: type) -> object:
     """The public accessors take longer than the median of a short column. Without these private ones, `read` takes over."""
-    view = (_frame_storage, _frame_columns) if hasattr(cls, "columns") else _column_storage
+    view = (_frame_columns, _frame_columns) if hasattr(cls, "columns") else _column_storage
     return view if hasattr(cls, "_values") and kinds.packages_of(cls)[0] == "pandas" else None

@@ -55,21 +55,14 @@ def _slabs(matrices: _Matrices, slices: int, width: int) -> Iterator[tuple[Colum
             yield Column.of_array(*flat), min(width, count - start)
 
 
-def _report_nan(operation: Operation, values: NDArray, nulls: NDArray | None, mask: NDArray | None, groups: Groups) -> None:
-    """Run the first slice that has a NaN by itself, so that the error names its row and not one of a slab."""
-    is_nan = (values != values) | (False if nulls is None else nulls)
-    for number in np.flatnonzero((is_nan if mask is None else is_nan & ~mask).any(axis=0))[:1]:
-        operation.run(Column.of_array(*(None if matrix is None else matrix[:, number] for matrix in (values, nulls, mask))), groups)
-
-
 def _of_slices(operation: Operation, data: Input, axis: int, groups: Groups) -> Iterator[Results]:
     data.check_rankable()
     length, slices = data.shape[axis], math.prod(data.shape[:axis] + data.shape[axis + 1:])
     values, nulls, mask = (None if array is None else np.moveaxis(array, axis, 0).reshape(length, slices)
                            for array in (data.values, data.nulls, data.mask))
-    if operation.nan == "error" and values is not None:
-        _report_nan(operation, values, nulls, mask, groups)
     width, shared, shared_width = _SLAB // max(length, 1) or 1, groups, -1
+    if operation.nan == "error" and np.any((values != values) | (False if nulls is None else nulls), where=True if mask is None else ~mask):
+        width = 1  # so that the error names a row of its slice, and not one of a slab
     for column, count in _slabs((values, nulls, mask), slices, width):
         if count != shared_width:
             codes = (np.arange(count, dtype="i4")[:, None] * np.int32(groups.count) + groups.rows).ravel()
@@ -83,7 +76,7 @@ def _of_slices(operation: Operation, data: Input, axis: int, groups: Groups) -> 
 
 def _of_table(operation: Operation, data: Input, groups: Groups) -> Iterator[Results]:
     is_short = data.shape[1] > 1 and 0 < data.shape[0] < _SLAB // 16  # a call for each column would be slower
-    is_uniform = is_short and len(set(map(type, getattr(data.source, "dtypes", ())))) == 1
+    is_uniform = is_short and len(set(getattr(data.source, "dtypes", ()))) == 1
     if is_uniform and (matrix := _engine.read_values(data.source, True)) is not None and matrix.dtype.kind in "iuf":
         for values, indices in _of_slices(operation, read(matrix), 0, groups):
             yield values.copy(), None if indices is None else indices.copy()  # in C order, as below

@@ -44,10 +44,6 @@ def _read(column: Any, name: str) -> _Source:
     return read(column.detach() if hasattr(column, "detach") else column, name)
 
 
-def _factors(source: _Source, name: str) -> factors.Factors:
-    return factors.of_input(source) if isinstance(source, Input) else factors.of_list(source, name)
-
-
 class Keys:
     """The columns of by=. An Arrow stream is read once, when this is created."""
 
@@ -73,12 +69,10 @@ class Keys:
 
     def factorize(self) -> tuple[Any, NDArray]:
         """Return the distinct keys in order of first appearance, and an int32 code for each row. A list gives one array per column."""
-        if not self._is_list:
-            found = _factors(self._sources["by"], "by")
-            return found.keys_with_null(), found.codes
-        parts = [_factors(source, name) for name, source in self._sources.items()]
+        parts = [factors.of_input(source) if isinstance(source, Input) else factors.of_list(source, name)
+                 for name, source in self._sources.items()]
         for name, part in zip(self._sources, parts, strict=True):
             if len(part.codes) != len(parts[0].codes):
                 raise ValueError(f"{name}: has {len(part.codes)} keys, but by[0] has {len(parts[0].codes)}")
-        combined: tuple[Any, NDArray] = _engine.combine_keys([(part.keys_with_null(), part.codes) for part in parts])
-        return combined
+        keys, codes = _engine.combine_keys(parts)
+        return keys if self._is_list else keys[0], codes

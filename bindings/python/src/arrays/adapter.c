@@ -5,6 +5,7 @@
 #include "arrays/arrow.h"
 #include "arrays/layout.h"
 #include "arrays/numpy_arrays.h"
+#include "arrays/table_reader.h"
 #include "common/callbacks.h"
 
 static const char entry[] = "spiraltorch._inputs.entry";
@@ -120,9 +121,12 @@ PyObject *st_py_columns_of(st_py_state *state, PyObject *frame) {
 
 static PyObject *read_object(st_py_state *state, PyObject *object, const char *name, st_py_reading how) {
     PyObject *storage = st_py_storage_of(state, object);
-    PyObject *values = storage == NULL ? NULL : st_py_read_storage(state, storage, name, how);
-    if (values != NULL && values == storage && values != object && values != Py_None) st_trace_note_path("reader/container");
-    Py_XDECREF(storage);
+    if (storage == NULL) return NULL;
+    const int has_columns = PyList_Check(storage) && storage != object ? st_py_is_frame(state, object) : 0;
+    PyObject *values = NULL;
+    if (has_columns >= 0) values = has_columns ? st_py_join_columns(state, storage) : st_py_read_storage(state, storage, name, how);
+    if (values == storage && values != object && values != Py_None) st_trace_note_path("reader/container");
+    Py_DECREF(storage);
     return values;
 }
 
@@ -259,6 +263,7 @@ int st_py_add_adapter_functions(PyObject *module) {
         {"as_numpy", as_numpy, METH_VARARGS, "Return what a call would rank as a NumPy array, given an object and its argument's name."},
         {"array_like", array_like, METH_VARARGS, "Return a copy of the second array in the library of the first."},
         {"arrow_import", st_py_arrow_import, METH_VARARGS, "Return the owner and the chunks of an Arrow array or stream."},
+        {"arrow_bytes", st_py_arrow_bytes, METH_VARARGS, "Return a view of a part of an imported Arrow buffer."},
         {"read_values", read_values, METH_VARARGS, "Return a common container as a NumPy array in native byte order, and otherwise None."},
         {"packed", st_py_packed, METH_O, "Return a copy of an array in C order."},
         {"filled", st_py_filled, METH_VARARGS, "Return a copy of an array with NaN, NaT or the given bits in place of masked elements."},

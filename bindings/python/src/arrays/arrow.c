@@ -205,6 +205,16 @@ PyObject *st_py_arrow_import(PyObject *module, PyObject *arguments) {
     return Py_BuildValue("NN", owner, chunks);
 }
 
+PyObject *st_py_arrow_bytes(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *owner, *address;
+    Py_ssize_t size;
+    if (!PyArg_ParseTuple(arguments, "OOn:arrow_bytes", &owner, &address, &size) || PyCapsule_GetPointer(owner, owner_name) == NULL)
+        return NULL;
+    st_py_array layout = {PyLong_AsVoidPtr(address), ST_U8, .dims = 1, .shape = {size}, .strides = {1}};
+    return PyErr_Occurred() ? NULL : st_py_numpy_new(state, st_py_numpy_descr(state, ST_U8), &layout, owner);
+}
+
 /* ---- Types and nulls ---- */
 
 int st_py_arrow_is_extension(const arrow_schema *schema) {

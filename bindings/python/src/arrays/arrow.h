@@ -39,6 +39,9 @@ typedef struct arrow_stream {
  */
 PyObject *st_py_arrow_import(PyObject *module, PyObject *arguments);
 
+/* arrow_bytes(owner, address, size): a read-only NumPy view of a part of a buffer, which keeps the owner alive. NumPy must be known. */
+PyObject *st_py_arrow_bytes(PyObject *module, PyObject *arguments);
+
 /* The schema and all chunks of an array or a stream. The structure of each chunk matches the schema. */
 typedef struct st_py_arrow {
     arrow_schema schema;

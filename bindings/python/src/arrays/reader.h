@@ -7,7 +7,7 @@
  * - a NumPy array, which is returned as it is;
  * - a tuple of a NumPy array and a boolean array that marks its nulls;
  * - a tuple of a categorical's codes, None and its categories, which is read only as keys;
- * - a list of numbers and None, or of equally long such lists;
+ * - a list of numbers and None, or of equally long such lists; for a data frame, a list of its columns as in table_reader.h;
  * - an object that exports an Arrow column or table. It is not copied if its buffers are adjacent and it has no nulls.
  *
  * The reader returns None for whatever is rare or invalid. spiraltorch/_inputs then converts the container, or words the error.

@@ -18,6 +18,18 @@ int st_py_has_nulls(const st_column_block *block) {
     return 0;
 }
 
+st_py_conversion st_py_conversion_of_chunk(const st_chunk *chunk, st_dtype own, st_dtype dtype, char *to) {
+    return (st_py_conversion){.from = chunk->data,
+                              .to = to,
+                              .from_dtype = own,
+                              .to_dtype = dtype,
+                              .dims = 1,
+                              .axes = {{chunk->length, chunk->stride * st_dtype_size(own), st_dtype_size(dtype), 0}},
+                              .validity = chunk->validity,
+                              .first_bit = chunk->validity_offset,
+                              .fill = st_py_missing_bits(dtype)};
+}
+
 static int is_signed(st_dtype dtype) { return dtype == ST_I8 || dtype == ST_I16 || dtype == ST_I32 || dtype == ST_I64; }
 
 st_dtype st_py_promoted(st_dtype a, st_dtype b) {

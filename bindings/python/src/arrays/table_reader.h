@@ -8,7 +8,7 @@
 #ifndef ST_PY_TABLE_READER_H
 #define ST_PY_TABLE_READER_H
 
-#include "arrays/arrays.h"
+#include "arrays/conversion.h"
 #include "spiraltorch/keyed_columns.h"
 
 /* Zero-initialize it. The outputs of the blocks are for the caller to set. */
@@ -37,6 +37,13 @@ int st_py_table_of_frame(st_py_state *state, PyObject *storage, st_py_table *tab
 int st_py_table_open(st_py_state *state, PyObject *x, PyObject *dim, st_py_table *table);
 
 void st_py_table_close(st_py_table *table);
+
+/* Copies a list of columns to one NumPy matrix, with NaN for null floats. Returns None if it declines, also if integers would be rounded.
+ */
+PyObject *st_py_join_columns(st_py_state *state, PyObject *columns);
+
+/* Describes the copy of a chunk to contiguous memory, with NaN for nulls. */
+st_py_conversion st_py_conversion_of_chunk(const st_chunk *chunk, st_dtype own, st_dtype dtype, char *to);
 
 int st_py_has_nulls(const st_column_block *block);
 

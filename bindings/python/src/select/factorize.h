@@ -24,13 +24,22 @@ int st_py_encode_objects(st_py_state *state, PyObject *objects, st_py_factors *f
 /* Returns (keys, null_code, codes, may_repeat) if status is 0, and otherwise NULL. It takes over the arrays. */
 PyObject *st_py_factors_finish(st_py_factors *found, int status);
 
+/* Returns an element of an array of int32 or int64, which need not be aligned. */
+int64_t st_py_integer_at(const void *integers, int64_t size, int64_t index);
+
 /* Returns a key of Arrow's offset or view layout as `type`, which is str or bytes; or None if it is null. */
 PyObject *st_py_string_at(const st_key_column *chunk, int64_t row, PyObject *type);
 
 /* read_keys(column, name): the reader of keys. It returns the tuple of st_py_factors_finish, or None as the reader of values does. */
 PyObject *st_py_read_keys(PyObject *module, PyObject *arguments);
 
-/* The same for C. Returns 1, 0 if it declines, or -1. The caller releases the arrays of *found in any case. */
+/*
+ * encode_keys(storage): the same for what Python has taken out of a container. That is a storage as in reader.h, or a list with the
+ * (format, length, null count, offset, buffer addresses) of each chunk of an Arrow array without children.
+ */
+PyObject *st_py_encode_storage(PyObject *module, PyObject *storage);
+
+/* read_keys for C. Returns 1, 0 if it declines, or -1. The caller releases the arrays of *found in any case. */
 int st_py_keys_of(st_py_state *state, PyObject *column, const char *name, st_py_factors *found);
 
 /* Returns a new vector of keys[positions[i * step]], for i below count. Raises ValueError for a position outside the vector. */

@@ -86,15 +86,7 @@ static st_status copy_column(frame_call *call, const st_column_block *block) {
     if (call->copy == NULL && (call->copy = malloc((size_t)(call->table.rows * size))) == NULL) return ST_E_CAPACITY;
     char *to = call->copy;
     for (const st_chunk *chunk = block->chunks; chunk < block->chunks + block->chunk_count; to += (chunk++)->length * size) {
-        const st_py_conversion conversion = {.from = chunk->data,
-                                             .to = to,
-                                             .from_dtype = block->dtype,
-                                             .to_dtype = call->common,
-                                             .dims = 1,
-                                             .axes = {{chunk->length, chunk->stride * st_dtype_size(block->dtype), size, 0}},
-                                             .validity = chunk->validity,
-                                             .first_bit = chunk->validity_offset,
-                                             .fill = st_py_missing_bits(call->common)};
+        const st_py_conversion conversion = st_py_conversion_of_chunk(chunk, block->dtype, call->common, to);
         if (!st_py_convert_here(&conversion)) return ST_E_RANGE;
     }
     return ST_OK;

@@ -17,7 +17,8 @@
 #include "select/robust_rows.h"
 #include "select/statistics.h"
 
-int st_py_open_validity(PyObject *validity, int64_t bits, Py_buffer *view, const uint8_t **bytes) {
+/* Opens a bitmap with at least `bits` bits in *view. None gives NULL. */
+static int open_validity(PyObject *validity, int64_t bits, Py_buffer *view, const uint8_t **bytes) {
     *bytes = NULL;
     if (validity == Py_None) return 0;
     if (PyObject_GetBuffer(validity, view, PyBUF_SIMPLE) < 0) return -1;
@@ -59,7 +60,7 @@ static int open_chunk(st_py_state *state, PyObject *item, grouped_call *call) {
         return -1;
     }
     *chunk = (st_chunk){held->array.data, held->array.shape[0], held->array.strides[0], NULL, first_bit};
-    return st_py_open_validity(validity, first_bit + chunk->length, &held->validity, &chunk->validity);
+    return open_validity(validity, first_bit + chunk->length, &held->validity, &chunk->validity);
 }
 
 static int open_grouping(PyObject *grouping, int64_t groups, grouped_call *call) {

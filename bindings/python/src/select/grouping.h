@@ -13,8 +13,4 @@ static inline int st_py_has_groups(const PyObject *offsets, const PyObject *by) 
     return (offsets != NULL && offsets != Py_None) || (by != NULL && by != Py_None);
 }
 
-/* Returns the bytes of a validity bitmap with at least `bits` bits, opened in *view. None gives NULL. Returns 0, or -1 with an exception.
- */
-int st_py_open_validity(PyObject *validity, int64_t bits, Py_buffer *view, const uint8_t **bytes);
-
 #endif

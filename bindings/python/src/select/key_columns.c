@@ -20,13 +20,23 @@ static int is_list(PyObject *by) { return PyList_Check(by) || PyTuple_Check(by);
 /* What a container may have. Only pandas' own indexes are compared here. */
 enum { NO_LABELS, PANDAS_INDEX, OTHER_LABELS };
 
-/* Returns one of these, or -1. */
+/* Skips __getattr__, which takes microseconds in polars. Returns 1, 0 or -1. */
+static int has_attribute(PyObject *object, PyObject *name) {
+    PyObject *value = PyObject_GenericGetAttr(object, name);
+    if (value == NULL && !PyErr_ExceptionMatches(PyExc_Exception)) return -1;
+    const int exists = value != NULL || !PyErr_ExceptionMatches(PyExc_AttributeError); /* a property may refuse to work */
+    PyErr_Clear();
+    Py_XDECREF(value);
+    return exists;
+}
+
+/* Returns one of those kinds, or -1. */
 static int labels_of(st_py_state *state, PyObject *object) {
-    PyObject *type = (PyObject *)Py_TYPE(object);
     if (Py_TYPE(object) == state->numpy.type) return NO_LABELS;
-    if (!PyObject_HasAttr(type, ST_PY_INTERNED(state, iloc)))
-        return PyObject_HasAttr(type, ST_PY_INTERNED(state, dims)) ? OTHER_LABELS : NO_LABELS;
-    const int is_pandas = st_py_has_view(state, object);
+    int has_labels = has_attribute(object, ST_PY_INTERNED(state, iloc));
+    if (has_labels == 0 && (has_labels = has_attribute(object, ST_PY_INTERNED(state, dims))) >= 0)
+        return has_labels ? OTHER_LABELS : NO_LABELS;
+    const int is_pandas = has_labels < 0 ? -1 : st_py_has_view(state, object);
     if (is_pandas < 0) return -1;
     return is_pandas ? PANDAS_INDEX : OTHER_LABELS;
 }
@@ -76,29 +86,31 @@ void st_py_groups_release(st_py_groups *groups) {
     Py_CLEAR(groups->codes);
 }
 
-static st_py_groups groups_of(PyObject *keys, PyObject *codes) {
-    return (st_py_groups){Py_NewRef(keys), Py_NewRef(codes), st_py_ndarray_of(keys).shape[0], st_py_ndarray_of(codes).shape[0]};
+/* Keys whose dtype has no null become objects, if one of them is null. */
+static int groups_of(const st_py_factors *found, st_py_groups *groups) {
+    st_py_factors marked = *found;
+    const int needs_objects = found->null_code >= 0 && !st_py_can_be_null(found->keys);
+    marked.keys = needs_objects ? PyObject_CallMethod(found->keys, "astype", "s", "O") : Py_NewRef(found->keys);
+    if (marked.keys == NULL) return -1;
+    const int64_t count = st_py_ndarray_of(marked.keys).shape[0];
+    *groups = (st_py_groups){marked.keys, Py_NewRef(found->codes), count, st_py_ndarray_of(found->codes).shape[0]};
+    return st_py_mark_null_key(&marked) < 0 ? -1 : 1;
 }
 
-/* Takes a pair (keys, codes). Its members must be contiguous vectors, and the codes int32. */
-static int unpack(st_py_state *state, PyObject *pair, st_py_groups *groups) {
-    PyObject *keys, *codes;
-    if (!PyArg_ParseTuple(pair, "OO", &keys, &codes)) return -1;
-    const int are_arrays = st_py_numpy_is_array(state, keys) && st_py_numpy_is_array(state, codes);
-    if (!are_arrays || st_py_ndarray_of(keys).dims != 1 || !st_py_are_codes(codes)) {
-        PyErr_SetString(PyExc_TypeError, "expected a vector of keys and one of int32 codes");
-        return -1;
-    }
-    *groups = groups_of(keys, codes);
-    return 1;
+/* Takes the Factors of _inputs/factors.py. */
+static int unpack(st_py_state *state, PyObject *factors, st_py_groups *groups) {
+    st_py_factors found = {.keys = NULL};
+    if (!PyArg_ParseTuple(factors, "OiO", &found.keys, &found.null_code, &found.codes)) return -1;
+    const int are_arrays = st_py_numpy_is_array(state, found.keys) && st_py_numpy_is_array(state, found.codes);
+    if (are_arrays && st_py_ndarray_of(found.keys).dims == 1 && st_py_are_codes(found.codes)) return groups_of(&found, groups);
+    PyErr_SetString(PyExc_TypeError, "expected a vector of keys and one of int32 codes");
+    return -1;
 }
 
 /* Python merges the objects that are equal or null in other ways. */
 static int merge_objects(st_py_state *state, const st_py_factors *found, st_py_groups *groups) {
     PyObject *merged = st_py_forward("spiraltorch._inputs.factors", "merged", (PyObject *[]){found->keys, found->codes}, 2, NULL);
-    PyObject *pair = merged == NULL ? NULL : Py_BuildValue("(OO)", PyTuple_GetItem(merged, 0), PyTuple_GetItem(merged, 2));
-    const int status = pair == NULL ? -1 : unpack(state, pair, groups);
-    Py_XDECREF(pair);
+    const int status = merged == NULL ? -1 : unpack(state, merged, groups);
     Py_XDECREF(merged);
     return status;
 }
@@ -111,16 +123,7 @@ static int read_column(st_py_state *state, PyObject *column, st_py_groups *group
         PyErr_Clear();
         status = 0;
     }
-    if (status == 1 && found.null_code >= 0 && !st_py_can_be_null(found.keys)) {
-        PyObject *own = found.keys;
-        found.keys = PyObject_CallMethod(own, "astype", "s", "O");
-        Py_DECREF(own);
-        if (found.keys == NULL || st_py_mark_null_key(&found) < 0) status = -1;
-    }
-    if (status == 1 && found.may_repeat)
-        status = merge_objects(state, &found, groups);
-    else if (status == 1)
-        *groups = groups_of(found.keys, found.codes);
+    if (status == 1) status = found.may_repeat ? merge_objects(state, &found, groups) : groups_of(&found, groups);
     Py_XDECREF(found.keys);
     Py_XDECREF(found.codes);
     return status;

@@ -22,7 +22,10 @@ void st_py_groups_release(st_py_groups *groups);
 /* read_groups(x, by): (keys, codes) if both functions above give 1, and otherwise None. */
 PyObject *st_py_groups_of(PyObject *module, PyObject *arguments);
 
-/* combine_keys([(keys, codes), ...]): (the keys of each column for each distinct row, codes). The first codes are overwritten. */
+/*
+ * combine_keys([Factors, ...]): (the keys of each column for each distinct row, codes), or None if the lengths differ. The first codes and
+ * the null keys are overwritten.
+ */
 PyObject *st_py_combine_keys(PyObject *module, PyObject *parts);
 
 #endif

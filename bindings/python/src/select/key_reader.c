@@ -122,9 +122,7 @@ static int describe_chunk(const arrow_array *chunk, st_key_column *column, int64
     column->validity_offset = chunk->offset;
     column->buffers = chunk->buffers + 2;
     if (column->layout == ST_KEYS_OFFSETS) {
-        if ((uintptr_t)items % (uintptr_t)column->item_size != 0) return 0;
-        const void *end = items + chunk->length * column->item_size;
-        *text_size = column->item_size == sizeof(int32_t) ? *(const int32_t *)end : *(const int64_t *)end;
+        *text_size = st_py_integer_at(items, column->item_size, chunk->length);
         column->buffer_count = 1;
         column->buffer_sizes = text_size;
     } else if (column->layout == ST_KEYS_VIEWS && chunk->buffer_count > 3) { /* the last buffer has the sizes of those before it */
@@ -133,7 +131,7 @@ static int describe_chunk(const arrow_array *chunk, st_key_column *column, int64
         if (column->buffer_sizes == NULL || (uintptr_t)column->buffer_sizes % sizeof(int64_t) != 0) return 0;
     }
     for (int64_t i = 0; i < column->buffer_count; i++)
-        if (column->buffer_sizes[i] < 0 || column->buffers[i] == NULL) return 0;
+        if (column->buffer_sizes[i] < 0 || (column->buffer_sizes[i] > 0 && column->buffers[i] == NULL)) return 0;
     return 1;
 }
 
@@ -331,6 +329,42 @@ static int read_dictionary(st_py_state *state, const st_py_arrow *arrow, st_py_f
     return status == 0 ? merge_entries(state, found) : status;
 }
 
+static int read_arrow(st_py_state *state, const st_py_arrow *arrow, st_py_factors *found) {
+    if (arrow->count == 0) return DECLINED;
+    if (arrow->schema.dictionary != NULL) return read_dictionary(state, arrow, found);
+    const int has_booleans = strcmp(arrow->schema.format, "b") == 0 && !st_py_arrow_is_extension(&arrow->schema);
+    return has_booleans ? read_booleans(state, arrow, found) : encode_chunks(state, arrow, found);
+}
+
+/* Rebuilds a chunk from its description. The caller frees chunk->buffers in any case. */
+static int open_leaf(PyObject *fields, arrow_schema *schema, arrow_array *chunk) {
+    long long length, null_count, offset;
+    PyObject *addresses;
+    if (!PyArg_ParseTuple(fields, "sLLLO!", &schema->format, &length, &null_count, &offset, &PyList_Type, &addresses)) return -1;
+    *chunk = (arrow_array){length, null_count, offset, .buffer_count = PyList_Size(addresses)};
+    if ((chunk->buffers = (const void **)calloc((size_t)chunk->buffer_count + 1, sizeof *chunk->buffers)) == NULL) PyErr_NoMemory();
+    for (Py_ssize_t i = 0; chunk->buffers != NULL && i < chunk->buffer_count; i++)
+        chunk->buffers[i] = PyLong_AsVoidPtr(PyList_GetItem(addresses, i));
+    return PyErr_Occurred() ? -1 : 0;
+}
+
+static int read_leaves(st_py_state *state, PyObject *leaves, st_py_factors *found) {
+    st_py_arrow arrow = {.schema.format = "", .count = PyList_Size(leaves)}; /* only this call has the list */
+    if ((arrow.chunks = calloc((size_t)arrow.count + 1, sizeof *arrow.chunks)) == NULL) {
+        PyErr_NoMemory();
+        return -1;
+    }
+    int status = 0;
+    for (Py_ssize_t i = 0; i < arrow.count && status == 0; i++)
+        status = open_leaf(PyList_GetItem(leaves, i), &arrow.schema, &arrow.chunks[i]);
+    if (status == 0) status = read_arrow(state, &arrow, found);
+    for (int64_t i = 0; i < arrow.count; i++) free((void *)arrow.chunks[i].buffers);
+    free(arrow.chunks);
+    return status;
+}
+
+/* ---- Containers ---- */
+
 static int read_storage(st_py_state *state, PyObject *storage, const char *name, st_py_factors *found) {
     if (st_py_numpy_is_array(state, storage))
         return Py_TYPE(storage) == state->numpy.type ? read_vector(state, storage, NULL, found) : DECLINED;
@@ -341,13 +375,7 @@ static int read_storage(st_py_state *state, PyObject *storage, const char *name,
     const st_py_arrow *arrow;
     PyObject *owner = st_py_arrow_open(state, storage, name, 0, &arrow);
     if (owner == NULL) return -1;
-    int status = DECLINED;
-    if (arrow->count > 0 && arrow->schema.dictionary != NULL)
-        status = read_dictionary(state, arrow, found);
-    else if (arrow->count > 0 && strcmp(arrow->schema.format, "b") == 0 && !st_py_arrow_is_extension(&arrow->schema))
-        status = read_booleans(state, arrow, found);
-    else if (arrow->count > 0)
-        status = encode_chunks(state, arrow, found);
+    const int status = read_arrow(state, arrow, found);
     Py_DECREF(owner);
     return status;
 }
@@ -367,4 +395,12 @@ PyObject *st_py_read_keys(PyObject *module, PyObject *arguments) {
     const int status = st_py_keys_of(st_py_state_of(module), column, name, &found);
     PyObject *result = st_py_factors_finish(&found, status == 1 ? 0 : -1);
     return status == 0 ? Py_NewRef(Py_None) : result;
+}
+
+PyObject *st_py_encode_storage(PyObject *module, PyObject *storage) {
+    st_py_state *state = st_py_state_of(module);
+    st_py_factors found = {.keys = NULL};
+    const int status = PyList_Check(storage) ? read_leaves(state, storage, &found) : read_storage(state, storage, "by", &found);
+    PyObject *result = st_py_factors_finish(&found, status);
+    return status == DECLINED ? Py_NewRef(Py_None) : result;
 }
