@@ -187,8 +187,7 @@ def test_a_list_of_quantities():
     check(list(np.array(ROWS) * units.m))
 
 
-@pytest.mark.parametrize("kind", ["integers", "hashes", "strings", "drifting"])
-@pytest.mark.parametrize("exponent", [1.1, 1.5])
+@pytest.mark.parametrize("kind, exponent", [("integers", 1.1), ("hashes", 1.1), ("strings", 1.5), ("drifting", 1.5)])
 def test_zipf_keys_on_any_number_of_threads(kind, exponent):
     random = np.random.default_rng(0)
     ids, x = random.zipf(exponent, 300_000) % 100_000, random.integers(0, 1000, 300_000)

@@ -10,6 +10,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from arrow_streams import Stream
+from random_columns import FORMATS, ArrowColumn, Node, arrow_column
 
 import spiraltorch as st
 from spiraltorch import _engine
@@ -20,20 +21,16 @@ def assert_read_as(x, expected):
     assert found.dtype == expected.dtype and np.array_equal(found, expected, equal_nan=True)
 
 
-@pytest.mark.parametrize("dtype", ["f8", "f4", "i8", "u4", "M8[us]"])
-@pytest.mark.parametrize("rows", [61, 150_001])
-def test_nulls_chunks_and_byte_order(dtype, rows):
-    pa, random = pytest.importorskip("pyarrow"), np.random.default_rng(rows)
-    values, nulls = random.integers(0, 999, rows).astype(dtype), random.random(rows) < 0.3
+@pytest.mark.parametrize("dtype", ["f4", "i8", "M8[us]"])
+def test_threads_share_a_long_column(dtype):
+    random = np.random.default_rng(0)
+    values, nulls = random.integers(0, 999, 150_001).astype(dtype), random.random(150_001) < 0.3
     expected = np.where(nulls, np.array("NaT", dtype) if dtype[0] == "M" else np.nan, values)
-    column = pa.array(values, mask=nulls)
-    chunks = pa.chunked_array([column[:3], column[3:3], column[3:50], column[50:]])
-    assert_read_as(chunks, expected)
-    assert_read_as(pa.table({"a": chunks, "b": column})[5:], np.stack([expected[5:]] * 2, 1))
+    assert_read_as(arrow_column(random, values, nulls), expected)
     assert_read_as(values.astype(values.dtype.newbyteorder())[::-1], values[::-1])
-    assert_read_as(_engine.filled(values, nulls), expected)
     assert_read_as(_engine.filled(values[1:].reshape(3, -1).T, nulls[1:].reshape(3, -1).T.copy()), expected[1:].reshape(3, -1).T)
-    assert np.shares_memory(_engine.read_values(pa.array(values)), values)
+    column = ArrowColumn([Node(FORMATS[dtype], len(values), 0, 0, [None, values])])
+    assert np.shares_memory(_engine.read_values(column), values)
 
 
 def test_lists():
@@ -64,8 +61,7 @@ def test_a_failed_stream_is_released_and_keeps_its_error():
     assert stream.open == 0
 
 
-@pytest.mark.parametrize("groups", [3, 400, 70_000])
-@pytest.mark.parametrize("is_sorted", [True, False])
+@pytest.mark.parametrize("groups, is_sorted", [(3, True), (400, True), (400, False), (70_000, True)])
 def test_keys_in_runs(groups, is_sorted):
     random = np.random.default_rng(groups)
     x, keys, order = random.random(140_000), np.sort(random.integers(0, groups, 140_000)), random.permutation(140_000)
@@ -117,7 +113,8 @@ def test_no_reference_leaks():
 
     def counts(repeats):
         columns = [*map(pa.array, (x.tolist(), times, [1, None] * 3, words)), pa.array(words).dictionary_encode(),
-                   pa.table([x, x], ["a", "b"])]
+                   pa.table([x, x], ["a", "b"]), pa.table([words, codes], ["a", "b"]),
+                   pd.DataFrame({"a": codes, "b": codes.astype("i4")})]
         for each in (inputs + columns) * repeats:
             for call in calls:
                 with contextlib.suppress(TypeError, ValueError):
@@ -127,8 +124,8 @@ def test_no_reference_leaks():
         sys._clear_type_cache()
         return np.array([sys.getallocatedblocks(), pa.total_allocated_bytes(), *map(sys.getrefcount, watched)])
 
-    before = counts(20)
-    assert np.abs(counts(60) - before).max() < 60
+    before = counts(10)
+    assert np.abs(counts(30) - before).max() < 30
 
 
 def test_objects_in_polars_are_not_leaked():

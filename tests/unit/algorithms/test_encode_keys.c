@@ -39,13 +39,20 @@ static int32_t id_at(key_order order, int32_t keys, int64_t row) {
     return any;
 }
 
+/* Nulls are scattered, fill the start of the first chunk that may have any, or are one late row. */
+static int is_null_at(uint64_t pattern, int64_t row) {
+    if (pattern == 0) return row >= firsts[1] && row < ROWS / 3;
+    return pattern == 1 ? row == ROWS - 3 : row > 500 && st_random_chance(&generator, 1, 9);
+}
+
 static void make_ids(key_order order, int32_t keys, int has_nulls) {
     static int32_t numbers[NULL_ID + 1];
+    const uint64_t pattern = st_random_below(&generator, 4);
     memset(numbers, 0, sizeof numbers);
     memset(validity, 0, sizeof validity);
     expected_count = 0;
     for (int64_t row = 0; row < ROWS; row++) {
-        const int is_null = has_nulls && row > 500 && st_random_chance(&generator, 1, 9);
+        const int is_null = has_nulls && is_null_at(pattern, row);
         ids[row] = id_at(order, keys, row);
         validity[row / 8] |= (uint8_t)(!is_null << row % 8);
         int32_t *number = &numbers[is_null ? NULL_ID : ids[row]];

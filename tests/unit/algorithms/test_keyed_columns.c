@@ -49,6 +49,16 @@ static void fill(uint8_t *memory, size_t count, size_t size) {
     }
 }
 
+/* Nulls are scattered, a leading run, or in one byte. */
+static void draw_validity(uint8_t *validity, int64_t bytes) {
+    const int64_t pattern = below(4), place = below(bytes + 1);
+    for (int64_t i = 0; i < bytes; i++) {
+        const int has_nulls = pattern < 2 ? below(4) == 0 : i == place;
+        validity[i] = (uint8_t)(has_nulls ? below(256) : 255);
+        if (pattern == 2 && i < place) validity[i] = 0;
+    }
+}
+
 static void draw_block(test_table *table, int64_t number, int64_t width) {
     const st_dtype dtype = number > 0 && below(2) == 0 ? table->blocks[0].dtype : (st_dtype)(ST_F32 + below(ST_U64));
     const int64_t rows = table->rows, size = st_dtype_size(dtype), results = table->request.rows * table->request.count;
@@ -57,7 +67,7 @@ static void draw_block(test_table *table, int64_t number, int64_t width) {
     uint8_t *memory = table->memory[number] = malloc((size_t)(rows * width * size) + 1);
     uint8_t *validity = table->validity[number] = malloc((size_t)(first_bit + rows + 7) / 8 + 1);
     fill(memory, (size_t)(rows * width), (size_t)size);
-    for (int64_t i = 0; i < (first_bit + rows + 7) / 8; i++) validity[i] = (uint8_t)(below(4) == 0 ? below(256) : 255);
+    draw_validity(validity, (first_bit + rows + 7) / 8);
     table->chunks[number][0] = (st_chunk){memory, cut, stride, has_nulls && !has_chunks ? validity : NULL, first_bit};
     table->chunks[number][1] = (st_chunk){memory + cut * stride * size, rows - cut, stride, has_nulls ? validity : NULL, first_bit + cut};
     table->blocks[number] = (st_column_block){.struct_size = sizeof(st_column_block),

@@ -53,7 +53,8 @@ static void make_values(value_kind kind) {
         const int is_null = (kind == FLOATS || kind == NULLABLE_INTEGERS) && row >= FIRST_CHUNK && below(groups < 100 ? ROWS / 9 : 9) == 0;
         integers[row] = (int16_t)(below(kind == TIED_INTEGERS ? 3 : 2000) - 1);
         floats[row] = kind == RISING_FLOATS ? (double)row : integers[row];
-        if (is_null) floats[row] = NAN;
+        const int leads = kind == FLOATS && groups == 3000 && row < ROWS / 20; /* most of these groups start with NaN */
+        if (is_null || leads) floats[row] = NAN;
         validity[row / 8] |= (uint8_t)(!is_null << row % 8);
     }
     const char *data = dtype == ST_F64 ? (const char *)floats : (const char *)integers;
