@@ -53,7 +53,7 @@ static inline int st_mutant(long number, int original, int changed) {
 """
 NOT_CODE = re.compile(r"/\*.*?\*/|\"(?:\\.|[^\"\\\n])*\"|'(?:\\.|[^'\\\n])*'|^[ \t]*#(?:\\\n|[^\n])*", re.DOTALL | re.MULTILINE)
 CONDITION_STARTS = re.compile(r"\bif \(|\breturn |\b(?:int|bool) \w+ = ")
-ERROR_HANDLING = re.compile(r"status|NULL|PyErr|ST_OK|stopped|st_(?:add|multiply)_|ST_HAS_")
+ERROR_HANDLING = re.compile(r"status|NULL|PyErr|ST_OK|stopped|st_(?:add|multiply)_|ST_HAS_|\) < 0")  # a moved bound would run that call twice
 COMPARISON = re.compile(r" (<=?|>=?) ")
 MOVED_BY_ONE = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 
@@ -183,7 +183,8 @@ def passes(test: Test, timeout: float, **variables: str) -> bool:
     with subprocess.Popen(test.command, cwd=ROOT, env=test.environment | variables, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                           stderr=subprocess.DEVNULL, start_new_session=True) as process:
         try:
-            return process.wait(timeout) in (0, 5, 77)  # passed, or there was nothing to run
+            nothing_ran = 5 if "pytest" in test.command else 77  # cmocka's status is the number of failures
+            return process.wait(timeout) in (0, nothing_ran)
         except subprocess.TimeoutExpired:
             return False
         finally:
