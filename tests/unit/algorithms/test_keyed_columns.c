@@ -175,6 +175,8 @@ static void test_the_example_and_invalid_arguments(void **state) {
         {{0, ST_F64, &chunk, 1, 2, 5, values, NULL, 2}, "blocks[1]: struct_size"},
         {{sizeof valid, 0, &chunk, 1, 2, 5, values, NULL, 2}, "dtype"},
         {{sizeof valid, ST_F64, NULL, 1, 2, 5, values, NULL, 2}, "chunks is NULL"},
+        {{sizeof valid, ST_F64, &(st_chunk){.length = 5, .stride = 1}, 1, 2, 5, values, NULL, 2}, "data is NULL"},
+        {{sizeof valid, ST_F64, &(st_chunk){.data = (const char *)x + 4, .length = 5}, 1, 2, 0, values, NULL, 2}, "not aligned"},
         {{sizeof valid, ST_F64, &shorter, 1, 2, 5, values, NULL, 2}, "it has 4 rows"},
         {{sizeof valid, ST_F64, &chunk, 1, -1, 5, values, NULL, 2}, "negative"},
         {{sizeof valid, ST_F64, &chunk, 1, 2, 5, values, NULL, -2}, "negative"},

@@ -218,7 +218,7 @@ enum { ROWS = 3000, MAX_GROUPS = 200, MAX_WIDTH = 40, CHUNKS = 3, MAX_Q = 4, OUT
 /* Keyed input, and the same numbers as doubles in group order, with NaN for nulls. */
 typedef struct table {
     st_dtype dtype;
-    int64_t groups, offsets[MAX_GROUPS + 1], rows[ROWS];
+    int64_t groups, chunk_count, offsets[MAX_GROUPS + 1], rows[ROWS];
     int32_t codes[ROWS];
     double numbers[ROWS], sorted[ROWS];
     uint64_t storage[2 * ROWS];
@@ -245,20 +245,31 @@ static void make_element(st_dtype dtype, char *element) {
         assert_int_equal(st_quantile_between(ST_F64, &number, &number, 0, dtype, element), ST_OK);
 }
 
+/* Skewed codes, or ascending ones. Those may start with skipped rows, and may have one row out of order. */
+static void make_codes(table *made) {
+    const int64_t is_sorted = below(2), first = below(2) - 1;
+    for (int64_t row = 0; row < ROWS; row++)
+        made->codes[row] = (int32_t)(is_sorted ? first + row * (made->groups - first) / ROWS : below(1 + below(made->groups + 1)) - 1);
+    if (below(3) == 0) made->codes[below(2) == 0 ? ROWS - 1 : below(ROWS)] = (int32_t)below(2) - 1;
+}
+
 static void make_table(table *made) {
     const st_dtype dtype = made->dtype = (st_dtype)(ST_F32 + below(ST_U64));
-    const int64_t size = st_dtype_size(dtype), stride = 1 + below(2), cut = below(ROWS), ends[] = {0, cut, cut, ROWS};
-    const int64_t null_odds = below(2) == 0 ? 0 : 2 + below(100);
+    const int64_t size = st_dtype_size(dtype), stride = 1 + (below(3) == 0), cut = below(2) == 0 ? ROWS : below(ROWS);
+    const int64_t ends[] = {0, cut, cut, ROWS};
+    const int64_t null_odds = below(2) == 0 ? 0 : 2 + below(below(3) == 0 ? ROWS : 100);
+    const int64_t leading_nulls = null_odds != 0 && below(3) == 0 ? below(ROWS) : 0;
     made->groups = 1 + below(below(2) == 0 ? 4 : MAX_GROUPS);
     memset(made->validity, 0, sizeof made->validity);
     for (int64_t row = 0; row < ROWS; row++) {
         char *element = (char *)made->storage + row * stride * size;
-        const int is_valid = null_odds == 0 || below(null_odds) != 0;
+        const int is_valid = null_odds == 0 || (row >= leading_nulls && below(null_odds) != 0);
         make_element(dtype, element);
         made->validity[row / 8] |= (uint8_t)(is_valid << row % 8);
         made->numbers[row] = is_valid ? number_of(dtype, element) : (double)NAN;
-        made->codes[row] = (int32_t)(below(1 + below(made->groups + 1)) - 1);
     }
+    make_codes(made);
+    made->chunk_count = cut == ROWS ? 1 : CHUNKS;
     for (int i = 0; i < CHUNKS; i++)
         made->chunks[i] = (st_chunk){(char *)made->storage + ends[i] * stride * size, ends[i + 1] - ends[i], stride,
                                      null_odds != 0 ? made->validity : NULL, ends[i]};
@@ -286,7 +297,7 @@ static void check_rank(st_context *context, const table *input) {
     const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input->sorted, .indices = expected};
     assert_int_equal(st_group_rank(context, &request, input->offsets, &buffers), ST_OK);
     request.dtype = input->dtype;
-    assert_int_equal(st_keyed_rank(context, &request, input->chunks, CHUNKS, input->codes, values, indices), ST_OK);
+    assert_int_equal(st_keyed_rank(context, &request, input->chunks, input->chunk_count, input->codes, values, indices), ST_OK);
     for (int64_t i = 0; i < input->groups * width; i++) {
         const int64_t row = expected[i] < 0 ? -1 : input->rows[input->offsets[i / width] + expected[i]];
         const char *value = (const char *)values + i * size;
@@ -314,7 +325,7 @@ static void check_quantiles(st_context *context, const table *input) {
     request.dtype = ST_F64;
     assert_int_equal(st_group_quantiles(context, &request, input->offsets, input->sorted, q, expected), ST_OK);
     request.dtype = input->dtype;
-    assert_int_equal(st_keyed_quantiles(context, &request, input->chunks, CHUNKS, input->codes, q, values, indices), ST_OK);
+    assert_int_equal(st_keyed_quantiles(context, &request, input->chunks, input->chunk_count, input->codes, q, values, indices), ST_OK);
     for (int64_t i = 0; i < input->groups * request.count; i++) {
         const double value = number_of(input->dtype, (const char *)values + i * st_dtype_size(input->dtype));
         int64_t at = input->offsets[i / request.count];

@@ -160,6 +160,9 @@ static void test_keys_that_tie_in_their_words(void **state) {
         fill_clusters(3000, i < 3 ? 0 : 50, frequent[i % 3]);
         check_methods(ST_U64, 3000, ISAS);
     }
+    /* Each word ties with only one other, whose position differs in every bit. */
+    for (size_t i = 0; i < 256; i++) input[511 - i] = (input[i] = st_random_next(&generator)) ^ (i % 16 == 0);
+    check_methods(ST_U64, 512, 1);
 }
 
 /* The sample sees few of the rare keys. With many of them, or with keys that all have one home slot, the hash table is given up. */

@@ -100,11 +100,11 @@ static void check_ranking(st_context *context, const char *input, int64_t groups
 }
 
 static void check_quantiles(st_context *context, const char *input, int64_t groups, const int64_t *offsets) {
-    enum { MOST = 5 };
+    enum { MOST = 130 }; /* batches take up to 128 quantiles */
     static char values[MOST_GROUPS * MOST * 8], right[MOST_GROUPS * MOST * 8];
     double q[MOST];
     st_quantile_request request, one;
-    st_quantile_request_init(&request, groups, 0, 1 + below(MOST));
+    st_quantile_request_init(&request, groups, 0, below(50) == 0 ? MOST - below(4) : 1 + below(5));
     for (int64_t i = 0; i < request.count; i++) q[i] = (double)below(9) / 8;
     request.dtype = (st_dtype)(ST_F32 + below(ST_U64));
     request.method = (int32_t)below(ST_QUANTILE_NORMAL_UNBIASED + 1);
@@ -132,7 +132,7 @@ static void check_quantiles(st_context *context, const char *input, int64_t grou
 
 static void test_as_one_row_each(void **state) {
     (void)state;
-    enum { ROUNDS = 150 };
+    enum { ROUNDS = 130 };
     static int64_t offsets[MOST_GROUPS + 1];
     char *input = malloc((size_t)2 * MOST_ELEMENTS * 8);
     assert_non_null(input);
