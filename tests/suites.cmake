@@ -161,14 +161,20 @@ if(TARGET spiraltorch_python)
         # `ci` leaves out slow files that mostly exercise the C library, other programs, or what other files cover too.
         set(slow causal examples index_store indexes install_as_torch interrupts kernel_switching planning search_server selection_benchmark
             without_jansson archive_limits damaged_models large_checkpoints prefix_cache save_round_trip on_cuda nvrtc_versions
-            random_workloads jax_devices scipy_suite)
+            random_workloads jax_devices scipy_suite numpy_suite accelerated_versions against_numpy quantiles statistics exact_times
+            input_matrix group_keys grouped_key_types grouped_tables threads_and_memory index_model index_tasks index_workers vector_types
+            sampling as_torch loader_workers tensor_threads checkpoints models model_serving bilevel bilevel_settling)
+        # Of those, it keeps the tests for which the peers' SciPy is too old, or whose start method became the default in Python 3.14.
+        list(APPEND python_files
+            "tests/python/interop/test_accelerated_versions.py::test_the_newest_known_version_passes_as_a_later_one[scipy]"
+            "tests/python/tensor/test_loader_workers.py::test_start_methods[forkserver]")
         list(JOIN slow "|" slow)
         set(slow_files ${python_files})
         list(FILTER slow_files INCLUDE REGEX "/test_(${slow})\\.py$")
         list(REMOVE_ITEM python_files ${slow_files})
         set(on_newest PYTHON newest NEEDS newest_bytecode)
-        st_add_pytest(newest/python ARGS ${python_files} tests/released/test_python_objects.py SIZE ci COST 130 ${on_newest})
-        st_add_pytest(newest/slow ARGS ${slow_files} COST 40 ${on_newest})
+        st_add_pytest(newest/python ARGS ${python_files} SIZE ci COST 70 ${on_newest})
+        st_add_pytest(newest/slow ARGS ${slow_files} tests/released/test_python_objects.py COST 100 ${on_newest})
         st_add_pytest(newest/released ARGS tests/released -k "test_python_interface or test_stored_" ${on_newest})
     else()
         st_add_skipped(newest/python "needs Python 3.14, which tools/get_newest_python.sh could neither find nor download" SIZE ci)
