@@ -69,7 +69,7 @@ def assert_same(ours: Any, theirs: Any, rtol: float) -> None:
         assert all(mine.identical(other) for mine, other in zip(ours.axes, theirs.axes, strict=True))
         assert ours.attrs == theirs.attrs
         for mine, other in zip(getattr(ours.index, "levels", ()), getattr(theirs.index, "levels", ()), strict=True):
-            assert mine.equals(other) and mine.dtype == other.dtype  # they decide the order of unstack
+            assert mine.identical(other)  # they decide the order of unstack
         assert np.array_equal(getattr(ours.index, "codes", ()), getattr(theirs.index, "codes", ()))
         assert memory_order(ours.to_numpy()) == memory_order(theirs.to_numpy())
     else:

@@ -24,7 +24,7 @@ TIES = RANDOM.integers(-20, 20, ROWS)
 KEYS = RANDOM.choice([5, 1, 2, 7], ROWS)
 IS_MISSING = RANDOM.random(ROWS) < 0.15
 FLOATS = np.where(IS_MISSING, np.nan, TIES / STEP)
-TIMES = pd.DatetimeIndex(np.datetime64("2026-01-01", "ns") + RANDOM.integers(0, 3, ROWS).cumsum() * 10**9)
+TIMES = pd.DatetimeIndex(np.datetime64("2026-01-01", "ns") + RANDOM.integers(0, 3, ROWS).cumsum().astype("m8[s]"))
 INDEXES = [pd.RangeIndex(ROWS), pd.RangeIndex(ROWS, 0, -1), pd.Index(RANDOM.integers(0, 30, ROWS), name="label"), TIMES,
            pd.date_range("2026", periods=ROWS, tz="UTC"), pd.Index([f"row {each}" for each in RANDOM.permutation(ROWS)]),
            pd.MultiIndex.from_arrays([TIES % 3, TIES], names=["outer", None]), pd.Index(FLOATS), pd.CategoricalIndex(TIES % 4)]
@@ -70,8 +70,13 @@ def groupings() -> list[dict[str, Any]]:
 def series_groups(arrays: list[Any]) -> Iterator[Any]:
     yield from (pd.Series(array, name="x").groupby(KEYS) for array in arrays)
     yield from (pd.Series(FLOATS, index).groupby(KEYS) for index in INDEXES)
+    evenly_spaced = INDEXES[0], pd.date_range("2026", periods=ROWS)
+    yield from (pd.Series(FLOATS, index).groupby(np.sort(KEYS)) for index in evenly_spaced)
     yield from (pd.Series(FLOATS, name="x").groupby(**grouping) for grouping in groupings())
     yield pd.Series(FLOATS, INDEXES[6]).groupby(level="outer")
+    described = pd.Series(FLOATS).set_flags(allows_duplicate_labels=False)
+    described.attrs["unit"] = "ms"
+    yield described.groupby(KEYS)
 
 
 def table() -> Any:
@@ -107,11 +112,9 @@ def test_largest_of_groups(method: str) -> None:
     compare(name, (late(each, method, 3) for each in groups), 0.6)
     compare(name, (late(each, method, 28) for each in groups[::3]), 0.6 * (VERSION >= (3, 0)))
     repeated = pd.Series([1, 2, 3] * 2, list("abc") * 2).groupby([0, 0, 0, 1, 1, 1])
-    frame = table()
-    frame.attrs["unit"] = "ms"
     others = [table().groupby("key", **options).x for options in ({"as_index": False}, {"group_keys": False})]
     others += [pd.Series(FLOATS, TIMES.where(TIES % 13 != 0)).groupby(pd.Grouper(freq="20s"))]
-    others += [repeated, frame.groupby("key").x, table().groupby(pd.Grouper(key="time", freq="20s")).x, table()[:0].groupby("key").x]
+    others += [repeated, table().groupby(pd.Grouper(key="time", freq="20s")).x, table()[:0].groupby("key").x]
     compare(name, [late(each, method, 2) for each in (*others, *(pd.Series(array).groupby(KEYS) for array in awkward()))], 0)
 
 
@@ -135,6 +138,13 @@ def test_quantiles_of_groups(interpolation: str) -> None:
     compare(name, (late(each, "quantile", q, interpolation, numeric_only=True) for each in frames for q in points), share)
 
 
+@pytest.mark.parametrize("interpolation", ["linear", "midpoint"])
+def test_infinite_quantiles_of_groups(interpolation: str) -> None:
+    values = np.array([1, 2, np.inf, -np.inf, 0, np.inf, np.inf, np.inf, 1e308, 1.5e308, -1e308, 1e308, 1.5e308, np.nan])
+    keys, points = np.repeat(np.arange(7), [3, 3, 2, 2, 2, 1, 1]), [0, 0.25, 0.5, 1]
+    compare("pandas.GroupBy.quantile", [late(pd.Series(values).groupby(keys), "quantile", points, interpolation)], 1)
+
+
 def test_other_ways_to_quantiles_of_groups() -> None:
     name, groups = "pandas.GroupBy.quantile", table().groupby("key").x
     compare(name, [late(groups, "transform", "quantile", 0.25), late(groups, "agg", ["quantile", "max"]), late(groups, "quantile", 1)], 1)
@@ -154,9 +164,10 @@ def test_windows_of_groups(method: str, arguments: tuple[Any, ...]) -> None:
     windows = [groups.rolling(size, 1, center, closed=closed) for size in (1, 4, 5, 500, "9s") for center in (False, True)
                for closed in (None, "left", "both", "neither")]
     windows += [table().drop(columns="text").groupby("key", as_index=as_index).rolling("9s", on="time") for as_index in (True, False)]
-    compare(name, (late(each, method, *arguments) for each in windows), 1)
-    mixed = table()[["key", "x", "n"]].set_index("key").groupby(["key", "n"])
-    others = [groups.rolling(0, center=True, closed="both"), groups.rolling(2**63 - 1, 1, True), mixed.rolling(2),
+    mixed = table()[["key", "x", "n"]].set_index("key", append=True).groupby(["key", "n"])
+    compare(name, (late(each, method, *arguments) for each in (*windows, mixed.rolling(2))), 1)
+    others = [groups.rolling(0, center=True, closed="both"), groups.rolling(2**63 - 1, 1, True),
+              mixed.rolling(2, on=pd.Index(TIES, name="n")),
               groups.rolling(pd.api.indexers.FixedForwardWindowIndexer(window_size=3)), groups.expanding(),
               table().groupby("key").rolling(3), mixed[["n", "x"]].rolling(2), groups.rolling(0, closed="neither"),
               table()[["key", "x"]][:0].groupby("key").rolling(2), table().groupby("key").rolling(3)["x"],
@@ -192,6 +203,27 @@ def test_medians_of_nullable_columns() -> None:
         compare("pandas.GroupBy.median", (late(each, "median") for each in groups), share)
         if VERSION >= (3, 0):
             compare("pandas.GroupBy.median", (late(each, "median", skipna=False) for each in groups), share)
+
+
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("option", ["mode.use_inf_as_na", "future.python_scalars", "future.distinguish_nan_and_na"])
+def test_options_of_pandas(option: str) -> None:
+    section, name = option.split(".")
+    if not hasattr(getattr(pd.options, section, None), name):
+        pytest.skip("this pandas lacks the option")
+    column = pd.Series(np.where(TIES > 5, np.inf, TIES / STEP))
+    calls = [late(column, "median", skipna=skipna) for skipna in (True, False)]
+    calls += [late(column.to_frame("x"), "nlargest", 3, "x"), late(column.groupby(KEYS), "quantile", 0.25)]
+    calls += [late(column.astype("Float64").groupby(KEYS), "quantile", 0.99)]  # NaN, between two infinities
+    calls += [late(each, "nlargest", 3) for each in (column, column.groupby(KEYS))]
+    with pd.option_context(option, True):
+        compare("pandas.Series.median", calls, 0)
+
+
+def test_medians_of_plain_columns_near_the_limits() -> None:
+    columns = [pd.Series(np.array([1, 0.75, 0.875, 0.5] * 3) * sign * np.finfo(dtype).max).astype(dtype)[:rows]
+               for dtype in ("f2", "f4", "f8") for sign in (1, -1) for rows in (11, 12)]
+    compare("pandas.Series.median", (late(each, "median", skipna=skipna) for each in columns for skipna in (True, False)), 0)
 
 
 def test_the_engine_checks_the_arguments_for_elements_of_groups() -> None:

@@ -6,6 +6,8 @@ import functools
 import importlib
 import subprocess
 import sys
+from collections.abc import Callable
+from typing import Any
 
 import pytest
 
@@ -49,6 +51,34 @@ def test_pandas_with_another_number(version: str) -> None:
         assert done.stdout == "pandas.Rolling.median: 1 of 1 calls accelerated\npandas.rank: 1 of 1 calls accelerated\n" and not done.stderr
     else:
         assert done.stdout.startswith("no calls") and done.stderr.count("\n") == 1 and "pandas 4.0.0 is not among" in done.stderr
+
+
+def test_a_first_call_with_infinities_as_missing_leaves_the_hook_on() -> None:
+    if pytest.importorskip("pandas").__version__ >= "3":
+        pytest.skip("this pandas lacks the option")
+    program = """
+import pandas, spiraltorch
+with spiraltorch.accelerate() as handle:
+    with pandas.option_context("mode.use_inf_as_na", True):
+        assert pandas.Series([1, float("inf"), 2]).nlargest(1).item() == 2
+    assert pandas.Series([1, float("inf"), 2]).nlargest(1).item() > 2
+print(handle.report())
+"""
+    assert "nlargest: 1 of 2 calls accelerated" in subprocess.check_output([sys.executable, "-c", program], text=True, timeout=900)
+
+
+@pytest.mark.parametrize("change", [lambda series: series.attrs.update(unit="ms"),
+                                    lambda series: setattr(series.flags, "allows_duplicate_labels", False)], ids=["attrs", "flags"])
+def test_a_trial_compares_metadata(change: Callable[[Any], None]) -> None:
+    pandas = pytest.importorskip("pandas")
+
+    def original(values: list[int]) -> Any:
+        change(result := pandas.Series(values))
+        return result
+
+    private = trials.Private((1, 5), (3, 1), "values", lambda: [([1, 2],)], list)
+    assert trials.objection_from_trial(private, False, "f", original, original) is None
+    assert "another result" in str(trials.objection_from_trial(private, False, "f", pandas.Series, original))
 
 
 def test_a_full_trial_has_every_value_of_every_option_for_each_input() -> None:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import functools
 import sys
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
-from .._core.declined import require
+from .._core.declined import bypass, require
 from .._select.accepted_arrays import NUMBERS, NDArray, keeping_subclass
 from .trials import Private, version_of
 
@@ -31,9 +31,11 @@ def is_before(*version: int) -> bool:
 
 
 def require_plain(table: Any) -> None:
-    """Decline a subclass of Series or DataFrame."""
+    """Decline a subclass of Series or DataFrame, and every table if infinities count as missing."""
     pandas = sys.modules["pandas"]
     require(type(table) is pandas.Series or type(table) is pandas.DataFrame, "the input is a subclass")
+    # Reading the option would warn or fail. A declined trial call would keep the hook off after the program has reset it.
+    require(not pandas.isna(np.inf) or bypass.depth, "the option use_inf_as_na is set")
 
 
 # ---- Columns ----
@@ -105,12 +107,18 @@ def array_like(values: NDArray, dtype: Any) -> Any:
 # ---- Groups ----
 
 
-class Groups(NamedTuple):
+class Groups:
     """How a groupby object divides its rows."""
 
-    grouper: Any
-    codes: NDArray  # int32: the group of each row, or -1
-    total: int  # of groups, which may be empty
+    def __init__(self, grouper: Any) -> None:
+        self.grouper = grouper
+        self.labels: NDArray = grouper.group_info[0] if is_before(3, 0) else grouper.ids  # the group of each row, or -1
+        self.total: int = grouper.ngroups  # some may be empty
+
+    @functools.cached_property
+    def codes(self) -> NDArray:
+        """The labels in the engine's type."""
+        return codes_of(self.labels, self.total)
 
 
 def codes_of(labels: NDArray, total: int) -> NDArray:
@@ -129,6 +137,4 @@ def groups_of(groupby: Any) -> Groups:
     grouper = groupby.grouper if is_before(2, 2) else groupby._grouper
     require(type(grouper).__name__ == "BaseGrouper" and not vars(groupby).get("axis"), "the groups are time bins or columns")
     require_plain(groupby.obj)
-    require(not groupby.obj.attrs and groupby.obj.flags.allows_duplicate_labels, "the input has attrs or flags")
-    labels = grouper.group_info[0] if is_before(3, 0) else grouper.ids
-    return Groups(grouper, codes_of(labels, grouper.ngroups), grouper.ngroups)
+    return Groups(grouper)

@@ -105,7 +105,7 @@ def _quantile_dtype(dtype: Any, interpolation: str) -> Any:
         return sys.modules["pandas"].Series([1, 2], dtype=dtype).groupby(np.zeros(2, int)).quantile(0.5, interpolation).dtype
 
 
-def _quantiles(values: NDArray, groups: Groups, sizes: NDArray, q: NDArray, interpolation: str) -> Any:
+def _quantiles(values: NDArray, groups: Groups, sizes: NDArray, q: NDArray, interpolation: str, is_nullable: bool) -> Any:
     """Return float64 of the shape (quantiles, groups). The engine selects the neighbors, and this interpolates with pandas' rounding."""
     methods = ("lower", "higher") if interpolation in ("linear", "midpoint") else (interpolation,)
     found: NDArray = _engine.group_elements(values, groups.codes, groups.total, q, methods, "omit").astype("f8", copy=False)
@@ -118,8 +118,9 @@ def _quantiles(values: NDArray, groups: Groups, sizes: NDArray, q: NDArray, inte
     fraction = ranks - np.floor(ranks)
     with np.errstate(all="ignore"):
         between = lower + (upper - lower) * fraction if interpolation == "linear" else (lower + upper) / 2
-    require((np.isfinite(between) | (counts == 0)).all(), "a result is not finite")
-    return between
+    result = np.where(fraction == 0, lower, between)  # pandas then reads one element, so infinities and overflows stay out
+    require(not is_nullable or np.array_equal(np.isnan(result), np.isnan(lower)), "a nullable result is NaN")
+    return result
 
 
 def _rows(groupby: Any) -> int:
@@ -133,18 +134,19 @@ def _group_quantile(self: Any, q: Any = 0.5, interpolation: Any = "linear", nume
     is_known = interpolation in ("linear", "lower", "higher", "midpoint") or (interpolation == "nearest" and not is_before(3, 0))
     require(is_known, "this interpolation= is not supported")  # earlier versions do not round halves to even
     points = np.asarray(q)
-    is_valid = points.dtype.kind in "iuf" and points.ndim == (not np.isscalar(q)) and points.size and 0 <= points.min() <= points.max() <= 1
-    require(is_valid, "this q= is not supported")
+    is_valid = points.dtype.kind in "iuf" and points.ndim == (not np.isscalar(q)) and points.size
+    require(is_valid and all(0 <= each <= 1 for each in points.ravel().tolist()), "this q= is not supported")
     points, groups, table = points.astype("f8").ravel(), groups_of(self), self._obj_with_exclusions
     if table.ndim == 2 and numeric_only:
         table = table._get_numeric_data()
     columns = [table._values] if table.ndim == 1 else [column._values for _, column in table.items()]
     require(columns, "there are no columns")
     numbers = list(map(numbers_of, columns))
-    require_gain(not (looks_presorted(groups.codes) and all(map(looks_presorted, numbers))), PRESORTED)
-    sizes = sizes_of(groups.codes, groups.total)
-    found = [array_like(_quantiles(values, groups, sizes, points, interpolation).ravel("F"), _quantile_dtype(column.dtype, interpolation))
-             for values, column in zip(numbers, columns, strict=True)]
+    require_gain(not (looks_presorted(groups.labels) and all(map(looks_presorted, numbers))), PRESORTED)
+    sizes, found = sizes_of(groups.labels, groups.total), []
+    for values, column in zip(numbers, columns, strict=True):
+        quantiles = _quantiles(values, groups, sizes, points, interpolation, not isinstance(column, np.ndarray))
+        found.append(array_like(quantiles.ravel("F"), _quantile_dtype(column.dtype, interpolation)))
     if table.ndim == 1:
         result = type(table)(found[0], name=table.name)
     else:

@@ -79,7 +79,6 @@ def _index_of_groups(groups: Groups, sizes: NDArray, labels: Any) -> Any:
     if (sizes == sizes[0]).all():  # pandas does not sort the level if it repeats one piece
         pieces = np.reshape(inner.codes, (inner.nlevels, len(sizes), -1))
         require((pieces != pieces[:, :1]).any(), "all groups give the same labels")
-    require(len(levels) == 1 or not any(level.hasnans for level in levels), "one of several keys is missing")
     codes = [np.arange(len(keys))] if len(levels) == 1 else keys.codes
     return multi_index([*levels, *inner.levels], [*(np.repeat(each, sizes) for each in codes), *inner.codes],
                        names=[*groups.grouper.names, *labels.names], verify_integrity=False)

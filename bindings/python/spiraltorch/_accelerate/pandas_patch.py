@@ -19,8 +19,24 @@ from .pandas_conventions import array_like, is_before, numbers_of, private, rank
 
 library = Library("pandas")
 
+_SAFE_TO_DOUBLE = 2**14  # in every floating-point dtype
 
-@library.hook("pandas", "Series.median", min_size=65536, size=len)
+
+@functools.cache
+def _plain_array_type() -> Any:
+    return type(sys.modules["pandas"].Series([0.0]).array)
+
+
+@functools.cache
+def _scalar_option() -> Callable[[], object]:
+    """Return a function that tells whether a Series may convert the results of its reductions to Python's types. Its array does not."""
+    pandas, is_unknown = sys.modules["pandas"], not is_before(4, 0)
+    if is_unknown or not hasattr(getattr(pandas.options, "future", None), "python_scalars"):
+        return lambda: is_unknown
+    return functools.partial(pandas.get_option, "future.python_scalars")
+
+
+@library.hook("pandas", "Series.median", min_size=10000, size=len)
 def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
     require_plain(self)
     require(type(skipna) is bool and axis == 0, "this skipna= or axis= is not supported")
@@ -28,11 +44,15 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
     require(is_plain or not is_before(2, 0), "the dtype is an extension type")  # the type of the result then depends on the nulls
     values = keeping_subclass(self.values) if is_plain else numbers_of(self.array)
     middle = middle_two(values, None, False, "omit" if skipna else "propagate")
-    require(not (np.isnan(middle[0]) and (skipna or not is_plain)), "the result is missing")  # there may be a warning
-    require_finite_sums(middle, 2)
-    few = array_like(middle[:1] if middle[0] == middle[1] else middle, self.dtype)
+    lower, upper = middle.tolist()
+    require(lower == lower or (is_plain and not skipna), "the result is missing")  # there may be a warning
+    if max(-lower, upper) > _SAFE_TO_DOUBLE:
+        require_finite_sums(middle, 2)
+    few = middle[:1] if lower == upper else middle
     with bypass:  # the type and the rounding of the result depend on the version, on options, and on whether Bottleneck is installed
-        return type(self)(few).median(skipna=skipna)
+        if is_plain and not _scalar_option()():  # making a Series would take longer than the selection
+            return _plain_array_type()(few.astype(values.dtype, copy=False)).median(skipna=skipna)
+        return type(self)(array_like(few, self.dtype)).median(skipna=skipna)
 
 
 _RANK_OPTIONS = "axis=0, method='average', na_option='keep', ascending=True, pct=False"

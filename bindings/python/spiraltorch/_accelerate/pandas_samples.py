@@ -74,7 +74,9 @@ def _groups(ndim: int = 1) -> Iterator[Any]:
 
 
 def _few_groups() -> Any:
-    return sys.modules["pandas"].Series(_SERIES, name="x").groupby(np.array([7, 2, 7, 7, 2, 2, 7, 2, 7, 2, 2, 7]))
+    series = sys.modules["pandas"].Series(_SERIES, name="x").set_flags(allows_duplicate_labels=False)
+    series.attrs["unit"] = "ms"
+    return series.groupby(np.array([7, 2, 7, 7, 2, 2, 7, 2, 7, 2, 2, 7]))
 
 
 # ---- Ranks and correlations ----

@@ -133,11 +133,13 @@ def _bounds_in_groups(self: Any, sizes: NDArray, minp: int) -> tuple[NDArray, ND
 def _index_in_groups(grouper: Any, index: Any, order: NDArray) -> Any:
     """Return the keys and the labels of the rows in this order. Increasing labels are their own level, which saves hashing them."""
     pandas = sys.modules["pandas"]
-    is_plain = isinstance(index.dtype, np.dtype) and index.dtype.kind in "iuM"
+    labels = index.take(order)
+    is_evenly_spaced = isinstance(labels, pandas.RangeIndex) or getattr(labels, "freq", None) is not None  # their level stays so
+    is_plain = isinstance(index.dtype, np.dtype) and index.dtype.kind in "iuM" and not is_evenly_spaced
     if is_plain and len(order) == len(index) and index.is_monotonic_increasing and index.is_unique:
         levels, codes = [pandas.Index(index.to_numpy())], [order]
     else:
-        inner = index.take(order) if isinstance(index, pandas.MultiIndex) else pandas.MultiIndex.from_arrays([index.take(order)])
+        inner = labels if isinstance(labels, pandas.MultiIndex) else pandas.MultiIndex.from_arrays([labels])
         levels, codes = inner.levels, inner.codes
     return pandas.MultiIndex([*grouper.levels, *levels], [*(each.take(order) for each in grouper.codes), *codes],
                              names=[*grouper.names, *index.names], verify_integrity=False)
@@ -148,8 +150,7 @@ def _roll_groups(self: Any, func: Callable[..., NDArray], name: str, numeric_onl
     require(self.method == "single" and not vars(self).get("axis"), "this method= or axis= is not supported")
     require(isinstance(self.window, (int, np.integer)) or self._win_freq_i8 is not None, "the window is an indexer")
     require_plain(self.obj)
-    are_levels = {key is not None and key in self.obj.index.names for key in self._grouper.names}
-    require(len(are_levels) == 1, "the keys are both columns and levels")  # pandas then drops columns
+    require(not isinstance(self.on, sys.modules["pandas"].Index), "this on= is not supported")  # pandas may drop one with a key's name
     members = list(self._grouper.indices.values())
     sizes = np.fromiter(map(len, members), "i8", len(members))
     require(len(sizes) and sizes.all(), "a group is empty")

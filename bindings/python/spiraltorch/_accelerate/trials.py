@@ -89,7 +89,8 @@ def _is_same(ours: Any, theirs: Any) -> bool:
         return len(ours) == len(theirs) and all(map(_is_same, ours, theirs))
     if hasattr(ours, "equals"):  # an array or a table of pandas. This compares the dtypes too.
         has_labels = not hasattr(ours, "axes") or all(map(_is_same_index, ours.axes, theirs.axes))
-        return bool(ours.equals(theirs)) and has_labels and getattr(ours, "name", None) == getattr(theirs, "name", None)
+        has_metadata = all(getattr(ours, each, None) == getattr(theirs, each, None) for each in ("name", "attrs", "flags"))
+        return bool(ours.equals(theirs)) and has_labels and has_metadata
     if isinstance(ours, np.ndarray) and not np.array_equal(getattr(ours, "mask", False), getattr(theirs, "mask", False)):
         return False
     ours, theirs = np.asarray(ours), np.asarray(theirs)
