@@ -21,7 +21,7 @@
 #include "sanitized.h"
 #include "spiraltorch/spiraltorch.h"
 
-enum { AXES = 4, MAX_ELEMENTS = 90000, THREADS = 4, ROUNDS = 160 };
+enum { AXES = 4, MAX_ELEMENTS = 90000, TALL_ELEMENTS = 34000, THREADS = 4, ROUNDS = 110, TALL_ROUNDS = 200 };
 
 typedef struct array {
     st_guarded pages;
@@ -55,7 +55,7 @@ static void place(array *to, int axis, int64_t length, st_dtype dtype) {
     to->data = to->start + first * to->size;
 }
 
-static const char *row_of(const array *from, int axis, int64_t number) {
+static char *row_of(const array *from, int axis, int64_t number) {
     int64_t offset = 0;
     for (int i = AXES - 1; i >= 0; i--) {
         if (i == axis) continue;
@@ -70,9 +70,12 @@ static int64_t draw_up_to(int64_t limit) {
     return st_random_between(&rng, (high + 1) / 2, high);
 }
 
-static st_rank_request draw_request(int axis) {
-    const int64_t elements = st_random_chance(&rng, 1, 3) ? draw_up_to(5000) : MAX_ELEMENTS;
-    const int64_t cols = shape[axis] = draw_up_to(elements), rotation = (int64_t)st_random_below(&rng, AXES - 1);
+/* A tall array has a few long rows, of which the first ranks are wanted. That has the most shortcuts. */
+static st_rank_request draw_request(int axis, int is_tall) {
+    int64_t elements = st_random_chance(&rng, 1, 3) ? draw_up_to(5000) : MAX_ELEMENTS;
+    if (is_tall) elements = TALL_ELEMENTS;
+    shape[axis] = is_tall ? elements / st_random_between(&rng, 4, 24) : draw_up_to(elements);
+    const int64_t cols = shape[axis], rotation = (int64_t)st_random_below(&rng, AXES - 1);
     int64_t rows = 1;
     for (int n = 0; n < AXES - 1; n++) {
         const int64_t i = (axis + 1 + (n + rotation) % (AXES - 1)) % AXES, left = elements / cols / rows;
@@ -81,7 +84,7 @@ static st_rank_request draw_request(int axis) {
         rows *= shape[i];
     }
     st_rank_request request;
-    const int64_t k = draw_up_to(cols > 12 && st_random_chance(&rng, 4, 5) ? 12 : cols);
+    const int64_t max_k = cols > 12 && st_random_chance(&rng, 4, 5) ? 12 : cols, k = draw_up_to(is_tall ? 3 : max_k);
     st_rank_request_init(&request, (int32_t)st_random_between(&rng, ST_TOPK, ST_WINDOW), rows, cols, k);
     if (request.kind == ST_WINDOW) request.lo = st_random_between(&rng, 0, k - 1);
     request.descending = request.kind == ST_WINDOW && st_random_chance(&rng, 1, 2);
@@ -101,12 +104,13 @@ static void assert_row(const array *output, int axis, int64_t number, int64_t wi
             fail_msg("row %lld differs at rank %lld", (long long)number, (long long)i);
 }
 
-static void assert_reference(st_rank_request request, const st_rank_arrays *arrays, st_status status) {
+/* Checks the rows from `first` on. */
+static void assert_reference(st_rank_request request, const st_rank_arrays *arrays, int64_t first, st_status status) {
     const int64_t rows = request.rows, width = st_request_width(&request);
     char message[200], expected[200];
     snprintf(message, sizeof message, "%s", st_last_message());
     request.rows = 1;
-    for (int64_t row = 0; row < rows; row++) {
+    for (int64_t row = first; row < rows; row++) {
         const st_rank_buffers buffers = {.input = row_of(&input, arrays->axis, row),
                                          .row_list_count = 1,
                                          .lengths = arrays->lengths != NULL ? &lengths[row] : NULL,
@@ -124,16 +128,25 @@ static void assert_reference(st_rank_request request, const st_rank_arrays *arra
     assert_int_equal(status, ST_OK);
 }
 
-static st_band_shape check_random_array(const st_cpu_kernels *kernels) {
-    const int axis = (int)st_random_below(&rng, AXES);
-    const st_rank_request request = draw_request(axis);
+/* The data runs along the axis, so all rows start alike, such as with NaN. Reading a gap between the elements changes the result. */
+static void fill_input(const st_rank_request *request, int axis) {
+    st_random_fill(&rng, request->dtype, ST_DATA_BITS, input.start, input.bytes / (size_t)input.size);
+    st_random_fill_any(&rng, request->dtype, row_values, (size_t)(request->rows * request->cols));
+    for (int64_t row = 0; row < request->rows; row++) {
+        char *to = row_of(&input, axis, row);
+        for (int64_t col = 0; col < request->cols; col++)
+            memcpy(to + col * input.strides[axis] * input.size, (char *)row_values + (col * request->rows + row) * input.size,
+                   (size_t)input.size);
+    }
+}
+
+static st_band_shape check_random_array(const st_cpu_kernels *kernels, int is_tall) {
+    const int axis = is_tall ? 0 : (int)st_random_below(&rng, AXES);
+    const st_rank_request request = draw_request(axis, is_tall);
     place(&input, axis, request.cols, request.dtype);
     place(&values, axis, st_request_width(&request), request.dtype);
     place(&indices, axis, st_request_width(&request), request.index_dtype);
-    /* Two kinds of data follow each other, such as blocks of NaN and of -inf. */
-    const size_t count = input.bytes / (size_t)input.size;
-    st_random_fill(&rng, request.dtype, (st_data)st_random_below(&rng, ST_DATA_COUNT), input.start, count);
-    st_random_fill(&rng, request.dtype, (st_data)st_random_below(&rng, ST_DATA_COUNT), input.start, st_random_below(&rng, count));
+    fill_input(&request, axis);
     if (st_random_chance(&rng, 1, 12)) input.strides[st_random_below(&rng, AXES)] = 0;
     for (int64_t row = 0; row < request.rows; row++) lengths[row] = draw_up_to(request.cols + 1) - 1;
     const int has_lengths = st_random_chance(&rng, 1, 4);
@@ -157,7 +170,8 @@ static st_band_shape check_random_array(const st_cpu_kernels *kernels) {
     st_cpu_fallback(&resolved, &(st_device_caps){.lanes = 8, .max_workgroup = THREADS}, &choice);
     st_plan_bands(&resolved, &choice, &rows, has_lengths, &plan);
     buffers.workspace = st_guarded_place(&workspace, plan.bytes, 1);
-    assert_reference(resolved, &arrays, st_cpu_run_bands(kernels, &plan, &buffers, pool));
+    const st_status status = st_cpu_run_bands(kernels, &plan, &buffers, pool);
+    assert_reference(resolved, &arrays, is_tall && status == ST_OK ? resolved.rows - 1 : 0, status); /* sorting long rows is slow */
     assert_true(st_guarded_intact(&values.pages, values.start, values.bytes));
     assert_true(st_guarded_intact(&indices.pages, indices.start, indices.bytes));
     return plan.shape;
@@ -178,9 +192,10 @@ static void test_random_arrays(void **state) {
     unsigned seen = 0; /* each method, with bands that threads share and that they do not */
     for (int round = 0; round < ROUNDS / ST_SLOWER || seen != 0x3f; round++) {
         assert_true(round < 10 * ROUNDS);
-        const st_band_shape band = check_random_array(&kernels);
+        const st_band_shape band = check_random_array(&kernels, 0);
         seen |= 1U << (2 * band.method + (band.band.threads > 1));
     }
+    for (int round = 0; round < TALL_ROUNDS / ST_SLOWER; round++) check_random_array(&kernels, 1);
 }
 
 /* ---- The public functions ---- */

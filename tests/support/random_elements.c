@@ -5,6 +5,8 @@
 #include <math.h>
 #include <string.h>
 
+#include "rank/element_bits.h"
+
 static uint64_t splitmix(uint64_t *state) {
     uint64_t z = *state += 0x9e3779b97f4a7c15u;
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
@@ -161,22 +163,58 @@ static uint64_t element_of(st_random *random, st_dtype dtype, st_data data, cons
     }
 }
 
-void st_random_fill(st_random *random, st_dtype dtype, st_data data, void *elements, size_t count) {
+static void store_element(st_dtype dtype, uint64_t bits, void *elements, size_t index) {
     const size_t size = (size_t)st_dtype_size(dtype);
+    st_store_bits(size, bits, (char *)elements + index * size);
+}
+
+void st_random_fill(st_random *random, st_dtype dtype, st_data data, void *elements, size_t count) {
     uint64_t anchors[3];
     for (int i = 0; i < 3; i++)
         anchors[i] = st_random_chance(random, 1, 8) ? any_nan(random, dtype) : normal(random, dtype);
     for (size_t i = 0; i < count; i++) {
-        const uint64_t wide = element_of(random, dtype, data, anchors, (double)i / (double)(count > 1 ? count - 1 : 1));
-        const uint32_t word = (uint32_t)wide;
-        const uint16_t half = (uint16_t)wide;
-        const uint8_t byte = (uint8_t)wide;
-        const void *from = size == 8   ? (const void *)&wide
-                           : size == 4 ? (const void *)&word
-                           : size == 2 ? (const void *)&half
-                                       : &byte;
-        memcpy((char *)elements + i * size, from, size);
+        const double place = (double)i / (double)(count > 1 ? count - 1 : 1);
+        store_element(dtype, element_of(random, dtype, data, anchors, place), elements, i);
     }
+}
+
+/* Integers close to a large power of two, such as 2^53, or finite floats whose differences overflow. Signs are the same or mixed. */
+static void fill_large(st_random *random, st_dtype dtype, void *elements, size_t count) {
+    const int is_float = st_dtype_is_float(dtype), has_negatives = (is_float || is_signed(dtype)) && st_random_chance(random, 1, 2);
+    const uint64_t power = sign_of(dtype) >> st_random_below(random, bits_of(dtype) / 4);
+    const uint64_t top = is_float ? infinity_of(dtype) - 1 : power + 16 * st_random_below(random, 2) - 1;
+    const uint64_t span = is_float ? 2 * (infinity_of(dtype) & (~infinity_of(dtype) + 1)) : 32; /* two exponents */
+    for (size_t i = 0; i < count; i++) {
+        uint64_t bits = top - st_random_below(random, span);
+        if (has_negatives && st_random_chance(random, 1, 2)) bits = is_float ? bits | sign_of(dtype) : 0 - bits;
+        store_element(dtype, bits, elements, i);
+    }
+}
+
+static void fill_any_shape(st_random *random, st_dtype dtype, void *elements, size_t count) {
+    if (st_random_chance(random, 1, bits_of(dtype) == 64 ? 3 : 10)) /* only these can be too large for arithmetic in doubles */
+        fill_large(random, dtype, elements, count);
+    else
+        st_random_fill(random, dtype, (st_data)st_random_below(random, ST_DATA_COUNT), elements, count);
+}
+
+void st_random_fill_any(st_random *random, st_dtype dtype, void *elements, size_t count) {
+    if (count == 0) return;
+    fill_any_shape(random, dtype, elements, count);
+    const size_t part = (size_t)st_random_below(random, count);
+    switch (st_random_below(random, 4)) {
+        case 0: fill_any_shape(random, dtype, elements, part); break;
+        case 1: st_random_fill(random, dtype, ST_DATA_ALL_NAN, elements, part); break;
+        case 2: store_element(dtype, any_nan(random, dtype), elements, count - 1 - part / 4); break;
+        default: break;
+    }
+}
+
+int64_t st_random_size(st_random *random, int64_t max) {
+    const int64_t size = st_random_between(random, 1, max);
+    if (st_random_chance(random, 2, 3)) return size;
+    const int64_t near_power = ((int64_t)1 << (63 - __builtin_clzll((uint64_t)size))) + st_random_between(random, -2, 2);
+    return near_power >= 1 && near_power <= max ? near_power : size;
 }
 
 const char *st_data_name(st_data data) {

@@ -44,6 +44,15 @@ const char *st_data_name(st_data data);
 /* Fills `count` elements of a dtype; no alignment is needed. */
 void st_random_fill(st_random *random, st_dtype dtype, st_data data, void *elements, size_t count);
 
+/*
+ * Fills a row with any of these shapes, or with numbers too large for arithmetic in doubles. Often adds what a shortcut may overlook:
+ * a start of another shape, a leading run of NaN, or one late NaN.
+ */
+void st_random_fill_any(st_random *random, st_dtype dtype, void *elements, size_t count);
+
+/* From 1 to max. A third of the sizes are at most 2 away from a power of two, where algorithms tend to change. */
+int64_t st_random_size(st_random *random, int64_t max);
+
 /* 1 for the four float dtypes; 1 for the bits of a NaN of one. */
 int st_dtype_is_float(st_dtype dtype);
 int st_bits_are_nan(st_dtype dtype, uint64_t bits);

@@ -131,8 +131,7 @@ static int64_t randomize_layout(st_random *random, st_filter_request *request) {
 static void fill_input(st_random *random, st_dtype dtype, char *elements, int64_t count) {
     const int64_t choices[] = {0, 0, 2, count / 100, count / 5, count};
     const int64_t size = st_dtype_size(dtype), kept = choices[st_random_below(random, sizeof choices / sizeof *choices)];
-    st_random_fill(random, dtype, (st_data)st_random_below(random, ST_DATA_COUNT), elements, (size_t)count);
-    st_random_fill(random, dtype, (st_data)st_random_below(random, ST_DATA_COUNT), elements, (size_t)st_random_between(random, 0, count));
+    st_random_fill_any(random, dtype, elements, (size_t)count);
     if (!st_is_float(dtype) || kept == count) return;
     for (int64_t i = 0; i < count; i++)
         if (isnan(st_element_load(dtype, elements + i * size))) st_element_store(dtype, elements + i * size, i % 2 == 0 ? 0.0 : -0.0);

@@ -112,7 +112,7 @@ static void check_random_tree(int64_t rows, int64_t cols, int64_t window) {
     if (st_is_float(dtype) && between(0, 1))
         fill_special(dtype, rows * cols);
     else
-        st_random_fill(&generator, dtype, (st_data)between(0, ST_DATA_COUNT - 1), input, (size_t)(rows * cols));
+        st_random_fill_any(&generator, dtype, input, (size_t)(rows * cols));
     check_tree(&job);
 }
 

@@ -237,6 +237,7 @@ static void pick_windows(st_random *random, int64_t rows, int64_t cols, int64_t 
 static void pick_statistic(st_random *random, int64_t size, struct call *call) {
     st_moving_request *request = &call->request;
     request->dtype = (st_dtype)st_random_between(random, ST_F32, st_random_chance(random, 1, 2) ? ST_F64 : ST_U64);
+    if (st_random_chance(random, 1, 4)) request->dtype = st_random_chance(random, 1, 2) ? ST_I64 : ST_U64; /* doubles may not hold them */
     request->min_count = st_random_chance(random, 1, 2) ? 1 : st_random_between(random, 0, size);
     call->statistic = (int)st_random_below(random, 3);
     call->method = call->statistic == QUANTILES && st_random_chance(random, 1, 2) ? (int32_t)st_random_below(random, 13) : 0;
@@ -280,7 +281,7 @@ static void check_case(st_context **contexts, st_random *random, int64_t rows, i
     st_moving_request *request = &call.request;
     pick_windows(random, rows, cols, size, numbers, groups, request);
     pick_statistic(random, size, &call);
-    st_random_fill(random, request->dtype, (st_data)st_random_below(random, ST_DATA_COUNT), input, (size_t)(rows * cols));
+    st_random_fill_any(random, request->dtype, input, (size_t)(rows * cols));
     if (st_random_chance(random, 1, 3)) {
         request->row_stride = request->value_row_stride = 1;
         request->col_stride = request->value_col_stride = rows;
@@ -307,12 +308,12 @@ static void check_cases(void **state, int cases, int64_t max_rows, int64_t max_c
     st_random_seed(&random, (uint64_t)max_size);
     for (int i = 0; i < cases; i++) {
         const int64_t rows = st_random_between(&random, 1, max_rows), cols = st_random_between(&random, max_cols / 32 + 1, max_cols);
-        check_case(*state, &random, rows, cols, st_random_between(&random, 1, max_size), samples);
+        check_case(*state, &random, rows, cols, st_random_size(&random, max_size), samples);
     }
 }
 
-static void test_short_rows(void **state) { check_cases(state, 1500, 3, 24, 12, 30); }
-static void test_several_blocks(void **state) { check_cases(state, 300, 2, 2500, 320, 100); }
+static void test_short_rows(void **state) { check_cases(state, 8000, 3, 24, 12, 10); }
+static void test_several_blocks(void **state) { check_cases(state, 300, 2, 2500, 320, 60); }
 static void test_several_tiles(void **state) { check_cases(state, 15, 2, 60000, 40, 40); }
 static void test_long_windows(void **state) { check_cases(state, 18, 1, 60000, 20000, 12); }
 
