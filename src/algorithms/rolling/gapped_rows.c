@@ -205,7 +205,7 @@ static int convert_integers(const gapped_job *job, const piece *part) {
     return is_exact;
 }
 
-/* Likewise. */
+/* Fills the slots with their elements, or with NaN. Returns 0 if an integer is too large. */
 static int load_piece(const gapped_job *job, const piece *part) {
     const st_rolling_job *rolling = &job->moving->rolling;
     const int is_float = st_is_float(rolling->request.dtype);

@@ -163,11 +163,10 @@ static void check_case(st_context **contexts, st_random *random, int64_t rows, i
     const double q[] = {st_random_chance(random, 2, 3) ? 0.5 : (double)st_random_below(random, 2),
                         (double)st_random_below(random, 1001) / 1000};
     const int64_t size = st_dtype_size(request.dtype), result_size = st_dtype_size(st_quantile_dtype(request.dtype, request.method));
-    const int64_t total = rows * cols, split = st_random_between(random, 0, total);
+    const int64_t total = rows * cols;
     const size_t bytes = (size_t)(request.count * total * result_size);
     char *elements = malloc((size_t)(total * size)), *wanted = malloc(bytes), *found = malloc(bytes);
-    st_random_fill(random, request.dtype, (st_data)st_random_below(random, ST_DATA_COUNT), elements, (size_t)total);
-    st_random_fill(random, request.dtype, (st_data)st_random_below(random, ST_DATA_COUNT), elements, (size_t)split);
+    st_random_fill_any(random, request.dtype, elements, (size_t)total);
     char *input = elements + (request.col_stride < 0 ? (1 - cols) * request.col_stride * size : 0);
     for (int64_t row = 0; pattern != NULL && row < rows; row++) pattern(random, &request, input + row * request.row_stride * size);
     for (int64_t row = 0; row < rows; row++)
@@ -192,7 +191,7 @@ static void check_cases(st_context **contexts, int cases, int64_t max_rows, int6
     st_random_seed(&random, seed);
     for (int i = 0; i < cases; i++) {
         const int64_t rows = st_random_between(&random, 1, max_rows), cols = st_random_between(&random, 1, max_cols);
-        check_case(contexts, &random, rows, cols, st_random_between(&random, 1, max_window), pattern);
+        check_case(contexts, &random, rows, cols, st_random_size(&random, max_window), pattern);
     }
 }
 
@@ -387,6 +386,31 @@ static void test_memory(void **state) {
     }
 }
 
+/* Quantile i of a ramp's window is its element i. */
+static void test_memory_does_not_grow_with_the_quantiles(void **state) {
+    enum { WINDOW = 65, COLS = LONG_ROW / WINDOW };
+    double q[WINDOW];
+    int64_t peak_bytes[2];
+    (void)state;
+    fill_inputs();
+    for (int i = 0; i < WINDOW; i++) q[i] = (double)i / (WINDOW - 1);
+    for (int run = 0; run < 2; run++) {
+        st_failing_host failing;
+        st_rolling_request request;
+        st_failing_host_open(&failing, 0);
+        st_context *context = open_context(&failing.host, 1, NULL);
+        st_rolling_request_init(&request, 1, COLS, WINDOW, run == 0 ? WINDOW / 2 : WINDOW);
+        const int64_t before = failing.peak_bytes = failing.live_bytes;
+        assert_int_equal(st_rolling_quantiles(context, &request, ramp, q, results), ST_OK);
+        peak_bytes[run] = failing.peak_bytes - before;
+        st_context_destroy(context);
+        assert_true(st_failing_host_close(&failing));
+    }
+    assert_int_equal(peak_bytes[1], peak_bytes[0]);
+    for (int i = 0; i < WINDOW; i++)
+        for (int col = WINDOW - 1; col < COLS; col++) assert_true(results[i * COLS + col] == ramp[col - (WINDOW - 1) + i]);
+}
+
 static int32_t always_stop(void *user) { return user == NULL; }
 
 static void test_cancellation(void **state) {
@@ -418,6 +442,7 @@ int main(void) {
                                        cmocka_unit_test(test_only_tiles_with_few_steps_skip_the_other_algorithms),
                                        cmocka_unit_test(test_invalid_arguments),
                                        cmocka_unit_test(test_memory),
+                                       cmocka_unit_test(test_memory_does_not_grow_with_the_quantiles),
                                        cmocka_unit_test(test_cancellation)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }
