@@ -122,7 +122,9 @@ static st_status choose(const st_filter_job *job, const int64_t *extents, candid
     st_ordinal_lay_out(&plane, extents, &all->ordinal);
     const int has_simple = st_plan_rolling_lines(&plane, &all->simple) || st_plan_histogram(&plane, &all->simple);
     if (!has_simple || all->simple.cycles >= ORDINAL_SPREAD * all->ordinal.plan.cycles) *chosen = &all->ordinal.plan;
-    const st_status status = st_plan_network(job, (*chosen)->cycles, &all->network);
+    /* Pivots of round windows search several times as long in a fine texture, such as a checkerboard. A network ignores the data. */
+    const int may_search_long = *chosen == &all->ordinal.plan && all->ordinal.uses_pivots && job->footprint != NULL;
+    const st_status status = st_plan_network(job, (*chosen)->cycles * (may_search_long ? ORDINAL_SPREAD : 1), &all->network);
     if (status != ST_OK) return status;
     if (all->network.plan.run != NULL) *chosen = &all->network.plan;
     return *chosen == &all->ordinal.plan ? st_plan_ordinal(&plane, &all->ordinal) : ST_OK;

@@ -314,6 +314,14 @@ static void test_pivots_skip_ties_but_give_up_on_long_searches(void **state) {
     expect_large(state, GAVE_UP | ALONE, (method_case){{1, 100, 192}, {1, 31, 31}, sloping_checkers, .q = 0.5});
 }
 
+/* The estimate for this disk's network is just above that of pivots. Only networks of 8 bytes note their calls. */
+static void test_a_disk_prefers_a_network_that_is_nearly_as_fast(void **state) {
+    st_context **contexts = *state;
+    for (int i = 0; i < CONTEXTS; i++)
+        if (contexts[i] != NULL && st_resources_of(contexts[i])->isa >= ST_ISA_AVX2)
+            assert_int_equal(run_case(contexts[i], (method_case){{1, 224, 384}, {1, 21, 21}, mask, ST_F16, .squared_radius = 100}), 0);
+}
+
 /* The key of -inf is the one number that would become a NaN. */
 static void test_networks_compare_doubles_where_keys_fit(void **state) {
     st_context **contexts = *state;
@@ -375,6 +383,7 @@ int main(void) {
                                        cmocka_unit_test(test_other_shapes_move_alone),
                                        cmocka_unit_test(test_limits_of_pivots),
                                        cmocka_unit_test(test_pivots_skip_ties_but_give_up_on_long_searches),
+                                       cmocka_unit_test(test_a_disk_prefers_a_network_that_is_nearly_as_fast),
                                        cmocka_unit_test(test_networks_compare_doubles_where_keys_fit),
                                        cmocka_unit_test(test_small_windows_omit_nan_in_a_network),
                                        cmocka_unit_test(test_nan_that_propagates_is_never_staged)};
