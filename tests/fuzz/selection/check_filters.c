@@ -145,6 +145,17 @@ static void choose_window(fuzz_case *test, filter_call *call) {
     if (side > 0 && choose_one_in(test, 3)) call->footprint = choose_round_footprint(test, call);
 }
 
+/* Each kernel has a variant for NaN, which few patterns have. Runs of it leave some windows without any number. */
+static void choose_missing_pixels(fuzz_case *test, const matrix *input) {
+    const int64_t max_run = choose_size(test, input->cols);
+    for (int64_t runs = choose_size(test, input->rows * input->cols / max_run); runs > 0; runs--) {
+        const int64_t row = draw(test, 0, input->rows - 1), first = draw(test, 0, input->cols - 1);
+        for (int64_t col = first, end = min_of(first + draw(test, 1, max_run), input->cols); col < end; col++)
+            store_element(&input->type, input->origin, row * input->row_stride + col * input->col_stride, input->type.nan);
+    }
+    describe("; missing pixels in runs to %ld", max_run);
+}
+
 static st_status run_filter(const fuzz_case *test, const filter_call *call) {
     uint64_t constant;
     store_element(&call->input.type, &constant, 0, call->constant);
@@ -167,6 +178,7 @@ void check_filter(fuzz_case *test) {
     call.nan = (int32_t)choose(test, ST_QUANTILE_NAN_PROPAGATES, ST_QUANTILE_NAN_REFUSED);
     call.constant = choose_one_in(test, 8) ? call.input.type.nan : matrix_at(&call.input, 0, draw(test, 0, call.input.cols - 1));
     describe("; filter with q %ld/64, NaN policy %d, footprint %d", call.q_steps, call.nan, call.footprint != NULL);
+    if (call.input.type.is_float && call.nan != ST_QUANTILE_NAN_REFUSED && choose_one_in(test, 2)) choose_missing_pixels(test, &call.input);
     int uses_nan = has_nan(&call.input);
     for (int i = 0; i < AXES; i++) {
         call.sources[i] = list_sources(test, &call.axes[i]);
