@@ -138,12 +138,15 @@ def arrow_column(random, values, nulls, form=None):
 
 
 def arrow_dictionary(random, entries, positions, nulls, form):
-    """The last entry is null. The chunks share their dictionary, or have the entries in different orders."""
-    nodes, index, dictionary = [], pick(random, ["i2", "u2", "i4", "i8", *["i1", "u1"] * (len(entries) < 128)]), None
+    """The last entry is null. The chunks share their dictionary, have different slices of one buffer, or have their own."""
+    nodes, index, twice = [], pick(random, ["i2", "u2", "i4", "i8", *["i1", "u1"] * (len(entries) < 128)]), None
     for rows in slices_of(random, len(positions)):
-        if dictionary is None or random.integers(2):
-            order = random.permutation(len(entries))
-            dictionary = node_of(random, entries[order], order == len(entries) - 1, form)
+        if twice is None or random.integers(3) == 0:
+            stored = np.tile(random.permutation(len(entries)), 2)
+            twice = node_of(random, entries[stored], stored == len(entries) - 1, form)
+        first = random.integers(2)
+        order = stored[first:first + len(entries)]
+        dictionary = twice._replace(length=len(entries), null_count=1, offset=twice.offset + first)
         indices = np.argsort(order)[positions[rows]].astype(index)
         nodes.append(node_of(random, indices, nulls[rows], FORMATS[index])._replace(dictionary=dictionary))
     return ArrowColumn(nodes)
@@ -164,8 +167,10 @@ def arrow_table(random, columns):
 
 
 def strided(random, values):
-    """Return equal values that are contiguous, reversed in memory, or spaced out."""
-    return pick(random, [values, values, values[::-1].copy()[::-1], values.repeat(2)[::2]])
+    """Return equal values that are contiguous, reversed in memory, spaced out, or a field of packed records."""
+    records = np.empty(len(values), [("value", values.dtype), ("flag", "u1")])
+    records["value"] = values
+    return pick(random, [values, values, values[::-1].copy()[::-1], values.repeat(2)[::2], records["value"]])
 
 
 def pandas_column(random, pd, values, nulls):

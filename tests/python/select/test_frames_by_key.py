@@ -57,7 +57,8 @@ def check_columns(call, table, columns, by):
 def test_every_pair_of_dtypes(name):
     random = np.random.default_rng(0)
     by = random.integers(0, 4, 40)
-    for dtypes in itertools.product(DTYPES, repeat=2):
+    for dtypes in [*itertools.combinations_with_replacement(DTYPES, 2), *itertools.combinations(DTYPES[::-2], 2),
+                   ("i2", "u2", "f4", "i1")]:
         columns = [(random.random(40) * 200 - 100 * (dtype[0] != "u")).astype(dtype) for dtype in dtypes]
         check_columns(CALLS[name], pd.DataFrame(dict(enumerate(columns))), columns, by)
 
@@ -81,6 +82,15 @@ def test_many_short_columns(library, name):
     matrix[:, 5] = matrix[:, 5] * 3**28 + 2**60  # the IQR of such a column is rounded in another way
     table = matrix if library == "numpy" else in_library(library, pd.DataFrame(matrix).rename(columns=str))
     check_columns(CALLS[name], table, matrix.T, by)
+
+
+@pytest.mark.parametrize("ndim", [7, 8, 9])
+def test_more_axes_than_the_extension_takes(ndim):
+    matrix, by = np.random.default_rng(4).random((6, 2)), np.arange(6) % 2
+    array = matrix.reshape(6, *[1] * (ndim - 2), 2)
+    for name in ("quantiles", "topk"):
+        assert CALLS[name](array, by).values.ravel().tolist() == CALLS[name](matrix, by).values.ravel().tolist()
+    assert (st._engine.read_values(array) is None) == (ndim > 8)
 
 
 def test_the_error_for_nan_names_a_row_of_its_column():

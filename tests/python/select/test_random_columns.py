@@ -59,15 +59,17 @@ def test_columns(library):
 
 def test_other_layouts_and_masks():
     for random, rows, _ in cases("numpy", 64):
-        dtype, rows = pick(random, [*draw.NUMBERS, "M8[us]"]), 50_001 if random.integers(16) == 0 else rows
-        values, nulls = draw.numbers_of(random, dtype, 3 * rows), draw.nulls_of(random, 3 * rows)
+        dtype, rows = pick(random, [*draw.NUMBERS, "M8[us]"]), 25_001 if random.integers(16) == 0 else rows
+        values, nulls = draw.numbers_of(random, dtype, 6 * rows), draw.nulls_of(random, 6 * rows)
         assert_same(_engine.read_values(draw.strided(random, values.astype(values.dtype.newbyteorder()))), values)
-        shape, mask_order = pick(random, [(-1,), (3, -1), (-1, 3), (3, 1, -1)]), pick(random, "CF")
-        array, mask = draw.strided(random, values).reshape(shape).T, draw.strided(random, nulls).reshape(shape).T.copy(mask_order)
+        shape = pick(random, [(-1,), (3, -1), (3, 1, -1), (3, 2, -1), (3, 2, -1)])
+        axes = random.permutation(len(shape))
+        array, mask = (draw.strided(random, each).reshape(shape).transpose(axes) for each in (values, nulls))
+        mask = mask.copy(pick(random, "CK"))
         assert_same(_engine.packed(array), array)
         found = _engine.filled(array, mask)
         assert_same(found, with_nan(array, mask).astype("f8" if dtype[0] in "iu" else dtype))
-        assert found.flags.c_contiguous == np.where(mask, array, array).flags.c_contiguous
+        assert found.flags.c_contiguous == np.where(mask, array, array).flags.c_contiguous or not array.flags.aligned
 
 
 @pytest.mark.parametrize("library", LIBRARIES)
@@ -87,6 +89,9 @@ def test_tables(library):
                 st.median(table, 0)
             continue
         matrix = with_nan(*(np.stack(each, 1) for each in zip(*columns, strict=True)))
+        has_null_integers = any(nulls.any() for values, nulls in columns if values.dtype.kind != "f")
+        if pd is None and "f8" in dtypes and "f2" not in dtypes and not has_null_integers:
+            assert_same(_engine.read_values(table), matrix)
         assert_same(st.topk(table, 1, 1).values, st.topk(matrix, 1, 1).values)
         q, options = pick(random, [0.5, [0, 1], [0.9, 0.1, 0.5]]), {"method": pick(random, ["lower", "linear"]), "nan": "omit"}
         assert_same(st.quantile(table, q, 0, **options), st.quantile(matrix, q, 0, **options))

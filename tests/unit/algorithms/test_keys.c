@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -258,12 +259,13 @@ static void make_table(table *made) {
     const int64_t size = st_dtype_size(dtype), stride = 1 + (below(3) == 0), cut = below(2) == 0 ? ROWS : below(ROWS);
     const int64_t ends[] = {0, cut, cut, ROWS};
     const int64_t null_odds = below(2) == 0 ? 0 : 2 + below(below(3) == 0 ? ROWS : 100);
+    const int64_t nulls_end = below(3) == 0 ? cut : ROWS; /* later chunks have no bitmap */
     const int64_t leading_nulls = null_odds != 0 && below(3) == 0 ? below(ROWS) : 0;
     made->groups = 1 + below(below(2) == 0 ? 4 : MAX_GROUPS);
     memset(made->validity, 0, sizeof made->validity);
     for (int64_t row = 0; row < ROWS; row++) {
         char *element = (char *)made->storage + row * stride * size;
-        const int is_valid = null_odds == 0 || (row >= leading_nulls && below(null_odds) != 0);
+        const int is_valid = null_odds == 0 || row >= nulls_end || (row >= leading_nulls && below(null_odds) != 0);
         make_element(dtype, element);
         made->validity[row / 8] |= (uint8_t)(is_valid << row % 8);
         made->numbers[row] = is_valid ? number_of(dtype, element) : (double)NAN;
@@ -272,7 +274,7 @@ static void make_table(table *made) {
     made->chunk_count = cut == ROWS ? 1 : CHUNKS;
     for (int i = 0; i < CHUNKS; i++)
         made->chunks[i] = (st_chunk){(char *)made->storage + ends[i] * stride * size, ends[i + 1] - ends[i], stride,
-                                     null_odds != 0 ? made->validity : NULL, ends[i]};
+                                     null_odds != 0 && ends[i] < nulls_end ? made->validity : NULL, ends[i]};
     for (int64_t group = 0, at = 0; group < made->groups; made->offsets[++group] = at) {
         for (int64_t row = 0; row < ROWS; row++) {
             if (made->codes[row] != group) continue;
@@ -286,13 +288,13 @@ static void check_rank(st_context *context, const table *input) {
     static int64_t indices[OUTPUTS], expected[OUTPUTS];
     static uint64_t values[OUTPUTS];
     st_rank_request request;
-    st_rank_request_init(&request, (int32_t)(ST_TOPK + below(4)), input->groups, 0, 1 + below(below(2) == 0 ? 6 : MAX_WIDTH));
+    st_rank_request_init(&request, (int32_t)(ST_TOPK + below(4)), input->groups, 0, below(below(2) == 0 ? 7 : MAX_WIDTH + 1));
     request.nan_rule = (int32_t)below(3);
     request.order = (int32_t)below(2);
     request.descending = (int32_t)below(2);
     request.dtype = ST_F64;
     request.outputs = ST_OUT_INDICES;
-    if (request.kind == ST_WINDOW) request.lo = below(request.hi);
+    if (request.kind == ST_WINDOW) request.lo = below(request.hi + 1);
     const int64_t width = request.kind == ST_WINDOW ? request.hi - request.lo : request.k, size = st_dtype_size(input->dtype);
     const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input->sorted, .indices = expected};
     assert_int_equal(st_group_rank(context, &request, input->offsets, &buffers), ST_OK);
@@ -318,7 +320,7 @@ static void check_quantiles(st_context *context, const table *input) {
     static double expected[MAX_GROUPS * MAX_Q];
     double q[MAX_Q];
     st_quantile_request request;
-    st_quantile_request_init(&request, input->groups, 0, 1 + below(MAX_Q));
+    st_quantile_request_init(&request, input->groups, 0, below(MAX_Q + 1));
     for (int i = 0; i < MAX_Q; i++) q[i] = (double)below(9) / 8;
     request.method = methods[below(4)];
     request.nan = below(4) == 0 ? ST_QUANTILE_NAN_PROPAGATES : ST_QUANTILE_NAN_OMITTED;
@@ -335,6 +337,22 @@ static void check_quantiles(st_context *context, const table *input) {
     }
 }
 
+/* Infinities and skipped rows are no error. */
+static void check_refusal(st_context *context, const table *input) {
+    static uint64_t values[MAX_GROUPS];
+    char words[32];
+    int64_t row = 0;
+    st_quantile_request request;
+    st_quantile_request_init(&request, input->groups, 0, 1);
+    request.dtype = input->dtype;
+    request.nan = ST_QUANTILE_NAN_REFUSED;
+    while (row < ROWS && (input->codes[row] < 0 || !isnan(input->numbers[row]))) row++;
+    (void)snprintf(words, sizeof words, "row %d is", (int)row);
+    const st_status status =
+        st_keyed_quantiles(context, &request, input->chunks, input->chunk_count, input->codes, &(double){0}, values, NULL);
+    expect_error(status, row < ROWS ? ST_E_NAN : ST_OK, row < ROWS ? words : "");
+}
+
 static void test_keyed_calls_match_grouped_calls(void **state) {
     (void)state;
     static table input;
@@ -344,6 +362,7 @@ static void test_keyed_calls_match_grouped_calls(void **state) {
         make_table(&input);
         for (int call = 0; call < 4; call++) check_rank(context, &input);
         check_quantiles(context, &input);
+        check_refusal(context, &input);
     }
     st_context_destroy(context);
 }

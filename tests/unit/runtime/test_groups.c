@@ -76,14 +76,14 @@ static void check_ranking(st_context *context, const char *input, int64_t groups
     static char values[MOST_GROUPS * MOST_WIDTH * 8], right[MOST_GROUPS * MOST_WIDTH * 8];
     static char indices[MOST_GROUPS * MOST_WIDTH * 8], places[MOST_GROUPS * MOST_WIDTH * 8];
     st_rank_request request;
-    st_rank_request_init(&request, (int32_t)(ST_TOPK + below(4)), groups, 0, 1 + below(below(2) == 0 ? 3 : MOST_WIDTH));
+    st_rank_request_init(&request, (int32_t)(ST_TOPK + below(4)), groups, 0, below(below(2) == 0 ? 5 : MOST_WIDTH + 1));
     request.dtype = (st_dtype)(ST_F32 + below(ST_U64));
     request.index_dtype = below(2) == 0 ? ST_I32 : ST_I64;
     request.nan_rule = (int32_t)below(3);
     request.order = (int32_t)below(2);
     request.descending = (int32_t)below(2);
     request.col_stride = 1 + below(2);
-    if (request.kind == ST_WINDOW) request.lo = below(request.hi);
+    if (request.kind == ST_WINDOW) request.lo = below(request.hi + 1);
     const int64_t size = st_dtype_size(request.dtype), index_size = st_dtype_size(request.index_dtype);
     const int64_t width = request.kind == ST_WINDOW ? request.hi - request.lo : request.k;
     memset(right, 0, sizeof right);
@@ -104,7 +104,7 @@ static void check_quantiles(st_context *context, const char *input, int64_t grou
     static char values[MOST_GROUPS * MOST * 8], right[MOST_GROUPS * MOST * 8];
     double q[MOST];
     st_quantile_request request, one;
-    st_quantile_request_init(&request, groups, 0, below(50) == 0 ? MOST - below(4) : 1 + below(5));
+    st_quantile_request_init(&request, groups, 0, below(50) == 0 ? MOST - below(4) : below(6));
     for (int64_t i = 0; i < request.count; i++) q[i] = (double)below(9) / 8;
     request.dtype = (st_dtype)(ST_F32 + below(ST_U64));
     request.method = (int32_t)below(ST_QUANTILE_NORMAL_UNBIASED + 1);
