@@ -53,7 +53,7 @@ static inline int st_mutant(long number, int original, int changed) {
 """
 NOT_CODE = re.compile(r"/\*.*?\*/|\"(?:\\.|[^\"\\\n])*\"|'(?:\\.|[^'\\\n])*'|^[ \t]*#(?:\\\n|[^\n])*", re.DOTALL | re.MULTILINE)
 CONDITION_STARTS = re.compile(r"\bif \(|\breturn |\b(?:int|bool) \w+ = ")
-ERROR_HANDLING = re.compile(r"status|NULL|PyErr|ST_OK|stopped|st_(?:add|multiply)_|ST_HAS_|\) < 0")  # a moved bound would run that call twice
+ERROR_HANDLING = re.compile(r"status|NULL|PyErr|ST_OK|stopped|st_(?:add|multiply)_|ST_HAS_|\) < 0")  # f() < 0 must not run twice
 COMPARISON = re.compile(r" (<=?|>=?) ")
 MOVED_BY_ONE = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 
