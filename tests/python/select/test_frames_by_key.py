@@ -179,6 +179,16 @@ def test_long_columns_give_the_quantiles_of_their_matrix(library, method):
         st.median(in_library(library, frame.assign(b=-2**53 - 1)), 0, method=method)
 
 
+@pytest.mark.parametrize("columns", [2, 400])
+def test_wide_frames_of_few_blocks_are_joined_exactly(columns):
+    integers = pd.DataFrame(np.arange(3 * columns).reshape(3, -1))
+    frame = pd.concat([integers, integers.astype("f4") / 2], axis=1, ignore_index=True)
+    np.testing.assert_array_equal(st.median(frame, 1), st.median(frame.to_numpy(), 1), strict=True)
+    frame.iloc[1, 1] = 2**53 + 1
+    with pytest.raises(ValueError, match="rounds integers"):
+        st.median(frame, 1)
+
+
 def test_long_columns_are_not_joined():
     frame = pd.DataFrame({"a": np.arange(100_000.0), "b": np.arange(100_000)})
     st.median(frame, 0)

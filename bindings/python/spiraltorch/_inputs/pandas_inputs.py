@@ -8,11 +8,13 @@ import numpy as np
 
 from . import arrow, arrow_inputs, kinds
 from .base import Input, NDArray
+from .columns import are_below
 from .tables import Table
 from .viewed import converted
 
 _CASTS = {"period": "{name}.dt.to_timestamp()", "interval": "{name}.array.mid"}
 _MASKED = ("FloatingArray", "IntegerArray", "BooleanArray")
+_WIDE = 32  # columns per block, from which on a view of each takes longer than pandas' join of the blocks
 
 
 class _Column(Input):
@@ -104,7 +106,19 @@ def _frame_columns(x: Any) -> object:
     return columns
 
 
+def _promotes_exactly(values: Any) -> bool:
+    if type(values) is not np.ndarray or values.dtype.kind not in "iuf":
+        return False
+    return values.dtype.kind == "f" or values.itemsize < 8 or are_below(values, 2**53)
+
+
+def _frame_storage(x: Any) -> object:
+    blocks: Any = getattr(getattr(x, "_mgr", None), "blocks", ())
+    is_wide = len(blocks) > 1 and len(x.columns) >= _WIDE * len(blocks) and all(_promotes_exactly(block.values) for block in blocks)
+    return x._values if is_wide else _frame_columns(x)
+
+
 def view_of(cls: type) -> object:
     """The public accessors take longer than the median of a short column. Without these private ones, `read` takes over."""
-    view = (_frame_columns, _frame_columns) if hasattr(cls, "columns") else _column_storage
+    view = (_frame_storage, _frame_columns) if hasattr(cls, "columns") else _column_storage
     return view if hasattr(cls, "_values") and kinds.packages_of(cls)[0] == "pandas" else None
