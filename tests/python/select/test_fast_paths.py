@@ -4,8 +4,10 @@
 CALLS is the list of all names that a trace can report. If a changed threshold moves a call off its path, move the call too.
 """
 import functools
+import multiprocessing
 import re
 from collections.abc import Callable, Iterator
+from concurrent.futures import ProcessPoolExecutor
 from typing import Any
 
 import numpy as np
@@ -193,13 +195,22 @@ def machine() -> Iterator[None]:
     st.reload()
 
 
+def paths_of(name: str) -> list[str]:
+    return _engine.trace(CALLS[name])["paths"].split()
+
+
 @pytest.mark.parametrize("name", CALLS)
 def test_an_ordinary_call_takes_the_path(name: str) -> None:
     if name in NEED_SIMD and "portable" in st.explain(noise(1000), 10, device="cpu").kernel:
         pytest.skip("needs SIMD kernels")
     if name.startswith("gpu_") and not EMULATOR.exists():
         pytest.skip(f"{EMULATOR} (the GPU emulator) is not built")
-    assert name in _engine.trace(CALLS[name])["paths"].split()
+    if name != "gpu_filter/quantile":
+        assert name in paths_of(name)
+        return
+    # Tensors keep a GPU for the rest of the process, and other tests expect none.
+    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:
+        assert name in child.submit(paths_of, name).result()
 
 
 def test_the_source_notes_exactly_these_names() -> None:
