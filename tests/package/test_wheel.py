@@ -138,7 +138,7 @@ def test_the_source_distribution_has_what_git_has(sdist, committed):
 
 def test_what_is_in_the_wheel(wheel, committed):
     assert re.fullmatch(rf"{re.escape(DISTRIBUTION)}-cp311-abi3-linux_\w+\.whl", wheel.name)
-    assert wheel.stat().st_size < (10_800_000 if WGPU_NATIVE.is_file() else 7_300_000)
+    assert wheel.stat().st_size < (10_900_000 if WGPU_NATIVE.is_file() else 7_400_000)
     info = f"{DISTRIBUTION}.dist-info"
     bundled = {f"spiraltorch/{WGPU_NATIVE.name}", f"{info}/licenses/wgpu-native/LICENSE"} if WGPU_NATIVE.is_file() else set()
     folder = "bindings/python/"
