@@ -18,8 +18,11 @@
 #include "rolling/sorted_block.h"
 #include "rolling/tree_kernels.h"
 
-/* A lane has about MIN_SEGMENT windows, and at least MIN_GROUPS groups. A thread takes about ITEM_WINDOWS at a time. */
-enum { MIN_SEGMENT = 128, MIN_GROUPS = 3, ITEM_WINDOWS = 1 << 14 };
+/*
+ * A lane has about MIN_SEGMENT windows, and at least MIN_GROUPS groups. A thread takes about ITEM_WINDOWS at a time. Up to SERIAL_ITEMS are
+ * done before another thread wakes.
+ */
+enum { MIN_SEGMENT = 128, MIN_GROUPS = 3, ITEM_WINDOWS = 1 << 12, SERIAL_ITEMS = 4 };
 
 /* The quantiles of one pass over the input. Each has tables as long as the window, and delays a cancellation. */
 enum { MAX_QUANTILES = 16 };
@@ -350,7 +353,7 @@ static st_status run_pass(const st_rolling_job *rolling) {
     job.worker_bytes = lay_out(&job, NULL, &(tile){0});
     const int64_t items = st_rolling_parts(job.tiles.total, job.tiles_per_item), count = rolling->request.count,
                   entries = rolling->window + 1;
-    const int32_t workers = (int32_t)st_rolling_min(rolling->request.threads, items);
+    const int32_t workers = items <= SERIAL_ITEMS ? 1 : (int32_t)st_rolling_min(rolling->request.threads, items);
     const double quantile_bytes = (double)entries * (sizeof(double) + sizeof(int16_t)) + sizeof *job.quantiles;
     const double bytes = 63 + (double)job.worker_bytes * workers + (double)count * quantile_bytes;
     char *memory = bytes < (double)PTRDIFF_MAX ? st_scratch_acquire(context, (size_t)bytes) : NULL;
