@@ -78,9 +78,10 @@ def test_a_device_number_without_a_gpu_means_the_cpu_as_in_release_3(call):
         assert call().numpy().tolist() == [1]
 
 
-def test_multinomial_names_too_many_samples():
+def test_multinomial_names_too_many_samples(set_semantics):
+    set_semantics(False)  # and a new generator, because the default one keeps the algorithm of its last seeding
     with pytest.raises(ValueError, match="num_samples: is 3, but a row has only 2 positive"):
-        st.multinomial(st.tensor([1.0, 0, 0, 2]), 3)
+        st.multinomial(st.tensor([1.0, 0, 0, 2]), 3, generator=st.Generator())
 
 
 def test_multinomial_names_the_axes():
