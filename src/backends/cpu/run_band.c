@@ -14,7 +14,7 @@
 #include "spiraltorch/rank.h"
 
 /* Columns copied at a time; their candidates live on the worker's stack. */
-enum { BLOCK = 2048, ITEM_ELEMENTS = 1 << 15, MAX_PARTS = 256 };
+enum { BLOCK = 1024, ITEM_ELEMENTS = 1 << 15, MAX_PARTS = 256 };
 
 struct band {
     const st_band_request *request;
