@@ -81,7 +81,8 @@ def segments(_: argparse.Namespace) -> Iterator[Case]:
             yield from (case for case in segment_cases(length, k, dtype) if k == 3 or case.name.startswith("top"))
 
 
-def key_cases(groups: int, kind: str, rows: int = ROWS, has_heavy_key: bool = False, exponent: float | None = None) -> Iterator[Case]:
+def key_cases(groups: int, kind: str, rows: int = ROWS, has_heavy_key: bool = False, exponent: float | None = None, *,
+              has_pandas: bool = False) -> Iterator[Case]:
     random = np.random.default_rng(0)
     codes, x = random.integers(0, groups, rows), random.standard_normal(rows)
     if has_heavy_key:
@@ -96,11 +97,18 @@ def key_cases(groups: int, kind: str, rows: int = ROWS, has_heavy_key: bool = Fa
     name = f"{groups:,} keys, {kind}{', one with half the rows' * has_heavy_key}"
     if exponent is not None:
         name = f"exponent {exponent}, {kind}"
-    yield Case(f"top 3, {name}", {OURS: lambda: st.topk(table["x"], 3, by=table["key"]),
+    top: dict[str, Callable[[], Any]] = {}
+    median = top.copy()
+    if has_pandas:
+        data = table.to_pandas()
+        top["pandas: head"] = lambda: data.sort_values("x", ascending=False).groupby("key", sort=False).head(3)["x"]
+        top["pandas: rank"] = lambda: data["x"][data.groupby("key", sort=False)["x"].rank("first", ascending=False) <= 3]
+        median["pandas"] = lambda: data.groupby("key", sort=False)["x"].median()
+    yield Case(f"top 3, {name}", {OURS: lambda: st.topk(table["x"], 3, by=table["key"]), **top,
                                   "polars": lambda: frame.group_by("key").agg(pl.col("x").top_k(3))["x"],
                                   "duckdb": lambda: database.sql("select key, max(x, 3) as x from t group by key").to_arrow_table()["x"]},
                lambda found: found.values[found.indices >= 0])
-    yield Case(f"median, {name}", {OURS: lambda: st.quantile(table["x"], 0.5, by=table["key"]),
+    yield Case(f"median, {name}", {OURS: lambda: st.quantile(table["x"], 0.5, by=table["key"]), **median,
                                    "polars": lambda: frame.group_by("key").agg(pl.col("x").median())["x"],
                                    "duckdb": lambda: database.sql("select key, median(x) as x from t group by key").to_arrow_table()["x"]},
                lambda found: found.values)

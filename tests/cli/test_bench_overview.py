@@ -17,16 +17,17 @@ import report
 import results
 from selection import topk
 
-RESULTS = [overview.make_result("Search", "Win", "data", {"faiss/loop": 9, "index": 0.5, "blas": 4, "faiss/blas": 2}),
-           overview.make_result("Groups", "Loss", "data", {"spiraltorch": 0.005, "polars": 0.0049, "duckdb": 0.006}, scale=1e3)]
+RESULTS = [overview.make_result("Search", "Win", "data", {"faiss/loop": 9, "index": 0.5, "blas": 4, "faiss/blas": 2}, "OpenBLAS"),
+           overview.make_result("Groups", "Loss", "data", {"spiraltorch": 0.005, "polars": 0.0049, "duckdb": 0.01}, "DuckDB", scale=1e3)]
 
 
 def test_the_speedup_is_over_the_best_setting_of_the_fastest_peer(capsys):
     overview.print_results(RESULTS, [RESULTS[0]._replace(ours=4), RESULTS[1]._replace(ours=2)])
     summary, table, slower = capsys.readouterr().out.strip().split("\n\n")
-    assert "0.98 to 4.0 times as fast" in summary and summary.endswith("geometric mean of 2.0.")
-    assert table.splitlines()[2:] == ["| Search: Win | data | 0.50 | Faiss 2.00 | 4.00 | 0.50 (4.00 ms, Faiss 2.00) | OpenBLAS 4.00 |",
-                                      "| Groups: Loss | data | 5.00 | polars 4.90 | 0.98 | 2.45 (2.00 ms, polars 4.90) | DuckDB 6.00 |"]
+    assert "0.98 to 4.0 times as fast" in summary and summary.endswith("geometric mean of 2.0. Over the usual library, the mean is 4.0.")
+    assert table.splitlines()[2:] == [
+        "| Search: Win | data | 0.50 | Faiss 2.00 | 4.00 | 8.00 (OpenBLAS) | 0.50 (4.00 ms, Faiss 2.00) | OpenBLAS 4.00 |",
+        "| Groups: Loss | data | 5.00 | polars 4.90 | 0.98 | 2.00 (DuckDB) | 2.45 (2.00 ms, polars 4.90) | DuckDB 10.0 |"]
     assert slower == "A peer is faster in: Search: Win, on all cores (0.50x); Groups: Loss (0.98x)."
 
 
