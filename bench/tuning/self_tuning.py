@@ -115,13 +115,18 @@ def fit_weights(folder: pathlib.Path) -> None:
 
 def compare_rule(rule: str, folder: pathlib.Path) -> None:
     (folder / "rules.kdsl").write_text(rule + "\n", encoding="utf-8")
-    records = run_bench("--shapes 1x1048576 -k 64 --data desc,normal --threads 1 --reps 41 --rules", str(folder / "rules.kdsl"))
-    found = {(record["data"], record["impl"]): record for record in records}
+    random = np.random.default_rng(0)
+    normal = random.normal(size=(16, 16384))
+    descending = np.sort(normal)[:, ::-1]
     rows = []
-    for data in ("desc", "normal"):
-        plain, ruled = found[data, "spiraltorch"], found[data, "spiraltorch:rules"]
-        rows.append([f"`{data}`", plain["kernel"], plain["ns"] / 1e3, ruled["kernel"], ruled["ns"] / 1e3, plain["ns"] / ruled["ns"]])
-    print_table(["`--data`", "Default kernel", "Time, µs", "Kernel with the rule", "Time, µs", "Speedup"], rows)
+    for name, values in {"nearly descending": descending + random.normal(0, 0.1, normal.shape), "descending": descending,
+                         "random order": normal}.items():
+        np.save(folder / "scores.npy", values.astype("float32"))
+        records = run_bench("-k 100 --threads 1 --reps 41 --rules", str(folder / "rules.kdsl"), str(folder / "scores.npy"))
+        found = {record["impl"]: record for record in records}
+        plain, ruled = found["spiraltorch"], found["spiraltorch:rules"]
+        rows.append([name, plain["kernel"], plain["ns"] / 1e3, ruled["kernel"], ruled["ns"] / 1e3, plain["ns"] / ruled["ns"]])
+    print_table(["Scores", "Default kernel", "Time, µs", "Kernel with the rule", "Time, µs", "Speedup"], rows)
 
 
 def main() -> None:
@@ -143,7 +148,7 @@ def main() -> None:
         elif arguments.part == "fit":
             fit_weights(pathlib.Path(folder))
         else:
-            compare_rule(arguments.rule or "soft(mk, shared, 0.2, topk && k >= 64 && c > 50000)", pathlib.Path(folder))
+            compare_rule(arguments.rule or "soft(mk, shared, 2, topk && band(k, 50, 200) && c >= 10000)", pathlib.Path(folder))
 
 
 if __name__ == "__main__":
