@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Runs the commands in the benchmark pages, and replaces each block by its command's output. A block looks like this:
+"""Runs the commands in docs/benchmarks and docs/internals, and replaces each block by its command's output. A block looks like this:
 
     <!-- output of: python3 bench/order_statistics/groups.py -->
     ...
@@ -26,7 +26,7 @@ from pathlib import Path
 
 from report import ROOT, describe_processor, progress, project_version
 
-PAGES = ROOT / "docs" / "benchmarks"
+PAGES = {page.stem: page for page in sorted([*ROOT.glob("docs/benchmarks/*.md"), *ROOT.glob("docs/internals/*.md")])}
 PAGES_WITH_SUMMARIES = [ROOT / "README.md", ROOT / "docs/index.md", ROOT / "docs/guide/accelerate.md"]
 START, END = "<!-- output of:", "<!-- end of output -->"
 BLOCK = re.compile(rf"^{START} (?P<command>[^\n]+) -->\n(?P<body>(?:(?!{START})[^\n]*\n)*?){END}$", re.M)
@@ -36,10 +36,11 @@ interrupts: list[int] = []  # signals are only recorded, so that none can orphan
 
 
 def find_page(name: str) -> Path:
-    for path in (PAGES / f"{name}.md", PAGES / name, Path(name), ROOT / name):
-        if path.is_file():
+    for path in (PAGES.get(name.removesuffix(".md")), Path(name), ROOT / name):
+        if path and path.is_file():
             return path
-    raise argparse.ArgumentTypeError(f"{name} is not a page; choose from {', '.join(sorted(page.stem for page in PAGES.glob('*.md')))}")
+    measured = sorted(stem for stem, page in PAGES.items() if find_commands(page))
+    raise argparse.ArgumentTypeError(f"{name} is not a page; choose from {', '.join(measured)}")
 
 
 def find_commands(page: Path) -> list[str]:
@@ -146,7 +147,7 @@ def main() -> None:
     parser.add_argument("--timeout", type=float, default=900, metavar="SECONDS", help="for each command (default: %(default)s)")
     parser.add_argument("--list", action="store_true", help="print the commands without running them")
     options = parser.parse_args()
-    pages = options.pages or sorted(PAGES.glob("*.md"))
+    pages = options.pages or list(PAGES.values())
     work = {page: [command for command in find_commands(page) if options.match in command] for page in pages}
     if not any(work.values()):
         parser.error("no block is selected; check PAGE and --match")

@@ -94,7 +94,7 @@ def test_every_page_with_a_summary_is_updated():
 
 
 def test_the_commands_of_the_pages_name_existing_scripts():
-    words = [word for page in update_pages.PAGES.glob("*.md") for command in update_pages.find_commands(page) for word in command.split()]
+    words = [word for page in update_pages.PAGES.values() for command in update_pages.find_commands(page) for word in command.split()]
     scripts = [word for word in words if word.startswith(("bench/", "tools/")) and word.endswith((".py", ".sh", ".mjs"))]
     assert [script for script in scripts if not (ROOT / script).is_file()] == []
 
