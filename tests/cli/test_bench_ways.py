@@ -16,6 +16,7 @@ from numpy_peer import NumPy  # noqa: E402
 from torch_peer import Torch  # noqa: E402
 
 DTYPES = {"f32": "f4", "f64": "f8", "i16": "i2"}
+SHAPES = (3, 1003), (1, 8192)
 
 
 def fill(data, rows, cols, dtype):
@@ -27,8 +28,10 @@ def fill(data, rows, cols, dtype):
     return whole
 
 
-@pytest.mark.parametrize("peer", [NumPy, Torch, Faiss, Jax])
-def test_every_way(tmp_path, peer):
+@pytest.mark.parametrize(("peer", "dtypes", "shapes"), [  # JAX compiles each way for each case
+    (NumPy, DTYPES, SHAPES), (Torch, DTYPES, SHAPES), (Faiss, DTYPES, SHAPES), (Jax, ["f32"], SHAPES[:1]),
+    pytest.param(Jax, DTYPES, SHAPES, marks=pytest.mark.long)])
+def test_every_way(tmp_path, peer, dtypes, shapes):
     peer = peer()
     try:
         peer.load(1)
@@ -36,8 +39,8 @@ def test_every_way(tmp_path, peer):
         pytest.skip(f"{peer.name} is missing: {missing}")
     tried = set()
     for kind, dtype, data, (rows, cols) in [
-            (kind, dtype, data, shape) for kind in ("topk", "bottomk") for dtype in DTYPES for data in ("all", "few", "masked")
-            for shape in ((3, 1003), (1, 8192)) if data != "masked" or dtype[0] == "f"]:
+            (kind, dtype, data, shape) for kind in ("topk", "bottomk") for dtype in dtypes for data in ("all", "few", "masked")
+            for shape in shapes if data != "masked" or dtype[0] == "f"]:
         x = fill(data, rows, cols, DTYPES[dtype])
         (tmp_path / "input").write_bytes(x.tobytes())
         for k in (1, 9, cols // 2):
