@@ -65,6 +65,7 @@ static void map_piece(void *argument, int64_t first, int64_t end) {
     const int64_t block = ST_BLOCK_BYTES / job->size;
     const void *operands[ST_KERNEL_OPERANDS] = {NULL};
     st_cursor cursors[ST_KERNEL_OPERANDS], out;
+    st_dtype through[ST_KERNEL_OPERANDS];
     st_stack_block buffers[ST_KERNEL_OPERANDS], results;
     _Alignas(16) char partial[64];
     int moving[ST_KERNEL_OPERANDS], moving_count = 0;
@@ -74,9 +75,14 @@ static void map_piece(void *argument, int64_t first, int64_t end) {
     for (int i = 0; i < ST_KERNEL_OPERANDS; i++) {
         if (call->operands[i] == NULL) continue;
         st_cursor_open(&cursors[i], job->isa, call->operands[i], call->axes, call->shape, first);
-        if (job->is_logical && cursors[i].dtype == ST_BOOL) cursors[i].dtype = ST_U8; /* in place, since only zero or nonzero matters */
+        through[i] = call->through[i];
+        /* Logical kernels only ask whether a byte is zero, so they read bools in place. */
+        if (job->is_logical && cursors[i].dtype == ST_BOOL) {
+            cursors[i].dtype = ST_U8;
+            through[i] = 0;
+        }
         if (cursors[i].step == 0 && cursors[i].outer == 0)
-            operands[i] = st_cursor_read(&cursors[i], st_least(end - first, block), call->through[i], call->type, buffers[i].bytes);
+            operands[i] = st_cursor_read(&cursors[i], st_least(end - first, block), through[i], call->type, buffers[i].bytes);
         else
             moving[moving_count++] = i;
     }
@@ -88,7 +94,7 @@ static void map_piece(void *argument, int64_t first, int64_t end) {
             if (cursors[moving[j]].length >= LONG_ROW) count = st_least(count, cursors[moving[j]].left);
         for (int j = 0; j < moving_count; j++) {
             const int i = moving[j];
-            operands[i] = st_cursor_read(&cursors[i], count, call->through[i], call->type, buffers[i].bytes);
+            operands[i] = st_cursor_read(&cursors[i], count, through[i], call->type, buffers[i].bytes);
         }
 
         const int is_direct = may_write_directly && st_cursor_is_direct(&out, count, out.dtype);
