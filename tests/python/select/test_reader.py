@@ -5,6 +5,7 @@ import gc
 import os
 import subprocess
 import sys
+import tracemalloc
 from pathlib import Path
 
 import numpy as np
@@ -79,6 +80,22 @@ def test_unused_categories():
     for by in (keys, pa.array(keys)):
         found = st.median([5, 6, 7, 4, 9], by=by)
         assert found.keys.tolist() == ["user 700", None, "user 3", "user 999"] and found.values.tolist() == [4, 6, 7, 9]
+
+
+@pytest.mark.parametrize("kind", ["interval_range", "period_range"])
+def test_unused_categories_do_not_become_objects(kind):
+    pd = pytest.importorskip("pandas")
+    categories = getattr(pd, kind)(0 if kind == "interval_range" else "2000-01-01", periods=20_000)
+    by = pd.Series(pd.Categorical.from_codes([700, -1, 3, 700, 999], categories))
+    found = st.median([5, 6, 7, 4, 9], by=by)
+    assert found.keys.tolist() == [categories[700], None, categories[3], categories[999]] and found.values.tolist() == [4, 6, 7, 9]
+    tracemalloc.start()
+    try:
+        st.median([5, 6, 7, 4, 9], by=by)
+        assert tracemalloc.get_traced_memory()[1] < 100_000
+    finally:
+        tracemalloc.stop()
+    assert st.median([5, 6], by=pd.Categorical.from_codes([-1, -1], categories[:0])).keys.tolist() == [None]
 
 
 def test_a_key_that_shrinks_its_column():

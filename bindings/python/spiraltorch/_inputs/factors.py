@@ -16,6 +16,7 @@ import numpy as np
 
 from .. import _engine
 from . import arrow, arrow_values
+from .adapter import read
 from .arrow import Array
 from .arrow_values import joined
 from .base import Input, NDArray
@@ -90,8 +91,7 @@ def _of_intervals(arrays: list[Array], pandas: Any, closed: str) -> Factors:
             return pandas.Timestamp(value) if zone is None else pandas.Timestamp(value, tz="UTC").tz_convert(zone)
         return pandas.Timedelta(value) if isinstance(value, np.timedelta64) else value
 
-    found = _of_categories(ends.codes, nulls, ends.keys)
-    return found.converted(lambda key: pandas.Interval(*map(end, key), closed))
+    return _of_categories(ends.codes, nulls, ends.keys).converted(lambda key: pandas.Interval(*map(end, key), closed))
 
 
 def _of_extension(arrays: list[Array]) -> Factors:
@@ -212,21 +212,21 @@ def of_input(data: Input) -> Factors:
     """Factorize a column, or the rows of a table. Nulls, NaN, NaT and masked elements are one key."""
     if has_columns(data):
         return _of_table([of_input(column) for column in data.columns()], data.name)
-    found: Factors = by_hash(data.source, data.name)
-    if found is not None:
-        return found
+    if hashed := by_hash(data.source, data.name):
+        return Factors(*hashed)
     if data.arrow is not None:
         return _of_arrow(data.arrow)
     if data.ndim != 1:
         raise ValueError(f"{data.name}: has {data.ndim} axes; expected one key per row, or a list of such columns")
-    if data.categorical is not None:
-        codes, entries = data.categorical[0], of_input(data.categorical[1])
-        return _of_categories(codes, codes < 0, entries.keys[entries.codes])
+    if data.categorical is not None:  # only the categories that are used are converted
+        codes, categories = data.categorical
+        found = _of_vector(codes, codes < 0)
+        entries = of_input(read(categories.source.take(found.keys), data.name) if categories.shape[0] else categories)
+        return found._replace(keys=entries.keys[entries.codes] if categories.shape[0] else np.zeros(len(found.keys), entries.keys.dtype))
     if hasattr(data.source, "factorize") and data.type_name.startswith(("period", "interval")):  # pandas would make an object of each row
         codes, distinct = data.source.factorize()
         return _of_categories(codes, codes < 0, np.asarray(distinct, object))
     values, is_missing = data.values, data.missing
     if values.dtype != object and (encoded := _engine.encode_keys(values if is_missing is None else (values, is_missing))):
         return Factors(*encoded[:3])
-    found = by_hash(objects_of(_with_none_at(values, is_missing).tolist()), data.name)
-    return found
+    return Factors(*by_hash(objects_of(_with_none_at(values, is_missing).tolist()), data.name))

@@ -86,7 +86,7 @@ def _column_storage(x: Any) -> Any:
         return storage._data, storage._mask
     if name in ("DatetimeArray", "TimedeltaArray"):
         return getattr(storage, "_ndarray", None)
-    if name == "Categorical":
+    if name == "Categorical" and type(storage.categories).__name__ not in ("IntervalIndex", "PeriodIndex"):  # which the reader declines
         return storage.codes, None, storage.categories
     column: Any = storage.__arrow_array__() if name.startswith("Arrow") and hasattr(storage, "__arrow_array__") else None
     return column if hasattr(column, "__arrow_c_stream__") and column.type.num_fields == 0 else None  # structs would be read as a table
