@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 import spiraltorch as st
+from spiraltorch._inputs import polars_inputs
 
 pd = pytest.importorskip("pandas")
 
@@ -198,3 +199,13 @@ def test_long_columns_are_not_joined():
         assert tracemalloc.get_traced_memory()[1] < 100_000
     finally:
         tracemalloc.stop()
+
+
+@pytest.mark.parametrize(("rows", "is_merged"), [(10, True), (1000, False)])
+def test_polars_merges_short_chunks_in_a_copy(rows, is_merged):
+    pl = pytest.importorskip("polars")
+    matrix = np.random.default_rng(0).random((40 * rows, 2))
+    frame, by = pl.concat([pl.DataFrame(part, orient="row") for part in np.split(matrix, 40)], rechunk=False), np.arange(40 * rows) % 7
+    assert isinstance(polars_inputs.view_of(pl.DataFrame)[1](frame), pl.DataFrame) == is_merged
+    np.testing.assert_array_equal(st.median(frame, by=by).values, st.median(matrix, 0, by=by).values, strict=True)
+    assert frame.n_chunks() == 40

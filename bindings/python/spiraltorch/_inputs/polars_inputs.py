@@ -75,8 +75,8 @@ def _frame_storage(x: Any) -> object:
 
 
 def _frame_columns(x: Any) -> object:
-    """Each column is exported by itself, which keeps its chunks. A frame of one column is that column, as a query's result would be."""
-    if x.width > _MAX_EXPORTED_COLUMNS and x.height < _MIN_EXPORTED_ROWS:
+    """Columns with long chunks are exported one by one, which keeps those. A frame of one column is that column, as a query's result is."""
+    if (x.width > _MAX_EXPORTED_COLUMNS and x.height < _MIN_EXPORTED_ROWS) or x.height < _MIN_EXPORTED_ROWS * (x.n_chunks() - 1):
         return _frame_storage(x)
     are_numbers = x.width > 1 and set(map(operator.attrgetter("__class__.__name__"), x.dtypes)) <= _NUMBERS
     return getattr(x, "_df", x).get_columns() if are_numbers else None
