@@ -294,7 +294,7 @@ def ranking_loss(points: ArrayLike, lists: Lists, curvature: float = -1.0) -> Ra
     >>> lists, tape = [(0, [1], [2])], Hypergrad(3, 2, lr=0.3)
     >>> for _ in range(30):
     ...     tape.accumulate_rows(*ranking_loss(points, lists)[1:])
-    ...     _ = tape.apply(points)
+    ...     _ = tape.apply_and_reset(points)
     >>> ranking_quality(points, lists)
     Quality(mean_rank=1.0, mean_average_precision=1.0)
     """
