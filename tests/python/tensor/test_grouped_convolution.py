@@ -51,6 +51,15 @@ def test_convolution_and_its_transpose(case, dtype, tolerance):
                          padding=padding, output_padding=stride - 1)
 
 
+@pytest.mark.parametrize("unread", [numpy.nan, numpy.inf])
+@pytest.mark.parametrize("options, expected", [({"stride": (1, 2)}, [[1, 2]]), ({"dilation": (1, 2)}, [[1, 4]])])
+def test_a_pixel_that_no_window_reads_is_not_in_the_gradient(options, expected, unread):
+    x = st.tensor([1, 2, unread] if "stride" in options else [1, unread, 4]).float().reshape(1, 1, 1, 3)
+    weight = st.ones(1, 1, 1, 2, requires_grad=True)
+    F.conv2d(x, weight, **options).sum().backward()
+    assert weight.grad[0, 0].tolist() == expected
+
+
 def test_threads_change_no_bit():
     st.manual_seed(0)
     inputs = [st.randn(*shape).requires_grad_() for shape in ((4, 40, 30, 30), (40, 1, 3, 3), (40,))]

@@ -12,6 +12,7 @@ import typing
 
 from ... import _engine
 from ..._core.errors import ArgumentError
+from ..._core.grad_mode import tracks_grad
 from ..._tensor import ops
 from ..._tensor.operators.primitives import SUM, positions
 from ..._tensor.tensor import Tensor
@@ -87,6 +88,14 @@ def _dilated(x: Tensor, weight: Tensor, bias: OptionalTensor, dilation: Shape, g
     return found.permute(0, 3, 4, 1, 5, 2).flatten(4).flatten(2, 3)[:, :, :height - spans[0] + 1, :width - spans[1] + 1].contiguous()
 
 
+def _may_spread_nan(x: Tensor, weight: Tensor) -> bool:
+    """Whether discarded outputs, whose gradient is 0, could carry a pixel that no window reads into the weight's gradient as 0 * NaN.
+
+    It does not look at a GPU tensor, which would mean waiting for the GPU.
+    """
+    return tracks_grad(weight) and x._device is None and not math.isfinite(x.detach().sum().item())
+
+
 @rounds_once
 def _convolution(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Sizes, padding: typing.Any, dilation: Sizes, groups: int,
                  dims: int) -> Tensor:
@@ -99,7 +108,9 @@ def _convolution(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Sizes,
     steps, apart = per_axis("stride", stride, dims, 1), per_axis("dilation", dilation, dims, 1)
     margins = margins_of(padding, kernel, apart)
     step = math.gcd(*steps) if max(apart) == 1 else 1
-    if dims < 3 and x._kind in FUSED and x.numel() and math.prod(steps) <= 4 * step**dims:
+    is_fused = dims < 3 and x._kind in FUSED and x.numel() and math.prod(steps) <= 4 * step**dims
+    discards_outputs = max(steps) > step or max(apart) > 1
+    if is_fused and not (discards_outputs and _may_spread_nan(x, weight)):
         if dims == 1:
             return _fused(x.unsqueeze(2), weight.unsqueeze(2), bias, (step, *steps), [(0, 0), *margins], (1, *apart), groups).squeeze(2)
         return _fused(x, weight, bias, steps, margins, apart, groups)
