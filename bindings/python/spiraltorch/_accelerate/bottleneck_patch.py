@@ -13,7 +13,7 @@ from .. import _engine
 from .._core.declined import require
 from .._inputs.base import native
 from .._select.accepted_arrays import dropping_subclass
-from .._select.middle import mean_of_middle, middle_quantiles
+from .._select.quantile_rules import medians_of, middle_quantiles
 from . import layout
 from .hooks import Library, require_gain
 
@@ -45,8 +45,8 @@ def _median(nan: str, a: Any, axis: Any = None) -> Any:
     require(axis is None or type(axis) is int, "this axis= is not supported")
     require_gain(not _looks_sorted(values, axis), "the input is sorted")
     require_gain(nan == "omit" or not _looks_full_of_nan(values, axis), "most slices have NaN")
-    result = mean_of_middle(values, axis, False, nan)
-    require(not (abs(result) >= _LIMITS[values.dtype]).any(), "a result is infinite or huge")
+    result = medians_of(values, axis, omits_nan=nan == "omit")
+    require(not (abs(result) >= _LIMITS[values.dtype]).any(), "a result is huge")
     return result if result.ndim else float(result)
 
 

@@ -15,7 +15,7 @@ from .._select import numpy_top_k
 from .._select.accepted_arrays import NUMBERS_AND_FLOAT16, PLAIN_TYPES, keeping_subclass, wrappers
 from .._select.presorted import PRESORTED, looks_presorted
 from . import layout
-from .hooks import Library, require_finite_sums, require_gain
+from .hooks import Library, require_gain
 
 _MIN_SORTED = 4096
 
@@ -37,9 +37,7 @@ def _name_if_masked(a: Any = None, *args: Any, **kwargs: Any) -> str | None:
 
 @library.hook("numpy.ma", "median", min_size=1, name_of=_name_if_masked)
 def _masked_median(a: Any, *args: Any, **kwargs: Any) -> Any:
-    result = _functions().masked_median(a, *args, **kwargs)
-    require_finite_sums(result, 2)
-    return result
+    return _functions().masked_median(a, *args, **kwargs)
 
 
 @library.hook("numpy", "argsort", min_size=_MIN_SORTED)

@@ -9,9 +9,8 @@ import numpy as np
 
 from .._core.declined import require
 from .._select.accepted_arrays import NDArray, keeping_subclass
-from .._select.middle import mean_of_middle
 from .._select.numpy_functions import Function, check_options, plain_axis, visible_repeats
-from .._select.quantile_rules import ORIGINALS
+from .._select.quantile_rules import ORIGINALS, medians_of
 from .._select.rows import axes_of, reduced_shape
 from . import layout, nan_warnings
 
@@ -87,13 +86,10 @@ def masked_median(a: Any, axis: Any = None, out: Any = None, overwrite_input: An
     data = keeping_subclass(a.data)
     require(data.dtype.kind != "f" or not (np.isnan(data) & ~a.mask).any(), "the input has NaN that is not masked")
     values = data if a.mask is np.ma.nomask else np.where(a.mask, np.nan if data.dtype.kind == "f" else np.array([np.nan]), data)
-    result = mean_of_middle(values, axis, False, "omit")
-    is_missing = np.isnan(result)
-    is_finite = not np.isinf(result).any() and (not is_missing.any() or np.array_equal(is_missing, np.ma.getmaskarray(a).all(axis)))
-    require(is_finite, "a result is infinite")
+    result = medians_of(values, axis, omits_nan=True)
     if result.ndim == 0:
         require(not _has_greatest_middle(a, values), "the median is the greatest integer of its dtype")
-        require(not is_missing and keepdims is not True, "the only result is masked, or keeps its axes")
+        require(not np.isnan(result) and keepdims is not True, "the only result is masked, or keeps its axes")
         # Before version 2, halving a float32 scalar widens it, so that the dtype depends on the count.
         require(type(result / 2.0) is type(result), "this version of NumPy widens a float32 median")
         return result

@@ -15,8 +15,8 @@ import numpy as np
 from .. import _engine
 from .._core.declined import TOO_SMALL, bypass, require
 from .._select.accepted_arrays import NDArray
-from .._select.middle import middle_quantiles
 from .._select.presorted import PRESORTED, looks_presorted
+from .._select.quantile_rules import middle_quantiles
 from . import pandas_samples as samples
 from .hooks import Library, require_gain
 from .pandas_conventions import (

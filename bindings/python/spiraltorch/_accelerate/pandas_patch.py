@@ -9,9 +9,10 @@ from typing import Any
 
 import numpy as np
 
+from .. import _engine
 from .._core.declined import bypass, require
 from .._select.accepted_arrays import NDArray, keeping_subclass
-from .._select.middle import middle_two
+from .._select.quantile_rules import middle_quantiles
 from .._select.rankdata import rankdata
 from . import pandas_groups, pandas_largest, pandas_samples as samples, pandas_windows
 from .hooks import Library, install_all, require_finite_sums
@@ -43,7 +44,7 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
     is_plain = isinstance(self.dtype, np.dtype)
     require(is_plain or not is_before(2, 0), "the dtype is an extension type")  # the type of the result then depends on the nulls
     values = keeping_subclass(self.values) if is_plain else numbers_of(self.array)
-    middle = middle_two(values, None, False, "omit" if skipna else "propagate")
+    middle = _engine.quantile(values, middle_quantiles(len(values)), method="nearest", nan="omit" if skipna else "propagate", device="cpu")
     lower, upper = middle.tolist()
     require(lower == lower or (is_plain and not skipna), "the result is missing")  # there may be a warning
     if max(-lower, upper) > _SAFE_TO_DOUBLE:

@@ -11,9 +11,8 @@ from .. import _engine
 from .._core.declined import bypass, require
 from .._inputs.base import native
 from .._select.accepted_arrays import NDArray, dropping_subclass
-from .._select.middle import middle_quantiles
-from .._select.quantile_rules import ORIGINALS
 from .._select.presorted import PRESORTED, looks_presorted
+from .._select.quantile_rules import ORIGINALS, middle_quantiles
 from .hooks import Library, require_gain, size_of
 from .scipy_inputs import array_of
 

@@ -16,6 +16,7 @@ import numpy as np
 from .. import _engine
 from .._core.declined import Declined, bypass
 from .._core.numpy_originals import originals_of
+from .rows import axes_of
 
 ORIGINALS = originals_of(np)
 
@@ -48,7 +49,7 @@ class Rule(NamedTuple):
 
 
 def quantiles_by(rule: Rule, a: Any, q: Any, axes: tuple[int, ...]) -> Any:
-    """Return the quantiles of an accepted array, for a float64 vector q. Decline if the library would meet infinities."""
+    """Return the quantiles of an accepted array, for a float or a float64 vector q. Decline if the library would meet infinities."""
     found = _engine.library_quantile(rule, native(a), q, axes, rule.method, False)
     if found is None:
         raise Declined("this q= or method= is not supported, or the library rounds the number of elements")
@@ -56,6 +57,19 @@ def quantiles_by(rule: Rule, a: Any, q: Any, axes: tuple[int, ...]) -> Any:
     if has_marks:
         raise Declined("a result is infinite")
     return result
+
+
+def medians_of(a: Any, axis: Any, omits_nan: bool) -> Any:
+    """Return the means of the middle two; float64 for integers. Decline if one is infinite, or if the sum of the two overflows."""
+    return quantiles_by(Rule(Arithmetic.MEAN, "midpoint", omits_nan=omits_nan), a, 0.5, axes_of(axis, ..., a.ndim))
+
+
+def middle_quantiles(max_count: int) -> tuple[float, float]:
+    """Return the quantiles whose nearest elements are the middle two, for any number of elements up to `max_count`.
+
+    They serve where the engine takes no Rule: in groups and windows, and where the library itself computes the mean.
+    """
+    return 0.5 - 0.25 / max_count, 0.5 + 0.25 / max_count
 
 
 def native(a: Any) -> Any:
