@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -161,7 +162,7 @@ def table_by_key(case: Case) -> None:
 
 
 def cube_by_key(case: Case) -> None:
-    """A climatology: the frames of a grid by their month, season or hour. The peers loop over the groups."""
+    """A climatology: the frames of a grid by their month, season or hour. The peers loop over the groups, or reshape the periods."""
     groups, q = case.choose_trait("groups", [4, 12, 24]), case.choose_trait("q", [0.5, 0.5, 0.9])
     length = groups * case.log_uniform(3, min(300, case.elements // (4 * groups)))
     height = case.log_uniform(2, case.elements // length // 2)
@@ -179,6 +180,9 @@ def cube_by_key(case: Case) -> None:
 
     for name, function in quantile_functions(case, Input(values[::groups], values[::groups], 0, data.has_nan), [q]).items():
         add(name, function)
+    periods = values.reshape(-1, groups, *values.shape[1:])
+    for name, function in quantile_functions(case, Input(periods, periods, 0, data.has_nan), [q]).items():
+        case.add_peer(f"reshape, {name.rstrip('*')}*", partial(lambda of: of(data.to_numpy().reshape(periods.shape))[0], function))
 
 
 def topk_by_key(case: Case) -> None:
