@@ -111,9 +111,11 @@ def test_largest_of_groups(method: str) -> None:
     name, groups = f"pandas.GroupBy.{method}", list(series_groups([*PLAIN, *nullable(), TIMES.to_numpy()]))
     compare(name, (late(each, method, 3) for each in groups), 0.6)
     compare(name, (late(each, method, 28) for each in groups[::3]), 0.6 * (VERSION >= (3, 0)))
+    compare(name, [late(pd.Series(np.arange(6), pd.date_range("2026", periods=6)).groupby([0, 0, 1, 1, 2, 2]), method, 1)], 0)
     repeated = pd.Series([1, 2, 3] * 2, list("abc") * 2).groupby([0, 0, 0, 1, 1, 1])
     others = [table().groupby("key", **options).x for options in ({"as_index": False}, {"group_keys": False})]
     others += [pd.Series(FLOATS, TIMES.where(TIES % 13 != 0)).groupby(pd.Grouper(freq="20s"))]
+    others += [pd.Series([9, 0, 8, 7, 6, 5], pd.MultiIndex.from_arrays([range(6)])).groupby([0, 0, 0, 1, 1, 1])]
     others += [repeated, table().groupby(pd.Grouper(key="time", freq="20s")).x, table()[:0].groupby("key").x]
     compare(name, [late(each, method, 2) for each in (*others, *(pd.Series(array).groupby(KEYS) for array in awkward()))], 0)
 
@@ -143,6 +145,22 @@ def test_infinite_quantiles_of_groups(interpolation: str) -> None:
     values = np.array([1, 2, np.inf, -np.inf, 0, np.inf, np.inf, np.inf, 1e308, 1.5e308, -1e308, 1e308, 1.5e308, np.nan])
     keys, points = np.repeat(np.arange(7), [3, 3, 2, 2, 2, 1, 1]), [0, 0.25, 0.5, 1]
     compare("pandas.GroupBy.quantile", [late(pd.Series(values).groupby(keys), "quantile", points, interpolation)], 1)
+
+
+def test_pandas_keeps_the_quantiles_of_tiny_or_sorted_groups() -> None:
+    rows = np.arange(65536)
+    for values, keys, is_taken in ((rows, rows % 4096, True), (rows, rows % 4097, False), (rows, rows // 16, False),
+                                   (rows * 5 % 16, rows // 16, True)):
+        groups = pd.Series(values).groupby(keys)
+        with st.accelerate() as handle:
+            assert (groups.quantile(1) == groups.max()).all()
+        assert handle.calls["pandas.GroupBy.quantile"].accelerated == is_taken
+
+
+def test_pandas_keeps_the_medians_of_short_nullable_columns() -> None:
+    with st.accelerate() as handle:
+        assert [pd.Series(np.arange(rows), dtype="Float64").median() for rows in (32767, 32768)] == [16383, 16383.5]
+    assert handle.calls["pandas.Series.median"] == ((1, 1) if VERSION >= (2, 0) else (0, 2))
 
 
 def test_other_ways_to_quantiles_of_groups() -> None:

@@ -35,6 +35,7 @@ from .pandas_conventions import (
 library = Library("pandas")
 
 _MIN_QUANTILE_ROWS = 65536
+_FEW_ROWS = "there are few rows for each group"
 _KERNELS = "pandas._libs.groupby"
 
 
@@ -67,7 +68,7 @@ def _middle_two(values: NDArray, labels: NDArray, total: int, nan: Any) -> NDArr
 def _group_median(out: NDArray, counts: NDArray, values: NDArray, labels: NDArray, min_count: int = -1, mask: Any = None,
                   result_mask: Any = None, is_datetimelike: bool = False, skipna: bool = True) -> None:
     require_gain(values.size >= 131072, TOO_SMALL)
-    require_gain(len(values) >= 64 * len(counts), "there are few rows for each group")
+    require_gain(len(values) >= 64 * len(counts), _FEW_ROWS)
     require_gain(not looks_presorted(values), PRESORTED)
     require(min_count == -1 and (mask is None) == (result_mask is None), "these arguments are not supported")
     lower, upper = _middle_two(_numbers(values, mask, is_datetimelike), labels, len(counts), "omit" if skipna else "propagate")
@@ -137,12 +138,14 @@ def _group_quantile(self: Any, q: Any = 0.5, interpolation: Any = "linear", nume
     is_valid = points.dtype.kind in "iuf" and points.ndim == (not np.isscalar(q)) and points.size
     require(is_valid and all(0 <= each <= 1 for each in points.ravel().tolist()), "this q= is not supported")
     points, groups, table = points.astype("f8").ravel(), groups_of(self), self._obj_with_exclusions
+    require_gain(len(table) >= 16 * groups.total, _FEW_ROWS)
     if table.ndim == 2 and numeric_only:
         table = table._get_numeric_data()
     columns = [table._values] if table.ndim == 1 else [column._values for _, column in table.items()]
     require(columns, "there are no columns")
     numbers = list(map(numbers_of, columns))
-    require_gain(not (looks_presorted(groups.labels) and all(map(looks_presorted, numbers))), PRESORTED)
+    sample = groups.labels[::len(table) // 61 | 1]  # keys that repeat in cycles have runs too, but pandas is slow for them
+    require_gain(not ((sample[:-1] <= sample[1:]).all() and all(map(looks_presorted, numbers))), PRESORTED)
     sizes, found = sizes_of(groups.labels, groups.total), []
     for values, column in zip(numbers, columns, strict=True):
         quantiles = _quantiles(values, groups, sizes, points, interpolation, not isinstance(column, np.ndarray))

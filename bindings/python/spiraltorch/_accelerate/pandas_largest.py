@@ -31,7 +31,7 @@ def _ranked(column: Any, n: Any, keep: Any) -> NDArray:
     require(isinstance(keep, str) and keep == "first", "this keep= is not supported")
     require((type(n) is int or isinstance(n, np.integer)) and n > 0, "this n= is not supported")
     require(column.ndim == 1, "several columns have this name")
-    require(not is_before(2, 1) or column.index.nlevels == 1, "pandas before 2.1 rebuilds the levels of the index")
+    require(not is_before(2, 1) or not hasattr(column.index, "levels"), "pandas before 2.1 rebuilds the levels of the index")
     if isinstance(column.dtype, np.dtype) and column.dtype.kind in "mM" and len(column):
         return np.asarray(column)
     return numbers_of(column._values)
@@ -44,11 +44,15 @@ def _best_rows(is_largest: bool, column: Any, n: Any, keep: Any) -> Any:
     return rows
 
 
+def _require_no_frequency(labels: Any) -> None:
+    require(labels.dtype.kind not in "mM" or getattr(labels, "freq", None) is None, "the labels are evenly spaced times")
+
+
 def _of_series(is_largest: bool, self: Any, n: Any = 5, keep: Any = "first") -> Any:
     require_plain(self)
     result = self.take(_best_rows(is_largest, self, n, keep))
-    if is_before(3, 0) and result.index.dtype.kind in "mM":  # whether the frequency stays then depends on the missing values
-        require(getattr(result.index, "freq", None) is None, "the labels are evenly spaced times")
+    if is_before(3, 0):  # whether the frequency stays then depends on the missing values
+        _require_no_frequency(result.index)
     return result
 
 
@@ -91,6 +95,7 @@ def _of_groups(is_largest: bool, self: Any, n: Any = 5, keep: Any = "first") -> 
     rows = _best_in_groups(is_largest, values, groups, min(int(n), len(values)))
     is_taken = rows >= 0
     result = column.take(rows[is_taken])
+    _require_no_frequency(result.index)  # whether their level keeps the frequency depends on the groups
     result.index = _index_of_groups(groups, is_taken.sum(1), result.index)
     return result
 

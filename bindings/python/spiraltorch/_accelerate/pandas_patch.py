@@ -10,16 +10,17 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._core.declined import bypass, require
+from .._core.declined import TOO_SMALL, bypass, require
 from .._select.accepted_arrays import NDArray, keeping_subclass
 from .._select.quantile_rules import middle_quantiles
 from .._select.rankdata import rankdata
 from . import pandas_groups, pandas_largest, pandas_samples as samples, pandas_windows
-from .hooks import Library, install_all, require_finite_sums
+from .hooks import Library, install_all, require_finite_sums, require_gain
 from .pandas_conventions import array_like, is_before, numbers_of, private, rank_options, require_plain
 
 library = Library("pandas")
 
+_MIN_NULLABLE_ROWS = 32768  # their median needs a Series of the middle two
 _SAFE_TO_DOUBLE = 2**14  # in every floating-point dtype
 
 
@@ -43,6 +44,7 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
     require(type(skipna) is bool and axis == 0, "this skipna= or axis= is not supported")
     is_plain = isinstance(self.dtype, np.dtype)
     require(is_plain or not is_before(2, 0), "the dtype is an extension type")  # the type of the result then depends on the nulls
+    require_gain(is_plain or len(self) >= _MIN_NULLABLE_ROWS, TOO_SMALL)
     values = keeping_subclass(self.values) if is_plain else numbers_of(self.array)
     middle = _engine.quantile(values, middle_quantiles(len(values)), method="nearest", nan="omit" if skipna else "propagate", device="cpu")
     lower, upper = middle.tolist()
