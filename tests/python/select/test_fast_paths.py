@@ -16,6 +16,7 @@ from arrow_streams import Stream
 from project_paths import BUILD, ROOT
 
 import spiraltorch as st
+import spiraltorch.numpy
 from spiraltorch import _engine
 
 EMULATOR = BUILD / "tests/simt/libsimt.so"
@@ -97,6 +98,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "quantile/small": lambda: st.median(noise(20)),
     "quantile/extremes": lambda: st.quantile(noise(10_000), [0, 1]),
     "quantile/network": lambda: st.median(noise(1000, 9), 1),
+    "quantile/f16c": lambda: st.numpy.median(noise(4, 1000, dtype="f2"), 0),
     "quantile/sampling": lambda: st.median(noise(50_000)),
     "quantile/window": lambda: st.quantile(noise(400), np.linspace(0.5, 0.55, 8), nan="omit"),
     "quantile/copied": lambda: st.quantile(noise(5000, 8), DECILES, 0),
@@ -203,6 +205,8 @@ def paths_of(name: str) -> list[str]:
 def test_an_ordinary_call_takes_the_path(name: str) -> None:
     if name in NEED_SIMD and "portable" in st.explain(noise(1000), 10, device="cpu").kernel:
         pytest.skip("needs SIMD kernels")
+    if name == "quantile/f16c" and "avx" not in st.explain(noise(1000), 10, device="cpu").kernel:
+        pytest.skip("needs AVX2")
     if name.startswith("gpu_") and not EMULATOR.exists():
         pytest.skip(f"{EMULATOR} (the GPU emulator) is not built")
     if name != "gpu_filter/quantile":
@@ -211,6 +215,14 @@ def test_an_ordinary_call_takes_the_path(name: str) -> None:
     # Tensors keep a GPU for the rest of the process, and other tests expect none.
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:
         assert name in child.submit(paths_of, name).result()
+
+
+def test_disabling_avx2_disables_f16c(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ST_CPU_DISABLE", "avx2")
+    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:
+        paths = child.submit(paths_of, "quantile/f16c").result()
+    assert "quantile/network" in paths
+    assert "quantile/f16c" not in paths
 
 
 def test_the_source_notes_exactly_these_names() -> None:

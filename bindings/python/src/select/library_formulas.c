@@ -248,7 +248,7 @@ static int run_widening_first(st_py_arithmetic arithmetic, st_dtype type, batch 
         const size_t count = of.count - first < CHUNK ? of.count - first : CHUNK;
         widen(type, of.below, first, count, a);
         widen(type, of.above, first, count, b);
-        const batch chunk = {a, b, of.weights + first * of.weight_stride, of.weight_stride, count, (double *)of.results + first};
+        const batch chunk = {a, b, of.weights + first * of.weight_stride, of.weight_stride, count, (double *)of.results + first, 0};
         is_special |= run_in_dtype(arithmetic, ST_F64, chunk);
     }
     return is_special;
@@ -275,7 +275,7 @@ static void combine(void *user, const void *below, const void *above, const doub
                     void *results) {
     st_py_formula *formula = user;
     const st_dtype type = formula->dtype;
-    const batch of = {below, above, weights, weight_stride, count, results};
+    const batch of = {below, above, weights, weight_stride, count, results, formula->allows_f16c};
     const int widens_late = formula->arithmetic == ST_PY_FROM_NEARER && (type <= ST_F16 || type >= ST_I64);
     const int is_special = formula->result == type ? run_in_dtype(formula->arithmetic, type, of)
                            : widens_late           ? run_widening_late(type, of)

@@ -26,6 +26,7 @@ typedef struct st_py_formula {
     st_dtype dtype;
     st_dtype result, ranks; /* the dtypes of the result and of fractional ranks: float64, or dtype if that is a float */
     int marks_overflow;     /* otherwise, finite neighbors whose sum or difference overflows give the correct number */
+    int allows_f16c;        /* see float16_x86.h */
     atomic_int has_marks;   /* an output */
 } st_py_formula;
 
