@@ -131,6 +131,30 @@ static void rank_and_summarize(st_context *context, int64_t length) {
     CHECK(st_moving_ranks(context, &windows, numbers, ST_TIES_AVERAGE, 0, 0, values));
 }
 
+/* Windows by group select below two tables of methods. Filters that omit NaN select below their plans, and need the most stack. */
+static void slide_windows(st_context *context, st_dtype dtype) {
+    static const double median = 0.5;
+    static int32_t groups[COLS];
+    for (int i = 0; i < COLS; i++) groups[i] = i % 3;
+    for (int64_t size = 3; size < 64; size = 2 * size + 1) {
+        st_moving_request windows;
+        st_moving_request_init(&windows, 8, COLS, size * size / 2);
+        windows.dtype = dtype;
+        windows.groups = groups;
+        windows.group_count = 3;
+        CHECK(st_moving_quantiles(context, &windows, elements, ST_QUANTILE_LINEAR, &median, 1, values));
+        CHECK(st_moving_mads(context, &windows, elements, 1, values));
+        const int64_t extents[] = {4 * COLS, 130, 24}, sizes[] = {size * size, size, size / 3 + 2};
+        for (int32_t i = 0; i < 3; i++) {
+            st_filter_request filter;
+            st_filter_request_init(&filter, i + 1, (const int64_t[]){extents[i], extents[i], extents[i]}, sizes[i]);
+            filter.dtype = dtype;
+            filter.nan = ST_QUANTILE_NAN_OMITTED;
+            CHECK(st_quantile_filter(context, &filter, elements, median, values));
+        }
+    }
+}
+
 static void use_present(void *given) {
     st_context *context = given;
     static const double q[] = {0.1, 0.5, 0.9};
@@ -141,6 +165,7 @@ static void use_present(void *given) {
     rank_groups(context);
     find_many_quantiles(context);
     for (int64_t length = 8; length < COLS; length *= 4) rank_and_summarize(context, length);
+    for (st_dtype dtype = ST_F32; dtype <= ST_F16; dtype++) slide_windows(context, dtype);
     CHECK(st_topk(context, ST_F64, elements, 1, ROWS * COLS, ROWS * COLS, values, indices));
     CHECK(st_topk(context, ST_U8, elements, 1, ROWS * COLS, ROWS * COLS, values, indices));
     st_band_request band;
