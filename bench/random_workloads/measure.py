@@ -19,6 +19,7 @@ BATCH_SECONDS = 0.001  # shorter calls are timed in batches
 MIN_ROUNDS, MAX_ROUNDS = 2, 6
 CASE_SECONDS = 0.08  # no optional round starts after this time
 COLD_ROUNDS, EVICTING_BYTES = 2, 64 << 20
+COLD_SECONDS = 0.0005  # more than cold caches add to a short call, so a peer that trails by less may still win
 CONTENDER = 1.6  # a peer drops out if it takes this many times as long as the best
 
 
@@ -120,7 +121,7 @@ def other_data() -> NDArray:
 
 def time_cold(outcome: Outcome, case: Case) -> None:
     """Time single calls of the contenders, each after a pass over other data has evicted its input and its code."""
-    limit = CONTENDER * outcome.seconds[outcome.best_peer]
+    limit = CONTENDER * outcome.seconds[outcome.best_peer] + COLD_SECONDS
     best = {name: np.inf for name, seconds in outcome.seconds.items() if name == OURS or seconds <= limit}
     for _ in range(COLD_ROUNDS):
         for name, seconds in best.items():
