@@ -67,6 +67,7 @@ static void run_chunk(void *argument, int64_t chunk, int32_t worker) {
         for (size_t i = count; i < padded(count); i++) x[i] = (double)NAN;
     }
     if (row->words != NULL && row->pass == SQUARES) kernels->reject(x, padded(count), row->lower, row->upper);
+    row->sums[chunk] = (st_clip_sum){0, 0}; /* run_pass adds them up after every pass */
     switch (row->pass) {
         case LOAD:
         case REJECT: row->sums[chunk] = kernels->reject(x, padded(count), row->lower, row->upper); break;

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "random_elements.h"
 #include "rank/element_number.h"
 #include "spiraltorch/spiraltorch.h"
 
@@ -170,6 +171,35 @@ static void test_long_rows(void **state) {
     }
 }
 
+/* The longest rows of 8- and 16-bit integers are counted. As doubles, they take the path that makes a copy. */
+static void test_counted_rows_have_the_bits_of_copied_ones(void **state) {
+    enum { MIN_COUNTED = 1 << 17 };
+    static const st_dtype dtypes[] = {ST_I8, ST_U8, ST_I16, ST_U16};
+    static const st_data shapes[] = {ST_DATA_BITS, ST_DATA_TWO, ST_DATA_ZEROS, ST_DATA_INFINITIES, ST_DATA_ASCENDING};
+    static results counted, copied;
+    st_random random;
+    st_random_seed(&random, 1);
+    (void)state;
+    for (int i = 0; i < 20; i++) {
+        st_clip_request request;
+        st_clip_request_init(&request, 1, MIN_COUNTED + draw(3));
+        request.dtype = dtypes[i % 4];
+        request.center = (int32_t)draw(2);
+        request.spread = (int32_t)draw(2);
+        request.cumulative = (int32_t)draw(2);
+        request.max_iterations = 3;
+        request.sigma_lower = draw(4) * 0.5;
+        request.sigma_upper = draw(4) * 0.5;
+        st_random_fill(&random, request.dtype, shapes[i % 5], input, (size_t)request.cols);
+        st_context *context = contexts[draw(CONTEXTS)];
+        assert_int_equal(st_sigma_clip(context, &request, input, counted.lower, counted.upper, counted.clipped, &counted.summary), ST_OK);
+        for (int64_t col = 0; col < request.cols; col++) kept[col] = element(&request, 0, col);
+        request.dtype = ST_F64;
+        assert_int_equal(st_sigma_clip(context, &request, kept, copied.lower, copied.upper, copied.clipped, &copied.summary), ST_OK);
+        assert_memory_equal(&counted, &copied, sizeof counted);
+    }
+}
+
 static void test_known_bounds(void **state) {
     const double x[] = {1000, 2, 4, 4, NAN, 4, 5, 5, 7, 9}; /* without the outlier, the mean is 5 and the deviation 2 */
     double lower[2], upper[2];
@@ -256,9 +286,12 @@ static void test_cancellation(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_short_rows),        cmocka_unit_test(test_long_rows),
-        cmocka_unit_test(test_known_bounds),      cmocka_unit_test(test_rows_without_numbers_take_no_iteration),
-        cmocka_unit_test(test_invalid_arguments), cmocka_unit_test(test_cancellation)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_short_rows),
+                                       cmocka_unit_test(test_long_rows),
+                                       cmocka_unit_test(test_counted_rows_have_the_bits_of_copied_ones),
+                                       cmocka_unit_test(test_known_bounds),
+                                       cmocka_unit_test(test_rows_without_numbers_take_no_iteration),
+                                       cmocka_unit_test(test_invalid_arguments),
+                                       cmocka_unit_test(test_cancellation)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }
