@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "base/fail.h"
 #include "base/memory.h"
 #include "base/pool.h"
 #include "cpu/run.h"
@@ -94,15 +95,17 @@ static st_status sort_rows(const struct scene *scene) {
     return st_reference_rank(&host, &whole, &buffers);
 }
 
-static void check(const struct scene *scene, const st_cpu_kernels *table, const st_pickers *pickers) {
+/* Compares with the rows that sort_rows left, and with its status and message. */
+static void check(const struct scene *scene, st_status expected, const char *expected_message) {
     const st_order_statistics_request *request = &scene->request;
     const st_backend_services services = {sizeof services, &host, pool, request->threads};
     const size_t size = (size_t)st_dtype_size(request->dtype), bytes = (size_t)(request->rows * request->count) * size;
-    char *values = st_guarded_place(&values_pages, bytes, 1), expected_message[256];
-    const st_status expected = sort_rows(scene);
-    strncpy(expected_message, st_last_message(), sizeof expected_message - 1);
-    expected_message[sizeof expected_message - 1] = 0;
-    if (st_cpu_run_statistics(table, pickers, request, ST_ALL_ROWS, scene->input, scene->ranks, values, &services) != expected)
+    const uint32_t isas = processor.isas & ((2u << scene->isa) - 1);
+    const st_pickers pickers = st_pickers_of(isas);
+    st_cpu_kernels table;
+    st_cpu_kernels_fill(isas, &table);
+    char *values = memset(st_guarded_place(&values_pages, bytes, 1), 0xa5, bytes);
+    if (st_cpu_run_statistics(&table, &pickers, request, ST_ALL_ROWS, scene->input, scene->ranks, values, &services) != expected)
         complain(scene, "status");
     if (!st_guarded_intact(&values_pages, values, bytes)) complain(scene, "values overrun");
     if (expected != ST_OK) {
@@ -122,17 +125,17 @@ static void need_isa(st_isa isa) {
     skip();
 }
 
+/* The reference takes most of the time, so all instruction sets share it. */
 static void test_random_rows(void **state) {
-    const st_isa isa = (st_isa)(intptr_t)*state;
-    struct scene scene = {.isa = isa};
-    st_cpu_kernels table;
-    need_isa(isa);
-    const uint32_t isas = processor.isas & ((2u << isa) - 1);
-    const st_pickers pickers = st_pickers_of(isas);
-    st_cpu_kernels_fill(isas, &table);
+    (void)state;
     for (int round = 0; round < 1500 / ST_SLOWER; round++) {
+        struct scene scene;
+        char message[ST_MESSAGE_BYTES];
         open_scene(&scene);
-        check(&scene, &table, &pickers);
+        const st_status expected = sort_rows(&scene);
+        st_message_copy(message);
+        for (scene.isa = ST_ISA_PORTABLE; scene.isa <= ST_ISA_AVX512; scene.isa++)
+            if (processor.isas >> scene.isa & 1) check(&scene, expected, message);
     }
 }
 
@@ -214,6 +217,6 @@ static int close_all(void **state) {
     FOR_ISA(test, ST_ISA_PORTABLE), FOR_ISA(test, ST_ISA_SIMD128), FOR_ISA(test, ST_ISA_AVX2), FOR_ISA(test, ST_ISA_AVX512)
 
 int main(void) {
-    const struct CMUnitTest tests[] = {FOR_ALL(test_random_rows), FOR_ALL(test_long_rows), FOR_ALL(test_samples_that_mislead)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_rows), FOR_ALL(test_long_rows), FOR_ALL(test_samples_that_mislead)};
     return cmocka_run_group_tests(tests, open_all, close_all);
 }
