@@ -55,6 +55,7 @@ function(st_test_program name sources)
 endfunction()
 
 include(st_ctest)
+file(GLOB oracle_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/fuzz/selection/*.c")
 
 # st_leave_out_ml(LIST): without ST_BUILD_ML, removes the tests and fuzz targets that call src/ml from a list of files.
 function(st_leave_out_ml sources)
@@ -184,6 +185,12 @@ if(ST_BUILD_TESTS)
                 st_cmocka_program(${part} ${name} "${source}")
             endforeach()
         endforeach()
+        if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_SIZEOF_VOID_P EQUAL 8) # the oracles need 64 bits in a long and in a long double
+            set(recipe_sources ${oracle_sources})
+            list(FILTER recipe_sources EXCLUDE REGEX "/(check_(filters|groups|keys|rankdata|windows)|groupings)\\.c$")
+            st_cmocka_program(property test_statistic_recipes "fuzz/test_statistic_recipes.c;${recipe_sources}")
+            target_compile_options(property_test_statistic_recipes PRIVATE -fno-strict-aliasing)
+        endif()
         if(ST_BUILD_ML AND NOT WIN32) # Windows builds have no GPU backend
             file(GLOB part_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/accelerator/test_*.c")
             foreach(source IN LISTS part_sources)
@@ -275,7 +282,6 @@ if(ST_BUILD_FUZZ)
             ENV ASAN_OPTIONS=detect_stack_use_after_return=1:allocator_may_return_null=1:max_allocation_size_mb=8192)
     endforeach()
     # The generators and the oracle would otherwise take most of the time, and their branches would count as progress.
-    file(GLOB oracle_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/fuzz/selection/*.c")
     target_sources(fuzz_selection PRIVATE ${oracle_sources})
     set_property(SOURCE ${oracle_sources} APPEND PROPERTY COMPILE_OPTIONS -O2 -fno-strict-aliasing -fno-builtin-memmove -fno-sanitize=all)
     # Traced comparisons help to guess a file format. Comparisons of generated elements guide no mutation, and take long to trace.

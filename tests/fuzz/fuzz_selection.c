@@ -7,21 +7,13 @@
  */
 #include "selection/checks.h"
 
-enum { INSTRUCTION_SETS = 4 };
-
-static st_context *contexts[INSTRUCTION_SETS];
-static const char *const disabled[INSTRUCTION_SETS] = {" ", "avx512", "avx512,avx2", "avx512,avx2,neon"};
-
 int LLVMFuzzerInitialize(int *count, char ***arguments);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerInitialize(int *count, char ***arguments) {
     (void)count;
     (void)arguments;
-    for (int i = 0; i < INSTRUCTION_SETS; i++) {
-        const st_context_options options = {.struct_size = sizeof options, .threads = MAX_THREADS, .cpu_disable = disabled[i]};
-        expect_status(st_context_create(&options, &contexts[i]), ST_OK);
-    }
+    open_contexts();
     return 0;
 }
 
@@ -44,16 +36,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_rankdata,
         check_robust,
         check_key_encoding,
+        check_weighted,
     };
     fuzz_case test;
     case_open(&test, data, size);
-    const int64_t check = choose(&test, 0, COUNT_OF(checks) - 1), isa = choose(&test, 0, INSTRUCTION_SETS - 1);
-    test.context = contexts[isa];
-    test.dtype = (st_dtype)choose(&test, ST_F32, ST_U64);
-    if (choose_one_in(&test, 3)) test.dtype = (st_dtype)choose(&test, ST_F32, ST_F64);
-    test.threads = (int32_t)choose(&test, 0, MAX_THREADS);
-    describe("cpu_disable \"%s\", %s, threads %d", disabled[isa], st_dtype_name(test.dtype), test.threads);
-    checks[check](&test);
+    run_check(&test, checks[choose(&test, 0, COUNT_OF(checks) - 1)]);
     case_close(&test);
     return 0;
 }

@@ -146,6 +146,19 @@ matrix choose_matrix(fuzz_case *test, int64_t elements) {
     return choose_layout(test, elements / cols, cols);
 }
 
+st_chunk interleave_rows(fuzz_case *test, const matrix *input) {
+    const int64_t count = input->rows * input->cols;
+    void *column = case_allocate(test, count, (size_t)input->type.size);
+    for (int64_t i = 0; i < count; i++) store_element(&input->type, column, i, matrix_at(input, i % input->rows, i / input->rows));
+    return (st_chunk){.data = column, .length = count, .stride = 1};
+}
+
+const int32_t *interleaved_codes(fuzz_case *test, const matrix *input) {
+    int32_t *codes = case_allocate(test, input->rows * input->cols, sizeof *codes);
+    for (int64_t i = 0; i < input->rows * input->cols; i++) codes[i] = (int32_t)(i % input->rows);
+    return codes;
+}
+
 /* ---- Outputs ---- */
 
 static uint64_t marker_of(const output *result) { return MARKER * (UINT64_MAX / 0xff) & result->type.mask; }

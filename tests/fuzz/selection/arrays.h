@@ -28,6 +28,10 @@ static inline uint64_t matrix_at(const matrix *input, int64_t row, int64_t col) 
     return load_element(&input->type, input->origin, row * input->row_stride + col * input->col_stride);
 }
 
+/* The rows of a matrix as groups: element (row, col) becomes element col * rows + row of a column, with the code `row`. */
+st_chunk interleave_rows(fuzz_case *test, const matrix *input);
+const int32_t *interleaved_codes(fuzz_case *test, const matrix *input);
+
 typedef struct output {
     const char *name;
     element_type type;

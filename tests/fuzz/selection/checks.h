@@ -5,6 +5,12 @@
 
 #include "fuzz_case.h"
 
+void open_contexts(void);
+void close_contexts(void);
+
+/* Chooses one of the open contexts, a dtype and a number of threads, and runs a check with them. */
+void run_check(fuzz_case *test, void (*check)(fuzz_case *));
+
 void check_rank(fuzz_case *test);
 void check_sort(fuzz_case *test);
 void check_rank_axis(fuzz_case *test);
@@ -13,6 +19,7 @@ void check_order_statistics(fuzz_case *test);
 
 void check_rankdata(fuzz_case *test);
 void check_robust(fuzz_case *test);
+void check_weighted(fuzz_case *test);
 
 void check_key_encoding(fuzz_case *test);
 void check_group_rank(fuzz_case *test);

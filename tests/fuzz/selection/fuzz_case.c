@@ -14,7 +14,7 @@ enum { SEED_BYTES = 4 };
 static char description[2048];
 
 void case_open(fuzz_case *test, const uint8_t *data, size_t size) {
-    *test = (fuzz_case){.next = data, .end = data + size};
+    *test = (fuzz_case){.next = data, .end = data + size, .max_elements = INT64_MAX};
     for (int i = 0; i < SEED_BYTES && test->next < test->end; i++) test->random = test->random << 8 | *test->next++;
     description[0] = '\0';
 }
@@ -53,7 +53,9 @@ int64_t choose_size(fuzz_case *test, int64_t max) {
 int64_t choose_elements(fuzz_case *test) {
     static const int8_t exponents[] = {3,  5,  6,  7,  8,  8,  9,  9,  9,  10, 10, 10, 10, 11, 11, 11,
                                        11, 12, 12, 12, 12, 13, 13, 13, 14, 14, 15, 15, 16, 16, 17, 18};
-    const int64_t power = (int64_t)1 << exponents[choose(test, 0, COUNT_OF(exponents) - 1)];
+    int64_t last = COUNT_OF(exponents) - 1;
+    while ((int64_t)2 << exponents[last] > test->max_elements) last--;
+    const int64_t power = (int64_t)1 << exponents[choose(test, 0, last)];
     return choose(test, power, 2 * power - 1);
 }
 

@@ -15,6 +15,7 @@ enum { MAX_THREADS = 4, MAX_BLOCKS = 64 };
 typedef struct fuzz_case {
     const uint8_t *next, *end; /* the unread bytes */
     uint64_t random;           /* seeded by the first bytes */
+    int64_t max_elements;      /* of choose_elements; at least 16 */
     st_context *context;
     st_dtype dtype;
     int32_t threads;
