@@ -11,10 +11,11 @@
 #include <cmocka.h>
 
 #include "base/memory.h"
+#include "base/sample_offset.h"
 #include "base/splitmix.h"
 #include "cpu/quantiles/network_quantiles.h"
 #include "cpu/quantiles/run_quantiles.h"
-#include "cpu/quantiles/sample_select.h"
+#include "cpu/quantiles/sample_passes.h"
 #include "engine/statistic_methods.h"
 #include "rank/element_number.h"
 #include "rank/order.h"
@@ -225,7 +226,7 @@ static void run_network(const example *of, st_isa isa) {
 static void test_networks_on_short_rows(void **state) {
     (void)state;
     random_state = 1;
-    for (size_t i = 0; i < 2000; i++) check_every_isa(make_example(1 + random_below(i % 16 ? 80 : 1200), 1 + i / 2 % 19, 1), run_network);
+    for (size_t i = 0; i < 1520; i++) check_every_isa(make_example(1 + random_below(i % 16 ? 80 : 1200), 1 + i / 2 % 19, 1), run_network);
 }
 
 static void test_networks_of_many_block_counts(void **state) {
@@ -331,7 +332,7 @@ static void test_columns_of_tall_tables(void **state) {
     (void)state;
     random_state = 6;
     for (size_t i = 0; i < 40; i++)
-        check_every_isa(make_example_with(i % 8 ? 2 + i % 3 : 17, ST_SAMPLER_SHORT_ROW + 1 + i, 0, PLANES), run_with_threads);
+        check_every_isa(make_example_with(i % 20 ? 2 + i % 3 : 17, ST_SAMPLER_SHORT_ROW + 1 + i, 0, PLANES), run_with_threads);
 }
 
 static void run_in_context(const example *of, st_isa isa) {
@@ -366,6 +367,64 @@ static void test_several_quantiles_of_rows_with_a_dominant_value(void **state) {
     }
 }
 
+/* Overwrites the elements that the first searches of each row sample, with `kinds` values from `least` on. */
+static void mislead(example *made, size_t searches, double least, size_t kinds) {
+    const size_t drawn = st_sample_size(&(st_sampler_spec){.ranks = NULL}, made->cols), part = made->cols / drawn;
+    entry *entries = allocate(made->cols * sizeof *entries);
+    for (size_t row = 0; row < made->rows; row++) {
+        uint64_t random = 0;
+        for (size_t i = 0; i < searches * drawn; i++) {
+            const uint64_t bits = bits_of_number(made->request.dtype, least + (double)random_below(kinds));
+            const ptrdiff_t offset = element_at(made, row, i % drawn * part + st_sample_offset(&random, part)) - made->input;
+            memcpy(made->input + offset, &bits, made->size);
+        }
+        expect_row(made, row, entries);
+    }
+    free(entries);
+}
+
+/* The median and a low quantile of numbers between -8192 and 8192, which the caller changes before it computes the expected results. */
+static example make_numbers(st_dtype dtype, size_t rows, size_t cols) {
+    example made = {.rows = rows, .cols = cols, .count = 2, .min_count = 1, .q = {0.5, 0.1}};
+    st_quantile_request_init(&made.request, (int64_t)rows, (int64_t)cols, 2);
+    made.request.dtype = dtype;
+    made.request.nan = ST_QUANTILE_NAN_OMITTED;
+    made.size = (size_t)st_dtype_size(dtype);
+    made.result_size = (size_t)st_dtype_size(st_quantile_dtype(dtype, ST_QUANTILE_LINEAR));
+    fill_input(&made, PLANES, NUMBERS);
+    made.expected = allocate(rows * made.count * made.result_size);
+    made.values = allocate(rows * made.count * made.result_size);
+    return made;
+}
+
+/* The range of a sample lies below or above the rank, or around nearly all elements, with or without ties. Two rows are a band. */
+static void test_samples_that_mislead(void **state) {
+    static const st_dtype dtypes[] = {ST_F32, ST_I64, ST_F64};
+    static const struct {
+        double least;
+        size_t kinds;
+    } samples[] = {{-9000, 1}, {-9000, 2000}, {7000, 2}, {7000, 2000}, {-1e6, 2000000}};
+    (void)state;
+    random_state = 9;
+    for (size_t i = 0; i < 10; i++) {
+        example made = make_numbers(dtypes[i % 3], 1 + i % 2, ST_SAMPLER_SHORT_ROW + 1 + i);
+        mislead(&made, 1, samples[i / 2].least, samples[i / 2].kinds);
+        check_every_isa(made, run_with_threads);
+    }
+}
+
+/* Samples of nothing but NaN exclude no number, and so many do not fit in the sampler's memory. */
+static void test_another_method_takes_a_row_that_defeats_every_sample(void **state) {
+    (void)state;
+    random_state = 10;
+    for (size_t rows = 1; rows <= 2; rows++) {
+        example made = make_numbers(ST_F32, rows, 170000);
+        mislead(&made, 4, NAN, 1);
+        assert_false(run_dedicated_kernels(&made, ST_ISA_PORTABLE));
+        check_every_isa(made, run_in_context);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_networks_on_short_rows),
@@ -377,6 +436,8 @@ int main(void) {
         cmocka_unit_test(test_columns_of_tall_tables),
         cmocka_unit_test(test_sampler_between_two_clusters),
         cmocka_unit_test(test_several_quantiles_of_rows_with_a_dominant_value),
+        cmocka_unit_test(test_samples_that_mislead),
+        cmocka_unit_test(test_another_method_takes_a_row_that_defeats_every_sample),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -70,10 +70,11 @@ def test_rows_groups_and_masks(name, limit, nan):
 @pytest.mark.parametrize("name", ["quartile", "mad", "trimmed_mean"])
 def test_a_row_that_threads_share(name):
     call, reference, _ = STATISTICS[name]
-    ticks = np.random.default_rng(1).integers(-2**62, 2**62, 270_002)
-    ticks[5::1000] = NAT
+    ticks = np.random.default_rng(1).integers(-2**62, 2**62, 2**18 + 2)
+    ticks[1::1000] = NAT
     x, wanted = ticks.view("m8[ns]"), expected(reference, ticks[1:], "omit")
     assert call(x[1:], nan="omit").astype("i8") == call(x, by=np.arange(len(x)) > 0, nan="omit").values[1].astype("i8") == wanted
+    assert call(x[2:], nan="omit").astype("i8") == wanted  # the longest row for one thread
 
 
 @pytest.mark.parametrize("limit", [3, 2**62])
@@ -139,6 +140,10 @@ def test_a_distant_outlier_costs_clipping_no_precision():
     for found in (st.sigma_clip(x, dim=1, stdfunc="mad_std"), (mask.reshape(2, 8), lower.values, upper.values)):
         assert found[0].tolist() == [wanted.mask.tolist()] * 2
         assert [(bound.view("i8") - starts).tolist() for bound in found[1:]] == [[round(bound)] * 2 for bound in wanted[1:]]
+
+
+def test_the_largest_spread():
+    assert st.iqr(np.array([-2**62, 2**62 - 1]).view("M8[ns]"), q=(0, 1)) == np.timedelta64(2**63 - 1, "ns")
 
 
 @pytest.mark.parametrize("call", [lambda x: st.iqr(x, 1, q=(0, 1)), lambda x: st.mad(x, 1, scale=0.5),

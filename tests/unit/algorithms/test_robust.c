@@ -13,6 +13,7 @@
 #include "base/splitmix.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
+#include "robust/row_batches.h"
 #include "spiraltorch/spiraltorch.h"
 
 /* LONG elements are shared among threads. */
@@ -222,16 +223,30 @@ static double value_of_kind(int kind) {
     return kind == 1 ? ties[st_draw_below(&seed, 5)] : 1 + (double)st_draw_below(&seed, 3000) * 0x1p-52;
 }
 
+/* Gives the elements that the search samples the values from `least` on, so that its band misses the quantile. */
+static void mislead_the_sample(int64_t cols, double least) {
+    const double root = cbrt((double)cols);
+    const size_t count = (size_t)(root * root);
+    double total = 0, sum = 0;
+    for (int64_t col = 0; col < cols; col++) total += weights[col];
+    for (size_t i = 0, col = 0; i < count; i++) {
+        const double point = ((double)i + (double)(st_random_bits_at(0, i) >> 48) * 0x1p-16) * total / (double)count;
+        while (sum + weights[col] <= point) sum += weights[col++];
+        input[col] = least + uniform();
+    }
+}
+
 static void test_weights_that_a_sample_cannot_settle(void **state) {
     enum { COLS = 4004 };
     const st_quantile_request request = weighted_request(ST_F64, 1, COLS, ST_QUANTILE_NAN_PROPAGATES);
     (void)state;
-    for (int kind = 0; kind < 6 * 3; kind++) {
+    for (int kind = 0; kind < 6 * 5; kind++) {
         for (int64_t col = 0; col < COLS; col++) {
-            input[col] = value_of_kind(kind % 3);
-            weights[col] = weight_of_kind(kind / 3, col, COLS);
+            input[col] = value_of_kind(kind % 5 < 3 ? kind % 5 : 0);
+            weights[col] = weight_of_kind(kind / 5, col, COLS);
             sorted[col].index = col;
         }
+        if (kind % 5 >= 3) mislead_the_sample(COLS, kind % 5 == 3 ? -1 : 1);
         const size_t count = sort_entries(ST_F64, COLS, request.nan);
         for (int i = 0; i < CONTEXTS; i++) {
             assert_int_equal(st_weighted_quantiles(contexts[i], &request, input, weights, 0, 1, q, values, NULL), ST_OK);
@@ -385,6 +400,32 @@ static void test_groups(void **state) {
     check_groups(ST_I16, 3 * LONG / 2, ST_QUANTILE_NAN_OMITTED, ST_CLIP_MAD_STD);
 }
 
+/* Threads share each long group if there are few, and otherwise take whole ones. With one thread, four are many. */
+static void test_groups_around_the_length_of_a_long_row(void **state) {
+    enum { COUNT = 5 };
+    static const int64_t lengths[COUNT] = {ST_LONG_ROW, ST_LONG_ROW - 1, ST_LONG_ROW + 1, ST_LONG_ROW, ST_LONG_ROW};
+    static int32_t long_codes[COUNT * ST_LONG_ROW];
+    static uint8_t bytes[COUNT * ST_LONG_ROW];
+    double expected[COUNT];
+    (void)state;
+    for (int64_t group = 0, first = 0; group < COUNT; first += lengths[group++]) {
+        for (int64_t i = first; i < first + lengths[group]; i++) {
+            long_codes[i] = (int32_t)group;
+            bytes[i] = (uint8_t)st_draw_below(&seed, 40 * (group + 1));
+        }
+        expected[group] = statistic_of(ST_ROBUST_TRIMMED_MEAN, ST_U8, bytes + first, lengths[group], 0);
+    }
+    st_robust_request request;
+    st_robust_request_init(&request, ST_ROBUST_TRIMMED_MEAN, COUNT, 0);
+    request.dtype = ST_U8;
+    for (int i = 0; i < CONTEXTS; i++) {
+        double means[COUNT] = {0};
+        const st_chunk chunk = {.data = bytes, .length = sizeof bytes, .stride = 1};
+        assert_int_equal(st_keyed_robust_statistic(contexts[i], &request, &chunk, 1, long_codes, means), ST_OK);
+        assert_memory_equal(means, expected, sizeof means);
+    }
+}
+
 /* ---- Errors ---- */
 
 static void assert_failed(st_status status, st_status expected, const char *message) {
@@ -481,6 +522,7 @@ int main(void) {
                                        cmocka_unit_test(test_ordinary_rows_are_not_sorted),
                                        cmocka_unit_test(test_extreme_values),
                                        cmocka_unit_test(test_groups),
+                                       cmocka_unit_test(test_groups_around_the_length_of_a_long_row),
                                        cmocka_unit_test(test_invalid_requests),
                                        cmocka_unit_test(test_invalid_keyed_and_weighted_calls),
                                        cmocka_unit_test(test_invalid_weights),
