@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "arranged_rows.h"
 #include "base/min_max.h"
 #include "cpu/kernels.h"
 #include "guard_pages.h"
@@ -47,17 +48,18 @@ static size_t below(size_t bound) { return (size_t)st_random_below(&rng, bound);
 /* From `low` to `high`, with every magnitude about equally likely. */
 static size_t spread_between(size_t low, size_t high) { return low + below(((high - low) >> below(7)) + 1); }
 
-/* Any kind of data, or integers close to the end of their range, or elements that differ only in their low bits. */
+/* Any kind or arrangement of data, or integers close to the end of their range, or elements that differ only in their low bits. */
 static void fill_mixed(st_dtype dtype, char *row, size_t count) {
     const size_t size = (size_t)st_dtype_size(dtype);
-    const size_t kind = below(4);
+    const size_t kind = below(6);
     const uint64_t distance = UINT64_MAX >> below(64);
     const uint64_t ends[] = {0, (uint64_t)1 << (8 * size - 1), st_random_next(&rng)};
     const uint64_t least = ends[below(3)] - (st_random_next(&rng) & distance);
     const uint64_t low_bits = UINT64_MAX >> (63 - below(size == 8 ? 44 : 12));
     const size_t clusters = 1 + below(4);
     char centers[4 * 8];
-    st_random_fill(&rng, dtype, (st_data)below(ST_DATA_COUNT), row, count);
+    if (kind == 2 || kind == 3) st_random_fill(&rng, dtype, (st_data)below(ST_DATA_COUNT), row, count);
+    if (kind > 3) st_random_arrange(&rng, dtype, row, count);
     st_random_fill(&rng, dtype, below(3) == 0 ? ST_DATA_ZEROS : ST_DATA_NORMAL, centers, clusters);
     for (size_t i = 0; kind < 2 && i < count; i++) {
         uint64_t bits = least + (st_random_next(&rng) & distance);
@@ -98,10 +100,6 @@ static void place_outputs(st_batch *job) {
     if (left_out != 1) job->to.indices = st_guarded_place(&index_pages, output_bytes(job, job->indices_stride, job->to.index_size), 1);
 }
 
-static int compare_entries(const void *a, const void *b) {
-    return st_wide_before(*(const st_wide *)b, *(const st_wide *)a) - st_wide_before(*(const st_wide *)a, *(const st_wide *)b);
-}
-
 static void assert_gap_is_intact(const st_batch *job, size_t r, const char *output, ptrdiff_t stride, size_t size) {
     if (output == NULL || r + 1 == job->rows) return;
     for (size_t at = (job->hi - job->lo) * size; at < (size_t)stride * size; at++)
@@ -114,10 +112,10 @@ static int is_row_right(const st_batch *job, size_t r) {
     const char *row = (const char *)job->elements + (ptrdiff_t)r * job->row_stride * (ptrdiff_t)size;
     for (size_t c = 0; c < job->columns; c++)
         sorted[c] = (st_wide){st_key_of(job->order, st_element_bits(row + c * size, job->order->bits)), c};
-    qsort(sorted, job->columns, sizeof *sorted, compare_entries);
+    st_wide_sort_first(sorted, job->columns, job->hi);
     if (job->unsorted) {
         for (size_t j = job->lo; j < job->hi; j++) sorted[j].key = 0;
-        qsort(sorted + job->lo, job->hi - job->lo, sizeof *sorted, compare_entries);
+        st_wide_sort(sorted + job->lo, job->hi - job->lo);
     }
     for (size_t j = 0; j < job->hi - job->lo; j++) {
         const uint64_t column = sorted[job->lo + j].index;
@@ -186,7 +184,7 @@ static const st_batch_kernels *kernels_of(void **state) {
 }
 
 static void test_any_rows(void **state) {
-    static const size_t rounds[] = {4000, 800, 800};
+    static const size_t rounds[] = {5000, 1000, 1000};
     for (kernel_kind kind = SHORT_ROWS; kind <= THRESHOLD; kind++) {
         batch_case test = {.kernels = kernels_of(state), .kind = kind, .data = MIXED_DATA};
         size_t rows = 0;

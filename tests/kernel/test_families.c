@@ -10,6 +10,8 @@
 
 #include <cmocka.h>
 
+#include "arranged_rows.h"
+#include "base/min_max.h"
 #include "cpu/topk/row_history.h"
 #include "cpu/select.h"
 #include "guard_pages.h"
@@ -17,7 +19,9 @@
 #include "sanitized.h"
 #include "spiraltorch/rank.h"
 
-enum { MOST = 6000, FAMILIES = ST_CPU_RADIX + 1 };
+enum { MOST = 6000, LONG = 40000, FAMILIES = ST_CPU_RADIX + 1 };
+
+static const st_data ARRANGED = ST_DATA_COUNT;
 
 static st_guarded input_pages, scratch_pages;
 static st_random rng;
@@ -32,7 +36,7 @@ struct scene {
     st_cpu_row row;
     size_t lo, hi;
     st_row_history *history;
-    st_wide sorted[MOST];
+    st_wide sorted[LONG];
 };
 
 static void complain(const struct scene *scene, const char *what) {
@@ -43,18 +47,13 @@ static void complain(const struct scene *scene, const char *what) {
     fail();
 }
 
-static int by_key_and_index(const void *a, const void *b) {
-    const st_wide *left = a, *right = b;
-    return st_wide_before(*left, *right) ? -1 : st_wide_before(*right, *left);
-}
-
 static void sort_scene(struct scene *scene) {
     const st_cpu_row *row = &scene->row;
     for (size_t i = 0; i < row->length; i++) {
         const char *element = (const char *)row->elements + (ptrdiff_t)i * row->stride * (ptrdiff_t)(row->order.bits / 8);
         scene->sorted[i] = (st_wide){st_key_of(&row->order, st_element_bits(element, row->order.bits)), i ^ row->mask};
     }
-    qsort(scene->sorted, row->length, sizeof *scene->sorted, by_key_and_index);
+    st_wide_sort(scene->sorted, row->length);
 }
 
 static void open_scene(struct scene *scene, st_cpu_family family, st_dtype dtype, st_data data, size_t length,
@@ -63,9 +62,13 @@ static void open_scene(struct scene *scene, st_cpu_family family, st_dtype dtype
     const size_t extent = length == 0 ? 0 : ((length - 1) * step + 1) * size;
     const int far_end = st_random_chance(&rng, 1, 2);
     char *place = st_guarded_place(&input_pages, extent, st_random_chance(&rng, 1, 2));
-    st_random_fill(&rng, dtype, data, place, extent / size);
+    if (data == ARRANGED)
+        st_random_arrange(&rng, dtype, place, extent / size);
+    else
+        st_random_fill(&rng, dtype, data, place, extent / size);
     scene->dtype = dtype;
     scene->data = data;
+    scene->hi = 0;
     scene->shape = (st_cpu_shape){family, (size_t)64 << st_random_below(&rng, 6), 1 + st_random_below(&rng, 4)};
     scene->row =
         (st_cpu_row){.kernels = &table,
@@ -118,10 +121,10 @@ static int by_column(const void *a, const void *b) {
 
 /* The window as a set, then turned into columns in both orders. */
 static void check(struct scene *scene) {
-    static st_wide found[MOST];
-    static uint64_t columns[MOST];
+    static st_wide found[LONG];
+    static uint64_t columns[LONG];
     const st_cpu_row *row = &scene->row;
-    if (scene->history == NULL) choose_ranks(scene);
+    if (scene->hi == 0) choose_ranks(scene);
     const size_t bytes = st_cpu_select_bytes(&scene->shape, row->wide, row->length, scene->hi);
     if (bytes > scratch_pages.size - 16) complain(scene, "scratch is larger than any formula says");
     char *scratch = st_guarded_place(&scratch_pages, (bytes + 15) / 16 * 16, st_random_chance(&rng, 3, 4));
@@ -132,7 +135,7 @@ static void check(struct scene *scene) {
     if (!st_guarded_intact(&scratch_pages, scratch, bytes)) complain(scene, "scratch overrun");
     if (count != width) complain(scene, "width");
     for (size_t i = 0; i < width; i++) found[i] = entry_at(scene, window, i);
-    qsort(found, width, sizeof *found, by_key_and_index);
+    st_wide_sort(found, width);
     if (memcmp(found, scene->sorted + scene->lo, width * sizeof *found) != 0) complain(scene, "entries");
 
     const int unsorted = st_random_chance(&rng, 1, 2);
@@ -149,19 +152,21 @@ static void check(struct scene *scene) {
 
 static st_dtype any_dtype(void) { return (st_dtype)(ST_F32 + st_random_below(&rng, 12)); }
 
+static st_data any_data(void) { return st_random_chance(&rng, 1, 2) ? ARRANGED : (st_data)st_random_below(&rng, ST_DATA_COUNT); }
+
 static void check_family(st_cpu_family family) {
     static const size_t longer[] = {255, 256, 257, 1000, 1023, 1024, 1025, 2049, 4096, 4097, 5000};
     static const ptrdiff_t strides[] = {1, 1, 1, 1, 3, 2, -1, -3, 0};
     static struct scene scene;
     for (size_t length = 1; length <= 200; length++)
         for (int again = 0; again < 12 / ST_SLOWER; again++) {
-            open_scene(&scene, family, any_dtype(), (st_data)st_random_below(&rng, ST_DATA_COUNT), length,
+            open_scene(&scene, family, any_dtype(), any_data(), length,
                        strides[st_random_below(&rng, sizeof strides / sizeof strides[0])]);
             check(&scene);
         }
     for (size_t i = 0; i < sizeof longer / sizeof longer[0]; i++)
         for (int again = 0; again < 12 / ST_SLOWER; again++) {
-            open_scene(&scene, family, any_dtype(), (st_data)st_random_below(&rng, ST_DATA_COUNT), longer[i],
+            open_scene(&scene, family, any_dtype(), any_data(), longer[i],
                        again == 0 ? -1 : 1);
             check(&scene);
         }
@@ -213,7 +218,7 @@ static void test_switching_changes_no_result(void **state) {
         const st_cpu_family family = (st_cpu_family)(round % FAMILIES);
         if (family == ST_CPU_BITONIC) continue;
         const size_t length = 100 + st_random_below(&rng, MOST - 100);
-        open_scene(&scene, family, any_dtype(), (st_data)st_random_below(&rng, ST_DATA_COUNT), length, round % 7 == 0 ? -1 : 1);
+        open_scene(&scene, family, any_dtype(), any_data(), length, round % 7 == 0 ? -1 : 1);
         if (st_random_chance(&rng, 1, 2)) make_end_rise(&scene);
         scene.hi = 1 + st_random_below(&rng, length >> st_random_below(&rng, 7));
         scene.lo = st_random_chance(&rng, 1, 8) ? st_random_below(&rng, scene.hi) : 0;
@@ -231,6 +236,33 @@ static void test_switching_changes_no_result(void **state) {
     assert_int_equal(given_up[ST_CPU_LANES], 0);
 }
 
+/* One sort serves many windows, which often end where ties do. They share a history, and some get samples that mislead. */
+static void test_windows_of_arranged_rows(void **state) {
+    static const st_cpu_family families[] = {ST_CPU_LANES, ST_CPU_LANES, ST_CPU_LANES, ST_CPU_FILTER, ST_CPU_HEAP, ST_CPU_RADIX};
+    static struct scene scene;
+    (void)state;
+    for (int round = 0; round < 1200 / ST_SLOWER; round++) {
+        const size_t length = 200 + (size_t)st_random_size(&rng, round % 4 == 0 ? LONG - 200 : MOST);
+        st_row_history history = {0};
+        open_scene(&scene, ST_CPU_LANES, any_dtype(), ARRANGED, length, round % 9 == 0 ? -1 : 1);
+        for (int window = 0; window < 24; window++) {
+            st_cpu_kernels_fill(processor.isas & ((2u << st_random_below(&rng, ST_ISA_AVX512 + 1)) - 1), &table);
+            instruction_set = table.isa;
+            scene.row.kernels = window % 3 == 0 ? st_random_misled_kernels(&rng, &table) : &table;
+            scene.shape.family = families[st_random_below(&rng, sizeof families / sizeof families[0])];
+            scene.shape.block = (size_t)64 << st_random_below(&rng, 9);
+            scene.hi = window % 4 == 0 ? 1 + st_random_below(&rng, length / 2) : st_random_magnitude(&rng, length / 4);
+            const size_t edge = st_random_edge(&rng, scene.sorted, length, scene.hi);
+            if (edge > 0 && (window % 4 == 0 || edge < length / 4)) scene.hi = edge;
+            scene.lo = window % 4 == 0 ? scene.hi - st_random_magnitude(&rng, scene.hi) : 0;
+            if (window % 8 == 0) scene.lo = st_min(st_random_edge(&rng, scene.sorted, length, scene.lo), scene.hi - 1);
+            if (st_random_chance(&rng, 1, 2)) history = (st_row_history){0};
+            scene.history = st_random_chance(&rng, 1, 2) ? &history : NULL;
+            check(&scene);
+        }
+    }
+}
+
 /* The sampler itself must answer for every number: falling back to the other methods would hide its mistakes. */
 static void test_single_ranks_by_value(void **state) {
     static struct scene scene;
@@ -240,7 +272,7 @@ static void test_single_ranks_by_value(void **state) {
         if (!(processor.isas & (1u << instruction_set))) continue;
         st_cpu_kernels_fill(processor.isas & ((2u << instruction_set) - 1), &table);
         const size_t length = 64 + st_random_below(&rng, round % 5 == 0 ? MOST - 64 : 600);
-        open_scene(&scene, ST_CPU_LANES, any_dtype(), (st_data)st_random_below(&rng, ST_DATA_COUNT), length, round % 7 == 0 ? -2 : 1);
+        open_scene(&scene, ST_CPU_LANES, any_dtype(), any_data(), length, round % 7 == 0 ? -2 : 1);
         assert_int_equal(st_order_dtype(&scene.row.order), scene.dtype);
         scene.shape.block = 16384;
         scene.lo = length / 8 + st_random_below(&rng, length - length / 8);
@@ -358,8 +390,8 @@ static int set_up(void **state) {
     (void)state;
     st_processor_detect(&processor);
     st_random_seed(&rng, 77001);
-    if (st_guarded_open(&input_pages, (size_t)MOST * 8 * 3) != 0) return -1;
-    return st_guarded_open(&scratch_pages, (size_t)1 << 20);
+    if (st_guarded_open(&input_pages, (size_t)LONG * 8) != 0) return -1;
+    return st_guarded_open(&scratch_pages, (size_t)4 << 20);
 }
 
 static int tear_down(void **state) {
@@ -376,7 +408,7 @@ int main(void) {
         FAMILY_TEST("filter", ST_CPU_FILTER),         FAMILY_TEST("lanes", ST_CPU_LANES),
         FAMILY_TEST("heap", ST_CPU_HEAP),             FAMILY_TEST("bitonic", ST_CPU_BITONIC),
         FAMILY_TEST("radix", ST_CPU_RADIX),           cmocka_unit_test(test_choices_name_families),
-        cmocka_unit_test(test_scratch_grows_with_the_row),
+        cmocka_unit_test(test_scratch_grows_with_the_row), cmocka_unit_test(test_windows_of_arranged_rows),
         cmocka_unit_test(test_scratch_grows_at_every_step), cmocka_unit_test(test_scratch_does_not_wrap),
         cmocka_unit_test(test_switching_changes_no_result), cmocka_unit_test(test_single_ranks_by_value), cmocka_unit_test(test_keep)};
     return cmocka_run_group_tests(tests, set_up, tear_down);

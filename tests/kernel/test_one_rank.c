@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "arranged_rows.h"
 #include "base/min_max.h"
 #include "cpu/topk/one_rank.h"
 #include "guard_pages.h"
@@ -29,10 +30,6 @@ static st_wide sorted[MAX_LENGTH]; /* with the row's mask on each index */
 
 static size_t below(size_t bound) { return (size_t)st_random_below(&rng, bound); }
 
-static int compare_entries(const void *a, const void *b) {
-    return st_wide_before(*(const st_wide *)b, *(const st_wide *)a) - st_wide_before(*(const st_wide *)a, *(const st_wide *)b);
-}
-
 static int choose_isa(int isa) {
     st_processor processor;
     st_processor_detect(&processor);
@@ -40,11 +37,14 @@ static int choose_isa(int isa) {
     return (int)(processor.isas >> isa & 1);
 }
 
-static st_cpu_row draw_row(st_dtype dtype, st_data data) {
+static st_cpu_row draw_row(st_dtype dtype, int is_normal) {
     const size_t length = ST_MIN_BYTE_COLUMNS + below((MAX_LENGTH - ST_MIN_BYTE_COLUMNS) >> below(12));
     const size_t size = (size_t)st_dtype_size(dtype);
     void *elements = st_guarded_place(&input_pages, length * size, (int)below(2));
-    st_random_fill(&rng, dtype, data, elements, length);
+    if (is_normal || below(2) == 0)
+        st_random_fill(&rng, dtype, is_normal ? ST_DATA_NORMAL : (st_data)below(ST_DATA_COUNT), elements, length);
+    else
+        st_random_arrange(&rng, dtype, elements, length);
     st_cpu_row row = {.kernels = &kernels, .elements = elements, .stride = 1, .length = length, .wide = size == 8};
     row.order = st_order_of(dtype, (int)below(2), below(2) == 0 ? ST_NAN_GREATEST : ST_NAN_LAST);
     if (below(3) == 0) {
@@ -52,8 +52,14 @@ static st_cpu_row draw_row(st_dtype dtype, st_data data) {
         row.mask = UINT64_MAX;
     }
     for (size_t i = 0; i < length; i++) sorted[i] = (st_wide){st_cpu_key_at(&row, i), i ^ row.mask};
-    qsort(sorted, length, sizeof *sorted, compare_entries);
+    st_wide_sort(sorted, length);
     return row;
+}
+
+/* A rank of the sorted row that is drawn below `bound`, and often moved to an end of its ties. */
+static size_t any_rank(const st_cpu_row *row, size_t bound) {
+    const size_t rank = below(bound);
+    return st_min(below(2) == 0 ? rank : st_random_edge(&rng, sorted, row->length, rank), row->length - 1);
 }
 
 static void test_byte_select(void **state) {
@@ -62,9 +68,8 @@ static void test_byte_select(void **state) {
         size_t missed = 0; /* of normal rows, in their middle half */
         for (int round = 0; choose_isa(isa) && round < ROUNDS; round++) {
             const int is_common = round % 3 == 0;
-            const st_cpu_row row =
-                draw_row((st_dtype)(ST_F32 + below(below(2) == 0 ? 2 : 12)), is_common ? ST_DATA_NORMAL : (st_data)below(ST_DATA_COUNT));
-            const size_t rank = is_common ? row.length / 4 + below(row.length / 2) : below(row.length);
+            const st_cpu_row row = draw_row((st_dtype)(ST_F32 + below(below(2) == 0 ? 2 : 12)), is_common);
+            const size_t rank = is_common ? row.length / 4 + below(row.length / 2) : any_rank(&row, row.length);
             const size_t bytes = row.length + ST_BYTE_PADDING;
             void *scratch = st_guarded_place(&scratch_pages, bytes, 1);
             const size_t column = st_find_rank_by_bytes(&row, rank, NULL, scratch, bytes);
@@ -109,7 +114,7 @@ static int check_copy(const st_cpu_row *row, size_t lo, size_t hi) {
     if (written == SIZE_MAX) return 0;
     assert_int_equal(written, width);
     for (size_t j = lo; j < hi; j++) sorted[j] = (st_wide){0, sorted[j].index ^ row->mask};
-    qsort(sorted + lo, width, sizeof *sorted, compare_entries);
+    st_wide_sort(sorted + lo, width);
     for (size_t j = 0; j < width; j++) {
         const uint64_t column = sorted[lo + j].index;
         assert_memory_equal((char *)to.indices + j * to.index_size, &column, to.index_size);
@@ -124,9 +129,9 @@ static void test_ordered_copy(void **state) {
     for (int isa = ST_ISA_PORTABLE; isa <= ST_ISA_AVX512; isa++) {
         int left = 0;
         for (int round = 0; choose_isa(isa) && round < ROUNDS; round++) {
-            const st_cpu_row row = draw_row(dtypes[below(sizeof dtypes / sizeof dtypes[0])], (st_data)below(ST_DATA_COUNT));
-            const size_t hi = st_min(1 + below(row.length + row.length / 8), row.length);
-            left += !check_copy(&row, below(2) * below(hi), hi);
+            const st_cpu_row row = draw_row(dtypes[below(sizeof dtypes / sizeof dtypes[0])], 0);
+            const size_t hi = 1 + any_rank(&row, row.length + row.length / 8);
+            left += !check_copy(&row, below(2) * st_min(any_rank(&row, hi), hi - 1), hi);
         }
         assert_in_range(left, 0, ROUNDS / 8); /* an end of the window is NaN */
     }

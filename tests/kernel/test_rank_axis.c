@@ -11,17 +11,18 @@
 #include <cmocka.h>
 
 #include "allocation_sweep.h"
+#include "arranged_rows.h"
 #include "base/memory.h"
 #include "cpu/cpu_backend.h"
 #include "cpu/run.h"
+#include "expected_ranks.h"
 #include "guard_pages.h"
 #include "random_elements.h"
-#include "rank/reference.h"
 #include "rank/request.h"
 #include "sanitized.h"
 #include "spiraltorch/spiraltorch.h"
 
-enum { AXES = 4, MAX_ELEMENTS = 90000, TALL_ELEMENTS = 34000, THREADS = 4, ROUNDS = 110, TALL_ROUNDS = 200 };
+enum { AXES = 4, MAX_ELEMENTS = 90000, TALL_ELEMENTS = 34000, THREADS = 4, ROUNDS = 200, TALL_ROUNDS = 300 };
 
 typedef struct array {
     st_guarded pages;
@@ -104,19 +105,18 @@ static void assert_row(const array *output, int axis, int64_t number, int64_t wi
             fail_msg("row %lld differs at rank %lld", (long long)number, (long long)i);
 }
 
-/* Checks the rows from `first` on. */
-static void assert_reference(st_rank_request request, const st_rank_arrays *arrays, int64_t first, st_status status) {
+static void assert_reference(st_rank_request request, const st_rank_arrays *arrays, st_status status) {
     const int64_t rows = request.rows, width = st_request_width(&request);
     char message[200], expected[200];
     snprintf(message, sizeof message, "%s", st_last_message());
     request.rows = 1;
-    for (int64_t row = first; row < rows; row++) {
+    for (int64_t row = 0; row < rows; row++) {
         const st_rank_buffers buffers = {.input = row_of(&input, arrays->axis, row),
                                          .row_list_count = 1,
                                          .lengths = arrays->lengths != NULL ? &lengths[row] : NULL,
                                          .values = row_values,
                                          .indices = row_indices};
-        if (st_reference_rank(&host, &request, &buffers) == ST_E_NAN) {
+        if (st_expected_rank(&request, &buffers) == ST_E_NAN) {
             snprintf(expected, sizeof expected, "row %lld%s", (long long)row, strchr(st_last_message(), ','));
             assert_int_equal(status, ST_E_NAN);
             assert_string_equal(message, expected);
@@ -131,7 +131,8 @@ static void assert_reference(st_rank_request request, const st_rank_arrays *arra
 /* The data runs along the axis, so all rows start alike, such as with NaN. Reading a gap between the elements changes the result. */
 static void fill_input(const st_rank_request *request, int axis) {
     st_random_fill(&rng, request->dtype, ST_DATA_BITS, input.start, input.bytes / (size_t)input.size);
-    st_random_fill_any(&rng, request->dtype, row_values, (size_t)(request->rows * request->cols));
+    const size_t count = (size_t)(request->rows * request->cols);
+    (st_random_chance(&rng, 1, 3) ? st_random_arrange : st_random_fill_any)(&rng, request->dtype, row_values, count);
     for (int64_t row = 0; row < request->rows; row++) {
         char *to = row_of(&input, axis, row);
         for (int64_t col = 0; col < request->cols; col++)
@@ -171,7 +172,7 @@ static st_band_shape check_random_array(const st_cpu_kernels *kernels, int is_ta
     st_plan_bands(&resolved, &choice, &rows, has_lengths, &plan);
     buffers.workspace = st_guarded_place(&workspace, plan.bytes, 1);
     const st_status status = st_cpu_run_bands(kernels, &plan, &buffers, pool);
-    assert_reference(resolved, &arrays, is_tall && status == ST_OK ? resolved.rows - 1 : 0, status); /* sorting long rows is slow */
+    assert_reference(resolved, &arrays, status);
     assert_true(st_guarded_intact(&values.pages, values.start, values.bytes));
     assert_true(st_guarded_intact(&indices.pages, indices.start, indices.bytes));
     return plan.shape;
@@ -295,6 +296,9 @@ static void test_c_order_and_bad_arguments(void **state) {
     assert_int_equal(st_rank_axis(NULL, &request, &good), ST_OK);
     assert_int_equal(st_rank_axis(NULL, NULL, &good), ST_E_ARGUMENT);
     assert_int_equal(st_rank_axis(NULL, &request, NULL), ST_E_ARGUMENT);
+    assert_int_equal(st_rank_axis(NULL, &request, &(st_rank_arrays){sizeof good, 2, 0, .shape = (int64_t[]){3, 0}}), ST_OK);
+    request.k = 0;
+    assert_int_equal(st_rank_axis(NULL, &request, &(st_rank_arrays){sizeof good, 2, 0, .shape = good.shape}), ST_OK);
     REFUSED("struct_size", struct_size, 4);
     REFUSED("axes is 9", axes, 9);
     REFUSED("axis is -1", axis, -1);

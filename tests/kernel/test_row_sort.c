@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "arranged_rows.h"
 #include "base/cancellation.h"
 #include "base/memory.h"
 #include "cpu/cpu_backend.h"
@@ -21,7 +22,7 @@
 enum { MAX_LENGTH = 70000, MAX_WORKERS = 4 };
 
 /* Kinds of rows beyond those of st_data. */
-enum { ALL_SCALES = ST_DATA_COUNT, SENTINELS, SPIKES, ONE_FREQUENT, TIED_STEPS, CLUSTERS, KINDS };
+enum { ALL_SCALES = ST_DATA_COUNT, SENTINELS, SPIKES, ONE_FREQUENT, TIED_STEPS, CLUSTERS, ARRANGED, KINDS };
 
 static st_guarded input_pages, values_pages, indices_pages, scratch_pages;
 static st_random rng;
@@ -50,7 +51,8 @@ static st_row_sort random_row(int kind, size_t length) {
     order = st_order_of(dtype, descending, (int32_t)st_random_below(&rng, 3));
     uint64_t *elements = st_guarded_place(&input_pages, length * 8, st_random_chance(&rng, 1, 2));
     if (kind < ST_DATA_COUNT) st_random_fill(&rng, dtype, (st_data)kind, elements, length);
-    for (size_t i = 0; kind >= ST_DATA_COUNT && i < length; i++) elements[i] = element_of_kind(kind, i);
+    if (kind == ARRANGED) st_random_arrange(&rng, dtype, elements, length);
+    for (size_t i = 0; kind >= ST_DATA_COUNT && kind != ARRANGED && i < length; i++) elements[i] = element_of_kind(kind, i);
 
     st_row_sort row = {.kernels = &kernels, .order = &order, .elements = elements, .length = length, .window.hi = length, .pool = pool};
     if (st_random_chance(&rng, 1, 4)) row.window.lo = st_random_below(&rng, length / 6);
@@ -100,7 +102,8 @@ static void test_against_sorted_entries(void **state) {
         use_kernels((2U << isa) - 1);
         for (int kind = 0; kind < KINDS; kind++) {
             for (size_t i = 0; i < sizeof edges / sizeof edges[0]; i++) check(kind, edges[i]);
-            for (int i = 0; i < 30; i++) check(kind, ST_MIN_ROW_SORT + st_random_below(&rng, 2000));
+            for (int i = 0; i < 30; i++) check(i < 8 ? kind : ARRANGED, ST_MIN_ROW_SORT + st_random_below(&rng, 2000));
+            check(ARRANGED, MAX_LENGTH - st_random_below(&rng, MAX_LENGTH * 3 / 4));
         }
     }
 }

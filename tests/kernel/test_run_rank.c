@@ -13,17 +13,22 @@
 
 #include <cmocka.h>
 
+#include "arranged_rows.h"
 #include "base/memory.h"
+#include "base/min_max.h"
 #include "base/pool.h"
+#include "cpu/cpu_backend.h"
 #include "cpu/run.h"
 #include "cpu/argmax/run_argmax.h"
 #include "cpu/select.h"
+#include "expected_ranks.h"
 #include "guard_pages.h"
 #include "random_elements.h"
 #include "rank/reference.h"
 #include "sanitized.h"
 
-enum { MOST_ROWS = 7, MOST_COLS = 6000, MOST_LIST = 10, MOST_THREADS = 4, MOST_BYTES = MOST_COLS * 3 * 8 * MOST_ROWS };
+enum { MOST_ROWS = 7, MOST_COLS = 6000, MOST_LIST = 10, MOST_THREADS = 4 };
+enum { MANY_ROWS = 700, LONG_COLS = 300000, MOST_BYTES = LONG_COLS * 3 * 8 * 2 };
 
 static st_guarded input_pages, values_pages, indices_pages, workspace_pages;
 static st_random rng;
@@ -37,7 +42,7 @@ struct scene {
     st_rank_request request;
     st_choice choice;
     st_rank_buffers buffers;
-    int64_t row_list[MOST_LIST], lengths[MOST_ROWS];
+    int64_t row_list[MOST_LIST], lengths[MANY_ROWS];
     int64_t width;
     size_t value_bytes, index_bytes; /* extents of the outputs */
     st_data data;
@@ -116,6 +121,10 @@ static void fill_plainly(const struct scene *scene, char *elements, size_t count
     st_random_fill(&rng, scene->request.dtype, scene->data, elements, count);
 }
 
+static void fill_arranged(const struct scene *scene, char *elements, size_t count) {
+    st_random_arrange(&rng, scene->request.dtype, elements, count);
+}
+
 /* The input is laid out so that exactly the bytes that the strides reach exist. */
 static void place_input(struct scene *scene, filler *fill) {
     const st_rank_request *request = &scene->request;
@@ -134,10 +143,8 @@ static void place_input(struct scene *scene, filler *fill) {
     scene->buffers.row_list_count = request->rows;
 }
 
-static void choose_input(struct scene *scene) {
-    st_rank_request *request = &scene->request;
-    choose_strides(request);
-    place_input(scene, fill_plainly);
+static void choose_lists(struct scene *scene) {
+    const st_rank_request *request = &scene->request;
     if (st_random_chance(&rng, 1, 4)) {
         scene->buffers.row_list_count = st_random_between(&rng, 0, request->cols > 1000 ? 3 : MOST_LIST);
         for (int i = 0; i < MOST_LIST; i++) scene->row_list[i] = st_random_between(&rng, 0, request->rows - 1);
@@ -181,6 +188,7 @@ static st_status run_reference(const struct scene *scene) {
     memset(expected_indices, 0xa5, scene->index_bytes);
     buffers.values = expected_values;
     buffers.indices = expected_indices;
+    if (scene->request.cols > 100) return st_expected_rank(&scene->request, &buffers);
     return st_reference_rank(&host, &scene->request, &buffers);
 }
 
@@ -229,7 +237,9 @@ static void test_random_executions(void **state) {
     for (int round = 0; round < 2500 / ST_SLOWER; round++) {
         choose_request(&scene);
         choose_choice(&scene);
-        choose_input(&scene);
+        choose_strides(&scene.request);
+        place_input(&scene, round % 2 == 0 ? fill_plainly : fill_arranged);
+        choose_lists(&scene);
         place_outputs(&scene);
         assert_int_equal(table.isa, isa);
         splits += st_cpu_pieces(&scene.request, &scene.choice) > 1 && scene.request.cols > 1024;
@@ -274,7 +284,7 @@ static void test_argmax(void **state) {
             request->col_stride = strides[st_random_below(&rng, 4)];
         }
         assert_true(st_cpu_uses_argmax(request, &scene.choice));
-        place_input(&scene, fill_with_outliers);
+        place_input(&scene, round % 3 == 0 ? fill_arranged : fill_with_outliers);
         place_outputs(&scene);
         check(&scene, &table);
     }
@@ -315,9 +325,83 @@ static void test_large_windows(void **state) {
         request->lo = st_random_between(&rng, 0, request->hi - 1);
         scene.width = request->kind == ST_WINDOW ? request->hi - request->lo : request->k;
         choose_strides(request);
-        place_input(&scene, st_random_chance(&rng, 1, 2) ? fill_with_clusters : fill_with_outliers);
+        place_input(&scene, round % 3 == 0 ? fill_with_clusters : round % 3 == 1 ? fill_with_outliers : fill_arranged);
         place_outputs(&scene);
         check(&scene, &table);
+    }
+}
+
+/* From 1 to max, of any magnitude, and often next to a power of two. */
+static int64_t any_size(int64_t max) { return st_random_size(&rng, (int64_t)st_random_magnitude(&rng, (uint64_t)max)); }
+
+/* A request for packed rows, and often the Choice that a call would get. */
+static void choose_shape(struct scene *scene, int64_t rows, int64_t cols) {
+    st_rank_request *request = &scene->request;
+    choose_request(scene);
+    if (request->nan_rule == ST_NAN_ERROR && st_random_chance(&rng, 3, 4)) request->nan_rule = ST_NAN_LAST;
+    if (st_random_chance(&rng, 1, 3)) request->dtype = st_random_chance(&rng, 1, 2) ? ST_F32 : ST_F64;
+    if (st_random_chance(&rng, 1, 4)) request->threads = (int32_t)any_size(40);
+    request->rows = rows;
+    request->row_stride = request->cols = cols;
+    request->col_stride = 1;
+    request->k = any_size(cols > 160 && st_random_chance(&rng, 1, 2) ? 160 : cols);
+    if (st_random_chance(&rng, 1, 8)) request->k = st_random_size(&rng, cols);
+    request->lo = any_size(cols - request->k + 1) - 1;
+    if (st_random_chance(&rng, 1, 4)) request->lo = cols - request->k - request->lo;
+    request->hi = request->lo + request->k;
+    scene->width = request->k;
+    choose_choice(scene);
+    if (st_random_chance(&rng, 1, 2)) scene->choice.mk = ST_MK_WARP;
+    if (st_random_chance(&rng, 1, 2)) scene->choice.ctile = 2048 << st_random_below(&rng, 6);
+    if (st_random_chance(&rng, 1, 3)) st_cpu_fallback(request, &(st_device_caps){.lanes = 8, .max_workgroup = 64}, &scene->choice);
+}
+
+/* Runs of rows that are alike, or equal but for one element. What a run suggests about the next one is wrong. */
+static void fill_in_runs(const struct scene *scene, char *elements, size_t count) {
+    const size_t size = (size_t)st_dtype_size(scene->request.dtype), cols = (size_t)scene->request.cols;
+    for (size_t first = 0, length; first < count; first += length) {
+        char *const run = elements + first * size;
+        const int repeats = st_random_chance(&rng, 1, 3);
+        length = st_min(cols * (size_t)st_random_between(&rng, 1, scene->request.rows), count - first);
+        fill_arranged(scene, run, repeats ? st_min(cols, length) : length);
+        for (size_t at = cols; repeats && at + cols <= length; at += cols) {
+            memcpy(run + at * size, run, cols * size);
+            fill_plainly(scene, run + (at + st_random_below(&rng, cols)) * size, 1);
+        }
+        if (repeats) fill_plainly(scene, run + length / cols * cols * size, length % cols);
+    }
+}
+
+/* Enough rows for batches, and for guesses from the earlier rows. */
+static void test_many_rows(void **state) {
+    static struct scene scene;
+    st_cpu_kernels table;
+    scene.isa = fill_table(state, &table);
+    for (int round = 0; round < 800 / ST_SLOWER; round++) {
+        const int64_t cols = st_random_size(&rng, 64 << st_random_below(&rng, 8));
+        const int64_t most_rows = (round % 16 == 0 ? LONG_COLS : 40000) / cols;
+        choose_shape(&scene, st_random_size(&rng, (int64_t)st_min((size_t)most_rows, cols < 100 ? 80 : MANY_ROWS)), cols);
+        if (round % 8 == 1) choose_strides(&scene.request);
+        place_input(&scene, fill_in_runs);
+        if (round % 4 == 1) choose_lists(&scene);
+        place_outputs(&scene);
+        check(&scene, &table);
+    }
+}
+
+/* Rows that are sampled, read in streams, and shared among threads. */
+static void test_long_rows(void **state) {
+    static struct scene scene;
+    st_cpu_kernels table;
+    scene.isa = fill_table(state, &table);
+    for (int round = 0; round < 500 / ST_SLOWER; round++) {
+        const int64_t cols = 2000 + st_random_size(&rng, (round % 10 == 0 ? LONG_COLS : 70000) - 2000);
+        choose_shape(&scene, cols < 20000 ? st_random_between(&rng, 1, 3) : 1, cols);
+        if (round % 8 == 1) choose_strides(&scene.request);
+        place_input(&scene, fill_arranged);
+        if (round % 8 == 3) choose_lists(&scene);
+        place_outputs(&scene);
+        check(&scene, round % 3 == 0 ? st_random_misled_kernels(&rng, &table) : &table);
     }
 }
 
@@ -359,7 +443,6 @@ static void test_tiny_rows(void **state) {
     for (int round = 0; round < 2000 / ST_SLOWER; round++) {
         choose_request(&scene);
         scene.choice = (st_choice){.mk = ST_MK_BITONIC, .wg = 1, .kl = 1, .tile = 64, .ctile = 64};
-        request->order = ST_SORTED;
         request->rows = round % 100 == 0 ? 3000 : st_random_between(&rng, 1, 40);
         request->cols = st_random_between(&rng, 1, 6);
         request->hi = request->k = st_random_between(&rng, 1, request->cols);
@@ -432,13 +515,13 @@ static int set_up(void **state) {
     st_processor_detect(&processor);
     st_random_seed(&rng, 4242);
     if (st_host_resolve(NULL, &host) != ST_OK || st_pool_create(&host, MOST_THREADS, &pool) != ST_OK) return -1;
-    const size_t output = (size_t)(MOST_COLS + 3) * 8 * MOST_LIST;
+    const size_t output = (size_t)(LONG_COLS + 3) * 8 * MOST_LIST;
     expected_values = malloc(output);
     expected_indices = malloc(output);
     if (expected_values == NULL || expected_indices == NULL) return -1;
     if (st_guarded_open(&input_pages, MOST_BYTES) != 0) return -1;
     if (st_guarded_open(&values_pages, output) != 0 || st_guarded_open(&indices_pages, output) != 0) return -1;
-    return st_guarded_open(&workspace_pages, (size_t)12 << 20);
+    return st_guarded_open(&workspace_pages, (size_t)256 << 20);
 }
 
 static int tear_down(void **state) {
@@ -456,6 +539,7 @@ static int tear_down(void **state) {
 #define ONE_TEST(label, test, isa) {label, test, NULL, NULL, (void *)(intptr_t)(isa)}
 #define ISA_TEST(label, isa)                                                                   \
     ONE_TEST(label, test_random_executions, isa), ONE_TEST(label " argmax", test_argmax, isa), \
+        ONE_TEST(label " many rows", test_many_rows, isa), ONE_TEST(label " long rows", test_long_rows, isa), \
         ONE_TEST(label " large windows", test_large_windows, isa), ONE_TEST(label " limits of batches", test_limits_of_batches, isa)
 
 int main(void) {

@@ -13,14 +13,12 @@
 
 #include <cmocka.h>
 
-#include "base/memory.h"
+#include "expected_ranks.h"
 #include "random_elements.h"
-#include "rank/reference.h"
 #include "sanitized.h"
 #include "spiraltorch/spiraltorch.h"
 
 static st_random rng;
-static st_host host;
 
 /* Runs the request with the Choice on both thread counts, and compares with the reference. */
 static void check(st_rank_request request, const st_choice *choice, const char *family, st_data data, const int64_t *lengths) {
@@ -62,7 +60,7 @@ static void check(st_rank_request request, const st_choice *choice, const char *
             buffers.workspace_size = 0;
             buffers.row_list_count = request.rows; /* the reference takes what a checked call leaves it */
             buffers.values_stride = buffers.indices_stride = (int64_t)width;
-            assert_int_equal(st_reference_rank(&host, &plan.request, &buffers), ST_OK);
+            assert_int_equal(st_expected_rank(&plan.request, &buffers), ST_OK);
         }
         free(workspace);
         st_context_destroy(context);
@@ -184,9 +182,23 @@ static void test_first_of_a_long_row(void **state) {
             }
 }
 
+/* Long scans and long outputs go in legs, between which the call may be stopped. */
+static void test_more_than_a_leg(void **state) {
+    (void)state;
+    skip_where_slow();
+    enum { COLS = (1 << 22) + 5000 };
+    const st_choice lanes = {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_HEAP}, heap = {.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP};
+    check(request_of(ST_TOPK, 1, COLS, (1 << 18) + 9), &lanes, "lanes", ST_DATA_ASCENDING, NULL);
+    check(of_type(ST_U16, request_of(ST_TOPK, 1, COLS, 70)), &heap, "heap", ST_DATA_BITS, NULL);
+    check(of_type(ST_U16, request_of(ST_MIDK, 1, COLS, 70)), &lanes, "lanes", ST_DATA_BITS, NULL);
+    check(of_type(ST_I64, request_of(ST_BOTTOMK, 1, 1 << 20, (1 << 18) + 9)), &lanes, "lanes", ST_DATA_BITS, NULL);
+    st_rank_request unsorted = request_of(ST_BOTTOMK, 1, COLS, COLS / 7);
+    unsorted.order = ST_UNSORTED;
+    check(unsorted, &lanes, "lanes", ST_DATA_NARROW, NULL);
+}
+
 int main(void) {
     st_random_seed(&rng, 20261121);
-    if (st_host_resolve(NULL, &host) != ST_OK) return 1;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rows_that_differ_in_the_last_bits),
         cmocka_unit_test(test_few_rows),
@@ -194,6 +206,7 @@ int main(void) {
         cmocka_unit_test(test_middle_of_a_long_row),
         cmocka_unit_test(test_middle_of_many_rows),
         cmocka_unit_test(test_first_of_a_long_row),
+        cmocka_unit_test(test_more_than_a_leg),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

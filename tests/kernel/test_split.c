@@ -14,23 +14,25 @@
 
 #include <cmocka.h>
 
+#include "arranged_rows.h"
 #include "base/memory.h"
+#include "base/min_max.h"
 #include "cpu/run.h"
 #include "cpu/run_room.h"
 #include "cpu/split.h"
+#include "expected_ranks.h"
 #include "guard_pages.h"
 #include "random_elements.h"
-#include "rank/reference.h"
 #include "sanitized.h"
 
 /* Long enough that a window leaves most of the row without room, so that keys are guessed and counted. */
 enum { MOST = 60000, MOST_THREADS = 4, WINDOWS = 14, STRETCH = 3000, CHANGES = 400 };
 
 /* Rows of each shape, and executions, for each instruction set. */
-enum { ROWS = ST_SLOWER > 1 ? 1 : 3, RUNS = 40 / ST_SLOWER };
+enum { ROWS = ST_SLOWER > 1 ? 1 : 3, RUNS = 80 / ST_SLOWER };
 
-/* Beside the shapes of random_elements.h: stretches of random elements and of one value, which mislead a sample. */
-enum { STRETCHES = ST_DATA_COUNT, SHAPES };
+/* Beside the shapes of random_elements.h: stretches of random elements and of one value, which mislead a sample; and arranged rows. */
+enum { STRETCHES = ST_DATA_COUNT, ARRANGED, SHAPES = 2 * ST_DATA_COUNT };
 
 static st_guarded input_pages, scratch_pages, values_pages, indices_pages;
 static st_random rng;
@@ -41,6 +43,10 @@ static st_wide *sorted;
 
 static void fill(st_dtype dtype, int data, char *elements, size_t count) {
     const size_t size = (size_t)st_dtype_size(dtype);
+    if (data >= ARRANGED) {
+        st_random_arrange(&rng, dtype, elements, count);
+        return;
+    }
     if (data != STRETCHES) {
         st_random_fill(&rng, dtype, (st_data)data, elements, count);
         return;
@@ -50,11 +56,6 @@ static void fill(st_dtype dtype, int data, char *elements, size_t count) {
         if (length > count - at) length = count - at;
         st_random_fill(&rng, dtype, st_random_chance(&rng, 1, 2) ? ST_DATA_EQUAL : ST_DATA_BITS, elements + at * size, length);
     }
-}
-
-static int by_key_and_index(const void *a, const void *b) {
-    const st_wide *left = a, *right = b;
-    return st_wide_before(*left, *right) ? -1 : st_wide_before(*right, *left);
 }
 
 /* Ranks near both ends and in the middle, and those around an edge between two keys; few or many. */
@@ -70,6 +71,9 @@ static void choose_ranks(size_t length, size_t *lo, size_t *hi) {
         if (*lo > length - width) width = length - *lo;
     }
     *hi = *lo + width;
+    if (st_random_chance(&rng, 1, 3)) *hi = st_max(st_random_edge(&rng, sorted, length, *hi), 1);
+    if (*hi <= *lo) *lo = *hi - st_min(width, *hi);
+    if (st_random_chance(&rng, 1, 4)) *lo = st_min(st_random_edge(&rng, sorted, length, *lo), *hi - 1);
 }
 
 static void check_window(const st_cpu_row *row, size_t cols, size_t lo, size_t hi, int unsorted, const char *what) {
@@ -102,7 +106,7 @@ static void check_window(const st_cpu_row *row, size_t cols, size_t lo, size_t h
 }
 
 static void check_row(const st_cpu_kernels *table, st_dtype dtype, int data) {
-    const size_t size = (size_t)st_dtype_size(dtype), cols = 1 + st_random_below(&rng, MOST);
+    const size_t size = (size_t)st_dtype_size(dtype), cols = MOST - st_random_below(&rng, data >= ARRANGED ? MOST / 2 : MOST);
     const size_t length = st_random_chance(&rng, 2, 3) ? cols : 1 + st_random_below(&rng, cols);
     const ptrdiff_t stride = st_random_chance(&rng, 3, 4) ? 1 : (ptrdiff_t)st_random_between(&rng, -2, 2);
     const size_t extent = (length - 1) * (size_t)(stride < 0 ? -stride : stride) + 1;
@@ -120,11 +124,12 @@ static void check_row(const st_cpu_kernels *table, st_dtype dtype, int data) {
         const char *element = (const char *)row.elements + (ptrdiff_t)i * stride * (ptrdiff_t)size;
         sorted[i] = (st_wide){st_key_of(&row.order, st_element_bits(element, row.order.bits)), i ^ row.mask};
     }
-    qsort(sorted, length, sizeof *sorted, by_key_and_index);
+    st_wide_sort(sorted, length);
     for (int i = 0; i < WINDOWS; i++) {
         size_t lo, hi;
         choose_ranks(length, &lo, &hi);
-        check_window(&row, cols, lo, hi, st_random_chance(&rng, 1, 3), data == STRETCHES ? "stretches" : st_data_name((st_data)data));
+        row.kernels = i % 3 == 0 ? st_random_misled_kernels(&rng, table) : table;
+        check_window(&row, cols, lo, hi, st_random_chance(&rng, 1, 3), data >= STRETCHES ? "stretches" : st_data_name((st_data)data));
     }
 }
 
@@ -198,8 +203,8 @@ static void check_execution(const st_cpu_kernels *table, void (*choose)(st_rank_
     int64_t lengths[2] = {request.cols, st_random_between(&rng, 0, request.cols)};
     assert_true(bytes <= scratch_pages.size);
     char *input = st_guarded_place(&input_pages, input_bytes, 1);
-    const st_data data = (st_data)st_random_below(&rng, ST_DATA_COUNT);
-    st_random_fill(&rng, request.dtype, data, input, (size_t)(request.rows * request.cols));
+    fill(request.dtype, (int)st_random_below(&rng, SHAPES), input, (size_t)(request.rows * request.cols));
+    if (st_random_chance(&rng, 1, 3)) table = st_random_misled_kernels(&rng, table);
     char *expected = malloc(value_bytes + index_bytes + 16);
     assert_non_null(expected);
     st_rank_buffers buffers = {.struct_size = sizeof buffers,
@@ -210,7 +215,7 @@ static void check_execution(const st_cpu_kernels *table, void (*choose)(st_rank_
                                .values_stride = width,
                                .indices = request.outputs & ST_OUT_INDICES ? expected + (value_bytes + 7) / 8 * 8 : NULL,
                                .indices_stride = width};
-    const st_status status = st_reference_rank(&host, &request, &buffers);
+    const st_status status = st_expected_rank(&request, &buffers);
     st_rank_buffers own = buffers;
     if (own.values != NULL) own.values = st_guarded_place(&values_pages, value_bytes, 1);
     if (own.indices != NULL) own.indices = st_guarded_place(&indices_pages, index_bytes, 1);

@@ -11,11 +11,13 @@
 #include <cmocka.h>
 
 #include "allocation_sweep.h"
+#include "arranged_rows.h"
 #include "base/sample_offset.h"
 #include "buckets/bucket_rows.h"
 #include "guard_pages.h"
 #include "random_elements.h"
 #include "rank/element_number.h"
+#include "sanitized.h"
 #include "spiraltorch/spiraltorch.h"
 
 enum { LENGTH = (1 << 17) + 77, LONG = 600001, MAX_COUNT = 300, CONTEXTS = 4 };
@@ -68,11 +70,22 @@ static st_status find_ranks(st_context *context, const st_order_statistics_reque
     return st_bucket_order_statistics(&options, request, row, ranks, values, is_done);
 }
 
+/* A rank from `first` to `last`. Often it is the first or the last of its ties, where these end between the two. */
+static int64_t draw_rank(st_dtype dtype, int64_t first, int64_t last) {
+    const size_t size = (size_t)st_dtype_size(dtype);
+    const int64_t drawn = st_random_between(&source, first, last);
+    const int64_t step = st_random_between(&source, -1, 1);
+    for (int64_t rank = drawn; step != 0 && rank > first && rank < last; rank += step)
+        if (memcmp(element_at(sorted, dtype, rank), element_at(sorted, dtype, rank + step), size) != 0)
+            return rank + step * st_random_between(&source, 0, 1);
+    return drawn;
+}
+
 /* Compares ranks of `row` with `sorted`. Returns whether buckets found them. */
 static int check_ranks(st_context *context, st_dtype dtype, int64_t length, int32_t nan_rule, int64_t count) {
     int64_t ranks[MAX_COUNT];
     uint64_t values[MAX_COUNT];
-    for (int64_t i = 0; i < count; i++) ranks[i] = st_random_between(&source, length * i / count, length * (i + 1) / count - 1);
+    for (int64_t i = 0; i < count; i++) ranks[i] = draw_rank(dtype, length * i / count, length * (i + 1) / count - 1);
     if (count > 4) ranks[0] = 0, ranks[2] = ranks[1], ranks[count - 1] = length - 1;
     st_order_statistics_request request;
     st_order_statistics_request_init(&request, 1, length, count);
@@ -101,6 +114,19 @@ static void test_ranks_of_every_dtype_and_kind_of_data(void **state) {
             if ((!finds_few && turn % CONTEXTS != 0) || !finds_many)
                 fail_msg("buckets declined %s of dtype %d", st_data_name(data), dtypes[i]);
         }
+}
+
+/* Buckets may decline such a row. */
+static void test_arranged_rows(void **state) {
+    (void)state;
+    for (int turn = 0; turn < 160 / ST_SLOWER; turn++) {
+        const st_dtype dtype = (st_dtype)st_random_between(&source, ST_F32, turn % 2 == 0 ? ST_F64 : ST_U64);
+        const int32_t nan_rule = st_random_chance(&source, 1, 2) ? ST_NAN_GREATEST : ST_NAN_LEAST;
+        st_random_arrange(&source, dtype, row, LENGTH);
+        sort_row(dtype, row, LENGTH, 1, nan_rule);
+        for (int i = 0; i < CONTEXTS; i++)
+            check_ranks(contexts[i], dtype, LENGTH, nan_rule, (int64_t)st_random_magnitude(&source, MAX_COUNT));
+    }
 }
 
 static double uniform(void) { return (double)(st_random_next(&source) >> 11) * 0x1p-53; }
@@ -305,6 +331,7 @@ static void test_failing_allocations(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_ranks_of_every_dtype_and_kind_of_data),
+                                       cmocka_unit_test(test_arranged_rows),
                                        cmocka_unit_test(test_clusters),
                                        cmocka_unit_test(test_one_frequent_value),
                                        cmocka_unit_test(test_what_one_thread_leaves_to_multiselect),

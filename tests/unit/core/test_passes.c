@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "arranged_rows.h"
 #include "failing_host.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
@@ -230,14 +231,14 @@ static void test_parts(void **state) {
     st_context *context = open_context(NULL);
     st_random rng;
     st_random_seed(&rng, 173205);
-    for (int round = 0; round < 400; round++) {
+    for (int round = 0; round < 800; round++) {
         const int64_t count = st_random_between(&rng, 1, st_random_chance(&rng, 1, 2) ? 20 : MOST), lo = st_random_between(&rng, 0, count - 1);
         const int64_t hi = st_random_between(&rng, lo, st_random_chance(&rng, 1, 2) ? count : lo + 1);
         const st_stream_options options = {.struct_size = sizeof options, .dtype = (st_dtype)st_random_between(&rng, ST_F32, ST_U64),
                                            .descending = (int32_t)st_random_below(&rng, 2), .nan_rule = (int32_t)st_random_below(&rng, 3),
                                            .lo = lo, .hi = hi, .length = count};
         struct parts parts = {.count = (int32_t)st_random_between(&rng, 1, MOST_PARTS)};
-        st_random_fill(&rng, options.dtype, (st_data)st_random_below(&rng, ST_DATA_COUNT), elements, (size_t)count);
+        (round % 2 == 0 ? st_random_fill_any : st_random_arrange)(&rng, options.dtype, elements, (size_t)count);
         for (int32_t part = 1; part <= parts.count; part++)
             parts.first[part] = part == parts.count ? count : st_random_between(&rng, parts.first[part - 1], count);
         const int read = run_parts(context, &options, &parts, st_random_chance(&rng, 1, 2) ? 1 : 100, (char *)elements, values, indices);

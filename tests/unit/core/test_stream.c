@@ -11,11 +11,12 @@
 
 #include <cmocka.h>
 
+#include "arranged_rows.h"
 #include "base/memory.h"
 #include "cpu/kernels.h"
+#include "expected_ranks.h"
 #include "failing_host.h"
 #include "random_elements.h"
-#include "rank/reference.h"
 #include "rank/streaming.h"
 #include "spiraltorch/band.h"
 
@@ -50,7 +51,7 @@ static void complain(const st_stream_options *options, st_data data, size_t coun
 }
 
 /* The window that the reference finds in one shot, cut to what the row has. */
-static st_status one_shot(const st_host *host, const st_stream_options *options, const void *row, size_t count,
+static st_status one_shot(const st_stream_options *options, const void *row, size_t count,
                           void *values, int64_t *indices, int64_t *width) {
     const int64_t n = (int64_t)count, hi = options->hi < n ? options->hi : n, lo = options->lo < hi ? options->lo : hi;
     *width = hi - lo;
@@ -71,7 +72,7 @@ static st_status one_shot(const st_host *host, const st_stream_options *options,
                                      .col_stride = 1};
     const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = row, .row_list_count = 1, .values = values,
                                      .values_stride = *width, .indices = indices, .indices_stride = *width};
-    return st_reference_rank(host, &request, &buffers);
+    return st_expected_rank(&request, &buffers);
 }
 
 /* Chunks of any size, empty ones among them; the whole at once, one by one, or around the block of 4096. */
@@ -103,6 +104,7 @@ static st_status push_all(st_stream *stream, st_dtype dtype, const char *row, si
     return status;
 }
 
+/* From ST_DATA_COUNT on, the data is an arranged row. */
 static void check(const st_stream_options *options, st_data data, size_t count) {
     static uint64_t row[MOST], values[MOST], expected_values[MOST];
     static int64_t indices[MOST], expected_indices[MOST];
@@ -111,7 +113,10 @@ static void check(const st_stream_options *options, st_data data, size_t count) 
     int64_t width = 0;
     st_failing_host_open(&failing, 0);
     const size_t size = (size_t)st_dtype_size(options->dtype);
-    st_random_fill(&rng, options->dtype, data, row, count);
+    if (data < ST_DATA_COUNT)
+        st_random_fill(&rng, options->dtype, data, row, count);
+    else
+        st_random_arrange(&rng, options->dtype, row, count);
     /* An error is looked for in every window that is not empty, even where this row is too short for it. */
     int has_nan = 0;
     for (size_t i = 0; i < count; i++)
@@ -124,7 +129,7 @@ static void check(const st_stream_options *options, st_data data, size_t count) 
     if (status == ST_OK) {
         st_stream_options numbers = *options;
         if (numbers.nan_rule == ST_NAN_ERROR) numbers.nan_rule = ST_NAN_GREATEST;
-        assert_int_equal(one_shot(&failing.host, &numbers, row, count, expected_values, expected_indices, &width),
+        assert_int_equal(one_shot(&numbers, row, count, expected_values, expected_indices, &width),
                          ST_OK);
         if (st_stream_ready(stream) != width) complain(options, data, count, "ready");
         const int outputs = (int)st_random_below(&rng, 4) | (int)st_random_below(&rng, 4);
@@ -171,14 +176,14 @@ static void test_any_chunks_equal_one_shot(void **state) {
     for (int round = 0; round < 3000; round++) {
         const size_t count = st_random_below(&rng, st_random_chance(&rng, 1, 2) ? 40 : 700);
         const st_stream_options options = random_options(count);
-        check(&options, (st_data)st_random_below(&rng, ST_DATA_COUNT), count);
+        check(&options, (st_data)st_random_below(&rng, ST_DATA_COUNT + 8), count);
     }
 }
 
 /* Rows long enough that candidates are cut back, several times where every element beats the bound. */
 static void test_long_rows(void **state) {
     (void)state;
-    for (int data = 0; data < ST_DATA_COUNT; data++)
+    for (int data = 0; data < 4 * ST_DATA_COUNT; data++)
         for (int round = 0; round < 6; round++) {
             const size_t count = MOST / 2 + st_random_below(&rng, MOST / 2);
             const st_stream_options options = random_options(count);
