@@ -13,7 +13,7 @@
 #include "spiraltorch/rank.h"
 
 /* These give four ranges, of which only two could afford to read the whole row. The sample has one of every STEP elements. */
-enum { LENGTH = 1 << 17, K = LENGTH / 8, WORKERS = 4, STEP = 16 };
+enum { LENGTH = 1 << 18, K = LENGTH / 16, WORKERS = 4, STEP = 32 };
 
 static uint64_t elements[LENGTH];
 static st_wide expected[LENGTH];
@@ -28,15 +28,25 @@ static void fill(uint64_t distinct) {
     for (size_t i = 0; i < LENGTH; i++) elements[i] = LENGTH + st_random_below(&random, distinct);
 }
 
-static void check_ranges(const st_cpu_kernels *table, int is_distributed) {
-    const st_cpu_row row = {table, st_order_of(ST_U64, 0, ST_NAN_GREATEST), elements, .stride = 1, .length = LENGTH, .wide = 1};
+static st_cpu_row row_of(const st_cpu_kernels *table) {
+    return (st_cpu_row){table, st_order_of(ST_U64, 0, ST_NAN_GREATEST), elements, .stride = 1, .length = LENGTH, .wide = 1};
+}
+
+/* Opens the pages, and returns the scratch memory, with which they end. */
+static void *find_ranges(const st_cpu_row *row, st_guarded *pages, st_key_ranges *ranges) {
     const size_t bytes = st_key_ranges_bytes(1, K, WORKERS);
+    assert_int_equal(st_guarded_open(pages, bytes), 0);
+    void *scratch = st_guarded_place(pages, bytes, 1);
+    assert_true(st_key_ranges_find(row, K, NULL, WORKERS, scratch, ranges));
+    assert_int_equal(ranges->count, WORKERS);
+    return scratch;
+}
+
+static void check_ranges(const st_cpu_kernels *table, int is_distributed) {
+    const st_cpu_row row = row_of(table);
     st_guarded pages;
     st_key_ranges ranges;
-    assert_int_equal(st_guarded_open(&pages, bytes), 0);
-    void *scratch = st_guarded_place(&pages, bytes, 1);
-    assert_true(st_key_ranges_find(&row, K, NULL, WORKERS, scratch, &ranges));
-    assert_int_equal(ranges.count, WORKERS);
+    void *scratch = find_ranges(&row, &pages, &ranges);
     assert_int_equal(ranges.held[0] > 0, is_distributed);
 
     for (size_t i = 0; i < LENGTH; i++) expected[i] = (st_wide){elements[i], i};
@@ -49,7 +59,7 @@ static void check_ranges(const st_cpu_kernels *table, int is_distributed) {
         for (size_t j = 0; j < count; j++) assert_int_equal(((const st_wide *)window)[j].index, expected[done++].index);
     }
     assert_int_equal(done, K);
-    assert_true(st_guarded_intact(&pages, scratch, bytes));
+    assert_true(st_guarded_intact(&pages, scratch, st_key_ranges_bytes(1, K, WORKERS)));
     st_guarded_close(&pages);
 }
 
@@ -94,9 +104,32 @@ static void test_row_that_changes_between_the_passes(void **state) {
     check_ranges(&reversing, 0);
 }
 
+/* After the first pass, all elements move into the first range, which has no room for them. */
+static size_t collect_and_clear(st_collection *job, void *out) {
+    const size_t found = kernels.collect(job, out);
+    collected_columns += job->count;
+    for (size_t i = 0; collected_columns == LENGTH && i < LENGTH; i++) elements[i] = 0;
+    return found;
+}
+
+static void test_row_that_outgrows_its_ranges(void **state) {
+    (void)state;
+    fill(LENGTH);
+    st_cpu_kernels clearing = kernels;
+    clearing.collect = collect_and_clear;
+    collected_columns = 0;
+    st_guarded pages;
+    st_key_ranges ranges;
+    const st_cpu_row row = row_of(&clearing);
+    find_ranges(&row, &pages, &ranges);
+    assert_int_equal(ranges.held[0], 0);
+    st_guarded_close(&pages);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_shuffled_row), cmocka_unit_test(test_more_ties_than_the_scratch_holds),
                                        cmocka_unit_test(test_sample_of_the_least_elements),
-                                       cmocka_unit_test(test_row_that_changes_between_the_passes)};
+                                       cmocka_unit_test(test_row_that_changes_between_the_passes),
+                                       cmocka_unit_test(test_row_that_outgrows_its_ranges)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -133,6 +133,10 @@ static void fill_input(const st_rank_request *request, int axis) {
     st_random_fill(&rng, request->dtype, ST_DATA_BITS, input.start, input.bytes / (size_t)input.size);
     const size_t count = (size_t)(request->rows * request->cols);
     (st_random_chance(&rng, 1, 3) ? st_random_arrange : st_random_fill_any)(&rng, request->dtype, row_values, count);
+    if (st_random_chance(&rng, 1, 4)) { /* one NaN in each row, usually an early one */
+        char *const column = (char *)row_values + (draw_up_to(request->cols) - 1) * request->rows * input.size;
+        st_random_fill(&rng, request->dtype, ST_DATA_ALL_NAN, column, (size_t)request->rows);
+    }
     for (int64_t row = 0; row < request->rows; row++) {
         char *to = row_of(&input, axis, row);
         for (int64_t col = 0; col < request->cols; col++)

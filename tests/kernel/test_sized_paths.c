@@ -187,9 +187,10 @@ static void test_more_than_a_leg(void **state) {
     (void)state;
     skip_where_slow();
     enum { COLS = (1 << 22) + 5000 };
-    const st_choice lanes = {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_HEAP}, heap = {.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP};
+    const st_choice lanes = {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_HEAP, .ctile = 65536}, heap = {.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP};
     check(request_of(ST_TOPK, 1, COLS, (1 << 18) + 9), &lanes, "lanes", ST_DATA_ASCENDING, NULL);
     check(of_type(ST_U16, request_of(ST_TOPK, 1, COLS, 70)), &heap, "heap", ST_DATA_BITS, NULL);
+    check(of_type(ST_I32, request_of(ST_TOPK, 1, COLS, 2)), &lanes, "lanes", ST_DATA_BITS, NULL); /* too long for blocks */
     check(of_type(ST_U16, request_of(ST_MIDK, 1, COLS, 70)), &lanes, "lanes", ST_DATA_BITS, NULL);
     check(of_type(ST_I64, request_of(ST_BOTTOMK, 1, 1 << 20, (1 << 18) + 9)), &lanes, "lanes", ST_DATA_BITS, NULL);
     st_rank_request unsorted = request_of(ST_BOTTOMK, 1, COLS, COLS / 7);

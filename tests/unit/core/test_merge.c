@@ -34,7 +34,7 @@ struct rules {
     int64_t k;
 };
 
-static void merge_on(const st_host *on, const struct rules *rules, int32_t parts, struct partial *const from[], struct partial *to) {
+static void merge_on(const st_host *on, int outputs, const struct rules *rules, int32_t parts, struct partial *const from[], struct partial *to) {
     const void *values[MOST_PARTS];
     const int64_t *indices[MOST_PARTS];
     int64_t widths[MOST_PARTS];
@@ -45,12 +45,13 @@ static void merge_on(const st_host *on, const struct rules *rules, int32_t parts
     }
     const st_merge_request request = {sizeof request, rules->dtype, rules->descending, rules->nan_rule, rules->order,
                                       parts, rules->k, widths, values, indices};
-    assert_int_equal(st_merge_partials(on, &request, to->values, to->indices), ST_OK);
+    assert_int_equal(st_merge_partials(on, &request, outputs & ST_OUT_VALUES ? to->values : NULL,
+                                       outputs & ST_OUT_INDICES ? to->indices : NULL), ST_OK);
     to->width = rules->k;
 }
 
 static void merge(const struct rules *rules, int32_t parts, struct partial *const from[], struct partial *to) {
-    merge_on(&host, rules, parts, from, to);
+    merge_on(&host, ST_OUT_VALUES | ST_OUT_INDICES, rules, parts, from, to);
 }
 
 /* Parts of width k that are in rank order are merged into one of themselves, without memory where the output is in rank order, too. */
@@ -62,9 +63,16 @@ static void merge_in_place(const struct rules *rules, int32_t parts, struct part
     *to = *from[output];
     pieces[output] = to;
     st_failing_host_open(&failing, 0);
-    merge_on(&failing.host, rules, parts, pieces, to);
+    merge_on(&failing.host, ST_OUT_VALUES | ST_OUT_INDICES, rules, parts, pieces, to);
     if (rules->order == ST_SORTED) assert_int_equal(failing.events, 0);
     assert_true(st_failing_host_close(&failing));
+    static struct partial alone; /* one of the two outputs */
+    const int has_values = st_random_chance(&rng, 1, 2);
+    alone = *from[output];
+    pieces[output] = &alone;
+    merge_on(&host, has_values ? ST_OUT_VALUES : ST_OUT_INDICES, rules, parts, pieces, &alone);
+    if (has_values) assert_memory_equal(alone.values, to->values, (size_t)(rules->k * st_dtype_size(rules->dtype)));
+    if (!has_values) assert_memory_equal(alone.indices, to->indices, (size_t)rules->k * sizeof *to->indices);
 }
 
 static int same(const struct rules *rules, const struct partial *a, const struct partial *b) {
