@@ -390,6 +390,8 @@ static void test_band_and_stream_defaults(void **state) {
     const st_band_buffers buffers = {.struct_size = sizeof buffers, .input = input, .counts = counts};
     assert_int_equal(st_band_compact(context, &request, &buffers), ST_OK);
     assert_true(counts[0] == 2 && counts[1] == 1);
+    request.rows = 0;
+    assert_int_equal(st_band_compact(context, &request, &(st_band_buffers){sizeof buffers, input, counts, values, indices, 2}), ST_OK);
     st_stream_options_init(&options, ST_F32, 1, 3);
     assert_int_equal(st_stream_open(context, &options, &stream), ST_OK);
     assert_int_equal(st_stream_push(stream, input, 8), ST_OK);
