@@ -202,6 +202,38 @@ static void test_listed_rows(void **state) {
     }
     free(input);
 }
+
+/* A row in device memory whose neighboring columns are farther apart than a binding is long. */
+static void test_columns_in_bindings_of_their_own(void **state) {
+    (void)state;
+    enum { STRIDE = 2100, LENGTH = 3 };
+    static float input[LENGTH * STRIDE] = {[0] = 2, [1] = 9, [STRIDE] = 1, [2 * STRIDE] = 3};
+    struct lab lab = open_lab(1 << 13);
+    const st_backend_memory *calls = lab.backend.memory;
+    void *self = lab.backend.self, *memories[2], *fence;
+    float best[2];
+    int32_t done = 0;
+    st_rank_request request;
+    st_plan plan;
+    st_rank_request_init(&request, ST_TOPK, 1, LENGTH, 2);
+    request.col_stride = STRIDE;
+    request.outputs = ST_OUT_VALUES;
+    lab.opened->buffer_bytes = sizeof input;
+    assert_fine(st_plan_request(lab.context, &request, "wgpu:0", NULL, &plan));
+    assert_fine(calls->create(self, sizeof input, &memories[0]));
+    assert_fine(calls->upload(self, memories[0], 0, input, sizeof input));
+    assert_fine(calls->create(self, sizeof best, &memories[1]));
+    const st_backend_buffers places = {
+        .struct_size = sizeof places, .input = {memories[0], 0}, .values = {memories[1], 0}, .output_rows = 1, .values_stride = 2};
+    assert_fine(calls->run(self, &plan, &places, &fence));
+    while (!done) assert_fine(calls->wait(self, fence, UINT64_MAX, &done));
+    assert_fine(calls->download(self, memories[1], 0, best, sizeof best));
+    assert_true(best[0] == 3 && best[1] == 2);
+    calls->release(self, fence);
+    for (int i = 0; i < 2; i++) calls->destroy(self, memories[i]);
+    close_lab(&lab);
+}
+
 /* Subgroups are of another size than the device said: the kernel says so, and another one runs before the wait is over. */
 static void test_a_wait_for_a_repeated_run(void **state) {
     (void)state;
@@ -247,11 +279,13 @@ static void test_long_rows(void **state) {
 
 static void test_listed_rows(void **state) { test_long_rows(state); }
 static void test_a_sort_that_fills_a_binding(void **state) { test_long_rows(state); }
+static void test_columns_in_bindings_of_their_own(void **state) { test_long_rows(state); }
 static void test_a_wait_for_a_repeated_run(void **state) { test_long_rows(state); }
 #endif
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_long_rows), cmocka_unit_test(test_listed_rows),
+                                       cmocka_unit_test(test_columns_in_bindings_of_their_own),
                                        cmocka_unit_test(test_a_sort_that_fills_a_binding), cmocka_unit_test(test_a_wait_for_a_repeated_run)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,7 +94,8 @@ static st_status set_input(st_gpu_composer *composer) {
     composer->input = (st_gpu_slice){0, 0};
     /* One row that no binding holds: a range of columns for each. An aligned place is less than an alignment away. */
     const uint64_t stride = (uint64_t)(layout->col_stride < 0 ? -layout->col_stride : layout->col_stride);
-    composer->range_cols = (uint32_t)((composer->binding - 2 * composer->limits->offset_alignment - 8) / (size * stride));
+    const uint64_t fits = (composer->binding - 2 * composer->limits->offset_alignment - 8) / (size * stride);
+    composer->range_cols = fits > 0 ? (uint32_t)fits : 1; /* a single column needs no room for its stride */
     return ST_OK;
 }
 
