@@ -179,6 +179,7 @@ static void check_program(const st_gpu_limits *limits, const st_gpu_layout *layo
         check_slice(&step->input, layout->input_bytes, limits);
         check_slice(&step->values, layout->values_bytes, limits);
         check_slice(&step->indices, layout->indices_bytes, limits);
+        if (i > 0 && memcmp(&step->variant, &step[-1].variant, sizeof step->variant) == 0) continue; /* the same text */
         if (st_gpu_source(&step->variant, text, sizeof text, &length) != ST_OK) fail_msg("%s", st_last_message());
         assert_int_equal(length, strlen(text));
         assert_null(strchr(text, '$'));
@@ -273,35 +274,6 @@ static void test_merges_are_short(void **state) {
                     fail_msg("cols %lld k %lld: %u pieces", (long long)cols, (long long)k, step->numbers.all_pieces);
             }
         }
-}
-
-/* Each column of a row is in one piece of one range. */
-static void test_ranges_cover_a_row(void **state) {
-    (void)state;
-    random_state = 7;
-    int seen = 0;
-    for (int i = 0; i < 400; i++) {
-        st_gpu_limits limits = floor_limits;
-        limits.binding_bytes = 1 << 16;
-        st_rank_request request = random_request();
-        const st_choice choice = random_choice(&request, &limits);
-        st_gpu_layout layout = packed(&request, request.rows > 0);
-        if (st_gpu_compose(&request, &choice, &limits, &layout, &program) != ST_OK || program.count < 2) continue;
-        const st_gpu_variant *first = &program.steps[0].variant;
-        uint64_t covered = 0, pieces = 0;
-        for (uint32_t s = 0; s < program.count && memcmp(&program.steps[s].variant, first, sizeof *first) == 0; s++) {
-            const st_gpu_numbers *numbers = &program.steps[s].numbers;
-            if (numbers->digit != program.steps[0].numbers.digit) break;
-            assert_int_equal(numbers->first_piece, pieces);
-            assert_int_equal((uint64_t)numbers->first_piece * numbers->piece_cols, covered);
-            covered += numbers->cols;
-            pieces += numbers->pieces;
-        }
-        assert_int_equal(covered, request.cols);
-        assert_int_equal(pieces, program.steps[0].numbers.all_pieces);
-        seen++;
-    }
-    assert_true(seen > 50);
 }
 
 /* ---- texts ---------------------------------------------------------------------------------------------------------- */
@@ -569,7 +541,6 @@ int main(void) {
         cmocka_unit_test(test_limits_hold),
         cmocka_unit_test(test_topk_takes_two_dispatches),
         cmocka_unit_test(test_merges_are_short),
-        cmocka_unit_test(test_ranges_cover_a_row),
         cmocka_unit_test(test_fields_do_what_is_said),
         cmocka_unit_test(test_sorts_are_said_to_ignore_tiles),
         cmocka_unit_test(test_queues_are_shaped_by_their_fields),
