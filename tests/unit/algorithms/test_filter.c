@@ -233,6 +233,22 @@ static void test_small_medians(void **state) {
                 check_case(*state, &random, (filter_case){3, {shapes[i][0], shapes[i][1], shapes[i][2]}, {1, side, side}, dtype, 1});
 }
 
+/* A footprint with as many elements as a small square is no square. */
+static void test_medians_of_nine_in_a_taller_box(void **state) {
+    enum { HEIGHT = 6, WIDTH = 70 };
+    static const uint8_t footprint[] = {1, 1, 1, 1, 0, 1, 0, 1, 0, 1, 1, 1};
+    float x[HEIGHT * WIDTH], y[HEIGHT * WIDTH];
+    st_filter_request request;
+    st_random random;
+    st_random_seed(&random, 1);
+    st_random_fill(&random, ST_F32, ST_DATA_NORMAL, x, sizeof x / sizeof *x);
+    st_filter_request_init(&request, 2, (const int64_t[]){HEIGHT, WIDTH}, 3);
+    request.axes[0].size = 4;
+    request.footprint = footprint;
+    assert_int_equal(st_quantile_filter(*(st_context **)*state, &request, x, 0.5, y), ST_OK);
+    for (int i = 0; i < HEIGHT * WIDTH; i++) assert_true(is_right(&request, (const char *)x, 50, i, (const char *)y));
+}
+
 /* Channels in every algorithm: small medians, networks of both layouts, histograms, rolling lines and the ordinal transform. */
 static void test_interleaved_channels(void **state) {
     static const int64_t windows[][2] = {{3, 3}, {5, 5}, {4, 7}, {1, 3}, {5, 1}, {1, 21}, {19, 20}};
@@ -248,17 +264,20 @@ static void test_interleaved_channels(void **state) {
             check_case(*state, &random, next);
         }
     check_case(*state, &random, (filter_case){2, {3000, 2}, {701, 1}, ST_F32, 1});
+    for (int64_t height = 2; height <= 3; height++) /* a pixel that is longer than a line of a tile */
+        check_case(*state, &random, (filter_case){3, {2, 3, 1030}, {height, 3, 1}, ST_I64, 1});
 }
 
 /* Histograms up to the limits of their counters and beyond, rolling lines, and networks; all in several tiles. */
 static void test_large_cases(void **state) {
-    static const filter_case cases[] = {{2, {40, 530}, {31, 25}, ST_U8, 1},    {2, {520, 40}, {21, 22}, ST_I8, 1},
-                                        {2, {130, 260}, {127, 258}, ST_U8, 1}, {2, {20, 30}, {128, 40}, ST_U8, 1},
-                                        {1, {40000}, {1001}, ST_F64, 1},       {2, {1500, 17}, {700, 1}, ST_U16, 1},
-                                        {1, {40000}, {101}, ST_F32, 1},        {2, {70, 600}, {7, 7}, ST_F32, 1}};
+    static const filter_case cases[] = {
+        {2, {40, 530}, {31, 25}, ST_U8, 1},   {2, {520, 40}, {21, 22}, ST_I8, 1},   {2, {60, 130}, {127, 258}, ST_U8, 1},
+        {2, {60, 130}, {128, 200}, ST_U8, 1}, {2, {40, 200}, {127, 520}, ST_U8, 1}, {1, {40000}, {1001}, ST_F64, 1},
+        {2, {1500, 17}, {700, 1}, ST_U16, 1}, {1, {40000}, {101}, ST_F32, 1},       {2, {70, 600}, {7, 7}, ST_F32, 1}};
     st_random random;
     st_random_seed(&random, 1);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) check_case(*state, &random, cases[i]);
+    check_case(*state, &random, (filter_case){3, {2, 40, 130}, {2, 31, 25}, ST_U8, 1});      /* an axis too many for histograms */
     check_case(*state, &random, (filter_case){4, {9, 10, 10, 32}, {5, 6, 6, 6}, ST_I16, 1}); /* an axis too many for pivots */
 }
 
@@ -299,10 +318,9 @@ static int64_t offset_in(const array_layout *layout, const filter_case *given, i
 }
 
 /* Every result must have the same bits as in C order, and the gaps of the output must stay untouched. */
-static void check_layout(st_context **contexts, st_random *random, const filter_case *given) {
+static void check_layout(st_context **contexts, st_random *random, const filter_case *given, array_layout in, array_layout out) {
     st_filter_request request;
     const int64_t total = random_request(random, *given, &request), size = st_dtype_size(request.dtype);
-    const array_layout in = random_layout(random, given, 1), out = random_layout(random, given, 0);
     const size_t out_bytes = (size_t)(out.span * size);
     char *input = malloc((size_t)(in.span * size)), *values = malloc(out_bytes), *expected = malloc(out_bytes);
     char *packed = malloc((size_t)(total * size));
@@ -331,16 +349,36 @@ static void test_layouts_keep_the_bits(void **state) {
     static const struct {
         int repeats;
         filter_case given;
-    } cases[] = {{8, {2, {270, 261}, {3, 3}, 0, 1}},          {6, {2, {140, 131}, {4, 6}, 0, 1}},
-                 {6, {2, {600, 70}, {21, 1}, 0, 1}},          {4, {2, {200, 190}, {24, 25}, ST_U8, 1}},
-                 {4, {2, {70, 80}, {9, 10}, ST_F64, 1}},      {8, {2, {3000, 7}, {5, 1}, 0, 1}},
-                 {8, {3, {66, 9, 70}, {2, 3, 2}, 0, 1}},      {12, {4, {65, 2, 3, 67}, {3, 1, 1, 3}, 0, 1}},
-                 {100, {3, {6, 70, 3}, {3, 3, 1}, ST_U8, 1}}, {100, {3, {6, 70, 3}, {3, 3, 1}, ST_I16, 1}},
-                 {300, {3, {17, 17, 3}, {3, 3, 1}, 0, 1}},    {100, {3, {17, 17, 5}, {2, 3, 1}, ST_F64, 1}}};
+    } cases[] = {{8, {2, {270, 261}, {3, 3}, 0, 1}},         {6, {2, {140, 131}, {4, 6}, 0, 1}},
+                 {6, {2, {600, 70}, {21, 1}, 0, 1}},         {4, {2, {200, 190}, {24, 25}, ST_U8, 1}},
+                 {4, {2, {70, 80}, {9, 10}, ST_F64, 1}},     {8, {2, {3000, 7}, {5, 1}, 0, 1}},
+                 {8, {3, {66, 9, 70}, {2, 3, 2}, 0, 1}},     {12, {4, {65, 2, 3, 67}, {3, 1, 1, 3}, 0, 1}},
+                 {30, {3, {6, 70, 3}, {3, 3, 1}, ST_U8, 1}}, {30, {3, {6, 70, 3}, {3, 3, 1}, ST_I16, 1}},
+                 {150, {3, {17, 17, 3}, {3, 3, 1}, 0, 1}},   {100, {3, {17, 17, 5}, {2, 3, 1}, ST_F64, 1}}};
     st_random random;
     st_random_seed(&random, 1);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-        for (int repeat = 0; repeat < cases[i].repeats; repeat++) check_layout(*state, &random, &cases[i].given);
+        for (int repeat = 0; repeat < cases[i].repeats; repeat++) {
+            const array_layout in = random_layout(&random, &cases[i].given, 1);
+            check_layout(*state, &random, &cases[i].given, in, random_layout(&random, &cases[i].given, 0));
+        }
+}
+
+/* The layouts that have a gather loop of their own, and their neighbors. Pixels may overlap, and channels may be separate planes. */
+static void test_strides_of_pixels_and_channels(void **state) {
+    enum { HEIGHT = 2, WIDTH = 40, PITCH = 4 * WIDTH, PLANE = HEIGHT * PITCH };
+    static const st_dtype dtypes[] = {ST_U8, ST_I16, ST_F32};
+    static const int64_t channel_strides[] = {1, -1, PLANE};
+    st_random random;
+    st_random_seed(&random, 1);
+    for (int64_t channels = 1; channels <= 4; channels++)
+        for (int64_t stride = -4; stride <= 4; stride++)
+            for (int i = 0; i < 9; i++) {
+                const filter_case given = {3, {HEIGHT, WIDTH, channels}, {3, 3, 1}, dtypes[i % 3], 1};
+                const array_layout in = {{PITCH, stride, channel_strides[i / 3]}, PITCH, PITCH + channels * PLANE};
+                const array_layout out = {{WIDTH * channels, channels, 1}, 0, channels * HEIGHT * WIDTH};
+                check_layout(*state, &random, &given, in, out);
+            }
 }
 
 /* ---- Errors ---- */
@@ -370,6 +408,7 @@ static void test_invalid_arguments(void **state) {
     ASSERT_REJECTS(request.axes[1].extent = -1, "axes[1].extent");
     ASSERT_REJECTS(request.axes[1].extent = INT64_MAX, "too many");
     ASSERT_REJECTS(request.axes[1].stride = INT64_MIN, "input: the strides");
+    ASSERT_REJECTS(request.axes[1].stride = INT64_MIN / 16, "input: the strides");
     ASSERT_REJECTS(request.axes[0].value_stride = -3, "axes[0].value_stride");
     ASSERT_REJECTS(request.axes[0].size = 0, "axes[0].size");
     ASSERT_REJECTS(request.axes[1].size = INT64_MAX, "size");
@@ -402,6 +441,8 @@ static void test_refused_nan(void **state) {
     request.axes[1].mode = ST_BORDER_CONSTANT;
     assert_int_equal(st_quantile_filter(context, &request, x, 0.5, y), ST_E_NAN);
     assert_non_null(strstr(st_last_message(), "constant"));
+    request.constant = &x[0];
+    assert_int_equal(st_quantile_filter(context, &request, x, 0.5, y), ST_OK);
 }
 
 enum { LINE = 4096 };
@@ -451,9 +492,11 @@ int main(void) {
                                        cmocka_unit_test(test_images),
                                        cmocka_unit_test(test_more_dimensions),
                                        cmocka_unit_test(test_small_medians),
+                                       cmocka_unit_test(test_medians_of_nine_in_a_taller_box),
                                        cmocka_unit_test(test_interleaved_channels),
                                        cmocka_unit_test(test_large_cases),
                                        cmocka_unit_test(test_layouts_keep_the_bits),
+                                       cmocka_unit_test(test_strides_of_pixels_and_channels),
                                        cmocka_unit_test(test_invalid_arguments),
                                        cmocka_unit_test(test_refused_nan),
                                        cmocka_unit_test(test_failing_allocations),

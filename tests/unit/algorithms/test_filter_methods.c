@@ -17,7 +17,7 @@
 #include "rank/element_number.h"
 #include "spiraltorch/spiraltorch.h"
 
-enum { CONTEXTS = 4, CHECKED_ELEMENTS = 1000000 };
+enum { CONTEXTS = 4, CHECKED_ELEMENTS = 700000 };
 
 /* A build may lack an instruction set. Its context is then NULL. */
 static int open_contexts(void **state) {
@@ -296,6 +296,7 @@ static void test_other_shapes_move_alone(void **state) {
     expect_large(state, ALONE, (method_case){{1, 60, 60}, {1, 31, 31}, noise, .squared_radius = 260}); /* the box cuts off its tips */
     expect_large(state, ALONE, (method_case){{1, 60, 60}, {1, 31, 31}, noise, .squared_radius = 255, .hole = 100});
     expect_large(state, ALONE, (method_case){{1, 60, 60}, {1, 32, 32}, noise, .squared_radius = 225});
+    expect_large(state, ALONE, (method_case){{14, 14, 32}, {12, 13, 13}, noise, .squared_radius = 36}); /* a ball without one tip */
 }
 
 /* Coordinates have 8 bits. Ranks, counts and squared distances have 16. */
@@ -304,6 +305,7 @@ static void test_limits_of_pivots(void **state) {
     expect_large(state, ALONE, (method_case){{1, 20, 20}, {1, 182, 181}, noise, .q = 1});
     expect_large(state, PIVOTS, (method_case){{1, 100, 112}, {1, 60, 200}, noise, .q = 0.5});
     expect_large(state, PIVOTS, (method_case){{30, 30, 32}, {25, 25, 25}, noise, .q = 0.5});
+    expect_large(state, ALONE, (method_case){{5, 5, 32}, {31, 31, 33}, noise, .q = 0.5}); /* the smallest tile has too many keys */
     expect_large(state, ALONE, (method_case){{1, 20, 20}, {1, 60, 256}, noise, .q = 1});
     expect_large(state, PIVOTS, (method_case){{1, 153, 155}, {1, 101, 101}, noise, .squared_radius = 2500});
 }

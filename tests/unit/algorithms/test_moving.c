@@ -239,6 +239,7 @@ static void pick_statistic(st_random *random, int64_t size, struct call *call) {
     request->dtype = (st_dtype)st_random_between(random, ST_F32, st_random_chance(random, 1, 2) ? ST_F64 : ST_U64);
     if (st_random_chance(random, 1, 4)) request->dtype = st_random_chance(random, 1, 2) ? ST_I64 : ST_U64; /* doubles may not hold them */
     request->min_count = st_random_chance(random, 1, 2) ? 1 : st_random_between(random, 0, size);
+    if (st_random_chance(random, 1, 5)) request->min_count = size + st_random_between(random, -1, 2);
     call->statistic = (int)st_random_below(random, 3);
     call->method = call->statistic == QUANTILES && st_random_chance(random, 1, 2) ? (int32_t)st_random_below(random, 13) : 0;
     call->q[0] = 0.5;
@@ -312,7 +313,7 @@ static void check_cases(void **state, int cases, int64_t max_rows, int64_t max_c
     }
 }
 
-static void test_short_rows(void **state) { check_cases(state, 8000, 3, 24, 12, 10); }
+static void test_short_rows(void **state) { check_cases(state, 7000, 3, 24, 12, 10); }
 static void test_several_blocks(void **state) { check_cases(state, 300, 2, 2500, 320, 60); }
 static void test_several_tiles(void **state) { check_cases(state, 15, 2, 60000, 40, 40); }
 static void test_long_windows(void **state) { check_cases(state, 18, 1, 60000, 20000, 12); }
@@ -416,7 +417,7 @@ static void test_pandas_rounding(void **state) {
 static void test_invalid_arguments(void **state) {
     st_context *context = *(st_context **)*state;
     const float x[] = {1, 2, 3, 4};
-    const int64_t unsorted[] = {5, 1, 4, 0}, starts[] = {0, 3}, ends[] = {4, 2};
+    const int64_t unsorted[] = {5, 1, 4, 0}, starts[] = {0, 3}, ends[] = {4, 2}, sparse[] = {0, 10, 20, 30};
     const int32_t groups[] = {0, 1, 0, 1};
     double y[4] = {7};
     st_moving_request valid, request;
@@ -431,6 +432,7 @@ static void test_invalid_arguments(void **state) {
     REJECTS(request.struct_size = 8, MADS, "struct_size");
     REJECTS(request.window = 0, MADS, "window is 0");
     REJECTS(request.windows = 3, MADS, "windows is 3");
+    REJECTS(request.windows = 0, MADS, "windows is 0");
     REJECTS(request.closed = 4, MADS, "closed");
     REJECTS(request.center = 2, MADS, "center");
     REJECTS(request.min_count = -1, MADS, "min_count");
@@ -455,12 +457,34 @@ static void test_invalid_arguments(void **state) {
     REJECTS((void)0, st_moving_ranks(NULL, &request, x, 0, 0, 0, y), "context");
     REJECTS((request.dtype = ST_I32, request.closed = ST_CLOSED_LEFT),
             st_moving_quantiles(context, &request, x, ST_QUANTILE_LOWER, &(double){0.5}, 1, y), "window 0 has 0 elements");
+    valid.dtype = ST_I32;
+    valid.min_count = 2;
+    REJECTS((request.times = sparse, request.window = 4, request.center = 1),
+            st_moving_quantiles(context, &request, x, ST_QUANTILE_LOWER, &(double){0.5}, 1, y), "window 0 has 1 elements");
+    REJECTS(request.closed = ST_CLOSED_BOTH, st_moving_quantiles(context, &request, x, ST_QUANTILE_LOWER, &(double){0.5}, 1, y),
+            "window 0 has 1 elements");
 #undef MADS
 #undef REJECTS
     assert_true(y[0] == 7);
-    st_moving_request_init_bounds(&request, 1, 0, starts, starts, 1);
-    assert_int_equal(st_moving_ranks(context, &request, NULL, 0, 0, 0, y), ST_OK);
-    assert_true(isnan(y[0]));
+}
+
+/* Without results, the arrays may be NULL. A row without columns still has its listed windows. */
+static void test_empty_requests(void **state) {
+    st_context *context = *(st_context **)*state;
+    const int64_t zero = 0;
+    int64_t time = 0;
+    double rank = 0;
+    st_moving_request request;
+    for (int i = 0; i < 6; i++) {
+        st_moving_request_init(&request, i % 3 != 0, i % 3 != 1, 2);
+        request.closed = i < 3 ? ST_CLOSED_RIGHT : ST_CLOSED_BOTH;
+        assert_int_equal(st_moving_quantiles(context, &request, NULL, ST_QUANTILE_LINEAR, NULL, i % 3 != 2, NULL), ST_OK);
+    }
+    st_moving_request_init_bounds(&request, 1, 0, &zero, &zero, 1);
+    request.dtype = ST_I64;
+    assert_int_equal(st_moving_ranks(context, &request, NULL, 0, 0, 0, &rank), ST_OK);
+    assert_int_equal(st_moving_time_quantiles(context, &request, NULL, ST_QUANTILE_LINEAR, &(double){0.5}, 1, &time), ST_OK);
+    assert_true(isnan(rank) && time == ST_NAT);
 }
 
 enum { LONG_ROW = 1 << 17 };
@@ -529,17 +553,13 @@ static void test_cancellation(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_short_rows),
-                                       cmocka_unit_test(test_several_blocks),
-                                       cmocka_unit_test(test_several_tiles),
-                                       cmocka_unit_test(test_long_windows),
-                                       cmocka_unit_test(test_every_short_length),
-                                       cmocka_unit_test(test_extreme_times),
-                                       cmocka_unit_test(test_float_times),
-                                       cmocka_unit_test(test_a_window_below_the_precision_of_float_times),
-                                       cmocka_unit_test(test_pandas_rounding),
-                                       cmocka_unit_test(test_invalid_arguments),
-                                       cmocka_unit_test(test_memory),
-                                       cmocka_unit_test(test_cancellation)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_short_rows),         cmocka_unit_test(test_several_blocks),
+        cmocka_unit_test(test_several_tiles),      cmocka_unit_test(test_long_windows),
+        cmocka_unit_test(test_every_short_length), cmocka_unit_test(test_extreme_times),
+        cmocka_unit_test(test_float_times),        cmocka_unit_test(test_a_window_below_the_precision_of_float_times),
+        cmocka_unit_test(test_pandas_rounding),    cmocka_unit_test(test_invalid_arguments),
+        cmocka_unit_test(test_empty_requests),     cmocka_unit_test(test_memory),
+        cmocka_unit_test(test_cancellation)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }

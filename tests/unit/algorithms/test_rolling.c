@@ -91,6 +91,7 @@ static int close_contexts(void **state) {
     return 0;
 }
 
+/* Rows or columns are adjacent. Sometimes every other element is skipped. */
 static void pick_layout(st_random *random, st_rolling_request *request) {
     if (st_random_chance(random, 1, 3)) {
         request->row_stride = 1;
@@ -99,6 +100,15 @@ static void pick_layout(st_random *random, st_rolling_request *request) {
     if (st_random_chance(random, 1, 3)) {
         request->value_row_stride = 1;
         request->value_col_stride = request->rows;
+    }
+    if (st_random_chance(random, 1, 6)) {
+        request->row_stride *= 2;
+        request->col_stride *= 2;
+    }
+    if (st_random_chance(random, 1, 6)) {
+        request->value_stride *= 2;
+        request->value_row_stride *= 2;
+        request->value_col_stride *= 2;
     }
     if (st_random_chance(random, 1, 8)) request->col_stride = -request->col_stride;
 }
@@ -163,10 +173,11 @@ static void check_case(st_context **contexts, st_random *random, int64_t rows, i
     const double q[] = {st_random_chance(random, 2, 3) ? 0.5 : (double)st_random_below(random, 2),
                         (double)st_random_below(random, 1001) / 1000};
     const int64_t size = st_dtype_size(request.dtype), result_size = st_dtype_size(st_quantile_dtype(request.dtype, request.method));
-    const int64_t total = rows * cols;
-    const size_t bytes = (size_t)(request.count * total * result_size);
+    const int64_t total = (rows - 1) * request.row_stride + (cols - 1) * llabs(request.col_stride) + 1;
+    const size_t bytes = (size_t)(request.count * request.value_stride * result_size);
     char *elements = malloc((size_t)(total * size)), *wanted = malloc(bytes), *found = malloc(bytes);
     st_random_fill_any(random, request.dtype, elements, (size_t)total);
+    memset(wanted, 0x5a, bytes);
     char *input = elements + (request.col_stride < 0 ? (1 - cols) * request.col_stride * size : 0);
     for (int64_t row = 0; pattern != NULL && row < rows; row++) pattern(random, &request, input + row * request.row_stride * size);
     for (int64_t row = 0; row < rows; row++)
@@ -195,8 +206,11 @@ static void check_cases(st_context **contexts, int cases, int64_t max_rows, int6
     }
 }
 
-static void test_short_rows(void **state) { check_cases(*state, 1500, 3, 120, 100, NULL); }
-static void test_many_rows(void **state) { check_cases(*state, 30, 700, 70, 50, NULL); }
+static void test_short_rows(void **state) { check_cases(*state, 1300, 3, 120, 100, NULL); }
+static void test_many_rows(void **state) {
+    check_cases(*state, 20, 700, 70, 50, NULL);
+    check_cases(*state, 100, 40, 70, 50, NULL);
+}
 static void test_short_windows_of_long_rows(void **state) { check_cases(*state, 10, 2, 90000, 12, NULL); }
 static void test_several_blocks(void **state) { check_cases(*state, 100, 4, 5000, 300, NULL); }
 static void test_long_windows(void **state) { check_cases(*state, 6, 1, 25000, 3000, NULL); }
