@@ -17,11 +17,11 @@ import json
 import os
 import random
 import re
+import resource
 import signal
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -192,14 +192,20 @@ def passes(test: Test, timeout: float, **variables: str) -> bool:
                 os.killpg(process.pid, signal.SIGKILL)
 
 
+def cpu_seconds() -> float:
+    """Of the tests so far. Wall time would make a loaded machine skip the tests that kill a mutant."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
 def survey(tests: list[Test], count: int) -> Iterator[tuple[float, Test, bytes]]:
-    """Yield the seconds of each passing test, and for each mutant, whether it would change a condition."""
+    """Yield the CPU seconds of each passing test, and for each mutant, whether it would change a condition."""
     for test in tests:
         with tempfile.NamedTemporaryFile() as log:
             log.truncate(count)
-            start = time.monotonic()
+            start = cpu_seconds()
             if passes(test, 3600, ST_MUTANT_LOG=log.name):
-                yield time.monotonic() - start, test, Path(log.name).read_bytes()
+                yield cpu_seconds() - start, test, Path(log.name).read_bytes()
             else:
                 print(f"left out, because it fails without a mutant: {test.name}", flush=True)
 
@@ -209,7 +215,7 @@ def verdict(number: int, surveyed: list[tuple[float, Test, bytes]], budget: floa
     for done, (seconds, test) in enumerate(tests):
         if (budget := budget - seconds) < 0 < done:
             return "survived", f"{done} of {len(tests)} tests ran"
-        if not passes(test, 10 + 6 * seconds, ST_MUTANT=str(number)):
+        if not passes(test, 30 + 10 * seconds, ST_MUTANT=str(number)):
             return "killed", test.name
     return ("survived", f"all {len(tests)} tests ran") if tests else ("unreached", "no test gives the condition another value")
 
@@ -224,7 +230,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--build", type=Path, default=ROOT / "build/release", help="a configured build (default: build/release)")
     parser.add_argument("--label", default="ci", help="the run whose tests count: quick, medium or ci (default: %(default)s)")
     parser.add_argument("--tests", default="^(unit|kernel|property|python/select)/", metavar="REGEX", help="default: %(default)s")
-    parser.add_argument("--budget", type=float, default=60, metavar="SECONDS", help="of tests for each mutant (default: %(default)s)")
+    parser.add_argument("--budget", type=float, default=60, metavar="SECONDS", help="of CPU time for each mutant (default: %(default)s)")
     return parser.parse_args()
 
 
