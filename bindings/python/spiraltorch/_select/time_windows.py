@@ -75,7 +75,8 @@ def length_of(window: Any) -> Any:
         length, number = Duration(seconds), seconds
     elif _is_astropy(window, "units", "Quantity") and window.isscalar:
         length, number = window, window.value
-    elif isinstance(number := window.item() if getattr(window, "ndim", None) == 0 else window, (numbers.Real, SupportsIndex)):
+    elif (isinstance(number := window.item() if getattr(window, "ndim", None) == 0 else window, (numbers.Real, SupportsIndex))
+          and math.prod(getattr(number, "shape", ())) == 1):
         length = number = operator.index(number) if isinstance(number, SupportsIndex) else float(number)
     else:
         raise TypeError("window: expected a number, a duration such as '5min', 'expanding' or a tuple (starts, ends), "
