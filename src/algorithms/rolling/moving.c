@@ -115,11 +115,11 @@ static st_status check_complete(const st_moving_job *job) {
 
 /* ---- Running ---- */
 
-/* Only sorted blocks omit NaT. Listed windows of an empty row have no block. */
+/* Listed windows of an empty row have no block. */
 static st_status run_times(const st_moving_job *job) {
     static const int64_t nat = ST_NAT;
     const st_rolling_job *rolling = &job->rolling;
-    if (rolling->request.cols > 0) return st_moving_blocks(job);
+    if (rolling->request.cols > 0) return st_run_window_methods(job);
     for (int64_t i = 0; i < rolling->request.count; i++)
         for (int64_t row = 0; row < rolling->request.rows; row++)
             st_rolling_copy(sizeof nat, rolling->outputs, &nat, 0, st_rolling_output(rolling, i, row, 0),

@@ -79,7 +79,7 @@ static inline double st_inexact_magnitude(const st_moving_job *job) { return job
 void st_find_regular_windows(st_moving_job *job);
 
 /* Computes all results, by the methods that suit the job. Errors: ST_E_MEMORY, ST_E_STATE. */
-st_status st_run_window_methods(const st_moving_job *given);
+st_status st_run_window_methods(const st_moving_job *job);
 
 /* ---- The methods ---- */
 

@@ -24,9 +24,6 @@
  */
 enum { MIN_SEGMENT = 128, MIN_GROUPS = 3, ITEM_WINDOWS = 1 << 12, SERIAL_ITEMS = 4 };
 
-/* The quantiles of one pass over the input. Each has tables as long as the window, and delays a cancellation. */
-enum { MAX_QUANTILES = 16 };
-
 typedef struct tiling {
     int is_across;   /* whether the lanes are rows */
     int64_t segment; /* the most windows of a lane */
@@ -345,7 +342,8 @@ double st_rolling_tree_time(const st_rolling_job *rolling) {
     return quantiles * (step * job.tiles.steps + 5 * max_missing) / blocks;
 }
 
-static st_status run_pass(const st_rolling_job *rolling) {
+st_status st_rolling_tree_windows(const st_rolling_job *rolling) {
+    ST_NOTE_PATH("rolling/tree");
     st_context *context = st_context_of(rolling->resources);
     tree_job job;
     if (!plan_job(rolling, &job)) return ST_UNFINISHED;
@@ -367,17 +365,4 @@ static st_status run_pass(const st_rolling_job *rolling) {
     const int is_done = st_pool_run_stoppable(rolling->resources->pool, workers, items, run_item, &job);
     st_scratch_release(context, memory);
     return is_done ? ST_OK : st_stopped();
-}
-
-st_status st_rolling_tree_windows(const st_rolling_job *rolling) {
-    ST_NOTE_PATH("rolling/tree");
-    st_rolling_job pass = *rolling;
-    st_status status = ST_OK;
-    for (int64_t first = 0; first < rolling->request.count && status == ST_OK; first += MAX_QUANTILES) {
-        pass.q = rolling->q + first;
-        pass.values = st_rolling_output(rolling, first, 0, 0);
-        pass.request.count = st_rolling_min(rolling->request.count - first, MAX_QUANTILES);
-        status = run_pass(&pass);
-    }
-    return status;
 }

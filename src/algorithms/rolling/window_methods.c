@@ -15,6 +15,9 @@ enum { MAX_SPARSE_WINDOW = 254 };
 /* A shorter row does not repay a call of its own. */
 enum { MIN_GAPPED_COLS = 128 };
 
+/* The quantiles of one pass over the input. Each has tables as long as the window, and delays a cancellation. */
+enum { MAX_QUANTILES = 32 };
+
 /* The tree must have a margin over blocks, since NaN costs it more. */
 static const double max_tree_time = 0.85;
 
@@ -37,6 +40,7 @@ static int has_no_results(const st_moving_job *job) {
     return st_has_one_size(&job->bounds) && request->min_count - 1 > job->bounds.before + job->bounds.after;
 }
 
+static int omits_nat(const st_moving_job *job) { return job->statistic->move_missing_last != NULL; }
 static int is_sliding_quantile(const st_moving_job *job) { return job->rolling.window > 0; }
 static int suits_tree(const st_moving_job *job) { return job->rolling.tree_time > 0; }
 static int suits_networks(const st_moving_job *job) { return is_sliding_quantile(job) && st_rolling_is_short(&job->rolling); }
@@ -86,6 +90,7 @@ static const struct {
     int (*suits)(const st_moving_job *job);
     st_status (*run)(st_moving_job *job);
 } methods[] = {
+    {omits_nat, blocks}, /* as no other method does */
     {has_no_results, clear},
     /* Quantiles in windows of one size */
     {is_sliding_quantile, sampled_tiles},      /* where data repeats or is periodic: repeating_windows.c, periodic_windows.c */
@@ -122,8 +127,13 @@ static void place_sliding_quantiles(st_moving_job *job) {
     rolling->tree_time = time <= max_tree_time ? time : 0;
 }
 
-st_status st_run_window_methods(const st_moving_job *given) {
+static st_status run_pass(const st_moving_job *given, int64_t first_quantile) {
     st_moving_job job = *given;
+    if (job.rolling.request.count > MAX_QUANTILES) {
+        job.rolling.q += first_quantile;
+        job.rolling.values = st_rolling_output(&given->rolling, first_quantile, 0, 0);
+        job.rolling.request.count = st_rolling_min(job.rolling.request.count - first_quantile, MAX_QUANTILES);
+    }
     const st_moving_bounds *bounds = &job.bounds;
     if (job.statistic == &st_quantile_statistic && st_has_one_size(bounds) && bounds->cols > (bounds->after < 0) &&
         st_rolling_min(bounds->before + bounds->after, bounds->cols - 1) < ST_MAX_COVERED)
@@ -132,5 +142,11 @@ st_status st_run_window_methods(const st_moving_job *given) {
     for (size_t i = 0; status == ST_UNFINISHED; i++)
         if (methods[i].suits(&job)) status = methods[i].run(&job);
     st_release(&job.rolling.resources->host, job.rolling.finished.flags, job.rolling.finished.count);
+    return status;
+}
+
+st_status st_run_window_methods(const st_moving_job *job) {
+    st_status status = ST_OK;
+    for (int64_t first = 0; first < job->rolling.request.count && status == ST_OK; first += MAX_QUANTILES) status = run_pass(job, first);
     return status;
 }

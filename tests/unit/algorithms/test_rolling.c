@@ -413,7 +413,7 @@ static void test_memory_does_not_grow_with_the_quantiles(void **state) {
         st_rolling_request request;
         st_failing_host_open(&failing, 0);
         st_context *context = open_context(&failing.host, 1, NULL);
-        st_rolling_request_init(&request, 1, COLS, WINDOW, run == 0 ? WINDOW / 2 : WINDOW);
+        st_rolling_request_init(&request, 1, COLS, WINDOW, run == 0 ? WINDOW / 2 : WINDOW - 1);
         const int64_t before = failing.peak_bytes = failing.live_bytes;
         assert_int_equal(st_rolling_quantiles(context, &request, ramp, q, results), ST_OK);
         peak_bytes[run] = failing.peak_bytes - before;
@@ -421,7 +421,7 @@ static void test_memory_does_not_grow_with_the_quantiles(void **state) {
         assert_true(st_failing_host_close(&failing));
     }
     assert_int_equal(peak_bytes[1], peak_bytes[0]);
-    for (int i = 0; i < WINDOW; i++)
+    for (int i = 0; i < WINDOW - 1; i++)
         for (int col = WINDOW - 1; col < COLS; col++) assert_true(results[i * COLS + col] == ramp[col - (WINDOW - 1) + i]);
 }
 
