@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Plants faults in the conditions of C files, and lists those that no test notices.
 
-It drops a clause, moves a bound, or switches a path on or off. All mutants of a sample are compiled into one build, and an environment
-variable picks one. A first run of the tests records which conditions each test would see changed, so a mutant runs only those tests.
+It drops a clause, moves a bound, or makes a condition always true (1) or false (0). All mutants of a sample are compiled into one build,
+and an environment variable picks one. A first run of the tests records which conditions each test would see changed, so a mutant runs
+only those tests.
 
 The files are edited in place and restored afterward, so use a scratch checkout. Example, after `sh ./test.sh medium`:
 
@@ -231,14 +232,17 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--label", default="ci", help="the run whose tests count: quick, medium or ci (default: %(default)s)")
     parser.add_argument("--tests", default="^(unit|kernel|property|python/select)/", metavar="REGEX", help="default: %(default)s")
     parser.add_argument("--budget", type=float, default=60, metavar="SECONDS", help="of CPU time for each mutant (default: %(default)s)")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if missing := [str(path) for path in options.files if not path.is_file()]:
+        parser.error(f"no such file: {', '.join(missing)}")
+    return options
 
 
 def main() -> None:
     options = parse_options()
     mutants = draw(options.files, options.sample, options.seed)
     if options.list:
-        print(*(f"{number} {mutant}" for number, mutant in enumerate(mutants)), sep="\n")
+        print(*(f"{number} {mutant}" for number, mutant in enumerate(mutants) if not options.only or number in options.only), sep="\n")
         return
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the files are restored
     with planted(mutants):
