@@ -115,6 +115,16 @@ def test_empty_inputs():
     assert st.rolling_rank(np.zeros((0, 4)), 3).shape == (0, 4)
 
 
+@pytest.mark.parametrize("options", [{}, {"closed": "left"}, {"by": KEYS}, {"times": SECONDS}], ids=lambda options: "".join(options))
+@pytest.mark.parametrize("window", [3, 40])
+def test_many_quantiles_equal_single_ones(window, options):
+    """They take several passes, of which the last is shorter."""
+    q = np.linspace(0, 1, 67)
+    for x in (X, np.where(np.isnan(X), np.datetime64("NaT"), DISTINCT[::-1])):
+        singles = [st.rolling_quantile(x, each, window, min_count=1, **options) for each in q]
+        assert_array_equal(st.rolling_quantile(x, q, window, min_count=1, **options), singles)
+
+
 def test_any_axis_and_strides():
     cube = RANDOM.standard_normal((3, 2 * ROWS, 2))[::-1, ::2]
     for function in (st.rolling_median, st.rolling_mad, st.rolling_rank):
