@@ -173,6 +173,11 @@ static void check_range(const st_gpu_step *step) {
     const st_gpu_numbers *numbers = &step->numbers;
     const uint64_t end = (uint64_t)numbers->first_col + numbers->cols;
     assert_int_equal((uint64_t)numbers->first_piece * numbers->piece_cols, numbers->first_col);
+    if (numbers->first_col > 0) {
+        assert_true(step > program.steps && step[-1].numbers.first_col < numbers->first_col);
+        if (step->variant.kernel != ST_GPU_KERNEL_PICK) /* which does not use the total */
+            assert_int_equal(numbers->first_piece + numbers->pieces == numbers->all_pieces, end == numbers->full_cols);
+    }
     if (end == numbers->full_cols) return;
     assert_true(step + 1 < program.steps + program.count);
     assert_int_equal(step[1].variant.kernel, step->variant.kernel);
