@@ -168,7 +168,7 @@ static st_band_shape check_random_array(const st_cpu_kernels *kernels, int is_ta
                                    has_lengths ? lengths : NULL};
     st_rank_request resolved;
     st_rank_buffers buffers;
-    st_row_axes rows;
+    st_row_axes rows = {0}; /* so that no axis of an earlier array remains */
     st_choice choice = {0};
     st_band_plan plan;
     assert_int_equal(st_rank_arrays_check(&request, &arrays, THREADS, &resolved, &buffers, &rows), ST_OK);

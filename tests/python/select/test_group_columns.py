@@ -62,8 +62,9 @@ def test_invalid_axes():
     for call in CALLS.values():
         with pytest.raises(ValueError, match="x: has 2 axes; pass dim"):
             call(x, by=KEYS)
-    with pytest.raises(ValueError, match="dim: 2"):
-        st.median(x, 2, by=KEYS)
+    for rows in range(1, 8):
+        with pytest.raises(ValueError, match="dim: 2"):
+            st.median(x[:rows], 2, by=KEYS[:rows])
     with pytest.raises(ValueError, match="dim: cannot be combined with by"):
         st.median(x, (0, 1), by=KEYS)
     with pytest.raises(ValueError, match="by: has 7 keys, but x has 3 elements along axis 1"):

@@ -119,6 +119,9 @@ static st_status open_with(const st_host *host, int32_t threads, st_context **co
 
 enum { STRIPES, BUCKETS, DENSE, SKEWED, ALGORITHMS };
 
+/* For this range, 64 threads read a prefix of the rows, but cannot afford private tables. */
+enum { FEW_KEYS = 24 };
+
 static st_status run_algorithm(st_context *context, int algorithm, int32_t threads, int32_t keys, st_key_codes *result) {
     const st_resources *resources = st_resources_of(context);
     const st_key_source source = {&resources->host, {resources->pool, threads}, chunks, firsts, CHUNKS, ROWS};
@@ -126,6 +129,7 @@ static st_status run_algorithm(st_context *context, int algorithm, int32_t threa
     if (algorithm == STRIPES) return st_encode_key_stripes(&source, threads == 1 ? ROWS : 300, result);
     if (algorithm == BUCKETS) return st_encode_key_buckets(&source, result);
     if (algorithm == SKEWED) return st_encode_skewed_keys(&source, result);
+    if (keys <= FEW_KEYS) return st_encode_dense_keys(&source, (st_dense_range){(uint64_t)-100, FEW_KEYS}, result);
     return st_encode_dense_keys(&source, (st_dense_range){(uint64_t)-128, (uint64_t)keys + 256}, result);
 }
 
@@ -146,6 +150,12 @@ static void test_every_algorithm_gives_the_order_of_first_appearance(void **stat
             }
         }
         turn++;
+    }
+    make_column(INT32, UNIFORM, FEW_KEYS, 0);
+    for (size_t i = 0; i < 5; i++) {
+        st_key_codes result;
+        assert_int_equal(run_algorithm(*state, DENSE, thread_counts[i], FEW_KEYS, &result), ST_OK);
+        check_result(result.count);
     }
 }
 

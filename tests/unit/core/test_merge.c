@@ -244,7 +244,8 @@ static void test_nan_is_an_error(void **state) {
     assert_int_equal(st_merge_partials(&host, &request, got, where), ST_OK);
     assert_int_equal(where[0], 0);
     assert_int_equal(where[1], 1);
-    b[2] = nan;
+    a[0] = nan; /* the part's only entry */
+    assert_int_equal(st_merge_partials(&host, &request, got, where), ST_E_NAN);
     request.k = 0; /* scans nothing */
     assert_int_equal(st_merge_partials(&host, &request, got, where), ST_OK);
 }
