@@ -281,6 +281,25 @@ static void test_sampler_on_long_rows(void **state) {
     for (size_t i = 0; i < 12; i++) check_every_isa(make_example(1, 65536 + random_below(40000), 0), run_sampler);
 }
 
+/* A pass copies all elements in the range if they just fit, and never more than fit. */
+static void test_a_long_pass_fills_its_arena(void **state) {
+    (void)state;
+    enum { COLS = 3 * ST_SAMPLER_CHUNK };
+    static int32_t row[COLS], kept[COLS];
+    const st_sampler_spec spec = {.isa = ST_ISA_PORTABLE, .dtype = ST_I32, .max_cols = COLS, .workers = 1};
+    char *scratch = allocate(st_sampler_bytes(&spec) + 63);
+    const st_sampler *sampler = st_sampler_init(&spec, aligned(scratch));
+    for (int32_t i = 0; i < COLS; i++) row[i] = 1;
+    for (size_t capacity = COLS - 1; capacity <= COLS; capacity++) {
+        st_range_tally tally = {.kernels = sampler->kernels, .range = {1, 1}, .to = {(char *)kept, capacity}};
+        assert_true(st_long_pass_run(&(st_long_pass){sampler, {(const char *)row, 1, COLS, 0}, 1, 1, &tally}));
+        assert_int_equal(tally.inside, COLS);
+        assert_int_equal(kept[COLS - 1], capacity == COLS);
+    }
+    assert_memory_equal(kept, row, sizeof row);
+    free(scratch);
+}
+
 /* The first half of each row is the smallest value, so its median lies between the last copy of that and the next value. */
 static void test_sampler_between_two_clusters(void **state) {
     (void)state;
@@ -427,17 +446,12 @@ static void test_another_method_takes_a_row_that_defeats_every_sample(void **sta
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_networks_on_short_rows),
-        cmocka_unit_test(test_networks_of_many_block_counts),
-        cmocka_unit_test(test_planes_in_separate_allocations),
-        cmocka_unit_test(test_sampler_on_short_rows),
-        cmocka_unit_test(test_sampler_on_long_rows),
-        cmocka_unit_test(test_requests_with_threads),
-        cmocka_unit_test(test_columns_of_tall_tables),
-        cmocka_unit_test(test_sampler_between_two_clusters),
-        cmocka_unit_test(test_several_quantiles_of_rows_with_a_dominant_value),
-        cmocka_unit_test(test_samples_that_mislead),
-        cmocka_unit_test(test_another_method_takes_a_row_that_defeats_every_sample),
+        cmocka_unit_test(test_networks_on_short_rows),         cmocka_unit_test(test_networks_of_many_block_counts),
+        cmocka_unit_test(test_planes_in_separate_allocations), cmocka_unit_test(test_sampler_on_short_rows),
+        cmocka_unit_test(test_sampler_on_long_rows),           cmocka_unit_test(test_a_long_pass_fills_its_arena),
+        cmocka_unit_test(test_requests_with_threads),          cmocka_unit_test(test_columns_of_tall_tables),
+        cmocka_unit_test(test_sampler_between_two_clusters),   cmocka_unit_test(test_several_quantiles_of_rows_with_a_dominant_value),
+        cmocka_unit_test(test_samples_that_mislead),           cmocka_unit_test(test_another_method_takes_a_row_that_defeats_every_sample),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

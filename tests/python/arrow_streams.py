@@ -8,7 +8,9 @@ _NAME = b"arrow_array_stream"
 
 
 class Stream:
-    """Chunk i holds the number i. `open` counts the schemas and chunks that have not been released."""
+    """Chunk i holds the number i, after an empty one without buffers. `open` counts the unreleased schemas and chunks."""
+
+    is_empty = False
 
     def __init__(self, chunks, fails=False):
         self.chunks, self.fails, self.sent, self.open, self.memory = chunks, fails, 0, 0, []
@@ -34,6 +36,9 @@ class Stream:
         if self.sent == self.chunks:
             array[8] = 0
             return 5 if self.fails else 0
+        self.is_empty = not self.is_empty
+        if self.is_empty:
+            return self.export(array, 0, 0, 0, 2, 0, self.address((_ADDRESS * 2)()), 0, 0)
         buffers = (_ADDRESS * 2)(None, self.address((ctypes.c_double * 1)(self.sent)))
         self.sent += 1
         return self.export(array, 1, 0, 0, 2, 0, self.address(buffers), 0, 0)

@@ -67,6 +67,7 @@ def stumble():
 @pytest.mark.parametrize("device, capsule, error", [
     (None, None, ValueError), ((1,), None, ValueError), (("cpu", 0), None, ValueError), ((2**80, 0), None, ValueError),
     ((1, 0), None, ValueError), ((1, 0), 7, ValueError), (stumble, None, ArithmeticError), ((1, 0), stumble, ArithmeticError),
+    ((1, 0, 0), stumble, ValueError),
 ])
 def test_answers_that_are_none(device, capsule, error):
     with pytest.raises(error):

@@ -186,6 +186,10 @@ def test_arrow_types_that_are_rejected():
             for call in (st.median, lambda x: st.topk(x, 1), lambda x: st.rolling_median(x, 1, 0), st.QuantileSketch().add):
                 with pytest.raises(TypeError, match=f"^x: .*{text}.*cast"):
                     call(x)
+    records = pa.table({"a": [1.0], "b": [2.0]}, metadata={"ARROW:extension:name": "money"})
+    for options in ({"dim": 0}, {"by": np.array([0])}):
+        with pytest.raises(TypeError, match=r"^x: .*'money'.*cast"):
+            st.median(records, **options)
 
 
 @pytest.mark.parametrize("rows", [100, 20_000], ids=["copied in C", "read in place"])

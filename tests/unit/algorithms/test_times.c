@@ -46,6 +46,8 @@ static void a_row_and_a_group_are_exact(void **state) {
     const int32_t codes[] = {1, 1, 1, 1, 1};
     for (int32_t statistic = ST_TIME_QUANTILES; statistic <= ST_TIME_TRIMMED_MEAN; statistic++) {
         st_time_request request = request_for(statistic);
+        const double only_one[] = {quartiles[0], -1}; /* only the IQR may read the second */
+        if (statistic != ST_TIME_IQR) request.q = only_one;
         int64_t values[2];
         assert_int_equal(st_time_statistic(*state, &request, times, values), ST_OK);
         assert_true(values[0] == expected[statistic]);
