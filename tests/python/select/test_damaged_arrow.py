@@ -25,8 +25,8 @@ RELEASE = ctypes.CFUNCTYPE(None, ctypes.c_void_p)(lambda struct: None)
 class RandomArray:
     """All members of ArrowSchema and ArrowArray have 64 bits, so both structs are built as arrays of integers."""
 
-    def __init__(self, generator):
-        self.generator, self.memory = generator, []
+    def __init__(self, generator, max_declared_buffers):
+        self.generator, self.memory, self.max_declared_buffers = generator, [], max_declared_buffers
         self.structs = self.build(0)
 
     def address(self, words):
@@ -48,9 +48,11 @@ class RandomArray:
         dictionary = self.build(depth + 1) if depth < 2 and self.generator.random() < 0.15 else (0, 0)
         pointers = [self.usually(self.address([self.usually(child[side], 0) for child in children]), 0) for side in range(2)]
         schema = [self.address(form.encode()), 0, 0, 0, child_count, pointers[0], dictionary[0], release, 0]
-        array = [self.usually(6 if depth else 3, -1, 0, 1), pick([-1, 0, 0, 1]), self.usually(pick([0, 1]), -1), buffer_count,
+        declared = min(buffer_count, self.max_declared_buffers)
+        array = [self.usually(6 if depth else 3, -1, 0, 1), pick([-1, 0, 0, 1]), self.usually(pick([0, 1]), -1), declared,
                  self.usually(child_count, -1, 0), self.usually(self.address([self.buffer() for _ in range(buffer_count)]), 0), pointers[1],
                  self.usually(dictionary[1], 0), release, 0]
+        self.lacks_values = form in ("c", "I", "l", "e", "g") and array[0] > 0 and declared < 2  # the root is built last
         return self.address(schema), self.address(array)
 
     def __arrow_c_array__(self, requested_schema=None):
@@ -71,10 +73,11 @@ def test_random_arrays(cls):
     calls = (st.median, lambda x: st.topk(x, 1), lambda x: st.topk(np.arange(3.0), 1, by=x), lambda x: st.median(x, by=np.arange(3)))
     accepted, total = [0] * len(calls), 0
     for generator in generators(300):
-        array, total = cls(generator), total + 1
+        array, total = cls(generator, 5 if total % 10 else 1), total + 1
         for number, call in enumerate(calls):
             try:
                 call(array)
+                assert not array.lacks_values
                 accepted[number] += 1
             except (TypeError, ValueError) as error:
                 assert str(error).startswith(("x: ", "by: ", "keys: ", "k: "))

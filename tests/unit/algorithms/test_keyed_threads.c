@@ -18,8 +18,8 @@
 
 enum { ROWS = 270000, MAX_GROUPS = 40000, MAX_OUTPUTS = 7 * MAX_GROUPS, FIRST_CHUNK = 70001 };
 
-typedef enum code_order { UNIFORM, HEAVY, SORTED, CODE_ORDERS, SKEWED, VERY_SKEWED } code_order;
-typedef enum value_kind { FLOATS, RISING_FLOATS, TIED_INTEGERS, NULLABLE_INTEGERS, VALUE_KINDS } value_kind;
+typedef enum code_order { UNIFORM, HEAVY, SORTED, CODE_ORDERS, SKEWED, VERY_SKEWED, CYCLIC } code_order;
+typedef enum value_kind { FLOATS, RISING_FLOATS, TIED_INTEGERS, NULLABLE_INTEGERS, VALUE_KINDS, EQUAL_INTEGERS } value_kind;
 
 static st_random generator;
 static int32_t codes[ROWS], groups;
@@ -43,6 +43,7 @@ static void make_codes(code_order order, int32_t count) {
         if (order == HEAVY && below(2) == 0) codes[row] = groups / 3;
         if (order >= SKEWED && below(order == SKEWED ? 3 : 30) != 0) codes[row] = groups / (below(groups) + 1) - 1;
         if (below(50) == 0) codes[row] = -1;
+        if (order == CYCLIC) codes[row] = (int32_t)(row % groups);
     }
 }
 
@@ -51,7 +52,7 @@ static void make_values(value_kind kind) {
     memset(validity, 0, sizeof validity);
     for (int64_t row = 0; row < ROWS; row++) {
         const int is_null = (kind == FLOATS || kind == NULLABLE_INTEGERS) && row >= FIRST_CHUNK && below(groups < 100 ? ROWS / 9 : 9) == 0;
-        integers[row] = (int16_t)(below(kind == TIED_INTEGERS ? 3 : 2000) - 1);
+        integers[row] = (int16_t)(kind == EQUAL_INTEGERS ? 1 : below(kind == TIED_INTEGERS ? 3 : 2000) - 1);
         floats[row] = kind == RISING_FLOATS ? (double)row : integers[row];
         const int leads = kind == FLOATS && groups == 3000 && row < ROWS / 20; /* most of these groups start with NaN */
         if (is_null || leads) floats[row] = NAN;
@@ -161,6 +162,13 @@ static void test_a_heavy_group_in_any_place(void **state) {
     }
 }
 
+/* Every stripe finds a row for each group at once, in the same order. Losing the first row takes a race, hence the rounds. */
+static void test_stripes_compete_for_the_first_row(void **state) {
+    make_codes(CYCLIC, ROWS / 16);
+    make_values(EQUAL_INTEGERS);
+    for (int round = 0; round < 10; round++) check_quantiles(*state, ST_QUANTILE_NAN_OMITTED, 2 << round % 2);
+}
+
 static void expect_error(st_status status, st_status wanted, const char *text) {
     assert_int_equal(status, wanted);
     if (strstr(st_last_message(), text) == NULL) fail_msg("\"%s\" does not contain \"%s\"", st_last_message(), text);
@@ -256,6 +264,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_results_do_not_depend_on_the_threads),
                                        cmocka_unit_test(test_a_heavy_group_in_any_place),
                                        cmocka_unit_test(test_errors_name_the_first_row),
+                                       cmocka_unit_test(test_stripes_compete_for_the_first_row),
                                        cmocka_unit_test(test_skewed_groups),
                                        cmocka_unit_test(test_an_error_in_a_rare_group_precedes_a_later_one),
                                        cmocka_unit_test(test_failing_memory)};
