@@ -18,6 +18,7 @@ static st_dtype dtype_of(const char *format, Py_ssize_t size) {
     const char here = *(const char *)&one == 1 ? '<' : '>';
     if (*format == '@' || *format == '=' || *format == here) format++;
     if (*format == '\0' || format[1] != '\0') return 0;
+    if (*format == 'B' && size != 1) return 0; /* what ctypes reports for unions and packed structures */
     const char class = class_of(*format);
     const int step = size == 1 ? 0 : size == 2 ? 1 : size == 4 ? 2 : size == 8 ? 3 : -1;
     if (class == 0 || step < 0) return 0;
