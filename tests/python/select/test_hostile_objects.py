@@ -124,6 +124,8 @@ def test_an_array_that_becomes_another_between_chunks():
 
 @pytest.mark.parametrize("change", [
     lambda x: setattr(x, "dtype", "int8"), lambda x: setattr(x, "shape", (2, -1)), lambda x: x.resize(1, refcheck=False),
+    lambda x: setattr(x, "dtype", "int64"), lambda x: setattr(x, "shape", (-1, 1)),
+    lambda x: x.__setstate__((1, x.shape, x.dtype, False, x.tobytes())),
     lambda x: x.__setstate__((1, (1,), numpy.dtype("int8"), False, b"1"))])
 def test_an_array_that_becomes_another_while_arguments_are_read(change):
     class Number(Meddler):
@@ -157,6 +159,20 @@ def test_a_tensor_that_becomes_another():
     with pytest.raises(st.Error, match="x: was changed") as caught:
         st.topk(x, Meddler(lambda: become(x), 50_000))
     assert caught.value.status == "ST_E_STATE"
+
+
+def test_tensors_with_no_axes_or_too_many():
+    torch = pytest.importorskip("torch", reason="torch is not installed")
+
+    class Subclass(torch.Tensor):
+        pass
+
+    for kind in torch.Tensor, Subclass:
+        assert st.topk(torch.tensor(7.0).as_subclass(kind), 1, None).values.tolist() == [7]
+        with pytest.raises(ValueError, match="9 axes"):
+            st.topk(torch.ones((1,) * 9).as_subclass(kind), 1)
+        with pytest.raises(ValueError, match="20 axes"):
+            st.topk(torch.ones((1,) * 20).as_subclass(kind), 1)
 
 
 def test_arguments_that_shrink():

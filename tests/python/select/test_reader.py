@@ -34,6 +34,11 @@ def test_threads_share_a_long_column(dtype):
     assert np.shares_memory(_engine.read_values(column), values)
 
 
+def test_nullable_values_of_two_axes_are_left_to_the_adapter():
+    x = np.arange(6.0).reshape(2, 3)
+    assert _engine.read_values(pytest.importorskip("pandas").arrays.FloatingArray(x, x == 5)) is None
+
+
 def test_lists():
     assert_read_as([[1, 2], (3, 4)], np.array([[1, 2], [3, 4]]))
     assert_read_as((1, None, 2.5), np.array([1, np.nan, 2.5]))

@@ -175,6 +175,13 @@ def test_equal_elements_are_never_clipped(length: int, stdfunc: Any) -> None:
     assert found.lower.tolist() == found.upper.tolist() == [0.1] * 3
 
 
+@pytest.mark.parametrize("repeats", [1, 400])
+def test_a_bound_that_is_nan_ends_the_iterations(repeats: int) -> None:
+    x = np.tile([1.0, 1, 1, 5, 1, 0], repeats)  # the spread is 0, and the mean 1.5
+    mask, lower, upper = st.sigma_clip(x, sigma_lower=np.inf, cenfunc="mean", stdfunc="mad_std")
+    assert np.isnan(lower) and upper == 1.5 and np.array_equal(mask, x == 5)
+
+
 def test_spreads_of_times_that_span_decades_are_exact():
     times = np.array([0, *(2**60 + 1999 * np.arange(4))]).astype("M8[ns]")
     assert st.mad(times) == np.timedelta64(1999, "ns") and st.iqr(times) == np.timedelta64(3998, "ns")

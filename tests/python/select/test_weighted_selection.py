@@ -24,6 +24,7 @@ WEIGHTS = {
     "counts": lambda random: random.integers(0, 3, N),
     "heavy tail": lambda random: random.pareto(0.5, N),
     "sparse": lambda random: (random.random(N) < 0.001) * 0.3,
+    "huge": lambda random: random.random(N) * 8e303,
     "tiny": lambda random: random.random(N) * 1e-310,
 }
 
@@ -42,6 +43,30 @@ def test_long_rows(data, kind):
     wanted = by_definition(x, Q, weights)
     assert np.array([st.quantile(x, q, weights=weights, nan="omit") for q in Q]).tobytes() == wanted.tobytes()
     assert st.quantile(x, Q, weights=weights, nan="omit").tobytes() == wanted.tobytes()
+
+
+@pytest.mark.parametrize("length", [1, 5, N])
+def test_rows_without_numbers_and_a_lone_invalid_weight(length):
+    x, weights = np.full(length, np.nan), np.linspace(1, 2, length)
+    assert np.isnan([st.median(x, weights=each, nan=nan) for nan in ("omit", "propagate") for each in (weights, weights * 0 + 1)]).all()
+    for invalid in -0.5, np.nan, np.inf:
+        weights[-1] = invalid
+        for values in x, np.arange(length):
+            with pytest.raises(ValueError, match="below 0, infinite ones or NaN"):
+                st.median(values, weights=weights)
+
+
+@pytest.mark.parametrize("unit", [1, 0.1])
+@pytest.mark.parametrize("data", ["normal", "zeros", "few values", "wide integers"])
+def test_quantiles_on_a_step_of_the_cumulative_weight(data, unit):
+    random = np.random.default_rng(2)
+    own = {"few values": random.integers(0, 7, N), "wide integers": 2**60 * random.integers(0, 7, N) + random.integers(0, 2, N)}
+    x, weights = own[data] if data in own else DATA[data](random), random.integers(1, 3, N) * unit
+    order = np.argsort(x, kind="stable")
+    sums, steps = np.cumsum(weights[order]), np.flatnonzero(x[order][1:] != x[order][:-1])
+    on_steps = sums[steps[::max(len(steps) // 6, 1)]] / sums[-1]
+    q = [0, 1, 1e-300, *on_steps, *np.nextafter(on_steps, 1)]
+    assert np.array([st.quantile(x, each, weights=weights) for each in q]).tobytes() == by_definition(x, q, weights).tobytes()
 
 
 def test_rows_take_different_paths():

@@ -479,6 +479,13 @@ static void test_invalid_keyed_and_weighted_calls(void **state) {
     assert_failed(st_keyed_weighted_quantiles(NULL, &request, &chunk, 1, two_codes, weights, q, values, NULL), ST_E_ARGUMENT, "context");
     assert_failed(st_weighted_quantiles(context, NULL, input, weights, 0, 1, q, values, NULL), ST_E_ARGUMENT, "request");
     assert_failed(st_keyed_robust_statistic(context, NULL, &chunk, 1, two_codes, values), ST_E_ARGUMENT, "request");
+    float of_empty_group = 0;
+    request.count = 1;
+    assert_int_equal(st_keyed_weighted_quantiles(context, &request, NULL, 0, NULL, NULL, q, &of_empty_group, NULL), ST_OK);
+    assert_true(isnan(of_empty_group));
+    st_clip_request no_groups;
+    st_clip_request_init(&no_groups, 0, 0);
+    assert_int_equal(st_keyed_sigma_clip(context, &no_groups, NULL, 0, NULL, NULL, NULL, NULL), ST_OK);
     request.count = 0;
     assert_int_equal(st_keyed_weighted_quantiles(context, &request, &chunk, 1, two_codes, NULL, NULL, NULL, NULL), ST_OK);
     assert_int_equal(st_weighted_quantiles(context, &request, NULL, NULL, 0, 1, NULL, NULL, NULL), ST_OK);

@@ -171,6 +171,26 @@ static void test_long_rows(void **state) {
     }
 }
 
+/* The first bounds reject the 5, and the second ones include it. */
+static void test_bounds_that_widen(void **state) {
+    static const double period[] = {5, 8, 8, 14, 19, 24, 26};
+    static results found;
+    (void)state;
+    for (int i = 0; i < 4 * CONTEXTS; i++) {
+        st_clip_request request;
+        st_clip_request_init(&request, 1, i % 2 == 0 ? 7 : 7 * 150);
+        request.dtype = ST_F64;
+        request.spread = ST_CLIP_MAD_STD;
+        request.cumulative = i / 2 % 2;
+        request.sigma_lower = 1;
+        request.sigma_upper = 2;
+        for (int64_t col = 0; col < request.cols; col++) input[col] = period[col % 7];
+        assert_int_equal(st_sigma_clip(contexts[i / 4], &request, input, found.lower, found.upper, found.clipped, NULL), ST_OK);
+        assert_int_equal(found.clipped[0], request.cumulative);
+        check_row(&request, 0, &found, &(st_clip_summary){0, 0});
+    }
+}
+
 /* The longest rows of 8- and 16-bit integers are counted. As doubles, they take the path that makes a copy. */
 static void test_counted_rows_have_the_bits_of_copied_ones(void **state) {
     enum { MIN_COUNTED = 1 << 17 };
@@ -286,12 +306,10 @@ static void test_cancellation(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_short_rows),
-                                       cmocka_unit_test(test_long_rows),
-                                       cmocka_unit_test(test_counted_rows_have_the_bits_of_copied_ones),
-                                       cmocka_unit_test(test_known_bounds),
-                                       cmocka_unit_test(test_rows_without_numbers_take_no_iteration),
-                                       cmocka_unit_test(test_invalid_arguments),
-                                       cmocka_unit_test(test_cancellation)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_short_rows),        cmocka_unit_test(test_long_rows),
+        cmocka_unit_test(test_bounds_that_widen), cmocka_unit_test(test_counted_rows_have_the_bits_of_copied_ones),
+        cmocka_unit_test(test_known_bounds),      cmocka_unit_test(test_rows_without_numbers_take_no_iteration),
+        cmocka_unit_test(test_invalid_arguments), cmocka_unit_test(test_cancellation)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }

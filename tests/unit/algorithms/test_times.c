@@ -57,6 +57,27 @@ static void a_row_and_a_group_are_exact(void **state) {
     }
 }
 
+static void empty_requests_need_no_arrays(void **state) {
+    const st_chunk chunk = {.data = times, .length = 5, .stride = 1};
+    const int32_t codes[] = {0, 0, 0, 0, 0};
+    for (int32_t statistic = ST_TIME_QUANTILES; statistic <= ST_TIME_TRIMMED_MEAN; statistic++) {
+        st_time_request request = request_for(statistic);
+        request.rows = 0;
+        request.q = NULL;
+        assert_int_equal(st_time_statistic(*state, &request, NULL, NULL), ST_OK);
+        assert_int_equal(st_keyed_time_statistic(*state, &request, NULL, 0, NULL, NULL), ST_OK);
+    }
+    st_time_request request = request_for(ST_TIME_QUANTILES);
+    request.nan = ST_QUANTILE_NAN_REFUSED; /* the NaT is not even read */
+    request.count = 0;
+    request.q = NULL;
+    assert_int_equal(st_time_statistic(*state, &request, NULL, NULL), ST_OK);
+    assert_int_equal(st_keyed_time_statistic(*state, &request, &chunk, 1, codes, NULL), ST_OK);
+    request.count = 1;
+    request.rows = 0;
+    assert_int_equal(st_keyed_time_statistic(*state, &request, &chunk, 1, codes, NULL), ST_OK);
+}
+
 static void windows_omit_nat(void **state) {
     const int64_t expected[] = {ST_NAT, ST_NAT, 20 * STEP - 19 * STEP / 2, 4 * STEP, 4 * STEP};
     const double half = 0.5;
@@ -96,6 +117,6 @@ static void errors_name_the_field(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_row_and_a_group_are_exact), cmocka_unit_test(windows_omit_nat),
-                                       cmocka_unit_test(errors_name_the_field)};
+                                       cmocka_unit_test(empty_requests_need_no_arrays), cmocka_unit_test(errors_name_the_field)};
     return cmocka_run_group_tests(tests, open_context, close_context);
 }
