@@ -303,6 +303,9 @@ static void test_c_order_and_bad_arguments(void **state) {
     assert_int_equal(st_rank_axis(NULL, &request, &(st_rank_arrays){sizeof good, 2, 0, .shape = (int64_t[]){3, 0}}), ST_OK);
     request.k = 0;
     assert_int_equal(st_rank_axis(NULL, &request, &(st_rank_arrays){sizeof good, 2, 0, .shape = good.shape}), ST_OK);
+    request.struct_size = 4;
+    assert_int_equal(st_rank_axis(NULL, &request, NULL), ST_E_ARGUMENT);
+    assert_non_null(strstr(st_last_message(), "struct_size"));
     REFUSED("struct_size", struct_size, 4);
     REFUSED("axes is 9", axes, 9);
     REFUSED("axis is -1", axis, -1);
@@ -314,6 +317,8 @@ static void test_c_order_and_bad_arguments(void **state) {
     REFUSED("input is NULL", input, NULL);
     REFUSED("indices is not aligned", indices, (char *)at + 4);
     REFUSED("input reach beyond", input_strides, (int64_t[]){INT64_MIN, 1});
+    REFUSED("input reach beyond", input_strides, (int64_t[]){-(INT64_MAX / 16), 1});  /* below address 0 */
+    REFUSED("input reach beyond", input_strides, (int64_t[]){INT64_MAX / 8 - 1, -3}); /* only the span overflows */
     REFUSED("values_strides[0] is 1", values_strides, (int64_t[]){1, 1});
     REFUSED("values overlaps input", values, x[1]);
     REFUSED("lengths[1] is 4", lengths, (int64_t[]){3, 4});

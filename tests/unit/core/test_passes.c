@@ -64,6 +64,8 @@ static void test_states(void **state) {
     assert_int_equal(st_passes_open(context, &options, 0, &passes), ST_OK);
     assert_int_equal(st_passes_next(passes, &more), ST_OK);
     assert_int_equal(more, 0);
+    assert_int_equal(st_passes_next(passes, &more), ST_OK); /* asking again changes nothing */
+    assert_int_equal(more, 0);
     assert_int_equal(st_passes_finish(passes, NULL, NULL), ST_OK);
     assert_int_equal(st_passes_finish(passes, NULL, NULL), ST_E_STATE);
     st_passes_close(passes);
@@ -107,6 +109,35 @@ static void test_changed_rows(void **state) {
     fill_row();
     assert_int_equal(run(context, ROW, 0, &done, indices), ST_OK);
     assert_int_equal(done, 2);
+    st_context_destroy(context);
+}
+
+/* The window's ends lie far apart, and only one of them loses or gains an element after the first pass. */
+static void test_one_changed_element(void **state) {
+    (void)state;
+    enum { COUNT = 200 };
+    static const struct {
+        int64_t candidates;
+        uint32_t at, value;
+        int fails_in_push;
+    } changes[] = {{1, 0, 1U << 30, 0}, {1, COUNT - 1, 1U << 30, 0}, {COUNT, COUNT, 1U << 30, 1}, {COUNT, 0, UINT32_MAX, 0}};
+    st_context *context = open_context(NULL);
+    const st_stream_options options = {.struct_size = sizeof options, .dtype = ST_U32, .lo = 50, .hi = 150, .length = COUNT + 1};
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        st_passes *passes = NULL;
+        int32_t more;
+        for (uint32_t j = 0; j < COUNT; j++) row[j] = j < COUNT / 2 ? j : 1U << 31 | j;
+        row[COUNT] = UINT32_MAX;
+        assert_int_equal(st_passes_open(context, &options, changes[i].candidates, &passes), ST_OK);
+        assert_int_equal(st_passes_next(passes, &more), ST_OK);
+        assert_int_equal(st_passes_push(passes, row, COUNT + 1), ST_OK);
+        assert_int_equal(st_passes_next(passes, &more), ST_OK);
+        row[changes[i].at] = changes[i].value;
+        assert_int_equal(st_passes_push(passes, row, COUNT + 1), changes[i].fails_in_push ? ST_E_STATE : ST_OK);
+        if (!changes[i].fails_in_push) assert_int_equal(st_passes_next(passes, &more), ST_E_STATE);
+        assert_non_null(strstr(st_last_message(), "changed"));
+        st_passes_close(passes);
+    }
     st_context_destroy(context);
 }
 
@@ -304,6 +335,37 @@ static void test_part_states(void **state) {
     assert_int_equal(st_passes_counts(passes, &counts, &length), ST_OK);
     assert_int_equal(st_passes_next(passes, &more), ST_E_STATE); /* nothing was summed: 5 of 20000 elements were counted */
     st_passes_close(passes);
+    assert_int_equal(st_passes_open_part(context, &options, 0, 2, 0, 5, 0, &passes), ST_OK);
+    assert_int_equal(st_passes_next(passes, &more), ST_OK);
+    assert_int_equal(st_passes_push(passes, NULL, 0), ST_OK);
+    assert_int_equal(st_passes_push(passes, row, 4), ST_OK);
+    assert_int_equal(st_passes_counts(passes, &counts, &length), ST_E_STATE); /* one element short */
+    st_passes_close(passes);
+    st_context_destroy(context);
+}
+
+/* Equal elements need a round in which the parts share their numbers of ties. */
+static void test_ties_that_were_not_summed(void **state) {
+    (void)state;
+    static const uint32_t zeros[10];
+    const st_stream_options options = {.struct_size = sizeof options, .dtype = ST_U32, .lo = 12, .hi = 13, .length = 20};
+    st_context *context = open_context(NULL);
+    struct parts parts = {.count = 2};
+    int32_t more = 0;
+    for (int32_t part = 0; part < 2; part++) {
+        assert_int_equal(st_passes_open_part(context, &options, part, 2, 10 * part, 10, 1, &parts.passes[part]), ST_OK);
+        assert_int_equal(st_passes_next(parts.passes[part], &more), ST_OK);
+    }
+    while (more == ST_PASS_ELEMENTS) {
+        for (int32_t part = 0; part < 2; part++) assert_int_equal(st_passes_push(parts.passes[part], zeros, 10), ST_OK);
+        sum_counts(&parts);
+        for (int32_t part = 0; part < 2; part++) assert_int_equal(st_passes_next(parts.passes[part], &more), ST_OK);
+    }
+    assert_int_equal(more, ST_PASS_SUMS);
+    for (int32_t part = 0; part < 2; part++) {
+        assert_int_equal(st_passes_next(parts.passes[part], &more), ST_E_STATE);
+        st_passes_close(parts.passes[part]);
+    }
     st_context_destroy(context);
 }
 
@@ -311,6 +373,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_states), cmocka_unit_test(test_changed_rows),
                                        cmocka_unit_test(test_nan_and_equal_rows), cmocka_unit_test(test_failing_memory),
                                        cmocka_unit_test(test_parts), cmocka_unit_test(test_few_passes),
-                                       cmocka_unit_test(test_part_states)};
+                                       cmocka_unit_test(test_part_states), cmocka_unit_test(test_one_changed_element),
+                                       cmocka_unit_test(test_ties_that_were_not_summed)};
     return cmocka_run_group_tests_name("unit_passes", tests, NULL, NULL);
 }

@@ -404,9 +404,9 @@ static void test_kind_names(void **state) {
     assert_string_equal(st_kind_name(ST_MIDK), "midk");
     assert_string_equal(st_kind_name(ST_BOTTOMK), "bottomk");
     assert_string_equal(st_kind_name(ST_WINDOW), "window");
-    assert_null(st_kind_name(0));
+    assert_true(st_kind_name(0) == NULL && st_kind_name(-1) == NULL && st_kind_name(INT32_MIN) == NULL);
     assert_string_equal(st_kind_name(ST_FFT), "fft");
-    assert_null(st_kind_name(ST_MATMUL + 1));
+    assert_true(st_kind_name(ST_MATMUL + 1) == NULL && st_kind_name(INT32_MAX) == NULL);
 }
 
 static void test_band(void **state) {

@@ -109,6 +109,7 @@ static void check_quantiles(st_context *context, const char *input, int64_t grou
     request.dtype = (st_dtype)(ST_F32 + below(ST_U64));
     request.method = (int32_t)below(ST_QUANTILE_NORMAL_UNBIASED + 1);
     request.nan = (int32_t)below(2);
+    request.threads = groups % 2 == 0 ? 0 : INT32_MAX; /* both mean as many as the context has */
     request.value_stride = groups;
     request.value_row_stride = 1;
     const st_dtype result = st_quantile_dtype(request.dtype, request.method);
@@ -213,6 +214,45 @@ static void test_refusals(void **state) {
     refused(st_group_rank(context, &request, right, &buffers), ST_E_ARGUMENT, "rows is -1");
     request.rows = 0;
     assert_int_equal(st_group_rank(context, &request, NULL, &buffers), ST_OK);
+    quantile.rows = 0;
+    assert_int_equal(st_group_quantiles(context, &quantile, NULL, NULL, NULL, NULL), ST_OK);
+    request.rows = quantile.rows = 3; /* nothing else is read of a request of an unknown size */
+    request.struct_size = quantile.struct_size = 4;
+    refused(st_group_rank(context, &request, NULL, &buffers), ST_E_ARGUMENT, "struct_size");
+    refused(st_group_quantiles(context, &quantile, NULL, elements, &half, values), ST_E_ARGUMENT, "struct_size");
+    st_context_destroy(context);
+}
+
+/* Groups are searched for NaN in parts. NaNs outside them do not count, and neither do integers with the same bits. */
+static void test_the_first_nan_is_named(void **state) {
+    (void)state;
+    static float elements[LONG];
+    const int64_t offsets[] = {1, 70000, 70000, 140000, LONG - 1}, empty[] = {0, 0, 0, 0, 0};
+    static const struct {
+        int64_t at;
+        const char *name;
+    } nans[] = {{LONG - 2, "group 3, element 159998 "},
+                {70000, "group 2, element 0 "},
+                {69999, "group 0, element 69998 "},
+                {1, "group 0, element 0 "}};
+    int64_t indices[4];
+    st_rank_request request;
+    st_context *context = open_context(NULL, 1);
+    st_rank_request_init(&request, ST_TOPK, 4, 0, 1);
+    request.nan_rule = ST_NAN_ERROR;
+    request.outputs = ST_OUT_INDICES;
+    const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = elements, .indices = indices};
+    elements[0] = elements[LONG - 1] = NAN;
+    assert_int_equal(st_group_rank(context, &request, empty, &buffers), ST_OK);
+    assert_int_equal(st_group_rank(context, &request, offsets, &buffers), ST_OK);
+    assert_memory_equal(indices, ((int64_t[]){0, -1, 0, 0}), sizeof indices);
+    for (size_t i = 0; i < sizeof nans / sizeof *nans; i++) {
+        elements[nans[i].at] = NAN;
+        refused(st_group_rank(context, &request, offsets, &buffers), ST_E_NAN, nans[i].name);
+    }
+    request.dtype = ST_U32;
+    assert_int_equal(st_group_rank(context, &request, offsets, &buffers), ST_OK);
+    assert_memory_equal(indices, ((int64_t[]){0, -1, 0, 159998}), sizeof indices);
     st_context_destroy(context);
 }
 
@@ -269,8 +309,12 @@ static void test_failing_memory(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_example),    cmocka_unit_test(test_as_one_row_each),
-                                       cmocka_unit_test(test_refusals),       cmocka_unit_test(test_nothing_at_all),
-                                       cmocka_unit_test(test_failing_memory), cmocka_unit_test(test_batches_of_similar_lengths)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_example),
+                                       cmocka_unit_test(test_as_one_row_each),
+                                       cmocka_unit_test(test_refusals),
+                                       cmocka_unit_test(test_nothing_at_all),
+                                       cmocka_unit_test(test_failing_memory),
+                                       cmocka_unit_test(test_batches_of_similar_lengths),
+                                       cmocka_unit_test(test_the_first_nan_is_named)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -77,6 +77,7 @@ static void test_all_ways_agree(void **state) {
                 st_order_statistics_request request;
                 st_order_statistics_request_init(&request, 2, n, count);
                 request.dtype = ST_I32;
+                request.threads = first % 2 == 0 ? 0 : INT32_MAX; /* both mean as many as the context has */
                 if (n == 1 && first + count > 4) continue;
                 assert_int_equal(st_order_statistics(context, &request, input, ranks + first, values), ST_OK);
                 for (int j = 0; j < 2 * count; j++) assert_int_equal(values[j], ranks[first + j % count] - n);
@@ -192,6 +193,7 @@ static void test_refused(void **state) {
     REFUSED(request.struct_size = 1, ST_E_ARGUMENT, "struct_size");
     REFUSED(request.dtype = 0, ST_E_ARGUMENT, "dtype");
     REFUSED(request.nan_rule = 4, ST_E_ARGUMENT, "nan_rule");
+    REFUSED(request.nan_rule = -1, ST_E_ARGUMENT, "nan_rule");
     REFUSED(request.threads = -1, ST_E_ARGUMENT, "threads");
     REFUSED(request.rows = -1, ST_E_ARGUMENT, "rows");
     REFUSED(request.cols = 1, ST_E_ARGUMENT, "ranks[1] is 1 but cols is 1");
@@ -213,6 +215,9 @@ static void test_refused(void **state) {
     assert_int_equal(st_order_statistics(context, &right, input, NULL, values), ST_E_ARGUMENT);
     assert_int_equal(st_order_statistics(context, &right, input, ranks, NULL), ST_E_ARGUMENT);
     right.rows = 0;
+    assert_int_equal(st_order_statistics(context, &right, NULL, NULL, NULL), ST_OK);
+    right.rows = 2;
+    right.count = 0;
     assert_int_equal(st_order_statistics(context, &right, NULL, NULL, NULL), ST_OK);
     st_context_destroy(context);
 }

@@ -36,6 +36,7 @@ static void test_dtypes(void **state) {
     assert_int_equal(st_quantile_dtype(ST_I8, ST_QUANTILE_NEAREST), ST_I8);
     assert_int_equal(st_quantile_dtype(0, ST_QUANTILE_LINEAR), 0);
     assert_int_equal(st_quantile_dtype(ST_F32, 13), 0);
+    assert_int_equal(st_quantile_dtype(ST_F32, -1), 0);
 }
 
 /* The 0.4 quantile of ten elements by each method, as the definitions say: 3.6 on the way from the first to the last, and so on. */
@@ -168,6 +169,7 @@ static void test_many_rows(void **state) {
     assert_non_null(values);
     for (int i = 0; i < ROWS * 3; i++) input[i] = (float)(i * 2 % 3 + i - i % 3);
     st_quantile_request_init(&request, ROWS, 3, 1);
+    request.threads = INT32_MAX; /* as many as the context has */
     assert_int_equal(st_quantiles(context, &request, input, &q, values), ST_OK);
     for (int row = 0; row < ROWS; row++) assert_true(values[row] == (float)(row * 3 + 1));
     input[(ROWS - 2) * 3 + 1] = NAN;
@@ -197,6 +199,9 @@ static void test_refused(void **state) {
     REFUSED(request.struct_size = 1, "struct_size");
     REFUSED(request.dtype = 0, "dtype");
     REFUSED(request.method = 13, "method");
+    REFUSED(request.method = -1, "method");
+    REFUSED(request.nan = -1, "nan");
+    REFUSED((request.dtype = ST_U8, request.row_stride = INT64_MIN), "row_stride");
     REFUSED(request.nan = 3, "nan");
     REFUSED(request.threads = -1, "threads");
     REFUSED(request.rows = -1, "rows");
@@ -215,6 +220,9 @@ static void test_refused(void **state) {
     assert_int_equal(st_quantiles(context, &right, input, q, NULL), ST_E_ARGUMENT);
     request = right;
     request.rows = 0;
+    assert_int_equal(st_quantiles(context, &request, NULL, NULL, NULL), ST_OK);
+    request = right;
+    request.count = 0;
     assert_int_equal(st_quantiles(context, &request, NULL, NULL, NULL), ST_OK);
     st_context_destroy(context);
 }

@@ -79,6 +79,7 @@ static void check_matrix(st_context *context, st_dtype dtype, int64_t rows, int6
     st_quantile_request_init(&request, rows, cols, count);
     request.dtype = dtype;
     request.method = ST_QUANTILE_HAZEN;
+    request.threads = dtype == ST_F64 ? INT32_MAX : 0; /* both mean as many as the context has */
     request.nan = next_random(seed) % 3 == 0 ? ST_QUANTILE_NAN_PROPAGATES : ST_QUANTILE_NAN_OMITTED;
     if (next_random(seed) % 2 == 0) {
         request.row_stride = 1;
@@ -119,6 +120,38 @@ static void test_every_method(void **state) {
     }
 }
 
+/* The ranks of 0 and 1 lie one step inside the row. With an odd count, 0 lies between the first two. */
+static void place_inside(void *user, double q, int64_t n, int64_t *below, int64_t *above, double *weight) {
+    (void)user;
+    *below = *above = q == 0 ? 1 : n - 2;
+    *below -= n % 2;
+    *weight = 0;
+}
+
+static void test_0_and_1_need_not_be_the_extremes(void **state) {
+    (void)state;
+    enum { COLS = 4100 };
+    static float input[COLS];
+    st_dtype dtype = ST_F32;
+    const st_quantile_formula formula = {sizeof formula, ST_F64, place_inside, combine, &dtype};
+    const double q[] = {0, 1};
+    double values[2];
+    st_quantile_request request;
+    st_quantile_request_init(&request, 1, COLS, 2);
+    for (int i = 0; i < COLS; i++) input[i] = (float)(i * 7 % COLS);
+    assert_int_equal(st_quantiles_by_formula(NULL, &request, &formula, input, q, values), ST_OK);
+    assert_true(values[0] == result_of(1, 1, 0) && values[1] == result_of(COLS - 2, COLS - 2, 0));
+    request.cols = COLS - 1;
+    request.count = 1;
+    assert_int_equal(st_quantiles_by_formula(NULL, &request, &formula, input, q, values), ST_OK);
+    assert_true(values[0] == result_of(0, 1, 0));
+    input[7] = NAN;
+    assert_int_equal(st_quantiles_by_formula(NULL, &request, &formula, input, q, values), ST_OK);
+    assert_true(isnan(values[0]));
+    request.nan = ST_QUANTILE_NAN_REFUSED;
+    assert_int_equal(st_quantiles(NULL, &request, input, q, values), ST_E_NAN);
+}
+
 static void test_invalid_formulas(void **state) {
     (void)state;
     st_dtype dtype = ST_F32;
@@ -139,6 +172,7 @@ static void test_invalid_formulas(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_method), cmocka_unit_test(test_invalid_formulas)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_method), cmocka_unit_test(test_0_and_1_need_not_be_the_extremes),
+                                       cmocka_unit_test(test_invalid_formulas)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

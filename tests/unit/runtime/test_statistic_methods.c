@@ -136,6 +136,24 @@ static void test_every_method_has_the_bits_of_a_stable_sort(void **state) {
     }
 }
 
+/* More searches than buckets repay, and narrow columns of a table. */
+static void test_many_ranks_and_narrow_columns(void **state) {
+    static const struct {
+        st_dtype dtype;
+        example shape;
+    } cases[] = {{ST_F32, {.rows = 1, .cols = 40000, .count = 1000}},
+                 {ST_F32, {.rows = 1, .cols = 200000, .count = 3000}},
+                 {ST_U8, {.rows = 1, .cols = 4000, .count = 3000}},
+                 {ST_U8, {.rows = 2, .cols = 5000, .count = 30, .is_table = 1}},
+                 {ST_I16, {.rows = 2, .cols = 100000, .count = 30, .is_table = 1}}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        st_order_statistics_request request = request_of(cases[i].shape);
+        request.dtype = cases[i].dtype;
+        st_random_fill(&rng, request.dtype, ST_DATA_BITS, input, (size_t)(request.rows * request.cols));
+        check_against_sort(*state, &request);
+    }
+}
+
 static void test_the_last_ranks_are_a_window(void **state) {
     const st_order_statistics_request request = request_of((example){.rows = 100, .cols = 256, .count = 2});
     ranks[0] = 250, ranks[1] = 255;
@@ -212,6 +230,7 @@ static int tear_down(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_method_has_the_bits_of_a_stable_sort),
                                        cmocka_unit_test(test_narrow_elements_are_counted_unless_one_value_is_frequent),
+                                       cmocka_unit_test(test_many_ranks_and_narrow_columns),
                                        cmocka_unit_test(test_the_last_ranks_are_a_window),
                                        cmocka_unit_test(test_the_quantiles_0_and_1_are_a_top_1),
                                        cmocka_unit_test(test_repeated_values_change_the_method),
