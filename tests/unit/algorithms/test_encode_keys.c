@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/cancellation.h"
+#include "dirty_host.h"
 #include "failing_host.h"
 #include "groups/key_source.h"
 #include "random_elements.h"
@@ -196,6 +197,23 @@ static void test_integers_at_the_ends_of_their_range(void **state) {
     }
 }
 
+/* The sample misses both outliers. The range of each stripe fits a table, but with the longer distance that of all rows does not. */
+static void test_outliers_in_different_stripes(void **state) {
+    make_column(INT64, UNIFORM, 1, 0);
+    expected[expected_rows[1] = 1001] = 1;
+    expected[expected_rows[2] = ROWS - 1001] = 2;
+    expected_count = 3;
+    for (int64_t distance = ROWS / 2; distance < 2 * ROWS; distance += ROWS) {
+        const st_resources *resources = st_resources_of(*state);
+        const st_key_source source = {&resources->host, {resources->pool, 3}, chunks, firsts, CHUNKS, ROWS};
+        st_key_codes result = {codes, first_rows, 0};
+        memcpy(items + 8 * expected_rows[1], &(int64_t){-distance}, 8);
+        memcpy(items + 8 * expected_rows[2], &distance, 8);
+        assert_int_equal(st_encode_source(&source, &result), ST_OK);
+        check_result(result.count);
+    }
+}
+
 static void test_pairs(void **state) {
     static int32_t first[ROWS], second[ROWS], pairs[ROWS][2];
     static const int32_t counts[] = {400, 30000, INT32_MAX};
@@ -294,7 +312,7 @@ static void test_every_algorithm_can_be_canceled(void **state) {
 
 static int open_context(void **state) {
     st_random_seed(&generator, 1);
-    return open_with(NULL, 64, (st_context **)state) == ST_OK ? 0 : -1;
+    return open_with(&st_dirty_host, 64, (st_context **)state) == ST_OK ? 0 : -1;
 }
 
 static int close_context(void **state) {
@@ -310,6 +328,7 @@ int main(void) {
                                        cmocka_unit_test(test_invalid_arguments),
                                        cmocka_unit_test(test_failing_memory),
                                        cmocka_unit_test(test_few_sorted_keys_take_little_memory),
-                                       cmocka_unit_test(test_every_algorithm_can_be_canceled)};
+                                       cmocka_unit_test(test_every_algorithm_can_be_canceled),
+                                       cmocka_unit_test(test_outliers_in_different_stripes)};
     return cmocka_run_group_tests(tests, open_context, close_context);
 }

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "failing_host.h"
 #include "random_elements.h"
 #include "rank/element_number.h"
@@ -29,7 +30,7 @@ static st_context *open_context(const st_host *host, int32_t threads, const char
 /* A build may lack an instruction set. Its context is then NULL. */
 static int open_contexts(void **state) {
     static st_context *contexts[CONTEXTS];
-    for (int i = 0; i < CONTEXTS; i++) contexts[i] = open_context(NULL, i % 2 == 0 ? 3 : 1, disabled[i]);
+    for (int i = 0; i < CONTEXTS; i++) contexts[i] = open_context(&st_dirty_host, i % 2 != 0 ? 1 : i == 0 ? 3 : 64, disabled[i]);
     *state = contexts;
     return contexts[0] == NULL;
 }
@@ -249,6 +250,21 @@ static void test_medians_of_nine_in_a_taller_box(void **state) {
     for (int i = 0; i < HEIGHT * WIDTH; i++) assert_true(is_right(&request, (const char *)x, 50, i, (const char *)y));
 }
 
+/* Few enough elements for a network, in a box that is too large for its tiles. */
+static void test_a_sparse_footprint_in_a_large_box(void **state) {
+    enum { SIDE = 300, HEIGHT = 5, WIDTH = 70 };
+    static const uint8_t footprint[SIDE * SIDE] = {[0] = 1, [SIDE - 1] = 1, [777] = 1, [SIDE * SIDE / 2] = 1, [SIDE * SIDE - 1] = 1};
+    float x[HEIGHT * WIDTH], y[HEIGHT * WIDTH];
+    st_filter_request request;
+    st_random random;
+    st_random_seed(&random, 1);
+    st_random_fill(&random, ST_F32, ST_DATA_NORMAL, x, sizeof x / sizeof *x);
+    st_filter_request_init(&request, 2, (const int64_t[]){HEIGHT, WIDTH}, SIDE);
+    request.footprint = footprint;
+    assert_int_equal(st_quantile_filter(*(st_context **)*state, &request, x, 0.5, y), ST_OK);
+    for (int i = 0; i < HEIGHT * WIDTH; i++) assert_true(is_right(&request, (const char *)x, 50, i, (const char *)y));
+}
+
 /* Channels in every algorithm: small medians, networks of both layouts, histograms, rolling lines and the ordinal transform. */
 static void test_interleaved_channels(void **state) {
     static const int64_t windows[][2] = {{3, 3}, {5, 5}, {4, 7}, {1, 3}, {5, 1}, {1, 21}, {19, 20}};
@@ -279,6 +295,8 @@ static void test_large_cases(void **state) {
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) check_case(*state, &random, cases[i]);
     check_case(*state, &random, (filter_case){3, {2, 40, 130}, {2, 31, 25}, ST_U8, 1});      /* an axis too many for histograms */
     check_case(*state, &random, (filter_case){4, {9, 10, 10, 32}, {5, 6, 6, 6}, ST_I16, 1}); /* an axis too many for pivots */
+    for (int64_t lines = 1; lines <= 40; lines += 39) /* windows that are much wider than the only column */
+        check_case(*state, &random, (filter_case){3, {lines, 30, 1}, {5, 20, 30}, ST_F32, 1});
 }
 
 /* ---- Layouts ---- */
@@ -381,6 +399,21 @@ static void test_strides_of_pixels_and_channels(void **state) {
             }
 }
 
+/* Whole pixels of 2 to 120 bytes go to a transposed image, which has a gap after each column. */
+static void test_transposed_pixels_of_every_size(void **state) {
+    enum { HEIGHT = 19, WIDTH = 70 };
+    static const st_dtype dtypes[] = {ST_U8, ST_I16, ST_F32, ST_F64};
+    st_random random;
+    st_random_seed(&random, 1);
+    for (int64_t channels = 2; channels < 16; channels++)
+        for (int i = 0; i < 4; i++) {
+            const filter_case given = {3, {HEIGHT, WIDTH, channels}, {3, 3, 1}, dtypes[i], 1};
+            const array_layout in = {{WIDTH * channels, channels, 1}, 0, channels * HEIGHT * WIDTH};
+            const array_layout out = {{channels, HEIGHT * channels + 1, 1}, 0, in.span + WIDTH};
+            check_layout(*state, &random, &given, in, out);
+        }
+}
+
 /* ---- Errors ---- */
 
 #define ASSERT_REJECTS(change, word)                                                                                                       \
@@ -409,6 +442,9 @@ static void test_invalid_arguments(void **state) {
     ASSERT_REJECTS(request.axes[1].extent = INT64_MAX, "too many");
     ASSERT_REJECTS(request.axes[1].stride = INT64_MIN, "input: the strides");
     ASSERT_REJECTS(request.axes[1].stride = INT64_MIN / 16, "input: the strides");
+    ASSERT_REJECTS(request.axes[1].stride = INT64_MIN / 8, "input: the strides");
+    ASSERT_REJECTS(st_filter_request_init(&request, -1, (const int64_t[]){2}, 3), "dimensions is -1");
+    ASSERT_REJECTS(st_filter_request_init(&request, INT32_MAX, (const int64_t[]){2}, 3), "dimensions is 2147483647");
     ASSERT_REJECTS(request.axes[0].value_stride = -3, "axes[0].value_stride");
     ASSERT_REJECTS(request.axes[0].size = 0, "axes[0].size");
     ASSERT_REJECTS(request.axes[1].size = INT64_MAX, "size");
@@ -493,10 +529,12 @@ int main(void) {
                                        cmocka_unit_test(test_more_dimensions),
                                        cmocka_unit_test(test_small_medians),
                                        cmocka_unit_test(test_medians_of_nine_in_a_taller_box),
+                                       cmocka_unit_test(test_a_sparse_footprint_in_a_large_box),
                                        cmocka_unit_test(test_interleaved_channels),
                                        cmocka_unit_test(test_large_cases),
                                        cmocka_unit_test(test_layouts_keep_the_bits),
                                        cmocka_unit_test(test_strides_of_pixels_and_channels),
+                                       cmocka_unit_test(test_transposed_pixels_of_every_size),
                                        cmocka_unit_test(test_invalid_arguments),
                                        cmocka_unit_test(test_refused_nan),
                                        cmocka_unit_test(test_failing_allocations),

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "base/dispatch.h"
+#include "dirty_host.h"
 #include "filters/filter_plan.h"
 #include "random_elements.h"
 #include "rank/element_bits.h"
@@ -25,7 +26,7 @@ static int open_contexts(void **state) {
     static st_context *contexts[CONTEXTS];
     for (int i = 0; i < CONTEXTS; i++) {
         const st_context_options options = {
-            .struct_size = sizeof options, .threads = 1, .cpu_disable = disabled[i], .wgpu_library = "none"};
+            .struct_size = sizeof options, .host = &st_dirty_host, .threads = 1, .cpu_disable = disabled[i], .wgpu_library = "none"};
         if (st_context_create(&options, &contexts[i]) != ST_OK) contexts[i] = NULL;
     }
     *state = contexts;

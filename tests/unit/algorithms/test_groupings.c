@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "failing_host.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
@@ -132,7 +133,8 @@ static void test_failing_memory(void **state) {
 }
 
 static int open_context(void **state) {
-    const st_context_options options = {.struct_size = sizeof options, .heuristics = ST_HEURISTICS_NONE, .wgpu_library = "none"};
+    const st_context_options options = {
+        .struct_size = sizeof options, .host = &st_dirty_host, .heuristics = ST_HEURISTICS_NONE, .wgpu_library = "none"};
     st_context *context;
     if (st_context_create(&options, &context) != ST_OK) return -1;
     *state = context;

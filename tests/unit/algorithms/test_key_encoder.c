@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "failing_host.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
@@ -82,6 +83,8 @@ static void check_codes(st_key_encoder *encoder, const strings *keys, st_key_col
     }
     assert_int_equal(st_key_encoder_count(encoder), count);
     assert_int_equal(st_key_encoder_find(encoder, "absent", 6), -1);
+    assert_int_equal(st_key_encoder_find(encoder, keys->buffer, -1), -1);
+    assert_int_equal(st_key_encoder_find(encoder, NULL, 1), -1);
 }
 
 static void test_all_layouts_give_the_same_codes(void **state) {
@@ -90,7 +93,7 @@ static void test_all_layouts_give_the_same_codes(void **state) {
     st_random_seed(&generator, 1);
     for (int64_t size = 0; size < 35; size++) {
         st_key_encoder *encoder;
-        assert_int_equal(st_key_encoder_open(NULL, &encoder), ST_OK);
+        assert_int_equal(st_key_encoder_open(&st_dirty_host, &encoder), ST_OK);
         make_strings(&keys, size % 7 == 0 ? 0 : size);
         check_codes(encoder, &keys, column_of(&keys, ST_KEYS_VIEWS, keys.views, 16));
         check_codes(encoder, &keys, column_of(&keys, ST_KEYS_OFFSETS, keys.narrow, 4));
@@ -108,7 +111,7 @@ static void test_corrupt_offsets_and_views_stay_inside_the_buffers(void **state)
     int32_t codes[KEYS];
     st_key_encoder *encoder;
     st_random_seed(&generator, 2);
-    assert_int_equal(st_key_encoder_open(NULL, &encoder), ST_OK);
+    assert_int_equal(st_key_encoder_open(&st_dirty_host, &encoder), ST_OK);
     for (int round = 0; round < 48; round++) {
         make_strings(&keys, 20);
         memset(keys.validity, 0xff, sizeof keys.validity);
@@ -119,6 +122,19 @@ static void test_corrupt_offsets_and_views_stay_inside_the_buffers(void **state)
         expect_error(st_key_encoder_add(encoder, &views, codes), ST_E_ARGUMENT, "outside the buffers");
         free(keys.buffer);
     }
+    st_key_encoder_close(encoder);
+}
+
+static void test_the_empty_key_needs_no_bytes(void **state) {
+    (void)state;
+    static const void *const buffer = "a";
+    const st_key_column column = {sizeof column, ST_KEYS_OFFSETS, 2, (int32_t[]){0, 1, 1}, 4, &buffer, &(int64_t){1}, .buffer_count = 1};
+    int32_t codes[2];
+    st_key_encoder *encoder;
+    assert_int_equal(st_key_encoder_open(&st_dirty_host, &encoder), ST_OK);
+    assert_int_equal(st_key_encoder_find(encoder, NULL, 0), -1);
+    assert_int_equal(st_key_encoder_add(encoder, &column, codes), ST_OK);
+    assert_int_equal(st_key_encoder_find(encoder, NULL, 0), 1);
     st_key_encoder_close(encoder);
 }
 
@@ -181,8 +197,8 @@ static void test_long_columns_match_their_short_pieces(void **state) {
     for (int i = 0; i < DISTINCT; i++) distinct[i] = (uint64_t)(i < 2 ? i : below(INT64_MAX));
     for (int64_t size = 1; size <= 8; size *= 2) {
         st_key_encoder *at_once, *by_pieces;
-        assert_int_equal(st_key_encoder_open(NULL, &at_once), ST_OK);
-        assert_int_equal(st_key_encoder_open(NULL, &by_pieces), ST_OK);
+        assert_int_equal(st_key_encoder_open(&st_dirty_host, &at_once), ST_OK);
+        assert_int_equal(st_key_encoder_open(&st_dirty_host, &by_pieces), ST_OK);
         for (int64_t keys = FEW; keys <= DISTINCT; keys += DISTINCT - FEW) {
             st_key_column column = {sizeof column, ST_KEYS_FIXED, LENGTH, items, .item_size = size};
             for (int64_t i = 0; i < LENGTH; i++) memcpy(items + i * size, &distinct[below(keys)], (size_t)size);
@@ -200,9 +216,11 @@ static void test_long_columns_match_their_short_pieces(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_layouts_give_the_same_codes), cmocka_unit_test(test_corrupt_offsets_and_views_stay_inside_the_buffers),
-        cmocka_unit_test(test_many_keys_with_failing_memory), cmocka_unit_test(test_the_cache_starts_empty_for_each_column),
-        cmocka_unit_test(test_long_columns_match_their_short_pieces)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_all_layouts_give_the_same_codes),
+                                       cmocka_unit_test(test_corrupt_offsets_and_views_stay_inside_the_buffers),
+                                       cmocka_unit_test(test_the_empty_key_needs_no_bytes),
+                                       cmocka_unit_test(test_many_keys_with_failing_memory),
+                                       cmocka_unit_test(test_the_cache_starts_empty_for_each_column),
+                                       cmocka_unit_test(test_long_columns_match_their_short_pieces)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

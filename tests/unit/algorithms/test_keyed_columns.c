@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
 
@@ -68,8 +69,10 @@ static void draw_block(test_table *table, int64_t number, int64_t width) {
     uint8_t *validity = table->validity[number] = malloc((size_t)(first_bit + rows + 7) / 8 + 1);
     fill(memory, (size_t)(rows * width), (size_t)size);
     draw_validity(validity, (first_bit + rows + 7) / 8);
-    table->chunks[number][0] = (st_chunk){memory, cut, stride, has_nulls && !has_chunks ? validity : NULL, first_bit};
-    table->chunks[number][1] = (st_chunk){memory + cut * stride * size, rows - cut, stride, has_nulls ? validity : NULL, first_bit + cut};
+    /* The second chunk comes first in memory, so that a read beyond one does not find the rows of the other. */
+    table->chunks[number][0] =
+        (st_chunk){memory + (rows - cut) * stride * size, cut, stride, has_nulls && !has_chunks ? validity : NULL, first_bit};
+    table->chunks[number][1] = (st_chunk){memory, rows - cut, stride, has_nulls ? validity : NULL, first_bit + cut};
     table->blocks[number] = (st_column_block){.struct_size = sizeof(st_column_block),
                                               .dtype = dtype,
                                               .chunks = table->chunks[number],
@@ -108,7 +111,7 @@ static void check_table(st_context *context, int64_t rows, int64_t groups, int64
     st_quantile_request_init(&table.request, groups, 0, below(8) == 0 ? MAX_COUNT : 1 + below(2));
     table.request.method = methods[below(4)];
     table.request.nan = (int32_t)(below(5) % 3);
-    table.request.threads = 1 + (int32_t)below(3);
+    table.request.threads = 1 + (int32_t)below(3) + (groups % 8 == 0 ? 61 : 0);
     for (int i = 0; i < MAX_COUNT; i++) table.q[i] = (double)below(11) / 10;
     draw_codes(&table);
     for (int64_t i = 0; i < table.block_count; i++) draw_block(&table, i, below(max_width + 1));
@@ -145,6 +148,38 @@ static void test_long_tables(void **state) {
     for (int i = 0; i < 16; i++) check_table(*state, i < 12 ? 40000 : 530000, 1 + below(1 << below(15)), i < 12 ? 9 : 3);
 }
 
+/* One group of adjacent columns of bytes. Column c has c, c + 1 and c + 2 in turn, and the quantiles are 0, 0.5 and 1 in turn. */
+static void check_byte_columns(st_context *context, int64_t rows, int64_t width, int64_t count) {
+    uint8_t *elements = malloc((size_t)(rows * width)), *values = malloc((size_t)(count * width));
+    int64_t *indices = malloc((size_t)(count * width) * sizeof *indices);
+    int32_t *codes = calloc((size_t)rows, sizeof *codes);
+    double *q = malloc((size_t)count * sizeof *q);
+    const st_chunk chunk = {.data = elements, .length = rows, .stride = width};
+    const st_column_block block = {sizeof block, ST_U8, &chunk, 1, width, 1, values, indices, count};
+    st_quantile_request request;
+    st_quantile_request_init(&request, 1, 0, count);
+    request.method = ST_QUANTILE_LOWER;
+    request.threads = 1;
+    for (int64_t i = 0; i < rows * width; i++) elements[i] = (uint8_t)(i % width + i / width % 3);
+    for (int64_t i = 0; i < count; i++) q[i] = (double)(i % 3) / 2;
+    assert_int_equal(st_keyed_column_quantiles(context, &request, &block, 1, codes, q), ST_OK);
+    for (int64_t i = 0; i < count * width; i++) assert_true(values[i] == i / count + i % count % 3 && indices[i] == i % count % 3);
+    free(elements);
+    free(values);
+    free(indices);
+    free(codes);
+    free(q);
+}
+
+/* For a group of this length, a panel has 64 columns. */
+static void test_a_narrow_last_panel(void **state) {
+    for (int64_t width = 64; width <= 81; width++) check_byte_columns(*state, 4200, width, 3);
+}
+
+static void test_as_many_quantiles_as_a_batch_holds_and_more(void **state) {
+    for (int64_t count = 1 << 15; count <= (1 << 15) + 1; count++) check_byte_columns(*state, 3, 2, count);
+}
+
 static void expect_error(st_status status, const char *text) {
     assert_int_equal(status, ST_E_ARGUMENT);
     if (strstr(st_last_message(), text) == NULL) fail_msg("\"%s\" does not contain \"%s\"", st_last_message(), text);
@@ -162,6 +197,11 @@ static void test_the_example_and_invalid_arguments(void **state) {
     assert_int_equal(st_keyed_column_quantiles(*state, &request, &valid, 1, codes, &half), ST_OK);
     assert_memory_equal(values, medians, sizeof medians);
     assert_int_equal(st_keyed_column_quantiles(*state, &request, NULL, 0, NULL, &half), ST_OK);
+    st_quantile_request other = request;
+    other.rows = 0;
+    assert_int_equal(st_keyed_column_quantiles(*state, &other, &valid, 1, invalid_codes, &half), ST_OK);
+    other.struct_size = 4;
+    expect_error(st_keyed_column_quantiles(*state, &other, NULL, 0, NULL, &half), "struct_size");
     expect_error(st_keyed_column_quantiles(NULL, &request, &valid, 1, codes, &half), "context is NULL");
     expect_error(st_keyed_column_quantiles(*state, NULL, &valid, 1, codes, &half), "request is NULL");
     expect_error(st_keyed_column_quantiles(*state, &request, NULL, 1, codes, &half), "blocks is NULL");
@@ -192,7 +232,7 @@ static void test_the_example_and_invalid_arguments(void **state) {
 
 static int open_context(void **state) {
     const st_context_options options = {
-        .struct_size = sizeof options, .threads = 3, .heuristics = ST_HEURISTICS_NONE, .wgpu_library = "none"};
+        .struct_size = sizeof options, .host = &st_dirty_host, .threads = 64, .heuristics = ST_HEURISTICS_NONE, .wgpu_library = "none"};
     st_context *context;
     if (st_context_create(&options, &context) != ST_OK) return -1;
     *state = context;
@@ -209,6 +249,8 @@ int main(void) {
         cmocka_unit_test(test_short_tables),
         cmocka_unit_test(test_wide_tables),
         cmocka_unit_test(test_long_tables),
+        cmocka_unit_test(test_a_narrow_last_panel),
+        cmocka_unit_test(test_as_many_quantiles_as_a_batch_holds_and_more),
         cmocka_unit_test(test_the_example_and_invalid_arguments),
     };
     return cmocka_run_group_tests(tests, open_context, close_context);

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "failing_host.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
@@ -125,7 +126,7 @@ static void check_quantiles(st_context *context, int32_t nan, int32_t threads) {
     }
     assert_int_equal(st_keyed_quantiles(context, &request, chunks, 2, codes, q, &values, indices), ST_OK);
     check_outputs(2 * groups);
-    assert_int_equal(st_grouping_open(NULL, codes, ROWS, groups, &grouping), ST_OK);
+    assert_int_equal(st_grouping_open(&st_dirty_host, codes, ROWS, groups, &grouping), ST_OK);
     for (int column = 0; column < 2; column++) {
         assert_int_equal(st_grouping_quantiles(context, &request, chunks, 2, grouping, q, &values, indices), ST_OK);
         check_outputs(2 * groups);
@@ -149,10 +150,10 @@ static void test_results_do_not_depend_on_the_threads(void **state) {
     }
 }
 
-/* The heavy group is the first, the last, and at each end of a range of 64. */
+/* The heavy group is the first, the last, and at each end of a range of 64. Skipped rows are no group, however many they are. */
 static void test_a_heavy_group_in_any_place(void **state) {
-    static const int32_t places[] = {0, 63, 64, 2999};
-    for (size_t i = 0; i < 4; i++) {
+    static const int32_t places[] = {0, 63, 64, 2999, -1};
+    for (size_t i = 0; i < 5; i++) {
         make_codes(UNIFORM, 3000);
         for (int64_t row = 0; row < ROWS; row++)
             if (below(2) == 0) codes[row] = places[i];
@@ -252,7 +253,7 @@ static void test_failing_memory(void **state) {
 
 static int open_context(void **state) {
     st_random_seed(&generator, 1);
-    return open_with(NULL, 64, (st_context **)state) == ST_OK ? 0 : -1;
+    return open_with(&st_dirty_host, 64, (st_context **)state) == ST_OK ? 0 : -1;
 }
 
 static int close_context(void **state) {

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "failing_host.h"
 #include "random_elements.h"
 #include "rank/element_bits.h"
@@ -46,6 +47,7 @@ typedef struct table {
     int32_t codes[ROWS];
     double numbers[ROWS], sorted[ROWS];
     uint64_t storage[2 * ROWS];
+    uint64_t first_chunk[2 * ROWS]; /* a copy that the other chunks do not follow */
     uint8_t validity[ROWS / 8 + 1];
     st_chunk chunks[CHUNKS];
 } table;
@@ -98,6 +100,8 @@ static void make_table(table *made) {
     for (int i = 0; i < CHUNKS; i++)
         made->chunks[i] = (st_chunk){(char *)made->storage + ends[i] * stride * size, ends[i + 1] - ends[i], stride,
                                      null_odds != 0 && ends[i] < nulls_end ? made->validity : NULL, ends[i]};
+    memset(made->first_chunk, 0, sizeof made->first_chunk);
+    made->chunks[0].data = memcpy(made->first_chunk, made->storage, (size_t)(cut * stride * size));
     for (int64_t group = 0, at = 0; group < made->groups; made->offsets[++group] = at) {
         for (int64_t row = 0; row < ROWS; row++) {
             if (made->codes[row] != group) continue;
@@ -180,7 +184,7 @@ static void test_keyed_calls_match_grouped_calls(void **state) {
     (void)state;
     static table input;
     st_random_seed(&generator, 3);
-    st_context *context = open_context(NULL);
+    st_context *context = open_context(&st_dirty_host);
     for (int round = 0; round < 200; round++) {
         make_table(&input);
         for (int call = 0; call < 4; call++) check_rank(context, &input);
@@ -277,8 +281,15 @@ static void check_best_rows(st_context *context, const long_table *input, st_ran
             expected[at] = row;
         }
     }
+    st_chunk apart[LONG_CHUNKS]; /* so that a read beyond one chunk does not find the rows of the next */
+    for (int i = 0; i < LONG_CHUNKS; i++) {
+        const size_t bytes = (size_t)(input->chunks[i].length * st_dtype_size(input->dtype));
+        apart[i] = input->chunks[i];
+        apart[i].data = bytes == 0 ? NULL : memcpy(malloc(bytes), input->chunks[i].data, bytes);
+    }
     request.dtype = input->dtype;
-    assert_int_equal(st_keyed_rank(context, &request, input->chunks, LONG_CHUNKS, input->codes, NULL, indices), ST_OK);
+    assert_int_equal(st_keyed_rank(context, &request, apart, LONG_CHUNKS, input->codes, NULL, indices), ST_OK);
+    for (int i = 0; i < LONG_CHUNKS; i++) free((void *)(uintptr_t)apart[i].data);
     assert_memory_equal(indices, expected, (size_t)(input->groups * request.k) * sizeof *indices);
 }
 
@@ -287,7 +298,7 @@ static void test_ordered_tables_match_the_reference(void **state) {
     static const st_dtype dtypes[] = {ST_F32, ST_F64, ST_I32, ST_I64};
     static long_table input;
     st_random_seed(&generator, 5);
-    st_context *context = open_context(NULL);
+    st_context *context = open_context(&st_dirty_host);
     for (int round = 0; round < 20 * SHAPES; round++) {
         st_rank_request request;
         input.dtype = dtypes[below(4)];
@@ -335,7 +346,7 @@ static void test_errors_name_the_first_row_of_an_ordered_table(void **state) {
     int64_t indices[MAX_K];
     st_rank_request request;
     st_random_seed(&generator, 7);
-    st_context *context = open_context(NULL);
+    st_context *context = open_context(&st_dirty_host);
     st_rank_request_init(&request, ST_TOPK, 1, 0, MAX_K);
     request.dtype = ST_F64;
     request.nan_rule = ST_NAN_ERROR;
@@ -346,6 +357,23 @@ static void test_errors_name_the_first_row_of_an_ordered_table(void **state) {
     st_element_store(ST_F64, &input.storage[20000], NAN);
     st_element_store(ST_F64, &input.storage[39000], NAN);
     expect_error(st_keyed_rank(context, &request, input.chunks, LONG_CHUNKS, input.codes, NULL, indices), ST_E_NAN, "row 20000 ");
+    st_context_destroy(context);
+}
+
+static void test_ascending_codes_are_checked_at_both_ends(void **state) {
+    (void)state;
+    static const float elements[ROWS];
+    static int32_t codes[ROWS];
+    const st_chunk chunk = {elements, ROWS, .stride = 1};
+    float values[2];
+    st_quantile_request request;
+    st_context *context = open_context(&st_dirty_host);
+    st_quantile_request_init(&request, 2, 0, 1);
+    codes[ROWS - 1] = 2;
+    expect_error(st_keyed_quantiles(context, &request, &chunk, 1, codes, &(double){0}, values, NULL), ST_E_ARGUMENT, "codes[2999] is 2");
+    codes[ROWS - 1] = 1;
+    codes[0] = -2;
+    expect_error(st_keyed_quantiles(context, &request, &chunk, 1, codes, &(double){0}, values, NULL), ST_E_ARGUMENT, "codes[0] is -2");
     st_context_destroy(context);
 }
 
@@ -360,7 +388,7 @@ static void test_the_example_and_invalid_arguments(void **state) {
     st_key_encoder *encoder;
     st_rank_request request;
     st_quantile_request quantile;
-    st_context *context = open_context(NULL);
+    st_context *context = open_context(&st_dirty_host);
     assert_int_equal(st_key_encoder_open(NULL, &encoder), ST_OK);
     assert_int_equal(st_key_encoder_add(encoder, &keys, codes), ST_OK);
     st_rank_request_init(&request, ST_TOPK, st_key_encoder_count(encoder), 0, 1);
@@ -379,6 +407,11 @@ static void test_the_example_and_invalid_arguments(void **state) {
     expect_error(st_keyed_rank(context, &request, NULL, 1, codes, values, indices), ST_E_ARGUMENT, "chunks is NULL");
     expect_error(st_keyed_rank(context, &request, &chunk, 1, codes, values, NULL), ST_E_ARGUMENT, "indices is NULL");
     expect_error(st_keyed_rank(context, NULL, &chunk, 1, codes, values, indices), ST_E_ARGUMENT, "request");
+    request.struct_size = quantile.struct_size = 4;
+    expect_error(st_keyed_rank(context, &request, &chunk, 1, codes, values, indices), ST_E_ARGUMENT, "struct_size");
+    expect_error(st_keyed_quantiles(context, &quantile, &chunk, 1, codes, &half, values, NULL), ST_E_ARGUMENT, "struct_size");
+    request.struct_size = sizeof request;
+    quantile.struct_size = sizeof quantile;
     elements[3] = NAN;
     request.nan_rule = ST_NAN_ERROR;
     quantile.nan = ST_QUANTILE_NAN_REFUSED;
@@ -393,6 +426,47 @@ static void test_the_example_and_invalid_arguments(void **state) {
     chunk.length = -1;
     expect_error(st_keyed_rank(context, &request, &chunk, 1, codes, values, indices), ST_E_ARGUMENT, "chunks[0]");
     st_key_encoder_close(encoder);
+    st_context_destroy(context);
+}
+
+/* Rows ascend, and go to the groups in turn, from the last. Most groups may be empty, and k may be beyond every group. */
+static void check_few_rows(st_context *context, int64_t rows, int64_t groups, int64_t k) {
+    double elements[ROWS], *values = malloc((size_t)(groups * k) * sizeof *values);
+    int64_t *indices = malloc((size_t)(groups * k) * sizeof *indices);
+    int32_t codes[ROWS];
+    const st_chunk chunk = {elements, rows, .stride = 1};
+    st_rank_request request;
+    st_quantile_request quantile;
+    for (int64_t row = 0; row < rows; row++) {
+        elements[row] = (double)row + 1;
+        codes[row] = (int32_t)(groups - 1 - row % groups);
+    }
+    st_rank_request_init(&request, ST_BOTTOMK, groups, 0, k);
+    st_quantile_request_init(&quantile, groups, 0, 1);
+    request.dtype = quantile.dtype = ST_F64;
+    request.nan_rule = ST_NAN_ERROR;
+    quantile.method = ST_QUANTILE_LOWER;
+    assert_int_equal(st_keyed_rank(context, &request, &chunk, 1, codes, values, indices), ST_OK);
+    for (int64_t i = 0; i < groups * k; i++) {
+        const int64_t row = groups - 1 - i / k + i % k * groups;
+        assert_true(row < rows ? indices[i] == row && values[i] == elements[row] : indices[i] == -1 && values[i] == 0);
+    }
+    assert_int_equal(st_keyed_quantiles(context, &quantile, &chunk, 1, codes, &(double){0}, values, indices), ST_OK);
+    for (int64_t i = 0, row = groups - 1; i < groups; i++, row--)
+        assert_true(row < rows ? indices[i] == row && values[i] == elements[row] : indices[i] == -1 && isnan(values[i]));
+    free(values);
+    free(indices);
+}
+
+static void test_few_rows_in_any_number_of_groups(void **state) {
+    static const int64_t row_counts[] = {0, 1, 2, 63, 64, 257}, group_counts[] = {1, 2, 65, 1025, 16385};
+    st_context *context = open_context(&st_dirty_host);
+    (void)state;
+    for (size_t i = 0; i < sizeof row_counts / sizeof *row_counts; i++) {
+        for (size_t j = 0; j < sizeof group_counts / sizeof *group_counts; j++)
+            for (int64_t k = 1; k <= 5; k += 4) check_few_rows(context, row_counts[i], group_counts[j], k);
+        if (i % 2 != 0) check_few_rows(context, row_counts[i], (1 << 18) + 1, 1); /* too many for one set of heaps */
+    }
     st_context_destroy(context);
 }
 
@@ -430,7 +504,9 @@ int main(void) {
                                        cmocka_unit_test(test_ordered_tables_match_the_reference),
                                        cmocka_unit_test(test_only_a_table_that_defeats_all_orders_is_sorted_by_group),
                                        cmocka_unit_test(test_errors_name_the_first_row_of_an_ordered_table),
+                                       cmocka_unit_test(test_ascending_codes_are_checked_at_both_ends),
                                        cmocka_unit_test(test_the_example_and_invalid_arguments),
+                                       cmocka_unit_test(test_few_rows_in_any_number_of_groups),
                                        cmocka_unit_test(test_keyed_calls_with_failing_memory)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

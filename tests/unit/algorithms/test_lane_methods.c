@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "random_elements.h"
 #include "rank/element_number.h"
 #include "rolling/moving_job.h"
@@ -30,7 +31,7 @@ static int open_contexts(void **state) {
     st_random_seed(&generator, 1);
     for (int i = 0; i < CONTEXTS; i++) {
         const st_context_options options = {
-            .struct_size = sizeof options, .threads = 2, .cpu_disable = disabled[i], .wgpu_library = "none"};
+            .struct_size = sizeof options, .host = &st_dirty_host, .threads = 2, .cpu_disable = disabled[i], .wgpu_library = "none"};
         if (st_context_create(&options, &contexts[i]) != ST_OK) return 1;
     }
     return 0;
@@ -78,7 +79,7 @@ static void fill_special(st_dtype dtype, int64_t count) {
 }
 
 static void check_tree(st_rolling_job *job) {
-    job->values = (char *)wanted;
+    job->values = memset(wanted, 0x55, result_bytes(job));
     assert_int_equal(st_rolling_long_windows(job), ST_OK);
     for (int i = 0; i < CONTEXTS; i++) {
         job->resources = st_resources_of(contexts[i]);
@@ -108,6 +109,11 @@ static void check_random_tree(int64_t rows, int64_t cols, int64_t window) {
     if (between(0, 2) == 0) {
         request->value_row_stride = 1;
         request->value_col_stride = rows;
+    }
+    if (rows * cols <= MAX_ELEMENTS / 2 && window % 3 == 0) { /* outputs with gaps */
+        request->value_row_stride *= 2;
+        request->value_col_stride *= 2;
+        request->value_stride *= 2;
     }
     if (st_is_float(dtype) && between(0, 1))
         fill_special(dtype, rows * cols);

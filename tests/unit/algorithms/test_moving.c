@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "failing_host.h"
 #include "random_elements.h"
 #include "rank/element_number.h"
@@ -28,7 +29,7 @@ enum { CONTEXTS = sizeof disabled / sizeof disabled[0] };
 
 static int open_contexts(void **state) {
     static st_context *contexts[CONTEXTS];
-    for (int i = 0; i < CONTEXTS; i++) contexts[i] = open_context(NULL, 3, disabled[i]);
+    for (int i = 0; i < CONTEXTS; i++) contexts[i] = open_context(&st_dirty_host, i == 1 ? 64 : 3, disabled[i]);
     *state = contexts;
     return 0;
 }

@@ -11,8 +11,10 @@
 #include <cmocka.h>
 
 #include "base/cancellation.h"
+#include "dirty_host.h"
 #include "random_elements.h"
 #include "rank/order.h"
+#include "rankdata/slice_ranks.h"
 #include "spiraltorch/spiraltorch.h"
 
 enum { ISAS = 4, SHARED = 140000, MAX_ELEMENTS = 2 * SHARED };
@@ -32,7 +34,7 @@ static element sorted[MAX_ELEMENTS];
 
 static int set_up(void **state) {
     static const char *const disabled[ISAS] = {NULL, "avx512", "avx512,avx2", "avx512,avx2,neon"};
-    st_context_options options = {.struct_size = sizeof options, .threads = 3, .wgpu_library = "none"};
+    st_context_options options = {.struct_size = sizeof options, .host = &st_dirty_host, .threads = 64, .wgpu_library = "none"};
     int failures = 0;
     (void)state;
     st_random_seed(&generator, 1);
@@ -93,12 +95,12 @@ static void rank_row(const st_rankdata_request *request, int64_t row) {
     }
 }
 
-/* Compares the first `isas` instruction sets with the reference, on one thread and on three. */
+/* Compares the first `isas` instruction sets with the reference, on one thread and on three or 64. */
 static void check(st_rankdata_request request, int isas) {
     const size_t bytes = (size_t)(request.rows * request.cols) * sizeof *found;
     for (int64_t row = 0; row < request.rows; row++) rank_row(&request, row);
     for (int i = 0; i < 2 * isas; i++) {
-        request.threads = i % 2 == 0 ? 1 : 3;
+        request.threads = i % 2 == 0 ? 1 : request.descending ? 64 : 3;
         memset(found, 0, bytes);
         assert_int_equal(st_rankdata(contexts[i / 2], &request, input, found), ST_OK);
         if (memcmp(found, expected, bytes) != 0)
@@ -235,6 +237,21 @@ static void test_rows_of_a_few_elements(void **state) {
     }
 }
 
+/* The first row of a batch decides how all its rows are ranked. */
+static void test_short_rows_that_start_with_a_special_one(void **state) {
+    static const int64_t widths[] = {1, 7, 8, ST_MAX_TINY_COLS, ST_MAX_TINY_COLS + 1};
+    (void)state;
+    for (int i = 0; i < 100; i++) {
+        st_rankdata_request request = random_request(ST_F64, 40, widths[i % 5]);
+        st_random_fill(&generator, ST_F64, ST_DATA_NAN, input, (size_t)(request.rows * request.cols));
+        for (int64_t col = 0; col < request.cols; col++) {
+            const double firsts[] = {NAN, 1, (double)col, (double)-col};
+            memcpy(&input[col], &firsts[i % 4], sizeof *input);
+        }
+        check(request, ISAS);
+    }
+}
+
 static void assert_fails(const st_rankdata_request *request, const void *elements, double *ranks, st_status status, const char *words) {
     assert_int_equal(st_rankdata(contexts[0], request, elements, ranks), status);
     if (strstr(st_last_message(), words) == NULL) fail_msg("\"%s\" lacks \"%s\"", st_last_message(), words);
@@ -288,6 +305,9 @@ static void test_invalid_arguments(void **state) {
     assert_fails(&valid, input, NULL, ST_E_ARGUMENT, "ranks is NULL");
     assert_fails(&valid, (char *)input + 1, found, ST_E_ARGUMENT, "input is not aligned");
     assert_fails(&valid, found + 14, found, ST_E_ARGUMENT, "ranks overlaps input");
+    request = valid;
+    request.rows = 0;
+    assert_int_equal(st_rankdata(contexts[0], &request, NULL, NULL), ST_OK);
     valid.cols = 0;
     assert_int_equal(st_rankdata(contexts[0], &valid, NULL, NULL), ST_OK);
 }
@@ -316,6 +336,7 @@ int main(void) {
                                        cmocka_unit_test(test_a_row_that_threads_share),
                                        cmocka_unit_test(test_groups_and_strides),
                                        cmocka_unit_test(test_rows_of_a_few_elements),
+                                       cmocka_unit_test(test_short_rows_that_start_with_a_special_one),
                                        cmocka_unit_test(test_refused_nan),
                                        cmocka_unit_test(test_cancellation),
                                        cmocka_unit_test(test_invalid_arguments)};

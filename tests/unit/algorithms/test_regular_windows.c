@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "dirty_host.h"
 #include "failing_host.h"
 #include "random_elements.h"
 #include "rolling/moving_job.h"
@@ -30,7 +31,7 @@ typedef struct window_case {
 } window_case;
 
 static int open_context(void **state) {
-    const st_context_options options = {.struct_size = sizeof options, .threads = 2, .wgpu_library = "none"};
+    const st_context_options options = {.struct_size = sizeof options, .host = &st_dirty_host, .threads = 2, .wgpu_library = "none"};
     return st_context_create(&options, (st_context **)state);
 }
 

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "allocation_sweep.h"
+#include "dirty_host.h"
 #include "random_elements.h"
 #include "sanitized.h"
 #include "spiraltorch/spiraltorch.h"
@@ -26,8 +27,12 @@ static int open_contexts(void **state) {
     (void)state;
     st_random_seed(&source, 1);
     for (int i = 0; i < CONTEXTS; i++) {
-        const st_context_options options = {
-            .struct_size = sizeof options, .threads = threads[i], .wgpu_library = "none", .cuda_library = "none", .hip_library = "none"};
+        const st_context_options options = {.struct_size = sizeof options,
+                                            .host = &st_dirty_host,
+                                            .threads = threads[i],
+                                            .wgpu_library = "none",
+                                            .cuda_library = "none",
+                                            .hip_library = "none"};
         if (st_context_create(&options, &contexts[i]) != ST_OK) return -1;
     }
     return 0;
