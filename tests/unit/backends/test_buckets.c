@@ -13,6 +13,7 @@
 #include "allocation_sweep.h"
 #include "arranged_rows.h"
 #include "base/sample_offset.h"
+#include "buckets/bucket_kernels.h"
 #include "buckets/bucket_rows.h"
 #include "guard_pages.h"
 #include "random_elements.h"
@@ -244,6 +245,29 @@ static void check_quantiles(const st_quantile_request *request, const char *elem
     }
 }
 
+/* Near the row's ends the ranges are narrow, so only their number keeps one pass from serving them. */
+static void test_more_ranges_than_one_pass_has(void **state) {
+    enum { COUNT = ST_MAX_BUCKET_RANGES + 1 };
+    double q[COUNT], values[COUNT];
+    (void)state;
+    for (int64_t i = 0; i < LONG; i++) st_element_store(ST_F64, &row[i], uniform());
+    for (int i = 0; i < COUNT; i++) {
+        const int step = i / 2;
+        q[i] = fabs(i % 2 - 0.004 * step * (step + 1));
+    }
+    for (int count = COUNT - 1; count <= COUNT; count++) {
+        st_quantile_request request;
+        st_quantile_request_init(&request, 1, LONG, count);
+        request.dtype = ST_F64;
+        request.method = ST_QUANTILE_LOWER;
+        int is_done;
+        const st_bucket_options options = {st_resources_of(contexts[0]), 1, .one_pass_only = 1};
+        assert_int_equal(st_bucket_quantiles(&options, &request, row, q, values, &is_done), ST_OK);
+        assert_int_equal(is_done, count < COUNT);
+        if (is_done) check_quantiles(&request, (const char *)row, q, (const char *)values);
+    }
+}
+
 static void test_quantiles_of_rows_and_columns(void **state) {
     enum { ROWS = 3, COUNT = 25 };
     static const st_dtype dtypes[] = {ST_F64, ST_F32, ST_F16, ST_I64, ST_U8};
@@ -339,6 +363,7 @@ int main(void) {
                                        cmocka_unit_test(test_quantiles_of_rows_and_columns),
                                        cmocka_unit_test(test_an_early_nan_ends_the_row),
                                        cmocka_unit_test(test_a_refused_nan_is_named),
-                                       cmocka_unit_test(test_failing_allocations)};
+                                       cmocka_unit_test(test_failing_allocations),
+                                       cmocka_unit_test(test_more_ranges_than_one_pass_has)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }
