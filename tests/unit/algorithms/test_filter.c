@@ -253,7 +253,8 @@ static void test_medians_of_nine_in_a_taller_box(void **state) {
 /* Few enough elements for a network, in a box that is too large for its tiles. */
 static void test_a_sparse_footprint_in_a_large_box(void **state) {
     enum { SIDE = 300, HEIGHT = 5, WIDTH = 70 };
-    static const uint8_t footprint[SIDE * SIDE] = {[0] = 1, [SIDE - 1] = 1, [777] = 1, [SIDE * SIDE / 2] = 1, [SIDE * SIDE - 1] = 1};
+    static uint8_t footprint[SIDE * SIDE];
+    footprint[0] = footprint[SIDE - 1] = footprint[777] = footprint[SIDE * SIDE / 2] = footprint[SIDE * SIDE - 1] = 1;
     float x[HEIGHT * WIDTH], y[HEIGHT * WIDTH];
     st_filter_request request;
     st_random random;
