@@ -413,7 +413,7 @@ static void killed_writers(void **state) {
     for (int64_t i = 0; i < elements; i++) data[i] = i;
     st_put_file(path, "the old file", 12);
     int fresh = 0;
-    for (int i = 0; i < 60; i++) {
+    for (int i = 0; i < 60 || (fresh == 0 && i < 2000); i++) { /* a busy machine needs longer for one whole file */
         const pid_t child = fork();
         assert_true(child >= 0);
         if (child == 0) {

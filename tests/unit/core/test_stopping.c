@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "failing_host.h"
 #include "sanitized.h"
 #include "spiraltorch/spiraltorch.h"
@@ -173,8 +174,9 @@ static void test_going_on(void **state) {
     struct program program = {.caller = pthread_self(), .is_on_caller = 1};
     st_failing_host_open(&failing, 0);
     st_context *context = open_context(&failing, 2, &program);
+    const int64_t start = st_clock_ns();
     assert_int_equal(rank(context, SOME), ST_OK);
-    assert_in_range(program.asked, 1, 1000);
+    assert_in_range(program.asked, 1, 2 + (st_clock_ns() - start) / 50000000);
     assert_memory_equal(values, values + (SOME - 1) * K, K * sizeof *values);
     program.asked = 0;
     program.stop_at = 1;
