@@ -120,7 +120,7 @@ def test_empty_inputs():
 def test_many_quantiles_equal_single_ones(window, options):
     """They take several passes, of which the last is shorter."""
     q = np.linspace(0, 1, 67)
-    for x in (X, np.where(np.isnan(X), np.datetime64("NaT"), DISTINCT[::-1])):
+    for x in (X, np.where(np.isnan(X), np.datetime64("NaT", "ns"), DISTINCT[::-1])):
         singles = [st.rolling_quantile(x, each, window, min_count=1, **options) for each in q]
         assert_array_equal(st.rolling_quantile(x, q, window, min_count=1, **options), singles)
 
