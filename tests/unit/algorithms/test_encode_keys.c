@@ -13,6 +13,7 @@
 #include "dirty_host.h"
 #include "failing_host.h"
 #include "groups/key_source.h"
+#include "guard_pages.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
 
@@ -123,11 +124,14 @@ enum { STRIPES, BUCKETS, DENSE, SKEWED, ALGORITHMS };
 /* For this range, 64 threads read a prefix of the rows, but cannot afford private tables. */
 enum { FEW_KEYS = 24 };
 
+/* Even of 90 sorted strings, these rows have long ones, which each stripe must copy. */
+enum { PREFIX = 2500 };
+
 static st_status run_algorithm(st_context *context, int algorithm, int32_t threads, int32_t keys, st_key_codes *result) {
     const st_resources *resources = st_resources_of(context);
     const st_key_source source = {&resources->host, {resources->pool, threads}, chunks, firsts, CHUNKS, ROWS};
     *result = (st_key_codes){codes, first_rows, 0};
-    if (algorithm == STRIPES) return st_encode_key_stripes(&source, threads == 1 ? ROWS : 300, result);
+    if (algorithm == STRIPES) return st_encode_key_stripes(&source, threads == 1 ? ROWS : PREFIX, result);
     if (algorithm == BUCKETS) return st_encode_key_buckets(&source, result);
     if (algorithm == SKEWED) return st_encode_skewed_keys(&source, result);
     if (keys <= FEW_KEYS) return st_encode_dense_keys(&source, (st_dense_range){(uint64_t)-100, FEW_KEYS}, result);
@@ -230,6 +234,23 @@ static void test_pairs(void **state) {
     }
 }
 
+static void test_keys_of_every_width_end_at_a_guard_page(void **state) {
+    enum { LENGTH = 10 };
+    st_guarded guarded;
+    assert_int_equal(st_guarded_open(&guarded, LENGTH * MAX_KEY), 0);
+    for (int64_t size = 1; size <= MAX_KEY; size++) {
+        char *keys = st_guarded_place(&guarded, (size_t)(LENGTH * size), 1);
+        for (int64_t row = 0; row < LENGTH; row++) keys[(row + 1) * size - 1] = (char)(row % 3);
+        const st_key_column column = {
+            .struct_size = sizeof column, .layout = ST_KEYS_FIXED, .length = LENGTH, .items = keys, .item_size = size};
+        int64_t count;
+        assert_int_equal(st_encode_keys(*state, &column, 1, codes, first_rows, &count), ST_OK);
+        assert_int_equal(count, 3);
+        for (int64_t row = 0; row < LENGTH; row++) assert_int_equal(codes[row], row % 3);
+    }
+    st_guarded_close(&guarded);
+}
+
 static void expect_error(st_status status, const char *message) {
     assert_int_equal(status, ST_E_ARGUMENT);
     if (strstr(st_last_message(), message) == NULL) fail_msg("\"%s\" does not contain \"%s\"", st_last_message(), message);
@@ -325,6 +346,7 @@ int main(void) {
                                        cmocka_unit_test(test_integers_at_the_ends_of_their_range),
                                        cmocka_unit_test(test_skewed_keys),
                                        cmocka_unit_test(test_pairs),
+                                       cmocka_unit_test(test_keys_of_every_width_end_at_a_guard_page),
                                        cmocka_unit_test(test_invalid_arguments),
                                        cmocka_unit_test(test_failing_memory),
                                        cmocka_unit_test(test_few_sorted_keys_take_little_memory),
