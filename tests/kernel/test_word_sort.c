@@ -11,7 +11,7 @@
 
 #include "cpu/kernels.h"
 
-enum { MAX_WORDS = 40000, GUARD_WORDS = 8, KINDS = 12 };
+enum { MAX_WORDS = 40000, GUARD_WORDS = 8, KINDS = 13 };
 
 static const uint64_t guard = 0x5555aaaa5555aaaa;
 static uint64_t random_state = 1;
@@ -36,6 +36,7 @@ static uint64_t word_of_kind(int kind, size_t position) {
         case 8: return (r % 2 << 63 | (r >> 40) << 32) + (r % 3 << 61) + position; /* gaps, as between floats of both signs */
         case 9: return r % 4000 << 48 | position;                                  /* keys with even low bits, as of bfloat16 */
         case 10: return r % 97 == 0 ? r : ((uint64_t)1 << 62) + (r >> 30);         /* a tight cluster with outliers */
+        case 11: return (uint64_t)(position / 3) << 31 | (position % 3 != 1);      /* many short runs with equal entries */
         default: return UINT64_MAX - position;
     }
 }

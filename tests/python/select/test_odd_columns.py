@@ -223,7 +223,7 @@ def test_a_column_of_booleans_is_promoted_with_the_others():
         st.median(frame_with(NULLS), 0, by=KEYS)
 
 
-@pytest.mark.parametrize("dim", [2**64, -2**64, 2**32, 2, -3])
+@pytest.mark.parametrize("dim", [2**64, -2**64, 2**32, -2 - 2**32, 2, -3])
 def test_an_axis_out_of_range_by_key(dim):
     matrix = np.stack([VALUES] * 6)
     for x in VALUES, matrix, ArrowColumn([DOUBLES]), table_of(*[DOUBLES] * 6):

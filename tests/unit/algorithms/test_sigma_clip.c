@@ -168,6 +168,7 @@ static void test_long_rows(void **state) {
         check_shape(40, 1025, variant);
         check_shape(2, 8192 + 17, variant);
         check_shape(1, MAX_ELEMENTS - variant, variant);
+        check_shape(0, MAX_ELEMENTS, variant);
     }
 }
 

@@ -50,7 +50,7 @@ static st_gpu_limits random_limits(void) {
 }
 
 static void pick_request(int has_quantiles, st_rank_request *resolved) {
-    const int64_t cols = any_size(UINT32_MAX - 1), width = any_size(has_quantiles && cols > 4 ? 4 : cols);
+    const int64_t cols = any_size(UINT32_MAX - 1), most = has_quantiles && cols > 4 ? 4 : cols, width = chance(8) ? most : any_size(most);
     st_rank_request request;
     st_rank_request_init(&request, has_quantiles ? ST_WINDOW : (int32_t)between(ST_TOPK, ST_WINDOW), any_size(1 << 16), cols, width);
     if (request.kind == ST_WINDOW) {
@@ -83,7 +83,7 @@ static void pick_choice(const st_gpu_limits *limits, st_plan *plan) {
 /* Rows or columns are adjacent, sometimes with gaps or reversed. The program serves some of the rows, or those of a list. */
 static st_gpu_layout random_layout(const st_rank_request *request, int has_quantiles) {
     const int64_t rows = request->rows, cols = request->cols, size = st_dtype_size(request->dtype);
-    const int64_t step = chance(4) ? between(2, 3) : 1, width = st_request_width(request);
+    const int64_t step = chance(4) ? between(2, chance(2) ? 3 : 64) : 1, width = st_request_width(request);
     const int needs_one_binding = has_quantiles && cols <= ST_GPU_MAX_NETWORK_COLS; /* which callers see to */
     const int is_transposed = !needs_one_binding && cols * rows < 1 << 24 && chance(4);
     st_gpu_layout layout = {.input_base = (uint64_t)between(0, 3),
@@ -137,7 +137,7 @@ static void check_bound(const st_gpu_slice *slice, uint64_t size, uint64_t place
 static int reads_input(const st_gpu_step *step) {
     const uint32_t kernel = step->variant.kernel, flags = step->numbers.flags;
     if (step == &program.steps[program.count - 1] && (flags & ST_GPU_NUMBERS_VALUES) && !(flags & ST_GPU_NUMBERS_DEFERRED)) return 1;
-    const int sorts_scratch = kernel >= ST_GPU_KERNEL_ROOM_SORT && kernel <= ST_GPU_KERNEL_SORT_SCATTER;
+    const int sorts_scratch = kernel == ST_GPU_KERNEL_ROOM_SORT || kernel == ST_GPU_KERNEL_SORT_SCAN;
     return step->variant.source == ST_GPU_SOURCE_ROWS && !sorts_scratch && kernel != ST_GPU_KERNEL_WIDE_NARROW &&
            kernel != ST_GPU_KERNEL_WIDE_COUNT;
 }
