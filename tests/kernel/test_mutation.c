@@ -168,6 +168,7 @@ static void check_run(const st_cpu_kernels *table, st_cpu_family family, char *i
     const st_rank_buffers buffers = {.struct_size = sizeof buffers,
                                      .input = input + (MOST_ELEMENTS * 8 - (size_t)(rows * cols) * size),
                                      .row_list_count = rows,
+                                     .lengths = st_random_chance(&rng, 1, 8) ? (const void *)input : NULL, /* they change too */
                                      .values = st_guarded_place(&values_pages, written * size, 1),
                                      .values_stride = k,
                                      .indices = st_guarded_place(&indices_pages, written * 8, 1),

@@ -120,6 +120,15 @@ static void test_corrupt_offsets_and_views_stay_inside_the_buffers(void **state)
                             views = column_of(&keys, ST_KEYS_VIEWS, keys.views, 16);
         expect_error(st_key_encoder_add(encoder, &offsets, codes), ST_E_ARGUMENT, "outside the buffers");
         expect_error(st_key_encoder_add(encoder, &views, codes), ST_E_ARGUMENT, "outside the buffers");
+        st_key_column invalid[5];
+        for (int i = 0; i < 5; i++) invalid[i] = round % 2 ? offsets : views;
+        invalid[0].buffer_count = round % 2 ? 0 : -1;
+        invalid[1].buffers = NULL;
+        invalid[2].buffer_sizes = NULL;
+        invalid[3].buffer_count = invalid[4].buffer_count = 1;
+        invalid[3].buffer_sizes = &(int64_t){-1};
+        invalid[4].buffers = &(const void *){NULL};
+        for (int i = 0; i < 5; i++) expect_error(st_key_encoder_add(encoder, &invalid[i], codes), ST_E_ARGUMENT, "keys.buffer");
         free(keys.buffer);
     }
     st_key_encoder_close(encoder);
