@@ -15,6 +15,19 @@ PROGRAM = Path(os.environ.get("SPIRALTORCH", str(BUILD / "spiraltorch")))
 LIBRARY = BUILD / "libspiraltorch.so"
 
 
+class Samples:
+    """A record's folder `pickles` or `stored`. `samples / name` is a file in it, or in the earlier record that its reused.txt names."""
+
+    def __init__(self, release, folder):
+        self.release, self.folder = release, folder
+
+    def __truediv__(self, name):
+        listing = self.release / "reused.txt"
+        reused = dict(map(str.split, listing.read_text(encoding="utf-8").splitlines())) if listing.exists() else {}
+        relative = f"{self.folder}/{name}"
+        return RELEASED.parent / reused[relative] if relative in reused else self.release / relative
+
+
 def own_environment(state, **more):
     """Nothing of this machine: no state folder, rules, settings or GPU of its own."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith(("ST_", "SPIRAL"))}

@@ -4,9 +4,9 @@
 usage: ST_BUILD=BUILD PYTHONPATH=BUILD/python python3 tests/released/record.py SOURCE_TREE tests/released/N
 
 BUILD is a build of SOURCE_TREE on x86-64 with debug information. This needs abidw, the optional packages that the Python package
-imports, and the oldest supported NumPy, whose pickles every later one reads. PySpark needs no Java here, and PyArrow 18 works with that
-NumPy. Put files that the release wrote into N/stored first, including those that the samples read from STORED. Add N/include/ to
-tools/lint_exempt.txt afterward. Until the release is tagged, run this again whenever the interface changes. It writes:
+imports, polars, and the oldest supported NumPy, whose pickles every later one reads. PySpark needs no Java here, and PyArrow 18 works
+with that NumPy. Put files that the release wrote into N/stored first, including those that the samples read from STORED. Add N/include/
+to tools/lint_exempt.txt afterward. Until the release is tagged, run this again whenever the interface changes. It writes:
 
     include/          the public headers
     symbols.txt       the exported functions with their symbol versions
@@ -15,6 +15,7 @@ tools/lint_exempt.txt afterward. Until the release is tagged, run this again whe
     python.txt        modules, names and signatures (see signatures.py)
     objects.json      the attributes and the behavior of an instance of each public class (see samples.py)
     pickles/          those instances that can be pickled
+    reused.txt        the pickles and stored files that were left out, each with its identical copy in an earlier record
     SHA256SUMS        of everything in the folder, as a record is never edited
 """
 import ast
@@ -39,8 +40,9 @@ import samples_0_3
 import samples_0_4
 import samples_0_5
 import samples_0_6
+import samples_0_7
 import spiraltorch
-from library import LIBRARY, described, exported, options_of, said
+from library import LIBRARY, RECORDED, RELEASED, described, exported, options_of, said
 from signatures import method_signature, signature_of
 
 # Signatures are recorded for what these modules export. Of all other modules, only the names are.
@@ -163,7 +165,8 @@ def pickled(thing):
 
 
 def record_objects(release, public):
-    all_samples = samples_0_6.SAMPLES | samples_0_5.SAMPLES | samples_0_4.SAMPLES | samples_0_3.SAMPLES | samples.SAMPLES
+    all_samples = samples_0_7.SAMPLES | samples_0_6.SAMPLES | samples_0_5.SAMPLES | samples_0_4.SAMPLES | samples_0_3.SAMPLES
+    all_samples |= samples.SAMPLES
     for cls, path in public.items():
         if hasattr(cls, "_fields"):
             all_samples.setdefault(path.partition(".")[2], (f"st.{path.partition('.')[2]}(*range({len(cls._fields)}))", "it"))
@@ -175,7 +178,8 @@ def record_objects(release, public):
         content, values = pickled(it), samples.attributes(it)
         if content is not None:
             (release / f"pickles/{name}.pickle").write_bytes(content)
-        records[name] = {"make": make, "needs": samples.NEEDS.get(name), "use": use, "pickled": content is not None,
+        records[name] = {"make": make, "needs": (samples.NEEDS | samples_0_7.NEEDS).get(name), "use": use,
+                         "pickled": content is not None,
                          "attributes": {word: samples.plain(value) if use else samples.OPAQUE for word, value in values.items()},
                          "assignable": [word for word in values if samples.is_assignable(it, word)],
                          "result": use and samples.plain(samples.evaluate(use, release, it))}
@@ -186,10 +190,35 @@ def record_objects(release, public):
     (release / "objects.json").write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
 
 
+def samples_in(release):
+    return sorted([*release.glob("pickles/*"), *release.glob("stored/*")])
+
+
+def leave_out_repeated_samples(release):
+    """Delete the samples that an earlier record has byte for byte, and yield the lines of reused.txt."""
+    earlier = {path.read_bytes(): path for record in reversed(RECORDED) if record != release for path in samples_in(record)}
+    for path in samples_in(release):
+        if first := earlier.get(path.read_bytes()):
+            path.unlink()
+            yield f"{path.relative_to(release)} {first.relative_to(RELEASED.parent)}"
+
+
+def restore_repeated_samples(release):
+    """Undo leave_out_repeated_samples, so that a release can be recorded again."""
+    listing = release / "reused.txt"
+    for line in listing.read_text(encoding="utf-8").splitlines() if listing.exists() else []:
+        name, first = line.split()
+        if name.startswith("stored/") and not (release / name).exists():
+            (release / "stored").mkdir(exist_ok=True)
+            shutil.copyfile(RELEASED.parent / first, release / name)
+    listing.unlink(missing_ok=True)
+
+
 def main(source, release):
     def write(name, lines):
         (release / name).write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
 
+    restore_repeated_samples(release)
     for folder in ("include", "pickles"):
         shutil.rmtree(release / folder, ignore_errors=True)
     (release / "SHA256SUMS").unlink(missing_ok=True)
@@ -204,6 +233,7 @@ def main(source, release):
     public = public_objects()
     write("python.txt", python_lines(public))
     record_objects(release, public)
+    write("reused.txt", leave_out_repeated_samples(release))
     files = sorted(path for path in release.rglob("*") if path.is_file())
     write("SHA256SUMS", (f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.relative_to(release)}" for path in files))
 

@@ -11,6 +11,7 @@ import warnings
 import numpy as np
 
 import spiraltorch as st
+from library import Samples
 
 LAYER = "it(grid(2, 4))"
 IMAGE = "it(grid(1, 4, 4, 4))"
@@ -147,7 +148,7 @@ def raised(function):
 def evaluate(expression, release, it=None):
     import spiraltorch.nn.parallel  # noqa: F401
 
-    return eval(expression, {**globals(), "STORED": release / "stored", "it": it})
+    return eval(expression, {**globals(), "STORED": Samples(release, "stored"), "it": it})
 
 
 # ---- an object as JSON -----------------------------------------------------------------------------------------------

@@ -5,7 +5,7 @@ import pickle
 
 import pytest
 
-from library import RECORDED
+from library import RECORDED, Samples
 
 pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 from samples import OPAQUE, evaluate, is_assignable, matches, plain  # noqa: E402
@@ -16,8 +16,8 @@ PICKLED = [each for each in RECORDS if each.values[2]["pickled"]]
 
 
 def require(record):
-    if record["needs"]:
-        pytest.importorskip(record["needs"], reason=f"{record['needs']} is not installed")
+    for package in record["needs"].split(", ") if record["needs"] else []:
+        pytest.importorskip(package, reason=f"{package} is not installed")
 
 
 def check(it, record, release):
@@ -44,7 +44,7 @@ def test_new_objects(release, name, record):
 @pytest.mark.parametrize(("release", "name", "record"), PICKLED)
 def test_stored_pickles(release, name, record):
     require(record)
-    check(pickle.loads((release / f"pickles/{name}.pickle").read_bytes()), record, release)
+    check(pickle.loads((Samples(release, "pickles") / f"{name}.pickle").read_bytes()), record, release)
 
 
 def test_differences_are_found():

@@ -3,14 +3,13 @@
 
 tests/cli/test_built_in_table.py compiles the stored table header. The other stored files are inputs of samples.
 """
-import os
 import shutil
 import struct
 
 import pytest
 
 from library import RELEASED
-from stored_files import ROWS, TUNED, check_rows, needs_wgpu, record_verdict
+from stored_files import ROWS, TUNED, check_rows, needs_wgpu, record_verdict, save_over
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 
@@ -32,18 +31,8 @@ def test_rows(name, rows):
     check_rows(st.Index.load(STORED / name, check=True), rows)
 
 
-def save_over(loaded, found, folder):
-    """Load one stored file, add row 11, and save after another one has taken its place. Return the path."""
-    path = copied(loaded, folder)
-    index = st.Index.load(path)
-    index.add(ROWS[11], ids=["row 11"])
-    os.replace(copied(found, folder), path)
-    index.save()
-    return path
-
-
 def test_a_rewrite_lists_the_saves_that_it_contains(tmp_path):
-    path = save_over("shared.index", "rewritten.index", tmp_path)
+    path = save_over(STORED / "shared.index", STORED / "rewritten.index", tmp_path)
     check_rows(st.Index.load(path, check=True), [0, 1, 2, 3, 4, 6, 7, 8, 9, 10, 11])
 
 
@@ -51,7 +40,7 @@ def test_a_rewrite_lists_the_saves_that_it_contains(tmp_path):
 def test_a_file_that_lacks_a_save_is_noticed(loaded, found, tmp_path):
     """Only the writers' ids tell the first pair apart, and only the salt the second."""
     with pytest.raises(st.Error, match="may lack earlier saves"):
-        save_over(loaded, found, tmp_path)
+        save_over(STORED / loaded, STORED / found, tmp_path)
     assert (tmp_path / loaded).read_bytes() == (STORED / found).read_bytes()
 
 
