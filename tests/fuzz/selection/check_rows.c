@@ -165,7 +165,7 @@ void check_quantiles(fuzz_case *test) {
 
 /* Ascending ranks, which may be close together or far apart. */
 static const int64_t *choose_ranks(fuzz_case *test, int64_t lists, int64_t count, int64_t cols) {
-    const int64_t max_step = choose_one_in(test, 2) ? choose_size(test, cols) : cols / count;
+    const int64_t max_step = choose_one_in(test, 2) ? choose_size(test, cols) : cols / max_of(count, 1);
     int64_t *ranks = case_allocate(test, lists * count, sizeof *ranks);
     for (int64_t i = 0; i < lists * count; i++) {
         const int is_first = i % count == 0;
