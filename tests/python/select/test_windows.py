@@ -329,7 +329,7 @@ def test_buffers_need_no_numpy():
                      datetime.timedelta(-1))),
     ({"window": "200000D", "times": DISTINCT}, ValueError, "^window: is too long"),
     ({"window": 0.5, "times": TIED}, TypeError, "^window: is a number"), ({"window": None}, TypeError, "^window: expected a number"),
-    ({"window": np.array([0.25, 0.75])}, TypeError, "^window: expected a number"),
+    *(({"window": np.array(window)}, TypeError, "^window: expected a number") for window in ([0.25, 0.75], [3], [3.5])),
     ({"window": "5s", "times": SECONDS / 2}, TypeError, "^window: is a duration"),
     *(({"window": window, "times": SECONDS / 2}, ValueError, "^window: must be positive") for window in (0, -0.5, np.nan, np.inf)),
     *(({"times": np.append(SECONDS[1:], time)}, ValueError, r"times\[599\] is (nan|inf); drop") for time in (np.nan, np.inf)),

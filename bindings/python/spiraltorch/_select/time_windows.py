@@ -10,7 +10,7 @@ import operator
 import re
 import sys
 from fractions import Fraction
-from typing import Any, NamedTuple, SupportsIndex
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -67,6 +67,15 @@ def _seconds_of(window: Any) -> Fraction | None:
     return None
 
 
+def _number_of(window: Any) -> int | float | None:
+    """Return the value of a real number, of a 0-D array, or of anything else that is an index; otherwise None."""
+    number = window.item() if getattr(window, "ndim", None) == 0 else window
+    try:
+        return operator.index(number)
+    except TypeError:
+        return float(number) if isinstance(number, numbers.Real) else None
+
+
 def length_of(window: Any) -> Any:
     """Return a positive, finite window as a Duration, an int, a float or a Quantity."""
     length: Any
@@ -75,9 +84,8 @@ def length_of(window: Any) -> Any:
         length, number = Duration(seconds), seconds
     elif _is_astropy(window, "units", "Quantity") and window.isscalar:
         length, number = window, window.value
-    elif (isinstance(number := window.item() if getattr(window, "ndim", None) == 0 else window, (numbers.Real, SupportsIndex))
-          and math.prod(getattr(number, "shape", ())) == 1):
-        length = number = operator.index(number) if isinstance(number, SupportsIndex) else float(number)
+    elif (number := _number_of(window)) is not None:
+        length = number
     else:
         raise TypeError("window: expected a number, a duration such as '5min', 'expanding' or a tuple (starts, ends), "
                         f"got {type(window).__name__}")
