@@ -38,3 +38,11 @@ void simt_take_counts(simt_counts *counts) {
     memset(&counted, 0, sizeof counted);
     leave(&refusal);
 }
+
+uint64_t simt_take_bytes_moved(void) {
+    simt_counts counts;
+    simt_take_counts(&counts);
+    uint64_t bytes = 0;
+    for (int i = 0; i < SIMT_MAX_COUNTED; i++) bytes += counts.of[i].loaded + counts.of[i].stored;
+    return bytes;
+}

@@ -106,6 +106,8 @@ unsigned long simt_waits(void);
 unsigned long simt_left(void);
 /* Moves the counts of the launches that have run since the last call to *counts. */
 void simt_take_counts(simt_counts *counts);
+/* The same, but returns only the bytes that all those launches loaded and stored, so that Python need not repeat the struct. */
+uint64_t simt_take_bytes_moved(void);
 /* From now on, the input of each kernel is overwritten while it runs, or no longer. */
 void simt_change_input(int is_on);
 #pragma GCC visibility pop

@@ -124,20 +124,15 @@ def test_a_long_cumsum_takes_three_dispatches(device):
     assert (counts() - before).dispatches == 3 and st.equal(found.cpu(), x.cumsum(0))
 
 
-class Traffic(ctypes.Structure):
-    """simt_counts of tests/simt/counts.h: the blocks, loaded bytes and stored bytes of each launch."""
-
-    _fields_ = (("launches", ctypes.c_uint64), ("of", ctypes.c_uint64 * 3 * 256))
-
-
 def bytes_moved(call):
     """Return the bytes that the emulator's kernels load and store during a call."""
-    take_counts, traffic = ctypes.CDLL(os.environ["ST_CUDA_LIBRARY"]).simt_take_counts, Traffic()
+    take_bytes_moved = ctypes.CDLL(os.environ["ST_CUDA_LIBRARY"]).simt_take_bytes_moved
+    take_bytes_moved.restype = ctypes.c_uint64
     for _ in range(2):
         call()
         st.synchronize()
-        take_counts(ctypes.byref(traffic))
-    return sum(loaded + stored for _, loaded, stored in traffic.of)
+        moved = take_bytes_moved()
+    return moved
 
 
 emulated = pytest.mark.skipif("libsimt" not in os.environ.get("ST_CUDA_LIBRARY", ""), reason="only the emulator counts bytes")
