@@ -37,7 +37,8 @@ PAGE = HERE.parents[1] / "docs/ml/transformers-architectures.md"
 TOLERANCE, MOST_PARAMETERS, CPU_SECONDS, MEMORY = 1e-4, 10e6, 20, 6 << 30
 LISTED_CPU_SECONDS = 300  # the manual's architectures must get a verdict on a slow machine too
 MATCHES, ENDED = "matches", "the process ended"
-# With random weights, these have no single right result, so they do not match. The reasons come from comparing the layers' outputs.
+# With random weights, these have no single right result: they must run, but match only by chance, which does not count. The reasons come
+# from comparing the layers' outputs.
 ILL_CONDITIONED = {
     "afmoe": "the router starts at zero, so all experts tie, and PyTorch's topk leaves the order of ties unspecified",
     "lightglue": "it keeps the local maxima of nearly equal scores",
@@ -177,7 +178,7 @@ def check_one(torch, transformers, folder, is_verbose):
             error = error.__cause__
         return "".join(traceback.format_exception(error, limit=-5)) if is_verbose else f"{type(error).__name__}: {str(error)[:150]}"
     verdict = difference(found, dict(numpy.load(folder / "outputs.npz")))
-    return MATCHES if verdict is None else ILL_CONDITIONED.get(folder.name, verdict)
+    return ILL_CONDITIONED.get(folder.name, verdict or MATCHES)
 
 
 def check(folder, patterns, is_verbose):
