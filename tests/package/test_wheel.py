@@ -27,6 +27,8 @@ PINS = [line for line in (ROOT / "tools/wheels.txt").read_text(encoding="utf-8")
 VERSION = re.search(r"project\(spiraltorch VERSION ([0-9.]+)", (ROOT / "CMakeLists.txt").read_text(encoding="utf-8")).group(1)
 DISTRIBUTION = f"spiraltorch_c-{VERSION}"
 WGPU_NATIVE = ROOT / "build/wgpu/libwgpu_native-release.so"
+WGPU_NATIVE_SIZE = 2_800_000  # stripped and compressed
+SIZE_LIMIT = int(re.search(r"has_wgpu=ON limit=(\d+)", (ROOT / "tools/build_wheels.sh").read_text(encoding="utf-8")).group(1))
 LAVAPIPE = sorted(Path("/usr/share/vulkan/icd.d").glob(f"lvp_icd*{os.uname().machine}.json"))
 needs_wgpu = pytest.mark.skipif(not WGPU_NATIVE.is_file(), reason="needs wgpu-native (tools/get_wgpu.sh)")
 needs_lavapipe = pytest.mark.skipif(not LAVAPIPE, reason="needs lavapipe (Debian: mesa-vulkan-drivers)")
@@ -138,7 +140,7 @@ def test_the_source_distribution_has_what_git_has(sdist, committed):
 
 def test_what_is_in_the_wheel(wheel, committed):
     assert re.fullmatch(rf"{re.escape(DISTRIBUTION)}-cp311-abi3-linux_\w+\.whl", wheel.name)
-    assert wheel.stat().st_size < (10_900_000 if WGPU_NATIVE.is_file() else 7_400_000)
+    assert wheel.stat().st_size < SIZE_LIMIT - (0 if WGPU_NATIVE.is_file() else WGPU_NATIVE_SIZE)
     info = f"{DISTRIBUTION}.dist-info"
     bundled = {f"spiraltorch/{WGPU_NATIVE.name}", f"{info}/licenses/wgpu-native/LICENSE"} if WGPU_NATIVE.is_file() else set()
     folder = "bindings/python/"
