@@ -230,6 +230,16 @@ def print_summary(entries: list[Entry], skips_file: Path | None) -> None:
     print(f"\n{tally(entries)}")
 
 
+def write_list(path: Path | None, lines: list[str]) -> list[Entry]:
+    """A file that cannot be written is one more failure. The summary must still be printed, since a full disk fails tests too."""
+    try:
+        if path:
+            path.write_text("".join(sorted(lines)), encoding="utf-8")
+    except OSError as error:
+        return [Entry("build/report", [Case(str(path), "failed")], details=f"cannot write {path}: {error.strerror}")]
+    return []
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--list", type=Path, metavar="FILE", help="also write the sorted names of all cases, to compare runs")
@@ -239,12 +249,8 @@ def main() -> int:
     entries = [entry for directory in arguments.directories for entry in read_run(directory)]
     if not any(entry.cases for entry in entries):
         entries.append(Entry("build/tests", [Case("any test", "failed")], details="no test ran"))
-    if arguments.list:
-        names = sorted(f"{entry.name}\t{case.name}\n" for entry in entries for case in entry.cases)
-        arguments.list.write_text("".join(names), encoding="utf-8")
-    if arguments.skips:
-        skips = sorted(f"{case.reason}\t{entry.name}\t{case.name}\n" for entry, case in skipped_cases(entries))
-        arguments.skips.write_text("".join(skips), encoding="utf-8")
+    entries += write_list(arguments.list, [f"{entry.name}\t{case.name}\n" for entry in entries for case in entry.cases])
+    entries += write_list(arguments.skips, [f"{case.reason}\t{entry.name}\t{case.name}\n" for entry, case in skipped_cases(entries)])
     print_summary(entries, arguments.skips)
     return int(any(entry.has_failed() for entry in entries))
 

@@ -132,6 +132,14 @@ def test_a_build_counts_when_it_fails(run, tmp_path):
     assert (status, last) == (1, "0 passed, 1 failed, 0 skipped") and "no such compiler" in output
 
 
+@pytest.mark.skipif(not os.path.exists("/dev/full"), reason="needs /dev/full")
+def test_a_full_disk_is_a_failure_that_hides_no_other(run, tmp_path):
+    run(shell("true"), shell("echo the reason && false", name="probe/two"))
+    status, last, output = summarize("--list", "/dev/full", tmp_path / "build/junit")
+    assert (status, last) == (1, "1 passed, 2 failed, 0 skipped")
+    assert "\nthe reason\n" in output and "cannot write /dev/full: No space left on device" in output
+
+
 def test_many_programs(run, tmp_path):
     probes = [shell('test "$X" = 1', f"ENV X={value}", f"probe/{name}") for name, value in (("b", 1), ("a", 1), ("c", 2))]
     assert run(*probes)[:2] == (1, "2 passed, 1 failed, 0 skipped")
