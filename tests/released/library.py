@@ -4,6 +4,7 @@ import ctypes
 import json
 import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -15,6 +16,21 @@ PROGRAM = Path(os.environ.get("SPIRALTORCH", str(BUILD / "spiraltorch")))
 LIBRARY = BUILD / "libspiraltorch.so"
 
 
+def reused(release):
+    """The files that a record leaves out, by their path in it, each with its identical copy in an earlier record."""
+    listing = release / "reused.txt"
+    lines = listing.read_text(encoding="utf-8").splitlines() if listing.exists() else []
+    return {name: RELEASED.parent / first for name, first in map(str.split, lines)}
+
+
+def restore(release, folder, destination):
+    """Copies the files that a record leaves out of one of its folders to `destination / folder`, unless they are there."""
+    for name, first in reused(release).items():
+        if name.startswith(f"{folder}/") and not (destination / name).exists():
+            (destination / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(first, destination / name)
+
+
 class Samples:
     """A record's folder `pickles` or `stored`. `samples / name` is a file in it, or in the earlier record that its reused.txt names."""
 
@@ -22,10 +38,8 @@ class Samples:
         self.release, self.folder = release, folder
 
     def __truediv__(self, name):
-        listing = self.release / "reused.txt"
-        reused = dict(map(str.split, listing.read_text(encoding="utf-8").splitlines())) if listing.exists() else {}
         relative = f"{self.folder}/{name}"
-        return RELEASED.parent / reused[relative] if relative in reused else self.release / relative
+        return reused(self.release).get(relative, self.release / relative)
 
 
 def own_environment(state, **more):

@@ -15,7 +15,7 @@ to tools/lint_exempt.txt afterward. Until the release is tagged, run this again 
     python.txt        modules, names and signatures (see signatures.py)
     objects.json      the attributes and the behavior of an instance of each public class (see samples.py)
     pickles/          those instances that can be pickled
-    reused.txt        the pickles and stored files that were left out, each with its identical copy in an earlier record
+    reused.txt        the headers, pickles and stored files that were left out, each with its identical copy in an earlier record
     SHA256SUMS        of everything in the folder, as a record is never edited
 """
 import ast
@@ -42,7 +42,7 @@ import samples_0_5
 import samples_0_6
 import samples_0_7
 import spiraltorch
-from library import LIBRARY, RECORDED, RELEASED, described, exported, options_of, said
+from library import LIBRARY, RECORDED, RELEASED, described, exported, options_of, restore, said
 from signatures import method_signature, signature_of
 
 # Signatures are recorded for what these modules export. Of all other modules, only the names are.
@@ -191,7 +191,7 @@ def record_objects(release, public):
 
 
 def samples_in(release):
-    return sorted([*release.glob("pickles/*"), *release.glob("stored/*")])
+    return sorted([*release.glob("include/*/*"), *release.glob("pickles/*"), *release.glob("stored/*")])
 
 
 def leave_out_repeated_samples(release):
@@ -203,25 +203,15 @@ def leave_out_repeated_samples(release):
             yield f"{path.relative_to(release)} {first.relative_to(RELEASED.parent)}"
 
 
-def restore_repeated_samples(release):
-    """Undo leave_out_repeated_samples, so that a release can be recorded again."""
-    listing = release / "reused.txt"
-    for line in listing.read_text(encoding="utf-8").splitlines() if listing.exists() else []:
-        name, first = line.split()
-        if name.startswith("stored/") and not (release / name).exists():
-            (release / "stored").mkdir(exist_ok=True)
-            shutil.copyfile(RELEASED.parent / first, release / name)
-    listing.unlink(missing_ok=True)
-
-
 def main(source, release):
     def write(name, lines):
         (release / name).write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
 
-    restore_repeated_samples(release)
+    restore(release, "stored", release)
     for folder in ("include", "pickles"):
         shutil.rmtree(release / folder, ignore_errors=True)
-    (release / "SHA256SUMS").unlink(missing_ok=True)
+    for name in ("SHA256SUMS", "reused.txt"):
+        (release / name).unlink(missing_ok=True)
     shutil.copytree(source / "include", release / "include")
     write("symbols.txt", (f"{name} {version}" for name, version in sorted(exported(LIBRARY).items())))
     with tempfile.TemporaryDirectory() as folder:

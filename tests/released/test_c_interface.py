@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 from layout import code_of, constants, functions, measured, structs
-from library import LIBRARY, RECORDED, RELEASED, ROOT, described, exported, own_environment
+from library import LIBRARY, RECORDED, RELEASED, ROOT, described, exported, own_environment, restore
 
 # Structs that may get fields at their end, with the last field that each had:
 # src/core/base/struct_compat.h lists them, and says why no other may.
@@ -21,6 +21,15 @@ MAY_GROW = {*SIZED, "st_backend_band", "st_backend_buffers", "st_backend_service
 LIMITS = {"ST_RACE_MOST", "ST_SPIRALK_BYTES", "ST_SPIRALK_DEPTH", "ST_SPIRALK_STATEMENTS", "ST_TABLE_MOST_BYTES", "ST_TABLE_MOST_ENTRIES"}
 
 each_release = pytest.mark.parametrize("release", [RELEASED, *RECORDED], ids=lambda release: release.name)
+
+
+@pytest.fixture
+def include(release, tmp_path):
+    """All headers of a release, also those that its record shares with an earlier one."""
+    if (release / "include").exists():
+        shutil.copytree(release / "include", tmp_path / "include")
+    restore(release, "include", tmp_path)
+    return tmp_path / "include"
 
 
 # ---- the library -----------------------------------------------------------------------------------------------------
@@ -55,10 +64,10 @@ def new(tmp_path_factory):
 @needs_abidiff
 @pytest.mark.skipif(platform.machine() != "x86_64", reason="the description is that of an x86-64 library")
 @each_release
-def test_the_library_offers_what_it_did(release, new, tmp_path):
+def test_the_library_offers_what_it_did(release, include, new, tmp_path):
     old = tmp_path / "old.abi"
     old.write_bytes(gzip.decompress((release / "interface.abi.gz").read_bytes()))
-    assert len(re.findall("<function-decl ", old.read_text(encoding="utf-8"))) == len(functions(code_of(release / "include")))
+    assert len(re.findall("<function-decl ", old.read_text(encoding="utf-8"))) == len(functions(code_of(include)))
     assert "<function-decl " in new.read_text(encoding="utf-8"), "the library has no debug information"
     assert broken(old, new, tmp_path) == ""
 
@@ -107,9 +116,9 @@ def test_functions_keep_their_release():
 
 
 @pytest.mark.parametrize("release", RECORDED, ids=lambda release: release.name)
-def test_symbols_keep_their_versions(release):
+def test_symbols_keep_their_versions(release, include):
     old = dict(map(str.split, (release / "symbols.txt").read_text(encoding="utf-8").splitlines()))
-    assert sorted(old) == functions(code_of(release / "include"))
+    assert sorted(old) == functions(code_of(include))
     assert old.items() - exported(LIBRARY).items() == set()
 
 
@@ -147,8 +156,8 @@ def complaints(old, new, may_grow=frozenset(MAY_GROW), limits=frozenset(LIMITS))
 
 
 @each_release
-def test_headers_have_the_same_numbers(release, tmp_path):
-    old = measured(release / "include", tmp_path)
+def test_headers_have_the_same_numbers(release, include, tmp_path):
+    old = measured(include, tmp_path)
     assert len(old) == 563 if release == RELEASED else len(old) > 563
     assert complaints(old, measured(ROOT / "include", tmp_path)) == []
 
@@ -159,7 +168,7 @@ def test_the_first_headers_are_parsed_whole():
 
 
 @each_release
-def test_each_header_declares_what_it_did(release):
+def test_each_header_declares_what_it_did(include):
     """A program may include a single header, so a declaration can move only to a header that the old one includes."""
     def reachable(name, seen):
         seen.add(name)
@@ -167,7 +176,7 @@ def test_each_header_declares_what_it_did(release):
         included = re.findall(r'^#include [<"]spiraltorch/([\w.]+)', text, re.M) + re.findall(r'^#include "([\w.]+)"', text, re.M)
         return text + "".join(reachable(each, seen) for each in included if each not in seen)
 
-    for header in (release / "include/spiraltorch").iterdir():
+    for header in (include / "spiraltorch").iterdir():
         assert set(functions(header.read_text(encoding="utf-8"))) - set(functions(reachable(header.name, set()))) == set(), header.name
 
 
