@@ -45,6 +45,12 @@ def test_the_tag_must_name_the_version(tree: Path) -> None:
     assert done.returncode == 1 and "the tag is v0.0.1" in done.stderr
 
 
+def test_the_manual_has_the_size_limits_of_wheels() -> None:
+    script, page = ((ROOT / name).read_text(encoding="utf-8") for name in ("tools/build_wheels.sh", "docs/internals/packaging.md"))
+    limits = {has_wgpu: int(size) / 1e6 for has_wgpu, size in re.findall(r"has_wgpu=(ON|OFF) limit=(\d+)", script)}
+    assert f"under {limits['ON']} MB" in page and f"{limits['OFF']} MB without wgpu-native" in page
+
+
 def test_a_release_has_all_of_its_files_or_none(tree: Path) -> None:
     """Supplies each file that the script misses, until it succeeds."""
     while (done := collect(tree)).returncode != 0:
