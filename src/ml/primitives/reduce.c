@@ -168,6 +168,9 @@ void st_strided_reduce(const st_resources *resources, int32_t kind, const st_nda
         [ST_REDUCE_SUM] = ST_REDUCE_SUM,  [ST_REDUCE_PROD] = ST_REDUCE_PROD,  [ST_REDUCE_MAX] = ST_REDUCE_MAX,
         [ST_REDUCE_MIN] = ST_REDUCE_MIN,  [ST_REDUCE_ARGMAX] = ST_REDUCE_MAX, [ST_REDUCE_ARGMIN] = ST_REDUCE_MIN,
         [ST_REDUCE_MEAN] = ST_REDUCE_SUM, [ST_REDUCE_ANY] = ST_REDUCE_MAX,    [ST_REDUCE_ALL] = ST_REDUCE_MIN};
+    /* The extremes of bools are ANY and ALL, which read the bytes in place. */
+    if (x->dtype == ST_BOOL && dtype == ST_BOOL && (kind == ST_REDUCE_MAX || kind == ST_REDUCE_MIN))
+        kind = kind == ST_REDUCE_MAX ? ST_REDUCE_ANY : ST_REDUCE_ALL;
     const int is_logical = kind == ST_REDUCE_ANY || kind == ST_REDUCE_ALL;
     reduce_job job;
     job.isa = resources->isa;

@@ -54,6 +54,15 @@ def test_there_are_two_groups():
     assert found.keys.view("u1").tolist() == [1, 0] and found.values.tolist() == [2, 4]
 
 
+@pytest.mark.parametrize("axis", [0, 1, (0, 1)])
+@pytest.mark.parametrize("name", ["amax", "amin"])
+def test_extremes_are_zeros_and_ones(name, axis):
+    raw = np.stack([np.full(80, 254, "u1"), np.zeros(80, "u1"), RAW.view("u1"), np.full(80, 2, "u1")])
+    for part in raw, raw[:, ::2], raw[[0, 3]], raw[1:2], np.tile(raw[[0, 2]], (9, 1)):
+        found = getattr(st.from_numpy(part.view(bool)), name)(axis)
+        assert found.dtype == st.bool and found.numpy().view("u1").tolist() == getattr(np, name)(part != 0, axis).tolist()
+
+
 @pytest.mark.parametrize("length", [0, 17, 239, 240, 241, 1000])
 def test_sums_count_the_true_bytes(length):
     raw = np.stack([np.full(length, 255, "u1"), np.zeros(length, "u1"), np.resize(RAW.view("u1"), length)])
