@@ -132,7 +132,7 @@ def installed_bytes(prefix: Path) -> int:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=2, help="the number of processes for each row (default: 2)")
+    parser.add_argument("--rounds", type=int, default=10, help="the number of processes for each row (default: 10)")
     rounds = parser.parse_args().rounds
     if rounds < 1:
         parser.error("--rounds must be at least 1")
