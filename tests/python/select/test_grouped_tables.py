@@ -24,6 +24,11 @@ def assert_same(found, expected):
     (pd.testing.assert_series_equal if expected.ndim == 1 else pd.testing.assert_frame_equal)(found, expected, check_freq=False)
 
 
+def test_a_column_that_cannot_be_ranked_is_named():
+    with pytest.raises(TypeError, match=r"^x: .* cannot be ranked; .* or leave out the column 'host'$"):
+        st.median(FRAME[["ms", "host"]], by=FRAME.host)
+
+
 def test_local_days_keep_their_labels():
     assert st.quantile(FRAME.ms, 0.5, by=FRAME.day).to_pandas().loc["2026-03-28"].tolist() == 4.5
 

@@ -26,6 +26,8 @@ def _hint(function: str, keyword: str, parameters: list[str]) -> str:
         return f"; use nan=, such as nan={'last' if 'sorted' in parameters else 'omit'!r} to skip NaN"
     if ours == ("nan",):
         return "; it always omits NaN"
+    if function in ("nanmedian", "nanquantile") and keyword in _keywords_of(function[3:]):
+        return f"; use {function[3:]}(..., {keyword}=..., nan='omit')"
     return f"; use {name}=" if name else ""
 
 

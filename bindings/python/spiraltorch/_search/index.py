@@ -92,6 +92,9 @@ class Index:
 
     def __init__(self, vectors: Any = None, ids: Any = None, metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *,
                  first_pass: bool = True, device: str | None = None) -> None:
+        is_metric = isinstance(ids, str) and ids in ("l2", "dot", "cosine", "hamming")
+        if is_metric and (vectors is None or (getattr(vectors, "ndim", 1) == 2 and vectors.shape[0] != 1)):  # else it may be the one id
+            raise ValueError(f"ids: expected one for each vector, got {ids!r}; pass metric={ids!r}")
         self._index = _engine.index_open(metric, first_pass)
         self._space = Space(metric)
         if vectors is not None:

@@ -81,8 +81,11 @@ def _of_table(operation: Operation, data: Input, groups: Groups) -> Iterator[Res
         for values, indices in _of_slices(operation, read(matrix), 0, groups):
             yield values.copy(), None if indices is None else indices.copy()  # in C order, as below
         return
-    for column in data.columns():
-        column.check_rankable()
+    for label, column in zip(data.labels[1], data.columns(), strict=True):
+        try:
+            column.check_rankable()
+        except TypeError as error:
+            raise TypeError(f"{error}; or leave out the column {label!r}") from None
     for column in data.columns():
         values, indices = operation.run(column.column(), groups)
         yield values[None], None if indices is None else indices[None]
