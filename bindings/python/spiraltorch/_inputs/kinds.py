@@ -21,8 +21,14 @@ def _has(cls: type, *names: str) -> bool:
     return any(hasattr(cls, name) for name in names)
 
 
+def describes_memory(cls: type) -> bool:
+    """Return whether a type has NumPy's array interface, which gives the shape and the dtype of its elements."""
+    return _has(cls, "__array_interface__", "__array_struct__")
+
+
 def exports_arrow(cls: type) -> bool:
-    return hasattr(cls, "__arrow_c_stream__") or hasattr(cls, "__arrow_c_array__")
+    """Return whether a type is read through Arrow. An array's export may be its raw storage: Pillow's is flat, padded and signed."""
+    return _has(cls, "__arrow_c_stream__", "__arrow_c_array__") and not describes_memory(cls)
 
 
 def is_traced(cls: type) -> bool:
@@ -44,7 +50,7 @@ def is_sequence(cls: type) -> bool:
     """Return whether a type has items by position, and no conversion to NumPy."""
     if issubclass(cls, (str, bytes, bytearray, memoryview)):
         return False
-    is_other = _has(cls, "keys", "__array__", "__array_interface__", "__array_struct__")
+    is_other = _has(cls, "keys", "__array__") or describes_memory(cls)
     return hasattr(cls, "__len__") and hasattr(cls, "__getitem__") and not is_other
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from . import times
+from . import kinds, times
 from .adapter import read as read_item
 from .base import Input, NDArray, ResultKind
 from .labels import Alike
@@ -21,7 +21,8 @@ from .tables import common_dtype, stacked_flags
 def _is_array(item: object) -> bool:
     if isinstance(item, (str, bytes)) or getattr(item, "ndim", 1) == 0:
         return False
-    return hasattr(type(item), "__array__") or (hasattr(type(item), "__len__") and hasattr(type(item), "__getitem__"))
+    cls = type(item)
+    return hasattr(cls, "__array__") or kinds.describes_memory(cls) or (hasattr(cls, "__len__") and hasattr(cls, "__getitem__"))
 
 
 def objects_of(items: Collection[Any]) -> NDArray:
