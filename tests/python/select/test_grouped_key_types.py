@@ -41,7 +41,7 @@ PANDAS = [
     (TEXT, pd.CategoricalDtype(["unused", *TEXT], ordered=True)), (INTEGERS, pd.CategoricalDtype(INTEGERS)),
     *((list(index), dtype) for index in (pd.period_range("2026-01", periods=3, freq="M"), pd.interval_range(0.0, 3.0),
                                          pd.DatetimeIndex(TIMES, tz=BERLIN)) for dtype in (index.dtype, pd.CategoricalDtype(index))),
-    *((keys, pd.ArrowDtype(dtype)) for keys, dtype in ARROW[:17] if dtype != pa.string_view()),
+    *((keys, pd.ArrowDtype(dtype)) for keys, dtype in ARROW[:18] if dtype != pa.string_view()),
 ]
 POLARS = [
     (INTEGERS, pl.Int64), ([1, 2, 3], pl.UInt8), ([2**100, 1, -1], pl.Int128), ([True, False, True], pl.Boolean), ([0.5, 1, 2], pl.Float32),
@@ -114,9 +114,30 @@ def test_arrow(keys, dtype):
     assert found.index.dropna().tolist() == expected.dropna().tolist() and found.index.isna().tolist() == expected.isna().tolist()
 
 
-@pytest.mark.parametrize("keys", [pd.period_range("2026-01", periods=3, freq="M"), pd.interval_range(0, 3)], ids=["periods", "intervals"])
+TYPES_OF_PANDAS = [pd.period_range("2026-01", periods=3, freq="M"), pd.interval_range(0, 3), pd.interval_range(0.0, 3.0, closed="left"),
+                   pd.interval_range(pd.Timestamp("2026-03-28 00:00:00.000000001", tz=BERLIN), periods=3, freq="24h")]
+
+
+@pytest.mark.parametrize("keys", TYPES_OF_PANDAS, ids=lambda keys: str(keys.dtype))
 def test_types_of_pandas_in_arrow(keys):
     assert medians(np.ones(3), pa.array(keys.array)).to_pandas().index.equals(keys)
+
+
+@pytest.mark.skipif(not hasattr(pl, "Extension"), reason="needs a later polars, with extension types")
+@pytest.mark.parametrize("rows", [ROWS, [None, 0, 1, None, 0, 1, 1, 0], [None] * 8, []], ids=["valid", "some null", "all null", "empty"])
+@pytest.mark.parametrize("keys", [*(pa.array(each.array) for each in TYPES_OF_PANDAS),
+                                  *(dtype.wrap_array(pa.array(keys, dtype.storage_type)) for keys, dtype in ARROW[18:21])],
+                         ids=lambda keys: str(keys.type)[:50])
+def test_extension_types_in_polars(keys, rows):
+    frame = pl.from_arrow(pa.table({"k": keys, "other": OTHER[:3]}))[pl.Series(rows, dtype=pl.UInt32)]
+    frame = frame.with_columns(x=pl.Series(X[:len(rows)], dtype=pl.Float64))
+    for names, by in ways(frame):
+        found, expected = medians(frame["x"], by), frame.group_by(names, maintain_order=True).agg(pl.col("x").median())
+        assert found.to_polars().schema == expected.schema and found.to_polars().rows() == expected.rows()
+        assert frame.join(found.to_polars(), on=names, nulls_equal=True).height == frame.height
+    if keys.type.extension_name.startswith("pandas.") and rows:
+        expected = frame["k"].unique(maintain_order=True).to_pandas()
+        pd.testing.assert_series_equal(medians(frame["x"], frame["k"]).to_pandas().reset_index().k, expected)
 
 
 @pytest.mark.parametrize("keys", [

@@ -61,6 +61,13 @@ def _field(keys: NDArray, number: int, count: int) -> NDArray:
 # ---- One column, in each library ----
 
 
+def _stored(key: Any) -> Any:
+    """Return a key of an Arrow extension type as its storage type holds it."""
+    if hasattr(key, "closed"):  # an Interval, whose ends may be times of pandas
+        return tuple(getattr(end, "asm8", end) for end in (key.left, key.right))
+    return getattr(key, "ordinal", getattr(key, "bytes", int(key) if isinstance(key, bool) else key))  # Period, UUID and bool8
+
+
 def _arrow_array(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
     pa = import_module("pyarrow")
     if pa.types.is_run_end_encoded(dtype) or pa.types.is_dictionary(dtype):
@@ -74,8 +81,7 @@ def _arrow_array(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
     if hasattr(dtype, "to_pandas_dtype") and getattr(dtype, "extension_name", "").startswith("pandas."):
         return pa.array(import_module("pandas").array(data, dtype.to_pandas_dtype()))
     if hasattr(dtype, "storage_type"):
-        items = [getattr(key, "bytes", int(key) if isinstance(key, bool) else key) for key in data.tolist()]  # UUIDs and bool8
-        return dtype.wrap_array(pa.array(items, dtype.storage_type))
+        return dtype.wrap_array(pa.array([_stored(key) for key in data.tolist()], dtype.storage_type))
     if data.dtype.kind == "O":
         return pa.array(data.tolist(), dtype)
     values = pa.array(data, from_pandas=bool(nan_is_null) or data.dtype.kind != "f")
@@ -84,6 +90,11 @@ def _arrow_array(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
 
 def _polars_series(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
     pl = import_module("polars")
+    if hasattr(dtype, "ext_storage"):
+        keys = data.tolist()
+        is_valid = pl.Series([key is not None for key in keys], dtype=pl.Boolean)
+        storage = _polars_series(objects_of([_stored(key) for key in keys if key is not None]), dtype.ext_storage(), True)
+        return storage.gather((is_valid.cum_sum() - 1).set(~is_valid, None)).ext.to(dtype)
     if dtype == pl.Struct:
         fields = {field.name: _polars_series(_field(data, number, len(dtype.fields)), field.dtype, True)
                   for number, field in enumerate(dtype.fields)}
@@ -262,12 +273,23 @@ def _unique(names: list[Any]) -> list[Any]:
     return list(found)
 
 
+def _multi_index(columns: list[Any]) -> Any:
+    """pandas' from_arrays fails on an Arrow dictionary that has nulls, so those are decoded for it."""
+    pd = import_module("pandas")
+    types: list[Any] = [getattr(column.dtype, "pyarrow_dtype", None) for column in columns]
+    decoded = {number: pd.ArrowDtype(each.value_type) for number, each in enumerate(types) if hasattr(each, "index_type")}
+    index = pd.MultiIndex.from_arrays([column.astype(decoded[at]) if at in decoded else column for at, column in enumerate(columns)])
+    for number in decoded:
+        index = index.set_levels(index.levels[number].astype(columns[number].dtype), level=number)
+    return index
+
+
 def to_pandas(result: Any, by: Any, x: Any, q: Any) -> Any:
     pd, labels = import_module("pandas"), _labels_of(result, by, x, q)
     keys, columns, is_ranks, names, q = _table(result, labels)
     levels = [_series(key, "pandas") for key in keys]
     levels = [level.astype("f4") if level.dtype.name == "float16" else level for level in levels]  # which no Index holds
-    index = pd.MultiIndex.from_arrays(levels) if len(levels) > 1 else pd.Index(levels[0], levels[0].dtype)
+    index = _multi_index(levels) if len(levels) > 1 else pd.Index(levels[0], levels[0].dtype)
     frame = pd.DataFrame({number: _series(column, "pandas") for number, column in enumerate(columns)}, pd.RangeIndex(len(index)))
     frame.index = index.set_names([key.name for key in keys])
     if is_ranks:
