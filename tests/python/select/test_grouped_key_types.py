@@ -121,6 +121,11 @@ TYPES_OF_PANDAS = [pd.period_range("2026-01", periods=3, freq="M"), pd.interval_
 @pytest.mark.parametrize("keys", TYPES_OF_PANDAS, ids=lambda keys: str(keys.dtype))
 def test_types_of_pandas_in_arrow(keys):
     assert medians(np.ones(3), pa.array(keys.array)).to_pandas().index.equals(keys)
+    column = pa.array(keys.array).take([1, None, 0])
+    found = medians(np.ones(3), column)
+    assert found.to_polars()["key"].to_list() == pl.from_arrow(column).to_list()
+    index = found.to_pandas().index
+    assert index.isna().tolist() == [False, True, False] and index[[0, 2]].tolist() == [keys[1], keys[0]]
 
 
 @pytest.mark.skipif(not hasattr(pl, "Extension"), reason="needs a later polars, with extension types")
@@ -136,8 +141,8 @@ def test_extension_types_in_polars(keys, rows):
         assert found.to_polars().schema == expected.schema and found.to_polars().rows() == expected.rows()
         assert frame.join(found.to_polars(), on=names, nulls_equal=True).height == frame.height
     if keys.type.extension_name.startswith("pandas.") and rows:
-        expected = frame["k"].unique(maintain_order=True).to_pandas()
-        pd.testing.assert_series_equal(medians(frame["x"], frame["k"]).to_pandas().reset_index().k, expected)
+        index, originals = medians(frame["x"], frame["k"]).to_pandas().index, keys.to_pandas()
+        assert [None if pd.isna(key) else key for key in index] == [row if row is None else originals[row] for row in dict.fromkeys(rows)]
 
 
 @pytest.mark.parametrize("keys", [

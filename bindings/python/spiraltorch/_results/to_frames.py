@@ -6,6 +6,7 @@ the result joins with the caller's frame after the same conversion.
 """
 from __future__ import annotations
 
+import itertools
 from importlib import import_module
 from typing import Any, NamedTuple
 
@@ -61,11 +62,16 @@ def _field(keys: NDArray, number: int, count: int) -> NDArray:
 # ---- One column, in each library ----
 
 
-def _stored(key: Any) -> Any:
-    """Return a key of an Arrow extension type as its storage type holds it."""
+def _stored_key(key: Any) -> Any:
     if hasattr(key, "closed"):  # an Interval, whose ends may be times of pandas
         return tuple(getattr(end, "asm8", end) for end in (key.left, key.right))
     return getattr(key, "ordinal", getattr(key, "bytes", int(key) if isinstance(key, bool) else key))  # Period, UUID and bool8
+
+
+def _stored(data: NDArray) -> tuple[NDArray, list[int | None]]:
+    """Return the valid keys of an Arrow extension type as its storage type holds them, and each key's position among those, or None."""
+    keys, numbers = data.tolist(), itertools.count()
+    return objects_of([_stored_key(key) for key in keys if key is not None]), [None if key is None else next(numbers) for key in keys]
 
 
 def _arrow_array(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
@@ -78,10 +84,9 @@ def _arrow_array(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
     if pa.types.is_struct(dtype):
         fields = [_arrow_array(_field(data, number, len(dtype)), field.type, True) for number, field in enumerate(dtype)]
         return pa.StructArray.from_arrays(fields, [field.name for field in dtype])
-    if hasattr(dtype, "to_pandas_dtype") and getattr(dtype, "extension_name", "").startswith("pandas."):
-        return pa.array(import_module("pandas").array(data, dtype.to_pandas_dtype()))
     if hasattr(dtype, "storage_type"):
-        return dtype.wrap_array(pa.array([_stored(key) for key in data.tolist()], dtype.storage_type))
+        stored, positions = _stored(data)
+        return dtype.wrap_array(_arrow_array(stored, dtype.storage_type, True).take(pa.array(positions, pa.int64())))
     if data.dtype.kind == "O":
         return pa.array(data.tolist(), dtype)
     values = pa.array(data, from_pandas=bool(nan_is_null) or data.dtype.kind != "f")
@@ -91,10 +96,8 @@ def _arrow_array(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
 def _polars_series(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
     pl = import_module("polars")
     if hasattr(dtype, "ext_storage"):
-        keys = data.tolist()
-        is_valid = pl.Series([key is not None for key in keys], dtype=pl.Boolean)
-        storage = _polars_series(objects_of([_stored(key) for key in keys if key is not None]), dtype.ext_storage(), True)
-        return storage.gather((is_valid.cum_sum() - 1).set(~is_valid, None)).ext.to(dtype)
+        stored, positions = _stored(data)
+        return _polars_series(stored, dtype.ext_storage(), True).gather(pl.Series(positions, dtype=pl.Int64)).ext.to(dtype)
     if dtype == pl.Struct:
         fields = {field.name: _polars_series(_field(data, number, len(dtype.fields)), field.dtype, True)
                   for number, field in enumerate(dtype.fields)}
@@ -149,6 +152,8 @@ def _series(column: _Column, target: str) -> Any:
         return _polars_series(data, dtype if library == "polars" else None, nan_is_null)
     if library not in ("pyarrow", "polars"):
         return _pandas_series(data, dtype if library in ("pandas", "numpy") else None)
+    if "pandas.interval" in str(dtype) and any(key is None for key in data):  # PyArrow would make (-2**63, -2**63] of a null
+        return import_module("pandas").Series([np.nan if key is None else key for key in data])
     if library == "polars" and str(dtype).endswith("Int128"):  # which polars cannot convert
         return _pandas_series(data, None)
     series = (_arrow_array if library == "pyarrow" else _polars_series)(data, dtype, nan_is_null).to_pandas()
