@@ -167,7 +167,7 @@ def test_texts_are_found_by_tensors():
     (lambda index: st.Index(VECTORS[:2], ["a", "b\0"]), ValueError, "NUL"),
     (lambda index: st.Index(metric="l3"), ValueError, "metric"),
     (lambda index: st.Index(VECTORS, "cosine"), ValueError, "^ids: .*; pass metric='cosine'$"),
-    (lambda index: st.Index(VECTORS[:1], "cosine").add(VECTORS[1], "cosine"), ValueError, '"cosine" is in the index'),
+    (lambda index: st.Index(VECTORS.tolist(), "dot"), ValueError, "^ids: .*; pass metric='dot'$"),
     (lambda index: st.Index(VECTORS[0], "a").add(VECTORS[1]), ValueError, "strings as ids; give one"),
     (lambda index: index.add(VECTORS.astype("f8") * 1e39), ValueError, "dtype f32 cannot hold"),
     (lambda index: index.within(VECTORS[0], float("nan")), ValueError, "radius is NaN"),

@@ -92,15 +92,17 @@ class Index:
 
     def __init__(self, vectors: Any = None, ids: Any = None, metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *,
                  first_pass: bool = True, device: str | None = None) -> None:
-        is_metric = isinstance(ids, str) and ids in ("l2", "dot", "cosine", "hamming")
-        if is_metric and (vectors is None or (getattr(vectors, "ndim", 1) == 2 and vectors.shape[0] != 1)):  # else it may be the one id
-            raise ValueError(f"ids: expected one for each vector, got {ids!r}; pass metric={ids!r}")
         self._index = _engine.index_open(metric, first_pass)
         self._space = Space(metric)
-        if vectors is not None:
-            self.add(vectors, ids)
-        elif ids is not None:
-            raise ValueError("ids: there are no vectors for them")
+        try:
+            if vectors is not None:
+                self.add(vectors, ids)
+            elif ids is not None:
+                raise ValueError("ids: there are no vectors for them")
+        except ValueError as error:
+            if isinstance(ids, str) and ids in ("l2", "dot", "cosine", "hamming") and str(error).startswith("ids: "):
+                raise ValueError(f"{error}; pass metric={ids!r}") from None
+            raise
         self._upload(device)
 
     @classmethod
