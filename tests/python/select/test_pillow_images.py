@@ -39,5 +39,26 @@ def test_neither_padding_nor_a_sign_is_ranked():
 def test_a_mask_is_a_footprint():
     pixels, cross = PIXELS[..., 0], np.array([[0, 1, 0], [1, 1, 1], [0, 1, 0]], bool)
     np.testing.assert_array_equal(st.median_filter(pixels, footprint=Image.fromarray(cross)), st.median_filter(pixels, footprint=cross))
-    with pytest.raises(ValueError, match=r"^size: .*; pass a mask as footprint=$"):
-        st.median_filter(pixels, cross)
+    for mask in cross, cross.tolist():
+        with pytest.raises(ValueError, match=r"^size: .*; pass a mask as footprint=$"):
+            st.median_filter(pixels, mask)
+
+
+def test_an_image_of_one_channel_serves_as_a_vector():
+    gray, labels = (Image.fromarray(np.array(rows, "u1")) for rows in ([[9, 1, 2], [3, 200, 5]], [[0, 0, 0], [7, 7, 7]]))
+    for x, by in (gray, labels), (gray, np.ravel(labels)), (np.ravel(gray), labels), (gray, [labels, labels]):
+        assert st.median(x, by=by).values.tolist() == [2, 5] and st.mad(x, by=by).values.tolist() == [1, 2]
+    assert st.topk(gray, 1, by=labels).indices.tolist() == [[0], [4]] and st.median(gray, offsets=[0, 3, 6]).tolist() == [2, 5]
+    assert st.rankdata(gray, by=labels).tolist() == [3, 1, 2, 1, 3, 2]
+    assert st.quantile(gray, 0.5, weights=gray, by=labels).values.tolist() == [9, 200]
+    assert st.quantile(gray, 0.5, weights=np.ravel(labels)) == st.quantile(np.ravel(gray), 0.5, weights=labels) == 5
+    assert st.stream_topk([gray, gray], 3).values.tolist() == [200, 200, 9]
+    assert st.stream_quantile([gray, gray], 0.5) == st.stream_quantile(gray, 0.5) == 4
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_bits_and_getdata():
+    image = Image.fromarray(np.array([[0, 1, 1], [1, 1, 0]], bool))
+    assert st.median(image.getdata()) == 255
+    if hasattr(image, "__arrow_c_array__"):
+        assert st.median(image) == 255

@@ -31,6 +31,12 @@ def read(x: object, name: str = "x") -> Input:
     return x if isinstance(x, Input) else _reader(type(x))(x, name)  # type: ignore[arg-type] # types are hashable
 
 
+def as_vector(data: Input) -> Input:
+    """Return the pixels of a one-channel image in row order, for arguments that must have one axis. Other inputs stay as they are."""
+    cls: type = type(data.source)
+    return read(data.values.ravel(), data.name) if data.ndim == 2 and kinds.is_image(cls) else data
+
+
 class Numbers(Input):
     """An array from the extension's reader. The labels and the unit of its container are looked up only if they are needed."""
 

@@ -25,6 +25,7 @@ FUNCTIONS = {
     "clip_input": "_select.clipping",
     "filter_input": "_select.filter_inputs",
     "read_values": "_inputs.adapter",
+    "as_vector": "_inputs.adapter",
     "as_ordered_floats": "_inputs.times",
     "groups_along": "_select.groups",
     "axes_named": "_select.rows",

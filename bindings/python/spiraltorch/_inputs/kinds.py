@@ -26,9 +26,17 @@ def describes_memory(cls: type) -> bool:
     return _has(cls, "__array_interface__", "__array_struct__")
 
 
+def is_image(cls: type) -> bool:
+    return describes_memory(cls) and "PIL" in packages_of(cls)
+
+
 def exports_arrow(cls: type) -> bool:
-    """Return whether a type is read through Arrow. An array's export may be its raw storage: Pillow's is flat, padded and signed."""
-    return _has(cls, "__arrow_c_stream__", "__arrow_c_array__") and not describes_memory(cls)
+    """Return whether a type is read through Arrow.
+
+    An array's export may be its raw storage: that of a Pillow image is flat, padded and signed. The result of its getdata, an
+    ImagingCore, has a method of the same name with another protocol.
+    """
+    return _has(cls, "__arrow_c_stream__", "__arrow_c_array__") and not describes_memory(cls) and cls.__name__ != "ImagingCore"
 
 
 def is_traced(cls: type) -> bool:

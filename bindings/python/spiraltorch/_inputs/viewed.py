@@ -20,7 +20,11 @@ def converted(x: Any, name: str) -> Any:
     if may_be_lazy and x.__dask_graph__() is not None:  # x is or wraps a Dask collection, and converting it computes all of it
         warn_caller(f"{name}: is a Dask collection, and will be computed and loaded into memory; spiraltorch.dask and spiraltorch.xarray "
                     "have versions of topk, median and quantile that work chunk by chunk")
+    if hasattr(type(x), "magnitude") and isinstance(x.magnitude, np.ma.MaskedArray):  # pint's conversion drops the mask
+        return x.magnitude
     array = unmasked_array(x, name) if may_be_lazy else np.asanyarray(x)
+    if array.dtype == bool and kinds.is_image(type(x)) and hasattr(x, "__arrow_c_array__"):  # whose bits are exported as 0 and 255
+        return np.where(array, np.uint8(255), np.uint8(0))
     if hasattr(type(x), "to_numpy"):
         array = dataframes.numbers_of(x, array)
     if array.dtype.kind == "f" and array.itemsize <= 8:

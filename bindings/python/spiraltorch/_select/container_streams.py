@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
+from .._inputs.adapter import as_vector
 from .._inputs.adapter import read as read
 from .._inputs.base import Input
 from .._inputs.labels import Alike
@@ -23,7 +24,7 @@ class Reader:
         self._units, self._columns = Alike("chunks"), Alike("chunks", (1,), any_order=True)
 
     def input(self, chunk: object, number: int) -> Input:
-        data = read(chunk, "chunks")
+        data = as_vector(read(chunk, "chunks"))
         self._units.check(data, number)
         if data.is_table:
             self._columns.check(data, number)

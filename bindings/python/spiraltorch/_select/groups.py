@@ -8,7 +8,7 @@ import numpy as np
 
 from .. import _engine
 from .._inputs import arrow, arrow_values
-from .._inputs.adapter import read, read_values
+from .._inputs.adapter import as_vector, read, read_values
 from .._inputs.base import Input, ResultKind
 from .._inputs.columns import Column
 from .._inputs.plain import Plain
@@ -179,9 +179,10 @@ def _run(operation: Operation, x: Any, dim: Any, offsets: Any, by: Any, options:
     dim = None if dim is ... else dim
     if offsets is None:
         _check_options("by", None, (None,), options)
-        return _by_keys(operation, _read_values(x), dim, by)
+        data = _read_values(x)
+        return _by_keys(operation, as_vector(data) if dim is None else data, dim, by)
     _check_options("offsets", dim, (None, -1, 0), options)
-    return _by_offsets(operation, _column_of(_read_values(x)), offsets)
+    return _by_offsets(operation, _column_of(as_vector(_read_values(x))), offsets)
 
 
 def topk(x: Any, k: Any, dim: Any = ..., largest: Any = True, sorted: Any = True, *, nan: Any = "greatest", axis: Any = ...,

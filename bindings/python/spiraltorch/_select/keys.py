@@ -10,7 +10,7 @@ import numpy as np
 
 from .. import _engine
 from .._inputs import factors, kinds
-from .._inputs.adapter import read
+from .._inputs.adapter import as_vector, read
 from .._inputs.base import Input, NDArray
 from .._inputs.labels import check_labels
 
@@ -23,7 +23,8 @@ def _is_column(item: object) -> bool:
         return False
     cls = type(item)
     is_array = hasattr(cls, "__array__") or hasattr(cls, "__dlpack__") or hasattr(cls, "tolist")
-    return isinstance(item, Input) or _is_list_like(item) or kinds.exports_arrow(cls) or (is_array and hasattr(cls, "__len__"))
+    is_exported = kinds.exports_arrow(cls) or kinds.describes_memory(cls)
+    return isinstance(item, Input) or _is_list_like(item) or is_exported or (is_array and hasattr(cls, "__len__"))
 
 
 def _is_list_like(column: object) -> bool:
@@ -41,7 +42,7 @@ def _read(column: Any, name: str) -> _Source:
         return list(column)
     if isinstance(column, (int, float, Sequence)) and not kinds.exports_arrow(type(column)):  # such as a range or an array.array
         return read(np.asanyarray(column), name)
-    return read(column.detach() if hasattr(column, "detach") else column, name)
+    return as_vector(read(column.detach() if hasattr(column, "detach") else column, name))
 
 
 class Keys:

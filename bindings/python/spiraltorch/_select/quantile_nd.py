@@ -7,7 +7,8 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._inputs.adapter import read, read_values
+from .._inputs import kinds
+from .._inputs.adapter import as_vector, read, read_values
 from .._inputs.base import Input
 from .._inputs.lists import Stack
 from . import datetimes, frames, groups, masked, weighted
@@ -84,6 +85,8 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
     """The fallback of spiraltorch.quantile, which has already validated all arguments except x, the axes, weights and lengths."""
     named, keepdim = dim if axis is ... else axis, bool(keepdim if keepdims is ... else keepdims)
     data, method = (read(x), method or "linear") if weights is None else (read_values(x), method or "inverted_cdf")
+    if weights is not None and named is None and kinds.is_image(type(x)) and np.ndim(weights) == 1:
+        data = as_vector(data)
     is_stack, points = isinstance(data, Stack), np.asarray(q, "f8")
     if weights is lengths is None and not is_stack and data.mask is not None and _takes_nan(data):
         axes = axes_of(dim, axis, data.ndim)

@@ -65,6 +65,7 @@ def _rank_container(data: Input, given: Any, name: str, rule: _Rule, by: Any) ->
         raise TypeError(f"{name}: expected an integer or None, got {given!r}; reshape x to rank along several axes")
     axis = None if given is None else implementation("axes_named")(given, name, data.ndim)[0]
     if by is not None:
+        data = implementation("as_vector")(data) if axis is None else data
         axis, _, groups = implementation("groups_along")(data, axis, by)
         codes, count = groups.rows, groups.count
     elif axis is None and data.ndim == 2 and data.is_table and data.shape[1] > 1:

@@ -8,7 +8,7 @@ import numpy as np
 
 from .. import _engine
 from .._core import placement
-from .._inputs.adapter import read
+from .._inputs.adapter import as_vector, read
 from .._inputs.base import Input
 from .._inputs.columns import Column
 from .._inputs.labels import check_labels
@@ -29,7 +29,7 @@ def read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) -
     """Return the weights as an array, after comparing their labels with those of the axes that they run along."""
     if hasattr(weights, "detach") and tensor_library(weights) is not None:  # the quantile is a step function of the weights
         weights = _downloaded(weights.detach())
-    given = read(weights, "weights")
+    given = as_vector(read(weights, "weights")) if data.ndim == 1 else read(weights, "weights")
     along = named if isinstance(named, (tuple, list)) else axes
     check_labels(data, given, range(data.ndim) if given.shape == data.shape else along, allow_unrelated=True)
     numbers = given.complete()
