@@ -83,10 +83,19 @@ def read(x: Any, name: str) -> Input:
     return input_of(x, name, arrow.import_chunks(_without_tiny_chunks(x), name))
 
 
+def _without_index(x: Any, structs: list[Array]) -> list[Array]:
+    """Keep only the fields that a frame lists as its columns. A wrapper of pandas, such as narwhals, exports the row labels after them."""
+    columns = getattr(x, "columns", None)
+    if not isinstance(columns, list) or len(columns) >= len(structs[0].children):
+        return structs
+    return [struct._replace(children=struct.children[:len(columns)]) for struct in structs]
+
+
 def input_of(x: Any, name: str, arrays: list[Array]) -> Input:
     """Return the column or the table whose chunks have been imported from x."""
     if arrays[0].format != "+s" or arrays[0].extension is not None:
         return ArrowColumn(arrays, name, x)
+    arrays = _without_index(x, arrays)
     if len(arrays[0].children) == 1 and not hasattr(type(x), "__array__"):  # a query's result, which has no other form of a column
         return ArrowColumn(arrow.columns_of(arrays)[0], name, x)
     return ArrowTable(x, name, arrays)
