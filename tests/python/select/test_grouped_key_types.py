@@ -114,7 +114,8 @@ def test_arrow(keys, dtype):
     assert found.index.dropna().tolist() == expected.dropna().tolist() and found.index.isna().tolist() == expected.isna().tolist()
 
 
-TYPES_OF_PANDAS = [pd.period_range("2026-01", periods=3, freq="M"), pd.interval_range(0, 3), pd.interval_range(0.0, 3.0, closed="left"),
+TYPES_OF_PANDAS = [pd.period_range("2026-01", periods=3, freq="M"), pd.IntervalIndex.from_breaks(np.arange(4) + 2**60),
+                   pd.IntervalIndex.from_breaks(np.arange(4, dtype="f4") / 10, closed="left"),
                    pd.interval_range(pd.Timestamp("2026-03-28 00:00:00.000000001", tz=BERLIN), periods=3, freq="24h")]
 
 
@@ -126,6 +127,13 @@ def test_types_of_pandas_in_arrow(keys):
     assert found.to_polars()["key"].to_list() == pl.from_arrow(column).to_list()
     index = found.to_pandas().index
     assert index.isna().tolist() == [False, True, False] and index[[0, 2]].tolist() == [keys[1], keys[0]]
+    assert index.dtype == (object if keys.dtype == "interval[int64, right]" else keys.dtype)
+
+
+def test_an_extension_type_of_string_views():
+    storage = pa.array(["1", None, "[]"], pa.string_view())
+    found = medians(np.ones(3), pa.json_(storage.type).wrap_array(storage))
+    assert found.to_polars()["key"].to_list() == storage.to_pylist()
 
 
 @pytest.mark.skipif(not hasattr(pl, "Extension"), reason="needs a later polars, with extension types")

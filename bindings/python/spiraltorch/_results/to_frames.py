@@ -14,6 +14,7 @@ import numpy as np
 
 from .._inputs.adapter import read
 from .._inputs.base import NDArray
+from .._inputs.kinds import is_image
 from .._inputs.lists import objects_of
 from .labels import attach
 from .plain_labels import restored
@@ -86,7 +87,9 @@ def _arrow_array(data: NDArray, dtype: Any, nan_is_null: Any) -> Any:
         return pa.StructArray.from_arrays(fields, [field.name for field in dtype])
     if hasattr(dtype, "storage_type"):
         stored, positions = _stored(data)
-        return dtype.wrap_array(_arrow_array(stored, dtype.storage_type, True).take(pa.array(positions, pa.int64())))
+        if pa.types.is_struct(dtype.storage_type):
+            return dtype.wrap_array(_arrow_array(stored, dtype.storage_type, True).take(pa.array(positions, pa.int64())))
+        return dtype.wrap_array(pa.array([None if at is None else stored[at] for at in positions], dtype.storage_type))
     if data.dtype.kind == "O":
         return pa.array(data.tolist(), dtype)
     values = pa.array(data, from_pandas=bool(nan_is_null) or data.dtype.kind != "f")
@@ -138,6 +141,11 @@ def _with_null_integers(data: NDArray) -> Any:
         return data
 
 
+def _has_null_among_integer_intervals(data: NDArray) -> bool:
+    valid = [key for key in data if key is not None]
+    return len(valid) < len(data) and all(isinstance(key.left, (int, np.integer)) for key in valid)
+
+
 def _series(column: _Column, target: str) -> Any:
     """Return a column as a Series of pandas or polars."""
     data, name, dtype, nan_is_null = column
@@ -152,8 +160,8 @@ def _series(column: _Column, target: str) -> Any:
         return _polars_series(data, dtype if library == "polars" else None, nan_is_null)
     if library not in ("pyarrow", "polars"):
         return _pandas_series(data, dtype if library in ("pandas", "numpy") else None)
-    if "pandas.interval" in str(dtype) and any(key is None for key in data):  # PyArrow would make (-2**63, -2**63] of a null
-        return import_module("pandas").Series([np.nan if key is None else key for key in data])
+    if "pandas.interval" in str(dtype) and _has_null_among_integer_intervals(data):  # of which PyArrow would make (-2**63, -2**63]
+        return import_module("pandas").Series(data, dtype=object, copy=True)
     if library == "polars" and str(dtype).endswith("Int128"):  # which polars cannot convert
         return _pandas_series(data, None)
     series = (_arrow_array if library == "pyarrow" else _polars_series)(data, dtype, nan_is_null).to_pandas()
@@ -168,7 +176,8 @@ def _labels_of(result: Any, by: Any, x: Any, q: Any) -> _Labels:
     fields, has_key_list = result._st_labels, type(result.keys) is tuple
     if fields is None and by is None:
         raise ValueError("by: this result does not know the names, types and time zones of its keys; pass the by of its call")
-    is_list = isinstance(by, (list, tuple)) and any(hasattr(item, "__len__") and not isinstance(item, (str, bytes, tuple)) for item in by)
+    is_list = isinstance(by, (list, tuple)) and any(
+        (hasattr(item, "__len__") and not isinstance(item, (str, bytes, tuple))) or is_image(type(item)) for item in by)
     if by is not None and (is_list != has_key_list or (is_list and len(by) != len(result.keys))):
         wanted = f"a list of {len(result.keys)} key columns" if has_key_list else "one key column or table"
         raise ValueError(f"by: expected {wanted}, as in the call")
