@@ -48,17 +48,28 @@ def test_an_image_of_one_channel_serves_as_a_vector():
     gray, labels = (Image.fromarray(np.array(rows, "u1")) for rows in ([[9, 1, 2], [3, 200, 5]], [[0, 0, 0], [7, 7, 7]]))
     for x, by in (gray, labels), (gray, np.ravel(labels)), (np.ravel(gray), labels), (gray, [labels, labels]):
         assert st.median(x, by=by).values.tolist() == [2, 5] and st.mad(x, by=by).values.tolist() == [1, 2]
-    assert st.topk(gray, 1, by=labels).indices.tolist() == [[0], [4]] and st.median(gray, offsets=[0, 3, 6]).tolist() == [2, 5]
+    assert st.topk(gray, 1, -1, by=labels).indices.tolist() == [[0], [4]] and st.median(gray, offsets=[0, 3, 6]).tolist() == [2, 5]
     assert st.rankdata(gray, by=labels).tolist() == [3, 1, 2, 1, 3, 2]
     assert st.quantile(gray, 0.5, weights=gray, by=labels).values.tolist() == [9, 200]
     assert st.quantile(gray, 0.5, weights=np.ravel(labels)) == st.quantile(np.ravel(gray), 0.5, weights=labels) == 5
+    assert st.median(np.stack([np.ravel(gray)] * 2), dim=1, weights=labels).tolist() == [5, 5]
     assert st.stream_topk([gray, gray], 3).values.tolist() == [200, 200, 9]
     assert st.stream_quantile([gray, gray], 0.5) == st.stream_quantile(gray, 0.5) == 4
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_bits_and_getdata():
-    image = Image.fromarray(np.array([[0, 1, 1], [1, 1, 0]], bool))
-    assert st.median(image.getdata()) == 255
+@pytest.mark.parametrize("white", [1, 255])
+def test_bits_and_getdata(white):
+    image = Image.new("1", (3, 2), white)
+    assert st.median(image.getdata()) == white
     if hasattr(image, "__arrow_c_array__"):
-        assert st.median(image) == 255
+        assert st.median(image, dim=0).tolist() == [white] * 3
+
+
+def test_images_beside_tables():
+    pd, pa = pytest.importorskip("pandas"), pytest.importorskip("pyarrow", minversion="18")
+    gray = Image.fromarray(np.array([[9, 1, 2], [3, 200, 5]], "u1"))
+    assert st.quantile(gray, 0.5, weights=pa.table({"w": [0, 0, 0, 1, 1, 1]}).to_reader()) == 5
+    assert st.median(gray, by=[gray, gray]).to_pandas(by=[gray, gray]).tolist() == [9, 1, 2, 3, 200, 5]
+    with pytest.raises(ValueError, match="footprint="):
+        st.median_filter(gray, pd.DataFrame(np.ones((2, 2), bool), columns=[1, 2]))

@@ -30,3 +30,5 @@ class Quantity:
 def test_a_quantity_keeps_its_mask():
     lengths = Quantity()
     assert st.topk(lengths, 1).values.tolist() == [3] and st.median(lengths) == 2
+    with pytest.raises(TypeError, match=r"give numpy.ma.filled\(weights.magnitude, "):
+        st.quantile(np.ones(5), 0.5, weights=lengths)

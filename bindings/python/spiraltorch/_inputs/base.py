@@ -168,8 +168,8 @@ class Input:
 
     def _reject_masked(self) -> None:
         if self.mask is not None and self.mask.any():
-            raise TypeError(f"{self.name}: is or wraps a masked array with masked elements; give "
-                            f"numpy.ma.filled(numpy.asanyarray({self.name}), ...)")
+            inner = f"{self.name}.magnitude" if hasattr(type(self.source), "magnitude") else f"numpy.asanyarray({self.name})"
+            raise TypeError(f"{self.name}: is or wraps a masked array with masked elements; give numpy.ma.filled({inner}, ...)")
 
     def unmasked(self) -> Any:
         """Return array() for a function that cannot omit elements. Raises TypeError if one is masked."""

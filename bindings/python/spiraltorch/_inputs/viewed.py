@@ -2,6 +2,7 @@
 """Objects that are read through their own __array__, such as Dask's collections, HDF5 datasets and astropy's CCDData; and sequences."""
 from __future__ import annotations
 
+import contextlib
 from typing import Any
 
 import numpy as np
@@ -9,7 +10,7 @@ import numpy as np
 from .._core import dataframes
 from .._core.errors import warn_caller
 from .._core.masks import unmasked_array
-from . import adapter, kinds
+from . import adapter, arrow, kinds
 from .base import Input
 from .numpy_inputs import Array
 
@@ -23,8 +24,9 @@ def converted(x: Any, name: str) -> Any:
     if hasattr(type(x), "magnitude") and isinstance(x.magnitude, np.ma.MaskedArray):  # pint's conversion drops the mask
         return x.magnitude
     array = unmasked_array(x, name) if may_be_lazy else np.asanyarray(x)
-    if array.dtype == bool and kinds.is_image(type(x)) and hasattr(x, "__arrow_c_array__"):  # whose bits are exported as 0 and 255
-        return np.where(array, np.uint8(255), np.uint8(0))
+    if array.dtype == bool and kinds.is_image(type(x)) and hasattr(x, "__arrow_c_array__"):  # a set bit is stored as 1 or as 255
+        with contextlib.suppress(ValueError):  # a large image is not contiguous, and stays boolean
+            return arrow.import_chunks(x, name)[0].chunk().data.reshape(array.shape)
     if hasattr(type(x), "to_numpy"):
         array = dataframes.numbers_of(x, array)
     if array.dtype.kind == "f" and array.itemsize <= 8:

@@ -61,8 +61,8 @@ def _axes_of(axes: object, ndim: int) -> list[int]:
 def _sizes_of(size: object, footprint: NDArray | None, count: int) -> list[int]:
     if (size is None) == (footprint is None):
         raise TypeError("size and footprint: give exactly one of them")
-    size = _listed(size) or size  # an iterator is read once
-    if any(len(_listed(row) or ()) > 1 for row in _listed(size) or ()):
+    width, size = max(getattr(size, "shape", ())[1:], default=0), _listed(size) or size  # an iterator is read once
+    if width > 1 or any(len(_listed(row) or ()) > 1 for row in _listed(size) or ()):
         raise ValueError("size: expected the window's length along each axis, got an array of several axes; pass a mask as footprint=")
     if footprint is not None and footprint.ndim != count:
         raise ValueError(f"footprint: has {footprint.ndim} axes for {count} filtered axes; give it as many, or set axes")

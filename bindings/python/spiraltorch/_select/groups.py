@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._inputs import arrow, arrow_values
+from .._inputs import arrow, arrow_values, kinds
 from .._inputs.adapter import as_vector, read, read_values
 from .._inputs.base import Input, ResultKind
 from .._inputs.columns import Column
@@ -180,7 +180,7 @@ def _run(operation: Operation, x: Any, dim: Any, offsets: Any, by: Any, options:
     if offsets is None:
         _check_options("by", None, (None,), options)
         data = _read_values(x)
-        return _by_keys(operation, as_vector(data) if dim is None else data, dim, by)
+        return _by_keys(operation, as_vector(data) if dim is None or kinds.is_image(type(by)) else data, dim, by)
     _check_options("offsets", dim, (None, -1, 0), options)
     return _by_offsets(operation, _column_of(as_vector(_read_values(x))), offsets)
 

@@ -85,8 +85,9 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
     """The fallback of spiraltorch.quantile, which has already validated all arguments except x, the axes, weights and lengths."""
     named, keepdim = dim if axis is ... else axis, bool(keepdim if keepdims is ... else keepdims)
     data, method = (read(x), method or "linear") if weights is None else (read_values(x), method or "inverted_cdf")
-    if weights is not None and named is None and kinds.is_image(type(x)) and np.ndim(weights) == 1:
-        data = as_vector(data)
+    if weights is not None and named is None and kinds.is_image(type(x)):
+        weights = weights if hasattr(weights, "ndim") else read(weights, "weights")
+        data = as_vector(data) if weights.ndim == 1 else data
     is_stack, points = isinstance(data, Stack), np.asarray(q, "f8")
     if weights is lengths is None and not is_stack and data.mask is not None and _takes_nan(data):
         axes = axes_of(dim, axis, data.ndim)

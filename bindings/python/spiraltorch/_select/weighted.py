@@ -29,7 +29,8 @@ def read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) -
     """Return the weights as an array, after comparing their labels with those of the axes that they run along."""
     if hasattr(weights, "detach") and tensor_library(weights) is not None:  # the quantile is a step function of the weights
         weights = _downloaded(weights.detach())
-    given = as_vector(read(weights, "weights")) if data.ndim == 1 else read(weights, "weights")
+    given = read(weights, "weights")
+    given = as_vector(given) if len(axes) == 1 and given.shape != data.shape else given
     along = named if isinstance(named, (tuple, list)) else axes
     check_labels(data, given, range(data.ndim) if given.shape == data.shape else along, allow_unrelated=True)
     numbers = given.complete()
