@@ -168,6 +168,8 @@ def test_texts_are_found_by_tensors():
     (lambda index: st.Index(metric="l3"), ValueError, "metric"),
     (lambda index: st.Index(VECTORS, "cosine"), ValueError, "^ids: .*; pass metric='cosine'$"),
     (lambda index: st.Index(VECTORS.tolist(), "dot"), ValueError, "^ids: .*; pass metric='dot'$"),
+    (lambda index: st.Index(VECTORS[:2], "a"), ValueError, "^ids: there are 1, and 2 vectors$"),
+    (lambda index: st.Index(np.ones((1, 1, 2)), "dot"), ValueError, "^vectors: (?!.*metric)"),
     (lambda index: st.Index(VECTORS[0], "a").add(VECTORS[1]), ValueError, "strings as ids; give one"),
     (lambda index: index.add(VECTORS.astype("f8") * 1e39), ValueError, "dtype f32 cannot hold"),
     (lambda index: index.within(VECTORS[0], float("nan")), ValueError, "radius is NaN"),

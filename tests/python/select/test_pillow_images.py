@@ -18,6 +18,11 @@ CALLS = {
     "filter": lambda x: st.median_filter(x, 3, axes=(0, 1)),
     "stack": lambda x: st.median([x, x, x], dim=0),
     "weights": lambda x: st.quantile(np.asarray(x), 0.5, weights=x),
+    "weights along an axis": lambda x: st.quantile(np.asarray(x), 0.5, dim=0, weights=x),
+    "weights of a stack": lambda x: st.quantile(np.stack([x, x]), 0.5, dim=tuple(range(1, np.ndim(x) + 1)), weights=x),
+    "weighted": lambda x: st.quantile(x, 0.5, weights=np.asarray(x)),
+    "weighted along an axis": lambda x: st.quantile(x, 0.5, dim=0, weights=np.arange(5)),
+    "ranks by key": lambda x: st.rankdata(x, 0, by=[0, 1, 0, 1, 1]),
     "by key": lambda x: st.median(x, dim=0, by=[0, 1, 0, 1, 1]).values,
     "tensor": lambda x: st.as_tensor(x).numpy(),
 }
@@ -55,6 +60,25 @@ def test_an_image_of_one_channel_serves_as_a_vector():
     assert st.median(np.stack([np.ravel(gray)] * 2), dim=1, weights=labels).tolist() == [5, 5]
     assert st.stream_topk([gray, gray], 3).values.tolist() == [200, 200, 9]
     assert st.stream_quantile([gray, gray], 0.5) == st.stream_quantile(gray, 0.5) == 4
+
+
+def test_pixels_that_do_not_correspond_are_rejected():
+    wide, tall = Image.new("L", (3, 2), 1), Image.new("L", (2, 3), 1)
+    for name, options in ("by", {"by": tall}), ("weights", {"by": wide, "weights": tall}):
+        with pytest.raises(ValueError, match=rf"^{name}: is an image of shape \(3, 2\), but x has \(2, 3\)"):
+            st.quantile(wide, 0.5, **options)
+    with pytest.raises(ValueError, match="^x: has 3 axes"):
+        st.median(Image.new("RGB", (3, 2)), by=np.zeros(18))
+
+
+def test_bits_that_are_not_contiguous():
+    previous = Image.core.get_block_size()
+    Image.core.set_block_size(4096)
+    try:
+        image = Image.new("1", (100, 100), 1)
+    finally:
+        Image.core.set_block_size(previous)
+    assert st.median_filter(image, iter([1, 3])).all()
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")

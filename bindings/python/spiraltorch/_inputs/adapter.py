@@ -34,7 +34,11 @@ def read(x: object, name: str = "x") -> Input:
 def as_vector(data: Input) -> Input:
     """Return the pixels of a one-channel image in row order, for arguments that must have one axis. Other inputs stay as they are."""
     cls: type = type(data.source)
-    return read(data.values.ravel(), data.name) if data.ndim == 2 and kinds.is_image(cls) else data
+    if not (data.ndim == 2 and kinds.is_image(cls)):
+        return data
+    pixels = read(data.values.ravel(), data.name)
+    pixels.image_shape = data.shape
+    return pixels
 
 
 class Numbers(Input):

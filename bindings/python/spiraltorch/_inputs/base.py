@@ -70,6 +70,7 @@ class Input:
     unit: Any = None
     mask: NDArray | None = None  # True for masked elements, or None if this is no masked array
     categorical: tuple[NDArray, Input] | None = None  # pandas' codes, with -1 for nulls, and its categories
+    image_shape: tuple[int, ...] | None = None  # of the image that adapter.as_vector has flattened
     is_table = False
     is_numbers = False  # the values are integers or floats without nulls or a mask, and results need no conversion
     is_list = False  # a column of lists whose lengths may differ

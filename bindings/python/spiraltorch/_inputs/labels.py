@@ -69,6 +69,9 @@ def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow
 
     allow_unrelated: only warn of an axis that shares no label with the one that it is compared with.
     """
+    if data.image_shape and other.image_shape not in (None, data.image_shape):
+        raise ValueError(f"{other.name}: is an image of shape {other.image_shape}, but {data.name} has {data.image_shape}; rotate or "
+                         "resize it to match")
     if type(other.source) is np.ndarray:
         return
     own = {ours % data.ndim: theirs for theirs, ours in enumerate(axes[:other.ndim]) if ours is not None and -data.ndim <= ours < data.ndim}

@@ -6,6 +6,8 @@ import functools
 import operator
 from typing import Any
 
+from .._inputs.kinds import exports_arrow
+
 
 @functools.lru_cache(256)
 def _kind_of(cls: type) -> str:
@@ -18,7 +20,7 @@ def _kind_of(cls: type) -> str:
         return f"{library} table"
     if library != "other" and hasattr(cls, "null_count" if library in ("polars", "pyarrow") else "dtype"):
         return library
-    return "opaque" if hasattr(cls, "__arrow_c_stream__") or hasattr(cls, "__arrow_c_array__") else "array"
+    return "opaque" if exports_arrow(cls) else "array"
 
 
 def attach(result: Any, is_ranks: bool, q: Any, axis: Any, x: Any, by: Any) -> Any:
