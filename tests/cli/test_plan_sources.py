@@ -100,6 +100,15 @@ def test_k_way_merges_are_for_gpus():
     assert plan("--caps", "cuda:32,1024", **rules)["choice"]["mkd"] == 2
 
 
+@pytest.mark.parametrize("device", [("--device", "cpu"), ("--caps", "cuda:32,sg,1024")])
+@pytest.mark.parametrize(("strategy", "pair"), [("heap", (1, 1)), ("bitonic", (0, 3)), ("warp_heap", (2, 4)), ("filter", (1, 6))])
+def test_a_soft_rule_for_a_strategy_brings_its_family(device, strategy, pair):
+    rule = f"soft(mkd, {strategy}, 20, 1)"
+    choice = plan(*device, SPIRAL_HEUR_K=rule)["choice"]
+    assert (choice["mk"], choice["mkd"]) == pair
+    assert plan(*device, SPIRAL_HEUR_K=f"mk: radix; {rule}")["choice"]["mk"] == 3
+
+
 def test_the_state_file_stands_in_for_the_environment(state):
     (state / "heur.kdsl").write_text("# learned\nkl: 7\n", encoding="utf-8")
     found = plan()

@@ -304,6 +304,19 @@ static void mark_reasons(const struct scene *scene, const struct court *court, s
     if (voice->proposal.mark_count == 0) mark_rules(scene, court, ST_SOFT_OF_INCUMBENT, &voice->proposal);
 }
 
+/* Rules that name a strategy but no family mean its own family: F's may have no such kernel, and they would then do nothing. */
+static void adopt_family(const struct scene *scene, struct voice *voice) {
+    static const int32_t families[] = {[ST_MKD_HEAP] = ST_MK_SHARED,       [ST_MKD_KWAY] = ST_MK_SHARED,
+                                       [ST_MKD_BITONIC] = ST_MK_BITONIC,   [ST_MKD_WARP_HEAP] = ST_MK_WARP,
+                                       [ST_MKD_WARP_BITONIC] = ST_MK_WARP, [ST_MKD_FILTER] = ST_MK_SHARED};
+    const st_backend *backend = &scene->device->backend;
+    const int32_t kind = scene->request->kind, mkd = voice->raw.mkd;
+    if (((voice->decided | scene->hard_fields) >> ST_FIELD_MK & 1) || mkd <= ST_MKD_AUTO || mkd > ST_MKD_FILTER) return;
+    if (backend->legal(backend->self, kind, voice->raw.mk, mkd) || !backend->legal(backend->self, kind, families[mkd], mkd)) return;
+    voice->raw.mk = families[mkd];
+    voice->decided |= 1u << ST_FIELD_MK;
+}
+
 /*
  * A: what the soft rules like best, as far as that is worth its time. Where no field is, A stays as they like it, so that it can be
  * seen what it would cost: it then scores below F.
@@ -316,6 +329,7 @@ static void ask_rules(const struct scene *scene, struct court *court, const stru
     voice->decided = fields_of(scene, court, answer->is_true);
     for (int32_t field = 0; field < ST_FIELDS; field++)
         if (st_choice_get(&answer->choice, field) != st_choice_get(&scene->base, field)) voice->decided |= 1u << field;
+    adopt_family(scene, voice);
     voice->verdict = ST_SOFT_OF_ANSWER;
     if (!weigh(scene, court, table, fallback, voice)) {
         const st_backend *backend = &scene->device->backend;
