@@ -85,3 +85,9 @@ def test_operators_say_that_they_do_not_take_it(x):
         st.argsort(Converting(x))
     with pytest.raises(TypeError, match=r"^sort: expected a tensor, but got torch\.Tensor; convert it"):
         st.sort(x.cpu())
+
+
+@pytest.mark.parametrize("name", ["lengths", "weights"])
+def test_the_advice_names_the_argument_to_download(x, name):
+    with pytest.raises(st.Error, match=rf"{name}: is on cuda:0.* such as {name}\.cpu\(\)"):
+        st.median(x, 1, **{name: x if name == "weights" else x[:, 0].int()})

@@ -71,7 +71,7 @@ int st_py_refuse_dtype(const char *name, PyObject *dtype) {
 
 int st_py_refuse_device(const st_py_state *state, const char *name, const char *device, const char *fix) {
     PyObject *text = PyUnicode_FromFormat("%s: is on %s, where this call cannot run; device= selects where kernels run, and data is "
-                                          "never copied implicitly: %s", name, device, fix);
+                                          "never copied implicitly: give a copy on the host, such as %s%s", name, device, name, fix);
     const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
     if (message != NULL) st_py_raise_error(state, ST_E_DEVICE, message, NULL);
     Py_XDECREF(text);

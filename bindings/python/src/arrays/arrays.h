@@ -102,7 +102,7 @@ int st_py_refuse_object(const char *name, PyObject *object);
  */
 int st_py_array_align(st_py_array *array, const char *name, int writable, const Py_ssize_t *steps);
 
-/* Elements on a device that no backend here can reach: raises Error, which names it. Returns -1. */
+/* Elements on a device that no backend here can reach: raises Error, which names it and the method `fix`. Returns -1. */
 int st_py_refuse_device(const st_py_state *state, const char *name, const char *device, const char *fix);
 
 /* A dtype that is not ranked: TypeError with the list of those that are. Returns -1. */

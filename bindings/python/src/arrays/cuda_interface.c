@@ -14,5 +14,5 @@ int st_py_cuda_refuse(const st_py_state *state, PyObject *object, const char *na
     }
     Py_DECREF(interface);
     array->is_on_gpu = 1;
-    return st_py_refuse_device(state, name, "a CUDA device", "give a copy on the host, such as x.copy_to_host() of Numba");
+    return st_py_refuse_device(state, name, "a CUDA device", ".copy_to_host() of Numba");
 }

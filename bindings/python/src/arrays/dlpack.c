@@ -80,7 +80,7 @@ static int refuse_place(const st_py_state *state, const char *name, int64_t type
         if (places[i].type == type) place = places[i].name;
     PyObject *text = PyUnicode_FromFormat("%s:%lld", place, (long long)id);
     const char *device = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
-    if (device != NULL) st_py_refuse_device(state, name, device, "give a copy on the host, such as x.cpu() of torch or cupy.asnumpy(x)");
+    if (device != NULL) st_py_refuse_device(state, name, device, ".cpu() of torch, or .get() of CuPy");
     Py_XDECREF(text);
     return -1;
 }

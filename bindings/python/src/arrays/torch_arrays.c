@@ -173,7 +173,7 @@ static int check_place(const st_py_state *state, PyObject *object, const char *n
     const char *place = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
     array->is_on_gpu = place != NULL && strncmp(place, "cuda", 4) == 0;
     if (place != NULL && strcmp(place, "meta") == 0) refuse_memoryless(name, array);
-    else if (place != NULL) st_py_refuse_device(state, name, place, "give a copy on the host, such as x.cpu()");
+    else if (place != NULL) st_py_refuse_device(state, name, place, ".cpu()");
     Py_XDECREF(text);
     Py_XDECREF(device);
     return -1;
