@@ -148,17 +148,11 @@ show_selection() {
     echo "  Timed in memory, with identical answers. Both baselines are plain C, no SIMD."
 }
 
-show_adapting() {
-    echo "3. The kernel adapts to the data, and you can steer it with a SpiralK rule"
-    run bench-rising.tsv "./spiraltorch bench --shapes 1x4000000 --data asc -k 100 \\
-    --against spiraltorch:filter --keep-kernel"
-    sed -n 's|^spiraltorch, .*: cpu/.*/\(.*\) switched to cpu/.*/\([^:]*\): \(.*\)|  The kernel \1 switched to \2: \3.|p' notes.txt
-    adaptive_ns=$(bench_ns bench-rising.tsv spiraltorch)
-    echo "  That is $(compare "$adaptive_ns" "$(bench_ns bench-rising.tsv spiraltorch:filter)" "a fixed filter kernel")."
-}
-
 show_rule() {
+    echo "3. The planner picks a kernel for each call, and a SpiralK rule can steer it"
     run /dev/null "export SPIRAL_HEUR_K='soft(mkd, heap, 2, topk && c > 1000000)'"
+    run plan.txt "./spiraltorch plan $array -k 100 --explain"
+    sed -n '/^. fallback /,/ by /{s/, wg .*/, .../;s/^/  /;p;}' plan.txt
     run top-rule.tsv "./spiraltorch topk -k 100 $array"
     cmp -s top.tsv top-rule.tsv || fail "top.tsv and top-rule.tsv in build/quickstart disagree"
     echo "  The rule replaces $kernel with $(top_kernel); same answer."
@@ -194,7 +188,6 @@ show_percentiles
 echo
 show_selection
 echo
-show_adapting
 show_rule
 echo
 show_gpus

@@ -96,7 +96,7 @@ def test_largest_and_median(demo: Demo) -> None:
     assert f"median of {ordered.size} " in demo.text
 
 
-@pytest.mark.parametrize(("file", "baseline"), [("top", "a binary heap"), ("median", "quickselect"), ("rising", "a fixed filter kernel")])
+@pytest.mark.parametrize(("file", "baseline"), [("top", "a binary heap"), ("median", "quickselect")])
 def test_speedups_are_the_measured_ones(demo: Demo, file: str, baseline: str) -> None:
     rows = [line.split("\t") for line in (demo.scratch / f"bench-{file}.tsv").read_text().splitlines()]
     assert [(row[1], row[7]) for row in rows] == [("cpu", "1")] * 2
@@ -104,8 +104,10 @@ def test_speedups_are_the_measured_ones(demo: Demo, file: str, baseline: str) ->
     assert f"{max(ours, theirs) / min(ours, theirs):.1f} times as {'fast' if ours <= theirs else 'slow'} as {baseline} (" in demo.text
 
 
-def test_the_kernel_switches_on_ascending_data(demo: Demo) -> None:
-    assert re.search(r"^  The kernel [\w-]+ switched to [\w-]+: rows are ascending\.$", demo.text, re.M)
+def test_the_explanation_shows_that_the_rule_decides(demo: Demo) -> None:
+    lost, won = re.findall(r"^    fallback +score (\S+): .*\n  \* softlogic +score (\S+): .* mkd heap, .*\n +by SPIRAL_HEUR_K:1$",
+                           demo.text, re.M)[0]
+    assert float(won) > float(lost)
 
 
 def test_the_rule_changes_the_kernel(demo: Demo) -> None:
