@@ -25,7 +25,7 @@ static void check_found(const st_dialect *dialect, size_t length) {
         require_clean(dialect->names[i]);
     }
     require(dialect->column >= 0 && (dialect->column < dialect->fields || dialect->fields == 0));
-    require_clean(dialect->names[ST_DIALECT_COLUMNS]);
+    require_clean(dialect->column_name);
     require_clean(dialect->note);
     require_clean(dialect->column_unit);
 }
@@ -71,7 +71,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes) {
     st_dialect *dialect = malloc(sizeof *dialect);
     require(text != NULL && dialect != NULL);
     memcpy(text, data + 3, length);
-    const st_status status = st_dialect_find(&options, "list", text, length, is_whole, dialect);
+    st_column_name names[ST_DIALECT_COLUMNS] = {0};
+    const st_status status = st_dialect_find(&options, "list", text, length, is_whole, names, dialect);
     if (status == ST_OK) {
         check_found(dialect, length);
         read_records(dialect, text, length, is_whole);

@@ -280,7 +280,7 @@ static void check_alignment(const table *in, const char *option, st_dialect *dia
     }
     if (aside > below)
         st_dialect_note(dialect, "\"%s\" is not aligned with field %lld, which was ranked; give the position if names contain spaces",
-                        dialect->names[ST_DIALECT_COLUMNS], (long long)dialect->column + 1);
+                        dialect->column_name, (long long)dialect->column + 1);
 }
 
 static st_status find_only_column(const table *in, st_dialect *dialect) {
@@ -296,8 +296,8 @@ static st_status find_only_column(const table *in, st_dialect *dialect) {
                        "options.column: %s has several fields per line: %s; say which has the numbers, by name or position%s", in->file,
                        list_line_1(in, list, sizeof list),
                        is_number ? "; if the commas are part of the numbers, options.decimal , or options.thousands , reads them" : "");
-    call(in, 0, dialect->names[ST_DIALECT_COLUMNS]);
-    if (!dialect->has_header) memcpy(dialect->names[ST_DIALECT_COLUMNS], "value", sizeof "value");
+    call(in, 0, dialect->column_name);
+    if (!dialect->has_header) memcpy(dialect->column_name, "value", sizeof "value");
     return ST_OK;
 }
 
@@ -415,7 +415,7 @@ int64_t st_columns_ranked(const st_delimited_options *options, const st_first_li
 
 static st_status find_ranked(const table *in, const st_delimited_options *options, st_dialect *dialect) {
     const char *const text = options->column;
-    char *const called = dialect->names[ST_DIALECT_COLUMNS], time_called[ST_DIALECT_NAME_BYTES];
+    char *const called = dialect->column_name, time_called[ST_DIALECT_NAME_BYTES];
     uint8_t *const takes = &dialect->takes[ST_DIALECT_COLUMNS];
     const wanted name = {"column", text, date_columns(options) != NULL ? first_of_list(in, text) : strlen(text)};
     st_status status = find_column(in, &name, &dialect->column, called, takes);

@@ -30,6 +30,7 @@ struct st_delimited {
     st_host host;
     st_source source;
     st_dialect dialect;
+    st_column_name names[ST_DIALECT_COLUMNS];
     st_log log;
     st_record_rules rules;
     st_chunk_reader pieces;
@@ -138,7 +139,8 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
         const size_t mark = piece->length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
         const size_t length = length_to_detect(piece, reader->rules.limit + mark, options->skip_lines);
         const int is_whole = piece->is_last && length == piece->length;
-        status = st_log_or_dialect_find(options, reader->source.name, text + mark, length - mark, is_whole, &reader->dialect, &reader->log);
+        status = st_log_or_dialect_find(options, reader->source.name, text + mark, length - mark, is_whole, reader->names, &reader->dialect,
+                                        &reader->log);
         reader->is_json_document &= dialect->format == ST_TEXT_FORMAT_TABLE;
         const int is_long = status == ST_E_STATE ? piece->length > reader->rules.limit : dialect->header_length > reader->rules.limit;
         if (status == ST_E_STATE && !is_long && !piece->is_last) continue;
@@ -283,7 +285,7 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .can_rewind = reader->source.seekable || reader->source.can_restart,
         .show_count = dialect->show_count,
         .by_count = dialect->by_count,
-        .column = dialect->names[ST_DIALECT_COLUMNS],
+        .column = dialect->column_name,
         .names = reader->name_pointers,
         .header = dialect->has_header ? reader->header : NULL,
         .header_length = (int64_t)dialect->header_length,

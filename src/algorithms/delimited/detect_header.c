@@ -17,15 +17,15 @@
 #include "delimited/first_lines.h"
 
 typedef struct column_looks {
-    int kinds[ST_LOOKS_KINDS]; /* how many cells below line 1 look like each */
-    int years, fractions;      /* numbers among these that could be years, and that are not whole */
+    uint8_t kinds[ST_LOOKS_KINDS]; /* how many cells below line 1 look like each */
+    uint8_t years, fractions;      /* numbers among these that could be years, and that are not whole */
 } column_looks;
 
 typedef struct line_1 {
     int64_t count; /* of fields; those below are the first ST_FIRST_COLUMNS */
-    int kinds[ST_FIRST_COLUMNS];
-    int words[ST_FIRST_COLUMNS]; /* 1: no number that went wrong either, as 12h and 1O5 may be */
-    int spans[ST_FIRST_COLUMNS]; /* 1: a span of time */
+    uint8_t kinds[ST_FIRST_COLUMNS];
+    uint8_t words[ST_FIRST_COLUMNS]; /* 1: no number that went wrong either, as 12h and 1O5 may be */
+    uint8_t spans[ST_FIRST_COLUMNS]; /* 1: a span of time */
     double numbers[ST_FIRST_COLUMNS];
 } line_1;
 
@@ -69,7 +69,7 @@ static void read_line_1(const st_dialect *dialect, const st_first_lines *lines, 
     int64_t filled;
     line->count = st_first_lines_count(dialect, lines, 0, &filled);
     for (int i = 0; i < ST_FIRST_COLUMNS && st_plain_fields_next(&fields, &field); i++) {
-        line->kinds[i] = st_cell_classify(&dialect->cells, &field);
+        line->kinds[i] = (uint8_t)st_cell_classify(&dialect->cells, &field);
         line->words[i] = is_name(line->kinds[i]) && is_word(&field);
         double seconds;
         line->spans[i] =
@@ -88,8 +88,8 @@ static void read_below(const st_dialect *dialect, const st_first_lines *lines, c
             columns[i].kinds[kind]++;
             if (kind != ST_LOOKS_NUMBER) continue;
             const double number = read_number(dialect, &field);
-            columns[i].years += is_year(number);
-            columns[i].fractions += (trunc(number) != number);
+            if (is_year(number)) columns[i].years++;
+            if (trunc(number) != number) columns[i].fractions++;
         }
     }
 }

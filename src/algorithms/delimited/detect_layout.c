@@ -131,7 +131,7 @@ static st_plain_field find_preamble_unit(const st_dialect *dialect, const char *
 }
 
 void st_column_unit_find(const st_first_lines *lines, const st_plain_record *units, st_dialect *dialect) {
-    const char *const name = dialect->names[ST_DIALECT_COLUMNS];
+    const char *const name = dialect->column_name;
     st_plain_field unit = units != NULL ? field_at(dialect, lines->text, units, dialect->column) : find_preamble_unit(dialect, lines->text);
     /* Between spaces, a column without a unit shifts the others. */
     const int is_shifted = units != NULL && dialect->delimiter == ' ' && !dialect->is_placed &&

@@ -143,7 +143,7 @@ static void describe(const st_delimited_options *options, const survey *found, i
     for (int i = 0; i < log->fields.count; i++) {
         const char *const name = log->fields.names[i];
         const int is_path = i < text_count && (found->seen >> i & 1) == 0 && strcmp(name, "file") == 0;
-        st_show_text(dialect->names[i < text_count ? i : ST_DIALECT_COLUMNS], ST_DIALECT_NAME_BYTES, name, strlen(name));
+        st_show_text(i < text_count ? dialect->names[i] : dialect->column_name, ST_DIALECT_NAME_BYTES, name, strlen(name));
         if (is_path) dialect->columns[i] = ST_COLUMN_FILE;
         log->required |= (st_log_set)!is_path << i;
     }
@@ -154,11 +154,13 @@ static void describe(const st_delimited_options *options, const survey *found, i
 st_status st_log_check_fields(const st_log *log, const st_dialect *dialect, const char *file, st_log_set seen) {
     if ((log->required & ~seen) == 0) return ST_OK;
     const int field = 63 - __builtin_clzll(log->required & ~seen), text_count = dialect->show_count + dialect->by_count;
-    return st_fail(ST_E_ARGUMENT, "options.%s: %s has no record with the field \"%s\"; its first records have: %s",
-                   field == text_count           ? "column"
-                   : field < dialect->show_count ? "show"
-                                                 : "by",
-                   file, dialect->names[field < text_count ? field : ST_DIALECT_COLUMNS], log->keys.list);
+    const char *option = "column", *name = dialect->column_name;
+    if (field < text_count) {
+        option = field < dialect->show_count ? "show" : "by";
+        name = dialect->names[field];
+    }
+    return st_fail(ST_E_ARGUMENT, "options.%s: %s has no record with the field \"%s\"; its first records have: %s", option, file, name,
+                   log->keys.list);
 }
 
 st_status st_log_ask_for_names(const st_log *log, int32_t format, const char *file) {
@@ -206,7 +208,7 @@ OWN_FRAME st_status find_log(const st_delimited_options *options, const char *fi
     /* The line ending is not set if an option is invalid. */
     if (table == ST_E_STATE || dialect->line_end == 0 || options->delimiter != ST_DELIMITER_AUTO || options->header == ST_HEADER_YES)
         return table;
-    st_dialect lines = {.line_end = line_end != NULL ? '\n' : dialect->line_end, .comment = options->comment};
+    st_dialect lines = {.line_end = line_end != NULL ? '\n' : dialect->line_end, .comment = options->comment, .names = dialect->names};
     st_plain_text text = {.text = content, .length = length, .is_whole = is_whole, .line = 1};
     for (int64_t i = 0; i < options->skip_lines && st_plain_skip_line(&lines, &text); i++) continue;
     survey found;
@@ -240,11 +242,11 @@ OWN_FRAME st_status find_log(const st_delimited_options *options, const char *fi
 }
 
 st_status st_log_or_dialect_find(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
-                                 st_dialect *dialect, st_log *log) {
+                                 st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect, st_log *log) {
     /* Looking for a table in long lines can take longer than reading the file. Line 1 is enough to check the options. */
     const char *const line_end = memchr(content, '\n', length);
     const int is_json = line_end != NULL && is_clearly_json(options, content, length, is_whole, log);
     const st_status table =
-        st_dialect_find(options, file, content, is_json ? (size_t)(line_end + 1 - content) : length, is_json || is_whole, dialect);
+        st_dialect_find(options, file, content, is_json ? (size_t)(line_end + 1 - content) : length, is_json || is_whole, names, dialect);
     return find_log(options, file, content, length, is_whole, is_json, table, dialect, log);
 }

@@ -19,7 +19,7 @@ typedef struct st_log {
  * log, this sets dialect->format and *log.
  */
 st_status st_log_or_dialect_find(const st_delimited_options *options, const char *file, const char *text, size_t length, int is_whole,
-                                 st_dialect *dialect, st_log *log);
+                                 st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect, st_log *log);
 
 /* Returns ST_E_ARGUMENT if `seen` lacks a required field. The message lists the keys of the first records. */
 st_status st_log_check_fields(const st_log *log, const st_dialect *dialect, const char *file, st_log_set seen);

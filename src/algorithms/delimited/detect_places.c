@@ -325,7 +325,7 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
         *dialect = placed;
         if (counts_others && words.has_header)
             st_dialect_note(dialect, "position %s was taken as the aligned column \"%s\", not as word %s of each line", options->column,
-                            resolved.names[ST_DIALECT_COLUMNS], options->column);
+                            resolved.column_name, options->column);
     } else if (!are_even(lines, &words) && words.note[0] == '\0' && (is_chance || lines->count > 3)) {
         st_dialect_note(dialect, "fields were counted as words, but some lie below other names; separate the cells with tabs or commas");
     }

@@ -308,8 +308,9 @@ static int is_table_up_to_bad_quote(const st_delimited_options *options, const s
 
 /* Returns the ranked column of a table below a few titles, if it has numbers and no commas within numbers. Otherwise is_there is 0. */
 OWN_FRAME ranked_cells look_below_titles(const st_delimited_options *options, st_plain_text text, const st_first_lines *lines,
-                                         st_dialect dialect) {
+                                         const st_dialect *from) {
     const ranked_cells none = {0};
+    st_dialect dialect = *from;
     st_first_lines table;
     int frequency, titles = 0;
     int64_t filled;
@@ -337,7 +338,7 @@ OWN_FRAME void try_marks_below_titles(const st_delimited_options *options, const
         own.delimiter = (unsigned char)*mark;
         st_separator_find(&own, text, &marks);
         st_first_lines_read(&marks, text, &split);
-        if (!look_below_titles(options, *text, &split, marks).have_names) continue;
+        if (!look_below_titles(options, *text, &split, &marks).have_names) continue;
         *lines = split;
         *dialect = marks;
         return;
@@ -357,17 +358,13 @@ static int may_cut_values(const st_delimited_options *options, const st_first_li
            !look_at_ranked(options, lines, marks, ',').have_names;
 }
 
-void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
+/* Compares what the detected delimiter and whitespace make of the ranked column. */
+OWN_FRAME void weigh_blanks(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     const char mark = dialect->delimiter;
     st_delimited_options own = *options;
     st_dialect blanks = *dialect;
     st_first_lines other = {0};
     own.delimiter = ST_DELIMITER_BLANKS;
-    if (mark == 0 || options->column == NULL || !st_cells_are_numbers(options->cells) || options->thousands == ' ') return;
-    if (mark == ' ') {
-        try_marks_below_titles(options, text, lines, dialect);
-        return;
-    }
     if (is_table_up_to_bad_quote(options, lines, dialect)) return;
     st_separator_find(&own, text, &blanks);
     st_first_lines_read(&blanks, text, &other);
@@ -386,7 +383,7 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     const int has_header = marked.have_names && parted.have_names;
     /* Tabs that delimit a header and its rows are real: spaces may not pick a number from another place in the row. */
     if (mark == '\t' && has_header && parted.are_moved && is_common(dialect, lines)) return;
-    if (!marked.is_there && parted.are_moved && look_below_titles(options, *text, lines, *dialect).is_there) return;
+    if (!marked.is_there && parted.are_moved && look_below_titles(options, *text, lines, dialect).is_there) return;
     const int64_t even_fields = marked.is_there ? even_field_count(dialect, lines) : 0;
     /* Spaces may take the first word of each cell, as of "5 kg" and of `uniq -c`, unless the other cells are numbers as they are. */
     const int takes_other_values = parted.are_moved || parted.column != marked.column || marked.has_bare;
@@ -424,4 +421,12 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     else if (is_doubtful)
         st_dialect_note(dialect, "fields were split at whitespace, because %s gives no %s; options.delimiter overrides this",
                         mark == '\t' ? "a tab" : (const char[]){'"', mark, '"', '\0'}, marked.is_there ? "numbers" : "such column");
+}
+
+void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
+    if (dialect->delimiter == 0 || options->column == NULL || !st_cells_are_numbers(options->cells) || options->thousands == ' ') return;
+    if (dialect->delimiter == ' ')
+        try_marks_below_titles(options, text, lines, dialect);
+    else
+        weigh_blanks(options, text, lines, dialect);
 }

@@ -86,7 +86,7 @@ static st_status find_empty(const st_delimited_options *options, const char *fil
     static const char *const names[] = {"column", "show", "by"};
     dialect->first = text->length;
     dialect->first_line = text->line;
-    memcpy(dialect->names[ST_DIALECT_COLUMNS], "value", sizeof "value");
+    memcpy(dialect->column_name, "value", sizeof "value");
     for (int i = 0; i < 3; i++)
         if (texts[i] != NULL && !st_is_negative_position(texts[i], strlen(texts[i])) && texts[i][strspn(texts[i], "0123456789")] != '\0')
             return st_fail(ST_E_ARGUMENT, "options.%s: %s is empty and has no columns", names[i], file);
@@ -275,7 +275,8 @@ OWN_FRAME int try_directive(const st_delimited_options *options, const st_commen
 }
 
 /* Whether line 1 can be a header, and not a record in which a column's name happens to be a cell. */
-OWN_FRAME int has_values_below(const st_delimited_options *options, const char *file, const st_first_lines *lines, st_dialect dialect) {
+OWN_FRAME int has_values_below(const st_delimited_options *options, const char *file, const st_first_lines *lines, const st_dialect *from) {
+    st_dialect dialect = *from;
     st_plain_field cell;
     if (lines->count < 2) return 0;
     if (options->column == NULL) return 1;
@@ -285,8 +286,10 @@ OWN_FRAME int has_values_below(const st_delimited_options *options, const char *
 }
 
 /* After the error that a column is missing: if a later line has the named columns, adds the option that selects it. */
-OWN_FRAME st_status suggest_later_header(const st_delimited_options *options, const char *file, st_plain_text text, st_dialect dialect) {
+OWN_FRAME st_status suggest_later_header(const st_delimited_options *options, const char *file, st_plain_text text,
+                                         const st_dialect *from) {
     enum { MAX_TRIES = 8 };
+    st_dialect dialect = *from;
     const char *const name = options->column != NULL ? options->column : options->by;
     char message[ST_MESSAGE_BYTES];
     st_first_lines lines;
@@ -297,7 +300,7 @@ OWN_FRAME st_status suggest_later_header(const st_delimited_options *options, co
         const char *at = text.text + text.next, *const end = text.text + text.length;
         while (at + length <= end && *at != dialect.line_end && ((*at | ' ') != (*name | ' ') || strncasecmp(at, name, length) != 0)) at++;
         if (at + length > end || *at == dialect.line_end) continue;
-        if (try_header(options, file, &text, &lines, &dialect) && has_values_below(options, file, &lines, dialect))
+        if (try_header(options, file, &text, &lines, &dialect) && has_values_below(options, file, &lines, &dialect))
             return st_fail(ST_E_ARGUMENT, "%s; line %lld has it: add options.skip_lines %lld", message, (long long)text.line,
                            (long long)text.line - 1);
         tries++;
@@ -336,7 +339,8 @@ static void locate_records(const st_delimited_options *options, const st_first_l
 }
 
 /* Whether the first lines would end early, at a field like "27\"", and leave too little evidence for the detection. */
-OWN_FRAME int needs_more_for_escapes(const st_delimited_options *options, const st_plain_text *text, st_dialect dialect) {
+OWN_FRAME int needs_more_for_escapes(const st_delimited_options *options, const st_plain_text *text, const st_dialect *from) {
+    st_dialect dialect = *from;
     st_first_lines lines;
     const int exceeds_limit = options->line_limit > 0 && (int64_t)text->length > options->line_limit;
     if (text->is_whole || text->length >= ST_MAX_READ_AHEAD || exceeds_limit || !st_has_backslash_quote(text->text, text->length)) return 0;
@@ -354,17 +358,18 @@ st_cell_rules st_cell_rules_of(const st_delimited_options *options) {
 }
 
 st_status st_dialect_find(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
-                          st_dialect *dialect) {
+                          st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect) {
     st_first_lines lines = {0};
     st_plain_text text = {.text = content, .length = length, .is_whole = is_whole, .line = 1};
     memset(dialect, 0, sizeof *dialect);
+    dialect->names = names;
     st_status status = check_options(options);
     if (status != ST_OK) return status;
     dialect->comment = options->comment;
     dialect->line_end = find_line_end(content, length, is_whole);
     dialect->cells = st_cell_rules_of(options);
     for (int64_t i = 0; i < options->skip_lines; i++) st_plain_skip_line(dialect, &text);
-    if (needs_more_for_escapes(options, &text, *dialect))
+    if (needs_more_for_escapes(options, &text, dialect))
         return st_fail(ST_E_STATE, "%s: a quote does not close in the text read so far", file);
     st_comments comments;
     if (!st_comments_find(dialect, &text, &comments) && length < ST_MAX_READ_AHEAD)
@@ -397,7 +402,7 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     locate_records(options, &lines, dialect);
     status = st_columns_find(options, file, &lines, dialect);
     if (status == ST_E_ARGUMENT && !st_columns_are_there(options, &lines, dialect))
-        return suggest_later_header(options, file, text, *dialect);
+        return suggest_later_header(options, file, text, dialect);
     if (status == ST_OK) st_column_unit_find(&lines, has_units ? &units : NULL, dialect);
     if (status == ST_OK) st_number_marks_find(options, &lines, dialect);
     if (!st_cells_are_numbers(options->cells)) dialect->cells.cells = options->cells;

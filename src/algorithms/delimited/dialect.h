@@ -58,6 +58,9 @@ enum { ST_DIRECTIVE_BYTES = 8 };
 /* Detection reads at most this far to get past comments, or to find a field of a log. */
 enum { ST_MAX_READ_AHEAD = 16 << 20 };
 
+typedef char st_column_name[ST_DIALECT_NAME_BYTES];
+
+/* Detection has about ten copies of this on the stack at once, within the 64 KB that host.h asks for. Keep large members out of it. */
 typedef struct st_dialect {
     int32_t format;      /* ST_TEXT_FORMAT_* */
     char delimiter;      /* ' ' for runs of whitespace; 0 if a record is one field */
@@ -97,9 +100,10 @@ typedef struct st_dialect {
     int32_t has_time_column; /* `column` has dates, and time_column their times of day */
     int64_t time_column;
     int32_t show_count, by_count;
-    int64_t columns[ST_DIALECT_COLUMNS];                       /* the show columns, then the by columns */
-    char names[ST_DIALECT_COLUMNS + 1][ST_DIALECT_NAME_BYTES]; /* their names, then the name of `column` */
-    uint8_t takes[ST_DIALECT_COLUMNS + 1];                     /* ST_TAKES_*, in the same order */
+    int64_t columns[ST_DIALECT_COLUMNS];   /* the show columns, then the by columns */
+    uint8_t takes[ST_DIALECT_COLUMNS + 1]; /* their ST_TAKES_*, then that of `column` */
+    st_column_name *names;                 /* of `columns`. Copies share them, so they are those of the last st_columns_find */
+    st_column_name column_name;
 
     size_t first;       /* offset of the first record after the header */
     int64_t first_line; /* its 1-based line number */
@@ -127,10 +131,11 @@ st_cell_rules st_cell_rules_of(const st_delimited_options *options);
 
 /*
  * Detects the dialect from the first `length` bytes of a file in UTF-8 or any 8-bit encoding, without a byte-order mark. ST_CELL_SLACK more
- * bytes must be readable. is_whole: the text is the whole file. file: its name in messages. An empty file gives fields = 0. Returns
- * ST_E_ARGUMENT or ST_E_FORMAT as st_delimited_open does, or ST_E_STATE if more text is needed to finish the first record.
+ * bytes must be readable. is_whole: the text is the whole file. file: its name in messages. names: the memory for dialect->names. An empty
+ * file gives fields = 0. Returns ST_E_ARGUMENT or ST_E_FORMAT as st_delimited_open does, or ST_E_STATE if more text is needed to finish the
+ * first record.
  */
 st_status st_dialect_find(const st_delimited_options *options, const char *file, const char *text, size_t length, int is_whole,
-                          st_dialect *dialect);
+                          st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect);
 
 #endif

@@ -10,9 +10,10 @@
 #include "delimited/scalar_records.h"
 
 enum { ST_FIRST_RECORDS = 100, ST_FIRST_COLUMNS = 256 };
+_Static_assert(ST_FIRST_RECORDS <= UINT8_MAX, "the first records are counted in bytes");
 
 /*
- * For a static function with a dialect or lines of its own, which take 3 to 7 KB each. Inlined, they would stay on the stack during its
+ * For a static function with a dialect or lines of its own, which take 3 KB each. Inlined, they would stay on the stack during its
  * caller's other calls, and detection would outgrow the 64 KB that host.h asks for.
  */
 #define OWN_FRAME __attribute__((noinline)) static

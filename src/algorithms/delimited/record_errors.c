@@ -148,7 +148,7 @@ static st_status fail_date(const st_cell_rules *rules, const char *where, const 
 /* Says which cell is wrong, and then what is wrong with it. */
 static st_status fail_cell(const st_text_chunk *piece, const st_record_rules *rules, const char *file, long long line) {
     const st_dialect *dialect = rules->dialect;
-    const char *name = dialect->names[ST_DIALECT_COLUMNS], *cell = (const char *)piece->text + piece->trouble_at;
+    const char *name = dialect->column_name, *cell = (const char *)piece->text + piece->trouble_at;
     const long long position = (long long)dialect->column + (dialect->column >= 0);
     char where[ST_SHOWN_PATH_BYTES + ST_DIALECT_NAME_BYTES + 64], shown[80], field[32] = "last field";
     const int is_named = dialect->has_header && name[0] != '\0';

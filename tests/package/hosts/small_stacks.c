@@ -155,11 +155,37 @@ static void slide_windows(st_context *context, st_dtype dtype) {
     }
 }
 
+/* Detection goes deepest where it looks for a table below a title, and compares several readings of each line there. */
+static void detect_tables(void) {
+    static const struct {
+        const char *text, *column;
+        st_status status;
+    } tables[] = {
+        {"Sales\n\ncity      net sales\nNew York       5200\nRome            400\n", "net sales", ST_OK},
+        {"Sales\nof last year\ncity,stores,sales\nNew York,4,5200\nSan Jose,1,400\nEl Paso,2,70\nSan Diego,3,90\n", "3", ST_OK},
+        {"a,b,c\n1,2,3\ncity,stores,sales\nNew York, 4, 5200\n", "sales", ST_E_ARGUMENT},
+        {"          qty\ncity         \nNew York   31\nOslo       47\n", "qty", ST_OK},
+        {"level=info took=12\nlevel=warn took=70\n", "took", ST_OK},
+    };
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
+        FILE *file = fopen("table.txt", "w");
+        if (file == NULL || fputs(tables[i].text, file) < 0 || fclose(file) != 0) abort();
+        const st_delimited_options options = {.struct_size = sizeof options, .column = tables[i].column, .threads = 1};
+        st_delimited *reader;
+        st_delimited_block block = {.struct_size = sizeof block};
+        const st_status status = st_delimited_open(NULL, "table.txt", &options, &reader);
+        if (status != tables[i].status) abort();
+        if (status == ST_OK) CHECK(st_delimited_next(reader, &block));
+        st_delimited_close(reader);
+    }
+}
+
 static void use_present(void *given) {
     st_context *context = given;
     static const double q[] = {0.1, 0.5, 0.9};
     static const float low = 0.25f, high = 0.5f;
     static int64_t counts[ROWS];
+    detect_tables();
     select_rows(context);
     select_close_values(context);
     rank_groups(context);

@@ -15,11 +15,12 @@
 
 /* A text, in memory that ends with it and its slack. */
 static st_status find(const st_delimited_options *options, const char *text, size_t length, int is_whole, st_dialect *dialect) {
+    static st_column_name names[ST_DIALECT_COLUMNS];
     char *copy = malloc(length + ST_CELL_SLACK);
     assert_non_null(copy);
     memcpy(copy, text, length);
     memset(copy + length, '7', ST_CELL_SLACK); /* digits that must not be read as the file's */
-    const st_status status = st_dialect_find(options, "list", copy, length, is_whole, dialect);
+    const st_status status = st_dialect_find(options, "list", copy, length, is_whole, names, dialect);
     free(copy);
     return status;
 }
@@ -237,7 +238,7 @@ static void test_lists_of_columns(void **state) {
     st_dialect dialect;
     assert_int_equal(find(&options, text, strlen(text), 1, &dialect), ST_OK);
     assert_int_equal(dialect.column, 4);
-    assert_string_equal(dialect.names[ST_DIALECT_COLUMNS], "2022");
+    assert_string_equal(dialect.column_name, "2022");
     assert_int_equal(dialect.show_count, 4);
     assert_int_equal(dialect.by_count, 1);
     static const int64_t positions[] = {2, 3, 3, 0, 1};
