@@ -201,6 +201,16 @@ test('a lost device is an error of status, record and prepare', async () => {
     await assert.rejects(gpu.viewIndex({ shape: [1] }, { elements: buffers.input }), lost);
 });
 
+test("calls that find the engine's own device lost share the next one, and leave the module's heap intact", async () => {
+    const { gpu } = await load(), first = await gpu.device;
+    first.destroy();
+    await first.lost;
+    const [one, other] = await Promise.all([gpu.ready(), gpu.ready()]);
+    assert.ok(one === other && one.device.device !== first);
+    // After a double free, the allocator gives the device's block out again.
+    assert.ok(one.instance.exports.gpu_create(256, 16384, 65535, 256, 0, 2 ** 27, false) !== one.handle);
+});
+
 test('only a software adapter gets the kernels that are unrolled less', async () => {
     /** The loads per thread in the first kernel of a long row, if the device describes itself like this. No kernel is compiled. */
     async function unrollOn(adapterInfo) {

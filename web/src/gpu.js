@@ -23,10 +23,8 @@ export async function findAdapter() {
 /** Whether an adapter runs on the CPU. Older browsers say so on the adapter, and a forced SwiftShader only by its name. */
 export const isSoftware = (info, adapter) => Boolean(info?.isFallbackAdapter || adapter?.isFallbackAdapter || info?.architecture === 'swiftshader');
 
-/** Makes later plans avoid what a state's flags name. The handle of a lost device may have been released. */
-function avoid({ device, instance, handle }, flags) {
-    if (!device.lost) instance.exports.gpu_avoid(handle, flags);
-}
+/** Makes later plans avoid what a state's flags name. */
+const avoid = ({ instance, handle }, flags) => instance.exports.gpu_avoid(handle, flags);
 
 /** Selections on a GPU. Its inputs are typed arrays, or buffers of its device. */
 export class Gpu {
@@ -108,6 +106,7 @@ export class Gpu {
         return this.#ready();
     }
 
+    /** The handle of a lost device is never released: it is small, and waiting calls, selections and tuners may still have it. */
     async #ready() {
         if (this.#isClosed) throw closed();
         for (;;) {
@@ -115,7 +114,6 @@ export class Gpu {
             try {
                 const opened = await opening;
                 if (!opened.device.lost || this.#given) return opened;
-                opened.instance.exports.release(opened.handle);
             } catch (error) {
                 if (this.#opening === opening) this.#opening = undefined;
                 throw error;
