@@ -289,6 +289,12 @@ def test_more_axes_than_the_cpu_takes(driver):
     check(driver, st.topk(There(driver, x), 2, None), st.topk(x.ravel(), 2))
     found = driver.down(st.quantile(There(driver, x), [0.2, 0.7], 2, keepdim=True))
     numpy.testing.assert_array_equal(found, st.quantile(x.reshape(2, 3, 14), [0.2, 0.7], 1).reshape(2, 2, 1, 1, *x.shape[3:]), strict=True)
+    with pytest.raises(ValueError, match="dim: 9 is not an axis of x, which has 9"):
+        st.topk(There(driver, x), 1, 9)
+    with pytest.raises(ValueError, match="x: has 9 axes whose strides do not let them be joined"):
+        st.topk(There(driver, x[:, :, :2]), 1)
+    with pytest.raises(ValueError, match="x: has over 8 axes, which out= does not take"):
+        st.topk(There(driver, x), 7, out=(There(driver, x), None))
 
 
 def test_out(driver):
@@ -319,6 +325,18 @@ def test_the_pool_does_not_double_large_arrays(driver, size, taken):
     st._engine._gpu_cache().clear()
     st.on_cuda.CudaArray(driver.device, (size,), "uint8", 0)
     assert list(st._engine._gpu_cache()) == [(driver.device, 0, taken)]
+
+
+def test_idle_memory_is_given_up_if_the_device_is_full(driver):
+    st._engine._gpu_cache().clear()
+    st.on_cuda.CudaArray(driver.device, (512,), "uint8", 0)
+    idle = st._engine._gpu_cache()[driver.device, 0, 512]
+    assert len(idle) == 1
+    driver.library.simt_fail(b"cuMemAlloc_v2:1=2")  # out of memory
+    try:
+        assert st.on_cuda.CudaArray(driver.device, (3 << 20,), "uint8", 0)._address != 0 and idle == []
+    finally:
+        driver.library.simt_fail(b"")
 
 
 def peek(array):
@@ -393,6 +411,20 @@ def test_memory_of_a_graph_is_not_reused(driver):
     driver.call("cuStreamSynchronize", stream)
     driver.call("cuGraphDestroy", graph)
     assert [[peek(part).tolist() for part in each] for each in later] == [[[[0, 1]], [[0, 1]]]] * 3
+
+
+def test_what_a_capture_cannot_do_is_refused(driver):
+    stream, graph = driver.stream(), ctypes.c_void_p()
+    x = st.on_cuda.CudaArray(driver.device, (1, 40), "float32", stream.value, bytes(160))
+    driver.call("cuStreamBeginCapture_v2", stream, ctypes.c_int(0))
+    try:
+        with pytest.raises(ValueError, match="x: its stream captures a graph"):
+            st.band_compact(x, 0, 1)
+        with pytest.raises(BufferError, match="cannot pass to another stream"):
+            x.__dlpack__(stream=driver.consumer.value)
+    finally:
+        driver.call("cuStreamEndCapture", stream, ctypes.byref(graph))
+        driver.call("cuGraphDestroy", graph)
 
 
 def test_an_array_with_dlpack_alone(driver):
@@ -522,6 +554,12 @@ def test_reload_applies_to_shapes_that_were_planned_before(driver):
     assert plans() == []
     assert driver.down(st.topk(x, 3).indices).tolist() == [[299, 298, 297]] * 2 and plans() != first
     assert driver.down(st.topk(earlier, 1, largest=False).values).tolist() == [[297], [597]]
+
+
+def test_rows_without_elements_have_no_quantile(driver):
+    for dtype, words in (("f4", {}), ("i4", {"nan": "omit", "method": "lower"})):
+        with pytest.raises(ValueError, match="x: has no elements to rank"):
+            st.quantile(There(driver, numpy.zeros((3, 0), dtype)), 0.5, 1, **words)
 
 
 def test_nothing_to_do(driver):
