@@ -5,6 +5,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/struct_compat.h"
+#include "device/gpu_rules.h"
 #include "engine/gpu_quantiles.h"
 #include "engine/memories.h"
 #include "engine/planning.h"
@@ -29,8 +30,7 @@ static const st_backend *backend_at(const st_context *context, int32_t position)
 
 /* Whether the device at a position is one of CUDA's or HIP's that is here, so that its handles are known. */
 static int is_simt(const st_context *context, int32_t position) {
-    const int32_t kind = context->registry.items[position].info.caps.backend;
-    return (kind == ST_BACKEND_CUDA || kind == ST_BACKEND_HIP) && backend_at(context, position)->memory != NULL;
+    return st_gpu_is_simt(context->registry.items[position].info.caps.backend) && backend_at(context, position)->memory != NULL;
 }
 
 static st_status check_simt(const st_context *context, int32_t position) {

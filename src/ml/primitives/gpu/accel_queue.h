@@ -10,6 +10,7 @@
 #define ST_PRIMITIVES_GPU_ACCEL_QUEUE_H
 
 #include "base/fail.h"
+#include "device/gpu_rules.h"
 #include "gpu/gpu_run.h"
 #include "gpu/kernel_dump.h"
 #include "gpu/launcher.h"
@@ -91,9 +92,7 @@ struct st_accelerator {
     st_accel_parameters parameters[ST_BATCH_DISPATCHES];
 };
 
-static inline int st_accel_is_simt(const st_device_info *info) {
-    return info->caps.backend == ST_BACKEND_CUDA || info->caps.backend == ST_BACKEND_HIP;
-}
+static inline int st_accel_is_simt(const st_device_info *info) { return st_gpu_is_simt(info->caps.backend); }
 
 static inline st_dumped_kernel st_accel_dumped(const st_accel_variant *variant) {
     return (st_dumped_kernel){st_accel_kernel_name(variant), variant, sizeof *variant};
