@@ -4,6 +4,7 @@ import { show } from './arrays.js';
 
 /** ST_BINDING_* of include/spiraltorch/dispatch.h. A selection's LISTS are its lengths. */
 export const BINDINGS = { input: 0, numbers: 1, lengths: 2, values: 3, indices: 4, scratch: 5, state: 6 };
+const READ_TYPES = { input: 'read-only-storage', numbers: 'uniform', lengths: 'read-only-storage' };
 /** What stands in for a buffer that a dispatch does not use: a part for each that is written, since no two may overlap. */
 export const ASIDE = 256;
 /** Compiled kernels that a device keeps; the oldest goes first. */
@@ -62,8 +63,7 @@ export class Device {
         made.device.lost.then(({ message }) => {
             made.lost = message || 'no reason given';
         });
-        const { device } = made, storage = GPUBufferUsage.STORAGE, types = Object.keys(BINDINGS).map((name) =>
-            (name === 'numbers' ? 'uniform' : name === 'input' || name === 'lengths' ? 'read-only-storage' : 'storage'));
+        const { device } = made, storage = GPUBufferUsage.STORAGE, types = Object.keys(BINDINGS).map((name) => READ_TYPES[name] ?? 'storage');
         made.bindings = device.createBindGroupLayout({ entries: types.map((type, binding) => ({
             binding, visibility: GPUShaderStage.COMPUTE, buffer: { type, hasDynamicOffset: type === 'uniform' } })) });
         made.layout = device.createPipelineLayout({ bindGroupLayouts: [made.bindings] });

@@ -325,9 +325,9 @@ PyObject *st_py_gpu_quantiles(st_py_state *state, const st_py_job *work, const s
     describe(&operands[INPUT], INPUT, x, axis);
     const int64_t rows = operands[INPUT].rows, cols = operands[INPUT].cols, count = rows * work->count;
     if (work->nan == ST_QUANTILE_NAN_REFUSED && rows * cols > 0 && refuse_nan(state, x, axis, rows) < 0) return NULL;
-    if ((cols == 0 && count > 0 ? make_for_empty_rows(state, work, x, order, count, &values) : st_py_gpu_make(state, x, order, &values)) <
-        0)
-        return NULL;
+    const int status =
+        cols == 0 && count > 0 ? make_for_empty_rows(state, work, x, order, count, &values) : st_py_gpu_make(state, x, order, &values);
+    if (status < 0) return NULL;
     for (int i = LENGTHS; i < SCRATCH; i++) describe(&operands[i], i, i == VALUES ? &values : NULL, ST_PY_FLAT);
     st_rank_request_init(&matrix, ST_WINDOW, 0, 0, 0);
     question asked = question_of(&matrix, &operands[INPUT]);
