@@ -284,6 +284,7 @@ def test_a_quantile_in_percent(make):
         results = [st.quantile(x, q), st.quantile(np.ma.masked_less(np.arange(-1.0, 201), 0), q), st.stream_quantile([x], q),
                    sketch.quantile(q), st.quantile(x, q, weights=np.ones(201))]
         assert np.ravel(results).tolist() == pytest.approx([1] * 5, rel=1e-4)
+    assert st.iqr(x, q=(make(0.5, "percent"), make(75.0, "percent"))) == pytest.approx(149)
     with pytest.raises(ValueError, match="q: has the unit|not convertible"):
         st.quantile(x, make(0.5, "m"))
 
@@ -308,9 +309,18 @@ def test_columns_in_different_units_are_not_ranked_together(name):
     if type(frame["km"].values) is np.ndarray:
         pytest.skip("this pandas drops the units")
     for function in (st.median, st.mad, functools.partial(st.trimmed_mean, proportiontocut=0.2), functools.partial(st.topk, k=1),
-                     functools.partial(st.quantile, q=0.5, weights=np.ones((3, 2)))):
+                     functools.partial(st.quantile, q=0.5, weights=np.ones((3, 2))), st.sigma_clip):
         function(frame, dim=0)
         for dim in None, 1, -1:
             with pytest.raises(ValueError, match="has columns in m and km"):
                 function(frame, dim=dim)
     assert st.median(frame, 0).tolist() == [2, 2]
+    for along in (lambda dim: st.rankdata(frame, dim), lambda dim: st.rolling_median(frame, 2, dim),
+                  lambda dim: st.median(frame, dim, by=np.zeros(frame.shape[dim], int)), lambda dim: st.median([frame, frame], dim + 1),
+                  lambda dim: st.median([frame, frame], (0, dim - 2)), lambda dim: st.median_filter(frame, 3, axes=dim)):
+        along(0)
+        with pytest.raises(ValueError, match="has columns in m and km"):
+            along(1)
+    with pytest.raises(ValueError, match="has columns in m and km"):
+        st.band_compact(frame, QUANTITIES[name](1.0, "km"), np.inf, 0)
+    assert st.median([frame, frame], 0).tolist() == frame.to_numpy().tolist()

@@ -51,8 +51,7 @@ def read_reduced(x: object, is_whole: bool, name: str = "x", dim: object = None)
         if not is_whole:
             raise
         return error.data
-    if data.unit is not None:
-        data.check_units(dim)
+    data.check_units(dim)
     return data
 
 

@@ -220,6 +220,7 @@ class Input:
             value = value.to("s")
         if wrappers.peel(value)[1] is None:
             return value
+        self.check_units(None)  # one number cannot stand for it in columns of several units
         given = wrappers.unwrap(value, name)
         return np.asarray(units.convert_argument(given.values, given.unit, self.unit, name, self.name))[()]
 

@@ -129,6 +129,14 @@ class Stack(Input):
     def filling(self) -> str:
         return masks.filling_of_items(next(part.filling() for part in self.parts if part.mask is not None))
 
+    def check_units(self, dim: object) -> None:
+        if self.unit is None:
+            return
+        axes: Any = dim if isinstance(dim, (tuple, list)) else [dim]
+        of_parts = [axis - self.ndim if axis in range(self.ndim) else axis for axis in axes]  # from the end, where they are the same
+        for part in self.parts:
+            part.check_units(of_parts)
+
     def array(self) -> Any:
         return super().array() if self.library is None else self.library.stack(list(self.source))
 

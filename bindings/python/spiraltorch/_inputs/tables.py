@@ -61,7 +61,7 @@ class Table(Input):
         self.mask = stacked_flags([column.mask for column in self.columns()], self.shape[:1], 1)
 
     def check_units(self, dim: object) -> None:
-        if any(axis in (None, 1, -1) for axis in (dim if isinstance(dim, (tuple, list)) else [dim])):
+        if self.unit is not None and any(axis in (None, 1, -1) for axis in (dim if isinstance(dim, (tuple, list)) else [dim])):
             self.check_one_unit()
 
     def check_one_unit(self) -> None:

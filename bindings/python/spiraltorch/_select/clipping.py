@@ -64,6 +64,7 @@ def clip_input(x: Any, dim: Any, axis: Any, keepdim: bool, rule: Rule, by: objec
         return _clip_by_keys(x, dim, axis, keepdim, rule, by)
     data = read(x, "x")
     axes = axes_of(dim, axis, data.ndim)
+    data.check_units(axes)
     found, shape = clip(data.numbers(), axes, rule), reduced_shape(data.shape, axes, keepdim)
     mask = data.wrap(found.mask, "plain") if data.mask is None else np.asarray(found.mask)  # it already marks the masked elements
     return mask, data.wrap(found.lower.reshape(shape), "plain"), data.wrap(found.upper.reshape(shape), "plain")

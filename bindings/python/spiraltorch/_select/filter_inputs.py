@@ -61,6 +61,8 @@ def filter_input(x: object, q: float, size: object, footprint: object, mode: obj
     else:
         values, to_times = _numbers_of(data), None
     window = window_of(values.ndim, size, None if footprint is None else read(footprint, "footprint").complete(), mode, origin, axes)
+    if not data.is_numbers:
+        data.check_units([axis for axis, (length, _, _) in enumerate(window.axes) if length > 1])
     constant = _constant(data, cval, values.dtype) if window.uses_constant else None
     if data.mask is None:
         found, missing = window.apply(values, q, constant, nan), None

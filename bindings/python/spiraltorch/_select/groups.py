@@ -66,6 +66,7 @@ def groups_along(data: Input, dim: Any, by: object, has_companions: bool = False
         keys = Keys(by)
         axis = _axis_of(data, dim, keys.dimension)
         keys.check_labels(data, axis)
+        data.check_units(axis)
         distinct, codes = keys.factorize()
     if len(codes) != data.shape[axis]:
         raise _length_error(by, len(codes), data, axis)

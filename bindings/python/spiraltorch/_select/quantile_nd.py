@@ -89,8 +89,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
         data, method = read_reduced(x, named is None and lengths is None and not keepdim, dim=named), method or "linear"
     else:
         data, method = read_values(x), method or "inverted_cdf"
-        if data.unit is not None:
-            data.check_units(named)
+        data.check_units(named)
     if weights is not None and named is None and kinds.is_image(type(x)):
         weights = weights if hasattr(weights, "ndim") else read(weights, "weights")
         data = as_vector(data) if weights.ndim == 1 else data

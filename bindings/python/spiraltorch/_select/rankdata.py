@@ -71,6 +71,7 @@ def _rank_container(data: Input, given: Any, name: str, rule: _Rule, by: Any) ->
     elif axis is None and data.ndim == 2 and data.is_table and data.shape[1] > 1:
         raise ValueError("dim: is required for a data frame; give dim=0 to rank each column, as pandas and polars do, or dim=1 to rank "
                          "each row")
+    data.check_units(axis)
     values = _comparable(data)
     if data.mask is not None:
         return data.wrap(_rank_unmasked(values, data.mask, axis, rule, codes), "plain", data.mask.copy())

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from .. import _engine
+from .._core import units
 from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
@@ -128,7 +129,7 @@ def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     if unknown:
         check_keywords("iqr", unknown)
     try:
-        low, high = map(float, q)
+        low, high = map(float, units.fractions(q))
     except (TypeError, ValueError):
         raise ValueError(f"q: expected two quantiles, such as (0.25, 0.75), got {q!r}") from None
     statistic = "iqr", nan, method, (low, high) if low < high else (high, low), False, 0.0, divisor_of(scale, NORMAL_IQR)

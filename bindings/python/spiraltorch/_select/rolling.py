@@ -122,6 +122,7 @@ def _roll_any(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[A
         return _engine.moving(x, given, statistic, dim_name=name, **_placement(windows))
     data = implementation("read_values")(x, "x", statistic[0] == "mad")
     along = _axis_of(data, name, given)
+    data.check_units(along)
     arguments = _placement(windows, data, along)
     if windows.by is not None:
         _, _, groups = implementation("groups_along")(data, along, windows.by, windows.times is not None)
