@@ -7,8 +7,6 @@
 #include "base/min_max.h"
 #include "delimited/scalar_records.h"
 
-static int is_blank(char c) { return c == ' ' || c == '\t'; }
-
 /* Covers the common combining marks, East Asian scripts and emoji. A row with other such characters is out of line, and gets a note. */
 static uint32_t terminal_width(uint32_t code) {
     static const struct {
@@ -50,7 +48,7 @@ int st_is_ascii(const char *text, size_t length) {
 
 int64_t st_count_words(const char *text, size_t length) {
     int64_t count = 0;
-    for (size_t at = 0; at < length; at++) count += !is_blank(text[at]) && (at == 0 || is_blank(text[at - 1]));
+    for (size_t at = 0; at < length; at++) count += !st_is_blank(text[at]) && (at == 0 || st_is_blank(text[at - 1]));
     return count;
 }
 
@@ -92,7 +90,7 @@ static int find_cut(cursor *row, const st_aligned_column *column, size_t *cut) {
         longest = run;
         *cut = at;
     }
-    while (longest == 0 && *cut > 0 && !is_blank(row->text[*cut]) && !is_blank(row->text[*cut - 1])) --*cut;
+    while (longest == 0 && *cut > 0 && !st_is_blank(row->text[*cut]) && !st_is_blank(row->text[*cut - 1])) --*cut;
     return longest > 0;
 }
 
@@ -109,7 +107,7 @@ static int cut_cell(const st_alignment *alignment, int64_t wanted, cursor row, c
         const char *cell = row.text + from;
         size_t size = cut - from;
         st_trim_blanks(&cell, &size);
-        const int sides = (cell == row.text + start ? ST_ALIGN_LEFT : 0) | (cell + size == row.text + end ? ST_ALIGN_RIGHT : 0);
+        const int sides = st_sides(cell == row.text + start, cell + size == row.text + end);
         is_in_line &= size == 0 || column->sides == 0 || (sides & column->sides) != 0;
         if (at != wanted) continue;
         *text = cell;
@@ -135,7 +133,7 @@ static int is_unpadded_row(const st_alignment *alignment, const char *text, size
 
 int st_aligned_cell(const st_alignment *alignment, int64_t column, const char **text, size_t *length) {
     cursor row = {.text = *text, .length = *length, .padding = ST_PAD_BYTES};
-    while (row.length > 0 && is_blank(row.text[row.length - 1])) row.length--;
+    while (row.length > 0 && st_is_blank(row.text[row.length - 1])) row.length--;
     const int may_fit = memchr(row.text, '\t', row.length) == NULL && !is_unpadded_row(alignment, *text, *length);
     if (st_is_ascii(row.text, row.length)) return cut_cell(alignment, column, row, text, length) && may_fit;
     /* The first lines may not show how the writer pads. If nothing fits, the last try repeats the first. */
@@ -160,7 +158,7 @@ static int cut_left_aligned(const st_alignment *alignment, int64_t wanted, const
         if (!begins_in_place(column, row, *length)) return 0;
     if (!st_is_ascii(row, last->start)) return 0;
     size_t end = last > own ? last->start : *length;
-    while (end > own->start && is_blank(row[end - 1])) end--;
+    while (end > own->start && st_is_blank(row[end - 1])) end--;
     *text = row + own->start;
     *length = end - own->start;
     return 1;
@@ -171,9 +169,9 @@ int st_aligned_field(const st_alignment *alignment, int64_t column, const char *
     if (cut_left_aligned(alignment, column, text, length) || st_aligned_cell(alignment, column, text, length)) return 1;
     if (st_count_words(at, (size_t)(end - at)) != alignment->count) return 0;
     for (int64_t i = 0; i <= column; i++) {
-        while (is_blank(*at)) at++;
+        while (st_is_blank(*at)) at++;
         *text = at;
-        while (at < end && !is_blank(*at)) at++;
+        while (at < end && !st_is_blank(*at)) at++;
     }
     *length = (size_t)(at - *text);
     return 1;

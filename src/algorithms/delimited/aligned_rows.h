@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* aligned_rows.h - the layout of a table that is aligned with spaces, and the cells of its rows. A place is a distance from a line's start.
- */
+/* aligned_rows.h - the layout of a table that is aligned with spaces, and its cells. A place is a distance from a line's start. */
 #ifndef ST_DELIMITED_ALIGNED_ROWS_H
 #define ST_DELIMITED_ALIGNED_ROWS_H
 
@@ -13,6 +12,8 @@ enum { ST_ALIGNED_COLUMNS = 128 };
 enum { ST_PAD_CHARACTERS = 0, ST_PAD_WIDTHS, ST_PAD_BYTES, ST_PAD_KINDS };
 
 enum { ST_ALIGN_LEFT = 1, ST_ALIGN_RIGHT = 2 };
+
+static inline int st_sides(int is_left, int is_right) { return is_left * ST_ALIGN_LEFT | is_right * ST_ALIGN_RIGHT; }
 
 /* A column as the first lines show it. Later cells may be wider, and reach into a gutter. */
 typedef struct st_aligned_column {

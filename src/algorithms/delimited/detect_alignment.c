@@ -199,7 +199,7 @@ static int has_words(const strip *of) { return of->cells > 0 && of->numbers == 0
 /* The sides on which the name lines up with all cells. */
 static int name_sides(const strip *of) {
     if (!has_name(of)) return 0;
-    return of->sides & ((of->name == of->cell ? ST_ALIGN_LEFT : 0) | (of->name_end == of->cell_end ? ST_ALIGN_RIGHT : 0));
+    return of->sides & st_sides(of->name == of->cell, of->name_end == of->cell_end);
 }
 
 static int sides_of(const strip *of) { return name_sides(of) != 0 ? name_sides(of) : of->sides; }
@@ -313,7 +313,9 @@ static int join_strips(const sheet *in, strip *strips, int count) {
         if (last > at) count = merge_strips(in, strips, count, at, last);
     }
     for (int at = 0; at < count;) {
-        const strip *const own = &strips[at], *const left = at > 0 ? own - 1 : NULL, *const right = at + 1 < count ? own + 1 : NULL;
+        const strip *const own = &strips[at];
+        const strip *const left = at > 0 ? own - 1 : NULL;
+        const strip *const right = at + 1 < count ? own + 1 : NULL;
         int side = STAYS;
         if (own->cells == 0) side = place_name(in, left, own, right);
         if (!has_name(own)) side = place_cells(in, left, own, right);

@@ -223,8 +223,6 @@ static int may_have_names(const st_first_lines *lines, const st_dialect *words) 
     return 1;
 }
 
-static int is_position(const char *text) { return text != NULL && text[strspn(text, "0123456789")] == '\0'; }
-
 /* Whether a list of columns has one that is given by its position. */
 static int has_position(const char *text) {
     for (; text != NULL; text = strchr(text, ',')) {
@@ -309,7 +307,8 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
         /* A position from the end that never meets the column was meant to count words. */
         if (requests[i].word < 0 && (found.same == 0 || evidence.clear_columns < placed.fields)) return;
         if (found.filled == 0 && words.fields <= st_count_words(lines->text + lines->records[1].start, lines->records[1].length)) return;
-        counts_others |= requests[i].is_ranked && found.same == 0 && is_position(options->column) && requests[i].word == requests[i].column;
+        counts_others |=
+            requests[i].is_ranked && found.same == 0 && st_is_position(options->column) && requests[i].word == requests[i].column;
         spoiled += found.spoiled;
         strays |= strays_from_name(lines, &words, &placed.alignment, requests[i].word);
         for (int64_t word = 0; word < requests[i].word && !strays; word++)

@@ -75,9 +75,7 @@ static int has_names(const st_dialect *dialect, const st_first_lines *lines) {
     return fields.count > 1;
 }
 
-static int is_position(const char *column) {
-    return st_is_negative_position(column, strlen(column)) || column[strspn(column, "0123456789")] == '\0';
-}
+static int is_position(const char *column) { return st_is_negative_position(column, strlen(column)) || st_is_position(column); }
 
 /* Whether it is worth the time to look closer: blanks give the column that is named, or numbers at its position in most lines. */
 OWN_FRAME int may_be_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from) {

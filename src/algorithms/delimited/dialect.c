@@ -88,7 +88,7 @@ static st_status find_empty(const st_delimited_options *options, const char *fil
     dialect->first_line = text->line;
     memcpy(dialect->column_name, "value", sizeof "value");
     for (int i = 0; i < 3; i++)
-        if (texts[i] != NULL && !st_is_negative_position(texts[i], strlen(texts[i])) && texts[i][strspn(texts[i], "0123456789")] != '\0')
+        if (texts[i] != NULL && !st_is_negative_position(texts[i], strlen(texts[i])) && !st_is_position(texts[i]))
             return st_fail(ST_E_ARGUMENT, "options.%s: %s is empty and has no columns", names[i], file);
     return ST_OK;
 }

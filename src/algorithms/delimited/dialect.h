@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "delimited/aligned_rows.h"
 #include "delimited/cells.h"
@@ -33,6 +34,9 @@ static inline int st_is_negative_position(const char *text, size_t length) {
         if (text[i] < '0' || text[i] > '9') return 0;
     return length > 1 && text[0] == '-';
 }
+
+/* Whether a column option has only digits, as a position from the front. */
+static inline int st_is_position(const char *text) { return text[strspn(text, "0123456789")] == '\0'; }
 
 /*
  * How much of the record a cell covers. FIELD: one field. REST: the rest of a whitespace-delimited line. AS_IT_STANDS: the rest verbatim,

@@ -7,10 +7,8 @@
 #include "delimited/escaped_quotes.h"
 #include "delimited/unquote.h"
 
-static int is_blank(char c) { return c == ' ' || c == '\t'; }
-
 static int separates(const st_dialect *dialect, char c) {
-    if (dialect->delimiter == ' ') return is_blank(c);
+    if (dialect->delimiter == ' ') return st_is_blank(c);
     return dialect->delimiter != 0 && c == dialect->delimiter;
 }
 
@@ -247,7 +245,7 @@ int st_plain_next(const st_dialect *dialect, st_plain_text *text, st_plain_recor
 
 st_plain_fields st_plain_fields_of(const st_dialect *dialect, const char *record, size_t length) {
     if (dialect->delimiter == ' ')
-        while (length > 0 && is_blank(record[length - 1])) length--;
+        while (length > 0 && st_is_blank(record[length - 1])) length--;
     size_t unused;
     const int has_escapes =
         st_has_backslash_quote(record, length) && st_record_escaping(dialect, record, length, 1, &unused) == ST_ESCAPING_BACKSLASH;
@@ -267,7 +265,7 @@ int st_plain_fields_next(st_plain_fields *fields, st_plain_field *field) {
         return 1;
     }
     if (dialect->delimiter == ' ')
-        while (at < length && is_blank(text[at])) at++;
+        while (at < length && st_is_blank(text[at])) at++;
     if (fields->has_escapes) at = st_escaped_field_start(dialect, text, length, at);
     if (dialect->quotes == ST_QUOTES_CSV) at = st_skip_to_quote(dialect->delimiter, dialect->line_end, text, length, at);
     const int takes_rest = dialect->delimiter == ' ' && fields->count + 1 == dialect->fields;
@@ -290,8 +288,8 @@ int st_plain_fields_next(st_plain_fields *fields, st_plain_field *field) {
 }
 
 void st_trim_blanks(const char **text, size_t *length) {
-    while (*length > 0 && is_blank(**text)) ++*text, --*length;
-    while (*length > 0 && is_blank((*text)[*length - 1])) --*length;
+    while (*length > 0 && st_is_blank(**text)) ++*text, --*length;
+    while (*length > 0 && st_is_blank((*text)[*length - 1])) --*length;
 }
 
 size_t st_plain_field_copy(const st_plain_field *field, char *copy) {

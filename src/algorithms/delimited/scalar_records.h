@@ -90,6 +90,8 @@ st_plain_fields st_plain_fields_of(const st_dialect *dialect, const char *record
 /* Returns 0 after the last field. */
 int st_plain_fields_next(st_plain_fields *fields, st_plain_field *field);
 
+static inline int st_is_blank(char c) { return c == ' ' || c == '\t'; }
+
 /* Trims surrounding spaces and tabs. */
 void st_trim_blanks(const char **text, size_t *length);
 

@@ -146,8 +146,6 @@ int64_t st_text_chunk_lines(const st_text_chunk *piece, const st_record_rules *r
 
 /* ---- fields ---- */
 
-static int is_blank(char c) { return c == ' ' || c == '\t'; }
-
 /* The top bits of the bytes of `word` that are spaces or tabs. */
 static inline uint64_t find_blanks(uint64_t word) {
     typedef uint8_t eight_bytes __attribute__((vector_size(8)));
@@ -200,14 +198,14 @@ static inline const char *end_between_blanks(const st_dialect *dialect, const ch
 /* A field of text[0, length). */
 static int find_between_blanks(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
     const char *at = *text, *end = at + *length;
-    while (end > at && is_blank(end[-1])) end--;
+    while (end > at && st_is_blank(end[-1])) end--;
     if (dialect->quotes == ST_QUOTES_NONE) {
         at = find_word(at, end, position);
     } else {
-        while (at < end && is_blank(*at)) at++;
+        while (at < end && st_is_blank(*at)) at++;
         for (int64_t i = 0; i < position && at < end; i++) {
             at = end_between_blanks(dialect, at, end);
-            while (at < end && is_blank(*at)) at++;
+            while (at < end && st_is_blank(*at)) at++;
         }
     }
     if (at == end) return 0;
@@ -228,20 +226,20 @@ static const char *find_from_end(const st_dialect *dialect, const char *start, c
     const char *at = end;
     if (dialect->quotes == ST_QUOTES_NONE) {
         for (; back > 0; back--) {
-            while (at > start && is_blank(at[-1])) at--;
+            while (at > start && st_is_blank(at[-1])) at--;
             if (at == start) return NULL;
-            while (at > start && !is_blank(at[-1])) at--;
+            while (at > start && !st_is_blank(at[-1])) at--;
         }
         return at;
     }
     /* Quotes are parsed from the front, so one cursor trails the other. */
     const char *trailing = start;
     for (at = start;; back--) {
-        while (at < end && is_blank(*at)) at++;
+        while (at < end && st_is_blank(*at)) at++;
         if (at == end) return back <= 0 ? trailing : NULL;
         at = end_between_blanks(dialect, at, end);
         if (back <= 0) trailing = end_between_blanks(dialect, trailing, end);
-        while (is_blank(*trailing)) trailing++;
+        while (st_is_blank(*trailing)) trailing++;
     }
 }
 
@@ -315,7 +313,7 @@ static inline int find_plain_words(const st_dialect *dialect, int64_t position, 
     if (takes == ST_TAKES_FIELD)
         stop = find_blank(word, stop);
     else
-        while (is_blank(stop[-1])) stop--;
+        while (st_is_blank(stop[-1])) stop--;
     const size_t size = (size_t)(stop - word);
     const int column = st_column_of_word(dialect, position);
     *text = word;
