@@ -93,7 +93,8 @@ def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any 
         values, indices = _select(x.reshape(1), kind, descending, axes, k=k, lo=lo, hi=hi, **words)
         return _engine.TopK(values.squeeze(), indices.squeeze())
     x = rankable(x)
-    on_gpu = _gpu_rows(x, lo, hi if kind == "window" else k, dim, words) if axes in (0, x.ndim) else None
+    end = hi if kind == "window" else k
+    on_gpu = _gpu_rows(x, lo, end, dim, words) if axes in (0, x.ndim) else None
     if on_gpu is not None:
         return _engine.TopK(*_engine.select_along(*on_gpu, kind, k, lo, hi, descending and kind == "window", *_order_of(words)))
     if axes:
@@ -120,7 +121,8 @@ def _explain(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any
     others = [(x._shape[axis], x.stride(axis)) for axis in range(x.ndim) if axis != dim % x.ndim and x._shape[axis] != 1]
     rows = math.prod(count for count, _ in others)
     have_one_stride = all(outer == count * inner for (_, outer), (count, inner) in itertools.pairwise(others))
-    strides = (others[-1][1] if others else cols, stride) if have_one_stride else (cols, 1)  # else they are copied
+    row_stride = others[-1][1] if others else cols
+    strides = (row_stride, stride) if have_one_stride else (cols, 1)  # else they are copied
     found = _engine.plan(kind, rows, cols, k, 0, 0, False, x._kind, *_order_of(words), x._device, None, strides)
     facts = {"rows": rows, "rows_in_call": rows, "cols": cols, "stride": stride * size, "size": size, "dtype": x._kind, "half": x._kind,
              "is_gpu_tensor": True}
