@@ -203,6 +203,7 @@ def test_short_and_long_arrow_columns_agree(rows):
         assert found.dtype == expected.dtype and np.array_equal(found, np.sort(expected), equal_nan=True)
 
 
+@pytest.mark.filterwarnings("error:.*values returning")  # pandas 3.1 deprecates it for its own dtypes
 def test_pandas_types():
     pd = need("pandas")
     for x, text in ((pd.Series(pd.period_range("2026", periods=2, freq="D")), r"period\[D\].*to_timestamp"), (pd.Series(["a"]), "cast"),

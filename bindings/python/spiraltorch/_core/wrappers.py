@@ -42,7 +42,10 @@ def _way_in(cls: type) -> str | None:
 
 def _way_into(x: object) -> str | None:
     cls: type = type(x)
-    return _way_in(cls)
+    way = _way_in(cls)
+    if way == "values" and units.package_of(getattr(x, "dtype", None)) != "numpy":  # pandas would convert its own array, and warn of that
+        return None
+    return way
 
 
 def may_hide_something(cls: type) -> bool:
