@@ -11,6 +11,7 @@
 #include "canvas.h"
 #include "causal.h"
 #include "choice.h"
+#include "columns.h"
 #include "complex_tensor.h"
 #include "conjugate_gradient.h"
 #include "context.h"

@@ -3,8 +3,8 @@
 #ifndef ST_GROUPS_INTEGER_KEYS_H
 #define ST_GROUPS_INTEGER_KEYS_H
 
-#include "groups/validity.h"
 #include "rank/element_bits.h"
+#include "rank/validity.h"
 
 /* Returns the sign-extended bits. The items need no alignment. */
 INLINE uint64_t st_integer_key(size_t size, const void *items, size_t index) {

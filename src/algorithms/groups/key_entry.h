@@ -15,7 +15,7 @@
 
 #include "base/fail.h"
 #include "base/inline.h"
-#include "groups/validity.h"
+#include "rank/validity.h"
 #include "spiraltorch/keys.h"
 
 enum { MAX_SHORT = 15, TAG_LONG = 16, TAG_NULL = 17, TAG_UNUSED = 18 };

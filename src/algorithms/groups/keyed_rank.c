@@ -15,8 +15,8 @@
 #include "base/min_max.h"
 #include "groups/keyed_heaps.h"
 #include "groups/keyed_sort.h"
-#include "groups/validity.h"
 #include "rank/request.h"
+#include "rank/validity.h"
 #include "spiraltorch/groups.h"
 
 /* ---- Outputs ---- */

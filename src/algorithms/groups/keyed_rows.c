@@ -8,37 +8,20 @@
 #include "base/fail.h"
 #include "base/invariant.h"
 #include "base/sample_offset.h"
-#include "groups/validity.h"
+#include "rank/chunks.h"
 #include "rank/element_number.h"
-#include "rank/request.h"
+#include "rank/validity.h"
 
 enum { BLOCKS_PER_POLL = 256 };
 
-static st_status check_chunk(const st_keyed_rows *rows, int64_t number) {
-    const st_chunk *chunk = &rows->chunks[number];
-    const st_rank_request row = {.dtype = rows->dtype, .rows = 1, .cols = chunk->length, .col_stride = chunk->stride};
-    int64_t low, high;
-    if (chunk->length < 0 || chunk->length > (INT64_MAX >> 4) - rows->count || !st_request_extent(&row, &low, &high))
-        return st_fail(ST_E_ARGUMENT, "chunks[%lld] has a negative length, or its length or stride is too large", (long long)number);
-    if (chunk->validity_offset < 0 || chunk->validity_offset > INT64_MAX - chunk->length)
-        return st_fail(ST_E_ARGUMENT, "chunks[%lld].validity_offset is negative or too large", (long long)number);
-    if (chunk->length == 0) return ST_OK;
-    if (chunk->data == NULL) return st_fail(ST_E_ARGUMENT, "chunks[%lld].data is NULL", (long long)number);
-    return st_input_check(chunk->data, rows->dtype, 1, chunk->length, 0, chunk->stride);
-}
-
 st_status st_keyed_rows_check(st_keyed_rows *rows, int64_t groups) {
     if (groups > INT32_MAX) return st_fail(ST_E_ARGUMENT, "rows is %lld; codes allow at most %d groups", (long long)groups, INT32_MAX);
-    if (rows->chunk_count < 0) return st_fail(ST_E_ARGUMENT, "chunk_count is %lld; it must be at least 0", (long long)rows->chunk_count);
-    if (rows->chunk_count > 0 && rows->chunks == NULL) return st_fail(ST_E_ARGUMENT, "chunks is NULL");
+    const st_status status = st_chunks_check(rows->chunks, rows->chunk_count, rows->dtype, &rows->count);
+    if (status != ST_OK) return status;
     rows->groups = (size_t)groups;
     rows->size = (size_t)st_dtype_size(rows->dtype);
-    for (int64_t i = 0; i < rows->chunk_count; i++) {
-        const st_status status = check_chunk(rows, i);
-        if (status != ST_OK) return status;
-        rows->count += rows->chunks[i].length;
+    for (int64_t i = 0; i < rows->chunk_count; i++)
         rows->has_integer_nulls |= rows->chunks[i].validity != NULL && !st_is_float(rows->dtype);
-    }
     if (rows->count > 0 && rows->codes == NULL) return st_fail(ST_E_ARGUMENT, "codes is NULL");
     rows->workers = st_workers_for(rows->workers, rows->count, ST_KEYED_ROWS_PER_THREAD);
     if (st_is_float(rows->dtype)) {

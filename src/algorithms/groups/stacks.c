@@ -24,8 +24,8 @@
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "cpu/strided_copy.h"
-#include "groups/validity.h"
 #include "rank/element_number.h"
+#include "rank/validity.h"
 #include "spiraltorch/groups.h"
 
 /* A panel and a batch fit an L2 cache together. Fewer lanes than MIN_STACK_LANES do not pay for a call of their own. */

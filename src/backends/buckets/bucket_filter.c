@@ -121,13 +121,15 @@ static void filter_item(void *argument, int64_t item, int32_t worker) {
     const size_t size = job->row->size, start = (size_t)item * ITEM, end = st_min(start + ITEM, job->row->count);
     st_bucket_ranges ranges = {.bound_count = job->bound_count};
     char pending[2 * ST_BUCKET_BLOCK * 8];
+    uint64_t buffer[ST_BUCKET_BLOCK];
     size_t count = 0;
     (void)worker;
     for (size_t i = 0; i < job->bound_count; i++)
         for (size_t lane = 0; lane < ST_BUCKET_LANES; lane++) ranges.bounds[i][lane] = job->bounds[i];
     for (size_t first = start; first < end; first += ST_BUCKET_BLOCK) {
         const size_t length = st_min(ST_BUCKET_BLOCK, end - first);
-        count += job->call->kernels->filter(job->map, job->row->elements + first * size, length, &ranges, pending + count * size);
+        count +=
+            job->call->kernels->filter(job->map, st_bucket_read(job->row, first, length, buffer), length, &ranges, pending + count * size);
         if (count <= ST_BUCKET_BLOCK && first + length < end) continue;
         keep(job, pending, count);
         count = 0;
@@ -160,7 +162,7 @@ static st_status filter_and_select(filter_job *job, st_wanted_ranks *wanted) {
     int64_t ranks[ST_MAX_FILTERED_RANKS];
     if (job->copied > job->capacity || wanted->count > ST_MAX_FILTERED_RANKS || !translate_ranks(job, wanted, ranks))
         return ST_E_UNSUPPORTED;
-    const st_bucket_row copies = {job->copies, job->copied, row->size, row->dtype};
+    const st_bucket_row copies = {job->copies, job->copied, row->size, row->dtype, NULL};
     return st_bucket_count(job->call, &copies, job->map, &(st_wanted_ranks){.ranks = ranks, .count = wanted->count, .keys = wanted->keys});
 }
 

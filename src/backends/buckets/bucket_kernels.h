@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* bucket_kernels.h - the loops of bucket_select.c and bucket_filter.c over contiguous elements, as one table per instruction set. */
+/* bucket_kernels.h - this module's loops over contiguous elements, as one table per instruction set. */
 #ifndef ST_BUCKETS_BUCKET_KERNELS_H
 #define ST_BUCKETS_BUCKET_KERNELS_H
 
@@ -74,6 +74,10 @@ typedef struct st_bucket_kernels {
     void (*gather)(const st_bucket_map *map, const void *elements, size_t count, const st_bucket_targets *targets);
     /* Copies the elements in the ranges, and returns their count. For elements of 4 or 8 bytes. */
     size_t (*filter)(const st_bucket_map *map, const void *elements, size_t count, st_bucket_ranges *ranges, void *to);
+    /* Counts the nulls of any number of rows, from bit `first` of a validity bitmap on. */
+    size_t (*count_nulls)(const uint8_t *validity, int64_t first, size_t count);
+    /* Copies any number of elements of any size, with the bits of `filler` for the nulls. `to` may be `elements`. */
+    void (*fill_nulls)(size_t size, const char *elements, size_t count, const uint8_t *validity, int64_t first, uint64_t filler, char *to);
 } st_bucket_kernels;
 
 extern const st_bucket_kernels st_bucket_kernels_portable, st_bucket_kernels_simd128, st_bucket_kernels_avx2, st_bucket_kernels_avx512;

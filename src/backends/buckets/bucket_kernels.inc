@@ -4,6 +4,7 @@
 #include "buckets/bucket_kernels.h"
 #include "cpu/vector/lanes.h"
 #include "rank/element_bits.h"
+#include "rank/validity.h"
 
 /* ---- Mapping ---- */
 
@@ -320,4 +321,61 @@ static size_t filter_block(const st_bucket_map *map, const void *elements, size_
     return filter_sized(8, elements, buckets, count, ranges, to);
 }
 
-const st_bucket_kernels KERNELS = {map_block, count_block, add_counts, gather_block, filter_block};
+/* ---- Nulls ---- */
+
+static size_t count_nulls(const uint8_t *validity, int64_t first, size_t count) {
+    if (count == 0) return 0;
+    const size_t head = st_min(count, 64 - (size_t)(first & 7)); /* the rest starts at a byte, so its words need no shift */
+    size_t nulls = (size_t)__builtin_popcountll(st_null_bits(validity, first, head)), at = head;
+    for (const uint8_t *word = validity + (first >> 3) + 8; at + 64 <= count; at += 64, word += 8)
+        nulls += (size_t)__builtin_popcountll(~st_load_bits(8, word));
+    return at == count ? nulls : nulls + (size_t)__builtin_popcountll(st_null_bits(validity, first + (int64_t)at, count - at));
+}
+
+/* Returns the lanes of the vector that starts at element `at` of a group, whose bits are set in `nulls`. */
+INLINE vec null_lanes(size_t size, uint64_t nulls, size_t at) {
+    if (size == 8) {
+        const vec bits = (vec)((vec_u64)v_splat(8, (uint64_t)1 << at) << (vec_u64)v_lane_numbers(8));
+        return v_same_bits(8, v_splat(8, nulls) & bits, bits);
+    }
+    if (size == 4) {
+        const vec bits = (vec)((vec_u32)v_splat(4, (uint64_t)1 << at % 32) << (vec_u32)v_lane_numbers(4));
+        return v_same_bits(4, v_splat(4, nulls >> at / 32 * 32) & bits, bits);
+    }
+    /* A lane is too narrow for the bits of a vector. So each 64-bit word gets those of its own lanes, and repeats them in each. */
+    const uint64_t lanes = 8 / size;
+    vec_u64 own = (vec_u64)v_splat(8, nulls) >> (vec_u64)v_lane_numbers(8) * lanes >> at & 0xff;
+    if (size == 1) own |= own << 8;
+    own |= own << 16;
+    own |= own << 32;
+    static const uint8_t byte_bits[] = {1, 2, 4, 8, 16, 32, 64, 128};
+    static const uint16_t half_bits[] = {1, 2, 4, 8};
+    const vec bits = v_splat(8, size == 1 ? st_load_bits(8, byte_bits) : st_load_bits(8, half_bits));
+    return v_same_bits(size, (vec)own & bits, bits);
+}
+
+INLINE void fill_sized(size_t size, const char *elements, size_t count, const uint8_t *validity, int64_t first, uint64_t filler, char *to) {
+    const vec fillers = v_splat(size, filler);
+    size_t done = 0;
+    for (; done + GROUP <= count; done += GROUP) {
+        const uint64_t nulls = st_null_bits(validity, first + (int64_t)done, GROUP);
+        prefetch_ahead(elements + done * size, GROUP * size);
+        UNROLL for (size_t at = 0; at < GROUP; at += VECTOR_BYTES / size)
+            v_store(to + (done + at) * size, v_select(null_lanes(size, nulls, at), fillers, v_load(elements + (done + at) * size)));
+    }
+    if (done == count) return;
+    memmove(to + done * size, elements + done * size, (count - done) * size);
+    for (uint64_t nulls = st_null_bits(validity, first + (int64_t)done, count - done); nulls != 0; nulls &= nulls - 1)
+        st_store_bits(size, filler, to + (done + (size_t)__builtin_ctzll(nulls)) * size);
+}
+
+static void fill_nulls(size_t size, const char *elements, size_t count, const uint8_t *validity, int64_t first, uint64_t filler, char *to) {
+    switch (size) {
+        case 1: fill_sized(1, elements, count, validity, first, filler, to); break;
+        case 2: fill_sized(2, elements, count, validity, first, filler, to); break;
+        case 4: fill_sized(4, elements, count, validity, first, filler, to); break;
+        default: fill_sized(8, elements, count, validity, first, filler, to); break;
+    }
+}
+
+const st_bucket_kernels KERNELS = {map_block, count_block, add_counts, gather_block, filter_block, count_nulls, fill_nulls};

@@ -19,7 +19,22 @@ typedef struct distinct_values {
     char elements[SAMPLE * 8];
 } distinct_values;
 
-void st_bucket_sample(const st_bucket_row *row, size_t parts, size_t first, size_t count, void *to) {
+static size_t sample_chunks(const st_bucket_row *row, size_t parts, size_t first, size_t count, char *to) {
+    enum { BATCH = 128 };
+    const size_t part = row->count / parts, longer_parts = row->count % parts;
+    uint64_t random = first;
+    size_t positions[BATCH], nulls = 0;
+    for (size_t done = 0; done < count; done += BATCH) {
+        const size_t batch = st_min(BATCH, count - done);
+        for (size_t i = 0, number = first + done; i < batch; i++, number++)
+            positions[i] = number * part + st_min(number, longer_parts) + st_sample_offset(&random, part);
+        nulls += st_chunked_gather(row->chunked, positions, batch, to + done * row->size);
+    }
+    return nulls;
+}
+
+size_t st_bucket_sample(const st_bucket_row *row, size_t parts, size_t first, size_t count, void *to) {
+    if (row->chunked != NULL) return sample_chunks(row, parts, first, count, to);
     const size_t part = row->count / parts, longer_parts = row->count % parts;
     uint64_t random = first;
     for (size_t i = 0; i < count; i++) {
@@ -29,6 +44,7 @@ void st_bucket_sample(const st_bucket_row *row, size_t parts, size_t first, size
         else
             memcpy((char *)to + i * 8, row->elements + index * 8, 8);
     }
+    return 0;
 }
 
 /* Returns how many elements of the sample repeat an earlier number. Without any finite value, 0 stands in. */
@@ -44,7 +60,7 @@ static size_t sample_values(const st_bucket_call *call, const st_bucket_row *row
         const uint64_t bits = st_bits_of(order, keys[i]), magnitude = bits & order->mask >> 1;
         if (i > 0 && keys[i] == keys[i - 1])
             repeats += magnitude <= order->infinity;
-        else if (magnitude < order->infinity)
+        else if (magnitude < order->infinity && (row->chunked == NULL || bits != row->chunked->filler)) /* which is an outlier */
             st_store_bits(row->size, bits, values->elements + values->count++ * row->size);
     }
     values->count = st_max(values->count, 1);

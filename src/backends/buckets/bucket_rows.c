@@ -7,7 +7,6 @@
 
 #include "base/cancellation.h"
 #include "base/checked.h"
-#include "base/dispatch.h"
 #include "base/fail.h"
 #include "base/memory.h"
 #include "buckets/bucket_select.h"
@@ -161,7 +160,7 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
     row_state state = {.wanted = {.ranks = words, .keys = (uint64_t *)words + job->max_ranks},
                        .job = job,
                        .number = (size_t)item,
-                       .row = {job->col_stride == 1 ? copy.from : copy.to, job->cols, job->size, job->dtype},
+                       .row = {job->col_stride == 1 ? copy.from : copy.to, job->cols, job->size, job->dtype, NULL},
                        .ranks = words,
                        .values = (char *)(words + 2 * job->max_ranks),
                        .points = job->points};
@@ -184,12 +183,7 @@ static st_status run_rows(rows_job *job, const st_bucket_options *options, int *
     const int32_t threads = options->threads;
     job->one_pass_only = options->one_pass_only;
     const size_t workers = count_row_workers(job, (size_t)threads);
-    job->call = (st_bucket_call){.resources = resources,
-                                 .threads = workers > 1 ? 1 : threads,
-                                 .kernels = ST_FOR_ISA(resources->isa, &st_bucket_kernels_portable, &st_bucket_kernels_simd128,
-                                                       &st_bucket_kernels_avx2, &st_bucket_kernels_avx512),
-                                 .pickers = st_pickers_of(1U << resources->isa)};
-    st_cpu_kernels_fill(1U << resources->isa, &job->call.cpu);
+    st_bucket_call_init(resources, workers > 1 ? 1 : threads, &job->call);
     const size_t rank_bytes = st_round_up(3 * job->max_ranks * 8 + (size_t)job->points.count * sizeof(st_quantile_point), 64);
     size_t bytes = 0;
     const int fits = (job->col_stride == 1 || st_multiply_size(job->cols / 64 + 1, 64 * job->size, &job->copy_bytes)) &&

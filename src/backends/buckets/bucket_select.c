@@ -19,6 +19,7 @@
 #include <stdatomic.h>
 
 #include "base/cancellation.h"
+#include "base/dispatch.h"
 #include "base/memory.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
@@ -57,6 +58,15 @@ typedef struct count_job {
     atomic_int has_changed; /* the row, between the passes */
 } count_job;
 
+void st_bucket_call_init(const st_resources *resources, int32_t threads, st_bucket_call *call) {
+    *call = (st_bucket_call){.resources = resources,
+                             .threads = threads,
+                             .kernels = ST_FOR_ISA(resources->isa, &st_bucket_kernels_portable, &st_bucket_kernels_simd128,
+                                                   &st_bucket_kernels_avx2, &st_bucket_kernels_avx512),
+                             .pickers = st_pickers_of(1U << resources->isa)};
+    st_cpu_kernels_fill(1U << resources->isa, &call->cpu);
+}
+
 /* ---- Counting ---- */
 
 static size_t stripe_end(const count_job *job, size_t stripe) {
@@ -67,11 +77,13 @@ static void count_stripe(void *argument, int64_t item, int32_t worker) {
     const count_job *job = argument;
     const size_t end = stripe_end(job, (size_t)item);
     uint32_t *counts = job->counts + (size_t)item * job->stripe_counts;
+    uint64_t buffer[ST_BUCKET_BLOCK];
     (void)worker;
     memset(counts, 0, job->stripe_counts * sizeof *counts);
     for (size_t first = (size_t)item * job->stripe_length; first < end; first += ST_BUCKET_BLOCK) {
         if (first % POLLED == 0 && st_is_stopped()) return;
-        job->call->kernels->count(job->map, job->row->elements + first * job->row->size, st_min(ST_BUCKET_BLOCK, end - first), counts);
+        const size_t count = st_min(ST_BUCKET_BLOCK, end - first);
+        job->call->kernels->count(job->map, st_bucket_read(job->row, first, count, buffer), count, counts);
     }
 }
 
@@ -173,11 +185,12 @@ static void gather_stripe(void *argument, int64_t item, int32_t worker) {
     count_job *job = argument;
     const st_bucket_targets targets = {job->is_wanted, job->slice_of, slice_at(job, (size_t)item, 0), job->order};
     const size_t end = stripe_end(job, (size_t)item);
+    uint64_t buffer[ST_BUCKET_BLOCK];
     (void)worker;
     for (size_t first = (size_t)item * job->stripe_length; first < end; first += ST_BUCKET_BLOCK) {
         if (first % POLLED == 0 && st_is_stopped()) return;
-        job->call->kernels->gather(&job->gather_map, job->row->elements + first * job->row->size, st_min(ST_BUCKET_BLOCK, end - first),
-                                   &targets);
+        const size_t count = st_min(ST_BUCKET_BLOCK, end - first);
+        job->call->kernels->gather(&job->gather_map, st_bucket_read(job->row, first, count, buffer), count, &targets);
     }
     for (size_t i = 0; i < job->found_count; i++)
         if (targets.slices[i].next != targets.slices[i].end) atomic_store(&job->has_changed, 1);
@@ -187,7 +200,7 @@ static void gather_stripe(void *argument, int64_t item, int32_t worker) {
 
 static st_bucket_row keys_of(const count_job *job, const wanted_bucket *bucket) {
     const size_t size = job->row->size;
-    return (st_bucket_row){job->keys + bucket->start * size, bucket->count, size, size == 8 ? ST_U64 : ST_U32};
+    return (st_bucket_row){job->keys + bucket->start * size, bucket->count, size, size == 8 ? ST_U64 : ST_U32, NULL};
 }
 
 /* Turns the bucket's ranks into ranks among its keys. Those of the pivot get a neighbor's, to keep them ascending. */
@@ -348,15 +361,16 @@ st_status st_bucket_select(const st_bucket_call *call, const st_bucket_row *row,
     if (row->size < 4) return st_bucket_count(call, row, &map, wanted);
     if (!st_bucket_map_fit(call, row, &map, &sample)) return ST_E_UNSUPPORTED;
     st_place_ranks(wanted, row->count);
+    const int may_prefer_multiselect = call->threads == 1 && row->chunked == NULL; /* chunks would have to be joined first */
     /* One pass with pivots costs as much as two filters of 8-byte elements, or six of 4-byte ones. */
     const int prefers_pivots = sample.repeated >= MOSTLY_TIES && !(one_pass_only && row->size == 4);
     if (wanted->count <= ST_MAX_FILTERED_RANKS && !prefers_pivots) {
         const st_status status = st_bucket_filter(call, row, &map, wanted);
         if (status != ST_E_UNSUPPORTED || one_pass_only) return status;
         /* On one thread, multiselect finds a few ranks of 4-byte elements sooner than two passes with pivots. */
-        if (call->threads == 1 && row->size == 4 && sample.repeated >= MANY_TIES) return ST_E_UNSUPPORTED;
+        if (may_prefer_multiselect && row->size == 4 && sample.repeated >= MANY_TIES) return ST_E_UNSUPPORTED;
     }
     /* A tight cluster is gathered whole, and then is a row of its own. That pays only if threads share the work. */
-    if (call->threads == 1 && sample.clustered > MANY_CLUSTERED) return ST_E_UNSUPPORTED;
+    if (may_prefer_multiselect && sample.clustered > MANY_CLUSTERED) return ST_E_UNSUPPORTED;
     return sample.repeated < MANY_TIES ? st_bucket_count(call, row, &map, wanted) : count_with_pivots(call, row, map, wanted);
 }

@@ -11,6 +11,7 @@
 #include "base/min_max.h"
 #include "base/resources.h"
 #include "buckets/bucket_kernels.h"
+#include "buckets/chunked_row.h"
 #include "cpu/kernels.h"
 #include "cpu/quantiles/multiselect.h"
 
@@ -29,11 +30,19 @@ typedef struct st_bucket_call {
     st_pickers pickers;
 } st_bucket_call;
 
+void st_bucket_call_init(const st_resources *resources, int32_t threads, st_bucket_call *call);
+
 typedef struct st_bucket_row {
     const char *elements; /* contiguous */
     size_t count, size;
     st_dtype dtype;
+    const st_chunked_row *chunked; /* NULL, or what is read in place of the elements. Its filler is NaN, or the least integer */
 } st_bucket_row;
+
+/* Returns the elements from `first` on. `buffer` has room for `count` of them, which is at least 1. */
+static inline const char *st_bucket_read(const st_bucket_row *row, size_t first, size_t count, void *buffer) {
+    return row->chunked == NULL ? row->elements + first * row->size : st_chunked_read(row->chunked, first, count, buffer);
+}
 
 /* Ascending ranks among the elements of a row that are not NaN, and the results for them. */
 typedef struct st_wanted_ranks {
@@ -79,8 +88,11 @@ typedef struct st_bucket_pivots {
 /* Guesses the most frequent value of each bucket, and gives the map these pivots. */
 void st_bucket_pivots_choose(const st_bucket_call *call, const st_bucket_row *row, st_bucket_map *map, st_bucket_pivots *pivots);
 
-/* Copies one element from each of the parts [first, first + count) of `parts` equal parts of the row. */
-void st_bucket_sample(const st_bucket_row *row, size_t parts, size_t first, size_t count, void *to);
+/*
+ * Copies one element from each of the parts [first, first + count) of `parts` equal parts of the row, and returns how many are null. Only a
+ * chunked row may have elements of 1 or 2 bytes.
+ */
+size_t st_bucket_sample(const st_bucket_row *row, size_t parts, size_t first, size_t count, void *to);
 
 /* The two methods of st_bucket_select. The first needs few ranks, and elements of 4 or 8 bytes. The second takes any length. */
 st_status st_bucket_filter(const st_bucket_call *call, const st_bucket_row *row, const st_bucket_map *map, st_wanted_ranks *wanted);

@@ -25,8 +25,14 @@ typedef struct tie_job {
 } tie_job;
 
 static size_t count_keys(const tie_job *job, const st_order *order, size_t chunk, uint64_t low, uint64_t high) {
-    const size_t first = chunk * CHUNK, length = st_min(CHUNK, job->row->count - first);
-    return job->call->cpu.count(order, job->row->elements + first * job->row->size, 1, length, low, high);
+    const size_t end = st_min((chunk + 1) * CHUNK, job->row->count), step = job->row->chunked == NULL ? CHUNK : ST_BUCKET_BLOCK;
+    uint64_t buffer[ST_BUCKET_BLOCK];
+    size_t count = 0;
+    for (size_t first = chunk * CHUNK; first < end; first += step) {
+        const size_t length = st_min(step, end - first);
+        count += job->call->cpu.count(order, st_bucket_read(job->row, first, length, buffer), 1, length, low, high);
+    }
+    return count;
 }
 
 static void find_negative_zero(void *argument, int64_t item, int32_t worker) {
@@ -66,7 +72,8 @@ static void copy_ties(void *argument, int64_t item, int32_t worker) {
     size_t rank = job->first_ranks[item], next = ranks_below(job, rank);
     (void)worker;
     for (size_t first = (size_t)item * CHUNK; first < end && next < last; first += PIECE) {
-        const char *elements = job->row->elements + first * size;
+        uint64_t buffer[PIECE];
+        const char *elements = st_bucket_read(job->row, first, st_min(PIECE, end - first), buffer);
         st_collection piece = {&job->order, elements, 1, st_min(PIECE, end - first), 0, 0, job->key, job->key, ST_WIDE_ENTRIES, SIZE_MAX};
         st_wide ties[PIECE];
         const size_t met = job->call->cpu.collect(&piece, ties);
