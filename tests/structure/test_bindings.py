@@ -17,6 +17,7 @@ NOT_BOUND = {
     r"st_value_set_(gradient|elements)": "tensors use st_value_assign_gradient and st_value_set_data, which have PyTorch's semantics",
     r"st_model_to": "Module.to moves each tensor with st_value_to",
     r"st_quantile": "short form of st_quantiles, which is called",
+    r"st_order_statistics(_request_init)?": "values at ranks: Python has quantile and rank_window",
     r"st_moving_request_init_bounds": "the extension sets the same fields after st_moving_request_init",
     r"st_rolling_(request_init|quantiles)": "a special case of st_moving_quantiles, which is called",
     r"st_key_encoder_\w+|st_combine_codes": "by= encodes whole columns, on the threads of a context",

@@ -22,6 +22,7 @@
 #include "select/banding.h"
 #include "select/checksums.h"
 #include "select/clipping.h"
+#include "select/column_calls.h"
 #include "select/explain.h"
 #include "select/filtering.h"
 #include "select/function_table.h"
@@ -110,7 +111,7 @@ static int execute(PyObject *module) {
         return -1;
     if (PyModule_AddFunctions(module, st_py_sparse_functions) < 0 || st_py_add_adapter_functions(module) < 0) return -1;
     if (add_groups(module) < 0 || st_py_add_primitives(module) < 0 || st_py_add_device_functions(module) < 0) return -1;
-    if (st_py_add_recording_functions(module) < 0) return -1;
+    if (st_py_add_recording_functions(module) < 0 || PyModule_AddFunctions(module, st_py_column_functions) < 0) return -1;
     return PyModule_AddStringConstant(module, "__version__", st_version());
 }
 

@@ -55,6 +55,15 @@ def nullable(x: np.ndarray) -> Any:
     return pandas().Series(x).astype("Float64")
 
 
+def best_where_sampled(length: int, count: int) -> np.ndarray:
+    """Return zeros and a NaN, with greater values where st_bucket_sample reads."""
+    x, state, (part, longer) = with_nan(np.zeros(length), 0), 0, divmod(length, count)
+    for i in range(count):
+        state = (state * 6364136223846793005 + 1442695040888963407) % 2**64
+        x[i * part + min(i, longer) + ((state >> 32) * part >> 32)] = 1 + i
+    return x
+
+
 class ArrowColumn(Stream):
     """C reads the columns of only those libraries that are known to keep them in memory."""
 
@@ -163,13 +172,20 @@ CALLS: dict[str, Callable[[], object]] = {
     "reader/masked_array": lambda: st.median(np.ma.masked_greater(noise(100), 1)),
     "reader/container": lambda: st.median(pandas().Series(noise(100))),
     "reader/nullable_view": lambda: st.median(nullable(noise(100))),
-    "reader/nullable_copy": lambda: st.median(nullable(with_nan(noise(100), 5))),
+    "reader/nullable_copy": lambda: st.mad(nullable(with_nan(noise(100), 5))),
     "reader/nullable_column": lambda: st.median(nullable(with_nan(noise(100), 5)), by=integers(5, 100)),
     "reader/long_frame": lambda: st.median(pandas().DataFrame({"a": noise(20_000), "b": noise(20_000, dtype="f8")}), 0),
+    "reader/long_frame_topk": lambda: st.topk(pandas().DataFrame({"a": noise(20_000), "b": noise(20_000, dtype="f8")}), 5, 0),
     "reader/grouped_table": lambda: st.median(noise(100, 4), 0, by=integers(5, 100)),
     "reader/arrow_view": lambda: st.median(ArrowColumn(1)),
-    "reader/arrow_copy": lambda: st.median(ArrowColumn(3)),
+    "reader/arrow_copy": lambda: st.mad(ArrowColumn(3)),
     "reader/arrow_column": lambda: st.median(ArrowColumn(3), by=integers(2, 3)),
+    "column/filter": lambda: st.median(nullable(with_nan(noise(MANY), 5)), nan="omit"),
+    "column/buckets": lambda: st.quantile(nullable(with_nan(noise(MANY), 5)), PERCENTILES, nan="omit"),
+    "column/quantiles_of_copy": lambda: st.median(ArrowColumn(3)),
+    "column/threshold": lambda: st.topk(nullable(with_nan(noise(MANY), 5)), 10),
+    "column/threshold_missed": lambda: st.topk(nullable(best_where_sampled(40_000, 600)), 100, nan="last"),
+    "column/topk_of_copy": lambda: st.topk(ArrowColumn(3), 1),
     "gpu_filter/short_rows": lambda: st.topk(noise(2, 1000), 100, device="cuda:0"),
     "gpu_filter/held_row": lambda: st.topk(noise(2, 1000), 500, sorted=False, device="cuda:0"),
     "gpu_filter/sampled_rows": lambda: st.topk(noise(2, 5000), 100, device="cuda:0"),

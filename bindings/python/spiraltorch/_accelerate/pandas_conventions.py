@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 
+from .. import _engine
 from .._core.declined import bypass, require
 from .._select.accepted_arrays import NUMBERS, NDArray, keeping_subclass
 from .trials import Private, version_of
@@ -86,6 +87,35 @@ def numbers_of(array: Any) -> NDArray:
     if arrow.null_count and array.dtype.kind != "f":
         _require_exact(values)
     return values
+
+
+def _storage_of(array: Any) -> tuple[Any, int]:
+    """Return what the engine reads in place of a masked or Arrow-backed array, and the number of its nulls."""
+    require(is_nullable(array.dtype), "the dtype is a time, or an extension type without numbers")
+    if hasattr(array, "_mask"):
+        return (keeping_subclass(array._data), array._mask), int(np.count_nonzero(array._mask))
+    arrow = array.__arrow_array__()
+    return arrow, arrow.null_count
+
+
+def nullable_quantiles(array: Any, q: Any, method: Any, nan: Any) -> NDArray:
+    """Return quantiles of a masked or Arrow-backed array, as those of numbers_of but without a copy."""
+    storage, nulls = _storage_of(array)
+    found = _engine.column_quantiles(storage, q, method, nan)
+    if found is None:  # such as an array of an old PyArrow
+        return np.asarray(_engine.quantile(numbers_of(array), q, method=method, nan=nan, device="cpu"))
+    require(found[1] == len(array) - nulls, "a nullable column has NaN" if nan == "omit" else "the result is missing")
+    require(not np.ma.isMaskedArray(found[0]), "float64 does not hold the integers")
+    return np.asarray(found[0])
+
+
+def nullable_topk(array: Any, k: int, is_largest: bool) -> Any:
+    """Return the top-k of a masked or Arrow-backed array, with the nulls last, without a copy."""
+    if array.dtype.kind == "f":
+        nullable_quantiles(array, [1], "lower", "omit")  # which declines NaN
+    found = _engine.column_topk(_storage_of(array)[0], k, is_largest, True, "last", None)
+    require(found is None or not np.ma.isMaskedArray(found.values), "float64 does not hold the integers")
+    return found or _engine.topk(numbers_of(array), k, largest=is_largest, nan="last", device="cpu")
 
 
 def array_like(values: NDArray, dtype: Any) -> Any:

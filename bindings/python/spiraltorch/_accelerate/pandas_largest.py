@@ -19,7 +19,7 @@ from .._select.accepted_arrays import NDArray
 from .._select.group_operations import Groups as EngineGroups, Rank
 from . import pandas_samples as samples
 from .hooks import Library
-from .pandas_conventions import Groups, groups_of, is_before, numbers_of, private, require_plain, sizes_of
+from .pandas_conventions import Groups, groups_of, is_before, nullable_topk, numbers_of, private, require_plain, sizes_of
 
 library = Library("pandas")
 
@@ -27,20 +27,27 @@ _MAX_PADDING = 16  # the engine's result has n places for each group: at most th
 _UNSTABLE = "pandas before 3.0 orders these rows differently"
 
 
-def _ranked(column: Any, n: Any, keep: Any) -> NDArray:
+def _require_supported(column: Any, n: Any, keep: Any) -> None:
     require(isinstance(keep, str) and keep == "first", "this keep= is not supported")
     require((type(n) is int or isinstance(n, np.integer)) and n > 0, "this n= is not supported")
     require(column.ndim == 1, "several columns have this name")
     require(not is_before(2, 1) or not hasattr(column.index, "levels"), "pandas before 2.1 rebuilds the levels of the index")
+
+
+def _ranked(column: Any) -> NDArray:
     if isinstance(column.dtype, np.dtype) and column.dtype.kind in "mM" and len(column):
         return np.asarray(column)
     return numbers_of(column._values)
 
 
 def _best_rows(is_largest: bool, column: Any, n: Any, keep: Any) -> Any:
-    values = _ranked(column, n, keep)
-    best, rows = _engine.topk(values, min(int(n), len(values)), largest=is_largest, nan="last", device="cpu")
-    require(not is_before(3, 0) or (n < len(values) and best[-1] == best[-1]), _UNSTABLE)
+    _require_supported(column, n, keep)
+    k = min(int(n), len(column))
+    if isinstance(column.dtype, np.dtype):
+        best, rows = _engine.topk(_ranked(column), k, largest=is_largest, nan="last", device="cpu")
+    else:
+        best, rows = nullable_topk(column._values, k, is_largest)
+    require(not is_before(3, 0) or (n < len(column) and best[-1] == best[-1]), _UNSTABLE)
     return rows
 
 
@@ -91,7 +98,8 @@ def _index_of_groups(groups: Groups, sizes: NDArray, labels: Any) -> Any:
 def _of_groups(is_largest: bool, self: Any, n: Any = 5, keep: Any = "first") -> Any:
     require(self.as_index and self.group_keys, "this as_index= or group_keys= is not supported")
     column = self._obj_with_exclusions
-    values, groups = _ranked(column, n, keep), groups_of(self)
+    _require_supported(column, n, keep)
+    values, groups = _ranked(column), groups_of(self)
     rows = _best_in_groups(is_largest, values, groups, min(int(n), len(values)))
     is_taken = rows >= 0
     result = column.take(rows[is_taken])

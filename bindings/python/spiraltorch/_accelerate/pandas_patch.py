@@ -16,7 +16,7 @@ from .._select.quantile_rules import middle_quantiles
 from .._select.rankdata import rankdata
 from . import pandas_groups, pandas_largest, pandas_samples as samples, pandas_windows
 from .hooks import Library, install_all, require_finite_sums, require_gain
-from .pandas_conventions import array_like, is_before, numbers_of, private, rank_options, require_plain
+from .pandas_conventions import array_like, is_before, nullable_quantiles, numbers_of, private, rank_options, require_plain
 
 library = Library("pandas")
 
@@ -45,8 +45,12 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
     is_plain = isinstance(self.dtype, np.dtype)
     require(is_plain or not is_before(2, 0), "the dtype is an extension type")  # the type of the result then depends on the nulls
     require_gain(is_plain or len(self) >= _MIN_NULLABLE_ROWS, TOO_SMALL)
-    values = keeping_subclass(self.values) if is_plain else numbers_of(self.array)
-    middle = _engine.quantile(values, middle_quantiles(len(values)), method="nearest", nan="omit" if skipna else "propagate", device="cpu")
+    q = middle_quantiles(len(self))
+    nan: Any = "omit" if skipna else "propagate"
+    if is_plain:
+        middle = _engine.quantile(keeping_subclass(self.values), q, method="nearest", nan=nan, device="cpu")
+    else:
+        middle = nullable_quantiles(self.array, q, "nearest", nan)
     lower, upper = middle.tolist()
     require(lower == lower or (is_plain and not skipna), "the result is missing")  # there may be a warning
     if max(-lower, upper) > _SAFE_TO_DOUBLE:
@@ -54,7 +58,7 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
     few = middle[:1] if lower == upper else middle
     with bypass:  # the type and the rounding of the result depend on the version, on options, and on whether Bottleneck is installed
         if is_plain and not _scalar_option()():  # making a Series would take longer than the selection
-            return _plain_array_type()(few.astype(values.dtype, copy=False)).median(skipna=skipna)
+            return _plain_array_type()(few.astype(self.values.dtype, copy=False)).median(skipna=skipna)
         return type(self)(array_like(few, self.dtype)).median(skipna=skipna)
 
 

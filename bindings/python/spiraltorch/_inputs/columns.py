@@ -2,7 +2,6 @@
 """One-dimensional values in chunks with nulls, from Arrow, pandas or plain arrays."""
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Any
 
 import numpy as np
@@ -10,7 +9,6 @@ import numpy as np
 from .. import _engine
 from .arrow import Chunk, with_nulls
 
-_BLOCK = 1 << 16  # rows that are converted at a time
 _FEW = 1 << 12  # elements whose extremes NumPy finds faster than the library
 
 
@@ -28,6 +26,11 @@ def has_nan(values: Any) -> bool:
         return False
     least = _engine.quantile(values if values.ndim < 8 else values.ravel(), 0.0, method="lower", device="cpu")
     return bool(least != least)
+
+
+def with_null_mask(integers: Any, is_null: bytes) -> Any:
+    """Return selected integers that float64 would round as a masked array. is_null has a byte for each."""
+    return np.ma.MaskedArray(integers, np.frombuffer(is_null, bool).reshape(integers.shape).copy())
 
 
 class Column:
@@ -60,15 +63,9 @@ class Column:
         return not self.has_integer_nulls or self.chunks[0].data.itemsize < 8 or all(
             are_below(chunk.data, 2**53) or are_below(chunk.data[~chunk.nulls()], 2**53) for chunk in self.chunks)
 
-    def blocks(self) -> Iterator[Any]:
-        """Yield the numbers in order. If there are nulls, they become NaN and integers become float64, one block at a time."""
-        for chunk in self.chunks:
-            if chunk.validity is None and not self.has_integer_nulls:
-                yield chunk.data
-                continue
-            for start in range(0, len(chunk.data), _BLOCK):
-                block = chunk.slice(start, start + _BLOCK)
-                yield _engine.filled(block.data, block.nulls())
+    def storage(self) -> list[Chunk]:
+        """Return the chunks for the engine's column_quantiles and column_topk. Only unaligned ones are copied."""
+        return [chunk if chunk.data.flags.aligned else chunk._replace(data=chunk.data.copy()) for chunk in self.chunks]
 
     def restore(self, values: Any, is_missing: Any) -> Any:
         """Convert integer results, of which some may be missing: to times with NaT, to floats with NaN if exact, or else masked."""

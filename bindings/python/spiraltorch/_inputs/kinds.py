@@ -56,6 +56,16 @@ def is_sharded(x: object) -> bool:
     return sharding is not None and len(sharding.device_set) > 1
 
 
+def _is_input(cls: type) -> bool:
+    """Return whether this is an Input, which has been read already."""
+    return str(cls.__module__).startswith(__package__)
+
+
+def selects_float32(x: object) -> bool:
+    """Return whether the elements that are selected from its integers of 8 or 16 bits are float32 if it has nulls, as in polars."""
+    return bool(getattr(x, "selects_float32", False)) if _is_input(type(x)) else "polars" in packages_of(type(x))
+
+
 def is_sequence(cls: type) -> bool:
     """Return whether a type has items by position, and no conversion to NumPy."""
     if issubclass(cls, (str, bytes, bytearray, memoryview)):
@@ -72,7 +82,7 @@ def itself(x: object) -> object:
 def kind_of(cls: type) -> str:
     """Return the name of the module. The order matters, because containers have several protocols, and some of these lose information."""
     packages = packages_of(cls)
-    if str(cls.__module__).startswith(__package__):  # an Input, which has been read already
+    if _is_input(cls):
         return "adapter"
     if issubclass(cls, (list, tuple, range, deque)):
         return "lists"

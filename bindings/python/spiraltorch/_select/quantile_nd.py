@@ -15,8 +15,6 @@ from .._inputs.lists import Stack
 from . import datetimes, frames, groups, masked, weighted
 from .rows import axes_of, by_length, lengths_of, read_lengths, reduced_shape, rows_of
 
-_MAX_COPIED = 1 << 23  # rows; a longer column takes several passes over its chunks, which is slower but needs no copy
-
 
 def _weights_of(given: Any, shape: tuple[int, ...], named: Any, axes: tuple[int, ...]) -> Any:
     """Return weights with one row per data row, or one shared row. named has the axes in the caller's order, which weights follow."""
@@ -71,14 +69,11 @@ def _of_array(x: Any, q: list[float], dim: Any, axis: Any, method: Any, nan: Any
 
 
 def _of_column(data: Input, q: Any, method: Any, nan: Any) -> Any:
-    """Return the quantiles of a 1-D input that should not be converted to one array of floats, and None for any other."""
+    """Return the quantiles of a 1-D input with chunks or nulls, which the engine reads in place, and None for any other."""
     data.check_rankable()
     column = data.column()
-    if not column.fits_floats():
-        return groups.quantile(data, q, method=method, nan=nan, by=np.zeros(column.length, "i1")).values[..., 0][()]
-    if column.length > _MAX_COPIED and nan != "error" and (column.has_nulls or len(column.chunks) > 1) and data.dtype.itemsize >= 4:
-        return _engine.plain_stream_quantile(column.blocks, q, method=method, nan=nan)
-    return None
+    found = _engine.column_quantiles(column.storage(), q, method, nan) if column.has_nulls or len(column.chunks) > 1 else None
+    return None if found is None else found[0]
 
 
 def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: Any = False, nan: Any = "propagate", device: Any = "auto",

@@ -15,8 +15,6 @@ from .._inputs.labels import Alike, check_labels
 from . import datetimes, groups, masked, sparse
 from .rows import axes_of, read_lengths
 
-_MIN_ROWS_PER_RANK = 256  # with fewer, a stream keeps so many candidates that selecting from a copy is faster
-
 
 def _of_array(array: Any, kind: str, descending: bool, required_ndim: int, **options: Any) -> Any:
     if required_ndim:
@@ -45,11 +43,12 @@ def _of_column(data: Input, kind: str, descending: bool, options: dict[str, Any]
     if kind == "midk":
         first = (column.length - int(end)) // 2
         kind, options = "window", {**{name: each for name, each in options.items() if name != "k"}, "lo": first, "hi": first + int(end)}
-    if not column.fits_floats():
-        return _engine.TopK(*(part[0] for part in _of_groups(data, kind, descending, **options, offsets=[0, column.length])))
-    if kind == "window" or options.get("nan") == "error" or data.dtype.itemsize < 4 or end > column.length // _MIN_ROWS_PER_RANK:
+    if kind != "window":
+        is_sorted, nan = options.get("sorted", True), options.get("nan", "greatest")
+        return _engine.column_topk(column.storage(), int(end), descending, is_sorted, nan, data)
+    if column.fits_floats():
         return None
-    return _engine.plain_stream_topk(column.blocks(), int(end), descending, options.get("sorted", True), nan=options.get("nan", "greatest"))
+    return _engine.TopK(*(part[0] for part in _of_groups(data, kind, descending, **options, offsets=[0, column.length])))
 
 
 def select(x: Any, kind: str, descending: bool, required_ndim: int, **options: Any) -> Any:

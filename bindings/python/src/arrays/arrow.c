@@ -245,7 +245,10 @@ PyObject *st_py_arrow_descr(const st_py_state *state, const arrow_schema *schema
 const uint8_t *st_py_arrow_validity(const arrow_array *chunk, int64_t first, int64_t count) {
     const uint8_t *validity = chunk->null_count != 0 && chunk->buffer_count > 0 && count > 0 ? chunk->buffers[0] : NULL;
     if (validity == NULL || (chunk->null_count > 0 && count == chunk->length)) return validity;
-    for (int64_t bit = chunk->offset + first; bit < chunk->offset + first + count; bit++) /* these rows have not been counted */
+    static const uint64_t all_valid = UINT64_MAX;
+    for (int64_t bit = chunk->offset + first, end = bit + count; bit < end; bit++) { /* these rows have not been counted */
+        while (bit % 8 == 0 && bit + 64 < end && memcmp(validity + bit / 8, &all_valid, 8) == 0) bit += 64;
         if ((validity[bit / 8] >> bit % 8 & 1) == 0) return validity;
+    }
     return NULL;
 }

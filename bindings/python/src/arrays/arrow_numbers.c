@@ -7,6 +7,7 @@
 #include "arrays/conversion.h"
 #include "arrays/numpy_arrays.h"
 #include "arrays/reader.h"
+#include "arrays/table_reader.h"
 #include "common/narrow.h"
 
 static const int64_t max_elements = (int64_t)1 << 48;
@@ -97,7 +98,10 @@ static PyObject *join_pieces(st_py_state *state, table *given, st_dtype dtype, P
         layout.data = (char *)(uintptr_t)given->pieces->from;
         return st_py_numpy_new(state, st_py_arrow_descr(state, schema), &layout, owner);
     }
-    if (has_numpy && !given->has_fields && !st_py_may_copy(how, rows)) Py_RETURN_NONE;
+    const int is_column = has_numpy && !given->has_fields;
+    const int is_open = is_column && how.column != NULL ? st_py_table_of_arrow(owner, given->arrow, how.column) : 0;
+    if (is_open < 0) return NULL;
+    if (is_open || (is_column && !st_py_may_copy(how, rows))) Py_RETURN_NONE;
     if (is_time(schema)) return copy_pieces(state, given, st_py_numpy_new(state, st_py_arrow_descr(state, schema), &layout, NULL), &layout);
     if (given->has_nulls && !st_py_is_float(dtype)) {
         if (how.keeps_integers || st_dtype_size(dtype) < 4) Py_RETURN_NONE; /* libraries differ in the floats that small integers become */

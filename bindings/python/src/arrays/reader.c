@@ -6,6 +6,7 @@
 
 #include "arrays/conversion.h"
 #include "arrays/numpy_arrays.h"
+#include "arrays/table_reader.h"
 #include "common/narrow.h"
 
 static int is_readable(const st_py_state *state, PyObject *object, st_py_reading how) {
@@ -109,10 +110,13 @@ static PyObject *read_with_nulls(st_py_state *state, PyObject *pair, st_py_readi
     if (PyTuple_Size(pair) != 2) Py_RETURN_NONE; /* a categorical */
     PyObject *values = PyTuple_GetItem(pair, 0), *nulls = PyTuple_GetItem(pair, 1);
     if (!is_readable(state, values, how) || !is_mask_of(state, nulls, values) || st_py_ndarray_of(values).dims != 1) Py_RETURN_NONE;
-    if (!has_any(st_py_ndarray_of(nulls))) {
+    const int is_open = how.column == NULL ? 0 : st_py_table_of_column(state, pair, how.column);
+    if (is_open < 0) return NULL;
+    if (is_open ? !st_py_has_nulls(how.column->blocks) : !has_any(st_py_ndarray_of(nulls))) {
         st_trace_note_path("reader/nullable_view");
         return Py_NewRef(values);
     }
+    if (is_open) Py_RETURN_NONE;
     const st_py_ndarray array = st_py_ndarray_of(values);
     if (!st_py_may_copy(how, array.shape[0]) || (how.keeps_integers && array.kind != 'f')) Py_RETURN_NONE;
     int is_exact = 1;

@@ -17,6 +17,8 @@
 
 #include "arrays/arrays.h"
 
+struct st_py_table;
+
 /* What a function needs of its input. Zero is the default of each field. */
 typedef struct st_py_reading {
     int takes_times;
@@ -24,6 +26,11 @@ typedef struct st_py_reading {
     int keeps_integers; /* declines integers with nulls, which would become floats */
     int keeps_shards;   /* declines an array of JAX on several devices, which is otherwise gathered */
     int64_t max_copied; /* declines a longer column that needs a copy, because the function can read its chunks; 0: no limit */
+    /*
+     * NULL, or a zeroed table of table_reader.h for the caller to close. A column of numbers that would need a copy is opened there and
+     * declined. Its `dims` is then 1.
+     */
+    struct st_py_table *column;
 } st_py_reading;
 
 static inline int st_py_may_copy(st_py_reading how, int64_t rows) { return how.max_copied == 0 || rows <= how.max_copied; }

@@ -4,9 +4,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#if defined(__SSE2__)
+#include <emmintrin.h>
+#endif
 
 #include "arrays/adapter.h"
-#include "arrays/arrow.h"
 #include "arrays/numpy_arrays.h"
 #include "common/narrow.h"
 
@@ -70,7 +72,17 @@ static int pack_validity(st_py_ndarray flags, uint8_t *validity) {
     const uint8_t *const from = (const uint8_t *)flags.data;
     const Py_ssize_t count = flags.shape[0], step = flags.steps[0];
     unsigned found = 0;
-    for (Py_ssize_t first = 0; first < count; first += 8) {
+    Py_ssize_t first = 0;
+#if defined(__SSE2__) /* the portable loop alone would take as long as a top-k of the column */
+    for (; step == 1 && first + 32 <= count; first += 32) {
+        const __m128i *pair = (const void *)(from + first), zero = _mm_setzero_si128();
+        const uint32_t valid = (uint32_t)_mm_movemask_epi8(_mm_cmpeq_epi8(_mm_loadu_si128(pair), zero)) |
+                               (uint32_t)_mm_movemask_epi8(_mm_cmpeq_epi8(_mm_loadu_si128(pair + 1), zero)) << 16;
+        memcpy(validity + first / 8, &valid, sizeof valid);
+        found |= ~valid;
+    }
+#endif
+    for (; first < count; first += 8) {
         unsigned nulls = 0;
         if (step == 1 && first + 8 <= count)
             nulls = bits_of_flags(from + first);
@@ -150,13 +162,33 @@ static int end_columns(st_py_table *table, int32_t dims) {
     return 1;
 }
 
-static int add_vector(const st_py_state *state, PyObject *vector, const uint8_t *validity, st_py_table *table) {
+/* Appends a vector to the last column, or begins a column with it. */
+static int add_vector(const st_py_state *state, PyObject *vector, const uint8_t *validity, int64_t first_bit, int is_first,
+                      st_py_table *table) {
     if (!is_vector(state, vector)) return 0;
     const st_py_ndarray array = st_py_ndarray_of(vector);
     if (array.dtype == 0 || st_py_is_time_kind(array.kind) || array.steps[0] % st_dtype_size(array.dtype) != 0) return 0;
-    add_column(table, array.dtype);
-    const int status = add_chunk(table, (st_chunk){array.data, array.shape[0], array.steps[0] / st_dtype_size(array.dtype), validity, 0});
+    if (is_first) add_column(table, array.dtype);
+    if (array.dtype != table->blocks[table->block_count - 1].dtype) return 0;
+    const int64_t stride = array.steps[0] / st_dtype_size(array.dtype);
+    const int status = add_chunk(table, (st_chunk){array.data, array.shape[0], stride, validity, first_bit});
     return status == 1 ? keep(table, Py_NewRef(vector)) : status;
+}
+
+/* Adds a tuple of a vector, its validity bitmap or None, and the bit of its first row. */
+static int add_decoded(st_py_state *state, PyObject *chunk, int is_first, st_py_table *table) {
+    PyObject *vector, *bitmap;
+    int first_bit;
+    if (!PyTuple_Check(chunk)) return 0;
+    if (!PyArg_ParseTuple(chunk, "OOi", &vector, &bitmap, &first_bit)) return -1;
+    if (!st_py_numpy_is_array(state, vector) || !is_vector(state, vector)) return 0;
+    if (bitmap == Py_None) return add_vector(state, vector, NULL, 0, is_first, table);
+    if (!is_vector(state, bitmap) || first_bit < 0) return 0;
+    const st_py_ndarray bytes = st_py_ndarray_of(bitmap);
+    const Py_ssize_t needed = (first_bit + st_py_ndarray_of(vector).shape[0] + 7) / 8;
+    if (bytes.dtype != ST_U8 || bytes.shape[0] < needed || (needed > 1 && bytes.steps[0] != 1)) return 0;
+    if (keep(table, Py_NewRef(bitmap)) < 0) return -1;
+    return add_vector(state, vector, (const uint8_t *)bytes.data, first_bit, is_first, table);
 }
 
 static int add_masked(st_py_state *state, PyObject *pair, st_py_table *table) {
@@ -164,7 +196,7 @@ static int add_masked(st_py_state *state, PyObject *pair, st_py_table *table) {
     if (st_py_is_declined(bitmap)) return 0;
     if (keep(table, bitmap) < 0) return -1;
     st_trace_note_path("reader/nullable_column");
-    return add_vector(state, values, PyBytes_Size(bitmap) > 0 ? (const uint8_t *)PyBytes_AsString(bitmap) : NULL, table);
+    return add_vector(state, values, PyBytes_Size(bitmap) > 0 ? (const uint8_t *)PyBytes_AsString(bitmap) : NULL, 0, 1, table);
 }
 
 /* Adds a field of an Arrow table, or with -1 an Arrow column. */
@@ -199,10 +231,28 @@ static int export_arrow(const st_py_state *state, PyObject *exporter, st_py_tabl
 
 static int add_storage(st_py_state *state, PyObject *storage, st_py_table *table) {
     const st_py_arrow *arrow = NULL;
-    if (st_py_numpy_is_array(state, storage)) return add_vector(state, storage, NULL, table);
+    if (st_py_numpy_is_array(state, storage)) return add_vector(state, storage, NULL, 0, 1, table);
     if (PyTuple_Check(storage)) return add_masked(state, storage, table);
     const int status = storage == Py_None ? 0 : export_arrow(state, storage, table, &arrow);
     return status == 1 ? add_arrow(arrow, -1, table) : status;
+}
+
+static int begin_column(st_py_table *table) { return (table->owners = PyList_New(0)) == NULL ? -1 : begin_columns(table, 1); }
+
+int st_py_table_of_column(st_py_state *state, PyObject *storage, st_py_table *table) {
+    int status = begin_column(table);
+    if (!PyList_Check(storage) && status == 1) status = add_storage(state, storage, table);
+    for (Py_ssize_t i = 0; PyList_Check(storage) && i < PyList_Size(storage) && status == 1; i++)
+        status = add_decoded(state, PyList_GetItem(storage, i), i == 0, table);
+    if (status != 1) return status;
+    return table->block_count == 0 ? 0 : end_columns(table, 1);
+}
+
+int st_py_table_of_arrow(PyObject *owner, const st_py_arrow *arrow, st_py_table *table) {
+    int status = begin_column(table);
+    if (status == 1) status = keep(table, Py_NewRef(owner));
+    if (status == 1) status = add_arrow(arrow, -1, table);
+    return status == 1 ? end_columns(table, 1) : status;
 }
 
 /* ---- Arrays ---- */
@@ -333,6 +383,7 @@ int st_py_table_open(st_py_state *state, PyObject *x, PyObject *dim, st_py_table
 }
 
 void st_py_table_close(st_py_table *table) {
+    if (table->owners == NULL) return; /* it was never opened, as in most calls */
     free(table->blocks);
     free(table->chunks);
     st_py_array_release(&table->array);

@@ -8,6 +8,7 @@
 #ifndef ST_PY_TABLE_READER_H
 #define ST_PY_TABLE_READER_H
 
+#include "arrays/arrow.h"
 #include "arrays/conversion.h"
 #include "spiraltorch/keyed_columns.h"
 
@@ -29,6 +30,12 @@ typedef struct st_py_table {
 
 /* Opens what the second view of a frame has returned. */
 int st_py_table_of_frame(st_py_state *state, PyObject *storage, st_py_table *table);
+
+/* Opens the storage of one column as in reader.h, or a list of the chunks that _inputs/arrow.py has decoded. */
+int st_py_table_of_column(st_py_state *state, PyObject *storage, st_py_table *table);
+
+/* Opens an Arrow column that has been exported already, and keeps its owner. */
+int st_py_table_of_arrow(PyObject *owner, const st_py_arrow *arrow, st_py_table *table);
 
 /*
  * Opens a frame along its rows, a column, or a NumPy array along `dim`, if that has fewer than ST_PY_MOST_DIMS axes. dim may be NULL or

@@ -7,6 +7,7 @@
 
 #include "common/callbacks.h"
 #include "common/arguments.h"
+#include "select/column_calls.h"
 #include "select/explain.h"
 #include "arrays/adapter.h"
 #include "arrays/gpu_arrays.h"
@@ -14,6 +15,7 @@
 #include "select/gpu_call.h"
 #include "select/grouped_labels.h"
 #include "select/grouping.h"
+#include "select/long_frames.h"
 #include "arrays/outcomes.h"
 #include "select/selecting.h"
 
@@ -189,14 +191,49 @@ static PyObject *refuse_gradient(const question *asked) {
                         functions[asked->kind - 1]);
 }
 
+static int is_absent(PyObject *argument) { return argument == NULL || argument == Py_None; }
+
+/* Whether it is a plain top-k on the CPU, for which the library reads chunks and nulls in place. */
+static int reads_chunks(const question *asked) {
+    if (asked->kind != ST_TOPK && asked->kind != ST_BOTTOMK) return 0;
+    if (asked->is_2d || asked->is_explained || !is_absent(asked->lengths) || !is_absent(asked->out)) return 0;
+    if (is_absent(asked->device)) return 1;
+    return PyUnicode_Check(asked->device) &&
+           (PyUnicode_CompareWithASCIIString(asked->device, "cpu") == 0 || PyUnicode_CompareWithASCIIString(asked->device, "auto") == 0);
+}
+
 /* As st_py_input_open. The labels of lengths must match those of x. */
-static int open_input(st_py_state *state, const question *asked, st_py_array *x) {
+static int open_input(st_py_state *state, const question *asked, st_py_table *column, st_py_array *x) {
     if (st_py_torch_open_on_gpu(state, asked->x, x)) return 1;
     if (asked->is_explained) return st_py_array_import(state, asked->x, "x", 0, x) < 0 ? -1 : 1;
-    const int is_plain = asked->lengths == NULL || asked->lengths == Py_None ? 1 : st_py_is_plain(state, asked->x);
+    const int is_plain = is_absent(asked->lengths) ? 1 : st_py_is_plain(state, asked->x);
     st_py_array_start(asked->x, x);
-    const st_py_reading how = {.keeps_shards = 1, .max_copied = 1 << 17}; /* a longer column is streamed, which needs no copy */
+    const st_py_reading how = {.keeps_shards = 1, .column = reads_chunks(asked) ? column : NULL};
     return is_plain == 1 ? st_py_input_open(state, asked->x, "x", how, x) : is_plain;
+}
+
+static int read_column_request(const question *asked, int64_t rows, st_py_selection *selection) {
+    st_rank_request_init(&selection->request, asked->kind, 1, rows, 0);
+    return read_rank(asked->k, "k", rows, &selection->request.k) < 0 ? -1 : read_options(asked, selection);
+}
+
+static PyObject *answer_column(st_py_state *state, const question *asked, const st_py_table *column) {
+    st_py_selection selection;
+    int32_t axis;
+    if (asked->dim != Py_None && st_py_read_axis(asked->dim, asked->axis_name, 1, &axis) < 0) return NULL;
+    return read_column_request(asked, column->rows, &selection) < 0 ? NULL : st_py_column_topk(state, column, selection.request, asked->x);
+}
+
+/* Returns None unless it is the top-k of each column of a long data frame. */
+static PyObject *answer_frame(st_py_state *state, const question *asked) {
+    if (is_absent(asked->dim) || Py_TYPE(asked->x) == state->numpy.type || !reads_chunks(asked)) Py_RETURN_NONE;
+    st_py_table frame = {.blocks = NULL};
+    st_py_selection selection;
+    const int found = st_py_long_frame_open(state, asked->x, asked->dim, &frame);
+    PyObject *result = found == 0 ? Py_NewRef(Py_None) : NULL;
+    if (found == 1 && read_column_request(asked, frame.rows, &selection) == 0) result = st_py_frame_topk(state, &frame, selection.request);
+    st_py_table_close(&frame);
+    return result;
 }
 
 static PyObject *answer(PyObject *module, const question *asked) {
@@ -208,7 +245,12 @@ static PyObject *answer(PyObject *module, const question *asked) {
         if (answered != Py_None) return answered;
         Py_DECREF(answered); /* a tensor that the CPU ranks is explained as an array */
     }
-    const int found = open_input(state, asked, &made.x), failed = found < 0;
+    if (!st_py_is_declined(result = answer_frame(state, asked))) return result;
+    st_py_table column = {.blocks = NULL};
+    const int found = open_input(state, asked, &column, &made.x), failed = found < 0, is_column = found == 0 && column.dims == 1;
+    result = is_column ? answer_column(state, asked, &column) : NULL;
+    st_py_table_close(&column);
+    if (is_column) return result;
     if (found == 0) return pass_on(asked, NULL, "select");
     if (made.x.torch_view == ST_PY_WATCHED && !asked->is_explained) {
         if (failed) PyErr_Clear();

@@ -12,10 +12,11 @@
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/narrow.h"
-#include "select/frame_quantiles.h"
+#include "select/column_calls.h"
 #include "select/gpu_call.h"
 #include "select/grouped_labels.h"
 #include "select/grouping.h"
+#include "select/long_frames.h"
 #include "select/reduction.h"
 #include "select/robust_rows.h"
 
@@ -148,8 +149,11 @@ static int read_options(const st_py_state *state, PyObject *method, PyObject *na
     return device == ST_PY_INTERNED(state, auto) ? 0 : st_py_read_device(device, &work->device);
 }
 
-/* A longer column is read in several passes over its chunks, which is slower but needs no copy. */
-static const st_py_reading quantile_reading = {.takes_times = 1, .takes_tensors = 1, .keeps_shards = 1, .max_copied = 1 << 23};
+/* A column with chunks or nulls is opened in *column, unless the call needs it as one array. */
+static st_py_reading quantile_reading(const st_py_job *work, int is_wider, st_py_table *column) {
+    const int is_in_place = !is_wider && (work->device == NULL || strcmp(work->device, "cpu") == 0 || strcmp(work->device, "auto") == 0);
+    return (st_py_reading){.takes_times = 1, .takes_tensors = 1, .keeps_shards = 1, .column = is_in_place ? column : NULL};
+}
 
 static int has_shape(const st_py_array *array, int32_t dims, const int64_t *shape) {
     return array->dims == dims && memcmp(array->shape, shape, (size_t)dims * sizeof *shape) == 0;
@@ -203,8 +207,12 @@ static PyObject *answer_quantiles(st_py_state *state, st_py_job *work, st_py_arr
     return result;
 }
 
-/* The same for what the reader has declined, which may be a masked array. */
-static PyObject *answer_masked_quantiles(st_py_state *state, st_py_job *work, PyObject *given, const place *where, int64_t lead) {
+/* The same for what the reader has declined, which may be a column that it has opened, or a masked array. */
+static PyObject *answer_declined(st_py_state *state, st_py_job *work, PyObject *given, const st_py_table *column, const place *where,
+                                 int64_t lead) {
+    st_py_reduction reduction = {.keeps_axes = where->keeps, .lead = lead};
+    if (column->dims == 1 && st_py_read_axes(where->dim, where->name, 1, &reduction.axes) < 0) return NULL;
+    if (column->dims == 1) return st_py_column_quantiles(state, column, work, reduction, NULL);
     st_py_array x;
     const int found = st_py_masked_open(state, given, &x);
     if (found <= 0) return found < 0 ? NULL : Py_NewRef(Py_None);
@@ -227,9 +235,13 @@ PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ss
     if (st_py_torch_open_on_gpu(state, arguments[X], &x)) return answer_on_gpu(state, &work, &x, &where, -1);
     PyObject *result = st_py_frame_quantiles(state, arguments[X], where.keeps ? NULL : where.dim, &work, -1);
     if (!st_py_is_declined(result)) return result;
-    const int found = st_py_common_open(state, arguments[X], "x", quantile_reading, &x);
-    if (found == 0) return answer_masked_quantiles(state, &work, arguments[X], &where, -1);
-    return found < 0 ? NULL : answer_quantiles(state, &work, &x, NULL, &where, -1);
+    st_py_table column = {.blocks = NULL};
+    const int found = st_py_common_open(state, arguments[X], "x", quantile_reading(&work, 0, &column), &x);
+    result = NULL;
+    if (found == 0) result = answer_declined(state, &work, arguments[X], &column, &where, -1);
+    if (found == 1) result = answer_quantiles(state, &work, &x, NULL, &where, -1);
+    st_py_table_close(&column);
+    return result;
 }
 
 PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -279,9 +291,11 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
         result = answer_on_gpu(state, &work, &x, &where, lead);
     } else if (st_py_is_declined(result = st_py_frame_quantiles(state, given, is_wider || where.keeps ? NULL : where.dim, &work, lead))) {
         result = NULL;
-        const int found = (is_wider ? st_py_common_open : st_py_input_open)(state, given, "x", quantile_reading, &x);
+        st_py_table column = {.blocks = NULL};
+        const int found = (is_wider ? st_py_common_open : st_py_input_open)(state, given, "x", quantile_reading(&work, is_wider, &column), &x);
         if (found == 1) result = answer_quantiles(state, &work, &x, values[WEIGHTS], &where, lead);
-        else if (found == 0) result = has_weights ? Py_NewRef(Py_None) : answer_masked_quantiles(state, &work, given, &where, lead);
+        else if (found == 0) result = has_weights ? Py_NewRef(Py_None) : answer_declined(state, &work, given, &column, &where, lead);
+        st_py_table_close(&column);
         const int is_open = found < 0 && x.is_on_gpu && !is_wider ? st_py_gpu_open_refused(given, &x) : -1;
         if (is_open == 1) result = answer_on_gpu(state, &work, &x, &where, lead);
         if (is_open == 0) result = st_py_forward(ST_PY_GPU_MANY_AXES, "quantile", arguments, count, keywords);

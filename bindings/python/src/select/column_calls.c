@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* column_calls.c - see column_calls.h. */
+#include "select/column_calls.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arrays/numpy_arrays.h"
+#include "arrays/outcomes.h"
+#include "common/arguments.h"
+#include "common/callbacks.h"
+#include "common/narrow.h"
+#include "select/statistics.h"
+#include "spiraltorch/columns.h"
+
+static const st_py_array like_numpy = {.library = ST_PY_NUMPY};
+
+/* Releasing the GIL would take a tenth of a call with this few rows. */
+enum { FEW_ROWS = 1024 };
+
+static int has_integer_nulls(const st_column_block *block) { return !st_py_is_float(block->dtype) && st_py_has_nulls(block); }
+
+int st_py_has_huge_integers(st_dtype dtype, const char *elements, int64_t count) {
+    for (int64_t i = 0; i < count && (dtype == ST_I64 || dtype == ST_U64); i++)
+        if (fabs(st_py_load(dtype, elements + 8 * i)) >= 0x1p53) return 1;
+    return 0;
+}
+
+void st_py_store_as_floats(st_dtype dtype, const char *elements, const uint8_t *is_null, int64_t count, st_dtype floats, char *to,
+                           int64_t stride) {
+    const int64_t size = st_dtype_size(dtype), step = stride * st_dtype_size(floats);
+    for (int64_t i = 0; i < count; i++)
+        st_py_store(floats, to + i * step, is_null[i] ? (double)NAN : st_py_load(dtype, elements + i * size));
+}
+
+/* Takes over an array of integers that were selected from a column with nulls, and returns what column_calls.h promises. */
+static PyObject *with_nulls(st_py_state *state, PyObject *integers, const uint8_t *is_null, int64_t count, st_dtype floats) {
+    const st_py_ndarray header = st_py_ndarray_of(integers);
+    const int64_t shape[2] = {header.dims > 0 ? header.shape[0] : 1, 1}; /* a second axis is the one that was kept */
+    PyObject *result;
+    char *to;
+    if (!st_py_has_huge_integers(header.dtype, header.data, count)) {
+        result = st_py_numpy_make(state, &like_numpy, floats, header.dims, shape, &to);
+        if (result != NULL) st_py_store_as_floats(header.dtype, header.data, is_null, count, floats, to, 1);
+    } else if (header.dims == 0) {
+        result = Py_NewRef(integers);
+    } else {
+        PyObject *arguments = Py_BuildValue("(Oy#)", integers, (const char *)is_null, (Py_ssize_t)count);
+        result = arguments == NULL ? NULL : st_py_call_in("spiraltorch._inputs.columns", "with_null_mask", arguments, NULL);
+        Py_XDECREF(arguments);
+    }
+    Py_DECREF(integers);
+    return result;
+}
+
+/* Leaves the context, which has run a call since `thread` gave up the GIL. Returns 0, or -1 with an exception. */
+static int end_call(st_py_state *state, st_py_context *context, PyThreadState *thread, st_status status) {
+    if (thread != NULL) PyEval_RestoreThread(thread);
+    if (status != ST_OK) st_py_raise(state, status);
+    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+}
+
+/* ---- Quantiles ---- */
+
+static int run_quantiles(st_py_state *state, const st_py_table *column, const st_py_job *work, int64_t count, st_dtype result, char *values,
+                         int64_t *ranked) {
+    const st_column_block *block = column->blocks;
+    st_quantile_request request;
+    st_quantile_request_init(&request, 1, column->rows, count);
+    request.dtype = block->dtype;
+    request.method = work->method;
+    request.nan = work->nan;
+    st_py_context *context = st_py_context_enter_here(state);
+    if (context == NULL) return -1;
+    st_context *engine = st_py_context_engine(context);
+    PyThreadState *thread = column->rows <= FEW_ROWS && count <= FEW_ROWS ? NULL : PyEval_SaveThread();
+    return end_call(state, context, thread,
+                    st_column_quantiles(engine, &request, block->chunks, block->chunk_count, work->q, result, values, ranked));
+}
+
+PyObject *st_py_column_quantiles(st_py_state *state, const st_py_table *column, const st_py_job *work, st_py_reduction reduction,
+                                 int64_t *ranked) {
+    const int32_t dims = (reduction.lead >= 0) + (reduction.keeps_axes != 0);
+    const int64_t count = reduction.lead < 0 ? 1 : reduction.lead, shape[] = {count, 1};
+    const st_dtype result = st_quantile_dtype(column->blocks->dtype, work->method);
+    int64_t numbers;
+    char *data;
+    PyObject *values = st_py_numpy_make(state, &like_numpy, result, dims, shape, &data);
+    if (values == NULL || run_quantiles(state, column, work, count, result, data, &numbers) < 0) {
+        Py_XDECREF(values);
+        return NULL;
+    }
+    if (ranked != NULL) *ranked = numbers;
+    if (!st_py_is_float(result) && st_py_has_nulls(column->blocks)) {
+        uint8_t *is_null = malloc((size_t)count + 1);
+        if (is_null == NULL) {
+            Py_DECREF(values);
+            return PyErr_NoMemory();
+        }
+        values = with_nulls(state, values, memset(is_null, numbers == 0, (size_t)count), count, ST_F64);
+        free(is_null);
+    }
+    return values == NULL ? NULL : st_py_array_finish(state, &like_numpy, values, dims);
+}
+
+/* ---- Top-k ---- */
+
+/* Returns the dtype that integers with nulls become, or 0 with an exception. Libraries differ in that for small ones. */
+static st_dtype floats_for(st_dtype dtype, PyObject *source) {
+    if (st_dtype_size(dtype) >= 4) return ST_F64;
+    PyObject *answer = st_py_forward("spiraltorch._inputs.kinds", "selects_float32", &source, 1, NULL);
+    if (answer == NULL) return 0;
+    const st_dtype floats = answer == Py_True ? ST_F32 : ST_F64;
+    Py_DECREF(answer);
+    return floats;
+}
+
+static int run_topk(st_py_state *state, const st_py_table *column, const st_rank_request *request, char *values, char *indices,
+                    uint8_t *is_null) {
+    const st_column_block *block = column->blocks;
+    st_py_context *context = st_py_context_enter_here(state);
+    if (context == NULL) return -1;
+    st_context *engine = st_py_context_engine(context);
+    PyThreadState *thread = column->rows <= FEW_ROWS ? NULL : PyEval_SaveThread();
+    return end_call(state, context, thread,
+                    st_column_topk(engine, request, block->chunks, block->chunk_count, values, (int64_t *)(void *)indices, is_null));
+}
+
+PyObject *st_py_column_topk(st_py_state *state, const st_py_table *column, st_rank_request request, PyObject *source) {
+    request.dtype = column->blocks->dtype;
+    const int needs_floats = has_integer_nulls(column->blocks);
+    const st_dtype floats = needs_floats ? floats_for(request.dtype, source) : ST_F64;
+    if (floats == 0) return NULL;
+    uint8_t *is_null = needs_floats ? malloc((size_t)request.k + 1) : NULL;
+    if (needs_floats && is_null == NULL) return PyErr_NoMemory();
+    char *values, *indices;
+    PyObject *items[2] = {st_py_numpy_make(state, &like_numpy, request.dtype, 1, &request.k, &values), NULL};
+    if (items[0] != NULL) items[1] = st_py_numpy_make(state, &like_numpy, ST_I64, 1, &request.k, &indices);
+    if (items[1] != NULL && run_topk(state, column, &request, values, indices, is_null) < 0) Py_CLEAR(items[1]);
+    if (items[1] != NULL && needs_floats) items[0] = with_nulls(state, items[0], is_null, request.k, floats);
+    free(is_null);
+    return st_py_named_tuple(state->topk, 2, items);
+}
+
+/* ---- For Python ---- */
+
+static PyObject *column_quantiles(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *storage, *quantiles, *method, *nan, *values = NULL;
+    if (!PyArg_ParseTuple(arguments, "OOOO:column_quantiles", &storage, &quantiles, &method, &nan)) return NULL;
+    st_py_job work = {.q = NULL};
+    st_py_reduction reduction = {.keeps_axes = 0};
+    st_py_table column = {.blocks = NULL};
+    double *q = NULL;
+    int64_t ranked = 0;
+    const int is_read = st_py_read_method(method, &work.method) == 0 && st_py_read_nan_use(nan, &work.nan) == 0 &&
+                        st_py_read_quantiles(quantiles, &q, &reduction.lead) == 0;
+    const int found = is_read ? st_py_table_of_column(state, storage, &column) : -1;
+    work.q = q;
+    if (found == 1) values = st_py_column_quantiles(state, &column, &work, reduction, &ranked);
+    st_py_table_close(&column);
+    free(q);
+    if (found == 0) Py_RETURN_NONE;
+    return values == NULL ? NULL : Py_BuildValue("NL", values, (long long)ranked);
+}
+
+static PyObject *column_topk(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *storage, *nan, *source, *result = NULL;
+    long long k;
+    int is_largest, is_sorted;
+    if (!PyArg_ParseTuple(arguments, "OLppOO:column_topk", &storage, &k, &is_largest, &is_sorted, &nan, &source)) return NULL;
+    st_rank_request request;
+    st_rank_request_init(&request, is_largest ? ST_TOPK : ST_BOTTOMK, 1, 0, k);
+    request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
+    if (st_py_read_word(nan, "nan", st_py_nan_words, &request.nan_rule) < 0) return NULL;
+    st_py_table column = {.blocks = NULL};
+    int found = st_py_table_of_column(state, storage, &column);
+    if (found == 1 && (k < 0 || k > column.rows)) found = 0;
+    if (found == 1) result = st_py_column_topk(state, &column, request, source);
+    st_py_table_close(&column);
+    return found == 0 ? Py_NewRef(Py_None) : result;
+}
+
+PyMethodDef st_py_column_functions[] = {
+    {"column_quantiles", column_quantiles, METH_VARARGS, "Return the quantiles of a column's storage and how many it has ranked, or None."},
+    {"column_topk", column_topk, METH_VARARGS, "Return the top-k of a column's storage, or None if it declines."},
+    {NULL, NULL, 0, NULL}};
