@@ -41,7 +41,8 @@ class Case:
 
     ours: Call
 
-    def __init__(self, seed: int, number: int, variant: int, min_elements: int, max_elements: int) -> None:
+    def __init__(self, seed: int, number: int, variant: int, min_elements: int, max_elements: int, from_parquet: bool = False) -> None:
+        self.from_parquet = from_parquet  # whether the input is a column or a table that was read back from that format
         self._choices = random.Random(f"{seed}/{number}")
         self.rng = np.random.default_rng([seed, number, variant])  # for data only
         self.elements = self.log_uniform(min_elements, max_elements)

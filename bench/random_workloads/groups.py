@@ -10,6 +10,7 @@ import numpy as np
 import pandas as pd
 import polars as pl
 
+from random_workloads import parquet
 from random_workloads.case import Case, NDArray, to_floats
 from random_workloads.inputs import TABLE_DTYPES, Input, draw_container, draw_values, st
 from random_workloads.quantile_peers import DirectQuantiles, quantile_functions
@@ -72,6 +73,8 @@ class Keys:
     def __init__(self, case: Case, data: Input) -> None:
         self.data, self.container = data, case.traits["container"]
         self.columns = draw_keys(case, data.length, self.container)
+        if case.from_parquet:
+            self.columns = [parquet.keys_read_back(case, column) for column in self.columns]
         self.names = [f"key{i}" for i in range(len(self.columns))]
         self.by = self.columns if len(self.columns) > 1 else self.columns[0]
         # On large inputs, pandas wins only if polars has to convert strings.

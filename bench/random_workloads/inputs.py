@@ -13,6 +13,7 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 
+from random_workloads import parquet
 from random_workloads.case import Case, NDArray
 
 st = importlib.import_module("spiraltorch")
@@ -39,6 +40,7 @@ class Input:
     values: NDArray  # the same elements in C order, with NaN for missing ones
     axis: int | None  # None: all axes together
     has_nan: bool  # whether NaNs were drawn; a small input may still have none
+    is_from_parquet: bool = False  # then NaN in `values` stands for a null, and integers with nulls are float64 there
 
     def __post_init__(self) -> None:
         self.length = self.values.size if self.axis is None else self.values.shape[self.axis]
@@ -59,6 +61,10 @@ class Input:
             return x.filled(np.nan)
         if isinstance(x, xr.DataArray):
             return x.values.astype(self.values.dtype, copy=False)
+        if isinstance(x, (pd.Series, pd.DataFrame)) and self.is_from_parquet and self.has_nan:
+            return x.to_numpy(self.values.dtype, na_value=np.nan)
+        if isinstance(x, (pd.DataFrame, pa.Table)) and self.is_from_parquet:
+            return np.asarray(x, self.values.dtype)
         return x.numpy() if isinstance(x, (torch.Tensor, st.Tensor)) else x.to_numpy()
 
     def numpy_forms(self) -> dict[str, Callable[[], Any]]:
@@ -76,8 +82,10 @@ class Input:
     def to_polars(self) -> Any:
         if isinstance(self.x, (pl.Series, pl.DataFrame)):
             return self.x
-        if isinstance(self.x, pa.ChunkedArray):
+        if isinstance(self.x, (pa.ChunkedArray, pa.Table)):
             return pl.from_arrow(self.x, rechunk=False)
+        if self.is_from_parquet:
+            return pl.from_pandas(self.x, rechunk=False)
         return polars_of(self.to_numpy(), self.has_nan)
 
 
@@ -133,12 +141,17 @@ def generate(rng: np.random.Generator, kind: str, shape: Sequence[int]) -> NDArr
 def draw_values(case: Case, shape: Sequence[int], axis: int = 0, dtypes: Mapping[str, int] = DTYPES, nan_chance: float = 0.25) -> NDArray:
     """Return an array in C order with a pattern along `axis`. Set the case's size, and its tolerance for computed results."""
     case.record("shape", "x".join(map(str, shape)))
+    if case.from_parquet:
+        dtypes = {dtype: weight for dtype, weight in dtypes.items() if dtype in TABLE_DTYPES}
     dtype, kind = case.choose_trait("dtype", dtypes), case.choose_trait("data", KINDS_OF_DATA)
     values = generate(case.rng, kind, [*shape[:axis], *shape[axis + 1:], shape[axis]])
     if dtype in VALUE_RANGES and kind not in ("counts", "ratings"):
         values = (values - values.min()) * (VALUE_RANGES[dtype] / (np.ptp(values) or 1))
     case.elements = values.size
     case.tolerance = RELATIVE_TOLERANCES.get(dtype, 1e-12) * np.abs(values).max()
+    if case.from_parquet:
+        typed = np.moveaxis(values, -1, axis).astype(dtype, order="C")
+        return parquet.with_nulls(case, typed) if nan_chance > 0 else typed
     if dtype.startswith("float") and case.chance(nan_chance):
         share: Any = case.choose_trait("NaN", [0.001, 0.02, 0.3, "region"])
         if share == "region":  # like the land on a map of the ocean, or the years before a series begins
@@ -150,7 +163,7 @@ def draw_values(case: Case, shape: Sequence[int], axis: int = 0, dtypes: Mapping
 
 def add_infinities(case: Case, values: NDArray) -> None:
     """Sometimes make a few floats infinite, as divisions by zero do."""
-    if values.dtype.kind == "f" and case.chance(0.15):
+    if case.traits["dtype"].startswith("float") and case.chance(0.15):
         count = case.choose_trait("infinities", [1, 3])
         values.flat[case.rng.integers(values.size, size=count)] = case.rng.choice([np.inf, -np.inf], count)
 
@@ -191,6 +204,8 @@ def usual_containers(values: NDArray, axis: int | None) -> dict[str, int]:
 
 
 def draw_container(case: Case, values: NDArray, axis: int | None, weights: Mapping[str, int] | None = None) -> Input:
+    if case.from_parquet:
+        return Input(parquet.read_back(case, values, weights or usual_containers(values, axis)), values, axis, "nulls" in case.traits, True)
     has_nan = "NaN" in case.traits
     containers: dict[str, Callable[[], Any]] = {
         "NumPy": lambda: draw_layout(case, values),
@@ -210,6 +225,9 @@ def draw_container(case: Case, values: NDArray, axis: int | None, weights: Mappi
 
 def draw_shape(case: Case, min_length: int = 3) -> tuple[list[int], int]:
     """Return a shape of one to three axes with about the case's number of elements, and the axis to work along."""
+    if case.from_parquet:
+        columns = case.choose({1: 80, 2: 10, 5: 10})
+        return [max(case.elements // columns, min_length), columns][:1 + (columns > 1)], 0
     dimensions = case.choose({1: 40, 2: 45, 3: 15})
     if dimensions == 1:
         return [case.elements], 0
@@ -237,7 +255,7 @@ def draw_sample(case: Case, min_length: int = 3, nan_chance: float = 0.25, may_h
     if may_have_infinities:
         add_infinities(case, values)
     axis: int | None = pattern_axis
-    if values.ndim > 1 and case.chance(0.1):
+    if values.ndim > 1 and not case.from_parquet and case.chance(0.1):
         axis = case.record("axis", None)
     weights = usual_containers(values, axis)
     if "NaN" in case.traits:

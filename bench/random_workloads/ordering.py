@@ -10,11 +10,13 @@ import bottleneck as bn
 import cores
 import numpy as np
 import polars as pl
+import pyarrow as pa
+import pyarrow.compute as pc
 import scipy.sparse
 import scipy.stats
 
 from random_workloads.case import Call, Case, NDArray, to_floats
-from random_workloads.inputs import Input, along, draw_slices, draw_values, optional_peer, st, widened
+from random_workloads.inputs import Input, along, draw_container, draw_slices, draw_values, optional_peer, st, widened
 
 sparse_dot_topn = optional_peer("sparse_dot_topn")
 
@@ -90,6 +92,25 @@ def topk(case: Case) -> None:
     function = st.Tensor.topk if isinstance(data.x, st.Tensor) else st.topk
     case.ours = lambda: function(data.x, k, axis, largest, is_sorted)
     add_selection_peers(case, data, axis, k, largest, is_sorted)
+
+
+def column_topk(case: Case) -> None:
+    """The nulls rank last, as in the data frame libraries. polars gets away with the values alone."""
+    data = draw_container(case, draw_values(case, [case.elements]), 0)
+    k, largest = case.record("k", min(case.choose([1, 10, 10, 100, 1000]), data.length // 4)), case.record("largest", case.chance(0.75))
+
+    def by_argpartition() -> Any:
+        array = data.to_numpy()
+        keys = np.negative(array, dtype="float64" if array.dtype.kind == "u" else None) if largest else array  # NaN stays last
+        rows = keys.argpartition(k - 1)[:k]
+        return array[rows[keys[rows].argsort()]]
+
+    case.ours, case.read, case.tolerance = lambda: st.topk(data.x, k, 0, largest, nan="last"), lambda result: to_floats(result.values), 0
+    case.is_valid = lambda result: np.array_equal(data.values[result.indices], result.values)
+    case.add_peer("np.argpartition*", by_argpartition)
+    case.add_peer("polars", lambda: (pl.Series.top_k if largest else pl.Series.bottom_k)(data.to_polars(), k).sort(descending=largest))
+    if isinstance(data.x, pa.ChunkedArray):
+        case.add_peer("PyArrow", lambda: data.x.take((pc.top_k_unstable if largest else pc.bottom_k_unstable)(data.x, k)))
 
 
 def sort(case: Case) -> None:

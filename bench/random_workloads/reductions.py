@@ -8,6 +8,8 @@ from typing import Any
 
 import astropy.stats
 import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
 import scipy.stats
 
 from random_workloads.case import Call, Case, NDArray, to_floats
@@ -31,6 +33,12 @@ def add_quantile_peers(case: Case, data: Input, q: list[float], method: str) -> 
     add_composed_peers(case, data, q, lambda quantiles, convert: quantiles(convert()), method)
     if data.is_columns and len(q) == 1 and method in ("linear", "lower", "higher"):
         case.add_peer("polars", lambda: data.to_polars().quantile(q[0], method))
+    elif data.is_columns and data.values.ndim == 1 and method in ("linear", "lower", "higher", "midpoint"):
+        case.add_peer("polars", lambda: data.to_polars().quantile(q, method))
+    if data.is_columns and q == [0.5] and method == "linear":
+        case.add_peer("polars median", lambda: data.to_polars().median())
+    if isinstance(data.x, pa.ChunkedArray) and method in ("linear", "lower", "higher", "midpoint"):
+        case.add_peer("PyArrow", lambda: pc.quantile(data.x, q, interpolation=method))
 
 
 def median(case: Case) -> None:

@@ -40,8 +40,13 @@ WEIGHTS = {
     groups.quantile_of_durations: 2, groups.cube_by_key: 2,
     drop_in.numpy_quantile: 10, drop_in.numpy_top_k: 2, drop_in.flag_numpy_quantile: 4, drop_in.flag_pandas: 4,
 }
-NAMES = [family.__name__ for family in WEIGHTS]
-PEERS = ["numpy", "scipy", "bottleneck", "pandas", "polars", "torch", "xarray", "astropy"]
+PARQUET_WEIGHTS = {
+    reductions.median: 12, reductions.quantile: 12, ordering.column_topk: 10, ordering.topk: 2, ordering.sort: 2, ordering.rankdata: 2,
+    reductions.mad: 2, reductions.iqr: 2, reductions.trimmed_mean: 1, windows.rolling: 2,
+    groups.statistic_by_key: 5, groups.table_by_key: 1, groups.topk_by_key: 3, groups.rankdata_by_key: 1, drop_in.flag_pandas: 6,
+}
+NAMES = [family.__name__ for family in WEIGHTS | PARQUET_WEIGHTS]
+PEERS = ["numpy", "scipy", "bottleneck", "pandas", "polars", "pyarrow", "torch", "xarray", "astropy"]
 OPTIONAL_PEERS = {"opencv-python-headless": filters.cv2, "sparse_dot_topn": ordering.sparse_dot_topn}
 MIN_ELEMENTS = 100
 WARM_UP_CASES = 200
@@ -50,8 +55,12 @@ WARM_UP_CASES = 200
 ROTATED_ELEMENTS, MAX_VARIANTS = 30_000, 12
 
 
+def draw_family(case: Case) -> Callable[[Case], None]:
+    return case.choose(PARQUET_WEIGHTS if case.from_parquet else WEIGHTS)
+
+
 def complete(case: Case) -> Case:
-    family = case.choose(WEIGHTS)
+    family = draw_family(case)
     case.record("call", family.__name__)
     family(case)
     return case
@@ -92,8 +101,9 @@ def run_cases(options: argparse.Namespace) -> Iterator[Outcome]:
     gc.freeze()
     gc.disable()  # a collection would count toward the time of whichever call triggers it
     for number in options.only or range(options.cases):
-        new_case = partial(Case, options.seed, number, min_elements=options.min_elements, max_elements=options.max_elements)
-        if new_case(0).choose(WEIGHTS).__name__ not in options.functions:
+        new_case = partial(Case, options.seed, number, min_elements=options.min_elements, max_elements=options.max_elements,
+                           from_parquet=options.parquet)
+        if draw_family(new_case(0)).__name__ not in options.functions:
             continue
         outcome = run_case(number, new_case, is_timed=not options.check)
         if options.log:
@@ -110,12 +120,15 @@ def parse_options() -> argparse.Namespace:
     numbers.add_argument("--only", type=int, nargs="+", default=[], metavar="CASE", help="run these case numbers")
     parser.add_argument("--functions", nargs="+", choices=NAMES, default=NAMES, metavar="NAME", help="keep only these: %(choices)s")
     parser.add_argument("--min-elements", type=int, default=MIN_ELEMENTS, metavar="N", help="approximate (default: %(default)s)")
-    parser.add_argument("--max-elements", type=int, default=2_000_000, metavar="N", help="approximate (default: %(default)s)")
+    parser.add_argument("--max-elements", type=int, metavar="N", help="approximate (default: 2000000, or 10000000 with --parquet)")
+    parser.add_argument("--parquet", action="store_true", help="columns and tables read back from Parquet, with chunks and nulls")
     parser.add_argument(cores.OPTION, action="store_true", help="wall time with default thread counts, not CPU time on one thread")
     parser.add_argument("--check", action="store_true", help="only compare the results")
     parser.add_argument("--worst", type=int, default=5, metavar="N", help="how many of the worst calls to list (default: %(default)s)")
     parser.add_argument("--log", type=argparse.FileType("a"), metavar="FILE", help="append each case to this file as a line of JSON")
     options = parser.parse_args()
+    if options.max_elements is None:
+        options.max_elements = 10_000_000 if options.parquet else 2_000_000
     if min(options.seed, options.worst, *options.only) < 0:
         parser.error("--seed, --worst and --only must not be negative")
     if not MIN_ELEMENTS <= options.min_elements <= options.max_elements:

@@ -15,6 +15,7 @@ SPEEDUP_EDGES = [0.25, 0.5, 1, 2, 4, 8, 16, 32]
 SIZE_EDGES = [3000, 100_000]
 BAR_WIDTH = 30
 LONG_CALL_SECONDS = 100e-6
+SLOW_CALL_SECONDS, MAX_LOSS = 1e-3, 1.5  # calls that take longer and lose by more are all named
 MIN_LOSSES, MAX_KINDS = 3, 12  # of the kinds that are named
 
 
@@ -106,6 +107,9 @@ def print_cold_and_long(outcomes: Sequence[Outcome]) -> None:
         worst = min(long_calls, key=lambda outcome: outcome.speedup)
         sentences.append(f"Among the {len(long_calls):,} calls that take over {1e6 * LONG_CALL_SECONDS:.0f} µs, the worst speedup is "
                          f"{number(worst.speedup)} (case {worst.number}).")
+    losses = [str(each.number) for each in outcomes if each.seconds[OURS] > SLOW_CALL_SECONDS and each.speedup < 1 / MAX_LOSS]
+    cases = ", ".join(losses) or "none"
+    sentences.append(f"Calls of over {1e3 * SLOW_CALL_SECONDS:.0f} ms that lose by more than {MAX_LOSS} times: {cases}.")
     print(*sentences, end="\n\n")
 
 

@@ -25,13 +25,24 @@ def bench(monkeypatch):
     return sys.modules["random_workloads"]
 
 
-def test_results_agree_with_the_peers(bench, tmp_path):
+@pytest.mark.parametrize(("cases", "from_parquet"), [(400, False), (150, True)])
+def test_results_agree_with_the_peers(bench, tmp_path, cases, from_parquet):
     log = tmp_path / "cases.jsonl"
-    options = ["--check", "--seed", "7", "--cases", "400", "--max-elements", "100000", "--log", log]
+    options = ["--check", "--seed", "7", "--cases", str(cases), "--max-elements", "100000", "--log", log, *["--parquet"] * from_parquet]
     done = subprocess.run([sys.executable, bench.run.__file__, *options], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
-    assert "confirmed 400 of 400" in done.stdout
-    assert {json.loads(line)["traits"]["call"] for line in log.read_text(encoding="utf-8").splitlines()} == set(bench.run.NAMES)
+    assert f"confirmed {cases} of {cases}" in done.stdout
+    calls = {json.loads(line)["traits"]["call"] for line in log.read_text(encoding="utf-8").splitlines()}
+    assert calls == {family.__name__ for family in (bench.run.PARQUET_WEIGHTS if from_parquet else bench.run.WEIGHTS)}
+
+
+def test_parquet_gives_chunks_and_nulls(bench):
+    case = bench.case.Case(1, 0, 0, 1_100_000, 1_100_000, from_parquet=True)
+    case.traits |= {"dtype": "int32", "nulls": "one"}
+    values = bench.inputs.np.arange(case.elements, dtype="f8")
+    values[5] = float("nan")
+    column = bench.inputs.draw_container(case, values, 0, {"polars": 1}).x
+    assert (str(column.dtype), column.null_count()) == ("Int32", 1) and column.n_chunks() > 1
 
 
 def draw(bench, family, variant=0):
@@ -70,5 +81,6 @@ def test_the_report_names_the_kind_that_loses(bench, capsys):
     report = capsys.readouterr().out
     assert "A peer is faster on 25.0%" in report and "mean speedup is **2.00**" in report
     assert "With cold caches, the mean is 1.50. Among the 12 calls that take over 100 µs, the worst speedup is 0.50 (case 0)." in report
+    assert "Calls of over 1 ms that lose by more than 1.5 times: 0, 4, 8." in report
     assert f"| 0.5 to 1 | 3 | {'█' * 15} |" in report
     assert "| sort, int64 | 3 | 3 | 0.50 | `fast` |\n\n" in report
