@@ -28,7 +28,7 @@ st = importlib.import_module("spiraltorch")  # of whichever build PYTHONPATH nam
 
 CHUNK = 122_880  # the rows of a row group that DuckDB writes
 K = 1000
-CALLS = {"median": [0.5], "3 quantiles": [0.5, 0.9, 0.99], "5 quantiles": [0.05, 0.25, 0.5, 0.75, 0.95],
+CALLS = {"median": [0.5], "quartiles": [0.25, 0.5, 0.75], "p50, p90, p99": [0.5, 0.9, 0.99], "5 quantiles": [0.05, 0.25, 0.5, 0.75, 0.95],
          "99 quantiles": [i / 100 for i in range(1, 100)], "top 1,000": []}
 FORMS = ["chunks", "one null", "3% nulls", "3% masked"]
 
@@ -87,7 +87,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0], allow_abbrev=False)
     parser.add_argument("--rows", type=int, nargs="+", default=[1_000_000, 10_000_000])
     parser.add_argument("--dtypes", nargs="+", default=["int32", "float64"])
-    parser.add_argument("--calls", nargs="+", default=["median", "3 quantiles", "top 1,000"], choices=list(CALLS))
+    parser.add_argument("--calls", nargs="+", default=["median", "quartiles", "p50, p90, p99", "top 1,000"], choices=list(CALLS))
     parser.add_argument("--repeats", type=int, default=9)
     parser.add_argument("--no-peers", dest="peers", action="store_false", help="compare only with the clean array")
     parser.add_argument(cores.OPTION, action="store_true", help="wall time with default thread counts, not CPU time on one thread")

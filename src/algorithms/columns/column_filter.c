@@ -9,6 +9,8 @@
  *     range            below     inside    kept
  *     9.99             310,000   170,000   no
  *     10.00 to 10.40   480,000   45,000    yes     rank 500,000 is rank 20,000 of these
+ *
+ * Ranges that are close together, such as those of the quantiles 0.9 and 0.99, read only what one run over all of them leaves of a block.
  */
 #include "columns/column_filter.h"
 
@@ -29,6 +31,7 @@ static const double DEVIATIONS = 3.5;
 
 typedef struct range {
     st_key_range keys; /* a single key is only counted */
+    size_t joined;     /* it and the next so many ranges are close together; 0 for those next ones */
     _Atomic size_t below, inside;
 } range;
 
@@ -41,7 +44,7 @@ typedef struct filter_job {
     range ranges[MAX_RANGES];
     size_t range_count;
     size_t block, item; /* their lengths */
-    char *scratch;
+    void *scratch;
     char *kept;
     size_t capacity;
     _Atomic size_t kept_count, nans;
@@ -139,14 +142,26 @@ static void add_search(filter_job *job, const sample *drawn, st_key_range keys, 
     add_range(job, keys.high, keys.high);
 }
 
+static st_key_range hull_of(const range *first, size_t count) { return (st_key_range){first->keys.low, first[count - 1].keys.high}; }
+
+static void join_ranges(filter_job *job, const sample *drawn) {
+    enum { MIN_SHRINKAGE = 5 };
+    for (size_t i = 0, count; i < job->range_count; i += count) {
+        count = 1;
+        while (i + count < job->range_count &&
+               count_inside(job, drawn, hull_of(&job->ranges[i], count + 1)) <= drawn->count / MIN_SHRINKAGE)
+            count++;
+        job->ranges[i].joined = count - 1;
+    }
+}
+
 /*
- * One pass of buckets serves all searches, once the column pays for its tables. It takes as long as three searches of 8-byte elements, or
- * two of narrow ones (Zen 3, bench/order_statistics/columns.py --calls "5 quantiles").
+ * One pass of buckets serves all searches, once the column pays for its tables. It takes as long as two to three searches, unless the
+ * elements have 4 bytes (Zen 3, bench/order_statistics/columns.py --calls "5 quantiles").
  */
 static size_t max_searches(const st_bucket_row *row) {
     enum { LONG_COLUMN = 1 << 19 };
-    if (row->count < LONG_COLUMN || row->size == 4) return MAX_SEARCHES;
-    return row->size == 8 ? 3 : 2;
+    return row->count < LONG_COLUMN || row->size == 4 ? MAX_SEARCHES : 2;
 }
 
 static st_status choose_ranges(filter_job *job, const sample *drawn, const double *q, size_t count) {
@@ -169,6 +184,7 @@ static st_status choose_ranges(filter_job *job, const sample *drawn, const doubl
         if ((size_t)ends[i + 1] < drawn->numbers) keys.high = key_of(job, (const char *)bounds + (i + 1) * job->size);
         add_search(job, drawn, keys, (size_t)(ends[i + 1] - ends[i]));
     }
+    join_ranges(job, drawn);
     size_t inside = 0;
     for (const range *each = job->ranges; each < job->ranges + job->range_count; each++)
         if (each->keys.low != each->keys.high) inside += count_inside(job, drawn, each->keys);
@@ -205,35 +221,61 @@ static void keep(filter_job *job, const char *elements, size_t count) {
     if (at + count <= job->capacity) memcpy(job->kept + at * job->size, elements, count * job->size);
 }
 
-/* A worker has one block for filled elements, one for widened ones, and room for a quarter that waits to be kept and the next block. */
-enum { SCRATCH_BYTES = 3 * ST_COLUMN_BLOCK_BYTES + ST_COLUMN_BLOCK_BYTES / 4 + ST_MAX_VECTOR_BYTES };
+/* Threads share the counter of kept elements, so these wait until they are many. */
+enum { MAX_WAITING_BYTES = ST_COLUMN_BLOCK_BYTES / 4 };
+
+typedef struct scratch {
+    char filled[ST_COLUMN_BLOCK_BYTES], widened[ST_COLUMN_BLOCK_BYTES], joined[ST_COLUMN_BLOCK_BYTES + ST_MAX_VECTOR_BYTES];
+    char pending[MAX_WAITING_BYTES + ST_COLUMN_BLOCK_BYTES + ST_MAX_VECTOR_BYTES];
+} scratch;
+
+/* What one work item has found so far. */
+typedef struct tally {
+    st_range_counts ranges[MAX_RANGES];
+    size_t waiting;
+} tally;
+
+static void filter_block(filter_job *job, const char *block, size_t length, scratch *own, tally *sums) {
+    for (size_t first = 0, end; first < job->range_count; first = end) {
+        st_range_counts hull = {.inside = length};
+        const char *elements = block;
+        end = first + 1 + job->ranges[first].joined;
+        if (end - first > 1) {
+            hull = job->kernels->filter(block, length, hull_of(&job->ranges[first], end - first), own->joined);
+            elements = own->joined;
+        }
+        for (size_t i = first; i < end; i++) {
+            const st_key_range keys = job->ranges[i].keys;
+            const int keeps = keys.low != keys.high;
+            st_range_counts found = {0};
+            if (hull.inside > 0)
+                found = job->kernels->filter(elements, hull.inside, keys, keeps ? own->pending + sums->waiting * job->size : NULL);
+            sums->ranges[i].below += hull.below + found.below;
+            sums->ranges[i].inside += found.inside;
+            sums->ranges[i].nans += hull.nans + found.nans;
+            if (keeps) sums->waiting += found.inside;
+            if (sums->waiting * job->size <= MAX_WAITING_BYTES) continue;
+            keep(job, own->pending, sums->waiting);
+            sums->waiting = 0;
+        }
+    }
+}
 
 static void filter_item(void *argument, int64_t item, int32_t worker) {
     filter_job *job = argument;
     const st_bucket_row *row = &job->column->row;
-    const size_t start = (size_t)item * job->item, end = st_min(start + job->item, row->count), block_bytes = job->block * job->size;
-    char *const filled = job->scratch + (size_t)worker * SCRATCH_BYTES, *const pending = filled + 2 * block_bytes;
-    st_range_counts sums[MAX_RANGES] = {{0}};
-    size_t waiting = 0;
+    const size_t start = (size_t)item * job->item, end = st_min(start + job->item, row->count);
+    scratch *own = (scratch *)job->scratch + worker;
+    tally sums = {.waiting = 0};
     for (size_t first = start; first < end; first += job->block) {
         const size_t count = st_min(job->block, end - first);
-        const char *elements = widened(job, st_chunked_read(row->chunked, first, count, filled), count, filled + block_bytes);
-        for (size_t i = 0; i < job->range_count; i++) {
-            const st_key_range keys = job->ranges[i].keys;
-            const int keeps = keys.low != keys.high;
-            const st_range_counts found = job->kernels->filter(elements, count, keys, keeps ? pending + waiting * job->size : NULL);
-            sums[i] = (st_range_counts){sums[i].below + found.below, sums[i].inside + found.inside, sums[i].nans + found.nans};
-            if (keeps) waiting += found.inside;
-            if (waiting <= job->block / 4) continue; /* threads share the counter, so it is not touched for every block */
-            keep(job, pending, waiting);
-            waiting = 0;
-        }
+        filter_block(job, widened(job, st_chunked_read(row->chunked, first, count, own->filled), count, own->widened), count, own, &sums);
     }
-    keep(job, pending, waiting);
-    atomic_fetch_add_explicit(&job->nans, sums[0].nans, memory_order_relaxed);
+    keep(job, own->pending, sums.waiting);
+    atomic_fetch_add_explicit(&job->nans, sums.ranges[0].nans, memory_order_relaxed);
     for (size_t i = 0; i < job->range_count; i++) {
-        atomic_fetch_add_explicit(&job->ranges[i].below, sums[i].below, memory_order_relaxed);
-        atomic_fetch_add_explicit(&job->ranges[i].inside, sums[i].inside, memory_order_relaxed);
+        atomic_fetch_add_explicit(&job->ranges[i].below, sums.ranges[i].below, memory_order_relaxed);
+        atomic_fetch_add_explicit(&job->ranges[i].inside, sums.ranges[i].inside, memory_order_relaxed);
     }
 }
 
@@ -296,10 +338,10 @@ st_status st_column_filter(const st_column *column, const double *q, size_t coun
     job.item = ITEM_BYTES / job.size;
     st_status status = plan(&job, q, count);
     if (status != ST_OK) return status;
-    const size_t workers = st_column_workers(column), bytes = workers * SCRATCH_BYTES + job.capacity * job.size;
+    const size_t workers = st_column_workers(column), bytes = workers * sizeof(scratch) + job.capacity * job.size;
     job.scratch = st_column_allocate(column, bytes, 1);
     if (job.scratch == NULL) return ST_E_MEMORY;
-    job.kept = job.scratch + workers * SCRATCH_BYTES;
+    job.kept = (char *)job.scratch + workers * sizeof(scratch);
     status = filter_and_select(&job, workers, wanted, values);
     st_column_release(column, job.scratch, bytes, 1);
     if (status == ST_OK) ST_NOTE_PATH("column/filter");

@@ -332,6 +332,8 @@ static void test_ordinary_columns_take_one_pass(void **state) {
         column x = counted_column(some[i % 6], LONG, i < 24 ? FEW : MOST, values[i / 6 % 4]);
         check_omitting(&x, (const double[]){0, 0.5, 1}, 3);
         assert_true(took("column/filter"));
+        check_omitting(&x, (const double[]){0.02, 0.9, 0.99, 0.999}, 4); /* whose ranges are joined */
+        assert_true(took("column/filter"));
         check_best(&x, i % 2 ? ST_TOPK : ST_BOTTOMK, 100);
         assert_true(took("column/threshold") && !took("column/threshold_missed"));
         free_column(&x);
