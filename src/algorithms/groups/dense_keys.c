@@ -17,7 +17,8 @@
  *
  * No two threads write to the same entry. If the prefix has all keys, as it usually does when they are few, only step 1 has any work.
  *
- * Otherwise those are three passes. If the threads are few, each stripe instead numbers its keys in a private table, as in key_stripes.c.
+ * Otherwise those are three passes. So if the threads are few for the range, each stripe instead numbers its keys in a private copy of the
+ * prefix's table, as in key_stripes.c.
  */
 #include <stdatomic.h>
 
@@ -260,12 +261,13 @@ static st_status encode_stripes(dense_job *job) {
 
 /* ---- Private tables ---- */
 
-/* The first stripe continues with the table of the prefix, so its codes are final. */
+/* The first stripe continues with the table of the prefix, so its codes are final. The others start with copies of it. */
 typedef struct private_stripe {
     const dense_job *job;
     int32_t *table;   /* by cell, as the job's */
     int32_t *by_code; /* the cell of each of the stripe's codes, and then its final code */
-    int64_t count;    /* of keys */
+    int64_t known;    /* the number of keys in the prefix */
+    int64_t count;    /* of keys, with those */
 } private_stripe;
 
 /* Merging the tables is serial, and must take only a fraction of a stripe's time. */
@@ -280,9 +282,9 @@ static st_status number_privately(void *argument, int64_t item, int32_t worker) 
     const int64_t first = start_of(&job, item), end = start_of(&job, item + 1);
     (void)worker;
     if (item == 0) return read_rows(&job, NULL, first, end);
-    st_key_codes result = {job.result->codes, job.result->first_rows + first, 0};
+    st_key_codes result = {job.result->codes, job.result->first_rows + first - own->known, own->known};
     job.result = &result;
-    job.table = memset(own->table, 0, ((size_t)job.range.span + 1) * sizeof *job.table);
+    job.table = own->table;
     const st_status status = read_rows(&job, NULL, first, end);
     own->count = result.count;
     /* Cells without a key write to the spare entry before by_code, which saves a branch. */
@@ -296,10 +298,11 @@ static void merge_table(const private_stripe *own, int64_t first) {
     int64_t *const first_rows = own->job->result->first_rows;
     int64_t count = own->job->result->count;
     ST_INVARIANT(count <= first);
-    for (int64_t code = 0; code < own->count; code++) {
+    for (int64_t code = 0; code < own->known; code++) own->by_code[code] = (int32_t)code;
+    for (int64_t code = own->known; code < own->count; code++) {
         int32_t *const number = &table[own->by_code[code]];
         const int32_t is_new = *number == 0; /* unpredictable among rare keys */
-        first_rows[count] = first_rows[first + code];
+        first_rows[count] = first_rows[first + code - own->known];
         count += is_new;
         *number += is_new * (int32_t)count;
         own->by_code[code] = *number - 1;
@@ -313,6 +316,7 @@ static st_status replace_private_codes(void *argument, int64_t item, int32_t wor
     const dense_job *job = stripes->job;
     (void)worker;
     for (int64_t i = 1; i < job->stripe_count; i++) {
+        if (stripes[i].count == stripes[i].known) continue;
         const int64_t length = start_of(job, i + 1) - start_of(job, i), end = st_stripe_start(length, job->stripe_count, item + 1);
         const int32_t *const final_codes = stripes[i].by_code;
         int32_t *const codes = job->result->codes + start_of(job, i);
@@ -328,11 +332,13 @@ static st_status encode_with_private_tables(dense_job *job) {
     const size_t bytes = count * sizeof(private_stripe) + (count - 1) * pitch * sizeof *job->table;
     private_stripe *stripes = st_allocate(job->source->host, bytes);
     if (stripes == NULL) return st_fail(ST_E_MEMORY, "no memory for the tables of %zu threads", count);
+    ST_NOTE_PATH("keys/private_tables");
     job->stripe_count = workers.threads;
     stripes[0] = (private_stripe){.job = job};
     for (size_t i = 1; i < count; i++) {
         int32_t *const table = (int32_t *)(void *)(stripes + count) + (i - 1) * pitch;
-        stripes[i] = (private_stripe){.job = job, .table = table, .by_code = table + cells + 1};
+        memcpy(table, job->table, cells * sizeof *table);
+        stripes[i] = (private_stripe){.job = job, .table = table, .by_code = table + cells + 1, .known = job->result->count};
     }
     st_status status = st_run_tasks(workers, job->stripe_count, number_privately, stripes);
     for (int64_t i = 1; i < job->stripe_count && status == ST_OK; i++) merge_table(&stripes[i], start_of(job, i));
@@ -342,13 +348,6 @@ static st_status encode_with_private_tables(dense_job *job) {
 }
 
 /* ---- The prefix ---- */
-
-/* Whether new keys were still appearing at the end of the prefix. */
-static int expects_more_keys(const dense_job *job) {
-    enum { LATE_KEYS = 4 };
-    const st_key_codes *found = job->result;
-    return job->prefix == 0 || (found->count > LATE_KEYS && found->first_rows[found->count - LATE_KEYS] > job->prefix / 4 * 3);
-}
 
 static int64_t prefix_of(const st_key_source *source, uint64_t cells) {
     const int64_t affordable = source->count / (8 * (int64_t)source->workers.threads), wanted = (int64_t)cells * PREFIX_PER_CELL;
@@ -366,8 +365,7 @@ st_status st_encode_dense_keys(const st_key_source *source, st_dense_range range
     if (job.prefix > 0 || affords_tables) memset(job.table, 0, (size_t)bytes);
     result->count = 0;
     st_status status = read_rows(&job, NULL, 0, job.prefix);
-    if (status == ST_OK && job.prefix < source->count)
-        status = affords_tables && expects_more_keys(&job) ? encode_with_private_tables(&job) : encode_stripes(&job);
+    if (status == ST_OK && job.prefix < source->count) status = affords_tables ? encode_with_private_tables(&job) : encode_stripes(&job);
     if (status == ST_OK) ST_NOTE_PATH("keys/dense");
     st_release(source->host, job.table, (size_t)bytes);
     return status;

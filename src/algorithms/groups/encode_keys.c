@@ -18,6 +18,9 @@
 
 enum { ROWS_PER_THREAD = 1 << 16 };
 
+/* Integers are encoded so quickly that, with fewer rows, sampling and merging cost more than threads save. */
+enum { MIN_SHARED_INTEGERS = 1 << 18 };
+
 static int64_t sampled_row(const st_key_source *source, int64_t probes, int64_t number, uint64_t *state) {
     const int64_t step = source->count / probes;
     return number * step + (int64_t)st_sample_offset(state, step < INT32_MAX ? (size_t)step : INT32_MAX);
@@ -320,7 +323,8 @@ static st_status encode_chunks(const st_resources *resources, const st_key_colum
     if (firsts[chunk_count] == 0) return ST_OK;
     if (result->codes == NULL || result->first_rows == NULL) return st_fail(ST_E_ARGUMENT, "codes or first_rows is NULL");
     const int64_t rows = firsts[chunk_count];
-    const st_key_source source = {&resources->host, st_key_workers(resources, rows), chunks, firsts, chunk_count, rows};
+    st_key_source source = {&resources->host, st_key_workers(resources, rows), chunks, firsts, chunk_count, rows};
+    if (st_has_integer_keys(&source) && rows < MIN_SHARED_INTEGERS) source.workers.threads = 1;
     st_stoppable_begin(&call, &resources->stops);
     return st_stoppable_end(&call, st_encode_source(&source, result));
 }

@@ -12,13 +12,19 @@
  *   2. backward from the last row, which is best for ascending values
  *   3. coarse to fine: every 64th block, say, then every 16th, every 4th and the rest. Each sweep is a sample that bounds the next
  *
- * Each thread does this for one stripe of the rows, with heaps of its own. The first stripe's heaps then take in the entries of the others.
+ * Threads divide the work in two ways, and a cost model combines them:
+ *
+ *   - stripes of the rows. Each has heaps of its own, whose entries the first stripe's heaps take in at the end. This divides the reading,
+ *     but repeats most insertions, because those come early
+ *   - slices of the groups. Each thread reads the whole stripe, and fills only its own heaps. This divides the insertions, but repeats the
+ *     reading
  */
 #include "groups/keyed_heaps.h"
 
 #include <math.h>
 
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "base/memory.h"
 #include "base/min_max.h"
@@ -27,12 +33,6 @@
 
 /* Heaps are used if each has at most SMALL_HEAP entries, or if together they keep at most one in ROWS_PER_ENTRY rows. */
 enum { SMALL_HEAP = 4, ROWS_PER_ENTRY = 64 };
-
-/* A stripe has at least so many rows for each entry of its heaps. With fewer, insertions would multiply the work. */
-enum { STRIPE_ROWS_PER_ENTRY = 32 };
-
-/* If a few groups have SKEWED_PERCENT of the rows, another stripe costs little more than initializing and merging its heaps. */
-enum { SKEWED_PERCENT = 85, SKEWED_ROWS_PER_ENTRY = 3 };
 
 enum { MAX_CACHED_GROUPS = 1 << 14 };
 
@@ -52,7 +52,7 @@ static const entry VACANT = {UINT64_MAX, INT64_MAX};
 typedef struct heaps {
     st_order order;
     size_t groups;
-    uint64_t *bounds;
+    uint64_t *bounds;    /* with a 0 for the extra group, so that none of its rows pass */
     int64_t *starts;     /* the heap of group g is entries [starts[g], starts[g + 1]) */
     size_t uniform_size; /* of all heaps, which saves a cache miss in starts; 0 if they differ */
     entry *entries;
@@ -122,12 +122,14 @@ INLINE entry *heap_of(const heaps *all, size_t group, size_t *size) {
     return all->entries + group * all->uniform_size;
 }
 
+static int64_t entries_of(const heaps *all) { return all->starts[all->groups] - all->starts[0]; }
+
 /* ---- Adding a block ---- */
 
 /* The filter counts key 0 as 1, so that a bound of 0 can exclude its ties. Of floats, only NaN can have that key. */
 INLINE uint64_t nonzero(uint64_t key) { return key + (key == 0); }
 
-/* Lists the rows that may enter their heaps. To save instructions, every null passes, and -0 is next to +0 instead of equal. */
+/* Lists the rows that may enter their heaps. To save instructions, all their nulls pass, and -0 is next to +0 instead of equal. */
 INLINE size_t filter_block(int is_float, int has_nulls, const heaps *all, const st_keyed_block *block, uint8_t *restrict passed) {
     const uint64_t magnitude = all->order.mask >> 1, nan_key = nonzero(all->order.nan_key), *const elements = block->bits;
     const size_t count = block->count;
@@ -139,7 +141,8 @@ INLINE size_t filter_block(int is_float, int has_nulls, const heaps *all, const 
         if (is_float && (bits & magnitude) > all->order.infinity) key = nan_key;
         if (!is_float) key = nonzero(key);
         passed[passed_count] = (uint8_t)i;
-        passed_count += (size_t)((key <= all->bounds[block->groups[i]]) | (has_nulls && block->is_null[i]));
+        const int is_null = has_nulls && (block->is_null[i] & (block->groups[i] != all->groups));
+        passed_count += (size_t)((key <= all->bounds[block->groups[i]]) | is_null);
     }
     return passed_count;
 }
@@ -176,7 +179,8 @@ static size_t add_block(const heaps *shared, const st_keyed_block *block, int is
         entry row = {st_branchless_key(&all.order, block->bits[i]), block->first + (int64_t)i};
         if (block->has_nulls && block->is_null[i]) row = (entry){all.order.nan_key, row.row + null_bias};
         entry *heap = heap_of(&all, group, &size);
-        if (group == all.groups || size == 0) continue;
+        ST_INVARIANT(group < all.groups);
+        if (size == 0) continue;
         insertions += (size_t)offer(heap, size, row);
         all.bounds[group] = bound_of(&all.order, heap[0], first_unread);
     }
@@ -186,12 +190,24 @@ static size_t add_block(const heaps *shared, const st_keyed_block *block, int is
 /* ---- The order of the blocks ---- */
 
 typedef struct heap_pass {
-    const heaps *all;
+    const heaps *all;     /* of the slice */
+    uint32_t first_group; /* of the slice */
     st_keyed_reader reader;
-    int64_t length;          /* of the stripe */
+    int64_t length, entries; /* the rows of the stripe, and the entries of all its slices */
     int64_t first, end;      /* the rows that neither end of the pass has reached */
     int64_t insertions_left; /* of the coarse-to-fine sweeps, which are abandoned if it is negative */
 } heap_pass;
+
+/* Reads a block, and numbers its groups within the slice. The rows of other slices go to the extra group. */
+static st_status read_block(heap_pass *pass, int64_t first, int64_t end, int is_backward) {
+    const st_status status = st_keyed_read(&pass->reader, first, end, is_backward);
+    if (status != ST_OK || pass->all->groups == pass->reader.rows->groups) return status;
+    const uint32_t first_group = pass->first_group, extra = (uint32_t)pass->all->groups;
+    uint32_t *const groups = pass->reader.block.groups;
+    for (size_t i = 0, count = pass->reader.block.count; i < count; i++)
+        groups[i] = groups[i] - first_group < extra ? groups[i] - first_group : extra;
+    return ST_OK;
+}
 
 /*
  * Adds rows from one end until there are too many insertions. In random order, row t enters with a probability of entries / t if the groups
@@ -200,10 +216,10 @@ typedef struct heap_pass {
 static st_status add_from_end(heap_pass *pass, int is_backward) {
     enum { MIN_TOLERATED = 1024 };
     const st_keyed_block *block = &pass->reader.block;
-    const double rows = (double)pass->length, entries = (double)pass->all->starts[pass->all->groups];
-    const double even_rate = entries / (rows + 1) * (1 + log((rows + 1) / (entries + 1))), tolerated = (double)MIN_TOLERATED + entries / 4;
+    const double rows = (double)pass->length, entries = (double)pass->entries, own = (double)entries_of(pass->all);
+    const double even_rate = entries / (rows + 1) * (1 + log((rows + 1) / (entries + 1))), tolerated = (double)MIN_TOLERATED + own / 4;
     for (double added = 0, excess = 0; pass->first < pass->end && excess <= tolerated;) {
-        const st_status status = st_keyed_read(&pass->reader, pass->first, pass->end, is_backward);
+        const st_status status = read_block(pass, pass->first, pass->end, is_backward);
         if (status != ST_OK) return status;
         if (is_backward)
             pass->end = block->first;
@@ -211,7 +227,7 @@ static st_status add_from_end(heap_pass *pass, int is_backward) {
             pass->first += (int64_t)block->count;
         ST_INVARIANT(pass->first <= pass->end);
         added += (double)block->count;
-        const double allowed = 1.5 * (double)block->count * (entries / added + even_rate);
+        const double allowed = 1.5 * (double)block->count * (own / added + even_rate);
         excess += (double)add_block(pass->all, block, is_backward, pass->first) - allowed;
         if (excess < 0) excess = 0;
     }
@@ -232,7 +248,7 @@ static st_status sweep(heap_pass *pass, int64_t spacing, int is_first) {
         if (!is_first && number % SWEEP_RATIO == 0) continue;
         const int64_t end = pass->end - start < ST_KEYED_BLOCK ? pass->end : start + ST_KEYED_BLOCK;
         for (int64_t row = start; row < end;) {
-            const st_status status = st_keyed_read(&pass->reader, row, end, 0);
+            const st_status status = read_block(pass, row, end, 0);
             if (status != ST_OK) return status;
             row += (int64_t)block->count;
             pass->insertions_left -= (int64_t)add_block(all, block, 0, row);
@@ -243,7 +259,7 @@ static st_status sweep(heap_pass *pass, int64_t spacing, int is_first) {
 
 /* The first sweep has about as many rows as the heaps have entries. */
 static st_status add_coarse_to_fine(heap_pass *pass) {
-    const int64_t blocks = pass->all->starts[pass->all->groups] / ST_KEYED_BLOCK + 1;
+    const int64_t blocks = pass->entries / ST_KEYED_BLOCK + 1;
     int64_t spacing = ST_KEYED_BLOCK;
     while (spacing * SWEEP_RATIO <= (pass->end - pass->first) / blocks) spacing *= SWEEP_RATIO;
     st_status status = sweep(pass, spacing, 1);
@@ -251,20 +267,15 @@ static st_status add_coarse_to_fine(heap_pass *pass) {
     return status;
 }
 
-/* Adds the rows [first, end). Returns ST_E_CAPACITY if the sweeps need more than max_insertions. */
-static st_status fill_heaps(const st_keyed_rows *rows, int64_t first, int64_t end, const heaps *all, int64_t max_insertions) {
-    heap_pass pass;
-    pass.all = all;
-    pass.length = end - first;
-    pass.first = first;
-    pass.end = end;
-    pass.insertions_left = max_insertions;
-    st_keyed_reader_init(rows, &pass.reader);
-    st_status status = add_from_end(&pass, 0);
+/* Adds all rows of a pass that has not begun. Returns ST_E_CAPACITY if the sweeps need too many insertions. */
+static st_status fill_heaps(const st_keyed_rows *rows, heap_pass *pass) {
+    const int64_t first = pass->first, end = pass->end;
+    st_keyed_reader_init(rows, &pass->reader);
+    st_status status = add_from_end(pass, 0);
     if (status != ST_OK) return status;
-    status = add_from_end(&pass, 1);
-    if (status == ST_OK && pass.first < pass.end) status = add_coarse_to_fine(&pass);
-    if (status == ST_OK) return pass.insertions_left >= 0 ? ST_OK : ST_E_CAPACITY;
+    status = add_from_end(pass, 1);
+    if (status == ST_OK && pass->first < pass->end) status = add_coarse_to_fine(pass);
+    if (status == ST_OK) return pass->insertions_left >= 0 ? ST_OK : ST_E_CAPACITY;
     if (status == ST_E_STATE) return status;
     const st_status first_error = st_keyed_visit(rows, first, end, NULL, NULL); /* an earlier row may be invalid too */
     return first_error != ST_OK ? first_error : status;
@@ -304,40 +315,109 @@ static int may_sort_by_group(const st_keyed_rows *rows, int64_t kept) { return k
 /* The number of rows for each entry, if every heap has `kept`. */
 static int64_t rows_per_entry(const st_keyed_rows *rows, int64_t kept) { return rows->count / (int64_t)rows->groups / kept; }
 
-static int32_t stripes_of(const st_keyed_rows *rows, int64_t kept) {
-    const int32_t stripes = st_workers_for(rows->workers, rows_per_entry(rows, kept), STRIPE_ROWS_PER_ENTRY).threads;
-    if (stripes == rows->workers.threads || rows_per_entry(rows, kept) / SKEWED_ROWS_PER_ENTRY < rows->workers.threads) return stripes;
-    return st_has_frequent_groups(rows, rows->groups / 16, SKEWED_PERCENT) ? rows->workers.threads : stripes;
+/* ---- Dividing the work among threads ---- */
+
+/*
+ * Costs, in units of the time to read and filter a row. They fit the cases "top 3 by" of bench/scaling/run.py, and their like with other k,
+ * on an AMD EPYC with AVX2.
+ */
+enum {
+    SMALL_HEAP_COST = 8, /* of an insertion */
+    LEVEL_COST = 7,      /* of an insertion into a larger heap, for each level */
+    MISS_COST = 8,       /* added to an insertion if the heaps do not fit the cache */
+    ENTRY_COST = 4,      /* of clearing and merging an entry of another stripe */
+    RANGE_COST = 7,      /* of copying a row to its range of groups */
+    RARE_RANGE_COST = 2  /* for each row, if only those of the rare groups are copied */
+};
+
+/* If a sixteenth of the groups has SKEWED_PERCENT of the rows, most heaps stay nearly empty, and the insertions are so many times fewer. */
+enum { SKEWED_PERCENT = 85, SKEWED_SAVING = 4 };
+
+typedef struct workload {
+    double rows, groups, entries;
+    double insertion_cost;
+    int is_sorted; /* by group, so that stripes have few groups in common */
+} workload;
+
+typedef struct division {
+    int32_t stripes, slices;
+    double time, serial_time; /* estimates: with these threads, and with one */
+} division;
+
+static int levels_of(int64_t kept) { return 64 - __builtin_clzll((uint64_t)kept); }
+
+/* Of n rows in random order, about k (1 + ln(n / k)) enter a heap of k. */
+static double insertions_of(double rows, double entries) { return rows <= entries ? rows : entries * (1 + log(rows / entries)); }
+
+static double time_of(const workload *work, double stripes, double slices) {
+    const double insertions =
+        work->is_sorted ? insertions_of(work->rows, work->entries) / stripes : insertions_of(work->rows / stripes, work->entries);
+    const double longest_slice = ceil(work->groups / slices) / work->groups;
+    const double merge_insertions = work->is_sorted ? 0 : work->entries * log(stripes);
+    const double merge = merge_insertions * work->insertion_cost + (stripes - 1) * work->entries * ENTRY_COST;
+    return work->rows / stripes + insertions * longest_slice * work->insertion_cost + merge / fmin(stripes * slices, work->groups);
+}
+
+static workload workload_of(const st_keyed_rows *rows, int64_t kept) {
+    const int64_t size = rows_per_entry(rows, kept) > 0 ? kept : rows->count / (int64_t)rows->groups + 1;
+    double cost = size <= SMALL_HEAP ? SMALL_HEAP_COST : LEVEL_COST * levels_of(size);
+    if (rows->groups > MAX_CACHED_GROUPS) cost += MISS_COST;
+    if (st_has_frequent_groups(rows, rows->groups / 16, SKEWED_PERCENT)) cost /= SKEWED_SAVING;
+    return (workload){(double)rows->count, (double)rows->groups, (double)rows->groups * (double)size, cost, st_seems_sorted_by_group(rows)};
+}
+
+/* Twice the threads must save a fifth of the time, or they would mostly repeat each other's work. So this minimizes time^3 x threads. */
+static division divide(const st_keyed_rows *rows, int64_t kept) {
+    enum { MAX_SLICES = 8, MAX_WORK_PERCENT = 220 }; /* of one thread's */
+    const int32_t threads = rows->workers.threads;
+    if (threads <= 1) return (division){1, 1, 0, 0};
+    const workload work = workload_of(rows, kept);
+    /* The heaps of all stripes together have no more entries than there are rows. */
+    const int32_t max_stripes = st_workers_for(rows->workers, rows_per_entry(rows, kept), 1).threads;
+    division best = {1, 1, time_of(&work, 1, 1), time_of(&work, 1, 1)};
+    for (int32_t slices = 1; slices <= MAX_SLICES && (size_t)slices <= rows->groups; slices++) {
+        for (int32_t stripes = 1; stripes <= max_stripes && stripes * slices <= threads; stripes++) {
+            const double time = time_of(&work, stripes, slices), ratio = time / best.time;
+            if (100 * time * stripes * slices > MAX_WORK_PERCENT * best.serial_time) continue;
+            if (ratio * ratio * ratio * stripes * slices < best.stripes * best.slices)
+                best = (division){stripes, slices, time, best.serial_time};
+        }
+    }
+    return best;
 }
 
 int st_heaps_suit(const st_keyed_rows *rows, const st_rank_request *request) {
     return !may_sort_by_group(rows, kept_of(request)) || rows_per_entry(rows, kept_of(request)) >= ROWS_PER_ENTRY;
 }
 
-/* Dividing the rows into ranges takes about three times the work of heaps that fit the cache, and twice that of others. */
-int st_heaps_fit(const st_keyed_rows *rows, const st_rank_request *request) {
+/* Whether heaps are faster than a method that keeps all threads busy, but adds this cost to each row. */
+static int heaps_beat(const st_keyed_rows *rows, const st_rank_request *request, int added_cost) {
     enum { FEW_GROUPS = 64, MAX_GROUPS = 1 << 18 };
-    const int32_t cost_of_ranges = rows->groups <= MAX_CACHED_GROUPS ? 3 : 2;
     if (rows->groups <= FEW_GROUPS) return 1;
-    return rows->groups <= MAX_GROUPS && cost_of_ranges * stripes_of(rows, kept_of(request)) > rows->workers.threads;
+    if (rows->groups > MAX_GROUPS) return 0;
+    const division best = divide(rows, kept_of(request));
+    return best.time * rows->workers.threads <= best.serial_time + added_cost * (double)rows->count;
 }
+
+int st_heaps_fit(const st_keyed_rows *rows, const st_rank_request *request) { return heaps_beat(rows, request, RANGE_COST); }
 
 size_t st_frequent_heaps(const st_keyed_rows *rows, const st_rank_request *request) {
     enum { MIN_PERCENT = 40 }; /* of the rows, which then pay for the extra pass */
     const int64_t kept = kept_of(request), threads = rows->workers.threads;
-    /* One pass is best if every thread can have heaps for all groups. */
-    if (st_heaps_suit(rows, request) && st_heaps_fit(rows, request) && stripes_of(rows, kept) == threads) return 0;
+    if (st_heaps_suit(rows, request) && heaps_beat(rows, request, RARE_RANGE_COST)) return 0;
     const size_t affordable = (size_t)(rows->count / threads / ROWS_PER_ENTRY / kept);
     const size_t count = st_min(st_min(affordable, MAX_CACHED_GROUPS), rows->groups / 4);
     return count > 0 && st_has_frequent_groups(rows, count, MIN_PERCENT) ? count : 0;
 }
 
+/* ---- Running the threads ---- */
+
 typedef struct heap_job {
     const st_keyed_rows *rows;
     const st_rank_request *request;
-    heaps first; /* of the first stripe. The bounds and entries of the others follow */
+    heaps first; /* of the first thread. The bounds of the other threads, and the entries of the other stripes, follow */
     size_t bound_pitch, entry_pitch;
-    int64_t stripes;
+    int64_t stripes, slices;
     size_t groups_per_item; /* of the output */
     int64_t *indices;
 } heap_job;
@@ -352,25 +432,41 @@ static st_status lay_out_heaps(const st_keyed_rows *rows, int64_t kept, heaps *a
     int64_t *const starts = all->starts;
     const int is_uniform = rows_per_entry(rows, kept) > 0;
     all->uniform_size = is_uniform ? (size_t)kept : 0;
-    memset(starts, 0, (rows->groups + 2) * sizeof *starts);
+    memset(starts, 0, (rows->groups + 2) * sizeof *starts); /* skipped rows are counted too */
     const st_status status = is_uniform ? ST_OK : st_keyed_visit(rows, 0, rows->count, count_rows, starts + 1);
     for (size_t i = 0; i < rows->groups; i++) starts[i + 1] = starts[i] + (is_uniform || starts[i + 1] > kept ? kept : starts[i + 1]);
-    starts[rows->groups + 1] = starts[rows->groups];
     return status;
 }
 
-static st_status fill_stripe(void *argument, int64_t item, int32_t worker) {
+/* Returns the empty heaps of one thread, for the groups [first, end). */
+static heaps clear_slice(const heap_job *job, size_t item, size_t first, size_t end) {
+    heaps slice = job->first;
+    slice.groups = end - first;
+    slice.bounds += item * job->bound_pitch;
+    slice.starts += first;
+    slice.entries += item / (size_t)job->slices * job->entry_pitch;
+    for (int64_t i = slice.starts[0], last = slice.starts[slice.groups]; i < last; i++) slice.entries[i] = VACANT;
+    for (size_t i = 0; i <= slice.groups; i++) slice.bounds[i] = i < slice.groups ? UINT64_MAX : 0;
+    slice.entries += first * slice.uniform_size; /* such heaps are found without starts */
+    return slice;
+}
+
+static st_status fill_slice(void *argument, int64_t item, int32_t worker) {
     const heap_job *job = argument;
     const st_keyed_rows *rows = job->rows;
-    const int64_t first = st_stripe_start(rows->count, job->stripes, item), end = st_stripe_start(rows->count, job->stripes, item + 1);
-    const int64_t kept = kept_of(job->request), levels = 64 - __builtin_clzll((uint64_t)kept);
-    heaps all = job->first;
+    const int64_t stripe = item / job->slices, number = item % job->slices, groups = (int64_t)rows->groups, kept = kept_of(job->request);
+    const size_t first_group = (size_t)st_stripe_start(groups, job->slices, number);
+    const heaps slice = clear_slice(job, (size_t)item, first_group, (size_t)st_stripe_start(groups, job->slices, number + 1));
+    heap_pass pass; /* an initializer would clear the reader's block twice */
     (void)worker;
-    all.bounds += (size_t)item * job->bound_pitch;
-    all.entries += (size_t)item * job->entry_pitch;
-    for (int64_t i = 0; i < all.starts[all.groups]; i++) all.entries[i] = VACANT;
-    for (size_t i = 0; i <= all.groups; i++) all.bounds[i] = i < all.groups ? UINT64_MAX : 0;
-    return fill_heaps(rows, first, end, &all, may_sort_by_group(rows, kept) ? (end - first) * MAX_LEVELS_PER_ROW / levels : INT64_MAX);
+    pass.all = &slice;
+    pass.first_group = (uint32_t)first_group;
+    pass.first = st_stripe_start(rows->count, job->stripes, stripe);
+    pass.end = st_stripe_start(rows->count, job->stripes, stripe + 1);
+    pass.length = pass.end - pass.first;
+    pass.entries = entries_of(&job->first);
+    pass.insertions_left = may_sort_by_group(rows, kept) ? pass.length * MAX_LEVELS_PER_ROW / levels_of(kept) : INT64_MAX;
+    return fill_heaps(rows, &pass);
 }
 
 static st_status merge_and_write(void *argument, int64_t item, int32_t worker) {
@@ -390,13 +486,13 @@ static st_status run_heaps(heap_job *job) {
     enum { ENTRIES_PER_ITEM = 1 << 12, ENTRIES_PER_LINE = 64 / sizeof(entry) };
     const st_keyed_rows *rows = job->rows;
     const uint64_t count = (uint64_t)job->first.starts[rows->groups], stripes = (uint64_t)job->stripes;
-    const uint64_t pitch = count + job->first.uniform_size + ENTRIES_PER_LINE; /* with the extra group */
+    const uint64_t pitch = count + ENTRIES_PER_LINE;
     const uint64_t bytes = stripes * pitch * sizeof(entry);
     job->first.entries = bytes > PTRDIFF_MAX ? NULL : st_allocate(rows->host, (size_t)bytes);
     if (job->first.entries == NULL) return st_fail(ST_E_MEMORY, "no memory for the best rows of %zu groups", rows->groups);
     job->entry_pitch = (size_t)pitch;
     job->groups_per_item = (size_t)(ENTRIES_PER_ITEM / (stripes * (count / rows->groups + 1))) + 1;
-    st_status status = st_run_tasks(rows->workers, job->stripes, fill_stripe, job);
+    st_status status = st_run_tasks(rows->workers, job->stripes * job->slices, fill_slice, job);
     if (status == ST_OK)
         status = st_run_tasks(rows->workers, (int64_t)((rows->groups - 1) / job->groups_per_item + 1), merge_and_write, job);
     st_release(rows->host, job->first.entries, (size_t)bytes);
@@ -405,16 +501,20 @@ static st_status run_heaps(heap_job *job) {
 
 st_status st_rank_by_heaps(const st_keyed_rows *rows, const st_rank_request *request, int64_t *indices, int *is_complete) {
     enum { BOUNDS_PER_LINE = 64 / sizeof(uint64_t) };
+    const division shares = divide(rows, kept_of(request));
+    const size_t threads = (size_t)shares.stripes * (size_t)shares.slices;
+    if (threads > 1) ST_NOTE_PATH(shares.slices > 1 ? "groups/heap_slices" : "groups/heap_stripes");
     heap_job job = {.rows = rows,
                     .request = request,
                     .first = {st_order_of(rows->dtype, st_window_of(request, 0).descending, request->nan_rule), .groups = rows->groups},
-                    .bound_pitch = rows->groups + 1 + BOUNDS_PER_LINE,
-                    .stripes = stripes_of(rows, kept_of(request))};
-    const uint64_t bytes = ((uint64_t)job.stripes + 1) * job.bound_pitch * sizeof(uint64_t);
+                    .bound_pitch = rows->groups / (size_t)shares.slices + 2 + BOUNDS_PER_LINE,
+                    .stripes = shares.stripes,
+                    .slices = shares.slices};
+    const uint64_t bytes = ((uint64_t)threads * job.bound_pitch + rows->groups + 2) * sizeof(uint64_t);
     job.indices = indices;
     job.first.bounds = bytes > PTRDIFF_MAX ? NULL : st_allocate(rows->host, (size_t)bytes);
     if (job.first.bounds == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu groups", rows->groups);
-    job.first.starts = (int64_t *)job.first.bounds + (size_t)job.stripes * job.bound_pitch;
+    job.first.starts = (int64_t *)job.first.bounds + threads * job.bound_pitch;
     st_status status = lay_out_heaps(rows, kept_of(request), &job.first);
     if (status == ST_OK) status = run_heaps(&job);
     st_release(rows->host, job.first.bounds, (size_t)bytes);

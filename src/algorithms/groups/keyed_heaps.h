@@ -8,7 +8,7 @@
 /* Whether heaps should be tried before sorting by group. They are the only way to rank null integers. */
 int st_heaps_suit(const st_keyed_rows *rows, const st_rank_request *request);
 
-/* Whether the groups are so few that their heaps stay in the cache, and that most of the workers can have their own. */
+/* Whether the groups are so few that their heaps stay in the cache, and the workers would not be faster with ranges of groups. */
 int st_heaps_fit(const st_keyed_rows *rows, const st_rank_request *request);
 
 /* The number of first groups that should get heaps while the others are sorted. It is 0 unless they have many of the rows. */

@@ -3,7 +3,7 @@
  * keyed_rank.c - selection by group codes. Heaps (keyed_heaps.h) take one pass, but are slow if they keep a large share of the rows. The
  * values are then sorted by group, and selected with st_group_rank.
  *
- * With many groups, heaps miss the cache, and a set of them for each thread would keep too many rows. The rows are then first divided into
+ * With many groups, heaps miss the cache, and many threads would repeat each other's work. The rows are then first divided into
  * ranges of groups (keyed_sort.h), and each range is solved by itself in one of those two ways. With skewed keys, the first groups have
  * most rows. They get heaps, so that only the rows of the others are copied.
  */

@@ -52,6 +52,16 @@ int st_has_frequent_groups(const st_keyed_rows *rows, size_t count, int min_perc
     return 100 * hits >= min_percent * PROBES;
 }
 
+int st_seems_sorted_by_group(const st_keyed_rows *rows) {
+    enum { PROBES = 256 };
+    uint32_t sample[PROBES];
+    int descents = 0;
+    if (rows->codes == NULL || rows->count < PROBES) return 0;
+    st_sample_codes(rows, PROBES, sample);
+    for (int i = 1; i < PROBES; i++) descents += sample[i] < sample[i - 1];
+    return descents < PROBES / 16;
+}
+
 /* ---- Passes ---- */
 
 static st_status load_groups(const st_keyed_rows *rows, st_keyed_block *block) {

@@ -51,6 +51,9 @@ void st_sample_codes(const st_keyed_rows *rows, int64_t count, uint32_t *sample)
  */
 int st_has_frequent_groups(const st_keyed_rows *rows, size_t count, int min_percent);
 
+/* Whether the codes of a sample ascend, with few exceptions. */
+int st_seems_sorted_by_group(const st_keyed_rows *rows);
+
 enum { ST_KEYED_BLOCK = 256 };
 
 /* Consecutive rows. Those with code -1 are in an extra group, number `groups`, so arrays by group need one more entry. */

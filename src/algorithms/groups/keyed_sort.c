@@ -188,7 +188,8 @@ int st_sorts_in_one_pass(const st_keyed_rows *rows) {
     const int64_t threads = rows->workers.threads, groups = (int64_t)rows->groups;
     if (groups <= FEW_GROUPS || rows->tags != NULL) return 1;
     if (threads == 1) return groups <= MAX_STREAMS || rows->count <= MAX_CACHED_BYTES / (int64_t)rows->size;
-    return groups <= MAX_STREAMS && rows->count / threads / groups >= MIN_ROWS_PER_GROUP;
+    /* Ranges take up to twice the work, which two threads do not make up for. */
+    return groups <= MAX_STREAMS && (threads == 2 || rows->count / threads / groups >= MIN_ROWS_PER_GROUP);
 }
 
 static st_status sort_rows(const st_keyed_rows *rows, st_partition *partition) {

@@ -20,7 +20,7 @@
 enum { ROWS = 270000, MAX_GROUPS = 40000, MAX_OUTPUTS = 7 * MAX_GROUPS, FIRST_CHUNK = 70001 };
 
 typedef enum code_order { UNIFORM, HEAVY, SORTED, CODE_ORDERS, SKEWED, VERY_SKEWED, CYCLIC } code_order;
-typedef enum value_kind { FLOATS, RISING_FLOATS, TIED_INTEGERS, NULLABLE_INTEGERS, VALUE_KINDS, EQUAL_INTEGERS } value_kind;
+typedef enum value_kind { FLOATS, RISING_FLOATS, TIED_INTEGERS, NULLABLE_INTEGERS, VALUE_KINDS, EQUAL_INTEGERS, HILL } value_kind;
 
 static st_random generator;
 static int32_t codes[ROWS], groups;
@@ -49,12 +49,13 @@ static void make_codes(code_order order, int32_t count) {
 }
 
 static void make_values(value_kind kind) {
-    dtype = kind < TIED_INTEGERS ? ST_F64 : ST_I16;
+    dtype = kind < TIED_INTEGERS || kind == HILL ? ST_F64 : ST_I16;
     memset(validity, 0, sizeof validity);
     for (int64_t row = 0; row < ROWS; row++) {
         const int is_null = (kind == FLOATS || kind == NULLABLE_INTEGERS) && row >= FIRST_CHUNK && below(groups < 100 ? ROWS / 9 : 9) == 0;
         integers[row] = (int16_t)(kind == EQUAL_INTEGERS ? 1 : below(kind == TIED_INTEGERS ? 3 : 2000) - 1);
         floats[row] = kind == RISING_FLOATS ? (double)row : integers[row];
+        if (kind == HILL) floats[row] = -fabs((double)row - 0.4 * ROWS);
         const int leads = kind == FLOATS && groups == 3000 && row < ROWS / 20; /* most of these groups start with NaN */
         if (is_null || leads) floats[row] = NAN;
         validity[row / 8] |= (uint8_t)(!is_null << row % 8);
@@ -148,6 +149,21 @@ static void test_results_do_not_depend_on_the_threads(void **state) {
             check_quantiles(*state, i % 2 == 0 ? ST_QUANTILE_NAN_OMITTED : ST_QUANTILE_NAN_PROPAGATES, threads);
         }
     }
+}
+
+/* With large heaps, threads divide the groups. A hill is best read neither forward nor backward. */
+static void test_slices_of_the_groups(void **state) {
+    static const value_kind kinds[] = {FLOATS, RISING_FLOATS, TIED_INTEGERS, NULLABLE_INTEGERS, HILL};
+    for (int32_t i = 0; i < 5; i++) {
+        make_codes(UNIFORM, 101);
+        make_values(kinds[i]);
+        check_rank(*state, ST_TOPK, 40, 2);
+        check_rank(*state, ST_BOTTOMK, 40, 3 + i % 2);
+    }
+    /* Each heap holds its whole group, so their sizes differ. */
+    make_codes(SKEWED, 50);
+    make_values(NULLABLE_INTEGERS);
+    check_rank(*state, ST_MIDK, 7, 4);
 }
 
 /* The heavy group is the first, the last, and at each end of a range of 64. Skipped rows are no group, however many they are. */
@@ -263,6 +279,7 @@ static int close_context(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_results_do_not_depend_on_the_threads),
+                                       cmocka_unit_test(test_slices_of_the_groups),
                                        cmocka_unit_test(test_a_heavy_group_in_any_place),
                                        cmocka_unit_test(test_errors_name_the_first_row),
                                        cmocka_unit_test(test_stripes_compete_for_the_first_row),
