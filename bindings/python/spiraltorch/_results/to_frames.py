@@ -22,6 +22,9 @@ from .plain_labels import restored
 
 _PLAIN: tuple[Any, ...] = None, None, False, False  # what attach would remember of a NumPy array
 
+# The dtypes that all libraries hold as NumPy does, by their names in polars, in lower case, and in PyArrow.
+_NUMBERS = {dtype.name: dtype for dtype in map(np.dtype, "bBhHiIqQfd")} | {"float": np.dtype("f4"), "double": np.dtype("f8")}
+
 
 class _Labels(NamedTuple):
     """What labels.attach remembers. values and keys are None for plain arrays."""
@@ -35,8 +38,10 @@ class _Labels(NamedTuple):
 
 class _Table(NamedTuple):
     keys: list[_Column]
-    columns: list[_Column]
+    column_names: list[Any]
+    columns: dict[int, _Column]  # by position: those that need a conversion of their own
     is_ranks: bool
+    block: NDArray | None = None  # a copy of all other columns, one in each row. A Series for each would take longer than the statistics
     names: list[Any] | None = None  # of the columns of x, if each has its own results
     q: list[float] | None = None  # if each has its own column
 
@@ -239,6 +244,26 @@ def _value_column(data: NDArray, name: Any, dtype: Any, is_like_x: bool) -> _Col
     return _Column(data, name, import_module("pandas").array(data[:0]).dtype if hasattr(dtype, "numpy_dtype") else None)
 
 
+def _is_plain(column: _Column) -> bool:
+    """Return whether a column has numbers that keep their NumPy dtype, or its equivalent."""
+    own, wanted = column.data.dtype, column.dtype
+    if type(wanted).__module__.startswith(("polars", "pyarrow")):
+        wanted = _NUMBERS.get(str(wanted).lower(), wanted)
+    return own in _NUMBERS.values() and (wanted is None or wanted is ... or (isinstance(wanted, np.dtype) and wanted == own))
+
+
+def _statistics(values: NDArray, names: list[Any], dtypes: list[Any], is_like_x: bool) -> tuple[dict[int, _Column], NDArray | None]:
+    """Return the `columns` and the `block` of a _Table, for values with the axes (columns, groups, quantiles)."""
+    distinct = {} if np.ma.isMaskedArray(values) else {id(dtype): dtype for dtype in dtypes}  # not all dtypes are hashable
+    empty = np.empty(0, values.dtype)
+    plain_ids = {key for key, dtype in distinct.items() if _is_plain(_value_column(empty, None, dtype, is_like_x))}
+    is_plain, (_, groups, width) = np.array([id(dtype) in plain_ids for dtype in dtypes], bool), values.shape
+    columns = {number * width + at: _value_column(data, names[number], dtypes[number], is_like_x)
+               for number in np.flatnonzero(~is_plain).tolist() for at, data in enumerate(values[number].T)}
+    count = int(is_plain.sum()) * width
+    return columns, values.swapaxes(1, 2)[is_plain].reshape(count, groups) if count else None
+
+
 def _table(result: Any, labels: _Labels) -> _Table:
     keys, given = _keys(result, labels), result.values
     values = given if np.ma.isMaskedArray(given) else np.asarray(given if isinstance(given, np.ndarray) else read(given).numbers())
@@ -261,8 +286,8 @@ def _table(result: Any, labels: _Labels) -> _Table:
     if is_ranks:
         return _selected(keys, values, arranged(np.asarray(result.indices)), names, dtypes, dims == 2)
     is_like_x = result.indices is not None or (labels.q is not None and values.dtype.kind == "m")
-    found = [_value_column(data, names[number], dtypes[number], is_like_x) for number, part in enumerate(values) for data in part.T]
-    return _Table(keys, found, False, names if dims == 2 else None, q)
+    others, block = _statistics(values, names, dtypes, is_like_x)
+    return _Table(keys, [name for name in names for _ in range(values.shape[2])], others, False, block, names if dims == 2 else None, q)
 
 
 def _selected(keys: list[_Column], values: NDArray, positions: NDArray, names: list[Any], dtypes: list[Any], is_table: bool) -> _Table:
@@ -276,7 +301,7 @@ def _selected(keys: list[_Column], values: NDArray, positions: NDArray, names: l
     found = [_value_column(values[selected], name, dtypes[0] if is_uniform else None, True), _Column(positions[selected], "position")]
     if is_table:
         found.insert(0, _Column(objects_of(names)[column], "column"))
-    return _Table([key._replace(data=key.data[group]) for key in keys], found, True)
+    return _Table([key._replace(data=key.data[group]) for key in keys], [each.name for each in found], dict(enumerate(found)), True)
 
 
 def _unique(names: list[Any]) -> list[Any]:
@@ -299,19 +324,41 @@ def _multi_index(columns: list[Any]) -> Any:
     return index
 
 
+def _positions_in_block(table: _Table) -> list[int]:
+    return [number for number in range(len(table.column_names)) if number not in table.columns]
+
+
+def _pandas_frame(table: _Table, length: int) -> Any:
+    """Return the values as a frame whose columns are numbered."""
+    pd = import_module("pandas")
+    frame = pd.DataFrame({number: _series(column, "pandas") for number, column in table.columns.items()}, pd.RangeIndex(length))
+    if table.block is None:
+        return frame
+    block = pd.DataFrame(table.block.T, columns=np.array(_positions_in_block(table)), copy=False)
+    return pd.concat([block, frame], axis=1).sort_index(axis=1) if table.columns else block
+
+
+def _polars_columns(table: _Table) -> list[Any]:
+    found = {number: _series(column, "polars") for number, column in table.columns.items()}
+    if table.block is not None:
+        whole, length = import_module("polars").Series(table.block.ravel(), nan_to_null=True), table.block.shape[1]
+        found |= {number: whole.slice(row * length, length) for row, number in enumerate(_positions_in_block(table))}
+    return [found[number] for number in range(len(found))]
+
+
 def to_pandas(result: Any, by: Any, x: Any, q: Any) -> Any:
     pd, labels = import_module("pandas"), _labels_of(result, by, x, q)
-    keys, columns, is_ranks, names, q = _table(result, labels)
+    keys, column_names, _, is_ranks, _, names, q = table = _table(result, labels)
     levels = [_series(key, "pandas") for key in keys]
     levels = [level.astype("f4") if level.dtype.name == "float16" else level for level in levels]  # which no Index holds
     index = _multi_index(levels) if len(levels) > 1 else pd.Index(levels[0], levels[0].dtype)
-    frame = pd.DataFrame({number: _series(column, "pandas") for number, column in enumerate(columns)}, pd.RangeIndex(len(index)))
+    frame = _pandas_frame(table, len(index))
     frame.index = index.set_names([key.name for key in keys])
     if is_ranks:
-        frame.columns = _unique([column.name for column in columns])
+        frame.columns = _unique(column_names)
     elif names is None and q is None:
         frame = frame[0]
-        frame.name = columns[0].name
+        frame.name = column_names[0]
     elif names is None:
         frame.columns = q
     else:
@@ -323,11 +370,12 @@ def to_pandas(result: Any, by: Any, x: Any, q: Any) -> Any:
 
 
 def to_polars(result: Any, by: Any, x: Any, q: Any) -> Any:
-    keys, columns, _, _, q = _table(result, _labels_of(result, by, x, q))
+    table = _table(result, _labels_of(result, by, x, q))
+    keys, q = table.keys, table.q
     unnamed = ["key"] if len(keys) == 1 else [f"key_{number}" for number in range(len(keys))]
     names = [default if key.name is None else str(key.name) for key, default in zip(keys, unnamed, strict=True)]
-    for number, column in enumerate(columns):
-        name = "value" if column.name is None else str(column.name)
+    for number, given in enumerate(table.column_names):
+        name = "value" if given is None else str(given)
         names.append(name if q is None else f"{name}_{q[number % len(q)]:.7g}")
-    named = zip(keys + columns, _unique(names), strict=True)
-    return import_module("polars").DataFrame([_series(column, "polars").alias(name) for column, name in named])
+    named = zip([_series(key, "polars") for key in keys] + _polars_columns(table), _unique(names), strict=True)
+    return import_module("polars").DataFrame([series.alias(name) for series, name in named])
