@@ -43,6 +43,10 @@ def workloads() -> dict[str, Callable[[], Any]]:
         "`torch.quantile`, 1,000,000": lambda: torch.quantile(vector, 0.99),
         "`torch.median`, 1,000,000": lambda: torch.median(vector),
         "`torch.kthvalue`, 1,000,000": lambda: torch.kthvalue(vector, 300_000),
+        "`torch.sort`, stable, 256 x 1,683": functools.partial(torch.sort, torch.randn(256, 1683), stable=True),
+        "`torch.sort`, 256 x 1,683": functools.partial(torch.sort, torch.randn(256, 1683)),
+        "`torch.sort`, 256 x 1,683, all rows with ties": functools.partial(torch.sort, torch.randn(256, 1683).relu()),
+        "`torch.sort`, 8": functools.partial(torch.sort, torch.randn(8)),
         "L1 pruning of 1,000 x 1,000 weights": lambda: prune.L1Unstructured(0.3).compute_mask(weights, torch.ones_like(weights)),
         **{f"`torch.topk`, {k} of {rows:,} x {cols:,}": functools.partial(torch.topk, torch.randn(rows, cols), k)
            for rows, cols, k in ((4096, 8, 2), (4096, 256, 8), (1, 50_257, 50), (1, 1000, 5), (1, 8, 2))},

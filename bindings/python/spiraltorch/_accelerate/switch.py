@@ -108,8 +108,8 @@ def accelerate(*, report: bool = False, gpu: bool = False) -> Acceleration:
 
     PyTorch 2.9 or later: topk, kthvalue, median and quantile of CPU tensors with more than 256 elements, and the methods of these names.
     Where PyTorch's order is unspecified, topk is sorted, and equal values come lowest index first. Quantiles that need a gradient
-    stay with PyTorch. Smaller tensors do too, and take a few microseconds longer per call. After as_torch(),
-    PyTorch is not patched.
+    stay with PyTorch. Smaller tensors do too, and take a few microseconds longer per call. sort and argsort of large float tensors give
+    exactly PyTorch's results: unless stable=True, it keeps the rows that have ties. After as_torch(), PyTorch is not patched.
 
     pandas, SciPy, scikit-image, astropy, Bottleneck and numbagg: medians, quantiles, ranks, nlargest, rolling statistics, rank filters and
     sigma clipping. The guide lists them. A private function is accelerated only in known major versions, and if trial calls agree with
@@ -118,8 +118,8 @@ def accelerate(*, report: bool = False, gpu: bool = False) -> Acceleration:
     No library is imported: each is patched when the program imports it.
 
     report: time the calls that are passed on, and print the report to standard error when the handle stops or the program exits.
-    gpu: also take those four operators of PyTorch for CUDA and ROCm tensors whose rows have 8,192 elements or more, on GPUs that have
-        passed ``spiraltorch check``. PyTorch keeps a k over 2,048, and quantiles whose q is a tensor.
+    gpu: also take PyTorch's topk, kthvalue, median and quantile for CUDA and ROCm tensors whose rows have 8,192 elements or more, on GPUs
+        that have passed ``spiraltorch check``. PyTorch keeps a k over 2,048, and quantiles whose q is a tensor.
 
     Returns an Acceleration, which is also a context manager. The patched functions raise the errors of the originals.
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Replaces PyTorch's CPU kernels of topk, kthvalue, median and quantile, through torch.library.
+"""Replaces PyTorch's CPU kernels of topk, kthvalue, median, sort and quantile, through torch.library. torch_sort.py has that of sort.
 
-The first three are replaced below autograd, so PyTorch's own backward formulas use the engine's indices. quantile has no formula, because
+The first four are replaced below autograd, so PyTorch's own backward formulas use the engine's indices. quantile has no formula, because
 it is composed of other operators; it is replaced above autograd too, where the engine rejects tensors that need a gradient.
 """
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any
 
 from .. import _engine
 from .._core.declined import DECLINING_ERRORS, TOO_SMALL, reason_of, require
-from . import counts
+from . import counts, torch_sort
 
 torch: Any = importlib.import_module("torch")  # the types of older versions lack get_kernel
 
@@ -88,6 +88,8 @@ def original_kernel(name: str, key: str) -> Callable[..., Any]:
 
 def _kernel(name: str) -> Callable[..., Any]:
     """Return a kernel that tries the engine on large inputs. The original kernel takes all that the engine rejects, and raises errors."""
+    if name == "sort.stable":
+        return torch_sort.kernel_for(original_kernel(name, "CPU"))
     on_engine, public_name, max_small = _OPERATORS[name], f"torch.{name.partition('.')[0]}", MAX_SMALL
     original = original_kernel(name, "CPU")
 
@@ -139,4 +141,4 @@ def replace_kernels(key: str, names: Iterable[str], make_kernel: Callable[[str],
 
 def install() -> Callable[[], None]:
     """Register the kernels, and return the function that restores PyTorch's."""
-    return replace_kernels("CPU", _OPERATORS, _kernel)
+    return replace_kernels("CPU", [*_OPERATORS, "sort.stable"], _kernel)

@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The kernel of torch_patch.py for sort.stable, which PyTorch's sort, argsort and msort call. The results are exactly PyTorch's.
+
+A stable order is unique, and so is any order of a row without ties. An unstable sort leaves the rows that have ties to PyTorch, because
+programs depend on the order that it happens to give them.
+"""
+from __future__ import annotations
+
+import importlib
+from collections.abc import Callable
+from typing import Any
+
+from .. import _engine
+from .._core.declined import DECLINING_ERRORS, TOO_SMALL, reason_of, require
+from . import counts
+
+torch: Any = importlib.import_module("torch")
+
+NAME = "torch.sort"
+
+# From these sizes on, the engine is at least twice as fast (bench/acceleration/accelerated.py, on an AMD EPYC with AVX2).
+MIN_STABLE, MIN_UNSTABLE = 2048, 65536
+MIN_UNSTABLE_LENGTH = 32
+
+# An unstable sort of longer rows is not tried: even random numbers of this precision would have ties in a fifth of them or more.
+_MAX_UNSTABLE_LENGTHS = {torch.float16: 64, torch.bfloat16: 0, torch.float32: 4096, torch.float64: 1 << 26}
+_PROBED_PART = 16  # one in so many elements is searched for ties first
+_TIES = "the rows have ties, or are long enough to; stable=True would be accelerated"
+
+
+def _tied_rows(values: Any) -> Any:
+    """Return which of the sorted rows have equal elements, or several NaN. Those are at one end."""
+    has_equals = (values[..., 1:] == values[..., :-1]).view(torch.uint8).amax(-1).bool()  # faster than any()
+    return has_equals | values[..., 1].isnan() | values[..., -2].isnan()
+
+
+def _is_mostly(flags: Any) -> bool:
+    return bool(2 * flags.sum().item() > flags.numel())
+
+
+def _mostly_has_ties(rows: Any) -> bool:
+    """Look at some of the rows, or else at their beginnings, so that little is wasted on masked or rounded scores."""
+    length = rows.shape[-1]
+    if rows.numel() // length >= _PROBED_PART:
+        while rows.dim() > 2 and len(rows) < _PROBED_PART:
+            rows = rows[len(rows) // 2]
+        sample = rows[::_PROBED_PART]
+    else:
+        sample = rows[..., :max(length // _PROBED_PART, 2)]
+    if length > _MAX_UNSTABLE_LENGTHS[torch.float32] and torch.equal(sample.float().double(), sample):  # widened from float32
+        return True
+    return _is_mostly(_tied_rows(_engine.topk(sample, sample.shape[-1], device="cpu").values))
+
+
+def _sorted(x: Any, dim: int, descending: bool) -> tuple[Any, Any]:
+    values, indices = torch.empty_like(x), torch.empty_like(x, dtype=torch.int64)  # with the strides of PyTorch's results
+    _engine.topk(x, x.shape[dim], dim, descending, device="cpu", out=(values, indices))
+    return values, indices
+
+
+def _sorted_unstably(original: Callable[..., Any], x: Any, dim: int, descending: bool) -> tuple[Any, Any]:
+    require(x.shape[dim] >= MIN_UNSTABLE_LENGTH, "the rows are too short to gain")
+    rows = x.movedim(dim, -1)
+    require(x.shape[dim] <= _MAX_UNSTABLE_LENGTHS[x.dtype] and not _mostly_has_ties(rows), _TIES)
+    results = _sorted(x, dim, descending)
+    values, indices = (each.movedim(dim, -1) for each in results)
+    is_tied = _tied_rows(values)
+    require(not _is_mostly(is_tied), _TIES)
+    if is_tied.any():
+        tied = is_tied.nonzero(as_tuple=True)
+        values[tied], indices[tied] = original(rows[tied], stable=False, descending=descending)
+    return results
+
+
+def _on_engine(original: Callable[..., Any], x: Any, stable: bool | None, dim: int = -1, descending: bool = False) -> tuple[Any, Any]:
+    require(x.shape[dim] > 1 and x.stride(dim) != 0, "the rows have only one element each")  # PyTorch then just copies
+    return _sorted(x.detach(), dim, descending) if stable else _sorted_unstably(original, x.detach(), dim, descending)
+
+
+def kernel_for(original: Callable[..., Any]) -> Callable[..., Any]:
+    """Return the kernel. It is flat, since many of PyTorch's own operators sort small tensors."""
+    small_calls = counts.tally_of(NAME, TOO_SMALL)
+
+    def kernel(x: Any, **options: Any) -> Any:
+        size, reason = x.numel(), TOO_SMALL
+        # Comparing a symbolic size would specialize a compiled graph.
+        if type(size) is int and size >= (MIN_STABLE if options["stable"] else MIN_UNSTABLE):
+            if x.dtype not in _MAX_UNSTABLE_LENGTHS:
+                reason = "the dtype is not a float"  # PyTorch has a radix sort for integers
+            else:
+                try:
+                    results = _on_engine(original, x, **options)
+                except DECLINING_ERRORS as error:
+                    reason = reason_of(error)
+                else:
+                    counts.add(NAME)
+                    return results
+        elif not counts.is_timing and counts.on_change is None:
+            small_calls[0] += 1  # saves two Python calls
+            return original(x, **options)
+        finish = counts.pass_on(NAME, reason)
+        try:
+            return original(x, **options)
+        finally:
+            if finish is not None:
+                finish()
+
+    return kernel
