@@ -20,8 +20,9 @@ PROGRAM = """
 import sys, numpy, pandas, spiraltorch
 pandas.__version__ = sys.argv[1]
 with spiraltorch.accelerate() as handle:
-    values = pandas.Series(numpy.arange(5000) * 7919 % 1000)
-    assert values.rank().max() == 4998 and values.rolling(3).median()[2] == 838
+    values = pandas.Series(numpy.arange(1_000_000) * 7919 % 1000)
+    assert values[:5000].rank().max() == 4998 and values[:5000].nlargest(1).item() == 999  # too small to repay a trial
+    assert values.rank().max() == 999_500.5 and values.rolling(3).median()[2] == 838
 print(handle.report())
 """
 
@@ -48,9 +49,17 @@ def test_pandas_with_another_number(version: str) -> None:
     done = subprocess.run([sys.executable, "-W", "error::UserWarning", "-c", PROGRAM, version], capture_output=True, text=True, timeout=900)
     assert done.returncode == 0, done.stderr
     if version == "3.99.0":
-        assert done.stdout == "pandas.Rolling.median: 1 of 1 calls accelerated\npandas.rank: 1 of 1 calls accelerated\n" and not done.stderr
+        counts = {"Rolling.median": "1 of 1", "Series.nlargest": "0 of 1", "rank": "1 of 2"}
+        assert done.stdout == "".join(f"pandas.{name}: {count} calls accelerated\n" for name, count in counts.items()) and not done.stderr
     else:
         assert done.stdout.startswith("no calls") and done.stderr.count("\n") == 1 and "pandas 4.0.0 is not among" in done.stderr
+
+
+def test_the_size_of_a_call_is_that_of_its_table() -> None:
+    frame = pytest.importorskip("pandas").DataFrame({"obj": range(7), "size": 1})
+    for argument in frame, frame.groupby("size"), frame.rolling(2), frame.groupby("size").rolling(2), frame.to_numpy():
+        assert trials.largest_input(None, frame["obj"][:2], argument, "linear") in (7, 14)
+    assert trials.largest_input(frame) == 14
 
 
 def test_a_first_call_with_infinities_as_missing_leaves_the_hook_on() -> None:
@@ -76,7 +85,7 @@ def test_a_trial_compares_metadata(change: Callable[[Any], None]) -> None:
         change(result := pandas.Series(values))
         return result
 
-    private = trials.Private((1, 5), (3, 1), "values", lambda: [([1, 2],)], list)
+    private = trials.Private((1, 5), (3, 1), "values", lambda: [([1, 2],)], list, trials.Costs(0, 0))
     assert trials.objection_from_trial(private, False, "f", original, original) is None
     assert "another result" in str(trials.objection_from_trial(private, False, "f", pandas.Series, original))
 

@@ -20,9 +20,9 @@ import numpy as np
 import pytest
 
 import spiraltorch as st
-from spiraltorch._accelerate import counts
+from spiraltorch._accelerate import counts, trials
 from spiraltorch._accelerate.hooks import Library, bypass, ignoring_cost, require_gain
-from spiraltorch._accelerate.trials import Private
+from spiraltorch._accelerate.trials import Costs, Private
 from spiraltorch._core.declined import require
 
 SOURCE = '''
@@ -164,8 +164,8 @@ def test_a_hook_that_runs_during_another_import_makes_it_skip_no_finder(toy: Any
 
 
 def private(oldest: tuple[int, int] = (1, 0), newest: tuple[int, int] = (2, 10), parameters: str = "values, scale=1",
-            quick: Any = (TEN,), full: Any = (TEN, 2)) -> Private:
-    return Private(oldest, newest, parameters, lambda: [quick], lambda: [full])
+            quick: Any = (TEN,), full: Any = (TEN, 2), trial_ms: float = 0) -> Private:
+    return Private(oldest, newest, parameters, lambda: [quick], lambda: [full], Costs(trial_ms, element_ns=1e6))
 
 
 def scaled(values: Any, scale: int = 1) -> Any:
@@ -210,6 +210,26 @@ def test_a_later_minor_version_needs_more_than_a_known_one(toy: Any, capsys: pyt
         install(function, private=conditions)
         assert toy.total(TEN) == 45
     assert handle.calls == {"toy.total": (1, 0)} and "toy" not in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("newest", "lengths", "expected"), [
+    ((2, 9), [10] * 5, (2, 3)),  # 3 x 32 ms, and the next call's 10 ms, reach the trial's 100
+    ((2, 9), [99], (0, 1)), ((2, 9), [101, 10], (2, 0)), ((2, 10), [10], (1, 0))])
+def test_a_full_trial_waits_until_it_can_pay(toy: Any, monkeypatch: pytest.MonkeyPatch, newest: tuple[int, int], lengths: list[int],
+                                             expected: tuple[int, int]) -> None:
+    ticks, scales = iter(range(100)), []
+    monkeypatch.setattr(trials, "time", types.SimpleNamespace(perf_counter=lambda: 0.032 * next(ticks)))
+
+    def total(values: Any, scale: int = 1) -> Any:
+        scales.append(scale)
+        return scaled(values, scale)
+
+    with st.accelerate(report=True) as handle:
+        install(total, private=private(newest=newest, trial_ms=100))
+        assert [toy.total(values=np.ones(length)) for length in lengths] == lengths
+    assert handle.calls == {"toy.total": expected}
+    assert scales.count(2) == (newest == (2, 9) and expected[0] > 0)  # the full trial's call
+    assert ("this toy is new, and its trial would not pay yet" in handle.report()) == (expected[1] > 0)
 
 
 def test_internals_that_a_trial_has_missed_do_not_break_a_later_version(toy: Any) -> None:

@@ -18,7 +18,7 @@ from .._select.clipping import Outcome, Rule, clip
 from .._select.rows import axes_of
 from . import layout
 from .hooks import Library, require_gain
-from .trials import Private, Samples, columns, crossed
+from .trials import Costs, Private, Samples, columns, crossed
 
 library = Library("astropy")
 
@@ -93,7 +93,8 @@ def _all_samples() -> Samples:
 
 # The method is public, and sigma_clip and sigma_clipped_stats call it. But the hook also has to keep the object's private state.
 @library.hook("astropy.stats", "SigmaClip.__call__", name="astropy.stats.sigma_clip", min_size=0,
-              private=Private((7, 0), (8, 0), "self, data, axis=None, masked=True, return_bounds=False, copy=True", _samples, _all_samples))
+              private=Private((7, 0), (8, 0), "self, data, axis=None, masked=True, return_bounds=False, copy=True", _samples, _all_samples,
+                              Costs(150, 50)))
 def _sigma_clip(self: Any, data: Any, axis: Any = None, masked: Any = True, return_bounds: Any = False, copy: Any = True) -> Any:
     require_gain(getattr(data, "size", 0) >= _MIN_CLIPPED, TOO_SMALL)
     is_quantity, has_mask = type(data) is sys.modules["astropy.units"].Quantity, type(data) is np.ma.MaskedArray

@@ -132,6 +132,7 @@ class _Hook:
         self._is_installed = self._is_checked = self._is_later_version = False
         self._objection: str | None = None
         self._trial: Callable[[], str | None] | None = None
+        self._deferral: trials.Deferral | None = None
         self._new_code = functools.cache(lambda function, code: code_with_prologue(function, self._attempt))
 
     @functools.cached_property
@@ -150,6 +151,8 @@ class _Hook:
                 name = purpose
             if self._min_size and not _ignores_cost and self._size(args[0] if args else kwargs.get(self._first_parameter)) < self._min_size:
                 return counts.pass_on(name, TOO_SMALL)
+            if (deferral := self._deferral) is not None and not (_ignores_cost or deferral.is_due(args, kwargs)):
+                return deferral.timing(counts.pass_on(name, f"this {self._library} is new, and its trial would not pay yet"))
             if not self._agrees():
                 return None
             result = self._function(*args, **kwargs)
@@ -165,7 +168,7 @@ class _Hook:
     def _agrees(self) -> bool:
         """Return whether the hook passes its trial calls. They wait for the first use, so that they do not slow down every import."""
         if (trial := self._trial) is not None:  # threads may both run it
-            self._objection, self._trial = trial(), None
+            self._objection, self._trial, self._deferral = trial(), None, None
             if self._objection is not None:
                 self._stay_off(self._objection)
         return self._objection is None
@@ -177,6 +180,7 @@ class _Hook:
     def _check(self, private: Private, original: Callable[..., Any]) -> None:
         self._is_checked, self._is_later_version = True, trials.version_of(self._library) > private.newest
         self._objection = trials.objection_to_version(private, self._library, self._attribute, original)
+        self._deferral = trials.Deferral(private.costs) if self._is_later_version else None
         self._trial = functools.partial(trials.objection_from_trial, private, self._is_later_version, self._attribute, self._function,
                                         original)
 

@@ -17,6 +17,7 @@ from .._select.rankdata import rankdata
 from . import pandas_groups, pandas_largest, pandas_samples as samples, pandas_windows
 from .hooks import Library, install_all, require_finite_sums, require_gain
 from .pandas_conventions import array_like, is_before, nullable_quantiles, numbers_of, private, rank_options, require_plain
+from .trials import Costs
 
 library = Library("pandas")
 
@@ -66,7 +67,7 @@ _RANK_OPTIONS = "axis=0, method='average', na_option='keep', ascending=True, pct
 
 
 @library.hook("pandas.core.algorithms", "rank", name="pandas.rank", min_size=512,
-              private=private(f"values, {_RANK_OPTIONS}, mask=None", samples.ranks, samples.all_ranks))
+              private=private(f"values, {_RANK_OPTIONS}, mask=None", samples.ranks, samples.all_ranks, Costs(80, 150)))
 def _rank(values: Any, axis: int = 0, method: str = "average", na_option: str = "keep", ascending: bool = True, pct: bool = False,
           mask: Any = None) -> NDArray:
     """Series.rank and DataFrame.rank call this."""
@@ -87,7 +88,7 @@ def _nullable_ranks(array: Any, float_dtype: Any, integer_dtype: Any, *, axis: i
 def _nullable_rank_hook(module: str, owner: str, storage: str, since: tuple[int, int]) -> Callable[[Callable[..., Any]], object]:
     quick, full = (functools.partial(samples.nullable_ranks, storage, is_full) for is_full in (False, True))
     return library.hook(f"pandas.core.arrays.{module}", f"{owner}._rank", name="pandas.rank", min_size=512, size=len, since=since,
-                        private=private(f"self, *, {_RANK_OPTIONS}", quick, full))
+                        private=private(f"self, *, {_RANK_OPTIONS}", quick, full, Costs(50, 160)))
 
 
 @_nullable_rank_hook("masked", "BaseMaskedArray", "masked", (3, 0))  # earlier versions call the function above
@@ -103,7 +104,7 @@ def _arrow_rank(self: Any, **options: Any) -> Any:
 
 
 @library.hook("pandas._libs.algos", "nancorr_spearman", name="pandas.DataFrame.corr", min_size=2048,
-              private=private("mat, minp=1", samples.correlations, samples.all_correlations))
+              private=private("mat, minp=1", samples.correlations, samples.all_correlations, Costs(40, 150)))
 def _spearman(mat: NDArray, minp: int = 1) -> NDArray:
     """Centered ranks are multiples of 1/2. So up to 300,000 rows, their products add up exactly, in any order."""
     require(mat.dtype == np.float64 and len(mat) >= minp, "there are fewer rows than min_periods")

@@ -13,7 +13,7 @@ from . import layout
 from .hooks import Library, require_gain
 from .scipy_inputs import NAN_USES, array_of
 from .scipy_quantiles import by_weighted_mean
-from .trials import Private, Samples, columns, crossed
+from .trials import Costs, Private, Samples, columns, crossed
 
 library = Library("scipy")
 
@@ -54,7 +54,8 @@ def _all_samples() -> Samples:
 
 # The function is public, but its rounding has changed between versions.
 @library.hook("scipy.stats", "quantile", min_size=1, since=(1, 17), private=Private(
-    (1, 17), (1, 18), "x, p, *, method='linear', axis=0, nan_policy='propagate', keepdims=None, weights=None", _samples, _all_samples))
+    (1, 17), (1, 18), "x, p, *, method='linear', axis=0, nan_policy='propagate', keepdims=None, weights=None", _samples, _all_samples,
+    Costs(200, 8)))
 def _quantile(x: Any, p: Any, *, method: Any = "linear", axis: Any = 0, nan_policy: Any = "propagate", keepdims: Any = None) -> Any:
     require(method in _METHODS and nan_policy in NAN_USES, "this method= or nan_policy= is not supported")
     require(axis is None or type(axis) is int, "this axis= is not supported")

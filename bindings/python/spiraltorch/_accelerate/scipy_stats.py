@@ -21,7 +21,7 @@ from . import layout
 from .hooks import Library, require_finite_sums
 from .scipy_inputs import NAN_USES, array_of
 from .scipy_quantiles import installed_formula
-from .trials import Private, Samples, columns
+from .trials import Costs, Private, Samples, columns
 
 library = Library("scipy")
 
@@ -168,7 +168,8 @@ def _all_rank_samples() -> Samples:
 # spearmanr, mannwhitneyu and other tests get their ranks here.
 _rank_hook = functools.partial(
     library.hook, "scipy.stats._stats_py", "_rankdata", name="scipy.stats rank tests", min_size=32,
-    private=Private((1, 13), (1, 18), "x, method, return_sorted=False, return_ties=False, xp=None", _rank_samples, _all_rank_samples))
+    private=Private((1, 13), (1, 18), "x, method, return_sorted=False, return_ties=False, xp=None", _rank_samples, _all_rank_samples,
+                    Costs(50, 100)))
 
 
 @_rank_hook(since=(1, 13), before=(1, 18))

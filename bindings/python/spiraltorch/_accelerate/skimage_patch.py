@@ -17,7 +17,7 @@ from .._core.declined import require
 from .._select.accepted_arrays import NDArray
 from .._select.filter_windows import window_of
 from .hooks import Library
-from .trials import Private, Samples, scattered
+from .trials import Costs, Private, Samples, scattered
 
 library = Library("skimage")
 install = library.install
@@ -58,7 +58,7 @@ def _all_samples(ndim: int, *quantiles: float) -> Samples:
 
 def _hook(module: str, attribute: str, name: str, last_parameters: str, *sample_options: Any) -> Callable[[Callable[..., None]], object]:
     quick, full = (functools.partial(samples, *sample_options) for samples in (_samples, _all_samples))
-    private = Private((0, 19), (0, 26), f"image, footprint, mask, out, shift_x, shift_y, {last_parameters}", quick, full)
+    private = Private((0, 19), (0, 26), f"image, footprint, mask, out, shift_x, shift_y, {last_parameters}", quick, full, Costs(50, 200))
     return library.hook(f"skimage.filters.rank.{module}", attribute, name=f"skimage.filters.rank.{name}", min_size=1000, private=private)
 
 

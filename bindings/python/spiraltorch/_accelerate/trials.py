@@ -3,6 +3,7 @@
 
 A known version needs a few trial calls, which notice a patched copy. A later minor version needs the parameters and defaults of the newest
 known one, and the full trial: every option, dtype and mask that the hook accepts, with ties, NaN, infinities and empty groups.
+That takes up to a second, so it waits until the original has taken as long, or until a single call would.
 """
 from __future__ import annotations
 
@@ -13,6 +14,7 @@ import platform
 import re
 import sys
 import threading
+import time
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
@@ -31,6 +33,21 @@ ROWS = 48
 _lock = threading.RLock()  # the filters of warnings belong to the whole process
 
 
+def largest_input(*arguments: Any) -> int:
+    """Return the number of elements of the largest array or table. Objects of groupby and rolling count as their table."""
+    sizes = (getattr(getattr(each, "__dict__", {}).get("obj", each), "size", 0) for each in arguments)
+    return max((size for size in sizes if type(size) is int), default=0)
+
+
+class Costs(NamedTuple):
+    """Rough times, which only decide when a full trial runs. They come from bench/acceleration/accelerated_libraries.py, and from timing
+    `objection_from_trial` on an AMD EPYC."""
+
+    trial_ms: float
+    element_ns: float  # in the original
+    elements: Callable[..., int] = largest_input  # gets the values of a call's arguments
+
+
 class Private(NamedTuple):
     """The conditions for replacing a function that its library may change without notice."""
 
@@ -39,6 +56,30 @@ class Private(NamedTuple):
     parameters: str  # of the newest version, as parameters_of gives them
     quick: Callable[[], Iterable[tuple[Any, ...]]]  # arguments for which the hook must return, and write, what the original does
     full: Callable[[], Iterable[tuple[Any, ...]]]  # more of them, for later versions
+    costs: Costs
+
+
+class Deferral:
+    """Keeps a full trial waiting until it can pay. A program then spends at most about twice what the better choice would have cost."""
+
+    def __init__(self, costs: Costs) -> None:
+        self._costs = costs
+        self._seconds_left = costs.trial_ms / 1e3
+
+    def is_due(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
+        """Return whether the original would use up the trial's cost with this call."""
+        return self._costs.elements(*args, *kwargs.values()) * self._costs.element_ns / 1e9 >= self._seconds_left
+
+    def timing(self, finish: Callable[[], None] | None) -> Callable[[], None]:
+        """Return what to call after the original, which counts its time, and then calls `finish`."""
+        start = time.perf_counter()
+
+        def stop() -> None:
+            self._seconds_left -= time.perf_counter() - start
+            if finish is not None:
+                finish()
+
+        return stop
 
 
 @functools.cache
