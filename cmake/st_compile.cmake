@@ -33,8 +33,8 @@ target_compile_options(st_compile INTERFACE
     ${warnings}
     ${plain_arithmetic}
     -ffp-contract=off # one rounding for each operation, so that every instruction set gives the same bits
-    # GCC takes half as long again to say where optimised code keeps each variable; line numbers stay.
-    $<$<C_COMPILER_ID:GNU>:-fno-var-tracking>
+    # GCC takes half as long again to say where optimised code keeps each variable. Only a Debug build has more than line numbers.
+    $<$<AND:$<C_COMPILER_ID:GNU>,$<NOT:$<CONFIG:Debug>>>:-fno-var-tracking>
     $<$<BOOL:${ST_WARNINGS_AS_ERRORS}>:-Werror>)
 
 # These passes take a seventh of GCC's time, and x86-64 processors, which reorder instructions themselves, gain little from them.
