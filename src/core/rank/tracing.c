@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "base/fast_paths.h"
+#include "base/method_switches.h"
 #include "base/struct_compat.h"
 
 static _Thread_local st_trace *current;
@@ -22,6 +23,7 @@ st_status st_trace_begin(st_trace *trace) {
     if (trace == NULL) return st_fail(ST_E_ARGUMENT, "trace is NULL");
     if (ST_SIZED_CHECK(st_trace, trace, "trace") != ST_OK) return ST_E_ARGUMENT;
     if (current != NULL) return st_fail(ST_E_STATE, "this thread already has a trace; call st_trace_end first");
+    if (ST_HAS_PATH_LOGS && st_read_switches() != ST_OK) return ST_E_ARGUMENT;
     const st_trace cleared = {.keeps_kernel = trace->keeps_kernel};
     ST_SIZED_WRITE(st_trace, trace, &cleared);
     current = trace;
