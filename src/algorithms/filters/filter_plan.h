@@ -16,7 +16,7 @@ struct st_filter_plan {
     st_status (*run)(const st_filter_job *job, const st_filter_plan *plan, const st_filter_tile *tile, char *memory);
     st_tile_layout layout;
     int64_t bytes;
-    double cycles;      /* a rough cost per result */
+    double cycles;      /* a rough cost per result, which filter_methods.c sets */
     int takes_channels; /* otherwise it is planned for, and runs on, the job of each channel */
 };
 
@@ -49,25 +49,28 @@ static inline int64_t st_block_pixels(const st_filter_job *job) {
     return pixels;
 }
 
-/* These return whether they apply: to 3 x 3 and 5 x 5 medians, to rectangles of 1-byte elements, and to windows along x only. */
+/* These return whether they apply: to 3 x 3 and 5 x 5 medians, and to rectangles of 1-byte elements. */
 int st_plan_small_median(const st_filter_job *job, st_filter_plan *plan);
 int st_plan_histogram(const st_filter_job *job, st_filter_plan *plan);
-int st_plan_rolling_lines(const st_filter_job *job, st_filter_plan *plan);
+
+/* For windows along x only. Returns the estimated nanoseconds per result, which are infinite if it does not apply. */
+double st_plan_rolling_lines(const st_filter_job *job, st_filter_plan *plan);
 
 /* A network for any window of up to ST_NETWORK_WINDOW elements. */
 typedef struct st_network_plan {
     st_filter_plan plan;
     st_network network;
     int64_t group, strip; /* the lines that share a list, and those of a run of the network */
-    int64_t segment;      /* the results per lane if a line is folded into lanes, or 0 */
+    int64_t segment, box; /* the results per lane if a line is folded into lanes, or 0; the product of the window's sizes */
 } st_network_plan;
 
-/* Completes a zeroed plan. Its `run` stays NULL unless it takes at most `max_cycles`. Close its network in any case. Errors: ST_E_MEMORY.
+/*
+ * The steps of planning, from a zeroed plan. The first returns how many results are computed for each that is needed, or 0 if no network
+ * applies. After the second, `run` stays NULL if a result takes more than max_operations. Close the network in any case.
+ * Errors: ST_E_MEMORY.
  */
-st_status st_plan_network(const st_filter_job *job, double max_cycles, st_network_plan *plan);
-
-/* The cycles per result of each operation of a network, if all lanes are used. */
-double st_operation_cycles(const st_filter_job *job, int uses_doubles);
+double st_lay_out_network(const st_filter_job *job, int prefers_folding, st_network_plan *plan);
+st_status st_plan_network(const st_filter_job *job, double max_operations, st_network_plan *plan);
 
 /* A network for small windows that omits any number of NaNs. It accepts tiles of any size. */
 typedef struct st_staged_plan {
@@ -78,7 +81,7 @@ typedef struct st_staged_plan {
 } st_staged_plan;
 
 /* Like st_plan_network, for regions of up to these extents. */
-st_status st_plan_staged(const st_filter_job *job, const int64_t *extents, double max_cycles, st_staged_plan *plan);
+st_status st_plan_staged(const st_filter_job *job, const int64_t *extents, double max_operations, st_staged_plan *plan);
 
 /* The ordinal transform, for every job. It handles any number of NaNs, and accepts tiles of any size. */
 typedef struct st_ordinal_plan {
@@ -95,9 +98,10 @@ typedef struct st_ordinal_plan {
     int32_t inner; /* the axis along which a single window moves most often */
 } st_ordinal_plan;
 
-/* The steps of planning, in order: from a zeroed plan; for regions of up to these extents, which sets the cycles and may be repeated. */
+/* The first starts a zeroed plan. The others find tiles for regions of up to these extents; the last returns 0 if none fits. */
 void st_ordinal_examine(const st_filter_job *job, st_ordinal_plan *plan);
-void st_ordinal_lay_out(const st_filter_job *job, const int64_t *extents, st_ordinal_plan *plan);
+void st_lay_out_rank_set(const st_filter_job *job, const int64_t *extents, st_tile_layout *layout);
+int st_lay_out_pivots(const st_filter_job *job, const int64_t *extents, const st_ordinal_plan *plan, st_tile_layout *layout);
 
 /* Completes the plan. Close it even after an error. Errors: ST_E_MEMORY. */
 st_status st_plan_ordinal(const st_filter_job *job, st_ordinal_plan *plan);
@@ -112,8 +116,21 @@ typedef struct st_repair_plan {
     uint8_t goes_below[ST_NETWORK_WINDOW]; /* for the n-th NaN of a window: whether the least key replaces it, or the greatest */
 } st_repair_plan;
 
-/* Returns whether it applies. The job is the one that `first` runs on. `max_cycles` are those of the plan for any number of NaNs. */
-int st_plan_repair(const st_filter_job *job, const st_filter_plan *first, double max_cycles, st_repair_plan *plan);
+/* The job is the one that `first` runs on, and has windows of up to ST_NETWORK_WINDOW elements. */
+void st_plan_repair(const st_filter_job *job, const st_filter_plan *first, double max_share, st_repair_plan *plan);
+
+/* The plans that a call may use, and those that it does. */
+typedef struct st_filter_plans {
+    st_filter_plan simple;
+    st_network_plan network;
+    st_ordinal_plan ordinal;
+    st_staged_plan staged;
+    st_repair_plan *repair;
+    const st_filter_plan *first, *for_few_nan, *for_nan; /* each takes the tiles that the previous one rejects; the last two may be NULL */
+} st_filter_plans;
+
+/* For regions of up to these extents. All but `repair` starts zeroed. Close the plans even after an error. Errors: ST_E_MEMORY. */
+st_status st_choose_filter_plans(const st_filter_job *job, const int64_t *extents, st_filter_plans *all);
 
 /* Picks an algorithm, and runs it on the job's threads. Errors: ST_E_NAN without a message, ST_E_MEMORY, ST_E_STATE. */
 st_status st_filter_run(const st_filter_job *job);

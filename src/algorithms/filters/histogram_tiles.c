@@ -30,7 +30,5 @@ int st_plan_histogram(const st_filter_job *job, st_filter_plan *plan) {
     plan->run = run;
     st_layout_plane(job, TILE_LINES, TILE_COLUMNS, &plan->layout);
     plan->bytes = 2 * st_filter_bytes(layout->keys, 1) + (layout->extents[job->x] + width) * ST_HISTOGRAM_BINS;
-    const double overlap = (double)layout->keys / (double)(layout->extents[job->y] * layout->extents[job->x]);
-    plan->cycles = overlap * (28 + 1.8 * ST_HISTOGRAM_BINS / (double)job->kernels->vector_bytes);
     return 1;
 }

@@ -25,12 +25,6 @@
 /* The windows of a batch. With a power of two, the elements of a window would compete for one set of the cache. */
 enum { BATCH = 240 };
 
-/* Rough costs per element of the window: of marking one result, and of selecting again. */
-static const double MARK_CYCLES = 0.05, SELECT_CYCLES = 6;
-
-/* And per byte of a result: of loading the tile again. */
-static const double LOAD_CYCLES = 0.4;
-
 /* A bit for each of 64 consecutive results of a line. */
 typedef struct window_marks {
     uint64_t gives_nan, needs_selection;
@@ -194,15 +188,12 @@ static st_status run(const st_filter_job *job, const st_filter_plan *given, cons
 
 /* ---- The plan ---- */
 
-int st_plan_repair(const st_filter_job *job, const st_filter_plan *first, double max_cycles, st_repair_plan *plan) {
-    const double spare_cycles = max_cycles - first->cycles - LOAD_CYCLES * (double)job->size - MARK_CYCLES * (double)job->count;
-    if (job->count > ST_NETWORK_WINDOW || spare_cycles <= 0) return 0;
+void st_plan_repair(const st_filter_job *job, const st_filter_plan *first, double max_share, st_repair_plan *plan) {
     repair_memory unused;
     plan->plan = (st_filter_plan){.run = run, .bytes = lay_out(job, first, NULL, &unused)};
     plan->first = first;
-    plan->max_share = spare_cycles / (SELECT_CYCLES * (double)job->count);
+    plan->max_share = max_share;
     st_window_offsets(job, &first->layout, plan->offsets);
     for (size_t nans = 0, numbers = (size_t)job->count; numbers > 0; nans++, numbers--)
         plan->goes_below[nans] = numbers > 1 && st_filter_rank(numbers - 1, job->q) < st_filter_rank(numbers, job->q);
-    return 1;
 }

@@ -7,7 +7,6 @@
  */
 #include <math.h>
 
-#include "base/dispatch.h"
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/memory.h"
@@ -17,12 +16,12 @@
 enum {
     TILE_LINES = 32, /* unless a strip has more */
     MAX_STRIP = 128,
+    MIN_SEGMENT = 4, /* of a folded line */
     LINE_BYTES = 2048,
     SIGNAL_BYTES = 8192, /* of a tile with a single line */
     TILE_DEPTH = 4,      /* along other axes with a window */
     MAX_BOX = 1 << 12,   /* of the sizes; bounds the memory of a tile */
-    MAX_KEYS = 1 << 18,
-    BUILD_CYCLES = 3 /* for each operation of a network */
+    MAX_KEYS = 1 << 18
 };
 
 static int64_t lanes_of(const st_filter_job *job) { return ST_NETWORK_WIDTH / job->size; }
@@ -162,13 +161,6 @@ static void list_columns(const st_filter_job *job, const st_tile_layout *layout,
     } while (st_filter_next(job->dimensions, box, index));
 }
 
-double st_operation_cycles(const st_filter_job *job, int uses_doubles) {
-    const double native = ST_FOR_ISA(job->resources->isa, 0.6, 0.33, 0.4, 0.62); /* for a vector */
-    const double of_8_bytes = ST_FOR_ISA(job->resources->isa, 0.7, 0.6, 0.7, 0.62);
-    const int is_native = job->size < 8 || (uses_doubles && job->kernels->doubles != NULL);
-    return (is_native ? native : of_8_bytes) * (double)job->size / (double)job->kernels->vector_bytes;
-}
-
 /* How many results are computed for each that is needed. Lanes and lines beyond the array are wasted. */
 static double waste_of(const st_filter_job *job, const st_network_plan *plan) {
     const int64_t lines = job->axes[job->y].extent, columns = job->axes[job->x].extent * (plan->segment > 0 ? 1 : job->channels);
@@ -176,20 +168,23 @@ static double waste_of(const st_filter_job *job, const st_network_plan *plan) {
     return (double)st_filter_round_up(columns, lanes_of(job)) * (double)st_filter_round_up(lines, plan->strip) / (double)(columns * lines);
 }
 
-st_status st_plan_network(const st_filter_job *job, double max_cycles, st_network_plan *plan) {
-    const st_host *host = &job->resources->host;
-    const int64_t width = job->axes[job->x].size;
-    int64_t box = 1;
-    for (int32_t i = 0; i < job->dimensions; i++) box *= job->axes[i].size;
-    if (job->count > ST_NETWORK_WINDOW || box > MAX_BOX) return ST_OK;
+double st_lay_out_network(const st_filter_job *job, int prefers_folding, st_network_plan *plan) {
+    plan->box = 1;
+    for (int32_t i = 0; i < job->dimensions; i++) plan->box *= job->axes[i].size;
+    if (job->count > ST_NETWORK_WINDOW || plan->box > MAX_BOX) return 0;
     const st_filter_job plane = st_channel_job(job, 0);
-    const int is_folded = box == width && width * width * job->size >= 300 && job->axes[job->x].extent >= 4 * lanes_of(job);
-    if (is_folded)
+    if (prefers_folding && plan->box == job->axes[job->x].size && job->axes[job->x].extent >= MIN_SEGMENT * lanes_of(job))
         lay_out_folded(&plane, plan);
     else
         lay_out_blocks(job, plan);
+    return waste_of(job, plan);
+}
+
+st_status st_plan_network(const st_filter_job *job, double max_operations, st_network_plan *plan) {
+    const st_host *host = &job->resources->host;
+    const int is_folded = plan->segment > 0;
     const int32_t axis = is_folded ? job->x : job->y;
-    const size_t columns = (size_t)(box / job->axes[axis].size), table_bytes = columns * sizeof(uint32_t) + (size_t)box;
+    const size_t columns = (size_t)(plan->box / job->axes[axis].size), table_bytes = columns * sizeof(uint32_t) + (size_t)plan->box;
     uint32_t *offsets = st_allocate(host, table_bytes);
     if (offsets == NULL) return st_fail(ST_E_MEMORY, "no memory to build a selection network");
     uint8_t *footprint = (uint8_t *)(offsets + columns);
@@ -203,14 +198,10 @@ st_status st_plan_network(const st_filter_job *job, double max_cycles, st_networ
                                     .rank = (size_t)job->rank,
                                     .lines = (size_t)plan->strip,
                                     .group = (size_t)plan->group};
-    const double waste = waste_of(job, plan), fixed_cycles = is_folded ? 4 * waste : 0;
-    const double building = BUILD_CYCLES * (double)plan->strip / (double)job->elements;
-    const double per_operation = st_operation_cycles(job, job->code.infinity != 0) * waste + building;
-    const st_status status = st_network_build(host, &strip, (max_cycles - fixed_cycles) / per_operation, &plan->network);
+    const st_status status = st_network_build(host, &strip, max_operations, &plan->network);
     st_release(host, offsets, table_bytes);
     if (status != ST_OK || plan->network.code == NULL) return status;
     plan->plan.run = is_folded ? run_folded : run_blocks;
     plan->plan.bytes += (int64_t)plan->network.slots * ST_NETWORK_WIDTH;
-    plan->plan.cycles = fixed_cycles + per_operation * plan->network.operations;
     return ST_OK;
 }

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* ordinal_layout.c - chooses the tiles of the ordinal transform, and whether windows move over them alone or a line at a time. */
-#include <math.h>
-
-#include "base/dispatch.h"
+/* ordinal_layout.c - the tiles of the ordinal transform, for windows that move over them alone or a line at a time. */
 #include "filters/filter_plan.h"
 
 enum { WIDEST_LANES = ST_WIDEST_VECTOR / 2 }; /* of ranks */
@@ -49,7 +46,7 @@ void st_ordinal_examine(const st_filter_job *job, st_ordinal_plan *plan) {
 
 /* ---- Tiles. Small ones sort their overlap repeatedly. In large ones, a window's ranks are far apart, which lengthens the search ---- */
 
-static void lay_out_alone(const st_filter_job *job, const int64_t *extents, st_tile_layout *layout) {
+void st_lay_out_rank_set(const st_filter_job *job, const int64_t *extents, st_tile_layout *layout) {
     int64_t box = 1, moving = 0;
     for (int32_t i = 0; i < job->dimensions; i++) {
         box *= job->axes[i].size;
@@ -71,8 +68,7 @@ static int fits_pivots(const st_filter_job *job, const st_ordinal_plan *plan, co
     return layout->keys <= ST_PIVOT_KEYS && (plan->squared_radius == 0 || farthest <= UINT16_MAX);
 }
 
-/* Returns 0 if no tile fits. */
-static int lay_out_lines(const st_filter_job *job, const int64_t *extents, const st_ordinal_plan *plan, st_tile_layout *layout) {
+int st_lay_out_pivots(const st_filter_job *job, const int64_t *extents, const st_ordinal_plan *plan, st_tile_layout *layout) {
     for (int64_t eighths = 8; eighths > 0; eighths--) {
         for (int32_t i = 0; i < job->dimensions; i++) {
             const int64_t size = job->axes[i].size, best = plan->z < 0 ? 3 * size / 2 + 24 : size + 4;
@@ -85,52 +81,4 @@ static int lay_out_lines(const st_filter_job *job, const int64_t *extents, const
         if (fits_pivots(job, plan, layout)) return 1;
     }
     return 0;
-}
-
-/* ---- Cycles per result. The constants were fitted to timings of noise ---- */
-
-static double sort_cycles(const st_filter_job *job, const st_tile_layout *layout) {
-    double results = 1;
-    for (int32_t i = 0; i < job->dimensions; i++) results *= (double)layout->extents[i];
-    const double per_key = ST_FOR_ISA(job->resources->isa, 55, 19, 16, 15);
-    return (job->size == 1 ? 9 : per_key) * (double)layout->keys / results;
-}
-
-static double cycles_alone(const st_filter_job *job, const st_ordinal_plan *plan, const st_tile_layout *layout) {
-    const int64_t edge = st_filter_min((int64_t)plan->edges[job->x].count, (int64_t)plan->edges[job->y].count);
-    return sort_cycles(job, layout) + 15 + 4 * (double)edge;
-}
-
-/* The count below a pivot takes a random walk, and a block of 64 ranks has its share of the window's members. */
-static double tries_of(const st_filter_job *job, const st_ordinal_plan *plan, const st_tile_layout *layout) {
-    return 1 + 0.6 * sqrt((double)plan->edges[job->y].count) * (double)layout->keys / (64 * (double)job->count);
-}
-
-/* Of testing a block. Without BMI2, selecting a bit takes longer. */
-static double try_cycles(const st_filter_job *job, const st_ordinal_plan *plan) {
-    const double vectors = (plan->z < 0 ? 2 : 3) * (plan->squared_radius > 0 ? 128 : 64) / (double)job->kernels->vector_bytes;
-    return (job->kernels->vector_bytes > 16 ? 10 : 15) + vectors;
-}
-
-static double cycles_of_lines(const st_filter_job *job, const st_ordinal_plan *plan, const st_tile_layout *layout) {
-    const int64_t width = layout->extents[job->x], lanes = (int64_t)job->kernels->vector_bytes / 2;
-    const double lines = (double)(layout->extents[job->y] * (plan->z < 0 ? 1 : layout->extents[plan->z]));
-    const double moves = 2.5 * (double)plan->edges[job->y].count * (double)st_filter_parts(width, lanes) / (double)width;
-    const double first_line = (40 + 3 * (double)plan->edges[job->x].count) / lines;
-    return sort_cycles(job, layout) + tries_of(job, plan, layout) * try_cycles(job, plan) + moves + first_line + 40 / (double)width;
-}
-
-void st_ordinal_lay_out(const st_filter_job *job, const int64_t *extents, st_ordinal_plan *plan) {
-    st_tile_layout for_lines;
-    lay_out_alone(job, extents, &plan->plan.layout);
-    plan->plan.cycles = cycles_alone(job, plan, &plan->plan.layout);
-    plan->uses_pivots = 0;
-    if (!plan->suits_pivots || !lay_out_lines(job, extents, plan, &for_lines)) return;
-    const double cycles = cycles_of_lines(job, plan, &for_lines);
-    if (cycles >= plan->plan.cycles) return;
-    const double saved_cycles = cycles_alone(job, plan, &for_lines) - sort_cycles(job, &for_lines);
-    plan->max_tries = 2 + (size_t)(saved_cycles / try_cycles(job, plan));
-    plan->uses_pivots = 1;
-    plan->plan.layout = for_lines;
-    plan->plan.cycles = cycles;
 }

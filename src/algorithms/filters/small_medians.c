@@ -56,6 +56,5 @@ int st_plan_small_median(const st_filter_job *job, st_filter_plan *plan) {
     plan->layout.extents[job->y] = st_filter_round_up(plan->layout.extents[job->y], RING + 1 - side);
     st_layout_complete(job, &plan->layout);
     plan->bytes = (2 * RING + 1 - side) * pitch_of(job, plan) + ST_WIDEST_VECTOR;
-    plan->cycles = 1.5 * (double)(job->count * job->size) / (double)job->kernels->vector_bytes;
     return 1;
 }

@@ -9,7 +9,7 @@
 #include "cpu/quantiles/quantile_kernels.h"
 #include "filters/filter_plan.h"
 
-enum { TILE_LINES = 32, LINE_BYTES = 1024, STAGE_OPERATIONS = 3 /* for each element of a window */ };
+enum { TILE_LINES = 32, LINE_BYTES = 1024 };
 
 static void run_tile(const st_filter_job *job, const st_staged_plan *plan, const st_filter_tile *tile, char *keys) {
     const st_tile_layout *layout = &plan->plan.layout;
@@ -58,7 +58,7 @@ static void lay_out(const st_filter_job *job, const int64_t *extents, st_tile_la
     st_layout_complete(job, layout);
 }
 
-st_status st_plan_staged(const st_filter_job *job, const int64_t *extents, double max_cycles, st_staged_plan *plan) {
+st_status st_plan_staged(const st_filter_job *job, const int64_t *extents, double max_operations, st_staged_plan *plan) {
     if (job->nan != ST_QUANTILE_NAN_OMITTED || job->count > ST_STAGED_WINDOW || !find_fraction(job, &plan->q)) return ST_OK;
     st_tile_layout *layout = &plan->plan.layout;
     const size_t count = (size_t)job->count;
@@ -66,18 +66,12 @@ st_status st_plan_staged(const st_filter_job *job, const int64_t *extents, doubl
     for (size_t i = 0; i < count; i++) slots[i] = (uint32_t)(i * ST_NETWORK_WIDTH);
     const st_network_strip strip = {
         .height = 1, .columns = count, .offsets = slots, .count = count, .rank = (size_t)job->rank, .lines = 1, .group = 1};
-    const int64_t length = extents[job->x] * job->channels;
-    const double waste = (double)st_filter_round_up(length, ST_NETWORK_WIDTH / job->size) / (double)length;
-    const double per_operation = st_operation_cycles(job, 0) * waste, staging = STAGE_OPERATIONS * (double)count;
-    const double fixed_cycles = 0.75 * (double)job->size; /* for the passes over the tile */
-    const st_status status =
-        st_network_build(&job->resources->host, &strip, (max_cycles - fixed_cycles) / per_operation - staging, &plan->network);
+    const st_status status = st_network_build(&job->resources->host, &strip, max_operations, &plan->network);
     if (status != ST_OK || plan->network.code == NULL) return status;
     lay_out(job, extents, layout);
     st_window_offsets(job, layout, plan->offsets);
     plan->plan.run = run;
     plan->plan.takes_channels = 1;
     plan->plan.bytes = st_filter_bytes(layout->keys, job->size) + (int64_t)(count + plan->network.slots) * ST_NETWORK_WIDTH;
-    plan->plan.cycles = fixed_cycles + per_operation * (staging + plan->network.operations);
     return ST_OK;
 }

@@ -34,14 +34,6 @@ enum { TILE = 256, ITEM_WINDOWS = 1 << 13 };
 /* A lane's segment has at least MIN_SEGMENT windows, and SEGMENT_WINDOWS times the length of one, since it starts by sorting one. */
 enum { MIN_SEGMENT = 56, SEGMENT_WINDOWS = 3 };
 
-/* Longer windows are faster in sorted blocks (moving_blocks.c). Lanes whose windows have different counts of NaN take turns. */
-typedef struct longest_windows {
-    int64_t ranked, deviated, deviated_without_nan;
-} longest_windows;
-
-static const longest_windows longest_by_isa[] = {
-    [ST_ISA_PORTABLE] = {48, 48, 80}, [ST_ISA_SIMD128] = {48, 96, 144}, [ST_ISA_AVX2] = {96, 96, 176}, [ST_ISA_AVX512] = {136, 128, 320}};
-
 typedef struct lanes_job {
     const st_moving_job *moving;
     const st_lane_kernels *kernels;
@@ -166,15 +158,6 @@ static const st_lane_kernels *kernels_of(const st_moving_job *job) {
                       &st_lane_kernels_avx512);
 }
 
-int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols) {
-    const longest_windows *longest = &longest_by_isa[job->rolling.resources->isa];
-    if (job->statistic == &st_rank_statistic) return window <= longest->ranked;
-    if (job->statistic != &st_mad_statistic) return 0;
-    /* Gaps are NaN. In short rows, truncated windows and the start of each segment take most of the time. */
-    if (window > longest->deviated) return window <= longest->deviated_without_nan && job->grid.window == 0 && cols >= 16 * window;
-    return window <= longest->deviated / 3 || cols >= 4 * window;
-}
-
 static st_status run_passes(lanes_job *job, int32_t workers, int64_t items) {
     st_pool *pool = job->moving->rolling.resources->pool;
     /* A quick first pass, so that an infinity near the end does not waste all results. */
@@ -203,8 +186,7 @@ st_status st_moving_lanes(const st_moving_job *moving) {
                      .before = before,
                      .after = after,
                      .limit = limit_of(moving),
-                     .declines_nan =
-                         (int64_t)length > longest_by_isa[rolling->resources->isa].deviated && moving->statistic == &st_mad_statistic,
+                     .declines_nan = st_lanes_decline_nan(moving, (int64_t)length),
                      .tile = TILE};
     if (moving->statistic == &st_mad_statistic) /* an odd number of cache lines for each segment */
         job.tile = (int64_t)kernels->lanes * 8 * (st_rolling_max(MIN_SEGMENT, SEGMENT_WINDOWS * (int64_t)length) / 8 | 1);

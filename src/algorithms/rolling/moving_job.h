@@ -81,10 +81,13 @@ void st_find_regular_windows(st_moving_job *job);
 /* Computes all results, by the methods that suit the job. Errors: ST_E_MEMORY, ST_E_STATE. */
 st_status st_run_window_methods(const st_moving_job *job);
 
-/* ---- The methods ---- */
-
 /* Whether st_moving_lanes is the fastest method for the job's statistic, in rows of `cols` with windows of one size. */
 int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols);
+
+/* Whether it is so slow on NaN in such windows that it should leave the job unfinished. */
+int st_lanes_decline_nan(const st_moving_job *job, int64_t window);
+
+/* ---- The methods ---- */
 
 /* Ranks and deviations. Numbers that are too large to be exact in this way give ST_UNFINISHED. Errors: ST_E_MEMORY, ST_E_STATE. */
 st_status st_moving_lanes(const st_moving_job *job);

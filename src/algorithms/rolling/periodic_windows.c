@@ -14,24 +14,14 @@
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/min_max.h"
-#include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
 #include "rank/element_bits.h"
 #include "rolling/double_heap.h"
 #include "rolling/sampled_tiles.h"
 #include "rolling/sorted_block.h"
 
-/* The most samples that may lie between the entering and the leaving element, for the heaps to beat blocks. */
-enum { MAX_BETWEEN = 10 };
-
 /* The moves that a tile may take for each step, and besides for each element of the window, since that may have to grow. */
 enum { MOVES_PER_STEP = 1, MOVES_PER_ELEMENT = 16 };
-
-/* A network is faster for windows of fewer bytes, with AVX2. Its time grows with them, and every few more allow one such sample. */
-enum { MIN_WINDOW_BYTES = 112, BYTES_PER_SAMPLE = 4 };
-
-/* Blocks need up to this many threads to match one thread of heaps. Tiles of up to SHORT_TILE columns take too little time to matter. */
-enum { THREADS_PER_TILE = 3, SHORT_TILE = 1 << 15 };
 
 struct tiles {
     const st_rolling_job *job;
@@ -82,16 +72,6 @@ static uint64_t lay_out(const struct tiles *all, char *base, struct window *wind
 }
 
 /* ---- Choosing tiles ---- */
-
-/* Negative if the heaps are never faster. */
-static int64_t max_between_of(const st_rolling_job *job) {
-    if (job->tree_time > 0)
-        return (int64_t)(2 * MAX_BETWEEN * job->tree_time) - MAX_BETWEEN; /* at best they take half the time of blocks */
-    if (!st_rolling_is_short(job)) return MAX_BETWEEN;
-    const int64_t slowdown = st_quantile_kernels_for(job->resources->isa)->vector_bytes < 32 ? 2 : 1;
-    const int64_t spare_bytes = slowdown * job->window * job->size - MIN_WINDOW_BYTES;
-    return spare_bytes < 0 || st_rolling_is_transposed(job) ? -1 : st_rolling_min(spare_bytes / BYTES_PER_SAMPLE, MAX_BETWEEN);
-}
 
 static uint64_t key_at(const struct tiles *all, int64_t row, int64_t col) {
     const char *element = st_rolling_input(all->job, row, col);
@@ -315,13 +295,12 @@ static st_status run_tiles(struct tiles *all, int64_t tiles) {
     return status == ST_OK ? ST_OK : st_fail(status, "sorting a window of %lld elements failed", (long long)job->window);
 }
 
-st_status st_rolling_periodic_windows(const st_rolling_job *job, st_finished_tiles *finished) {
-    if (!st_rolling_has_tiles(job) || max_between_of(job) < 0) return ST_OK;
+st_status st_rolling_periodic_windows(const st_rolling_job *job, int max_samples, st_finished_tiles *finished) {
     struct tiles all = {
-        .job = job, .finished = finished, .order = st_order_of(job->request.dtype, 0, ST_NAN_GREATEST), .max_between = max_between_of(job)};
+        .job = job, .finished = finished, .order = st_order_of(job->request.dtype, 0, ST_NAN_GREATEST), .max_between = max_samples};
     const int64_t tiles = st_cut_tiles(job, finished);
-    if (finished->cols > SHORT_TILE && tiles < job->request.threads / THREADS_PER_TILE) return ST_OK;
-    if (!st_preview_tiles(job, finished, has_close_pairs, &all)) return ST_OK;
+    all.max_between = st_preview_tiles(job, finished, max_samples, has_close_pairs, &all);
+    if (all.max_between < 0) return ST_OK;
     ST_NOTE_PATH("rolling/periodic");
     const st_status status = st_allocate_tile_flags(job, finished);
     return status == ST_OK ? run_tiles(&all, tiles) : status;

@@ -33,9 +33,6 @@ enum { SCAN = ST_MAX_COMPARED };
 /* If half of these steps bring a number, their ranks fit one word of the rank set. */
 enum { MIN_STEPS = 88 };
 
-/* Of the ST_TILE_SAMPLES. */
-enum { MAX_SAMPLED_STEPS = 20 };
-
 /* Windows without numbers often find the ranks that follow the block's. An element for each keeps a branch predictable. */
 enum { EXTRA_RANKS = 4 };
 
@@ -85,14 +82,6 @@ static uint64_t lay_out(const struct tiles *all, char *base, struct block *block
 INLINE int is_number(const st_order *order, uint64_t bits) { return (bits & order->mask >> 1) <= order->infinity; }
 
 /* ---- Choosing tiles ---- */
-
-/* The most steps in a sample for which this algorithm is the faster one. The time of a network grows with the bytes of a window. */
-static int64_t max_sampled_steps(const st_rolling_job *job) {
-    if (!st_rolling_has_tiles(job)) return -1;
-    if (job->tree_time > 0) return st_rolling_is_transposed(job) ? -1 : (int64_t)(MAX_SAMPLED_STEPS * 1.3 * job->tree_time) - 2;
-    if (!st_rolling_is_short(job)) return MAX_SAMPLED_STEPS;
-    return st_rolling_is_transposed(job) ? -1 : st_rolling_min((job->window * job->size - 28) / 4, MAX_SAMPLED_STEPS);
-}
 
 static int has_few_steps(const void *argument, st_row_span tile) {
     const struct tiles *all = argument;
@@ -308,15 +297,15 @@ static st_status run_tiles(struct tiles *all, int64_t tiles) {
     return status == ST_OK ? ST_OK : st_fail(status, "sorting a block of up to %lld elements failed", (long long)all->capacity);
 }
 
-st_status st_rolling_repeating_windows(const st_rolling_job *job, st_finished_tiles *finished) {
-    if (max_sampled_steps(job) < 0) return ST_OK;
+st_status st_rolling_repeating_windows(const st_rolling_job *job, int max_samples, st_finished_tiles *finished) {
     struct tiles all = {.job = job,
                         .finished = finished,
                         .kernels = st_quantile_kernels_for(job->resources->isa),
                         .order = st_order_of(job->request.dtype, 0, ST_NAN_GREATEST),
-                        .max_sampled_steps = max_sampled_steps(job)};
+                        .max_sampled_steps = max_samples};
     const int64_t tiles = st_cut_tiles(job, finished);
-    if (!st_preview_tiles(job, finished, has_few_steps, &all)) return ST_OK;
+    all.max_sampled_steps = st_preview_tiles(job, finished, max_samples, has_few_steps, &all);
+    if (all.max_sampled_steps < 0) return ST_OK;
     ST_NOTE_PATH("rolling/repeating");
     const st_status status = st_allocate_tile_flags(job, finished);
     return status == ST_OK ? run_tiles(&all, tiles) : status;

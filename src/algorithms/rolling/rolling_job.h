@@ -35,7 +35,6 @@ typedef struct st_rolling_job {
     const double *q;
     char *values;
     st_finished_tiles finished;
-    double tree_time; /* st_rolling_tree_time if the tree takes the unfinished tiles, otherwise 0 */
 } st_rolling_job;
 
 static inline int64_t st_rolling_min(int64_t a, int64_t b) { return a < b ? a : b; }
@@ -71,17 +70,24 @@ void st_rolling_clear_all(const st_rolling_job *job);
 int64_t st_rolling_skip(const st_rolling_job *job, int64_t row, int64_t col, int64_t end, int is_finished);
 
 /*
- * These finish the tiles in which most entering elements equal the leaving ones, or are close to them in rank. `finished` starts zeroed.
- * The caller releases finished->flags, which has finished->count bytes, even after an error. Errors: ST_E_MEMORY, ST_E_STATE.
+ * These finish the tiles in which most entering elements equal the leaving ones, or are close to them in rank. See st_preview_tiles.
+ * `finished` starts without flags. The caller releases their finished->count bytes, even after an error. Errors: ST_E_MEMORY, ST_E_STATE.
  */
-st_status st_rolling_repeating_windows(const st_rolling_job *job, st_finished_tiles *finished);
-st_status st_rolling_periodic_windows(const st_rolling_job *job, st_finished_tiles *finished);
+st_status st_rolling_repeating_windows(const st_rolling_job *job, int max_samples, st_finished_tiles *finished);
+st_status st_rolling_periodic_windows(const st_rolling_job *job, int max_samples, st_finished_tiles *finished);
 
-/* Whether sorting each window is faster than sorting blocks. */
-int st_rolling_is_short(const st_rolling_job *job);
+/* What the tree does for one quantile. A step is one window in each lane, and `truncated` steps may have truncated windows. */
+typedef struct st_tree_work {
+    double steps, truncated, tiles, group;
+    int is_across; /* whether the lanes are rows */
+} st_tree_work;
 
-/* Estimates the time of st_rolling_tree_windows, where that of st_rolling_long_windows is 1. Infinite if it cannot serve the job. */
-double st_rolling_tree_time(const st_rolling_job *rolling);
+/* If the tree cannot serve the job, the first returns 0, and the second infinite nanoseconds. */
+int st_rolling_tree_work(const st_rolling_job *rolling, st_tree_work *work);
+double st_rolling_tree_time(const st_rolling_job *job);
+
+/* Into how many bands the networks cut the rows, and whether their lanes are rows. */
+int64_t st_rolling_network_bands(const st_rolling_job *job, int *is_across);
 
 /*
  * These finish the other tiles, with the same results. The tree returns ST_UNFINISHED if it cannot. It alone accepts integer results with

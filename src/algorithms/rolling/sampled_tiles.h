@@ -26,9 +26,12 @@ static inline uint8_t *st_tile_flag(const st_finished_tiles *tiles, st_row_span 
     return &tiles->flags[tile.row * tiles->per_row + tile.first / tiles->cols];
 }
 
-/* Whether `suits` accepts one of a few tiles that are spread over the job. */
-int st_preview_tiles(const st_rolling_job *job, const st_finished_tiles *tiles, int (*suits)(const void *argument, st_row_span tile),
-                     const void *argument);
+/*
+ * Asks `suits`, which applies max_samples, about a few tiles that are spread over the job. Returns the limit for all tiles, or -1. Other
+ * methods gain little from scattered finished tiles, so it is half as high again if most of these pass, and half as high if few do.
+ */
+int st_preview_tiles(const st_rolling_job *job, const st_finished_tiles *tiles, int max_samples,
+                     int (*suits)(const void *argument, st_row_span tile), const void *argument);
 
 /* Allocates the flags, unless they exist. Errors: ST_E_MEMORY. */
 st_status st_allocate_tile_flags(const st_rolling_job *job, st_finished_tiles *tiles);

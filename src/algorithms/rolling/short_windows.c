@@ -23,12 +23,6 @@ struct tiles {
     size_t network_bytes, worker_bytes; /* a worker has a network, and then room for a strided row of a tile */
 };
 
-/* The crossovers were measured with AVX2. Narrow dtypes have more lanes. */
-int st_rolling_is_short(const st_rolling_job *job) {
-    if (job->rounds_as_pandas) return 0;
-    return job->window <= (job->size == 8 ? 20 : job->size == 4 ? 28 : job->size == 2 ? 56 : 88);
-}
-
 static st_network_spec spec_of(const st_rolling_job *job, int64_t length, int64_t lanes) {
     return (st_network_spec){.isa = job->resources->isa,
                              .dtype = job->request.dtype,
@@ -115,6 +109,13 @@ static void cut_tiles(struct tiles *all) {
     }
     all->per_row = st_rolling_parts(st_rolling_max(all->full, 1), all->cols);
     all->total = all->per_row * st_rolling_parts(rows, all->rows);
+}
+
+int64_t st_rolling_network_bands(const st_rolling_job *job, int *is_across) {
+    struct tiles all = {.job = job};
+    cut_tiles(&all);
+    *is_across = all.is_across;
+    return all.total / all.per_row;
 }
 
 st_status st_rolling_short_windows(const st_rolling_job *job) {

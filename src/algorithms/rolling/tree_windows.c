@@ -3,7 +3,6 @@
  * tree_windows.c - rolling quantiles by the merge tree of tree_lanes.inc. This file cuts the rows into tiles, and moves them to and from
  * the SIMD lanes. The lanes of a tile are either consecutive segments of one row, or the same segment of consecutive rows.
  */
-#include <math.h>
 #include <string.h>
 
 #include "base/dispatch.h"
@@ -24,12 +23,19 @@
  */
 enum { MIN_SEGMENT = 128, MIN_GROUPS = 3, ITEM_WINDOWS = 1 << 12, SERIAL_ITEMS = 4 };
 
+/*
+ * A tile starts by building the trees of one group, at this many positions in the time of a step, and has a fixed cost in steps besides.
+ * Each layout reads memory in order for one kind of matrix, so lanes that are rows may take these multiples of the other layout's steps.
+ * All four were set by hand; the CPU and the command are unknown. The times in window_methods.c were fitted with them.
+ */
+static const double BUILT_POSITIONS_PER_STEP = 3, STEPS_PER_TILE = 16, MAX_STEPS_IF_TRANSPOSED = 1.5, MAX_STEPS_OTHERWISE = 0.9;
+
 typedef struct tiling {
     int is_across;   /* whether the lanes are rows */
     int64_t segment; /* the most windows of a lane */
     int64_t rows, cols, per_row, total;
     int is_aligned; /* whether tiles start at cache lines of the output, which shortens the first of a row */
-    double steps;   /* the vectors of windows that all tiles compute, with an allowance for starting each */
+    st_tree_work work;
 } tiling;
 
 typedef struct planned_quantile {
@@ -71,12 +77,18 @@ static tiling cut_tiles(const tree_job *job, int is_across) {
     tiles.is_aligned = !is_across && windows > 3 * tiles.cols && job->rolling->request.value_col_stride == 1;
     tiles.per_row = st_rolling_parts(windows + (tiles.is_aligned ? 64 / job->rolling->result_size - 1 : 0), tiles.cols);
     tiles.total = tiles.per_row * bands;
-    /* Truncated windows need more ranks, which doubles the time of their tile. */
     const int64_t truncated =
         st_rolling_min((job->first < job->rolling->before) + (job->end + job->rolling->after > job->rolling->request.cols), tiles.per_row);
-    const int64_t steps = st_rolling_parts(windows, segments * job->group) * job->group + truncated * segment;
-    tiles.steps = (double)bands * ((double)steps + (double)tiles.per_row * ((double)job->group / 3 + 16));
+    const int64_t steps = st_rolling_parts(windows, segments * job->group) * job->group;
+    tiles.work = (st_tree_work){.steps = (double)bands * (double)steps, .tiles = (double)tiles.total, .group = (double)job->group};
+    tiles.work.truncated = (double)bands * (double)(truncated * segment);
+    tiles.work.is_across = is_across;
     return tiles;
+}
+
+/* Truncated windows need more ranks, so their steps count twice. */
+static double weighted_steps(st_tree_work work) {
+    return work.steps + work.truncated + work.tiles * (work.group / BUILT_POSITIONS_PER_STEP + STEPS_PER_TILE);
 }
 
 /* Returns 0 if the tree cannot serve the job. */
@@ -100,9 +112,9 @@ static int plan_job(const st_rolling_job *rolling, tree_job *job) {
         job->kernel = job->size == 4 ? kernels->of_32_bits : kernels->of_16_bits;
     job->tiles = cut_tiles(job, 0);
     if (rolling->size == 1 || request->rows == 1) return 1;
-    /* Each layout reads memory in order for one kind of matrix, which is worth some idle lanes. */
     const tiling across = cut_tiles(job, 1);
-    if (across.steps < job->tiles.steps * (st_rolling_is_transposed(rolling) ? 1.5 : 0.9)) job->tiles = across;
+    const double max_multiple = st_rolling_is_transposed(rolling) ? MAX_STEPS_IF_TRANSPOSED : MAX_STEPS_OTHERWISE;
+    if (weighted_steps(across.work) < weighted_steps(job->tiles.work) * max_multiple) job->tiles = across;
     return 1;
 }
 
@@ -326,20 +338,11 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
     }
 }
 
-/* Fitted to nanoseconds on a Xeon, with each instruction set. */
-double st_rolling_tree_time(const st_rolling_job *rolling) {
+int st_rolling_tree_work(const st_rolling_job *rolling, st_tree_work *work) {
     tree_job job;
-    if (!plan_job(rolling, &job)) return HUGE_VAL;
-    const st_rolling_request *request = &rolling->request;
-    const size_t vector_bytes = job.kernels->vector_bytes;
-    const double levels = __builtin_ctzll((uint64_t)job.group), quantiles = (double)request->count;
-    const double max_missing = (double)(rolling->window - request->min_count);
-    double step = (vector_bytes == 64 ? 0.75 : 0.45) * levels * levels;
-    if (job.kernel == job.kernels->of_64_bit_integers && vector_bytes < 64) step *= 2; /* their minimum takes several instructions */
-    step += (double)(job.lanes * job.result_size) / 8;                                 /* moving and interpolating */
-    const double elements = (double)request->rows * (double)request->cols;
-    const double blocks = (vector_bytes == 16 ? 17 : 9.5) * (0.3 + 0.7 * quantiles) * (elements + 64);
-    return quantiles * (step * job.tiles.steps + 5 * max_missing) / blocks;
+    if (!plan_job(rolling, &job)) return 0;
+    *work = job.tiles.work;
+    return 1;
 }
 
 st_status st_rolling_tree_windows(const st_rolling_job *rolling) {

@@ -1,38 +1,200 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* window_methods.c - the table that says which method serves which windows. All methods give the same bits. */
+/*
+ * window_methods.c - which method serves which windows. All methods give the same bits.
+ *
+ * Quantiles in windows of one size go to the tree, the networks or sorted blocks, whichever has the least estimated time. Two more methods
+ * are faster on some data. Their time grows with a share that a sample of each tile shows, so the estimates give the greatest share at
+ * which they still win. run_methods lists all methods.
+ */
+#include <math.h>
 #include <string.h>
 
+#include "base/dispatch.h"
 #include "base/memory.h"
+#include "base/method_switches.h"
+#include "cpu/quantiles/quantile_kernels.h"
 #include "rank/element_number.h"
 #include "rolling/moving_job.h"
+#include "rolling/sampled_tiles.h"
 
-/* With longer windows, the tiles of a row with gaps would be too few for the threads. */
-enum { MAX_GAPPED_WINDOW = 1 << 11 };
+/*
+ * ---- Fitted constants ----
+ *
+ * Nanoseconds for each unit of work, on one thread of an AMD EPYC (Zen 3). ST_CPU_DISABLE selects the lower instruction sets:
+ *
+ *     python3 bench/methods/run.py --family rolling --calls 2000 --save times.jsonl
+ *     python3 bench/methods/fit_rolling.py times.jsonl --vector-bytes 32
+ */
+typedef struct work_times {
+    float strided_line, conversion; /* a cache line that is used for one element; a 64-bit integer that becomes a double */
+    float tree_tile, tree_step, tree_build, tree_merge, tree_wide_merge, tree_truncated, tree_byte, tree_across;
+    float network_call, network_run, network_load, network_float_load, network_pair, network_wide_pair, network_result, network_truncated;
+    float block_call, block_element, block_result, periodic_call, periodic_first, periodic_result, periodic_move;
+    float repeating_call, repeating_first, repeating_byte, repeating_step, repeating_result;
+} work_times;
 
-/* Longer windows gain too little to pay for many empty slots. */
-enum { MAX_SPARSE_WINDOW = 254 };
+/* clang-format off */
+static const work_times portable_times = {.block_call = 0, .block_element = 19, .block_result = 19, .conversion = 4.2F,
+    .network_call = 1500, .network_float_load = 2, .network_load = 1.3F, .network_pair = 0.055F, .network_result = 2.2F, .network_run = 45,
+    .network_truncated = 8.3F, .network_wide_pair = 0.12F, .periodic_call = 3700, .periodic_first = 0, .periodic_move = 6.9F,
+    .periodic_result = 4.2F, .repeating_byte = 0.083F, .repeating_call = 1600, .repeating_first = 0, .repeating_result = 21,
+    .repeating_step = 34, .strided_line = 1.5F};
+static const work_times simd128_times = {.block_call = 870, .block_element = 5.8F, .block_result = 17, .conversion = 3.1F,
+    .network_call = 320, .network_float_load = 1.2F, .network_load = 0.51F, .network_pair = 0.035F, .network_result = 0.99F,
+    .network_run = 99, .network_truncated = 4.6F, .network_wide_pair = 0.055F, .periodic_call = 2500, .periodic_first = 0,
+    .periodic_move = 5.1F, .periodic_result = 4.3F, .repeating_byte = 0.12F, .repeating_call = 1900, .repeating_first = 0.96F,
+    .repeating_result = 20, .repeating_step = 17, .strided_line = 1.6F, .tree_across = 0.63F, .tree_build = 0.46F, .tree_byte = 0.093F,
+    .tree_merge = 0.43F, .tree_step = 1.1F, .tree_tile = 360, .tree_truncated = 3.9F, .tree_wide_merge = 0.17F};
+static const work_times avx2_times = {.block_call = 1300, .block_element = 3.9F, .block_result = 7.9F, .conversion = 1.4F,
+    .network_call = 260, .network_float_load = 0.84F, .network_load = 0.61F, .network_pair = 0.028F, .network_result = 0.67F,
+    .network_run = 59, .network_truncated = 5.4F, .network_wide_pair = 0.032F, .periodic_call = 2900, .periodic_first = 8.5F,
+    .periodic_move = 3.4F, .periodic_result = 3.6F, .repeating_byte = 0.11F, .repeating_call = 1800, .repeating_first = 4.1F,
+    .repeating_result = 10, .repeating_step = 13, .strided_line = 1.3F, .tree_across = 0.31F, .tree_build = 0.68F, .tree_byte = 0.093F,
+    .tree_merge = 0.45F, .tree_step = 1.2F, .tree_tile = 180, .tree_truncated = 3.7F, .tree_wide_merge = 0.14F};
+/* clang-format on */
 
-/* A shorter row does not repay a call of its own. */
-enum { MIN_GAPPED_COLS = 128 };
+/* ---- Constants that were set by hand. Where no CPU is named, it is unknown ---- */
 
-/* The quantiles of one pass over the input. Each has tables as long as the window, and delays a cancellation. */
-enum { MAX_QUANTILES = 32 };
+static const double WIDE_VECTOR_FACTOR = 0.75 / 0.45; /* AVX-512 takes AVX2's times, with the factor per vector of a Xeon's tree */
+static const double REPEATING_MARGIN = 0.95, PERIODIC_MARGIN = 0.7; /* since samples are noisy; on Zen 3, with that command */
+/* Blocks need up to this many threads to match one thread of heaps. Tiles of up to SHORT_TILE columns take too little time to matter. */
+enum { THREADS_PER_TILE = 3, SHORT_TILE = 1 << 15 };
+/* Longer windows are faster in sorted blocks (AVX2: on Zen 3, likewise). Lanes whose windows have different counts of NaN take turns. */
+static const struct longest_windows {
+    int64_t ranked, deviated, deviated_without_nan;
+} longest_by_isa[] = {
+    [ST_ISA_PORTABLE] = {48, 48, 80}, [ST_ISA_SIMD128] = {48, 96, 144}, [ST_ISA_AVX2] = {136, 96, 240}, [ST_ISA_AVX512] = {136, 128, 320}};
+enum { WINDOWS_PER_ROW = 4, WINDOWS_PER_LONG_ROW = 16, SHORT_LANE_DIVISOR = 3 };
 
-/* The tree must have a margin over blocks, since NaN costs it more. */
-static const double max_tree_time = 0.85;
+enum {
+    MAX_NETWORK_WINDOW = 128,    /* no longer window is worth estimating, or forcing */
+    MAX_LANE_WINDOW = 320,       /* likewise */
+    MAX_GAPPED_WINDOW = 1 << 11, /* with longer windows, the tiles of a row with gaps would be too few for the threads */
+    MAX_SPARSE_WINDOW = 254,     /* longer windows gain too little to pay for more than MAX_DENSE_SLOTS for each column */
+    MIN_GAPPED_COLS = 128,       /* a shorter row does not repay a call of its own */
+    MAX_QUANTILES = 32           /* of one pass over the input. Each has tables as long as the window, and delays a cancellation */
+};
+static const double MAX_DENSE_SLOTS = 1.15;
 
-/* ---- What each method serves ---- */
+/* ---- The times of quantiles in windows of one size ---- */
 
-/* A network has no elements to move between lanes, and sorts once for all quantiles. Each more of these windows repays one quantile. */
-static int is_network_faster_than_tree(const st_rolling_job *job) {
-    static const int64_t shortest_for_integers[] = {[1] = 21, [2] = 15, [4] = 9, [8] = 9}; /* by size */
-    const st_rolling_request *request = &job->request;
-    int64_t shortest = st_is_float(request->dtype) ? 5 : shortest_for_integers[job->size];
-    /* The tree pays more for truncated windows, which matters in short rows, and for NaN, except with a median. */
-    const int may_pay_for_nan = st_is_float(request->dtype) && job->q[0] != 0.5;
-    if (request->min_count < job->window && (request->cols < 4096 || may_pay_for_nan)) shortest += 3;
-    return st_rolling_is_short(job) && job->window / shortest < job->request.count;
+typedef struct estimator {
+    const st_rolling_job *job;
+    const work_times *per;
+    double quantiles, elements, results, result_bytes, vector_factor;
+    double strided, conversions; /* the times to move transposed rows one at a time, and to convert results */
+    int lacks_minimum;           /* of 64-bit integers, which then takes several instructions */
+} estimator;
+
+static estimator estimator_of(const st_rolling_job *job) {
+    enum { LINE = 64 };
+    const st_isa isa = job->resources->isa;
+    const double rows = (double)job->request.rows;
+    const int has_wide_integers = job->size == 8 && job->request.dtype != ST_F64;
+    estimator of = {.job = job,
+                    .per = ST_FOR_ISA(isa, &portable_times, &simd128_times, &avx2_times, &avx2_times),
+                    .quantiles = (double)job->request.count,
+                    .elements = rows * (double)job->request.cols,
+                    .vector_factor = isa == ST_ISA_AVX512 ? WIDE_VECTOR_FACTOR : 1,
+                    .lacks_minimum = has_wide_integers && isa != ST_ISA_AVX512};
+    of.results = of.elements * of.quantiles;
+    of.result_bytes = of.results * (double)job->result_size;
+    if (has_wide_integers && job->result == ST_F64) of.conversions = of.per->conversion * of.results;
+    const double read = fmin(rows * (double)job->size, LINE), written = fmin(rows * (double)job->result_size, LINE);
+    if (st_rolling_is_transposed(job)) of.strided = of.per->strided_line * (of.elements * read + of.results * written) / LINE;
+    return of;
 }
+
+static double tree_time(const estimator *of) {
+    const work_times *per = of->per;
+    st_tree_work work;
+    if (!st_rolling_tree_work(of->job, &work)) return HUGE_VAL;
+    const double levels = __builtin_ctzll((uint64_t)work.group), merge = per->tree_merge + (of->lacks_minimum ? per->tree_wide_merge : 0);
+    const double per_level = merge * levels * work.steps + per->tree_truncated * work.truncated + per->tree_build * work.group * work.tiles;
+    const double merging = of->vector_factor * (levels * per_level + per->tree_step * work.steps) + per->tree_tile * work.tiles;
+    const double reading = work.is_across && st_rolling_is_transposed(of->job) ? per->tree_across * of->results : of->strided;
+    return of->quantiles * merging + reading + per->tree_byte * of->result_bytes + of->conversions;
+}
+
+/* A run sorts vectors of windows, which are padded to whole blocks or to half of one. Each truncated window has a run of its own. */
+static double network_time(const estimator *of) {
+    const st_rolling_job *job = of->job;
+    const work_times *per = of->per;
+    if (job->window > MAX_NETWORK_WINDOW || job->rounds_as_pandas) return HUGE_VAL;
+    int is_across;
+    const double bands = (double)st_rolling_network_bands(job, &is_across), rows = (double)job->request.rows, window = (double)job->window;
+    const double lanes = (double)st_quantile_kernels_for(job->resources->isa)->vector_bytes / (double)job->size;
+    const double full = fmax((double)job->request.cols - window + 1, 0), truncated = fmax(window - (double)job->request.min_count, 0);
+    const double block = ST_NETWORK_BLOCK, height = window <= block / 2 ? block / 2 : block * ceil(window / block);
+    const double load = per->network_load + (st_is_float(job->request.dtype) ? per->network_float_load : 0);
+    const double pair = per->network_pair + (of->lacks_minimum ? per->network_wide_pair : 0);
+    const double vectors = is_across ? full * ceil(rows / lanes) : rows * ceil(full / lanes);
+    const double of_truncated = per->network_truncated * truncated * window * fmax(bands, ceil(rows / lanes));
+    const double sorting = of->vector_factor * (vectors * (load * window + pair * height * height) + of_truncated);
+    const double moving = per->network_result * of->quantiles * rows * full + (is_across ? 0 : of->strided) + of->conversions;
+    return per->network_call + per->network_run * bands * (truncated + is_across * full) + sorting + moving;
+}
+
+static double block_time(const estimator *of) {
+    return of->per->block_call + of->per->block_element * of->elements + of->per->block_result * of->results + of->strided;
+}
+
+/* The shares at which the sampled methods take `time`. Each tile starts by sorting a window, and these have first_windows elements. */
+static double repeating_share(const estimator *of, double first_windows, double time) {
+    const work_times *per = of->per;
+    const double fixed = per->repeating_call + per->repeating_first * first_windows + per->repeating_byte * of->result_bytes + of->strided;
+    return (time - fixed) / (per->repeating_step * of->elements + per->repeating_result * of->results);
+}
+
+static double periodic_share(const estimator *of, double first_windows, double time) {
+    const work_times *per = of->per;
+    const double levels = 64 - __builtin_clzll((uint64_t)of->job->window), starting = per->periodic_first * of->quantiles * first_windows;
+    const double fixed = per->periodic_call + starting + per->periodic_result * of->results + of->strided;
+    return (time - fixed) / (per->periodic_move * levels * of->results);
+}
+
+double st_rolling_tree_time(const st_rolling_job *job) {
+    const estimator of = estimator_of(job);
+    return tree_time(&of);
+}
+
+/* ---- Comparing them ---- */
+
+/* The most samples of a tile that may speak against a method, or -1. */
+static int max_samples(const char *method, double share) {
+    if (st_is_forced(method)) return ST_TILE_SAMPLES;
+    return st_uses(method, share >= 0) ? (int)(ST_TILE_SAMPLES * fmin(share, 1)) : -1;
+}
+
+/* `time` is that of the method that takes the other tiles. */
+static st_status try_sampled_methods(const estimator *of, double time, st_finished_tiles *finished) {
+    const st_rolling_job *job = of->job;
+    if (!st_rolling_has_tiles(job)) return ST_UNFINISHED;
+    const int64_t tiles = st_cut_tiles(job, finished);
+    const double first_windows = (double)tiles * (double)job->window;
+    const double steps = repeating_share(of, first_windows, REPEATING_MARGIN * time);
+    const double between = periodic_share(of, first_windows, PERIODIC_MARGIN * time);
+    st_status status = st_rolling_repeating_windows(job, max_samples("rolling/repeating", steps), finished);
+    if (status == ST_OK && (finished->cols <= SHORT_TILE || tiles >= job->request.threads / THREADS_PER_TILE))
+        status = st_rolling_periodic_windows(job, max_samples("rolling/periodic", between), finished);
+    const int has_rest = finished->flags == NULL || memchr(finished->flags, 0, finished->count) != NULL;
+    return status == ST_OK && has_rest ? ST_UNFINISHED : status;
+}
+
+static st_status run_sliding_quantiles(st_rolling_job *job) {
+    const estimator of = estimator_of(job);
+    const double of_blocks = block_time(&of), of_networks = network_time(&of), of_tree = tree_time(&of);
+    const int uses_networks = of_networks < HUGE_VAL && st_uses("rolling/networks", of_networks < of_blocks);
+    double least = uses_networks ? fmin(of_networks, of_blocks) : of_blocks;
+    const int uses_tree = of_tree < HUGE_VAL && st_uses("rolling/tree", of_tree < least);
+    if (uses_tree) least = fmin(least, of_tree);
+    const st_status status = try_sampled_methods(&of, least, &job->finished);
+    if (status != ST_UNFINISHED) return status;
+    if (uses_tree) return st_rolling_tree_windows(job);
+    return uses_networks ? st_rolling_short_windows(job) : st_rolling_long_windows(job);
+}
+
+/* ---- What the other methods serve ---- */
 
 static int has_no_results(const st_moving_job *job) {
     const st_rolling_request *request = &job->rolling.request;
@@ -40,10 +202,19 @@ static int has_no_results(const st_moving_job *job) {
     return st_has_one_size(&job->bounds) && request->min_count - 1 > job->bounds.before + job->bounds.after;
 }
 
-static int omits_nat(const st_moving_job *job) { return job->statistic->move_missing_last != NULL; }
-static int is_sliding_quantile(const st_moving_job *job) { return job->rolling.window > 0; }
-static int suits_tree(const st_moving_job *job) { return job->rolling.tree_time > 0; }
-static int suits_networks(const st_moving_job *job) { return is_sliding_quantile(job) && st_rolling_is_short(&job->rolling); }
+int st_lanes_decline_nan(const st_moving_job *job, int64_t window) {
+    return job->statistic == &st_mad_statistic && window > longest_by_isa[job->rolling.resources->isa].deviated;
+}
+
+int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols) {
+    const struct longest_windows *longest = &longest_by_isa[job->rolling.resources->isa];
+    if (window > MAX_LANE_WINDOW) return 0;
+    if (job->statistic == &st_rank_statistic) return st_uses("rolling/lane_ranks", window <= longest->ranked);
+    /* Gaps are NaN. In short rows, truncated windows and the start of each segment take most of the time. */
+    int is_faster = window <= longest->deviated_without_nan && job->grid.window == 0 && cols >= WINDOWS_PER_LONG_ROW * window;
+    if (window <= longest->deviated) is_faster = window <= longest->deviated / SHORT_LANE_DIVISOR || cols >= WINDOWS_PER_ROW * window;
+    return job->statistic == &st_mad_statistic && st_uses("rolling/lane_mads", is_faster);
+}
 
 static int suits_lanes(const st_moving_job *job) {
     const st_moving_bounds *bounds = &job->bounds;
@@ -52,60 +223,26 @@ static int suits_lanes(const st_moving_job *job) {
 }
 
 static int suits_gapped_rows(const st_moving_job *job) {
-    const int64_t window = job->grid.window, cols = job->bounds.cols;
-    if (window == 0 || window > MAX_GAPPED_WINDOW || cols < MIN_GAPPED_COLS) return 0;
-    if (window > MAX_SPARSE_WINDOW && job->grid.slots_per_column > 1.15) return 0;
-    return job->statistic == &st_quantile_statistic || st_suits_lanes(job, window, cols);
+    const int64_t window = job->grid.window;
+    if (window == 0 || window > MAX_GAPPED_WINDOW || job->bounds.cols < MIN_GAPPED_COLS) return 0;
+    if (job->statistic != &st_quantile_statistic && !st_suits_lanes(job, window, job->bounds.cols)) return 0;
+    const char *method = job->bounds.times != NULL ? "rolling/gapped_times" : "rolling/gapped_groups";
+    return st_uses(method, window <= MAX_SPARSE_WINDOW || job->grid.slots_per_column <= MAX_DENSE_SLOTS);
 }
-
-static int suits_all(const st_moving_job *job) {
-    (void)job;
-    return 1;
-}
-
-/* ---- The methods, with one signature ---- */
-
-static st_status clear(st_moving_job *job) {
-    st_rolling_clear_all(&job->rolling);
-    return ST_OK;
-}
-
-static st_status sampled_tiles(st_moving_job *job) {
-    st_finished_tiles *finished = &job->rolling.finished;
-    st_status status = st_rolling_repeating_windows(&job->rolling, finished);
-    if (status == ST_OK) status = st_rolling_periodic_windows(&job->rolling, finished);
-    const int has_rest = finished->flags == NULL || memchr(finished->flags, 0, finished->count) != NULL;
-    return status == ST_OK && has_rest ? ST_UNFINISHED : status;
-}
-
-static st_status tree(st_moving_job *job) { return st_rolling_tree_windows(&job->rolling); }
-static st_status networks(st_moving_job *job) { return st_rolling_short_windows(&job->rolling); }
-static st_status blocks_of_one_size(st_moving_job *job) { return st_rolling_long_windows(&job->rolling); }
-static st_status lanes(st_moving_job *job) { return st_moving_lanes(job); }
-static st_status gapped_rows(st_moving_job *job) { return st_moving_gapped_rows(job); }
-static st_status blocks(st_moving_job *job) { return st_moving_blocks(job); }
-
-/* The methods that suit a job run in this order, until one has finished it. */
-static const struct {
-    int (*suits)(const st_moving_job *job);
-    st_status (*run)(st_moving_job *job);
-} methods[] = {
-    {omits_nat, blocks}, /* as no other method does */
-    {has_no_results, clear},
-    /* Quantiles in windows of one size */
-    {is_sliding_quantile, sampled_tiles},      /* where data repeats or is periodic: repeating_windows.c, periodic_windows.c */
-    {suits_tree, tree},                        /* tree_windows.c */
-    {suits_networks, networks},                /* short_windows.c */
-    {is_sliding_quantile, blocks_of_one_size}, /* long_windows.c */
-    /* Ranks and deviations in windows of one size */
-    {suits_lanes, lanes}, /* lane_windows.c */
-    /* Groups, and times on a grid. Each tile comes back to this table */
-    {suits_gapped_rows, gapped_rows}, /* gapped_rows.c */
-    /* Any windows */
-    {suits_all, blocks}, /* moving_blocks.c */
-};
 
 /* ---- Running ---- */
+
+static st_status run_methods(st_moving_job *job) {
+    if (job->statistic->move_missing_last != NULL) return st_moving_blocks(job); /* no other method omits NaT */
+    if (has_no_results(job)) {
+        st_rolling_clear_all(&job->rolling);
+        return ST_OK;
+    }
+    if (job->rolling.window > 0) return run_sliding_quantiles(&job->rolling);
+    st_status status = suits_lanes(job) ? st_moving_lanes(job) : ST_UNFINISHED; /* ranks and deviations in windows of one size */
+    if (status == ST_UNFINISHED && suits_gapped_rows(job)) status = st_moving_gapped_rows(job); /* each piece comes back here */
+    return status == ST_UNFINISHED ? st_moving_blocks(job) : status;
+}
 
 /* Sets the window of job->rolling. One that reaches beyond the row from every column is shortened, which changes no result. */
 static void place_sliding_quantiles(st_moving_job *job) {
@@ -122,9 +259,6 @@ static void place_sliding_quantiles(st_moving_job *job) {
     rolling->before = st_rolling_min(bounds->before, bounds->cols - 1);
     rolling->after = st_rolling_min(bounds->after, bounds->cols - 1);
     rolling->window = rolling->before + 1 + rolling->after;
-    if (has_no_results(job) || is_network_faster_than_tree(rolling)) return;
-    const double time = st_rolling_tree_time(rolling);
-    rolling->tree_time = time <= max_tree_time ? time : 0;
 }
 
 static st_status run_pass(const st_moving_job *given, int64_t first_quantile) {
@@ -138,9 +272,7 @@ static st_status run_pass(const st_moving_job *given, int64_t first_quantile) {
     if (job.statistic == &st_quantile_statistic && st_has_one_size(bounds) && bounds->cols > (bounds->after < 0) &&
         st_rolling_min(bounds->before + bounds->after, bounds->cols - 1) < ST_MAX_COVERED)
         place_sliding_quantiles(&job);
-    st_status status = ST_UNFINISHED;
-    for (size_t i = 0; status == ST_UNFINISHED; i++)
-        if (methods[i].suits(&job)) status = methods[i].run(&job);
+    const st_status status = run_methods(&job);
     st_release(&job.rolling.resources->host, job.rolling.finished.flags, job.rolling.finished.count);
     return status;
 }

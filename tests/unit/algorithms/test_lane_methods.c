@@ -152,9 +152,10 @@ static void test_tree_serves_only_its_windows(void **state) {
     assert_int_equal(st_rolling_tree_windows(&job), ST_UNFINISHED);
     if (job.resources->isa == ST_ISA_PORTABLE) return;
     job = new_job(ST_F64, ST_QUANTILE_LINEAR, 1, MAX_ELEMENTS, 252, 0).rolling;
-    assert_true(st_rolling_tree_time(&job) < 0.85);
+    assert_true(st_rolling_tree_time(&job) < 30 * MAX_ELEMENTS);
+    const double per_element = st_rolling_tree_time(&job) / MAX_ELEMENTS;
     job = new_job(ST_F64, ST_QUANTILE_LINEAR, 1, 252, 252, 0).rolling; /* most lanes would be idle */
-    assert_true(st_rolling_tree_time(&job) > 0.85);
+    assert_true(st_rolling_tree_time(&job) / 252 > 3 * per_element);
 }
 
 static void check_deviations(st_moving_job *job) {

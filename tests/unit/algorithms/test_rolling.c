@@ -230,8 +230,8 @@ static void test_periodic_rows(void **state) {
 enum { TILE = 8192, TILES = 5, TILED_COLS = TILES * TILE, TILED_WINDOW = 101 };
 
 /* Asserts which tiles of a row an algorithm finishes, and that the whole call is right. */
-static void check_tiles(st_context **contexts, st_status (*algorithm)(const st_rolling_job *, st_finished_tiles *), const double *x,
-                        const uint8_t *flags) {
+static void check_tiles(st_context **contexts, st_status (*algorithm)(const st_rolling_job *, int, st_finished_tiles *), int max_samples,
+                        const double *x, const uint8_t *flags) {
     static double wanted[TILED_COLS], found[TILED_COLS];
     static const double half = 0.5;
     for (int i = 0; i < CONTEXTS; i++) {
@@ -249,7 +249,7 @@ static void check_tiles(st_context **contexts, st_status (*algorithm)(const st_r
         job.request.dtype = ST_F64;
         job.request.threads = 1;
         job.request.min_count = 1;
-        assert_int_equal(algorithm(&job, &job.finished), ST_OK);
+        assert_int_equal(algorithm(&job, max_samples, &job.finished), ST_OK);
         assert_int_equal(job.finished.count, TILES);
         assert_memory_equal(job.finished.flags, flags, TILES);
         st_release(&job.resources->host, job.finished.flags, job.finished.count);
@@ -271,7 +271,7 @@ static void test_only_tiles_with_few_steps_skip_the_other_algorithms(void **stat
         x[3 * TILE + i] = i < TILE - TILED_WINDOW && st_random_chance(&random, 1, 20) ? -0.0 : 0.0;
         x[4 * TILE + i] = 7;
     }
-    check_tiles(*state, st_rolling_repeating_windows, x, (uint8_t[]){1, 0, 1, 0, 1});
+    check_tiles(*state, st_rolling_repeating_windows, 20, x, (uint8_t[]){1, 0, 1, 0, 1});
 }
 
 /* Five tiles: a sawtooth, noise, the sawtooth with a few NaNs, a trend, and the sawtooth with a stretch that the sample underrates. */
@@ -285,7 +285,7 @@ static void test_only_tiles_with_close_pairs_take_the_heaps(void **state) {
         if (i / TILE == 2 && i % 300 == 0) x[i] = NAN;
         if (i / TILE == 4 && i % TILE < 600) x[i] = i;
     }
-    check_tiles(*state, st_rolling_periodic_windows, x, (uint8_t[]){1, 0, 1, 0, 0});
+    check_tiles(*state, st_rolling_periodic_windows, 10, x, (uint8_t[]){1, 0, 1, 0, 0});
 }
 
 /* The keys of these elements equal the one that marks an unused node of a heap. */
