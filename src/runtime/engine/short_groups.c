@@ -16,6 +16,7 @@
 #include "base/cancellation.h"
 #include "base/fast_paths.h"
 #include "base/memory.h"
+#include "base/method_switches.h"
 #include "cpu/cpu_backend.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_bits.h"
@@ -230,7 +231,8 @@ static int is_worth_batching(const batch_job *job, int64_t max_length) {
 static st_status run_job(batch_job *job, st_group_rows *groups, int64_t max_length, int32_t threads) {
     const st_resources *resources = &job->context->resources;
     job->groups = groups;
-    if (!is_worth_batching(job, max_length)) return ST_OK;
+    const char *method = job->rank != NULL ? "groups/batched_ranks" : "groups/batched_quantiles";
+    if (!st_uses(method, is_worth_batching(job, max_length))) return ST_OK;
     ST_NOTE_PATH(job->rank != NULL ? "groups/batched_ranks" : "groups/batched_quantiles");
     groups->batched = max_length;
     job->items = st_group_items(groups);

@@ -6,6 +6,7 @@
  *     small             1 or 2 results of one row of up to 64        any setup would take longer than selecting
  *     extremes          the quantiles 0 and 1 of long rows           they are a top-1
  *     window            a few ranks at one end of a row              they are a top-k
+ *     copy              few or narrow strided rows, and extremes     the fastest methods for these need contiguous rows
  *     bucket filter     3 to 6 results (bytes: 2) of long rows       one pass serves them all, where sampling takes one each
  *     network           short rows, if they fill enough lanes        it sorts a vector of rows at once, without a branch
  *     sampling          up to 6 results of longer rows               a pass leaves only the elements near the rank

@@ -33,7 +33,8 @@ static const example examples[] = {{ST_METHOD_SMALL, 1, 40, .count = 2},
                                    {ST_METHOD_NETWORK, 70, 100, .count = 9},
                                    {ST_METHOD_SAMPLING, 9, 2000, .count = 2},
                                    {ST_METHOD_SAMPLING, 19, 3000, .count = 5, .is_table = 1},
-                                   {ST_METHOD_SAMPLING, 3, 40000, .count = 3, .is_table = 1},
+                                   {ST_METHOD_SAMPLING, 4, 40000, .count = 3, .is_table = 1},
+                                   {ST_METHOD_COPY, 3, 40000, .count = 3, .is_table = 1},
                                    {ST_METHOD_SAMPLING, 1, 140000, .count = 2},
                                    {ST_METHOD_WINDOW, 50, 30, .count = 2, .is_table = 1, .has_own_ranks = 1},
                                    {ST_METHOD_COPY, 45, 3000, .count = 3, .is_table = 1, .has_own_ranks = 1},
@@ -73,6 +74,9 @@ static void check_against_sort(st_context *context, const st_order_statistics_re
     }
 }
 
+/* The portable kernels sample so slowly that they have rules of their own. */
+static int is_portable(st_context *context) { return st_resources_of(context)->isa == ST_ISA_PORTABLE; }
+
 static void test_narrow_elements_are_counted_unless_one_value_is_frequent(void **state) {
     static const example shapes[] = {{ST_METHOD_BUCKET_FILTER, 3, 2049, .count = 3},
                                      {ST_METHOD_BUCKETS, 40, 2100, .count = 99},
@@ -86,10 +90,10 @@ static void test_narrow_elements_are_counted_unless_one_value_is_frequent(void *
         request.threads = 2;
         const st_statistic_job job = st_order_statistics_job(&request, input, ranks, found);
         for (size_t j = 0; j < elements; j++) input[j] = st_random_below(&rng, UINT64_MAX);
-        assert_int_equal(st_statistic_method_of(&job, isa), shapes[i].method);
+        assert_int_equal(st_statistic_method_of(&job, isa), is_portable(*state) ? ST_METHOD_BUCKET_FILTER : shapes[i].method);
         check_against_sort(*state, &request);
         memset(input, 0, elements * sizeof *input);
-        assert_int_not_equal(st_statistic_method_of(&job, isa), shapes[i].method);
+        if (!is_portable(*state)) assert_int_not_equal(st_statistic_method_of(&job, isa), shapes[i].method);
     }
 }
 
@@ -106,10 +110,13 @@ static void test_repeated_values_change_the_method(void **state) {
     st_random_fill(&rng, ST_F64, ST_DATA_NORMAL, input, COLS);
     assert_int_equal(method_for_input(*state, ST_F64, COLS, 6), ST_METHOD_BUCKET_FILTER);
     memset(input, 0, COLS * sizeof *input);
-    assert_int_equal(method_for_input(*state, ST_F64, COLS, 6), ST_METHOD_SAMPLING);
+    assert_int_equal(method_for_input(*state, ST_F64, COLS, 3), ST_METHOD_SAMPLING);
+    assert_int_equal(method_for_input(*state, ST_F64, COLS, 6), ST_METHOD_MULTISELECT);
+    assert_int_equal(method_for_input(*state, ST_I16, COLS, 30), ST_METHOD_MULTISELECT);
     assert_int_equal(method_for_input(*state, ST_F64, COLS, 30), ST_METHOD_MULTISELECT);
     memset(input, 0xff, COLS * sizeof *input); /* NaN */
     assert_int_equal(method_for_input(*state, ST_F64, COLS, 30), ST_METHOD_BUCKETS);
+    if (is_portable(*state)) return;
     memset(input, 0, BYTES / 2); /* two runs */
     assert_int_equal(method_for_input(*state, ST_U8, BYTES, 30), ST_METHOD_BUCKETS);
     for (size_t i = 0; i < BYTES; i++) ((uint8_t *)input)[i] = (uint8_t)(i / 200); /* smooth, with no frequent value */
@@ -124,7 +131,11 @@ static void test_every_method_has_the_bits_of_a_stable_sort(void **state) {
         st_order_statistics_request request = request_of(*shape);
         st_random_fill(&rng, ST_F64, ST_DATA_NORMAL, input, elements);
         const st_statistic_job job = st_order_statistics_job(&request, input, ranks, found);
-        assert_int_equal(st_statistic_method_of(&job, st_resources_of(context)->isa), shape->method);
+        const st_statistic_method method = st_statistic_method_of(&job, st_resources_of(context)->isa);
+        if (is_portable(context) && shape->method == ST_METHOD_SAMPLING && shape->count > 3)
+            assert_int_not_equal(method, ST_METHOD_SAMPLING);
+        else
+            assert_int_equal(method, shape->method);
         for (size_t round = 0; round < 3 + 3000000 / (elements + 20000) / ST_SLOWER; round++) {
             check_against_sort(context, &request);
             request = request_of(*shape);
