@@ -9,6 +9,7 @@
 #include "base/cancellation.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/method_switches.h"
 #include "base/resources.h"
 #include "base/sample_offset.h"
 #include "base/struct_compat.h"
@@ -116,9 +117,11 @@ static extremes sampled_extremes(const st_key_source *source) {
     return found;
 }
 
+static int can_index_table(const st_key_source *source) { return st_has_integer_keys(source) && st_is_allowed("keys/dense"); }
+
 /* Returns a range that probably has all keys. Its span is 0 if they are not integers of a small range. */
 static st_dense_range guess_range(const st_key_source *source) {
-    if (!st_has_integer_keys(source)) return (st_dense_range){0, 0};
+    if (!can_index_table(source)) return (st_dense_range){0, 0};
     if (source->count < 16 * RANGE_PROBES) return range_of(source, widen_by_rows(source, 0, source->count, NO_KEYS), 0);
     return range_of(source, sampled_extremes(source), 1);
 }
@@ -243,27 +246,35 @@ static int64_t prefix_for(int64_t rows, double keys, int32_t stripes) {
     return lacking * stripes * MERGE_COST > share / MERGES_PER_STRIPE ? 0 : (int64_t)prefix;
 }
 
+static st_status encode_many_keys(const st_key_source *source, st_key_codes *result) {
+    if (st_is_allowed("keys/buckets")) return st_encode_key_buckets(source, result);
+    return st_encode_key_stripes(source, source->count, result);
+}
+
 /* If the keys fit the cache, buckets take BUCKET_COST times the work of stripes, so fewer stripes may be just as fast. */
 static st_status encode_by_hash(const st_key_source *source, key_sample *sample, st_key_codes *result) {
     enum { BUCKET_COST = 3 };
     const int32_t threads = source->workers.threads;
+    if (st_is_forced("keys/buckets")) return st_encode_key_buckets(source, result);
     if (threads == 1 && source->count / 2 <= MAX_SERIAL_KEYS) return st_encode_key_stripes(source, source->count, result);
     const st_status status = take_sample(source, sample);
     if (status != ST_OK) return status;
     const double keys = estimate_keys(source, sample);
-    if (keys > (threads == 1 ? MAX_SERIAL_KEYS : MAX_STRIPE_KEYS)) return st_encode_key_buckets(source, result);
+    if (keys > (threads == 1 ? MAX_SERIAL_KEYS : MAX_STRIPE_KEYS)) return encode_many_keys(source, result);
     for (st_key_source fewer = *source; fewer.workers.threads > threads / BUCKET_COST; fewer.workers.threads--) {
         const int64_t prefix = prefix_for(source->count, keys, fewer.workers.threads);
-        if (prefix > 0) return st_encode_key_stripes(&fewer, prefix, result);
+        if (prefix > 0 && (fewer.workers.threads == 1 || st_is_allowed("keys/stripes")))
+            return st_encode_key_stripes(&fewer, prefix, result);
     }
-    return st_encode_key_buckets(source, result);
+    return encode_many_keys(source, result);
 }
 
 /* ST_E_RANGE if the keys are not skewed, or too few to pay for the sample. */
 static st_status try_skewed(const st_key_source *source, key_sample *sample, st_key_codes *result) {
-    enum { MIN_ROWS = 1 << 18, MAX_SERIAL_WORDS = 1 << 14 };
+    enum { MIN_ROWS = 1 << 18, MIN_FORCED_ROWS = 1 << 16, MAX_SERIAL_WORDS = 1 << 14 };
     const int is_serial = source->workers.threads == 1;
-    if (source->count < (is_serial ? 2 * MAX_SERIAL_KEYS : MIN_ROWS)) return ST_E_RANGE;
+    if (source->count >= MIN_FORCED_ROWS && st_is_forced("keys/skewed")) return st_encode_skewed_keys(source, result);
+    if (!st_is_allowed("keys/skewed") || source->count < (is_serial ? 2 * MAX_SERIAL_KEYS : MIN_ROWS)) return ST_E_RANGE;
     const st_status status = take_sample(source, sample);
     if (status != ST_OK) return status;
     /* One thread has nothing to merge, so it is best served by one table, unless there are many keys. */
@@ -289,8 +300,8 @@ st_status st_encode_source(const st_key_source *source, st_key_codes *result) {
 
 /* A sample would underestimate both the range and the number of the keys in a long tail. */
 st_status st_encode_rare_keys(const st_key_source *source, st_key_codes *result) {
-    const st_status status = st_has_integer_keys(source) ? encode_in_exact_range(source, result) : ST_E_RANGE;
-    return status == ST_E_RANGE ? st_encode_key_buckets(source, result) : status;
+    const st_status status = can_index_table(source) ? encode_in_exact_range(source, result) : ST_E_RANGE;
+    return status == ST_E_RANGE ? encode_many_keys(source, result) : status;
 }
 
 /* ---- Arguments ---- */

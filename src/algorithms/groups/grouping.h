@@ -3,6 +3,7 @@
 #ifndef ST_GROUPS_GROUPING_H
 #define ST_GROUPS_GROUPING_H
 
+#include "groups/group_methods.h"
 #include "groups/keyed_sort.h"
 
 struct st_grouping {

@@ -7,6 +7,7 @@
 #include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/method_switches.h"
 #include "groups/key_source.h"
 #include "rank/element_bits.h"
 
@@ -80,7 +81,8 @@ static st_status number_pairs(const st_resources *resources, pairing *job) {
     job->keys = (char *)(job->result.first_rows + job->length);
     const st_key_column keys = {sizeof keys, ST_KEYS_FIXED, job->length, job->keys, .item_size = (int64_t)job->key_size};
     const st_key_source source = {&resources->host, workers, &keys, &(int64_t){0}, 1, job->length};
-    const int is_dense = job->key_size == 4 && possible / MAX_CELLS_PER_ROW <= job->length;
+    const int fits_table = job->key_size == 4 && possible / MAX_CELLS_PER_ROW <= job->length;
+    const int is_dense = fits_table && st_is_allowed("keys/dense_pairs") && st_is_allowed("keys/dense");
     if (is_dense) ST_NOTE_PATH("keys/dense_pairs");
     st_status status = st_run_tasks(workers, (job->length - 1) / ROWS_PER_ITEM + 1, make_keys, job);
     if (status == ST_OK && is_dense) status = st_encode_dense_keys(&source, (st_dense_range){0, (uint64_t)possible}, &job->result);

@@ -1,31 +1,17 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/*
- * keyed_columns.c - checks the blocks of st_keyed_column_quantiles, and chooses a method for each. The first that fits is used:
- *
- * | method          | for                                                                | how                                    |
- * |-----------------|--------------------------------------------------------------------|----------------------------------------|
- * | scatter         | few columns, or what only this method can do (see needs_scatter)   | sorts each whole column by group       |
- * | gather rows     | a matrix with adjacent columns                                     | stacks.h, a panel of whole rows        |
- * | gather columns  | columns that fit the cache                                         | stacks.h, with all blocks of one dtype |
- * | scatter         | longer columns                                                     | with one st_grouping for all           |
- */
+/* keyed_columns.c - checks the blocks of st_keyed_column_quantiles, and runs the method that group_methods.c picks for each. */
 #include "base/cancellation.h"
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/min_max.h"
+#include "base/method_switches.h"
 #include "base/resources.h"
 #include "engine/quantiles.h"
+#include "groups/group_methods.h"
 #include "groups/stacks.h"
-#include "rank/element_number.h"
 #include "rank/request.h"
-
-/* Shorter rows are not worth copying whole. Longer columns miss the cache at random when they are gathered, but not when scattered. */
-enum { MIN_ROW_BYTES = 16, MAX_COLUMN_BYTES = 4 << 20 };
-
-typedef enum method { SCATTER, GATHER_ROWS, GATHER_COLUMNS } method;
 
 typedef struct table {
     st_context *context;
@@ -40,37 +26,6 @@ typedef struct table {
     st_row_order order;
     st_grouping *grouping;
 } table;
-
-static int has_nulls(const st_column_block *block) {
-    for (int64_t i = 0; i < block->chunk_count; i++)
-        if (block->chunks[i].validity != NULL) return 1;
-    return 0;
-}
-
-static int has_integer_nulls(const st_column_block *block) { return !st_is_float(block->dtype) && has_nulls(block); }
-
-/* ---- The choice ---- */
-
-/* Gathering numbers rows in 32 bits, drops null integers with their positions, and searches a group once for each index. */
-static int needs_scatter(const table *all, const st_column_block *block) {
-    enum { MAX_QUANTILES = 1 << 15, MAX_SEARCHES = 16, SHORT_COLUMN = 1024 };
-    const st_quantile_request *request = all->request;
-    if (all->rows.count == 0 || (uint64_t)all->rows.count > st_min(INT32_MAX, SIZE_MAX / 64) || request->count > MAX_QUANTILES) return 1;
-    if (has_integer_nulls(block) && (block->indices != NULL || request->nan == ST_QUANTILE_NAN_REFUSED)) return 1;
-    return block->indices != NULL && request->count > MAX_SEARCHES && all->rows.count > SHORT_COLUMN;
-}
-
-static int has_adjacent_columns(const st_column_block *block) {
-    return block->column_stride == 1 && block->chunk_count == 1 && !has_nulls(block) &&
-           block->width >= MIN_ROW_BYTES / st_dtype_size(block->dtype);
-}
-
-static method method_of(const table *all, const st_column_block *block) {
-    /* Gathering sorts the rows on one thread, which the columns must make up for. */
-    if (needs_scatter(all, block) || all->width < 2 * (int64_t)all->rows.workers.threads) return SCATTER;
-    if (has_adjacent_columns(block)) return GATHER_ROWS;
-    return all->rows.count * st_dtype_size(block->dtype) <= MAX_COLUMN_BYTES ? GATHER_COLUMNS : SCATTER;
-}
 
 /* ---- The methods ---- */
 
@@ -95,14 +50,15 @@ static st_status scatter_block(table *all, const st_column_block *block) {
     st_chunk *chunks = st_allocate(all->rows.host, bytes);
     if (chunks == NULL) return st_fail(ST_E_MEMORY, "no memory for %lld chunks", (long long)block->chunk_count);
     st_status status = ST_OK;
-    if (all->grouping == NULL && all->width > 1 && !has_integer_nulls(block))
+    const int can_share_sort = all->grouping == NULL && all->width > 1 && !st_block_has_integer_nulls(block);
+    if (can_share_sort && st_uses("groups/shared_sort", !st_seems_sorted_by_group(&all->rows)))
         status = st_grouping_open(all->rows.host, all->rows.codes, all->rows.count, all->request->rows, &all->grouping);
     for (int64_t number = 0; number < block->width && status == ST_OK; number++) status = scatter_column(all, block, number, chunks);
     st_release(all->rows.host, chunks, bytes);
     return status;
 }
 
-static st_status gather_blocks(const table *all, const st_column_block *const *blocks, size_t count, method how) {
+static st_status gather_blocks(const table *all, const st_column_block *const *blocks, size_t count, st_column_method how) {
     st_stack_job job = {.context = all->context,
                         .host = all->rows.host,
                         .request = all->request,
@@ -110,8 +66,8 @@ static st_status gather_blocks(const table *all, const st_column_block *const *b
                         .order = &all->order,
                         .rows = (size_t)all->rows.count,
                         .blocks = blocks,
-                        .gathers_rows = how == GATHER_ROWS,
-                        .has_integer_nulls = has_integer_nulls(blocks[0])};
+                        .gathers_rows = how == ST_GATHER_ROWS,
+                        .has_integer_nulls = st_block_has_integer_nulls(blocks[0])};
     int64_t elements;
     for (size_t i = 0; i < count; i++) job.width += (size_t)blocks[i]->width;
     if (!st_multiply_i64((int64_t)job.width, all->rows.count, &elements)) elements = INT64_MAX;
@@ -125,15 +81,15 @@ static st_status gather_by_kind(const table *all, const st_column_block **list, 
     st_status status = ST_OK;
     for (size_t first = 0, end; first < count && status == ST_OK; first = end) {
         const st_dtype dtype = list[first]->dtype;
-        const int drops_nulls = has_integer_nulls(list[first]);
+        const int drops_nulls = st_block_has_integer_nulls(list[first]);
         end = first + 1;
         for (size_t i = end; i < count; i++) {
             const st_column_block *block = list[i];
-            if (block->dtype != dtype || has_integer_nulls(block) != drops_nulls) continue;
+            if (block->dtype != dtype || st_block_has_integer_nulls(block) != drops_nulls) continue;
             list[i] = list[end];
             list[end++] = block;
         }
-        status = gather_blocks(all, list + first, end - first, GATHER_COLUMNS);
+        status = gather_blocks(all, list + first, end - first, ST_GATHER_COLUMNS);
     }
     return status;
 }
@@ -145,13 +101,13 @@ static st_status compute(table *all) {
     size_t count = 0;
     st_status status = ST_OK;
     for (const st_column_block *block = all->blocks; block < all->blocks + all->block_count && status == ST_OK; block++) {
-        const method chosen = method_of(all, block);
-        if (chosen != SCATTER && all->order.groups == NULL) status = st_row_order_sort(&all->rows, &all->order);
+        const st_column_method chosen = st_column_method_of(all->request, &all->rows, all->width, block);
+        if (chosen != ST_SCATTER && all->order.groups == NULL) status = st_row_order_sort(&all->rows, &all->order);
         if (block->width == 0 || status != ST_OK) continue;
-        if (chosen == GATHER_COLUMNS)
+        if (chosen == ST_GATHER_COLUMNS)
             later[count++] = block;
         else
-            status = chosen == SCATTER ? scatter_block(all, block) : gather_blocks(all, &block, 1, chosen);
+            status = chosen == ST_SCATTER ? scatter_block(all, block) : gather_blocks(all, &block, 1, chosen);
     }
     if (status == ST_OK) status = gather_by_kind(all, later, count);
     st_release(all->rows.host, (void *)later, bytes);

@@ -31,11 +31,6 @@
 #include "rank/request.h"
 #include "rank/window.h"
 
-/* Heaps are used if each has at most SMALL_HEAP entries, or if together they keep at most one in ROWS_PER_ENTRY rows. */
-enum { SMALL_HEAP = 4, ROWS_PER_ENTRY = 64 };
-
-enum { MAX_CACHED_GROUPS = 1 << 14 };
-
 /* Sorting by group takes about as long per row as an entry takes to sink this many levels of a heap. */
 enum { MAX_LEVELS_PER_ROW = 2 };
 
@@ -84,7 +79,7 @@ INLINE void insert_sorted(entry *heap, size_t size, entry added) {
 /* Replaces the worst entry of a heap if the given one is better, and returns whether it is. */
 INLINE int offer(entry *heap, size_t size, entry added) {
     if (!precedes(added, heap[0])) return 0;
-    if (size <= SMALL_HEAP)
+    if (size <= ST_SMALL_HEAP)
         insert_sorted(heap, size, added);
     else
         sift_down(heap, size, 0, added);
@@ -172,7 +167,7 @@ static size_t add_block(const heaps *shared, const st_keyed_block *block, int is
     for (size_t j = 0; j < passed_count; j++) {
         const volatile entry *heap = heap_of(&all, block->groups[passed[j]], &size);
         (void)heap[0].key;
-        (void)heap[size <= SMALL_HEAP ? size - (size > 0) : 1].key;
+        (void)heap[size <= ST_SMALL_HEAP ? size - (size > 0) : 1].key;
     }
     for (size_t j = 0; j < passed_count; j++) {
         const size_t i = passed[is_backward ? passed_count - 1 - j : j], group = block->groups[i];
@@ -289,7 +284,7 @@ static int64_t row_of(entry kept) { return kept.row & (NULL_BIAS - 1); }
 /* Writes the rows of a heap's window. For MidK, the heap holds the entire group. */
 static void write_rows(const st_rank_request *request, entry *heap, size_t size, size_t width, int64_t *indices) {
     ST_INVARIANT(is_max_heap(heap, size));
-    (size <= SMALL_HEAP ? reverse : sort_heap)(heap, size);
+    (size <= ST_SMALL_HEAP ? reverse : sort_heap)(heap, size);
     while (size > 0 && heap[size - 1].row == VACANT.row) size--;
     const st_window window = st_window_of(request, size);
     const size_t count = window.hi - window.lo;
@@ -303,14 +298,10 @@ static void write_rows(const st_rank_request *request, entry *heap, size_t size,
     for (size_t i = 0; i < width; i++) indices[i] = i < count ? row_of(heap[i]) : -1;
 }
 
-/* How many entries a group's heap needs. */
-static int64_t kept_of(const st_rank_request *request) {
+int64_t st_kept_of(const st_rank_request *request) {
     if (request->kind == ST_MIDK) return INT64_MAX;
     return request->kind == ST_WINDOW ? request->hi : request->k;
 }
-
-/* Small heaps are faster in any order, and sorting by group cannot rank the nulls of integers. */
-static int may_sort_by_group(const st_keyed_rows *rows, int64_t kept) { return kept > SMALL_HEAP && !rows->has_integer_nulls; }
 
 /* The number of rows for each entry, if every heap has `kept`. */
 static int64_t rows_per_entry(const st_keyed_rows *rows, int64_t kept) { return rows->count / (int64_t)rows->groups / kept; }
@@ -325,9 +316,7 @@ enum {
     SMALL_HEAP_COST = 8, /* of an insertion */
     LEVEL_COST = 7,      /* of an insertion into a larger heap, for each level */
     MISS_COST = 8,       /* added to an insertion if the heaps do not fit the cache */
-    ENTRY_COST = 4,      /* of clearing and merging an entry of another stripe */
-    RANGE_COST = 7,      /* of copying a row to its range of groups */
-    RARE_RANGE_COST = 2  /* for each row, if only those of the rare groups are copied */
+    ENTRY_COST = 4       /* of clearing and merging an entry of another stripe */
 };
 
 /* If a sixteenth of the groups has SKEWED_PERCENT of the rows, most heaps stay nearly empty, and the insertions are so many times fewer. */
@@ -360,8 +349,8 @@ static double time_of(const workload *work, double stripes, double slices) {
 
 static workload workload_of(const st_keyed_rows *rows, int64_t kept) {
     const int64_t size = rows_per_entry(rows, kept) > 0 ? kept : rows->count / (int64_t)rows->groups + 1;
-    double cost = size <= SMALL_HEAP ? SMALL_HEAP_COST : LEVEL_COST * levels_of(size);
-    if (rows->groups > MAX_CACHED_GROUPS) cost += MISS_COST;
+    double cost = size <= ST_SMALL_HEAP ? SMALL_HEAP_COST : LEVEL_COST * levels_of(size);
+    if (rows->groups > ST_MAX_CACHED_GROUPS) cost += MISS_COST;
     if (st_has_frequent_groups(rows, rows->groups / 16, SKEWED_PERCENT)) cost /= SKEWED_SAVING;
     return (workload){(double)rows->count, (double)rows->groups, (double)rows->groups * (double)size, cost, st_seems_sorted_by_group(rows)};
 }
@@ -386,28 +375,12 @@ static division divide(const st_keyed_rows *rows, int64_t kept) {
     return best;
 }
 
-int st_heaps_suit(const st_keyed_rows *rows, const st_rank_request *request) {
-    return !may_sort_by_group(rows, kept_of(request)) || rows_per_entry(rows, kept_of(request)) >= ROWS_PER_ENTRY;
-}
-
-/* Whether heaps are faster than a method that keeps all threads busy, but adds this cost to each row. */
-static int heaps_beat(const st_keyed_rows *rows, const st_rank_request *request, int added_cost) {
+int st_heaps_beat(const st_keyed_rows *rows, const st_rank_request *request, int added_cost) {
     enum { FEW_GROUPS = 64, MAX_GROUPS = 1 << 18 };
     if (rows->groups <= FEW_GROUPS) return 1;
     if (rows->groups > MAX_GROUPS) return 0;
-    const division best = divide(rows, kept_of(request));
+    const division best = divide(rows, st_kept_of(request));
     return best.time * rows->workers.threads <= best.serial_time + added_cost * (double)rows->count;
-}
-
-int st_heaps_fit(const st_keyed_rows *rows, const st_rank_request *request) { return heaps_beat(rows, request, RANGE_COST); }
-
-size_t st_frequent_heaps(const st_keyed_rows *rows, const st_rank_request *request) {
-    enum { MIN_PERCENT = 40 }; /* of the rows, which then pay for the extra pass */
-    const int64_t kept = kept_of(request), threads = rows->workers.threads;
-    if (st_heaps_suit(rows, request) && heaps_beat(rows, request, RARE_RANGE_COST)) return 0;
-    const size_t affordable = (size_t)(rows->count / threads / ROWS_PER_ENTRY / kept);
-    const size_t count = st_min(st_min(affordable, MAX_CACHED_GROUPS), rows->groups / 4);
-    return count > 0 && st_has_frequent_groups(rows, count, MIN_PERCENT) ? count : 0;
 }
 
 /* ---- Running the threads ---- */
@@ -454,7 +427,7 @@ static heaps clear_slice(const heap_job *job, size_t item, size_t first, size_t 
 static st_status fill_slice(void *argument, int64_t item, int32_t worker) {
     const heap_job *job = argument;
     const st_keyed_rows *rows = job->rows;
-    const int64_t stripe = item / job->slices, number = item % job->slices, groups = (int64_t)rows->groups, kept = kept_of(job->request);
+    const int64_t stripe = item / job->slices, number = item % job->slices, groups = (int64_t)rows->groups, kept = st_kept_of(job->request);
     const size_t first_group = (size_t)st_stripe_start(groups, job->slices, number);
     const heaps slice = clear_slice(job, (size_t)item, first_group, (size_t)st_stripe_start(groups, job->slices, number + 1));
     heap_pass pass; /* an initializer would clear the reader's block twice */
@@ -465,7 +438,8 @@ static st_status fill_slice(void *argument, int64_t item, int32_t worker) {
     pass.end = st_stripe_start(rows->count, job->stripes, stripe + 1);
     pass.length = pass.end - pass.first;
     pass.entries = entries_of(&job->first);
-    pass.insertions_left = may_sort_by_group(rows, kept) ? pass.length * MAX_LEVELS_PER_ROW / levels_of(kept) : INT64_MAX;
+    const int may_give_up = kept > ST_SMALL_HEAP && !rows->has_integer_nulls; /* sorting cannot rank those */
+    pass.insertions_left = may_give_up ? pass.length * MAX_LEVELS_PER_ROW / levels_of(kept) : INT64_MAX;
     return fill_heaps(rows, &pass);
 }
 
@@ -501,7 +475,7 @@ static st_status run_heaps(heap_job *job) {
 
 st_status st_rank_by_heaps(const st_keyed_rows *rows, const st_rank_request *request, int64_t *indices, int *is_complete) {
     enum { BOUNDS_PER_LINE = 64 / sizeof(uint64_t) };
-    const division shares = divide(rows, kept_of(request));
+    const division shares = divide(rows, st_kept_of(request));
     const size_t threads = (size_t)shares.stripes * (size_t)shares.slices;
     if (threads > 1) ST_NOTE_PATH(shares.slices > 1 ? "groups/heap_slices" : "groups/heap_stripes");
     heap_job job = {.rows = rows,
@@ -515,7 +489,7 @@ st_status st_rank_by_heaps(const st_keyed_rows *rows, const st_rank_request *req
     job.first.bounds = bytes > PTRDIFF_MAX ? NULL : st_allocate(rows->host, (size_t)bytes);
     if (job.first.bounds == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu groups", rows->groups);
     job.first.starts = (int64_t *)job.first.bounds + threads * job.bound_pitch;
-    st_status status = lay_out_heaps(rows, kept_of(request), &job.first);
+    st_status status = lay_out_heaps(rows, st_kept_of(request), &job.first);
     if (status == ST_OK) status = run_heaps(&job);
     st_release(rows->host, job.first.bounds, (size_t)bytes);
     *is_complete = status == ST_OK;

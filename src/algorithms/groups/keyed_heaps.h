@@ -5,14 +5,14 @@
 
 #include "groups/keyed_rows.h"
 
-/* Whether heaps should be tried before sorting by group. They are the only way to rank null integers. */
-int st_heaps_suit(const st_keyed_rows *rows, const st_rank_request *request);
+/* Heaps of up to ST_SMALL_HEAP entries are fast for any order of the rows. Those of up to ST_MAX_CACHED_GROUPS stay in the cache. */
+enum { ST_SMALL_HEAP = 4, ST_MAX_CACHED_GROUPS = 1 << 14 };
 
-/* Whether the groups are so few that their heaps stay in the cache, and the workers would not be faster with ranges of groups. */
-int st_heaps_fit(const st_keyed_rows *rows, const st_rank_request *request);
+/* How many entries a group's heap needs. */
+int64_t st_kept_of(const st_rank_request *request);
 
-/* The number of first groups that should get heaps while the others are sorted. It is 0 unless they have many of the rows. */
-size_t st_frequent_heaps(const st_keyed_rows *rows, const st_rank_request *request);
+/* Whether heaps are faster than a method that keeps all threads busy, but adds so many times the reading to each row. */
+int st_heaps_beat(const st_keyed_rows *rows, const st_rank_request *request, int added_cost);
 
 /*
  * Writes the indices of st_keyed_rank for rows->groups groups. *is_complete is 0 if it gave up, because sorting by group is faster for the

@@ -13,6 +13,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/min_max.h"
+#include "groups/group_methods.h"
 #include "groups/keyed_heaps.h"
 #include "groups/keyed_sort.h"
 #include "rank/request.h"
@@ -123,7 +124,7 @@ static st_status rank_by_partition(const ranking *job, const st_keyed_rows *rows
 
 static st_status rank_directly(const ranking *job, const st_keyed_rows *rows) {
     int is_complete = 0;
-    const st_status status = st_heaps_suit(rows, job->request) ? st_rank_by_heaps(rows, job->request, job->indices, &is_complete) : ST_OK;
+    const st_status status = st_tries_heaps(rows, job->request) ? st_rank_by_heaps(rows, job->request, job->indices, &is_complete) : ST_OK;
     if (status == ST_OK && !is_complete) return rank_by_partition(job, rows);
     ST_NOTE_PATH("groups/heaps");
     if (status != ST_OK || job->values == NULL) return status;
@@ -153,8 +154,7 @@ static st_status rank_skewed(ranking *job, const st_keyed_rows *rows, size_t fre
 static st_status rank_rows(ranking *job, const st_keyed_rows *rows) {
     const size_t frequent_groups = st_frequent_heaps(rows, job->request);
     if (frequent_groups > 0) return rank_skewed(job, rows, frequent_groups);
-    const int is_direct = st_heaps_suit(rows, job->request) ? st_heaps_fit(rows, job->request) : st_sorts_in_one_pass(rows);
-    return is_direct ? rank_directly(job, rows) : st_visit_group_ranges(rows, 0, rank_range, job);
+    return st_ranks_directly(rows, job->request) ? rank_directly(job, rows) : st_visit_group_ranges(rows, 0, rank_range, job);
 }
 
 /* Checks the request as one for rows that are long enough for its window. */

@@ -13,12 +13,11 @@
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/memory.h"
+#include "base/method_switches.h"
 #include "base/min_max.h"
+#include "groups/group_methods.h"
 
 enum { ROWS_PER_RANGE = 1 << 15, MIN_RANGES = 64, MAX_RANGES = 1024, MAX_SHIFT = 15 };
-
-/* So many first groups get ranges of their own if they have this share of the rows. */
-enum { SINGLES = 512, SINGLES_PERCENT = 30 };
 
 /* ---- Ranges ---- */
 
@@ -35,7 +34,7 @@ typedef struct range_job {
 static void find_heavy_group(const st_keyed_rows *rows, st_sort_target *target) {
     enum { PROBES = 64, MIN_HITS = PROBES / 8 };
     uint32_t sample[PROBES];
-    if (rows->count < PROBES) return;
+    if (rows->count < PROBES || !st_is_allowed("groups/heavy_group")) return;
     st_sample_codes(rows, PROBES, sample);
     for (int i = 0, max_hits = MIN_HITS - 1; i < PROBES; i++) {
         int hits = 0;
@@ -183,15 +182,6 @@ static st_status sort_range(void *argument, const st_group_range *range) {
     return status;
 }
 
-int st_sorts_in_one_pass(const st_keyed_rows *rows) {
-    enum { FEW_GROUPS = 1 << 10, MAX_STREAMS = 1 << 14, MAX_CACHED_BYTES = 16 << 20, MIN_ROWS_PER_GROUP = 64 };
-    const int64_t threads = rows->workers.threads, groups = (int64_t)rows->groups;
-    if (groups <= FEW_GROUPS || rows->tags != NULL) return 1;
-    if (threads == 1) return groups <= MAX_STREAMS || rows->count <= MAX_CACHED_BYTES / (int64_t)rows->size;
-    /* Ranges take up to twice the work, which two threads do not make up for. */
-    return groups <= MAX_STREAMS && (threads == 2 || rows->count / threads / groups >= MIN_ROWS_PER_GROUP);
-}
-
 static st_status sort_rows(const st_keyed_rows *rows, st_partition *partition) {
     int64_t *const end = partition->offsets + rows->groups;
     st_sort_target target = {.elements = partition->elements, .row_numbers = partition->row_numbers};
@@ -199,7 +189,7 @@ static st_status sort_rows(const st_keyed_rows *rows, st_partition *partition) {
     target.offsets = partition->offsets;
     target.end = end;
     if (st_sorts_in_one_pass(rows)) return st_counting_sort(rows, &target);
-    if (st_has_frequent_groups(rows, SINGLES, SINGLES_PERCENT)) job.sorted.singles = SINGLES;
+    job.sorted.singles = st_single_groups(rows);
     return run_ranges(&job, end);
 }
 
@@ -260,7 +250,7 @@ static st_status borrow_partition(const st_keyed_rows *rows, st_partition *parti
 }
 
 st_status st_partition_rows(const st_keyed_rows *rows, st_null_use nulls, int with_row_numbers, st_partition *partition) {
-    if (!with_row_numbers && is_partition(*rows)) return borrow_partition(rows, partition);
+    if (!with_row_numbers && st_is_allowed("groups/sorted") && is_partition(*rows)) return borrow_partition(rows, partition);
     st_keyed_rows kept = *rows;
     kept.skips_nulls = nulls == ST_NULL_DROPPED;
     st_status status = allocate_partition(rows, rows->groups + 1, with_row_numbers, partition);

@@ -20,9 +20,6 @@ typedef struct st_partition {
 st_status st_partition_rows(const st_keyed_rows *rows, st_null_use nulls, int with_row_numbers, st_partition *partition);
 void st_partition_free(const st_keyed_rows *rows, st_partition *partition);
 
-/* Whether the groups are few enough for one counting sort. */
-int st_sorts_in_one_pass(const st_keyed_rows *rows);
-
 /* The rows of some consecutive groups, in their original order, as a problem of its own. */
 typedef struct st_group_range {
     st_keyed_rows rows; /* with one worker, unless the range is long. NaN has been rejected, and no row is skipped */
