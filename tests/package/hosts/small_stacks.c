@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "show.h"
 
@@ -115,6 +116,27 @@ static void find_many_quantiles(st_context *context) {
     CHECK(st_quantiles(context, &request, elements, q, values));
 }
 
+/* One quantile takes the filter, 9 one pass of buckets, and 99 two. */
+static void rank_a_column(st_context *context) {
+    enum { HALF = ROWS * COLS / 2 };
+    static uint8_t validity[HALF / 8 + 1];
+    static double q[99];
+    memset(validity, 0xfe, sizeof validity);
+    const st_chunk chunks[] = {{numbers, HALF, 1, validity, 0}, {numbers + HALF, HALF, 1, NULL, 0}};
+    static const int counts[] = {1, 9, 99};
+    for (int round = 0; round < 3; round++) {
+        const int count = counts[round];
+        for (int i = 0; i < count; i++) q[i] = (i + 1.0) / (count + 1);
+        st_quantile_request request;
+        st_quantile_request_init(&request, 1, 0, count);
+        request.nan = ST_QUANTILE_NAN_OMITTED;
+        CHECK(st_column_quantiles(context, &request, chunks, 2, q, ST_F32, values, NULL));
+    }
+    st_rank_request topk;
+    st_rank_request_init(&topk, ST_BOTTOMK, 1, 0, 100);
+    CHECK(st_column_topk(context, &topk, chunks, 2, values, indices, NULL));
+}
+
 /* Short rows and windows keep a whole batch on the stack. */
 static void rank_and_summarize(st_context *context, int64_t length) {
     st_rankdata_request ranks;
@@ -190,6 +212,7 @@ static void use_present(void *given) {
     select_close_values(context);
     rank_groups(context);
     find_many_quantiles(context);
+    rank_a_column(context);
     for (int64_t length = 8; length < COLS; length *= 4) rank_and_summarize(context, length);
     for (st_dtype dtype = ST_F32; dtype <= ST_F16; dtype++) slide_windows(context, dtype);
     CHECK(st_topk(context, ST_F64, elements, 1, ROWS * COLS, ROWS * COLS, values, indices));

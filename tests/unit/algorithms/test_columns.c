@@ -73,7 +73,8 @@ static void add_chunk(column *x, size_t first, size_t length, int64_t stride) {
     }
     x->blocks[2 * x->chunk_count] = data;
     x->blocks[2 * x->chunk_count + 1] = validity;
-    x->chunks[x->chunk_count++] = (st_chunk){start, (int64_t)length, stride, has_bitmap ? validity : NULL, (int64_t)offset};
+    x->chunks[x->chunk_count++] =
+        (st_chunk){length > 0 ? start : NULL, (int64_t)length, stride, has_bitmap ? validity : NULL, (int64_t)offset};
 }
 
 /* One chunk, a few, or hundreds. Some are empty, and some strided. */

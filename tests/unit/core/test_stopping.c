@@ -58,6 +58,32 @@ static st_status find_quantiles(st_context *context) {
     return st_quantiles(context, &request, row, q, values);
 }
 
+#if SIZE_MAX > UINT32_MAX /* to number the rows of this column */
+/* Every chunk is the same row. */
+enum { CHUNKS = MANY / 2 };
+
+static const st_chunk *long_column(void) {
+    static st_chunk chunks[CHUNKS];
+    for (int i = 0; i < CHUNKS; i++) chunks[i] = (st_chunk){.data = row, .length = COLS, .stride = 1};
+    return chunks;
+}
+
+static st_status find_column_quantiles(st_context *context) {
+    double q[K]; /* so many that the first pass only counts, and needs little memory */
+    for (int i = 0; i < K; i++) q[i] = (double)i / K;
+    st_quantile_request request;
+    st_quantile_request_init(&request, 1, 0, K);
+    return st_column_quantiles(context, &request, long_column(), CHUNKS, q, ST_F32, values, NULL);
+}
+
+static st_status rank_column(st_context *context) {
+    int64_t indices[K];
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK, 1, 0, K);
+    return st_column_topk(context, &request, long_column(), CHUNKS, values, indices, NULL);
+}
+#endif
+
 static st_status count_band(st_context *context) {
     static int64_t counts[4 * MANY];
     const float lower = 0, upper = 1;
@@ -101,7 +127,17 @@ static st_status transform_many(st_context *context) {
     return status;
 }
 
-static st_status (*const calls[])(st_context *context) = {rank_many, find_quantiles, count_band, find_nearest, sample_many, transform_many};
+static st_status (*const calls[])(st_context *context) = {rank_many,
+                                                          find_quantiles,
+                                                          count_band,
+                                                          find_nearest,
+                                                          sample_many,
+                                                          transform_many,
+#if SIZE_MAX > UINT32_MAX
+                                                          find_column_quantiles,
+                                                          rank_column
+#endif
+};
 enum { CALLS = sizeof calls / sizeof calls[0] };
 
 static st_context *open_context(st_failing_host *failing, int32_t threads, struct program *program) {
