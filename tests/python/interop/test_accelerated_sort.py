@@ -151,6 +151,13 @@ def test_gradients_modes_and_outputs(stable: bool) -> None:
     assert calls_of(results) == (6, 1)  # forward mode stays with PyTorch
 
 
+def test_the_report_times_the_calls_that_are_passed_on() -> None:
+    with st.accelerate(report=True) as handle:
+        noise(9).sort(), noise(5000).long().argsort(stable=True), noise(70_000).float().sort()
+    assert all(seconds > 0 for _, seconds in handle._tallies().values())
+    assert all(words in handle.report() for words in ("too small", "not a float", "stable=True would be accelerated"))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("dynamic", [False, True])
 def test_compiled_sorts(dynamic: bool) -> None:

@@ -25,6 +25,7 @@ MIN_UNSTABLE_LENGTH = 32
 # An unstable sort of longer rows is not tried: even random numbers of this precision would have ties in a fifth of them or more.
 _MAX_UNSTABLE_LENGTHS = {torch.float16: 64, torch.bfloat16: 0, torch.float32: 4096, torch.float64: 1 << 26}
 _PROBED_PART = 16  # one in so many elements is searched for ties first
+_NOT_FLOAT = "the dtype is not a float"  # PyTorch has a radix sort for integers
 _TIES = "the rows have ties, or are long enough to; stable=True would be accelerated"
 
 
@@ -79,24 +80,25 @@ def _on_engine(original: Callable[..., Any], x: Any, stable: bool | None, dim: i
 
 def kernel_for(original: Callable[..., Any]) -> Callable[..., Any]:
     """Return the kernel. It is flat, since many of PyTorch's own operators sort small tensors."""
-    small_calls = counts.tally_of(NAME, TOO_SMALL)
+    tallies = {reason: counts.tally_of(NAME, reason) for reason in (TOO_SMALL, _NOT_FLOAT)}
 
     def kernel(x: Any, **options: Any) -> Any:
-        size, reason = x.numel(), TOO_SMALL
+        size = x.numel()
         # Comparing a symbolic size would specialize a compiled graph.
-        if type(size) is int and size >= (MIN_STABLE if options["stable"] else MIN_UNSTABLE):
-            if x.dtype not in _MAX_UNSTABLE_LENGTHS:
-                reason = "the dtype is not a float"  # PyTorch has a radix sort for integers
+        if type(size) is not int or size < (MIN_STABLE if options["stable"] else MIN_UNSTABLE):
+            reason = TOO_SMALL
+        elif x.dtype not in _MAX_UNSTABLE_LENGTHS:
+            reason = _NOT_FLOAT
+        else:
+            try:
+                results = _on_engine(original, x, **options)
+            except DECLINING_ERRORS as error:
+                reason = reason_of(error)
             else:
-                try:
-                    results = _on_engine(original, x, **options)
-                except DECLINING_ERRORS as error:
-                    reason = reason_of(error)
-                else:
-                    counts.add(NAME)
-                    return results
-        elif not counts.is_timing and counts.on_change is None:
-            small_calls[0] += 1  # saves two Python calls
+                counts.add(NAME)
+                return results
+        if reason in tallies and not counts.is_timing and counts.on_change is None:
+            tallies[reason][0] += 1  # saves two Python calls
             return original(x, **options)
         finish = counts.pass_on(NAME, reason)
         try:
