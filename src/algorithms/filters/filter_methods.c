@@ -23,8 +23,7 @@
 static const double TREE_CYCLES_PER_NANOSECOND = 2.5, WIDENING_CYCLES = 1.3; /* the tree widens bytes, which networks do not */
 static const double FOLDING_CYCLES = 1.3, FOLDING_BYTE_CYCLES = 0.4;         /* for a result, and for each of its bytes */
 static const double REPAIR_CYCLES = 30;                                      /* for each window that is selected from again */
-static const double BUILD_CYCLES = 5;                                        /* for each operation of a network */
-static const double WIDE_SORT_FACTOR = 1.35;                                 /* for keys of 8 bytes */
+static const double BUILD_CYCLES = 5, WIDE_SORT_FACTOR = 1.35;               /* for each operation of a network; for keys of 8 bytes */
 
 /* ---- Constants of an unknown CPU and command. Those by instruction set are in the order of ST_FOR_ISA ---- */
 
@@ -50,9 +49,8 @@ enum { BLOCK_RANKS = 64 };
 /* ---- The ordinal transform: a sort, and then a set of ranks or pivots ---- */
 
 static double sort_cycles(const st_filter_job *job, const st_tile_layout *layout) {
-    double results = 1, per_key = SORT_CYCLES(job->resources->isa);
+    double results = 1, per_key = job->size == 1 ? BYTE_SORT_CYCLES : SORT_CYCLES(job->resources->isa);
     for (int32_t i = 0; i < job->dimensions; i++) results *= (double)layout->extents[i];
-    if (job->size == 1) per_key = BYTE_SORT_CYCLES;
     if (job->size == 8) per_key *= WIDE_SORT_FACTOR;
     return per_key * (double)layout->keys / results;
 }
@@ -94,7 +92,7 @@ static void choose_ordinal(const st_filter_job *job, const int64_t *extents, st_
     plan->plan.cycles = cycles;
 }
 
-/* ---- Networks ---- */
+/* ---- The other methods. Each function sets a plan if it is cheaper than max_cycles ---- */
 
 static double limit_for(const char *method, double cycles) { return st_is_forced(method) ? HUGE_VAL : cycles; }
 
@@ -103,18 +101,17 @@ static int compares_doubles(const st_filter_job *job) { return job->size == 8 &&
 
 /* For each result, if all lanes are used. */
 static double operation_cycles(const st_filter_job *job, int is_native) {
-    const st_isa isa = job->resources->isa;
-    return (is_native ? OPERATION_CYCLES(isa) : WIDE_OPERATION_CYCLES(isa)) * (double)job->size / (double)job->kernels->vector_bytes;
+    const double per_vector = is_native ? OPERATION_CYCLES(job->resources->isa) : WIDE_OPERATION_CYCLES(job->resources->isa);
+    return per_vector * (double)job->size / (double)job->kernels->vector_bytes;
 }
 
 static st_status try_network(const st_filter_job *job, double max_cycles, st_network_plan *plan) {
     const int64_t width = job->axes[job->x].size;
     const int is_long = width >= MIN_FOLDED_AREA || width * width * job->size >= MIN_FOLDED_AREA;
     const double waste = st_lay_out_network(job, st_uses("filter/folded_network", is_long), plan);
-    const int is_folded = plan->segment > 0;
-    const char *method = is_folded ? "filter/folded_network" : "filter/network";
+    const char *method = plan->segment > 0 ? "filter/folded_network" : "filter/network";
     if (waste == 0 || !st_is_allowed(method)) return ST_OK;
-    const double fixed = is_folded * (FOLDING_CYCLES + FOLDING_BYTE_CYCLES * (double)job->size) * waste;
+    const double fixed = plan->segment > 0 ? (FOLDING_CYCLES + FOLDING_BYTE_CYCLES * (double)job->size) * waste : 0;
     const double building = BUILD_CYCLES * (double)plan->strip / (double)job->elements;
     const double per_operation = operation_cycles(job, job->size < 8 || compares_doubles(job)) * waste + building;
     const st_status status = st_plan_network(job, (limit_for(method, max_cycles) - fixed) / per_operation, plan);
@@ -133,8 +130,6 @@ static st_status try_staged(const st_filter_job *job, const int64_t *extents, do
     return status;
 }
 
-/* ---- The others. Each returns whether it has set the plan ---- */
-
 /* The fixed networks compare integers. For 5 x 5, that costs more than they save. */
 static int try_small_median(const st_filter_job *job, st_filter_plan *plan) {
     const int is_slower = job->axes[job->x].size == 5 && compares_doubles(job);
@@ -150,13 +145,11 @@ static int try_tree(const st_filter_job *job, double max_cycles, st_filter_plan 
 
 static int try_histogram(const st_filter_job *job, double max_cycles, st_filter_plan *plan) {
     if (!st_plan_histogram(job, plan)) return 0;
-    const st_tile_layout *layout = &plan->layout;
-    const double overlap = (double)layout->keys / (double)(layout->extents[job->y] * layout->extents[job->x]);
+    const double overlap = (double)plan->layout.keys / (double)(plan->layout.extents[job->y] * plan->layout.extents[job->x]);
     plan->cycles = overlap * (HISTOGRAM_KEY_CYCLES + HISTOGRAM_VECTOR_CYCLES * ST_HISTOGRAM_BINS / (double)job->kernels->vector_bytes);
     return st_uses("filter/histogram", plan->cycles < max_cycles);
 }
 
-/* `max_cycles` are those of the plan for any number of NaNs. */
 static int try_repair(const st_filter_job *job, const st_filter_plan *first, double max_cycles, st_repair_plan *plan) {
     const double fixed = first->cycles + RELOAD_CYCLES * (double)job->size + MARK_CYCLES * (double)job->count;
     const double spare = limit_for("filter/nan_repair", max_cycles) - fixed;
@@ -179,24 +172,20 @@ static st_status choose_first(const st_filter_job *job, const int64_t *extents, 
     /* Pivots of round windows search several times as long in a fine texture, such as a checkerboard. A network ignores the data. */
     const int may_search_long = all->first == &all->ordinal.plan && all->ordinal.uses_pivots && job->footprint != NULL;
     const st_status status = try_network(job, may_search_long ? of_smooth_data : all->first->cycles, &all->network);
-    if (status != ST_OK) return status;
     if (all->network.plan.run != NULL) all->first = &all->network.plan;
-    return all->first == &all->ordinal.plan ? st_plan_ordinal(&plane, &all->ordinal) : ST_OK;
+    return status == ST_OK && all->first == &all->ordinal.plan ? st_plan_ordinal(&plane, &all->ordinal) : status;
 }
 
-static st_status choose_for_nan(const st_filter_job *job, st_filter_plans *all) {
+st_status st_choose_filter_plans(const st_filter_job *job, const int64_t *region, st_filter_plans *all) {
+    st_status status = choose_first(job, region, all);
+    const int accepts_nan = job->code.infinity != 0 && job->nan != ST_QUANTILE_NAN_REFUSED;
+    if (status != ST_OK || !accepts_nan || all->first == &all->ordinal.plan) return status;
     const st_filter_job plane = st_channel_job(job, 0), *first_job = all->first->takes_channels ? job : &plane;
     const int64_t *extents = all->first->layout.extents;
     choose_ordinal(&plane, extents, &all->ordinal);
-    st_status status = try_staged(first_job, extents, all->ordinal.plan.cycles, &all->staged);
+    status = try_staged(first_job, extents, all->ordinal.plan.cycles, &all->staged);
     all->for_nan = all->staged.plan.run != NULL ? &all->staged.plan : &all->ordinal.plan;
     if (status == ST_OK && all->for_nan == &all->ordinal.plan) status = st_plan_ordinal(&plane, &all->ordinal);
     if (try_repair(first_job, all->first, all->for_nan->cycles, all->repair)) all->for_few_nan = &all->repair->plan;
     return status;
-}
-
-st_status st_choose_filter_plans(const st_filter_job *job, const int64_t *extents, st_filter_plans *all) {
-    const st_status status = choose_first(job, extents, all);
-    const int accepts_nan = job->code.infinity != 0 && job->nan != ST_QUANTILE_NAN_REFUSED;
-    return status == ST_OK && accepts_nan && all->first != &all->ordinal.plan ? choose_for_nan(job, all) : status;
 }

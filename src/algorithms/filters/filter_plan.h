@@ -65,9 +65,8 @@ typedef struct st_network_plan {
 } st_network_plan;
 
 /*
- * The steps of planning, from a zeroed plan. The first returns how many results are computed for each that is needed, or 0 if no network
- * applies. After the second, `run` stays NULL if a result takes more than max_operations. Close the network in any case.
- * Errors: ST_E_MEMORY.
+ * The steps for a zeroed plan. The first returns how many results are computed for each that is needed, or 0 if no network applies. After
+ * the second, `run` stays NULL if a result takes more than max_operations. Close the network in any case. Errors: ST_E_MEMORY.
  */
 double st_lay_out_network(const st_filter_job *job, int prefers_folding, st_network_plan *plan);
 st_status st_plan_network(const st_filter_job *job, double max_operations, st_network_plan *plan);
@@ -129,8 +128,8 @@ typedef struct st_filter_plans {
     const st_filter_plan *first, *for_few_nan, *for_nan; /* each takes the tiles that the previous one rejects; the last two may be NULL */
 } st_filter_plans;
 
-/* For regions of up to these extents. All but `repair` starts zeroed. Close the plans even after an error. Errors: ST_E_MEMORY. */
-st_status st_choose_filter_plans(const st_filter_job *job, const int64_t *extents, st_filter_plans *all);
+/* For regions of up to the given extents. All but `repair` starts zeroed. Close the plans even after an error. Errors: ST_E_MEMORY. */
+st_status st_choose_filter_plans(const st_filter_job *job, const int64_t *region, st_filter_plans *all);
 
 /* Picks an algorithm, and runs it on the job's threads. Errors: ST_E_NAN without a message, ST_E_MEMORY, ST_E_STATE. */
 st_status st_filter_run(const st_filter_job *job);

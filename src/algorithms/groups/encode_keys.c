@@ -247,8 +247,7 @@ static int64_t prefix_for(int64_t rows, double keys, int32_t stripes) {
 }
 
 static st_status encode_many_keys(const st_key_source *source, st_key_codes *result) {
-    if (st_is_allowed("keys/buckets")) return st_encode_key_buckets(source, result);
-    return st_encode_key_stripes(source, source->count, result);
+    return st_is_allowed("keys/buckets") ? st_encode_key_buckets(source, result) : st_encode_key_stripes(source, source->count, result);
 }
 
 /* If the keys fit the cache, buckets take BUCKET_COST times the work of stripes, so fewer stripes may be just as fast. */
@@ -263,8 +262,7 @@ static st_status encode_by_hash(const st_key_source *source, key_sample *sample,
     if (keys > (threads == 1 ? MAX_SERIAL_KEYS : MAX_STRIPE_KEYS)) return encode_many_keys(source, result);
     for (st_key_source fewer = *source; fewer.workers.threads > threads / BUCKET_COST; fewer.workers.threads--) {
         const int64_t prefix = prefix_for(source->count, keys, fewer.workers.threads);
-        if (prefix > 0 && (fewer.workers.threads == 1 || st_is_allowed("keys/stripes")))
-            return st_encode_key_stripes(&fewer, prefix, result);
+        if (prefix > 0 && st_is_allowed("keys/stripes")) return st_encode_key_stripes(&fewer, prefix, result);
     }
     return encode_many_keys(source, result);
 }

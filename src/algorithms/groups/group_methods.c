@@ -34,17 +34,14 @@ enum { MIN_ROW_BYTES = 16, MAX_COLUMN_BYTES = 4 << 20 };
 /* Gathering sorts the rows on one thread, which the columns must make up for. For each index, it searches a group once. */
 enum { MIN_COLUMNS_PER_THREAD = 2, MAX_GATHERED_QUANTILES = 1 << 15, MAX_SEARCHES = 16, SHORT_COLUMN = 1024 };
 
-/* ---- Sorting by group ---- */
-
-static int is_one_pass_faster(const st_keyed_rows *rows) {
-    const int64_t threads = rows->workers.threads, groups = (int64_t)rows->groups;
-    if (threads == 1) return groups <= MAX_STREAMS || rows->count <= MAX_CACHED_BYTES / (int64_t)rows->size;
-    /* Ranges take up to twice the work, which two threads do not make up for. */
-    return groups <= MAX_STREAMS && (threads == 2 || rows->count / threads / groups >= MIN_ROWS_PER_GROUP);
-}
+/* ---- Sorting by group, and top-k ---- */
 
 int st_sorts_in_one_pass(const st_keyed_rows *rows) {
-    return rows->groups <= FEW_SORTED_GROUPS || rows->tags != NULL || !st_uses("groups/ranges", !is_one_pass_faster(rows));
+    const int64_t threads = rows->workers.threads, groups = (int64_t)rows->groups;
+    if (groups <= FEW_SORTED_GROUPS || rows->tags != NULL) return 1;
+    if (threads == 1) return !st_uses("groups/ranges", groups > MAX_STREAMS && rows->count > MAX_CACHED_BYTES / (int64_t)rows->size);
+    /* Ranges take up to twice the work, which two threads do not make up for. */
+    return !st_uses("groups/ranges", groups > MAX_STREAMS || (threads > 2 && rows->count / threads / groups < MIN_ROWS_PER_GROUP));
 }
 
 uint32_t st_single_groups(const st_keyed_rows *rows) {
@@ -52,8 +49,6 @@ uint32_t st_single_groups(const st_keyed_rows *rows) {
 }
 
 static int64_t mean_length(const st_keyed_rows *rows) { return rows->count / (int64_t)rows->groups; }
-
-/* ---- Top-k ---- */
 
 int st_tries_heaps(const st_keyed_rows *rows, const st_rank_request *request) {
     if (rows->has_integer_nulls) return 1; /* nothing else can rank them */

@@ -186,7 +186,7 @@ st_status st_moving_lanes(const st_moving_job *moving) {
                      .before = before,
                      .after = after,
                      .limit = limit_of(moving),
-                     .declines_nan = st_lanes_decline_nan(moving, (int64_t)length),
+                     .declines_nan = moving->lanes_decline_nan,
                      .tile = TILE};
     if (moving->statistic == &st_mad_statistic) /* an odd number of cache lines for each segment */
         job.tile = (int64_t)kernels->lanes * 8 * (st_rolling_max(MIN_SEGMENT, SEGMENT_WINDOWS * (int64_t)length) / 8 | 1);

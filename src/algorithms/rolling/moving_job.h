@@ -58,6 +58,7 @@ struct st_moving_job {
     const st_moving_statistic *statistic;
     double scale;                          /* of deviations */
     int32_t ties, descending, as_fraction; /* of ranks */
+    int lanes_decline_nan;                 /* if st_moving_lanes is so slow on NaN that it should leave the job unfinished */
 };
 
 extern const st_moving_statistic st_quantile_statistic, st_time_quantile_statistic, st_mad_statistic, st_rank_statistic;
@@ -83,9 +84,6 @@ st_status st_run_window_methods(const st_moving_job *job);
 
 /* Whether st_moving_lanes is the fastest method for the job's statistic, in rows of `cols` with windows of one size. */
 int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols);
-
-/* Whether it is so slow on NaN in such windows that it should leave the job unfinished. */
-int st_lanes_decline_nan(const st_moving_job *job, int64_t window);
 
 /* ---- The methods ---- */
 

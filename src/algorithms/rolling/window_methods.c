@@ -18,10 +18,7 @@
 #include "rolling/sampled_tiles.h"
 
 /*
- * ---- Fitted constants ----
- *
- * Nanoseconds for each unit of work, on one thread of an AMD EPYC (Zen 3). ST_CPU_DISABLE selects the lower instruction sets:
- *
+ * Nanoseconds for each unit of work, as fitted on one thread of an AMD EPYC (Zen 3). ST_CPU_DISABLE selects the lower instruction sets:
  *     python3 bench/methods/run.py --family rolling --calls 2000 --save times.jsonl
  *     python3 bench/methods/fit_rolling.py times.jsonl --vector-bytes 32
  */
@@ -65,10 +62,8 @@ static const struct longest_windows {
 } longest_by_isa[] = {
     [ST_ISA_PORTABLE] = {48, 48, 80}, [ST_ISA_SIMD128] = {48, 96, 144}, [ST_ISA_AVX2] = {136, 96, 240}, [ST_ISA_AVX512] = {136, 128, 320}};
 enum { WINDOWS_PER_ROW = 4, WINDOWS_PER_LONG_ROW = 16, SHORT_LANE_DIVISOR = 3 };
-
+enum { MAX_NETWORK_WINDOW = 128, MAX_LANE_WINDOW = 320 }; /* no longer window is worth estimating, or forcing */
 enum {
-    MAX_NETWORK_WINDOW = 128,    /* no longer window is worth estimating, or forcing */
-    MAX_LANE_WINDOW = 320,       /* likewise */
     MAX_GAPPED_WINDOW = 1 << 11, /* with longer windows, the tiles of a row with gaps would be too few for the threads */
     MAX_SPARSE_WINDOW = 254,     /* longer windows gain too little to pay for more than MAX_DENSE_SLOTS for each column */
     MIN_GAPPED_COLS = 128,       /* a shorter row does not repay a call of its own */
@@ -87,21 +82,19 @@ typedef struct estimator {
 } estimator;
 
 static estimator estimator_of(const st_rolling_job *job) {
-    enum { LINE = 64 };
     const st_isa isa = job->resources->isa;
     const double rows = (double)job->request.rows;
     const int has_wide_integers = job->size == 8 && job->request.dtype != ST_F64;
-    estimator of = {.job = job,
-                    .per = ST_FOR_ISA(isa, &portable_times, &simd128_times, &avx2_times, &avx2_times),
-                    .quantiles = (double)job->request.count,
-                    .elements = rows * (double)job->request.cols,
-                    .vector_factor = isa == ST_ISA_AVX512 ? WIDE_VECTOR_FACTOR : 1,
-                    .lacks_minimum = has_wide_integers && isa != ST_ISA_AVX512};
+    estimator of = {.job = job, .quantiles = (double)job->request.count, .elements = rows * (double)job->request.cols};
+    of.per = ST_FOR_ISA(isa, &portable_times, &simd128_times, &avx2_times, &avx2_times);
+    of.vector_factor = isa == ST_ISA_AVX512 ? WIDE_VECTOR_FACTOR : 1;
+    of.lacks_minimum = has_wide_integers && isa != ST_ISA_AVX512;
     of.results = of.elements * of.quantiles;
     of.result_bytes = of.results * (double)job->result_size;
     if (has_wide_integers && job->result == ST_F64) of.conversions = of.per->conversion * of.results;
-    const double read = fmin(rows * (double)job->size, LINE), written = fmin(rows * (double)job->result_size, LINE);
-    if (st_rolling_is_transposed(job)) of.strided = of.per->strided_line * (of.elements * read + of.results * written) / LINE;
+    const double read = fmin(rows * (double)job->size / 64, 1), written = fmin(rows * (double)job->result_size / 64, 1); /* lines */
+    ;
+    if (st_rolling_is_transposed(job)) of.strided = of.per->strided_line * (of.elements * read + of.results * written);
     return of;
 }
 
@@ -135,10 +128,6 @@ static double network_time(const estimator *of) {
     return per->network_call + per->network_run * bands * (truncated + is_across * full) + sorting + moving;
 }
 
-static double block_time(const estimator *of) {
-    return of->per->block_call + of->per->block_element * of->elements + of->per->block_result * of->results + of->strided;
-}
-
 /* The shares at which the sampled methods take `time`. Each tile starts by sorting a window, and these have first_windows elements. */
 static double repeating_share(const estimator *of, double first_windows, double time) {
     const work_times *per = of->per;
@@ -158,8 +147,6 @@ double st_rolling_tree_time(const st_rolling_job *job) {
     return tree_time(&of);
 }
 
-/* ---- Comparing them ---- */
-
 /* The most samples of a tile that may speak against a method, or -1. */
 static int max_samples(const char *method, double share) {
     if (st_is_forced(method)) return ST_TILE_SAMPLES;
@@ -167,8 +154,7 @@ static int max_samples(const char *method, double share) {
 }
 
 /* `time` is that of the method that takes the other tiles. */
-static st_status try_sampled_methods(const estimator *of, double time, st_finished_tiles *finished) {
-    const st_rolling_job *job = of->job;
+static st_status try_sampled_methods(const st_rolling_job *job, const estimator *of, double time, st_finished_tiles *finished) {
     if (!st_rolling_has_tiles(job)) return ST_UNFINISHED;
     const int64_t tiles = st_cut_tiles(job, finished);
     const double first_windows = (double)tiles * (double)job->window;
@@ -183,28 +169,19 @@ static st_status try_sampled_methods(const estimator *of, double time, st_finish
 
 static st_status run_sliding_quantiles(st_rolling_job *job) {
     const estimator of = estimator_of(job);
-    const double of_blocks = block_time(&of), of_networks = network_time(&of), of_tree = tree_time(&of);
+    const double of_blocks = of.per->block_call + of.per->block_element * of.elements + of.per->block_result * of.results + of.strided;
+    const double of_networks = network_time(&of), of_tree = tree_time(&of);
     const int uses_networks = of_networks < HUGE_VAL && st_uses("rolling/networks", of_networks < of_blocks);
     double least = uses_networks ? fmin(of_networks, of_blocks) : of_blocks;
     const int uses_tree = of_tree < HUGE_VAL && st_uses("rolling/tree", of_tree < least);
     if (uses_tree) least = fmin(least, of_tree);
-    const st_status status = try_sampled_methods(&of, least, &job->finished);
+    const st_status status = try_sampled_methods(job, &of, least, &job->finished);
     if (status != ST_UNFINISHED) return status;
     if (uses_tree) return st_rolling_tree_windows(job);
     return uses_networks ? st_rolling_short_windows(job) : st_rolling_long_windows(job);
 }
 
-/* ---- What the other methods serve ---- */
-
-static int has_no_results(const st_moving_job *job) {
-    const st_rolling_request *request = &job->rolling.request;
-    if (request->min_count > request->cols) return 1;
-    return st_has_one_size(&job->bounds) && request->min_count - 1 > job->bounds.before + job->bounds.after;
-}
-
-int st_lanes_decline_nan(const st_moving_job *job, int64_t window) {
-    return job->statistic == &st_mad_statistic && window > longest_by_isa[job->rolling.resources->isa].deviated;
-}
+/* ---- The other statistics and bounds, and the choice among all methods ---- */
 
 int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols) {
     const struct longest_windows *longest = &longest_by_isa[job->rolling.resources->isa];
@@ -216,12 +193,6 @@ int st_suits_lanes(const st_moving_job *job, int64_t window, int64_t cols) {
     return job->statistic == &st_mad_statistic && st_uses("rolling/lane_mads", is_faster);
 }
 
-static int suits_lanes(const st_moving_job *job) {
-    const st_moving_bounds *bounds = &job->bounds;
-    if (!st_has_one_size(bounds) || bounds->before > ST_MAX_COVERED) return 0;
-    return st_suits_lanes(job, bounds->before + 1 + bounds->after, bounds->cols);
-}
-
 static int suits_gapped_rows(const st_moving_job *job) {
     const int64_t window = job->grid.window;
     if (window == 0 || window > MAX_GAPPED_WINDOW || job->bounds.cols < MIN_GAPPED_COLS) return 0;
@@ -230,16 +201,17 @@ static int suits_gapped_rows(const st_moving_job *job) {
     return st_uses(method, window <= MAX_SPARSE_WINDOW || job->grid.slots_per_column <= MAX_DENSE_SLOTS);
 }
 
-/* ---- Running ---- */
-
 static st_status run_methods(st_moving_job *job) {
+    const st_moving_bounds *bounds = &job->bounds;
+    const int64_t window = st_has_one_size(bounds) ? st_rolling_min(bounds->before + bounds->after, INT64_MAX - 1) + 1 : INT64_MAX;
     if (job->statistic->move_missing_last != NULL) return st_moving_blocks(job); /* no other method omits NaT */
-    if (has_no_results(job)) {
+    if (job->rolling.request.min_count > st_rolling_min(job->rolling.request.cols, window)) {
         st_rolling_clear_all(&job->rolling);
         return ST_OK;
     }
     if (job->rolling.window > 0) return run_sliding_quantiles(&job->rolling);
-    st_status status = suits_lanes(job) ? st_moving_lanes(job) : ST_UNFINISHED; /* ranks and deviations in windows of one size */
+    job->lanes_decline_nan = job->statistic == &st_mad_statistic && window > longest_by_isa[job->rolling.resources->isa].deviated;
+    st_status status = st_suits_lanes(job, window, bounds->cols) ? st_moving_lanes(job) : ST_UNFINISHED;
     if (status == ST_UNFINISHED && suits_gapped_rows(job)) status = st_moving_gapped_rows(job); /* each piece comes back here */
     return status == ST_UNFINISHED ? st_moving_blocks(job) : status;
 }

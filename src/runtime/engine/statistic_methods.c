@@ -58,17 +58,13 @@ typedef struct facts {
     const st_statistic_job *job;
     const st_quantile_request *request;
     size_t rows, cols, size, vector_bytes;
-    size_t searches; /* the results, where two neighboring ranks count as one */
-    int has_dominant_value, is_portable;
-    int has_idle_threads; /* unless the method divides each row among them */
+    size_t searches;                                       /* the results, where two neighboring ranks count as one */
+    int has_dominant_value, is_portable, has_idle_threads; /* which only a method that divides a row can use */
 } facts;
 
 /* ---- Networks and sampling ---- */
 
-/*
- * A network takes the same time for any number of rows in a vector. Vectors of more than 32 bytes speed it up no more than they speed up
- * sampling. Only AVX-512 has the minimum of 64-bit integers.
- */
+/* Vectors of over 32 bytes speed up a network no more than they speed up sampling. Only AVX-512 has the minimum of 64-bit integers. */
 static double network_time(const facts *of) {
     const st_quantile_request *request = of->request;
     const size_t lanes = st_min(of->vector_bytes, 32) / of->size, vectors = (of->rows - 1) / lanes + 1;
@@ -241,11 +237,10 @@ static int suits_copy(const facts *of) {
 
 /* Sampling can read strided rows, but not as fast as contiguous ones, and a top-1 and the counting of narrow elements cannot. */
 static int prefers_copy(const facts *of) {
-    if (!suits_copy(of)) return 0;
     const int is_narrow = of->size < 4 && of->cols > ST_NETWORK_MAX_COLS;
     const size_t min_band_bytes = of->cols > ST_SAMPLER_SHORT_ROW ? MIN_LONG_BAND_BYTES : MIN_SHORT_BAND_BYTES;
     const int has_thin_band = of->rows > 1 && of->rows < min_band_bytes / of->size && of->cols >= MIN_COPIED_COLS;
-    return st_uses("quantile/copied", is_narrow || has_thin_band || suits_extremes(of));
+    return suits_copy(of) && st_uses("quantile/copied", is_narrow || has_thin_band || suits_extremes(of));
 }
 
 /* ---- The choice ---- */

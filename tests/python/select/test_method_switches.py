@@ -111,6 +111,14 @@ def test_the_benchmark_prints_worth_and_regret(bench: ModuleType, capsys: pytest
     assert re.search(r"`quantile/multiselect`.*\| rows \| 3 \|", capsys.readouterr().out, re.DOTALL)
 
 
+@pytest.mark.parametrize(("window", "is_sorted"), [(81, False), (151, True)])
+def test_long_deviations_with_nan_go_on_to_sorted_blocks(window: int, is_sorted: bool) -> None:
+    needs_avx2()
+    x = np.where(NOISE[:9000] > 2, np.nan, NOISE[:9000])
+    paths = _engine.trace(lambda: st.rolling_mad(x, window, min_count=1))["paths"]
+    assert ("rank/" in paths or "batch/" in paths) == is_sorted
+
+
 def mostly_zero(dtype: str) -> np.ndarray:
     return np.where(NOISE > 1.645, 50 * NOISE, 0).astype(dtype)
 

@@ -200,6 +200,7 @@ static void test_the_longest_deviations_decline_nan(void **state) {
         check_deviations(&job);
         job.rolling.resources = st_resources_of(contexts[i]);
         st_element_store(ST_F64, &input[8999], NAN);
+        job.lanes_decline_nan = 1;
         assert_int_equal(st_moving_lanes(&job), ST_UNFINISHED);
     }
 }
