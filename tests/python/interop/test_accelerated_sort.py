@@ -120,7 +120,7 @@ def test_ties_everywhere_are_found_in_a_small_part(shape: tuple[int, ...]) -> No
 
 
 @pytest.mark.parametrize(("make", "stable", "is_taken"), [
-    (lambda: noise(2048), True, True), (lambda: noise(2047), True, False), (lambda: noise(65536), None, True),
+    (lambda: noise(4096), True, True), (lambda: noise(4095), True, False), (lambda: noise(65536), None, True),
     (lambda: noise(65535), None, False), (lambda: noise(3000, 32), False, True), (lambda: noise(3000, 31), False, False),
     (lambda: noise(20, 4096).float(), False, True), (lambda: noise(20, 4097).float(), False, False),
     (lambda: noise(20, 4097).float().double(), False, False), (lambda: noise(5000).int(), True, False),

@@ -18,8 +18,8 @@ torch: Any = importlib.import_module("torch")
 
 NAME = "torch.sort"
 
-# From these sizes on, the engine is at least twice as fast (bench/acceleration/accelerated.py, on an AMD EPYC with AVX2).
-MIN_STABLE, MIN_UNSTABLE = 2048, 65536
+# From these sizes on, the engine makes up for the way through Python, and for the search for ties (on an AMD EPYC with AVX2).
+MIN_STABLE, MIN_UNSTABLE = 4096, 65536
 MIN_UNSTABLE_LENGTH = 32
 
 # An unstable sort of longer rows is not tried: even random numbers of this precision would have ties in a fifth of them or more.
