@@ -60,7 +60,7 @@ static int is_stuck(st_check_runner *runner, int64_t timeout, double ns_since_in
     else if (st_cli_now() - runner->step_start > (double)timeout * 1e9)
         snprintf(message, sizeof message, "the device hung: no answer within %lld s (--timeout)", (long long)timeout);
     else if (ns_since_interrupt > GRACE_SECONDS * 1e9)
-        snprintf(message, sizeof message, "interrupted, and the device gave no answer within %d s", GRACE_SECONDS);
+        snprintf(message, sizeof message, "the device gave no answer within %d s", GRACE_SECONDS);
     else
         return 0;
     st_check_fail_step(runner, message);

@@ -39,9 +39,15 @@ static void begin_step(st_check_runner *runner, const char *step) {
     pthread_mutex_unlock(&runner->lock);
 }
 
+/* Ctrl-C also ends a compiler and cuts waits short, so an error after it is not the device's. A wrong result is. */
 static void append(st_check_report *report, const st_check_result *result) {
-    report->results[report->count] = *result;
-    st_check_remove_paths(report->results[report->count++].detail);
+    st_check_result *added = &report->results[report->count++];
+    *added = *result;
+    if (result->verdict == ST_CHECK_ERROR && st_cli_interrupted()) {
+        added->verdict = ST_CHECK_SKIPPED;
+        snprintf(added->detail, sizeof added->detail, "interrupted: %.360s", result->detail);
+    }
+    st_check_remove_paths(added->detail);
 }
 
 void st_check_fail_step(st_check_runner *runner, const char *message) {

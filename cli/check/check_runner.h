@@ -31,7 +31,7 @@ typedef struct st_check_runner {
 /* The thread's function. */
 void *st_check_run(void *runner);
 
-/* Appends an error for the current step. The caller holds the lock. */
+/* Appends an error for the current step, or after Ctrl-C a skip. The caller holds the lock. */
 void st_check_fail_step(st_check_runner *runner, const char *message);
 
 #endif

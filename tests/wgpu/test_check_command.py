@@ -187,7 +187,9 @@ def test_ctrl_c_during_a_hang_gives_a_report(tmp_path) -> None:
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=variables) as process:
         wait_until(lambda: process.poll() is not None or (log.exists() and "filter" in log.read_text(encoding="utf-8")))
         process.send_signal(signal.SIGINT)
-        (last,) = json.loads(process.communicate()[0])["cases"]
+        report = json.loads(process.communicate()[0])
+    (last,) = report["cases"]
+    assert (report["result"], last["result"]) == ("incomplete", "skipped")
     assert process.returncode == 130 and last["name"] == "topk/filter/f32" and "interrupted" in last["detail"]
 
 
