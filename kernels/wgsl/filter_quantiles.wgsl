@@ -62,12 +62,11 @@ fn output_first_equal(part: Part, last: u32, thread: u32) {
     let is_tied = last > 0u && key_equal(last_keys[0], key);
     let known = min(last_columns[select(last, 0u, is_tied)], part.count - 1u);
     bounded = false;
-    for (var at = thread; is_tied && at < min(known, ~atomicLoad(&cells[CELL_FIRST_EQUAL])); at += HELD_STEP) {
+    var end = known;
+    for (var at = thread; is_tied && at < end; at += HELD_STEP) {
         let live = hold(part, Source(FROM_PART, known), at, true);
         let equal = held_with(key) & live;
-        if (equal != 0u) {
-            raise(CELL_FIRST_EQUAL, ~(at + firstTrailingBit(equal) * WG));
-        }
+        end = min(end, ~raise(CELL_FIRST_EQUAL, select(0u, ~(at + firstTrailingBit(equal) * WG), equal != 0u)));
     }
     workgroupBarrier();
     if (thread == 0u) {

@@ -104,11 +104,13 @@ fn hold(part: Part, source: Source, at: u32, is_first_pass: bool) -> u32 {
     return live;
 }
 
-// Most threads have nothing to add, and skip the atomic.
-fn raise(cell: u32, value: u32) {
-    if (value > atomicLoad(&cells[cell])) {
+// Most threads have nothing to add, and skip the atomic. Returns a value that the cell has reached, which others may have raised since.
+fn raise(cell: u32, value: u32) -> u32 {
+    let seen = atomicLoad(&cells[cell]);
+    if (value > seen) {
         atomicMax(&cells[cell], value);
     }
+    return max(seen, value);
 }
 
 // The least and the greatest index of a part's entries.
