@@ -12,6 +12,9 @@
 #ifndef ST_BARRIER // the emulator tells WGSL's two barriers apart
 #define ST_BARRIER(memory) __syncthreads()
 #endif
+#ifndef ST_CHECKED_INDEX // the emulator reports one beyond an array's end
+#define ST_CHECKED_INDEX(index, count) index
+#endif
 #define ST_FN __device__ __forceinline__
 #define ST_CONSTANT __host__ __device__ constexpr // what constants may be made of
 
@@ -73,8 +76,8 @@ template <class T> ST_FN vec3<T> &operator+=(vec3<T> &a, vec3<T> b) { return a =
 
 template <class T, u32 N> struct array {
     T at[N];
-    ST_FN T &operator[](u32 i) { return at[i]; }
-    ST_FN const T &operator[](u32 i) const { return at[i]; }
+    ST_FN T &operator[](u32 i) { return at[ST_CHECKED_INDEX(i, N)]; }
+    ST_FN const T &operator[](u32 i) const { return at[ST_CHECKED_INDEX(i, N)]; }
 };
 
 ST_CONSTANT bool all(vec2<bool> a) { return a.x && a.y; }

@@ -59,6 +59,13 @@ SIMT_HOOK void __ubsan_handle_out_of_bounds(void *, void *) {
 }
 }
 
+// For kernels/simt/wgsl.h. GCC's own check passes over an array at the end of a struct, and allows a reference just behind any array.
+SIMT_HOOK unsigned simt_refuse_index(const void *code) {
+    simt->fault("reads or writes beyond an array's end", code);
+    return 0;
+}
+#define ST_CHECKED_INDEX(index, count) ((index) < (count) ? (index) : simt_refuse_index(__builtin_return_address(0)))
+
 // ---- vectors ---------------------------------------------------------------------------------------------------------
 
 struct alignas(8) uint2 {

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shutil
+import sys
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,9 @@ from cli_program import run
 from project_paths import BUILD, ROOT
 
 EMULATOR = str(BUILD / "tests/simt/libsimt.so")
-METAL = {"ST_SIMT_COMPILER": str(ROOT / "tests/simt/metal_model.py")}
+# The model starts once for each kernel, and a version manager's `python3` would take longer than a cached compilation.
+METAL = {"ST_SIMT_COMPILER": str(ROOT / "tests/simt/metal_model.py"),
+         "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"}
 needs_clang = pytest.mark.skipif(shutil.which("clang-14") is None, reason="needs Clang (Debian: clang-14)")
 HAZARDS = [pytest.param(METAL, id="metal", marks=needs_clang), pytest.param({"ST_SIMT_ORDER": "1"}, id="order")]
 
@@ -88,15 +91,27 @@ def test_a_dump_needs_a_writable_folder(tmp_path) -> None:
     assert "ST_GPU_DUMP: cannot write" in report["cases"][0]["detail"]
 
 
+def edit_before_compiling(folder: Path, old: str, new: str) -> str:
+    """Return a compiler that first replaces a part of each kernel's text."""
+    compiler = folder / "compiler"
+    compiler.write_text(f'#!/bin/sh\nfor word; do case $word in *.cpp) sed -i "s/{old}/{new}/" "$word";; esac; done\n'
+                        f'exec "{ROOT}/tests/simt/cached_compiler.sh" "$@"\n', encoding="utf-8")
+    compiler.chmod(0o755)
+    return str(compiler)
+
+
+def test_an_index_just_beyond_an_array_is_reported(tmp_path) -> None:
+    compiler = edit_before_compiling(tmp_path, "j < SUMS;", "j <= SUMS;")
+    _, log = check(tmp_path, "--only", "norm/rms", status=1, ST_SIMT_COMPILER=compiler)
+    assert "beyond an array's end (rows.wgsl:" in log
+
+
 @pytest.mark.parametrize("case, file, word", [("topk/filter/f32", "wgsl/locate.wgsl", "return live;"),
                                               ("norm/rms", "primitives/rows.wgsl", "return total;")])
 def test_a_compiler_error_names_the_file_and_its_line(tmp_path, case: str, file: str, word: str) -> None:
     """The first line follows templates in its function."""
-    compiler = tmp_path / "compiler"
-    compiler.write_text(f'#!/bin/sh\nfor word; do case $word in *.cpp) sed -i "s/{word}/return typo;/" "$word";; esac; done\n'
-                        f'exec "{ROOT}/tests/simt/cached_compiler.sh" "$@"\n', encoding="utf-8")
-    compiler.chmod(0o755)
+    compiler = edit_before_compiling(tmp_path, word, "return typo;")
     lines = (ROOT / "kernels" / file).read_text(encoding="utf-8").splitlines()
     number = 1 + [line.strip() for line in lines].index(word)
-    report, _ = check(tmp_path, "--only", case, status=1, ST_SIMT_COMPILER=str(compiler))
+    report, _ = check(tmp_path, "--only", case, status=1, ST_SIMT_COMPILER=compiler)
     assert f"{Path(file).name}:{number}:" in report["cases"][0]["detail"]
