@@ -102,39 +102,75 @@ static st_value *median_of_short_rows(layer_run *run) { return median_without_na
 static st_value *median_of_medium_rows(layer_run *run) { return median_without_nan(run, 701); }
 static st_value *median_of_long_rows(layer_run *run) { return median_without_nan(run, 70001); }
 
-/*
- * The medians' columns in rows that have one NaN each, which is then the result. It moves on by `step` from row to row, so that it meets
- * each register in which a thread holds elements.
- */
-static st_value *find_lone_nans(layer_run *run, int64_t cols, int64_t step) {
+static st_value *median_columns(st_value *x, int32_t flags) {
+    st_value *weights;
+    return st_value_convert(st_value_quantile_indices(x, 1, 1, &(double){0.5}, ST_QUANTILE_LOWER, flags, &weights), ST_F32);
+}
+
+/* Each of these changes a row of an odd length so that its median's column is `col`. */
+typedef void median_placer(float *row, int64_t cols, int64_t col);
+
+static void place_lone_nan(float *row, int64_t cols, int64_t col) {
+    (void)cols;
+    row[col] = NAN;
+}
+
+/* The median is the last of three zeros, so the row is searched for the first. The others are at the row's end. */
+static void place_first_tie(float *row, int64_t cols, int64_t col) {
+    int64_t negatives = cols / 2 - 2;
+    for (int64_t i = 0; i < cols; i++) {
+        if (i == col || i >= cols - 2)
+            row[i] = 0;
+        else
+            row[i] += negatives-- > 0 ? -2.0f : 2.0f;
+    }
+}
+
+/* The medians' columns. They move on by `step` from row to row, so that they meet each register in which a thread holds elements. */
+static st_value *find_medians(layer_run *run, median_placer *place, int64_t cols, int64_t step) {
     enum { ROWS = 33 };
-    const int is_cpu = strcmp(run->device, "cpu") == 0;
+    const int is_cpu = strcmp(run->device, "cpu") == 0, has_ties = place == place_first_tie;
     st_tensor **tensor = &run->inputs[run->count++];
     run->status = st_tensor_create(run->context, ROWS, is_cpu ? 1 : cols, tensor);
     if (run->status != ST_OK) return NULL;
     float *elements = st_tensor_data(*tensor);
     if (!is_cpu) st_check_fill_uniform(&run->random, ROWS * cols, elements);
     for (int64_t row = 0; row < ROWS; row++) {
-        const int64_t col = cols - 1 - row * step % cols;
+        const int64_t col = cols - (has_ties ? 3 : 1) - row * step % cols;
         if (is_cpu)
             elements[row] = (float)col; /* the expected answer */
         else
-            elements[row * cols + col] = NAN;
+            place(elements + row * cols, cols, col);
     }
-    st_value *weights, *x = st_value_to(st_tape_input(run->tape, *tensor), run->device);
-    return is_cpu ? x : st_value_convert(st_value_quantile_indices(x, 1, 1, &(double){0.5}, ST_QUANTILE_LOWER, 0, &weights), ST_F32);
+    st_value *x = st_value_to(st_tape_input(run->tape, *tensor), run->device);
+    return is_cpu ? x : median_columns(x, has_ties ? ST_INDICES_FIRST_EQUAL : 0);
 }
 
 /* Hardware picks the filter for longer rows by itself, but a software adapter may not. */
-static st_value *filter_lone_nans(layer_run *run, int64_t cols, int64_t step) {
+static st_value *filter_medians(layer_run *run, median_placer *place, int64_t cols, int64_t step) {
     static const char rules[] = "mk: shared; u2: 0";
     run->status = st_context_set_rules(run->context, "check", rules, sizeof rules - 1);
-    return run->status == ST_OK ? find_lone_nans(run, cols, step) : NULL;
+    return run->status == ST_OK ? find_medians(run, place, cols, step) : NULL;
 }
 
-static st_value *lone_nans_of_short_rows(layer_run *run) { return find_lone_nans(run, 31, 1); }
-static st_value *lone_nans_of_medium_rows(layer_run *run) { return filter_lone_nans(run, 2003, 61); }
-static st_value *lone_nans_of_long_rows(layer_run *run) { return filter_lone_nans(run, 9001, 33); }
+static st_value *lone_nans_of_short_rows(layer_run *run) { return find_medians(run, place_lone_nan, 31, 1); }
+static st_value *lone_nans_of_medium_rows(layer_run *run) { return filter_medians(run, place_lone_nan, 2003, 61); }
+static st_value *lone_nans_of_long_rows(layer_run *run) { return filter_medians(run, place_lone_nan, 9001, 33); }
+static st_value *ties_of_medium_rows(layer_run *run) { return filter_medians(run, place_first_tie, 2003, 61); }
+static st_value *ties_of_long_rows(layer_run *run) { return filter_medians(run, place_first_tie, 9001, 271); }
+
+/* If NaNs are omitted from a row that has nothing else, its first one stands for the median. The CPU gives the expected column. */
+static st_value *median_of_only_nans(layer_run *run) {
+    const int is_cpu = strcmp(run->device, "cpu") == 0;
+    const int64_t cols = is_cpu ? 1 : 701;
+    st_tensor **tensor = &run->inputs[run->count++];
+    run->status = st_tensor_create(run->context, 1, cols, tensor);
+    if (run->status != ST_OK) return NULL;
+    float *elements = st_tensor_data(*tensor);
+    for (int64_t col = 0; col < cols; col++) elements[col] = is_cpu ? 0 : NAN;
+    st_value *x = st_value_to(st_tape_input(run->tape, *tensor), run->device);
+    return is_cpu ? x : median_columns(x, ST_INDICES_OMIT_NAN);
+}
 
 /* ---- kernels along rows, whose threads fold their numbers several times. Compilers take most liberties with short ones. ---- */
 
@@ -189,9 +225,12 @@ static const layer layers[] = {
     {"nanmedian/short", median_of_short_rows, 0},
     {"nanmedian/medium", median_of_medium_rows, 0},
     {"nanmedian/long", median_of_long_rows, 0},
+    {"nanmedian/only-nan", median_of_only_nans, 0},
     {"lone-nan/short", lone_nans_of_short_rows, 0},
     {"lone-nan/medium", lone_nans_of_medium_rows, 0},
     {"lone-nan/long", lone_nans_of_long_rows, 0},
+    {"tied-median/medium", ties_of_medium_rows, 0},
+    {"tied-median/long", ties_of_long_rows, 0},
     {"softmax/short", softmax_of_short_rows, 1e-4},
     {"softmax/log-long", softmax_of_long_rows, 1e-4},
     {"norm/layer", layer_norm, 1e-4},
