@@ -23,6 +23,7 @@ static struct {
 } owned[MOST_OWNED];
 static int owned_count;
 static uint64_t binding_bytes, random_state;
+static uint32_t max_groups;
 
 static void skip_test(void **state) {
     (void)state;
@@ -36,6 +37,7 @@ int run_on_device(const struct CMUnitTest *tests, size_t count) {
     if (st_context_create(&options, &context) == ST_OK && st_accel_open(context, id != NULL ? id : "wgpu:0", &gpu) == ST_OK) {
         cpu = st_resources_of(context);
         binding_bytes = gpu->binding_bytes;
+        max_groups = gpu->opened.limits.groups;
         failures = _cmocka_run_group_tests(st_accel_info(gpu)->id, tests, count, NULL, NULL);
     } else {
         const struct CMUnitTest none[] = {cmocka_unit_test(skip_test)};
@@ -53,6 +55,7 @@ int free_twins(void **state) {
         st_accel_give(gpu, owned[owned_count - 1].buffer);
     }
     gpu->binding_bytes = binding_bytes;
+    gpu->opened.limits.groups = max_groups;
     random_state = 0;
     return counts_now().used_bytes == 0 ? 0 : -1;
 }
@@ -60,6 +63,7 @@ int free_twins(void **state) {
 int shrink_bindings(void **state) {
     (void)state;
     gpu->binding_bytes = 12 << 10;
+    gpu->opened.limits.groups = 2;
     return 0;
 }
 

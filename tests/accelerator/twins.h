@@ -29,7 +29,10 @@ typedef struct twin {
 /* Opens the device and runs the tests. Without ST_TEST_DEVICE or ST_TEST_WGPU, they are skipped if it is missing. */
 int run_on_device(const struct CMUnitTest *tests, size_t count);
 
-/* Each test frees its twins at the end. SMALL_BINDINGS runs it with bindings of a few KiB, so that small arrays are split. */
+/*
+ * Each test frees its twins at the end. SMALL_BINDINGS runs it with bindings of a few KiB, so that small arrays are split, and with
+ * dispatches two workgroups wide, so that an odd number leaves one idle.
+ */
 int free_twins(void **state);
 int shrink_bindings(void **state);
 #define DEVICE_TEST(test) cmocka_unit_test_teardown(test, free_twins)

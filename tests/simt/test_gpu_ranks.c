@@ -44,6 +44,30 @@ static void test_shared_windows(void **state) {
     check_with(st_check_shared_windows);
 }
 
+static void test_keys_of_two_words(void **state) {
+    (void)state;
+    check_with(st_check_keys_of_two_words);
+}
+
+static void test_many_bands(void **state) {
+    (void)state;
+    check_with(st_check_many_bands);
+}
+
+/* A lane's queue has a line of its sorting network for each power of two of its depth, and is padded to the next one. */
+static void test_deep_lane_queues(void **state) {
+    (void)state;
+    st_context *context = open_usual();
+    for (int32_t depth = 3; depth < 32; depth += 16) {
+        const st_choice choice = {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_HEAP, .wg = 64, .kl = depth};
+        st_gpu_case gpu_case = {.data = ST_DATA_NORMAL, .limits = &st_cuda_gpu, .choice = &choice, .translated = 1, .has_idle_groups = 1};
+        st_rank_request_init(&gpu_case.request, ST_TOPK, 3, 2003, 32 * depth - 1);
+        const st_gpu_variant *ran = &st_gpu_case_check(context, device, &gpu_case)->steps[0].variant;
+        assert_true(ran->kernel == ST_GPU_KERNEL_QUEUE_HEAP && ran->queue == (uint32_t)depth);
+    }
+    st_context_destroy(context);
+}
+
 /* Nine deciles of host data, and the maximum that shows a NaN, take the dispatches of one median, and have the CPU's bits. */
 static void test_quantiles_share_a_run(void **state) {
     (void)state;
@@ -265,22 +289,16 @@ int main(int argc, char **argv) {
         elements = strtoll(argv[1], NULL, 10);
         cmocka_set_test_filter("test_traffic_*");
     }
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_wide_selections),
-                                       cmocka_unit_test_setup_teardown(test_wide_selections, begin_wide_hip, end_wide_hip),
-                                       cmocka_unit_test(test_shared_windows),
-                                       cmocka_unit_test_setup_teardown(test_shared_windows, begin_wide_hip, end_wide_hip),
-                                       cmocka_unit_test(test_quantiles_share_a_run),
-                                       cmocka_unit_test(test_prepared_quantiles),
-                                       cmocka_unit_test(test_a_prepared_median_counts_nans_while_it_selects),
-                                       cmocka_unit_test(test_wide_sorts),
-                                       cmocka_unit_test_setup_teardown(test_wide_sorts, begin_wide_hip, end_wide_hip),
-                                       cmocka_unit_test(test_short_rows),
-                                       cmocka_unit_test_setup_teardown(test_short_rows, begin_wide_hip, end_wide_hip),
-                                       cmocka_unit_test(test_bisected_rows),
-                                       cmocka_unit_test_setup_teardown(test_bisected_rows, begin_wide_hip, end_wide_hip),
-                                       cmocka_unit_test(test_traffic_of_a_median),
-                                       cmocka_unit_test(test_traffic_of_deciles),
-                                       cmocka_unit_test(test_traffic_of_a_sort),
-                                       cmocka_unit_test(test_traffic_of_a_stack)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_wide_selections),     cmocka_unit_test_setup_teardown(test_wide_selections, begin_wide_hip, end_wide_hip),
+        cmocka_unit_test(test_shared_windows),      cmocka_unit_test_setup_teardown(test_shared_windows, begin_wide_hip, end_wide_hip),
+        cmocka_unit_test(test_keys_of_two_words),   cmocka_unit_test(test_many_bands),
+        cmocka_unit_test(test_deep_lane_queues),    cmocka_unit_test(test_quantiles_share_a_run),
+        cmocka_unit_test(test_prepared_quantiles),  cmocka_unit_test(test_a_prepared_median_counts_nans_while_it_selects),
+        cmocka_unit_test(test_wide_sorts),          cmocka_unit_test_setup_teardown(test_wide_sorts, begin_wide_hip, end_wide_hip),
+        cmocka_unit_test(test_short_rows),          cmocka_unit_test_setup_teardown(test_short_rows, begin_wide_hip, end_wide_hip),
+        cmocka_unit_test(test_bisected_rows),       cmocka_unit_test_setup_teardown(test_bisected_rows, begin_wide_hip, end_wide_hip),
+        cmocka_unit_test(test_traffic_of_a_median), cmocka_unit_test(test_traffic_of_deciles),
+        cmocka_unit_test(test_traffic_of_a_sort),   cmocka_unit_test(test_traffic_of_a_stack)};
     return cmocka_run_group_tests(tests, find_more, NULL);
 }

@@ -69,6 +69,22 @@ static void fill_at_limit(st_random *random, const st_rank_request *given, int k
     free(levels);
 }
 
+/* The filter spreads ties over buckets by their index, up to that of a sample's bound. A run of them crowds some of these buckets. */
+static void fill_with_run_of_ties(st_random *random, const st_rank_request *given, char *row) {
+    enum { BEFORE = 10, TIED = 50, AFTER = 90, TIES_IN_WINDOW = 67, RUN = 300 };
+    st_rank_request request;
+    assert_int_equal(st_request_check(given, 1, &request), ST_OK);
+    const st_window window = st_window_of(&request, (size_t)request.cols);
+    const int64_t cols = request.cols, before = st_gpu_kept(&request) - TIES_IN_WINDOW;
+    const int is_reversed = (int64_t)window.hi > cols - (int64_t)window.lo;
+    for (int64_t i = 0; i < cols; i++) {
+        double number = i < RUN || i % 24 == 0 ? TIED : AFTER + 4 * noise(random);
+        if (i >= cols - before) number = BEFORE + 4 * noise(random);
+        store_number(request.dtype, window.descending != is_reversed ? 100 - number : number,
+                     row + (is_reversed ? cols - 1 - i : i) * st_dtype_size(request.dtype));
+    }
+}
+
 void st_fill_row(st_random *random, const st_rank_request *request, int kind, void *row) {
     const size_t size = (size_t)st_dtype_size(request->dtype);
     st_random_fill(random, request->dtype, kind < ST_DATA_COUNT ? (st_data)kind : ST_DATA_NORMAL, row, (size_t)request->cols);
@@ -76,6 +92,10 @@ void st_fill_row(st_random *random, const st_rank_request *request, int kind, vo
         st_rank_request resolved;
         assert_int_equal(st_request_check(request, 1, &resolved), ST_OK);
         st_probe_mislead(&resolved, row);
+    }
+    if (kind == ST_ROW_RUN_OF_TIES) {
+        fill_with_run_of_ties(random, request, row);
+        return;
     }
     if (kind >= ST_ROW_SHORT_LIST) {
         fill_at_limit(random, request, kind, row);

@@ -17,6 +17,7 @@ typedef enum st_row_kind {
     ST_ROW_SPARSE,                     /* zeros, but for one element in 128 */
     ST_ROW_COARSE,                     /* noise in 31 steps, and one huge element of each sign */
     ST_ROW_GRID,                       /* the same steps far from zero, with nothing else */
+    ST_ROW_RUN_OF_TIES,                /* the window ends in a run of ties, which thin out after it */
     ST_ROW_SHORT_LIST,                 /* the sample's bounds list all of the window but its last entry, */
     ST_ROW_LATE_LIST,                  /* or but its first, if there are two, */
     ST_ROW_EXACT_LIST,                 /* or just the window, */

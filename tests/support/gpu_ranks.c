@@ -12,6 +12,7 @@
 
 #include "base/memory.h"
 #include "engine/context_state.h"
+#include "gpu/band_program.h"
 #include "gpu/fit.h"
 #include "gpu/gpu_kernels.h"
 #include "rank/reference.h"
@@ -36,7 +37,7 @@ static void assert_ok(st_status status) {
 }
 
 st_gpu_case st_gpu_case_of(int64_t rows, int64_t cols, int64_t lo, int64_t hi) {
-    st_gpu_case made = {.data = ST_DATA_NORMAL, .limits = &st_minimum_gpu};
+    st_gpu_case made = {.data = ST_DATA_NORMAL, .limits = &st_minimum_gpu, .has_idle_groups = 1};
     st_rank_request_init(&made.request, ST_WINDOW, rows, cols, 0);
     made.request.lo = lo;
     made.request.hi = hi;
@@ -173,15 +174,32 @@ static void compare(const st_gpu_case *gpu_case, const void *input, const struct
     free(indices);
 }
 
+static st_gpu_self *open_gpu(st_context *context, const char *device, st_gpu_opened *opened) {
+    st_rank_request request;
+    st_plan plan;
+    st_rank_request_init(&request, ST_TOPK, 1, 1, 1);
+    assert_ok(st_plan_request(context, &request, device, NULL, &plan)); /* which discovers the device */
+    st_gpu_self *gpu = context->registry.items[st_registry_find(&context->registry, device)].backend.self;
+    assert_ok(gpu->calls->open(gpu->device, opened));
+    return gpu;
+}
+
+/* Lays out each dispatch in two lines of workgroups, the second of which has some to spare. */
+static void add_idle_groups(void) {
+    for (st_gpu_step *step = program.steps; step < program.steps + program.count; step++) {
+        if (step->groups[0] == 1 || step->groups[1] > 1) continue;
+        step->numbers.groups_x = step->groups[0] = step->groups[0] / 2 + 1;
+        step->groups[1] = 2;
+    }
+}
+
 const st_gpu_program *st_gpu_case_check(st_context *context, const char *device, const st_gpu_case *gpu_case) {
     const st_rank_request *request = &gpu_case->request;
-    st_plan plan;
     st_gpu_opened opened;
     st_random random;
-    assert_ok(st_plan_request(context, request, device, NULL, &plan)); /* which discovers the device */
-    st_gpu_self *gpu = context->registry.items[st_registry_find(&context->registry, device)].backend.self;
-    assert_ok(gpu->calls->open(gpu->device, &opened));
+    st_gpu_self *gpu = open_gpu(context, device, &opened);
     st_gpu_case_program(context, gpu_case);
+    if (gpu_case->has_idle_groups) add_idle_groups();
     if (opened.adapt != NULL && !gpu_case->translated) opened.adapt(&program);
 
     const st_gpu_layout layout = layout_of(gpu_case);
@@ -349,4 +367,57 @@ void st_check_bisected_rows(st_context *context, const char *device) {
         const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
         assert_true(ran->count == 1 && st_gpu_dispatches_of(ran, ST_GPU_KERNEL_BISECTION) == 1);
     }
+}
+
+/* Each word of these 64-bit integers has few values, so ties in the first are decided by the second, and some only by the index. */
+static void fill_two_words(const st_rank_request *request, void *input) {
+    st_random random;
+    st_random_seed(&random, 5);
+    for (int64_t i = 0; i < request->rows * request->cols; i++) {
+        const uint64_t low_words = i / request->cols % 2 ? 5 : 1000;
+        ((uint64_t *)input)[i] = st_random_below(&random, 4) << 32 | st_random_below(&random, low_words) * 1001;
+    }
+}
+
+void st_check_keys_of_two_words(st_context *context, const char *device) {
+    static const struct {
+        st_choice choice;
+        uint32_t kernel;
+    } families[] = {{{.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, ST_GPU_KERNEL_FILTER},
+                    {{.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP, .wg = 256}, ST_GPU_KERNEL_HEAP},
+                    {{.mk = ST_MK_SHARED, .mkd = ST_MKD_KWAY, .wg = 64}, ST_GPU_KERNEL_KWAY},
+                    {{.mk = ST_MK_BITONIC, .wg = 64}, ST_GPU_KERNEL_BITONIC},
+                    {{.mk = ST_MK_RADIX, .wg = 64}, ST_GPU_KERNEL_RADIX}};
+    for (size_t i = 0; i < sizeof families / sizeof families[0]; i++)
+        for (int64_t cols = 300; cols <= 3000; cols *= 10) { /* in the shorter rows, the window spans several first words */
+            st_gpu_case gpu_case = {.limits = &st_minimum_gpu, .choice = &families[i].choice, .fill = fill_two_words, .has_idle_groups = 1};
+            st_rank_request_init(&gpu_case.request, ST_BOTTOMK, 4, cols, 90);
+            gpu_case.request.dtype = ST_I64;
+            assert_int_equal(st_gpu_dispatches_of(st_gpu_case_check(context, device, &gpu_case), families[i].kernel), 1);
+        }
+}
+
+/* The one workgroup that turns counts into starts takes 8 for each of its threads at a time, and here needs three turns. */
+void st_check_many_bands(st_context *context, const char *device) {
+    enum { THREADS = 32, ROWS = 2 * 8 * THREADS + 5, COLS = 4 };
+    static uint8_t input[ROWS][COLS];
+    const uint8_t lower = 1, upper = 1;
+    const st_gpu_layout layout = {.input_bytes = sizeof input, .row_stride = COLS, .col_stride = 1, .output_rows = ROWS};
+    uint32_t state[ST_GPU_STATE_WORDS] = {0};
+    st_gpu_limits limits = st_minimum_gpu;
+    st_gpu_opened opened;
+    st_band_request request;
+    limits.invocations = THREADS;
+    for (int row = 0; row < ROWS; row++) memset(input[row], 1, (size_t)row % (COLS + 1));
+    st_band_request_init(&request, ST_U8, ROWS, COLS, &lower, &upper);
+    assert_ok(st_gpu_compose_band(&request, 1, &limits, &layout, 0, &program));
+    assert_int_equal(st_gpu_dispatches_of(&program, ST_GPU_KERNEL_BAND_SCAN), 1);
+    add_idle_groups();
+    uint32_t *starts = poisoned(program.scratch_bytes);
+    const struct buffers host = {
+        .data = {[ST_GPU_INPUT] = input, [ST_GPU_SCRATCH] = starts, [ST_GPU_STATE] = state},
+        .bytes = {[ST_GPU_INPUT] = sizeof input, [ST_GPU_SCRATCH] = program.scratch_bytes, [ST_GPU_STATE] = sizeof state}};
+    run(open_gpu(context, device, &opened), &host);
+    for (uint32_t row = 0, start = 0; row <= ROWS; start += row++ % (COLS + 1)) assert_int_equal(starts[row], start);
+    free(starts);
 }

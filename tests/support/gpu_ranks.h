@@ -24,9 +24,10 @@ typedef struct st_gpu_case {
     uint64_t input_base;                                       /* elements before the first row */
     int is_unchecked;                                          /* 1: any result will do */
     int translated;                                            /* 1: CUDA and HIP do not substitute their hand-written kernels */
+    int has_idle_groups;                                       /* 1: dispatches take the form of those with over 65,535 workgroups */
 } st_gpu_case;
 
-/* A case of ranks [lo, hi) of contiguous float32 rows of normal data, on st_minimum_gpu. */
+/* A case of ranks [lo, hi) of contiguous float32 rows of normal data, on st_minimum_gpu, with idle workgroups. */
 st_gpu_case st_gpu_case_of(int64_t rows, int64_t cols, int64_t lo, int64_t hi);
 
 /* The same along axis 0: the pixels of a stack of frames are the rows. */
@@ -47,5 +48,7 @@ void st_check_shared_windows(st_context *context, const char *device);
 void st_check_wide_sorts(st_context *context, const char *device);
 void st_check_short_rows(st_context *context, const char *device);
 void st_check_bisected_rows(st_context *context, const char *device);
+void st_check_keys_of_two_words(st_context *context, const char *device);
+void st_check_many_bands(st_context *context, const char *device);
 
 #endif

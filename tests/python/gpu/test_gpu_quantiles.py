@@ -142,6 +142,16 @@ def test_each_family_counts_nans_while_it_selects(device, use_rules, family, len
     numpy.testing.assert_allclose(*on_both(device, lambda each: each.nanquantile([0.29, 1], 1), x), 1e-6, 1e-6)
 
 
+@pytest.mark.parametrize("family, length", COUNTING)
+def test_each_family_finds_the_first_of_few_equal_medians(device, use_rules, family, length):
+    """The median is the last of three zeros. The first moves from row to row, and so meets each register of a thread."""
+    firsts, lower = numpy.linspace(0, length - 3, 19).astype(int), (length - 1) // 2 - 2
+    others = numpy.random.default_rng(length).permutation(length - 3) - lower + 0.5
+    x = st.tensor(numpy.array([[*numpy.insert(others, first, 0), 0, 0] for first in firsts], "float32")).to(device)
+    use_rules(family)
+    assert x.median(1).indices.tolist() == firsts.tolist()
+
+
 @pytest.mark.parametrize("method", ["linear", "lower", "higher", "midpoint", "nearest"])
 def test_the_kernels_round_positions_as_float64_does(device, method):
     for length, q in ((32, [0, 0.1, 0.3, 1 / 3, 0.5, 0.7, 0.9, 1]), (101, [0.29, 0.07, 0.35, 0.0005])):
