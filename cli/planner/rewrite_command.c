@@ -54,7 +54,8 @@ static const char *where_text(const st_learned_for *where, char text[256]) {
     add_range(text, 256, "cols", where->cols_min, where->cols_max);
     if (where->kind != ST_FFT) add_range(text, 256, "k", where->k_min, where->k_max);
     const size_t used = strlen(text);
-    snprintf(text + used, 256 - used, ", %d thread%s", (int)where->threads, where->threads == 1 ? "" : "s");
+    snprintf(text + used, 256 - used, ", %d thread%s%s%s", (int)where->threads, where->threads == 1 ? "" : "s",
+             strstr(where->device, " unsorted") ? ", unsorted" : "", strstr(where->device, " lengths") ? ", with lengths" : "");
     return text;
 }
 

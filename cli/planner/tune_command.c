@@ -172,9 +172,10 @@ static int32_t must_stop(void *user) {
     return st_cli_interrupted() || (run->may_abandon && seconds(run) >= (double)run->chosen->budget);
 }
 
-static int open_tuner(survey_run *run, double limit_ns) {
+static int open_tuner(survey_run *run, double seconds_per_cell) {
+    const double limit_ns = 1e9 * fmin(fmax(seconds_per_cell, LEAST_CELL_SECONDS), MOST_CELL_SECONDS);
     const st_tuner_options options = {sizeof options, !run->chosen->shapes, run->chosen->device, (uint64_t)run->chosen->seed, limit_ns, run,
-                                      must_stop, tell_wrong, keep_rejection};
+                                      must_stop, tell_wrong, keep_rejection, run->chosen->file.path ? 1e9 * seconds_per_cell : 0};
     const st_array_file *file = &run->chosen->file;
     st_status status = st_tuner_create(run->context, &options, &run->tuner);
     if (status == ST_OK && file->path) {
@@ -533,7 +534,7 @@ static int tune(const settings *chosen) {
         int64_t recorded, coarse;
         st_survey_counts(run.survey, &recorded, &coarse);
         const double share = 0.5 * (double)chosen->budget / (double)(coarse > 0 ? coarse : 1);
-        status = open_tuner(&run, 1e9 * fmin(fmax(share, LEAST_CELL_SECONDS), MOST_CELL_SECONDS));
+        status = open_tuner(&run, share);
         status = status == 0 ? st_tune_enable_kinds(&lists, run.tuner) : status;
         if (status == 0 && !reads_tables()) {
             fprintf(stderr, "spiraltorch tune: %s can be read only by other builds and Python; %s\n", chosen->out, st_last_message());

@@ -86,6 +86,15 @@ ST_API st_status st_gpu_prepare_quantiles(st_context *context, const st_quantile
 ST_API st_status st_gpu_run_prepared(const st_gpu_prepared *prepared, const st_memory_buffers *buffers, const st_memory_place *scratch,
                                      void *stream);
 
+/*
+ * Lets online autotuning (ST_SELF_REWRITE) time other kernels in the runs of a prepared plan, and switch to the fastest. The results stay
+ * the same, and runs still do not compile, allocate or wait. A graph captures the current winner, and never a trial.
+ *
+ * Returns the scratch bytes for the next run, or 0 for NULL. They may grow with a winner, so ask before each run, and give it a memory
+ * object that has nothing else behind the scratch's offset. A run with too little for the winner keeps the plan's kernels. Thread-safe.
+ */
+ST_API uint64_t st_gpu_allow_tuning(st_gpu_prepared *prepared);
+
 /* Frees a prepared plan, even while its runs are in progress. NULL is allowed. */
 ST_API void st_gpu_prepared_destroy(st_gpu_prepared *prepared);
 

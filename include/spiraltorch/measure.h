@@ -90,6 +90,7 @@ typedef struct st_tuner_options {
     int32_t (*stops)(void *user);                   /* asked between runs; not 0: the race ends here */
     void (*wrong)(void *user, const char *message); /* a candidate whose answer is wrong takes no part: its kernel, fields, and where */
     void (*rejected)(void *user, const char *message); /* a plan that led a race was not confirmed: the request, the plan, and why */
+    double admission_ns; /* time for compiling a GPU's candidates for a selection; `rejected` hears of those left out; 0: no limit */
 } st_tuner_options;
 
 /* *tuner is the caller's, for st_tuner_destroy, before st_context_destroy. ST_E_ARGUMENT; ST_E_DEVICE; ST_E_MEMORY. */
@@ -104,6 +105,8 @@ ST_API void st_tuner_destroy(st_tuner *tuner);
  * stopped (*stopped 1), where the cell was left out, or where the fallback is wrong or cannot run. Cells with the same
  * rows, cols and dtype share their data: measure them one after the other. ST_E_ARGUMENT; ST_E_MEMORY; ST_E_DEVICE.
  *
+ * Selections on a GPU are timed by its own clock if it has one, and each run starts with a cold cache.
+ *
  * Another plan than the fallback is reported only once it is confirmed. It must be faster in a second, paired comparison, which gives the
  * finding's statistics. A selection must also take at most 1.25 times the fallback's time on contrasting kinds of data and at nearby shapes.
  */
@@ -115,6 +118,15 @@ ST_API st_status st_tuner_measure(st_tuner *tuner, const st_survey_cell *cell, s
  * Errors: ST_E_ARGUMENT.
  */
 ST_API st_status st_tuner_set_data(st_tuner *tuner, st_dtype dtype, int64_t rows, int64_t cols, const void *elements);
+
+/*
+ * Makes the tuner measure selections in `order`, ST_SORTED or ST_UNSORTED, and with `lengths` unless that is NULL. Lengths are as in
+ * st_rank_buffers, for the rows of st_tuner_set_data, which must come first; they are not copied. Call this before any cell is measured.
+ *
+ * *device replaces that of st_survey_device_of for the survey's table. Its name ends in " unsorted", " lengths" or both, which limits the
+ * entries to such calls. From then on, an FFT or a matrix product is an error. Errors: ST_E_ARGUMENT.
+ */
+ST_API st_status st_tuner_set_form(st_tuner *tuner, int32_t order, const int64_t *lengths, st_survey_device *device);
 
 /*
  * Lets the tuner measure cells of ST_MATMUL, which otherwise fail with ST_E_STATE. Every tile's product is compared with the fallback's bit

@@ -31,6 +31,8 @@ extern "C" {
  *   the device's own identity, or the backend's name if caps matches no local device.
  * - for_tensors: 1 gives the plan with which tensors on that GPU run a selection. Their queue cannot repeat a call, so on WebGPU it avoids
  *   lane queues, and on a software driver long loops. It has no effect on a CPU, or on other kinds.
+ * - has_lengths: 1 gives the plan of calls with row lengths, which are tuned separately. Only a plan for st_gpu_prepare needs it: other
+ *   calls switch to that plan when they are given lengths.
  */
 typedef struct st_plan_place {
     uint32_t struct_size; /* sizeof(st_plan_place) */
@@ -38,6 +40,7 @@ typedef struct st_plan_place {
     const st_device_caps *caps;
     const char *identity;
     int64_t for_tensors;
+    int64_t has_lengths;
 } st_plan_place;
 
 /*

@@ -103,6 +103,12 @@ def test_an_entry_that_names_its_backend(explain):
         assert explain(*other, 500, 10)[1] is None
 
 
+def test_a_header_leaves_out_entries_of_unsorted_calls(tmp_path):
+    explain = build(tmp_path, write_header(tmp_path, [{**GPU, "dtype": "f32", "device": "A GPU unsorted"}]))
+    assert explain("gpu", "topk", "f32", GPU["cols_min"], 10)[1] is None
+    assert "A GPU" not in (tmp_path / "built_in.h").read_text()
+
+
 def test_only_unmeasured_entries_apply_to_unsorted_calls(explain):
     assert explain("cpu", "bottomk", "f64", 500, 10, UNSORTED="1")[1] is None
     assert explain("cpu", "bottomk", "f32", 2000, 10, UNSORTED="1")[1] is not None

@@ -33,6 +33,13 @@ def pair(key, incumbent_ns, challenger_ns):
         "incumbent_ns": incumbent_ns, "challenger_ns": challenger_ns, "first": "incumbent"}) + "\n"
 
 
+def test_trials_of_unsorted_calls_give_a_rule_for_them_alone(tmp_path, home):
+    (tmp_path / "other.ndjson").write_text("".join(pair(device_key(home) + " unsorted", 900000, 300000 + i) for i in range(12)))
+    assert ' unsorted") && ' in run("rewrite", "--apply", tmp_path / "other.ndjson", env=home, check=0).out
+    assert (answer(*PLAN, "--unsorted", env=home)["choice"]["mk"], answer(*PLAN, env=home)["choice"]["mk"]) == (2, 0)
+    assert "1 thread, unsorted\n" in run("rewrite", env=home, check=0).out
+
+
 def test_a_log_becomes_rules_that_plans_follow(tmp_path, home):
     key = device_key(home)
     log = tmp_path / "other.ndjson"

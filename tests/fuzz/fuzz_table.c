@@ -81,7 +81,7 @@ static void check_lookups(const st_table *table) {
         st_device_caps caps = identity.caps;
         caps.subgroup = query.sg;
         st_table_result result;
-        st_table_find(&view, &request, &caps, &result);
+        st_table_find(&view, &request, 0, &caps, &result);
         require(result.measured != NULL || result.hint != NULL);
         char why[192];
         if (result.hint != NULL) st_standing_text(result.hint_standing, result.hint, &identity, why);

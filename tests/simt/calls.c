@@ -50,7 +50,18 @@ static void leave_behind(void) {
     if (started == HERE) started = IN_PARENT;
 }
 
+static const char *const costly[] = {"Compile", "ModuleLoad", "Alloc", "EventCreate", "Free", "Synchronize"};
+enum { COSTLY = sizeof costly / sizeof costly[0] };
+static _Thread_local unsigned long costly_calls[COSTLY];
+
+unsigned long simt_costly_calls(const char *part) {
+    unsigned long sum = 0;
+    for (int i = 0; i < COSTLY; i++) sum += part == NULL || strcmp(part, costly[i]) == 0 ? costly_calls[i] : 0;
+    return sum;
+}
+
 int enter(const char *name, int needs) {
+    for (int i = 0; i < COSTLY; i++) costly_calls[i] += strstr(name, costly[i]) != NULL;
     pthread_mutex_lock(&lock);
     const int error = wanted_error(name);
     if (error != 0) return error;

@@ -143,6 +143,7 @@ static const char was_freed[] = "a copy comes to memory that was freed before";
 
 static int run_copy(const struct work *work) {
     const struct copy *const copy = (const struct copy *)work;
+    if (copy->bytes >= SIMT_CACHE_BYTES) evict_cache();
     if ((copy->to_made && allocation_of(copy->to) == NULL) || (copy->from_made && allocation_of(copy->from) == NULL))
         return break_down(was_freed);
     memmove(copy->to, copy->from, copy->bytes);

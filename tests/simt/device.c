@@ -121,6 +121,7 @@ int cuDeviceGetAttribute(int *value, int attribute, int device) {
         case ST_CUDA_SHARED_BYTES: *value = SIMT_SHARED_BYTES; break;
         case ST_CUDA_WARP_SIZE: *value = (int)simt_lanes(); break;
         case ST_CUDA_MULTIPROCESSORS: *value = MULTIPROCESSORS; break;
+        case ST_CUDA_L2_BYTES: *value = SIMT_CACHE_BYTES; break;
         case ST_CUDA_MAJOR: *value = architecture_of(device) / 10; break;
         case ST_CUDA_MINOR: *value = architecture_of(device) % 10; break;
         case ST_CUDA_SHARED_OPT_IN: *value = SIMT_SHARED_BYTES; break;

@@ -49,6 +49,7 @@ SAME(hipThreadExchangeStreamCaptureMode, cuThreadExchangeStreamCaptureMode, (int
 SAME(hipEventCreateWithFlags, cuEventCreate, (void **event, unsigned flags), (event, flags))
 SAME(hipEventDestroy, cuEventDestroy_v2, (void *event), (event))
 SAME(hipEventRecord, cuEventRecord, (void *event, void *stream), (event, stream))
+SAME(hipEventElapsedTime, cuEventElapsedTime, (float *milliseconds, void *start, void *end), (milliseconds, start, end))
 SAME(hipEventQuery, cuEventQuery, (void *event), (event))
 SAME(hipEventSynchronize, cuEventSynchronize, (void *event), (event))
 SAME(hiprtcCreateProgram, nvrtcCreateProgram,
@@ -134,6 +135,7 @@ int hipDeviceGetAttribute(int *value, int attribute, int device) {
                                    {ST_HIP_SHARED_BYTES, ST_CUDA_SHARED_BYTES},
                                    {ST_HIP_WARP_SIZE, ST_CUDA_WARP_SIZE},
                                    {ST_HIP_MULTIPROCESSORS, ST_CUDA_MULTIPROCESSORS},
+                                   {ST_HIP_L2_BYTES, ST_CUDA_L2_BYTES},
                                    {ST_HIP_MAJOR, ST_CUDA_MAJOR},
                                    {ST_HIP_MINOR, ST_CUDA_MINOR}};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "block.h"
@@ -139,16 +140,32 @@ struct launch {
 
 static size_t room_of(unsigned bytes) { return ((size_t)bytes + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT; }
 
+static double thread_ns(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return 1e9 * (double)now.tv_sec + (double)now.tv_nsec;
+}
+
+static _Atomic(const char *) skipped;
+
+void simt_skip(const char *kernel) { skipped = kernel; }
+
 /* Blocks run one by one, from any one on, up or down. */
 static int run_launch(const struct work *work) {
     const struct launch *const launch = (const struct launch *)work;
     void *arguments[MOST_ARGUMENTS];
     char *at = (char *)work + launch->first;
     if (launch->module->is_gone) return break_down("a kernel runs whose module was unloaded before");
+    const char *const prefix = skipped;
+    if (prefix != NULL && strncmp(launch->kernel->name, prefix, strlen(prefix)) == 0) {
+        count_kernel(launch->kernel->name, 0);
+        return 0;
+    }
     simt_memory_seen_from(launch->context);
     for (unsigned i = 0; i < launch->kernel->bytes[0]; at += room_of(launch->kernel->bytes[++i])) arguments[i] = at;
     simt_place place = launch->place;
     const unsigned count = place.blocks.x * place.blocks.y, start = simt_random_below(count), step = simt_random_below(2) ? 1 : count - 1;
+    const double start_ns = thread_ns();
     simt_order_launch(launch->kernel);
     simt_count_launch(launch->kernel->name, count, place.threads.x);
     for (unsigned i = 0, block = start; i < count; i++, block = (unsigned)(((uint64_t)block + step) % count)) {
@@ -156,6 +173,7 @@ static int run_launch(const struct work *work) {
         const char *const fault = simt_run_block(launch->kernel, &place, arguments);
         if (fault != NULL) return break_down(fault);
     }
+    count_kernel(launch->kernel->name, thread_ns() - start_ns);
     return 0;
 }
 

@@ -22,7 +22,7 @@
 /* CUresult beside those of driver.h. */
 enum { INVALID_CONTEXT = 201, NOT_FOUND = 500, LAUNCH_RESOURCES = 701, LAUNCH_FAILED = 719, CAPTURE_INVALIDATED = 901, UNKNOWN = 999 };
 
-enum { MOST_DEVICES = 16 };
+enum { MOST_DEVICES = 16, SIMT_CACHE_BYTES = 16 << 10 };
 
 /* What must have happened before a call. */
 enum { NOTHING, STARTED, IN_CONTEXT };
@@ -70,6 +70,22 @@ bool capture_forbids(void);
 bool work_may_come(void);
 unsigned long streams_left(void);
 
+/* ---- clock.c -------------------------------------------------------------------------------------------------------- */
+
+/* What kernels have done: how many of them ST_SIMT_CLOCK names, and the host's time for all. */
+struct progress {
+    uint64_t favored;
+    double ns;
+};
+
+void count_kernel(const char *name, double ns);
+struct progress progress_so_far(void);
+double elapsed_ns(struct progress interval);
+
+/* Any kernel warms the cache, and a copy of its size evicts that. A timing is warm or cold as a whole. */
+void evict_cache(void);
+void start_timing(void);
+
 /* ---- modules.c, copies.c -------------------------------------------------------------------------------------------- */
 
 /* Loads a kernel that shares no more than so many bytes. */
@@ -99,6 +115,7 @@ ST_CUDA_FUNCTIONS(PROTOTYPE)
 ST_NVRTC_FUNCTIONS(PROTOTYPE)
 ST_NVML_FUNCTIONS(PROTOTYPE)
 #undef PROTOTYPE
+int cuEventElapsedTime(float *milliseconds, void *start, void *end);
 
 /* For tests: what is to fail, as ST_SIMT_FAIL has it, on a GPU that is whole again; how many calls there were since; and how many
    contexts, streams, events, modules and pieces of memory are not given back. How often the host has waited for work, in all. */
@@ -106,12 +123,16 @@ void simt_fail(const char *what);
 unsigned long simt_calls(void);
 unsigned long simt_waits(void);
 unsigned long simt_left(void);
+/* How often this thread has compiled, loaded, allocated, freed or blocked. `part` is one of the names in calls.c, or NULL for all. */
+unsigned long simt_costly_calls(const char *part);
 /* Moves the counts of the launches that have run since the last call to *counts. */
 void simt_take_counts(simt_counts *counts);
 /* The same, but returns only the bytes that all those launches loaded and stored, so that Python need not repeat the struct. */
 uint64_t simt_take_bytes_moved(void);
 /* From now on, the input of each kernel is overwritten while it runs, or no longer. */
 void simt_change_input(int is_on);
+/* From now on, kernels whose names begin so do nothing but move the clock; NULL: none. */
+void simt_skip(const char *kernel);
 #pragma GCC visibility pop
 
 #endif

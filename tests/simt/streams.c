@@ -13,6 +13,7 @@ struct stream {
     uint64_t submitted, done;
     struct graph *graph; /* while its work is captured */
     bool is_spoilt;
+    struct progress progress; /* of its own kernels */
     int mode;
 };
 
@@ -21,6 +22,8 @@ struct event {
     struct stream *stream; /* NULL: not recorded, or over */
     uint64_t number;       /* of the last work before it */
     bool is_awaited;       /* somebody asked for it, and it had not come */
+    bool is_timed, has_time;
+    struct progress progress; /* of its stream when it came */
 };
 
 struct graph {
@@ -65,10 +68,17 @@ static void enqueue(struct stream *stream, const struct work *work) {
     stream->submitted++;
 }
 
+static int run_wait(const struct work *work);
+
 static int do_first(struct stream *stream) {
     struct work *const work = stream->first;
     stream->first = work->next;
+    const struct progress before = progress_so_far();
     const int error = why_broken() == NULL ? work->run(work) : LAUNCH_FAILED;
+    if (work->run != run_wait) {
+        stream->progress.favored += progress_so_far().favored - before.favored;
+        stream->progress.ns += progress_so_far().ns - before.ns;
+    }
     free(work);
     stream->done++;
     return error;
@@ -196,9 +206,9 @@ unsigned long streams_left(void) {
 
 int cuEventCreate(void **event, unsigned flags) {
     CALL(IN_CONTEXT);
-    (void)flags;
     struct event *const made = calloc(1, sizeof *made);
     if (made == NULL) return ST_CUDA_OUT_OF_MEMORY;
+    made->is_timed = (flags & ST_CUDA_EVENT_NO_TIMING) == 0;
     made->next = events;
     events = made;
     *event = made;
@@ -215,10 +225,27 @@ int cuEventDestroy_v2(void *event) {
     return 0;
 }
 
+struct stamp {
+    struct work work;
+    struct event *event;
+    const struct stream *stream;
+};
+
+static int run_stamp(const struct work *work) {
+    const struct stamp *const stamp = (const struct stamp *)work;
+    struct event *event = events;
+    while (event != NULL && event != stamp->event) event = event->next; /* it may have been destroyed */
+    start_timing();
+    if (event != NULL) event->progress = stamp->stream->progress;
+    return 0;
+}
+
 int cuEventRecord(void *event, void *stream) {
     CALL(IN_CONTEXT);
     struct event *const here = event;
     here->stream = stream_of(stream);
+    here->has_time = here->is_timed && here->stream->graph == NULL; /* a captured event has none */
+    if (here->has_time) submit(stream, &(struct stamp){{NULL, sizeof(struct stamp), run_stamp}, here, here->stream}.work);
     here->number = here->stream->submitted;
     here->is_awaited = false;
     return 0;
@@ -228,6 +255,8 @@ int cuEventRecord(void *event, void *stream) {
 int cuEventQuery(void *event) {
     CALL(IN_CONTEXT);
     struct event *const asked = event;
+    if (asked->is_timed && asked->stream != NULL && !asked->has_time) return break_down("a captured event is queried");
+    if (asked->is_timed && capture_forbids()) return ST_CUDA_CAPTURE_UNSUPPORTED;
     if (asked->stream == NULL || asked->stream->done >= asked->number) return 0;
     waits += !asked->is_awaited;
     asked->is_awaited = true;
@@ -241,6 +270,19 @@ int cuEventSynchronize(void *event) {
     if (asked->stream == NULL || asked->stream->done >= asked->number) return 0;
     waits++;
     return finish_until(asked->stream, asked->number);
+}
+
+int cuEventElapsedTime(float *milliseconds, void *start, void *end) {
+    CALL(IN_CONTEXT);
+    enum { INVALID_HANDLE = 400 };
+    const struct event *const both[] = {start, end};
+    for (int i = 0; i < 2; i++) {
+        if (!both[i]->has_time) return INVALID_HANDLE;
+        if (both[i]->stream != NULL && both[i]->stream->done < both[i]->number) return ST_CUDA_NOT_READY;
+    }
+    const struct progress first = both[0]->progress, last = both[1]->progress;
+    *milliseconds = (float)(1e-6 * elapsed_ns((struct progress){last.favored - first.favored, last.ns - first.ns}));
+    return 0;
 }
 
 /* ---- graphs: what a caller may capture of our work ------------------------------------------------------------------ */

@@ -58,7 +58,7 @@ static st_status publish_a_winner(int port) {
     st_status status = plan_on_gpu(context, &plan);
     if (status == ST_OK) status = st_redis_sync_create(&context->resources.host, &sharing, &sync);
     if (status != ST_OK) return status;
-    const st_tally key = st_tally_of(&plan, CUDA);
+    const st_tally key = st_tally_of(&plan, CUDA, 0);
     st_choice winner = plan.choice;
     winner.wg /= 2;
     for (int i = 0; i < 500; i++) (void)st_tally_add_pair(tallies, ST_TALLIES, &key, &winner, 2000, 1000);
@@ -70,7 +70,7 @@ static st_status publish_a_winner(int port) {
 
 static void assert_wish_arrives(st_context *context, const st_plan *plan) {
     st_shared_wish wish;
-    ST_WAIT_UNTIL(st_wish_board_find(&context->learner->wishes, CUDA, &plan->request, &wish), usleep(1000));
+    ST_WAIT_UNTIL(st_wish_board_find(&context->learner->wishes, CUDA, &plan->request, 0, &wish), usleep(1000));
     assert_int_equal(wish.choice.wg, plan->choice.wg / 2);
 }
 

@@ -30,7 +30,7 @@ NOT_BOUND = {
     r"st_dtype_name": "short names of dtypes; Python has NumPy's",
     r"st_stream_ready": "a stream that is asked for more than it has is refused by st_stream_pushed",
     r"st_passes_\w+": "windows with indices, for the CLI and MPI; stream_quantile calls st_quantile_stream_*",
-    r"st_memory_bytes|st_execute_rank_on": "memory on a device: arrays there keep their own, and wait on streams",
+    r"st_execute_rank_on": "memory on a device: arrays there keep their own, and wait on streams",
     r"st_fft_(request_in(it|vert)|workspace|choice|run_on)": "transforms: the extension fills requests itself, and runs on the host",
     r"st_view_(?!init$)\w+": "strided views: NumPy has them, and their indices",
     r"st_embedding_(open|next|points|close)": "a training an epoch at a time, for pictures; embed() has its own progress",

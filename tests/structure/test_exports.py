@@ -13,7 +13,8 @@ BUILD = os.environ.get("ST_BUILD", str(ROOT / "build/release"))
 # What glibc 2.17 has as well, in a version that a later one, up to 2.36, replaced.
 RENEWED = set("dladdr dlclose dlerror dlopen dlsym exp exp2 fcntl64 fstat64 fstatat64 gai_cancel gai_error gai_suspend getaddrinfo_a hypot log "
               "log2 lstat64 pow pthread_create pthread_join pthread_mutex_trylock pthread_once pthread_sigmask stat64 "
-              "__libc_start_main fstat fstatat lstat powf pthread_attr_setstacksize pthread_condattr_setclock pthread_detach stat".split())
+              "__libc_start_main fstat fstatat lstat powf pthread_attr_getstacksize pthread_attr_setstacksize "
+              "pthread_condattr_setclock pthread_detach stat".split())
 
 
 def declared():

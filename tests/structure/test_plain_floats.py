@@ -15,7 +15,8 @@ NEED_NONE = {
     "finds something, or gives what an object holds":
         r"\w+_(at|find|name|info|status|counts?|dtype)|st_value_(hold|read|gradient|changed|want_gradient|is_leaf)"
         r"|st_tape_(borrow|join|on_fallback|use_threads_of)|st_value_(data|device|fingerprint|share|share_gradient|view|lend|replace|restore|set_elements)"
-        r"|st_delimited_(text|line|rewind)|st_fft_choice|st_tensor_(size|view)|st_table_unknown|st_gpu_address|st_features",
+        r"|st_delimited_(text|line|rewind)|st_fft_choice|st_tensor_(size|view)|st_table_unknown|st_gpu_address|st_features"
+        r"|st_gpu_allow_tuning",
     "goes by integers": r"st_view_(check|index)|st_topos_guard_(depth|volume)|st_(fft|spiralk)_workspace|st_stream_ready|st_fresh_seed"
                         r"|st_race_most_measurements|st_result_type|st_process_memory|st_agent_(sender|message_size)|st_key_encoder_\w+"
                         r"|st_grouping_open",

@@ -16,7 +16,7 @@ ROOT = "spiraltorch"
 # Top-level modules and subpackages, lowest first. Each may import only from the lines above its own.
 LAYERS = """
     _engine _moved multiprocessing wgpu_native
-    capi causal kdsl torch tuning
+    capi causal kdsl torch
     _core
     _environment _inputs _jax_devices transformers
     _results _search amp statistics
@@ -24,7 +24,7 @@ LAYERS = """
     _partitioned
     _accelerate _jax _statistics dask numpy planning spark
     _gpu
-    _tensor xarray
+    _tensor tuning xarray
     distributed
     _hyperbolic _io accelerator autograd backends fft linalg mesh on_cuda overrides random return_types sparse special testing
     cuda distributions hub lorentz poincare serialization zspace

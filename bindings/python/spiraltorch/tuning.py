@@ -116,12 +116,13 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
          dtypes: Sequence[str] = _DTYPES, threads: Sequence[int] | None = None,
          device: str | None = "auto", budget: float = _BUDGET, out: str | os.PathLike[str] = "tuner.json", install: bool = False,
          resume: bool = False, seed: int = 1, progress: bool | None = None, replace: bool = False,
-         data: Any = None, axis: int | None = None, verbose: bool | None = None) -> Tuning:
+         data: Any = None, axis: int | None = None, verbose: bool | None = None, sorted: bool = True, lengths: Any = None) -> Tuning:
     """Measures which plans are fastest here, and writes a table that says so.
 
-    data: an array in host memory to measure on, along `axis` (the last by default), instead of generated data. It needs k, and
-        replaces shapes and dtypes. The defaults then are "topk", the current number of threads, and a budget of 4 seconds. An
+    data: an array or tensor to measure on, along `axis` (the last by default), instead of generated data. It needs k, and replaces
+        shapes and dtypes. The defaults then are "topk", its own GPU or the current number of threads, and a budget of 4 seconds. An
         installed result applies to all data of that shape and nearby shapes, so a plan that is much slower on other data is rejected.
+    sorted, lengths: as in topk; lengths need data. The result applies only to such calls.
     shapes: pairs of rows and columns; k: how many are kept of a row; None is a grid that begins coarse, and grows finer where
         neighbours chose differently. kinds, dtypes: what is measured (a result applies only to its own dtype).
         "fft" measures transforms of rows lines of cols complex numbers, whose parts are float32 or float64; k is not read for them.
@@ -146,9 +147,17 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     start = kept = time.monotonic()
     _check_lists(k=k, kinds=kinds, dtypes=dtypes, threads=threads)
     matrix, is_moved = None, False
+    if not sorted and ("fft" in kinds or "matmul" in kinds):
+        raise ValueError("sorted: applies only to selections; leave it out, or tune fft and matmul in another call")
     if data is not None:
         _check_with_data(shapes, k, kinds, dtypes, resume)
+        data, own_device, own_dtype = _on_host(data, "data")
+        if own_device is not None and device not in (None, "auto", own_device, own_device.removesuffix(":0")):
+            raise ValueError(f"device: is {device!r}, but data is on {own_device}; leave device out, or pass a copy on the host")
+        device = own_device or device
         matrix, dtype, is_moved = _as_matrix(data, -1 if axis is None else axis)
+        dtype = own_dtype or dtype
+        lengths = None if lengths is None else _as_lengths(lengths, *matrix.shape)
         if k is not None and max(k) > matrix.shape[1]:
             raise ValueError(f"k: {max(k)} is more than the {matrix.shape[1]} elements along the axis of data")
         shapes, dtypes = [matrix.shape], [dtype]
@@ -156,8 +165,9 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
         budget = _DATA_BUDGET if budget is _BUDGET else budget
         if threads is None and _engine.Survey(["topk"], dtypes, None, shapes, [1], device, 1.0, seed).device[0] == "cpu":
             threads = [_engine.get_num_threads()]
-    elif axis is not None:
-        raise ValueError("axis: needs data; pass an array, or leave axis out")
+    elif axis is not None or lengths is not None:
+        name = "lengths" if axis is None else "axis"
+        raise ValueError(f"{name}: needs data; pass an array, or leave {name} out")
     budget = float(budget)
     if not budget > 0:
         raise ValueError("budget: give seconds above 0")
@@ -166,13 +176,15 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     elif replace:
         warnings.warn("replace: has no effect without install=True; pass that too, or leave replace out", stacklevel=2)
     survey = _engine.Survey(list(kinds), list(dtypes), None if threads is None else list(threads),
-                            None if shapes is None else list(shapes), None if k is None else list(k), device, budget, seed)
-    lists = repr((kinds, dtypes, threads, shapes, k)).replace("\n", " ")
+                            None if shapes is None else list(shapes), None if k is None else list(k), device, budget, seed,
+                            matrix is not None)
+    if matrix is not None:
+        survey.set_data(matrix, dtypes[0], *matrix.shape)
+    survey.set_form(sorted, lengths)
+    lists = repr((kinds, dtypes, threads, shapes, k)).replace("\n", " ") + " unsorted" * (not sorted)
     signature = "|".join([_engine.__version__, *survey.device, lists]).replace("\n", " ")
     table = os.fspath(out)
     state = _state_beside(table, survey.device[-1], lists, resume)
-    if matrix is not None:
-        survey.set_data(matrix, dtypes[0], *matrix.shape)
     if resume:
         survey.load(state, _FINISHED * _is_finished(_heading(state)) + signature)
     resumed = survey.counts()["cells"]
@@ -258,6 +270,31 @@ def _check_with_data(shapes: object, k: Sequence[int] | None, kinds: Sequence[st
             raise ValueError(f"kinds: the time of {name} does not depend on the data; pass shapes instead")
     if k is None or not hasattr(k, "__len__") or len(k) == 0:
         raise ValueError("k: with data, give a list of how many elements to select per row, such as k=[8]")
+
+
+def _on_host(x: Any, name: str) -> tuple[Any, str | None, str | None]:
+    """Return a host copy of x if it is on a GPU, the id of that GPU, and the dtype if the copy has another. The tuner uploads it again."""
+    from ._gpu import views
+
+    if isinstance(x, _engine.Value):
+        return (x, None, None) if x._device is None else (x.detach().cpu(), x._device, None)  # type: ignore[attr-defined]
+    if not views._is_on_gpu(x):
+        return x, None, None
+    copy, seen = views._download(x, name)
+    return copy, seen.device, seen.dtype
+
+
+def _as_lengths(given: Any, rows: int, cols: int) -> Any:
+    import numpy
+
+    copy, device, _ = _on_host(given, "lengths")
+    lengths = numpy.asarray(copy).ravel()
+    if lengths.dtype.kind not in "iu":
+        raise TypeError(f"lengths: has dtype {lengths.dtype}; pass integers")
+    if lengths.size != rows:
+        raise ValueError(f"lengths: has {lengths.size} elements; give one for each of the {rows} rows of data")
+    lengths = lengths.astype("int64")
+    return lengths if device is None else lengths.clip(0, cols)  # as a call does with lengths on a GPU
 
 
 def _as_matrix(data: Any, axis: int) -> tuple[Any, str, bool]:

@@ -293,6 +293,7 @@ static PyMethodDef functions[] = {
     {"_array", st_py_own_rebuild, METH_VARARGS, "_array(dtype, shape, data, /)\n--\n\nAn Array out of a pickle."},
     {"_gpu_band", st_py_gpu_band, METH_VARARGS, "Counts or gathers a band of rows on a GPU, and returns its size."},
     {"_gpu_dlpack", st_py_gpu_dlpack, METH_VARARGS, "How an array lies on a GPU, by its __dlpack__."},
+    {"_gpu_download", st_py_gpu_download, METH_VARARGS, "Return a copy of bytes on a GPU."},
     {"_gpu_memory", st_py_gpu_memory, METH_VARARGS, "Memory on a GPU, and its address."},
     {"_generation", st_py_generation, METH_NOARGS, "A number that changes whenever the context is replaced."},
     {"_set_in_task", st_py_set_in_task, METH_O, "Set whether this thread runs a cluster's task, and return the previous value."},

@@ -124,6 +124,7 @@ st_status st_gpu_backend_open(const st_host *host, const char *name, uint64_t ke
     if (device != NULL) {
         backend->band = gpu_band;
         backend->memory = &st_gpu_memory_calls;
+        self->run_timed = st_gpu_run_timed;
     }
 #endif
     return ST_OK;

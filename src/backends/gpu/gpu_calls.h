@@ -36,6 +36,18 @@ typedef struct st_gpu_span {
     uint64_t offset, bytes; /* multiples of limits.offset_alignment and of 4 */
 } st_gpu_span;
 
+/* Identifies a submission, and needs no cleanup. 0 means none and counts as complete. */
+typedef uint64_t st_gpu_ticket;
+
+/* Times one run by the device's clock, from the start of its first program to the end of its last. */
+typedef struct st_gpu_timer {
+    int32_t is_started; /* set by a run, and cleared by read_timer; clear it yourself if the run fails */
+    int32_t stage;      /* this and the rest are private to the driver */
+    void *handles[2];
+    st_gpu_buffer *readback;
+    st_gpu_ticket ticket;
+} st_gpu_timer;
+
 /*
  * Spans indexed by binding number (ST_GPU_* in gpu_program.h). The driver supplies NUMBERS. For input, values and indices, each step binds
  * its own slice, relative to the span's offset. Other spans are bound whole. A writable buffer (values, indices, scratch, state) must not
@@ -43,16 +55,16 @@ typedef struct st_gpu_span {
  */
 typedef struct st_gpu_bindings {
     st_gpu_span span[ST_GPU_BINDINGS];
+    st_gpu_timer *timer; /* NULL: the program is not timed */
 } st_gpu_bindings;
-
-/* Identifies a submission, and needs no cleanup. 0 means none and counts as complete. */
-typedef uint64_t st_gpu_ticket;
 
 /* The constant properties of an open device. */
 typedef struct st_gpu_opened {
     st_gpu_limits limits;                   /* lanes is 0 if the subgroup size varies or subgroups are disabled */
     uint64_t buffer_bytes;                  /* largest buffer */
+    uint64_t cache_bytes;                   /* the last-level cache, or a guess */
     double timeout;                         /* seconds per wait */
+    int breaks_captures;                    /* work in one thread would invalidate another's graph capture */
     void (*adapt)(st_gpu_program *program); /* substitutes device-specific kernels; may be NULL */
 } st_gpu_opened;
 
@@ -107,6 +119,14 @@ typedef struct st_gpu_calls {
     /* Maps the first bytes of a readback buffer after its commands have finished. The memory is valid until unmap. */
     st_status (*map)(void *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory);
     void (*unmap)(void *device, st_gpu_buffer *readback);
+
+    /*
+     * open_timer fills a zeroed timer, which is closed even if that fails; ST_E_UNSUPPORTED means that the device has no clock. Once a
+     * timed run is submitted, call read_timer until it returns 1. It never waits. *ns is 0 if the driver gave no valid time.
+     */
+    st_status (*open_timer)(void *device, st_gpu_timer *timer);
+    int (*read_timer)(void *device, st_gpu_timer *timer, double *ns);
+    void (*close_timer)(void *device, st_gpu_timer *timer);
 } st_gpu_calls;
 
 #endif

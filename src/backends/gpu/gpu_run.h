@@ -42,6 +42,8 @@ typedef struct st_gpu_self {
     struct st_gpu_tables *tables; /* of transforms: twiddle_cache.h */
     _Atomic(st_gpu_client *) tensors; /* the tensor runtime's queue; NULL until it is used */
     st_gpu_checks checks;
+    /* `run` of st_backend_memory with a timer. It is a pointer, because its callers are also in builds without GPUs. */
+    st_status (*run_timed)(void *self, const st_plan *plan, const st_backend_buffers *buffers, st_gpu_timer *timer, void **fence);
 } st_gpu_self;
 
 /* What one execution on host memory works in: its program, and a block that rows are packed in. */
@@ -60,6 +62,7 @@ st_status st_gpu_view_on(void *self, const st_view *view, int64_t first, int64_t
 st_status st_gpu_transform(st_gpu_self *self, const st_fft_request *request, const st_choice *choices, const void *input, void *output);
 st_status st_gpu_transform_on(void *self, const st_fft_request *request, const st_choice *choices, const st_backend_place *input,
                               const st_backend_place *output, void **fence);
+st_status st_gpu_run_timed(void *self, const st_plan *plan, const st_backend_buffers *buffers, st_gpu_timer *timer, void **fence);
 extern const st_backend_memory st_gpu_memory_calls;
 
 /* st_gpu_run for several windows in place of the plan's (window_run.h), unless they are NULL. */

@@ -13,6 +13,7 @@ struct selection {
     st_gpu_execution execution;
     st_plan plan;
     st_backend_buffers buffers;
+    st_gpu_timer *timer; /* until it is recorded: a repetition is not timed */
 };
 
 static st_gpu_layout layout_of(const st_rank_request *request, const st_backend_buffers *buffers) {
@@ -88,6 +89,8 @@ static st_status record(st_gpu_self *self, const st_gpu_opened *opened, st_gpu_e
                                          [ST_GPU_VALUES] = st_gpu_place_span(&selection->buffers.values),
                                          [ST_GPU_INDICES] = st_gpu_place_span(&selection->buffers.indices),
                                          [ST_GPU_STATE] = {execution->state->handle, 0, ST_GPU_STATE_WORDS * 4}}};
+    bindings.timer = selection->timer;
+    selection->timer = NULL;
     if (list_bytes > 0) bindings.span[ST_GPU_LISTS] = (st_gpu_span){execution->lists->handle, 0, list_bytes};
     st_gpu_layout layout = layout_of(&selection->plan.request, &selection->buffers);
     const uint64_t input_rows = (uint64_t)selection->plan.request.rows;
@@ -135,7 +138,8 @@ static st_status check_fallback(st_gpu_self *self, const st_gpu_opened *opened, 
     return self_check(self, opened, &selection->plan, &selection->buffers);
 }
 
-static st_status begin(st_gpu_self *self, const st_plan *plan, const st_backend_buffers *buffers, void *commands, void **fence) {
+static st_status begin(st_gpu_self *self, const st_plan *plan, const st_backend_buffers *buffers, void *commands, st_gpu_timer *timer,
+                       void **fence) {
     const st_backend_place *const places[ST_GPU_PLACES] = {&buffers->input, &buffers->row_list, &buffers->lengths, &buffers->values,
                                                            &buffers->indices};
     st_gpu_opened opened;
@@ -148,6 +152,7 @@ static st_status begin(st_gpu_self *self, const st_plan *plan, const st_backend_
     struct selection *selection = (struct selection *)(void *)execution;
     selection->plan = *plan;
     selection->buffers = *buffers;
+    selection->timer = timer;
     execution->record = record;
     execution->check_fallback = check_fallback;
     execution->finds_nan = plan->request.nan_rule == ST_NAN_ERROR;
@@ -155,7 +160,11 @@ static st_status begin(st_gpu_self *self, const st_plan *plan, const st_backend_
 }
 
 static st_status begin_run(void *self, const st_plan *plan, const st_backend_buffers *buffers, void **fence) {
-    return begin(self, plan, buffers, NULL, fence);
+    return begin(self, plan, buffers, NULL, NULL, fence);
+}
+
+st_status st_gpu_run_timed(void *self, const st_plan *plan, const st_backend_buffers *buffers, st_gpu_timer *timer, void **fence) {
+    return begin(self, plan, buffers, NULL, timer, fence);
 }
 
 const st_backend_memory st_gpu_memory_calls = {.struct_size = sizeof(st_backend_memory),
@@ -170,5 +179,5 @@ const st_backend_memory st_gpu_memory_calls = {.struct_size = sizeof(st_backend_
                                                .view = st_gpu_view_on};
 
 st_status st_gpu_record_on(st_gpu_self *self, const st_plan *plan, const st_backend_buffers *buffers, void *commands, void **recording) {
-    return begin(self, plan, buffers, commands, recording);
+    return begin(self, plan, buffers, commands, NULL, recording);
 }

@@ -34,6 +34,7 @@ enum {
     ST_CUDA_SHARED_BYTES = 8, /* of a block, static */
     ST_CUDA_WARP_SIZE = 10,
     ST_CUDA_MULTIPROCESSORS = 16,
+    ST_CUDA_L2_BYTES = 38,
     ST_CUDA_MAJOR = 75, /* compute capability */
     ST_CUDA_MINOR = 76,
     ST_CUDA_SHARED_OPT_IN = 97 /* of a block, opt-in per function */
@@ -132,6 +133,7 @@ enum {
     ST_HIP_SHARED_BYTES = 74,
     ST_HIP_WARP_SIZE = 87,
     ST_HIP_MULTIPROCESSORS = 63,
+    ST_HIP_L2_BYTES = 19,
     ST_HIP_MAJOR = 23,
     ST_HIP_MINOR = 61
 };

@@ -3,6 +3,7 @@
 #ifndef ST_SIMT_INTEROP_H
 #define ST_SIMT_INTEROP_H
 
+#include "gpu/gpu_calls.h"
 #include "gpu/merge_program.h"
 #include "gpu/quantile_program.h"
 #include "spiraltorch/backend.h"
@@ -25,7 +26,7 @@ st_status st_simt_finish_stream(const st_backend *backend, void *stream);
 typedef struct st_simt_prepared st_simt_prepared;
 st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_simt_prepared **prepared, uint64_t *scratch_bytes);
 st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_buffers *buffers, const st_backend_place *scratch,
-                                  void *stream);
+                                  st_gpu_timer *timer, void *stream); /* timer: NULL, as it must be in a capture */
 void st_simt_prepared_close(st_simt_prepared *prepared);
 
 /* The same for quantiles. */
@@ -58,6 +59,7 @@ st_status st_simt_copy(const st_backend *backend, const st_simt_copying *copying
 /* Fences in callers' streams. st_simt_event_calls waits for an event, and releases it, which a failed st_simt_record may need too. */
 st_status st_simt_record(const st_backend *backend, void *stream, void **event);
 st_status st_simt_await(const st_backend *backend, void *event, void *stream);
+int st_simt_is_capturing(const st_backend *backend, void *stream); /* also 1 after an error */
 extern const st_backend_memory st_simt_event_calls;
 
 #endif

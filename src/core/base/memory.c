@@ -63,7 +63,15 @@ static void leave_signals(sigset_t *before) {
 static int create_thread(struct thread_start *start) {
     sigset_t before; /* a thread begins with the mask of whoever starts it */
     leave_signals(&before);
-    const int refused = pthread_create(&start->thread, NULL, thread_main, start);
+    /* The online tuner's thread compiles GPU kernels, for which the default stacks of macOS and musl are too small. */
+    enum { MIN_STACK_BYTES = 2 << 20 };
+    pthread_attr_t attributes;
+    size_t bytes = 0;
+    pthread_attr_init(&attributes);
+    pthread_attr_getstacksize(&attributes, &bytes);
+    if (bytes < MIN_STACK_BYTES) pthread_attr_setstacksize(&attributes, MIN_STACK_BYTES);
+    const int refused = pthread_create(&start->thread, &attributes, thread_main, start);
+    pthread_attr_destroy(&attributes);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return refused;
 }

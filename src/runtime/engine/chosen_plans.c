@@ -21,7 +21,8 @@ st_sources st_sources_of(const st_context *context, int32_t position) {
 }
 
 st_status st_target_decide(const st_context *context, const st_target *target, st_plan *plan) {
-    const st_sources sources = st_sources_of(context, target->position);
+    st_sources sources = st_sources_of(context, target->position);
+    sources.has_lengths = target->has_lengths;
     return st_decide(&context->registry.items[target->position], &target->caps, &target->request, &sources, NULL, plan, NULL);
 }
 

@@ -18,6 +18,8 @@
 #include "engine/tables.h"
 #include "online/learner.h"
 
+typedef struct st_resident_tuning st_resident_tuning;
+
 struct st_context {
     st_resources resources; /* first: st_resources_of finds them there */
     uint64_t number;        /* from 1; no other context of this process has it, before or after */
@@ -35,6 +37,7 @@ struct st_context {
     double table_weights[ST_BACKEND_CALLER]; /* settings.h */
     st_gpus gpus;
     st_learner *learner;           /* NULL: nothing is learned */
+    st_resident_tuning *resident;  /* NULL: nothing is learned from calls on a GPU's own memory */
     _Atomic(st_scratch *) scratch; /* what the last run worked in; NULL: none is kept, or a run has it */
     _Atomic(st_context *) tensor_planner; /* st_context_plan_matmul_with; read under the lock of an accelerator */
 };

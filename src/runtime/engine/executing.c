@@ -102,6 +102,19 @@ static st_status run_or_stand_in(st_context *context, const st_plan *plan, int32
     return stand_in(context, &plan->request, *checked);
 }
 
+/* Not inlined, so that other calls have no second plan on their stack. */
+__attribute__((noinline)) static st_status run_with_lengths(st_context *context, const st_plan *plan, int32_t position, uint64_t wanted,
+                                                            const st_rank_buffers *checked) {
+    st_plan tuned;
+    size_t bytes = 0;
+    int is_tuned = st_plan_for_lengths(context, position, plan, &tuned);
+    if (is_tuned && checked->workspace != NULL)
+        is_tuned = scratch_bytes(context, &context->registry.items[position], &tuned, ST_WORKSPACE_ASKED, &bytes) == ST_OK &&
+                   bytes <= checked->workspace_size;
+    if (is_tuned) return run_or_stand_in(context, &tuned, position, ST_WORKSPACE_ASKED, checked);
+    return run_or_stand_in(context, plan, position, wanted, checked);
+}
+
 /* Runs a plan that was revised or just made, for the device at `position`; wanted as for scratch_bytes. */
 static st_status execute(st_context *context, const st_plan *plan, int32_t position, uint64_t wanted, const st_rank_buffers *buffers) {
     st_rank_buffers checked;
@@ -109,6 +122,7 @@ static st_status execute(st_context *context, const st_plan *plan, int32_t posit
     const st_status status = st_buffers_check(&plan->request, buffers, &checked);
     if (status != ST_OK || checked.row_list_count == 0 || st_request_width(&plan->request) == 0) return status;
     st_stoppable_begin(&call, &context->resources.stops);
+    if (checked.lengths != NULL) return st_stoppable_end(&call, run_with_lengths(context, plan, position, wanted, &checked));
     return st_stoppable_end(&call, run_or_stand_in(context, plan, position, wanted, &checked));
 }
 

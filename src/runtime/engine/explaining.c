@@ -34,6 +34,7 @@ static st_status look(const st_context *context, const st_rank_request *request,
     if ((status = st_target_find(context, request, own.device, own.caps, &scene->target)) != ST_OK) return status;
     scene->device = &context->registry.items[scene->target.position];
     scene->sources = st_sources_of(context, scene->target.position);
+    scene->sources.has_lengths = own.has_lengths != 0;
     st_rank_request *resolved = &scene->target.request;
     scene->is_for_gpu_tensors = own.for_tensors != 0 && st_is_gpu(scene->target.caps.backend) && resolved->kind <= ST_WINDOW;
     if (scene->is_for_gpu_tensors) st_gpu_request_of_tensor(resolved);

@@ -7,7 +7,7 @@
 
 st_status st_transform_plans(const st_context *context, const st_fft_request *request, int32_t number, st_plan plans[2]) {
     st_rank_request asked = st_transform_axis_request(request, number);
-    st_target target;
+    st_target target = {.has_lengths = 0};
     asked.threads = 1;
     st_status status = st_target_find(context, &asked, "cpu", NULL, &target);
     if (status == ST_OK) status = st_target_plan(context, &target, &plans[0], NULL);

@@ -157,7 +157,7 @@ static void run_pair(st_transform_lesson *lesson, st_lesson_run *run, const st_c
     if (!run->turn.is_told || ns <= 0) return;
     st_plan told = lesson->plans[run->plan];
     told.choice = *choice;
-    st_learner_tell(learner, &told, ST_BACKEND_CPU - 1, ns);
+    st_learner_tell(learner, &told, ST_BACKEND_CPU - 1, 0, ns);
 }
 
 /* Both plans, one after the other; what they give may differ by rounding errors. */
@@ -195,7 +195,7 @@ void st_transform_lesson_begin(st_transform_lesson *lesson, st_lesson_run *run) 
     *run = (st_lesson_run){.turn.role = ST_TURN_PLAIN};
     if (lesson->context->learner == NULL) return; /* it was closed since */
     run->plan = (int32_t)(atomic_fetch_add_explicit(&lesson->runs, 1, memory_order_relaxed) % (uint32_t)lesson->plan_count);
-    st_learner_begin(lesson->context->learner, &lesson->plans[run->plan], ST_BACKEND_CPU - 1, &run->turn);
+    st_learner_begin(lesson->context->learner, &lesson->plans[run->plan], ST_BACKEND_CPU - 1, 0, &run->turn);
     if (run->turn.time_counts > 0) run->start_ns = st_clock_ns();
 }
 
@@ -205,7 +205,8 @@ void st_transform_lesson_end(st_transform_lesson *lesson, st_lesson_run *run) {
     const double ns = st_is_stopped() ? 0 : (double)(st_clock_ns() - run->start_ns);
     st_learner_end(learner, &run->turn, ns);
     if (run->turn.role == ST_TURN_PLAIN) {
-        if (run->turn.is_told && lesson->own >= 0 && ns > 0) st_learner_tell(learner, &lesson->plans[lesson->own], ST_BACKEND_CPU - 1, ns);
+        if (run->turn.is_told && lesson->own >= 0 && ns > 0)
+            st_learner_tell(learner, &lesson->plans[lesson->own], ST_BACKEND_CPU - 1, 0, ns);
         return;
     }
     if (atomic_flag_test_and_set(&lesson->is_busy)) {

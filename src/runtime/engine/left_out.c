@@ -11,6 +11,7 @@
 #include "engine/gpu_verdicts.h"
 #include "engine/gpus.h"
 #include "engine/online_tuning.h"
+#include "engine/resident_tuning.h"
 #include "gpu/fft_calls.h"
 #include "gpu/window_run.h"
 #include "online/learning_settings.h"
@@ -88,6 +89,8 @@ st_status st_learning_run(const st_context *context, int32_t position, const st_
 st_status st_learning_amend(const st_context *context, int32_t position, const st_sources *sources, st_plan *plan, st_decision *decision) {
     return ST_OK;
 }
+
+st_status st_resident_run(const st_context *context, st_resident_call *call) { return ST_E_UNSUPPORTED; }
 
 /* No context has a learner, so no FFT has a lesson. */
 st_wish_board *st_learner_wishes(st_learner *learner) { return NULL; }

@@ -66,6 +66,8 @@ st_status st_tuner_create(st_context *context, const st_tuner_options *options, 
     if (status != ST_OK) return status;
     options = &given;
     if (!(options->limit_ns >= 0)) return st_fail(ST_E_ARGUMENT, "options.limit_ns is %g; it must be at least 0", options->limit_ns);
+    if (!(options->admission_ns >= 0))
+        return st_fail(ST_E_ARGUMENT, "options.admission_ns is %g; it must be at least 0", options->admission_ns);
     if ((status = st_device_find(context, options->device, &position)) != ST_OK) return status;
     st_tuner *made = st_allocate_zeroed(&context->resources.host, sizeof *made);
     if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for a tuner");
@@ -93,6 +95,7 @@ static int has_callers_data(const st_tuner *tuner) { return tuner->data != NULL 
 st_status st_tuner_set_data(st_tuner *tuner, st_dtype dtype, int64_t rows, int64_t cols, const void *elements) {
     ST_PLAIN_FLOATS;
     if (tuner == NULL || elements == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", tuner == NULL ? "tuner" : "elements");
+    if (tuner->lengths != NULL) return st_fail(ST_E_ARGUMENT, "tuner has the lengths of other data; make another tuner");
     if (st_dtype_size(dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is not a dtype", dtype);
     if (rows < 1 || cols < 1) return st_fail(ST_E_ARGUMENT, "%s is less than 1", rows < 1 ? "rows" : "cols");
     st_release(&tuner->context->resources.host, tuner->input, tuner->input_bytes);
@@ -102,6 +105,23 @@ st_status st_tuner_set_data(st_tuner *tuner, st_dtype dtype, int64_t rows, int64
     tuner->rows = rows;
     tuner->cols = cols;
     tuner->dtype = dtype;
+    return ST_OK;
+}
+
+st_status st_tuner_set_form(st_tuner *tuner, int32_t order, const int64_t *lengths, st_survey_device *device) {
+    ST_PLAIN_FLOATS;
+    if (tuner == NULL || device == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", tuner == NULL ? "tuner" : "device");
+    if (order != ST_SORTED && order != ST_UNSORTED) return st_fail(ST_E_ARGUMENT, "order is %d; use ST_SORTED or ST_UNSORTED", order);
+    if (lengths != NULL && !has_callers_data(tuner)) return st_fail(ST_E_ARGUMENT, "lengths need data; call st_tuner_set_data first");
+    for (int64_t row = 0; lengths != NULL && row < tuner->rows; row++)
+        if (lengths[row] < 0 || lengths[row] > tuner->cols)
+            return st_fail(ST_E_ARGUMENT, "lengths[%lld] is %lld; it must be from 0 to %lld", (long long)row, (long long)lengths[row],
+                           (long long)tuner->cols);
+    const st_status status = st_survey_device_of(tuner->context, tuner->device, device);
+    if (status != ST_OK) return status;
+    tuner->order = order;
+    tuner->lengths = lengths;
+    st_append_form(device->device, sizeof device->device, st_form_of(&(st_rank_request){.order = order}, lengths != NULL));
     return ST_OK;
 }
 
@@ -143,6 +163,17 @@ void st_cell_request(const st_survey_cell *cell, st_rank_request *request) {
     request->threads = cell->threads;
 }
 
+st_status st_tuner_current_plan(const st_tuner *tuner, const st_survey_cell *cell, st_plan *plan) {
+    st_rank_request request;
+    st_plan tuned;
+    int32_t position;
+    st_cell_request(cell, &request);
+    request.order = tuner->order;
+    const st_status status = st_request_plan(tuner->context, &request, tuner->device, NULL, plan, &position, NULL);
+    if (status == ST_OK && tuner->lengths != NULL && st_plan_for_lengths(tuner->context, position, plan, &tuned)) *plan = tuned;
+    return status;
+}
+
 static void add_plan(struct contest *contest, const st_plan *plan) {
     for (int32_t i = 0; i < contest->count; i++)
         if (memcmp(&contest->plans[i].choice, &plan->choice, sizeof plan->choice) == 0) return;
@@ -163,11 +194,12 @@ static st_status gather(struct contest *contest) {
     int32_t count = 0;
     st_plan plan;
     st_cell_request(contest->cell, &request);
+    request.order = tuner->order;
     st_status status = st_plan_fallback(tuner->context, &request, tuner->device, &plan);
     if (status != ST_OK) return status;
     add_plan(contest, &plan);
     /* Rules or a table may have picked a good plan that is not among the candidates. */
-    if (st_plan_request(tuner->context, &request, tuner->device, NULL, &plan) == ST_OK && !st_gpu_hands_over(&plan) &&
+    if (st_tuner_current_plan(tuner, contest->cell, &plan) == ST_OK && !st_gpu_hands_over(&plan) &&
         plan.predicted_ns <= CURRENT_PLAN_SLOWDOWN * contest->plans[0].predicted_ns)
         add_plan(contest, &plan);
     status = st_rank_candidates(tuner->context, &request, tuner->device, choices, ST_RACE_MOST, &count);
@@ -245,7 +277,11 @@ static st_status compare_with_reference(struct contest *contest, const struct an
     st_status status = open_answer(contest, &right);
     if (status != ST_OK) return status;
     const st_rank_request *request = &contest->plans[0].request;
-    const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = contest->tuner->data, .values = right.memory, .indices = right.indices};
+    const st_rank_buffers buffers = {.struct_size = sizeof buffers,
+                                     .input = contest->tuner->data,
+                                     .lengths = contest->tuner->lengths,
+                                     .values = right.memory,
+                                     .indices = right.indices};
     st_rank_request resolved;
     st_rank_buffers checked;
     status = st_request_check(request, contest->tuner->context->resources.threads, &resolved);
@@ -265,7 +301,7 @@ int st_tuner_is_stopped(const st_tuner *tuner) { return tuner->options.stops != 
 
 st_status st_tuner_run(const st_tuner *tuner, st_trial *trial, const st_plan *plan, int64_t repetitions, double *ns) {
     if (tuner->timer != NULL) return tuner->timer(tuner->options.user, trial, plan, repetitions, ns);
-    return st_trial_run(trial, plan, repetitions, ns);
+    return st_trial_time(trial, plan, repetitions, ns);
 }
 
 static int32_t give_up(struct contest *contest, st_status status) {
@@ -375,8 +411,10 @@ static st_status confirm(const struct contest *contest, int32_t winner, st_surve
     const st_duel duel = {{contest->plans[0], contest->plans[winner]}, contest->trial, contest->kernel};
     char where[ST_REASON_BYTES] = "";
     if (!st_has_kernel_trial(contest->cell)) {
-        const st_robustness_check nearby = {
-            .context = contest->tuner->context, .plan = &contest->plans[winner], .range = st_range_around(contest->cell)};
+        const st_robustness_check nearby = {.context = contest->tuner->context,
+                                            .plan = &contest->plans[winner],
+                                            .range = st_range_around(contest->cell),
+                                            .has_lengths = contest->tuner->lengths != NULL};
         const st_status status = st_verify_in_range(&nearby, where);
         if (status != ST_OK) return status;
     }
@@ -438,7 +476,9 @@ static st_status enter(struct contest *contest, st_survey_finding *finding, int3
     }
     if (status == ST_OK) status = st_tuner_prepare_data(tuner, contest->cell);
     if (status == ST_OK) status = open_answers(contest);
-    if (status == ST_OK) status = st_trial_open(tuner->context, &contest->plans[0], tuner->data, &contest->trial);
+    if (status == ST_OK) status = st_trial_open_with(tuner->context, &contest->plans[0], tuner->data, tuner->lengths, &contest->trial);
+    if (status == ST_OK && is_on_gpu(contest) && tuner->options.admission_ns > 0)
+        contest->count = st_admit_candidates(tuner, contest->trial, contest->plans, contest->count);
     return status == ST_OK ? race(contest, finding, stopped) : status;
 }
 
@@ -449,8 +489,8 @@ st_status st_tuner_measure(st_tuner *tuner, const st_survey_cell *cell, st_surve
     *finding = (st_survey_finding){.struct_size = sizeof *finding, .cell = *cell};
     *stopped = 0;
     if (cell->rows < 1 || (cell->k < 1 && cell->kind != ST_FFT)) return st_fail(ST_E_ARGUMENT, "cell.%s is less than 1", cell->rows < 1 ? "rows" : "k");
-    if (st_has_kernel_trial(cell) && has_callers_data(tuner))
-        return st_fail(ST_E_ARGUMENT, "cell.kind is %s; the tuner's data is for selections", cell->kind == ST_FFT ? "ST_FFT" : "ST_MATMUL");
+    if (st_has_kernel_trial(cell) && (has_callers_data(tuner) || tuner->order != ST_SORTED))
+        return st_fail(ST_E_ARGUMENT, "cell.kind is %s; the tuner's data or order is for selections", cell->kind == ST_FFT ? "ST_FFT" : "ST_MATMUL");
     const st_host *host = &tuner->context->resources.host;
     struct contest *contest = st_allocate_zeroed(host, sizeof *contest);
     if (contest == NULL) return st_fail(ST_E_MEMORY, "no memory for a cell");

@@ -19,9 +19,11 @@ struct st_tuner {
     size_t input_bytes;
     int64_t rows, cols;
     st_dtype dtype;
+    int32_t order;
+    const int64_t *lengths; /* of the caller's data, or NULL */
     int64_t wrong;
     const st_kernel_trial_calls *matmul; /* NULL until st_tuner_enable_matmul */
-    st_trial_timer timer;                /* replaces st_trial_run, so that tests can supply timings; usually NULL */
+    st_trial_timer timer;                /* replaces st_trial_time, so that tests can supply timings; usually NULL */
     st_tuner_gain *confirmed;            /* the comparisons that confirmed winners */
     size_t confirmed_count, confirmed_bytes;
 };
@@ -37,11 +39,29 @@ st_status st_tuner_open_kernel_trial(const st_tuner *tuner, const st_survey_cell
 
 void st_cell_request(const st_survey_cell *cell, st_rank_request *request);
 
+/* The plan that the context makes for a cell in the tuner's form. Errors as st_plan_request. */
+st_status st_tuner_current_plan(const st_tuner *tuner, const st_survey_cell *cell, st_plan *plan);
+
+/* st_trial_open for rows with lengths, unless these are NULL. They are valid, and must outlive the trial. */
+st_status st_trial_open_with(st_context *context, const st_plan *plan, const void *input, const int64_t *lengths, st_trial **trial);
+
+/*
+ * st_trial_run for tuning. On a GPU, it times single runs on a cold cache by the device's clock, and scales their time to `repetitions`. If
+ * there is no such clock, it times one batch by the host's, of which only the first run is cold.
+ */
+st_status st_trial_time(st_trial *trial, const st_plan *plan, int64_t repetitions, double *ns);
+
 /* Returns nonzero if the `stops` callback asks to stop. */
 int st_tuner_is_stopped(const st_tuner *tuner);
 
-/* Calls st_trial_run, or the tuner's timer. */
+/* Calls st_trial_time, or the tuner's timer. */
 st_status st_tuner_run(const st_tuner *tuner, st_trial *trial, const st_plan *plan, int64_t repetitions, double *ns);
+
+/*
+ * Reorders a GPU's candidates, of which the first stays, and compiles as many as the tuner's admission_ns allows: at least two. Returns
+ * their number, and tells the `rejected` callback of the rest.
+ */
+int32_t st_admit_candidates(const st_tuner *tuner, st_trial *trial, st_plan *plans, int32_t count);
 
 /* Two plans for one cell, and where they run. */
 enum { ST_BEFORE, ST_AFTER, ST_SIDES };

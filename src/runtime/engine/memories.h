@@ -49,6 +49,11 @@ st_status st_memory_list_check(const st_context *context, int32_t position, cons
 st_status st_memory_place_check(const st_context *context, int32_t position, const char *name, const st_memory_place *place, int64_t low,
                                 int64_t high, int64_t size, st_backend_place *checked);
 
+/* st_execute_rank_on with exactly this plan. If `timer` is not NULL, the device must be a built-in GPU. */
+struct st_gpu_timer;
+st_status st_execute_exactly_on(st_context *context, const st_plan *plan, const st_memory_buffers *buffers, struct st_gpu_timer *timer,
+                                st_fence **fence);
+
 /* Checks a band's places; rows is at least 1. */
 st_status st_band_places_check(const st_context *context, int32_t position, const st_band_request *resolved,
                                const st_band_places *places, st_backend_band *checked);

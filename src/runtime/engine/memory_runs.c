@@ -5,12 +5,27 @@
 #include "base/struct_compat.h"
 #include "engine/memories.h"
 #include "engine/planning.h"
+#include "engine/resident_tuning.h"
 #include "rank/request.h"
 #include "spiraltorch/band.h"
 
-st_status st_execute_rank_on(st_context *context, const st_plan *plan, const st_memory_buffers *buffers, st_fence **fence) {
-    ST_PLAIN_FLOATS;
-    st_plan revised;
+typedef struct unprepared_call {
+    st_resident_call call;
+    const st_backend *backend;
+    const st_backend_buffers *buffers;
+    void **fence;
+} unprepared_call;
+
+static st_status launch_unprepared(const st_resident_call *call, const st_resident_launch *launch) {
+    const unprepared_call *whole = (const unprepared_call *)call;
+    void *self = whole->backend->self;
+    if (launch->timer == NULL) return whole->backend->memory->run(self, launch->plan, whole->buffers, whole->fence);
+    return ((st_gpu_self *)self)->run_timed(self, launch->plan, whole->buffers, launch->timer, whole->fence);
+}
+
+static st_status execute_on(st_context *context, const st_plan *plan, const st_memory_buffers *buffers, int is_exact, st_gpu_timer *timer,
+                            st_fence **fence) {
+    st_plan revised, tuned;
     st_backend_buffers checked;
     int32_t position;
     if (fence != NULL) *fence = NULL;
@@ -22,9 +37,25 @@ st_status st_execute_rank_on(st_context *context, const st_plan *plan, const st_
     if ((status = st_memory_buffers_check(context, position, &revised.request, buffers, &checked)) != ST_OK) return status;
     st_fence *made;
     if ((status = st_fence_open(context, position, &made)) != ST_OK) return status;
-    if (checked.output_rows > 0 && st_request_width(&revised.request) > 0)
-        status = backend->memory->run(backend->self, &revised, &checked, &made->handle);
+    if (checked.output_rows == 0 || st_request_width(&revised.request) == 0) return st_fence_hand_over(made, ST_OK, fence);
+    const int has_lengths = checked.lengths.memory != NULL;
+    if (has_lengths && !is_exact && st_plan_for_lengths(context, position, &revised, &tuned)) revised = tuned;
+    unprepared_call whole = {{&revised, position, has_lengths, .launch = launch_unprepared}, backend, &checked, &made->handle};
+    if (context->resident != NULL && !is_exact && checked.row_list.memory == NULL)
+        status = st_resident_run(context, &whole.call);
+    else
+        status = launch_unprepared(&whole.call, &(st_resident_launch){.plan = &revised, .timer = timer});
     return st_fence_hand_over(made, status, fence);
+}
+
+st_status st_execute_rank_on(st_context *context, const st_plan *plan, const st_memory_buffers *buffers, st_fence **fence) {
+    ST_PLAIN_FLOATS;
+    return execute_on(context, plan, buffers, 0, NULL, fence);
+}
+
+st_status st_execute_exactly_on(st_context *context, const st_plan *plan, const st_memory_buffers *buffers, st_gpu_timer *timer,
+                                st_fence **fence) {
+    return execute_on(context, plan, buffers, 1, timer, fence);
 }
 
 /* Rows without columns start at 0, and so does what is behind them. */

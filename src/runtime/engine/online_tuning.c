@@ -13,6 +13,7 @@
 #include "base/poison.h"
 #include "device/gpu_substitutes.h"
 #include "engine/planning.h"
+#include "engine/resident_tuning.h"
 #include "engine/robustness.h"
 #include "online/learner.h"
 #include "online/learning_settings.h"
@@ -41,7 +42,7 @@ static st_shape_range bucket_range(const st_rank_request *request) {
 
 /*
  * A winner must hold up against the default. If rules or a table select another plan, holding up against that one is enough.
- * Only the CPU's plans are checked. This thread's stack may be too small for a GPU driver, and the program's calls would wait for the GPU.
+ * Only the CPU's plans are timed on other data, since the program's calls would wait for the GPU.
  */
 static void check_winner(void *user, const st_plan *winner, const st_choice *unlearned, char reason[ST_SETBACK_BYTES]) {
     st_robustness_check check = {.context = user, .plan = winner, .range = bucket_range(&winner->request), .timer = time_unless_stopped};
@@ -59,6 +60,18 @@ static void check_winner(void *user, const st_plan *winner, const st_choice *unl
     if (status != ST_OK) snprintf(reason, ST_SETBACK_BYTES, "it could not be checked: %.200s", st_last_message());
 }
 
+/* The winner is verified for the shapes that have come, but its rule is for the whole bucket. */
+static void check_resident_winner(void *user, const st_plan *winner, const st_choice *unlearned, char reason[ST_SETBACK_BYTES]) {
+    const st_robustness_check check = {.context = user, .plan = winner, .range = bucket_range(&winner->request), .has_lengths = 1};
+    char where[ST_REASON_BYTES];
+    (void)unlearned;
+    reason[0] = '\0';
+    if (st_verify_in_range(&check, where) != ST_OK)
+        snprintf(reason, ST_SETBACK_BYTES, "it could not be checked: %.200s", st_last_message());
+    else if (where[0] != '\0')
+        snprintf(reason, ST_SETBACK_BYTES, "it is wrong %s", where);
+}
+
 /* ---- opening ---------------------------------------------------------------------------------------------------------- */
 
 static st_sources sources_of(void *user, int32_t position) { return st_own_sources_of(user, position); }
@@ -73,7 +86,7 @@ static const char *obstacle(const st_context *context, const st_settings *settin
     return NULL;
 }
 
-static void warn(const st_context *context, const char *what, const char *why) {
+void st_learning_warn(const st_context *context, const char *what, const char *why) {
     char text[ST_MESSAGE_BYTES + 128];
     const st_host *host = &context->resources.host;
     snprintf(text, sizeof text, "%s: %s", what, why);
@@ -97,7 +110,7 @@ static int is_sharing_asked(void) {
 static void warn_of_server(const st_context *context) {
     char why[ST_MESSAGE_BYTES + 64];
     snprintf(why, sizeof why, "%s; " ST_SHARING_ADVICE, st_last_message());
-    warn(context, "tuning results are not shared", why);
+    st_learning_warn(context, "tuning results are not shared", why);
 }
 
 void st_learning_open(st_context *context, const st_settings *settings) {
@@ -107,14 +120,16 @@ void st_learning_open(st_context *context, const st_settings *settings) {
                               .parser = context->parser.struct_size != 0 ? &context->parser : st_own_json_parser(),
                               .user = context,
                               .sources = sources_of,
-                              .check_winner = check_winner};
+                              .check_winner = check_winner,
+                              .check_resident_winner = check_resident_winner,
+                              .run_errand = st_resident_prepare};
     if (context->heuristics != ST_HEURISTICS_ALL) return;
     st_status status = st_learning_asked(&setup.has_trials);
     if (status == ST_OK && !setup.has_trials && !is_sharing_asked()) return;
     if (status == ST_OK) status = st_learning_read(&setup.rules);
     if (status == ST_OK) status = st_sharing_read(&setup.sharing);
     const char *why = status != ST_OK ? st_last_message() : setup.has_trials ? obstacle(context, settings) : NULL;
-    if (why != NULL) warn(context, "no learning", why);
+    if (why != NULL) st_learning_warn(context, "no learning", why);
     if (status != ST_OK) return;
     if (why != NULL) setup.has_trials = 0;
     if (read_server(&setup.sharing) != ST_OK) warn_of_server(context);
@@ -129,6 +144,7 @@ void st_learning_add_gpus(st_context *context) {
 void st_learning_close(st_context *context) {
     st_learner_close(context->learner);
     context->learner = NULL;
+    st_resident_close(context);
 }
 
 int st_learning_pause(st_context *context, st_learner_setup *setup) {
@@ -139,20 +155,19 @@ int st_learning_pause(st_context *context, st_learner_setup *setup) {
 }
 
 void st_learning_resume(st_context *context, const st_learner_setup *setup) {
-    if (st_learner_open(setup, &context->learner) != ST_OK) warn(context, "no learning", st_last_message());
+    if (setup->has_trials) st_resident_open(context);
+    if (st_learner_open(setup, &context->learner) == ST_OK) return;
+    st_learning_warn(context, "no learning", st_last_message());
+    st_resident_close(context);
 }
 
 /* ---- running ---------------------------------------------------------------------------------------------------------- */
 
 static int has_tuned_request(const st_plan *plan) {
-    return plan->request.row_stride == plan->request.cols && plan->request.col_stride == 1 && st_is_tuned_order(&plan->request);
+    return plan->request.row_stride == plan->request.cols && plan->request.col_stride == 1;
 }
 
-/* Whole contiguous rows, planned by the library. The time of a plan that hands over says nothing about its Choice. */
-static int is_learnable(const st_plan *plan, const st_rank_buffers *checked) {
-    if (st_gpu_hands_over(plan)) return 0;
-    return plan->source != ST_SOURCE_CALLER && checked->row_list == NULL && checked->lengths == NULL && has_tuned_request(plan);
-}
+int st_is_learnable(const st_plan *plan) { return plan->source != ST_SOURCE_CALLER && has_tuned_request(plan) && !st_gpu_hands_over(plan); }
 
 static uint64_t workspace_bytes(const st_context *context, int32_t position, const st_plan *plan) {
     const st_backend *backend = &context->registry.items[position].backend;
@@ -234,8 +249,9 @@ static int check_poisoned(const st_context *context, int32_t position, const st_
 }
 
 /* A challenger goes on to answer calls of the whole bucket, whose data may need dispatches that this call's did not. */
-static int check_in_bucket(const st_context *context, const st_plan *plan) {
-    const st_robustness_check bucket = {.context = (st_context *)(uintptr_t)context, .plan = plan, .range = bucket_range(&plan->request)};
+static int check_in_bucket(const st_context *context, const st_plan *plan, int has_lengths) {
+    const st_robustness_check bucket = {
+        .context = (st_context *)(uintptr_t)context, .plan = plan, .range = bucket_range(&plan->request), .has_lengths = has_lengths};
     char where[ST_REASON_BYTES];
     st_trace *const trace = st_swap_trace(NULL);
     st_path_log *const paths = st_swap_path_log(NULL);
@@ -259,7 +275,8 @@ static void check_challenger(const st_context *context, int32_t position, const 
         outcome = check_poisoned(context, position, &other, *checked, run, &other_ns);
     if (outcome == ST_CHECK_SAME && st_is_gpu(plan->caps.backend)) {
         outcome = check(context, position, &other, checked, run, &other_ns); /* the first time included compiling and poisoning */
-        if (outcome == ST_CHECK_SAME && !st_is_far_slower(other_ns, ns)) outcome = check_in_bucket(context, &other);
+        if (outcome == ST_CHECK_SAME && !st_is_far_slower(other_ns, ns))
+            outcome = check_in_bucket(context, &other, checked->lengths != NULL);
     }
     if (outcome == ST_CHECK_DIFFERENT) st_learning_tell_wrong(context, position, &other);
     turn->lost_ns = (double)(st_clock_ns() - start);
@@ -303,8 +320,8 @@ st_status st_learning_run(const st_context *context, int32_t position, const st_
     st_turn turn;
     st_plan other;
     st_status status;
-    if (!is_learnable(plan, checked)) return run(context, registered, plan, wanted, *checked);
-    st_learner_begin(context->learner, plan, position, &turn);
+    if (checked->row_list != NULL || !st_is_learnable(plan)) return run(context, registered, plan, wanted, *checked);
+    st_learner_begin(context->learner, plan, position, st_form_of(&plan->request, checked->lengths != NULL), &turn);
     const int is_replaced = turn.has_choice && replace(context, position, plan, checked, &turn.choice, &other);
     const st_plan *runs = is_replaced ? &other : plan;
     if (is_replaced) wanted = ST_WORKSPACE_ASKED;
@@ -312,7 +329,7 @@ st_status st_learning_run(const st_context *context, int32_t position, const st_
     const double ns = time_of(context, position, runs, wanted, checked, run, &status);
     if (st_learner_end(context->learner, &turn, turn.has_choice && !is_replaced ? 0 : ns))
         audit(context, position, runs, *checked, run, &turn);
-    if (turn.is_told && status == ST_OK) st_learner_tell(context->learner, runs, position, ns);
+    if (turn.is_told && status == ST_OK) st_learner_tell(context->learner, runs, position, checked->lengths != NULL, ns);
     if (turn.role == ST_TURN_CHECK && status == ST_OK) check_challenger(context, position, plan, checked, run, ns, &turn);
     return status;
 }
@@ -342,7 +359,10 @@ st_status st_learning_amend(const st_context *context, int32_t position, const s
     st_learner_view view;
     st_status status = ST_OK;
     if (context->learner == NULL || sources->identity != NULL || !st_same_hardware(&plan->caps, &device->info.caps)) return ST_OK;
-    if (!has_tuned_request(plan) || !st_learner_look(context->learner, plan, position, &view)) return ST_OK;
+    const int32_t form = st_form_of(&plan->request, sources->has_lengths);
+    if (!has_tuned_request(plan) || (!st_learner_look(context->learner, plan, position, form | ST_FORM_RESIDENT, &view) &&
+                                     !st_learner_look(context->learner, plan, position, form, &view)))
+        return ST_OK;
     if (!is_same(&view.runner, &planned.choice) && view.is_learned) {
         status = st_decide(device, &planned.caps, &planned.request, sources, &view.runner, plan, NULL);
         plan->source = planned.source == ST_SOURCE_DSL ? ST_SOURCE_DSL : ST_SOURCE_SOFTLOGIC;

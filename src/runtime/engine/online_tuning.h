@@ -29,6 +29,9 @@ enum { ST_WORKSPACE_ALIGNMENT = 64 };
 typedef st_status (*st_runner)(const st_context *context, const st_registered *registered, const st_plan *plan, uint64_t wanted,
                                st_rank_buffers checked);
 
+/* Whether a plan is the library's own, for contiguous rows. The time of a plan that hands over says nothing about its Choice. */
+int st_is_learnable(const st_plan *plan);
+
 /* Calls `run` on validated buffers with the revised plan, a learned replacement for it, or a trial plan. */
 st_status st_learning_run(const st_context *context, int32_t position, const st_plan *plan, uint64_t wanted, const st_rank_buffers *checked,
                           st_runner run);
@@ -38,6 +41,9 @@ st_status st_learning_run(const st_context *context, int32_t position, const st_
  * adopted or withdrawn a plan. Errors as st_decide.
  */
 st_status st_learning_amend(const st_context *context, int32_t position, const st_sources *sources, st_plan *plan, st_decision *decision);
+
+/* Passes "what: why" to the host. */
+void st_learning_warn(const st_context *context, const char *what, const char *why);
 
 /* Warns that a trial plan on the device at `position` gave different results from the current plan. */
 void st_learning_tell_wrong(const st_context *context, int32_t position, const st_plan *plan);

@@ -23,6 +23,7 @@ st_status st_target_plan(const st_context *context, const st_target *target, st_
     st_plan_key key = st_plan_key_of(&target->request, target->position, &target->caps);
     /* Beside the element's type, which is a small number: plans from before other machines were heard are not found again. */
     if (context->learner != NULL) key.words[0] ^= (uint64_t)(atomic_load_explicit(&context->extensions->wishes(context->learner)->edition, memory_order_relaxed) & 0xffffff) << 8;
+    key.words[0] ^= (uint64_t)target->has_lengths << 7;
     if (st_plan_cache_find(context->plans, &key, &answer)) {
         plan->struct_size = sizeof *plan;
         plan->source = answer.source;
@@ -123,6 +124,7 @@ static st_status find_device(const st_context *context, const char *device, cons
 st_status st_target_find(const st_context *context, const st_rank_request *request, const char *device,
                          const st_device_caps *caps, st_target *target) {
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    target->has_lengths = 0;
     st_status status = st_planned_request_check(request, context->resources.threads, &target->request);
     if (status == ST_OK) status = find_device(context, device, caps, target);
     return status == ST_OK ? st_kind_check(&context->registry.items[target->position], &target->request) : status;
@@ -131,6 +133,7 @@ st_status st_target_find(const st_context *context, const st_rank_request *reque
 st_status st_request_plan(const st_context *context, const st_rank_request *request, const char *device, const st_device_caps *caps,
                           st_plan *plan, int32_t *position, uint64_t *workspace) {
     st_target target;
+    target.has_lengths = 0;
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     st_status status = st_planned_request_check(request, context->resources.threads, &target.request);
     if (status != ST_OK) return status;
@@ -144,6 +147,15 @@ st_status st_request_plan(const st_context *context, const st_rank_request *requ
     }
     if (status == ST_OK) *position = target.position;
     return status;
+}
+
+int st_plan_for_lengths(const st_context *context, int32_t position, const st_plan *plan, st_plan *tuned) {
+    const int has_results = context->tables.table != NULL || context->rules.book.learned.count > 0 || context->learner != NULL;
+    if (!has_results || plan->source == ST_SOURCE_CALLER) return 0;
+    st_target target = {.request = plan->request, .position = position, .automatic = plan->automatic, .caps = plan->caps};
+    if (st_target_plan(context, &target, tuned, NULL) != ST_OK || memcmp(&tuned->choice, &plan->choice, sizeof plan->choice) != 0) return 0;
+    target.has_lengths = 1;
+    return st_target_plan(context, &target, tuned, NULL) == ST_OK && memcmp(&tuned->choice, &plan->choice, sizeof plan->choice) != 0;
 }
 
 st_status st_plan_request(st_context *context, const st_rank_request *request, const char *device, const st_device_caps *caps,

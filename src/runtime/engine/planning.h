@@ -11,6 +11,7 @@ typedef struct st_target {
     st_rank_request request;
     int32_t position;
     int32_t automatic; /* 1: auto picked the device */
+    int32_t has_lengths;
     st_device_caps caps;
 } st_target;
 
@@ -59,6 +60,12 @@ st_status st_plan_revise(const st_context *context, const st_plan *plan, st_plan
  * among them, may on what they hold just then: ST_WORKSPACE_ASKED.
  */
 uint64_t st_plan_workspace(const st_context *context, const st_registered *registered, const st_plan *plan);
+
+/*
+ * A request does not say whether its call has lengths. For one that has, this replaces the planner's own plan, once revised, with the one
+ * that was tuned with lengths. Returns 0 if the plan stays.
+ */
+int st_plan_for_lengths(const st_context *context, int32_t position, const st_plan *plan, st_plan *tuned);
 
 /* What plans for the device at a position may draw on. Lives as long as the context, unless that is reloaded. */
 st_sources st_sources_of(const st_context *context, int32_t position);

@@ -162,7 +162,7 @@ st_status st_verify_in_range(const st_robustness_check *check, char where[ST_REA
         st_plan plans[SIDES];
         const char *wrong_on = NULL;
         st_status status = make_plans(check, shapes[i], plans);
-        if (status == ST_OK) status = st_verify_plan(check->context, &plans[TUNED], &wrong_on);
+        if (status == ST_OK) status = st_verify_plan(check->context, &plans[TUNED], check->has_lengths, &wrong_on);
         if (status != ST_OK && status != ST_E_UNSUPPORTED) return status; /* a refusal is not a wrong answer */
         if (wrong_on != NULL)
             snprintf(where, ST_REASON_BYTES, "on %s of %lldx%lld k %lld", wrong_on, (long long)shapes[i].rows, (long long)shapes[i].cols,

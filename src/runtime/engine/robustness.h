@@ -14,6 +14,7 @@ typedef struct st_robustness_check {
     const st_plan *plan;       /* the tuned plan */
     const st_choice *baseline; /* NULL: the default plan of each shape */
     st_shape_range range;      /* the shapes that would get the plan's Choice */
+    int has_lengths;           /* verification includes rows with lengths */
     st_trial_timer timer;
     void *user;
 } st_robustness_check;

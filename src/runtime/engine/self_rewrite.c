@@ -141,10 +141,17 @@ static const st_registered *device_of(const st_context *context, const st_arm *a
         const st_registered *device = &context->registry.items[*position];
         char identity[256];
         if (!device->info.available || st_spiralk_identity(&device->info, identity) != ST_OK) continue;
-        const st_bucket bucket = st_bucket_of(&arm->requests[0], identity, device->backend.kernel_hash(device->backend.self));
+        st_bucket bucket = st_bucket_of(&arm->requests[0], identity, device->backend.kernel_hash(device->backend.self));
+        st_append_form(bucket.device, sizeof bucket.device, st_form_in(arm->bucket.device));
         if (strcmp(bucket.device, arm->bucket.device) == 0) return device;
     }
     return NULL;
+}
+
+static st_sources sources_for(const st_context *context, const st_arm *arm, int32_t position) {
+    st_sources sources = st_sources_of(context, position);
+    sources.has_lengths = (st_form_in(arm->bucket.device) & ST_FORM_LENGTHS) != 0;
+    return sources;
 }
 
 /* The rule that follows from an arm that won, and writing it. */
@@ -165,7 +172,7 @@ static st_status conclude(const replay *all, const st_arm *arm, int apply, char 
         return ST_OK;
     }
     st_learned_line line = {.bucket = arm->bucket, .learned = now, .pairs = arm->evidence.pairs, .gain = trials->gain, .bet = trials->bet};
-    const st_sources sources = st_sources_of(all->context, position);
+    const st_sources sources = sources_for(all->context, arm, position);
     st_status status =
         st_rule_weigh(device, &device->info.caps, &sources, arm->requests, arm->request_count, &arm->challenger, &arm->incumbent, &line);
     if (status == ST_OK) {
@@ -209,7 +216,7 @@ static st_status check_adoption(const replay *all, const st_arm *arm, int32_t *a
         if ((search.rule.fields >> field & 1) && st_choice_get(&search.rule.choice, field) != st_choice_get(&arm->challenger, field))
             return ST_OK;
     /* A rule names only some fields, so it also matches variations of its plan. The planner tells them apart. */
-    st_sources sources = st_sources_of(all->context, position);
+    st_sources sources = sources_for(all->context, arm, position);
     sources.learned_from = ST_LEARNED_GIVEN;
     sources.learned = &search.rule;
     for (int32_t i = 0; i < arm->request_count && status == ST_OK && !*adopted; i++) {

@@ -10,6 +10,7 @@
 #include "engine/memories.h"
 #include "engine/planning.h"
 #include "engine/quantiles.h"
+#include "engine/resident_tuning.h"
 #include "rank/request.h"
 #include "simt/interop.h"
 #include "spiraltorch/gpu.h"
@@ -17,11 +18,12 @@
 struct st_gpu_prepared {
     st_context *context;
     int32_t position;
-    st_rank_request request;
+    st_plan plan; /* of quantiles, only its request */
     uint64_t scratch_bytes;
-    st_simt_prepared *handle; /* NULL if there are no quantiles to compute */
-    int64_t result_size;      /* of a quantile, in bytes; 0 for a plan */
-    int64_t result_count;     /* elements from the first quantile to the last */
+    _Atomic uint64_t tuned_scratch_bytes; /* what st_gpu_allow_tuning answers; 0 until it is called */
+    st_simt_prepared *handle;             /* NULL if there are no quantiles to compute */
+    int64_t result_size;                  /* of a quantile, in bytes; 0 for a plan */
+    int64_t result_count;                 /* elements from the first quantile to the last */
 };
 
 #ifdef ST_SIMT
@@ -118,7 +120,7 @@ st_status st_gpu_prepare(st_context *context, const st_plan *plan, st_gpu_prepar
     if (status != ST_OK) return status;
     if (revised.request.nan_rule == ST_NAN_ERROR)
         return st_fail(ST_E_UNSUPPORTED, "nan_rule is error, but a prepared plan is asynchronous: use another rule, or st_gpu_rank_on");
-    made.request = revised.request;
+    made.plan = revised;
     status = st_simt_prepare(backend_at(context, made.position), &revised, &made.handle, &made.scratch_bytes);
     return status == ST_OK ? hand_over(&made, prepared, scratch_bytes) : status;
 }
@@ -143,7 +145,7 @@ st_status st_gpu_prepare_quantiles(st_context *context, const st_quantile_reques
     if (status == ST_OK) status = check_quantiles(context, request, q, &made.position);
     if (status != ST_OK) return status;
     if (request->rows == 0 || request->count == 0) return hand_over(&made, prepared, scratch_bytes);
-    made.request = st_gpu_quantile_selection(request, 0, 1);
+    made.plan.request = st_gpu_quantile_selection(request, 0, 1);
     made.result_size = st_dtype_size(st_quantile_dtype(request->dtype, request->method));
     made.result_count = (request->rows - 1) * request->value_row_stride + (request->count - 1) * request->value_stride + 1;
     st_gpu_quantiles quantiles = {.request = *request, .q = q};
@@ -155,7 +157,7 @@ st_status st_gpu_prepare_quantiles(st_context *context, const st_quantile_reques
 
 static st_status run_quantiles(const st_gpu_prepared *prepared, const st_memory_buffers *buffers, const st_backend_place *scratch,
                                void *stream) {
-    const int64_t size = st_dtype_size(prepared->request.dtype), result_bytes = prepared->result_count * prepared->result_size;
+    const int64_t size = st_dtype_size(prepared->plan.request.dtype), result_bytes = prepared->result_count * prepared->result_size;
     st_backend_buffers checked = {0};
     st_memory_buffers given;
     int64_t low, high;
@@ -164,12 +166,56 @@ static st_status run_quantiles(const st_gpu_prepared *prepared, const st_memory_
     if (status != ST_OK) return status;
     if (given.indices.memory != NULL || given.lengths.memory != NULL || given.row_list.memory != NULL || given.values_stride != 0)
         return st_fail(ST_E_ARGUMENT, "buffers: quantiles take only input and values; the strides of values are in the request");
-    st_request_extent(&prepared->request, &low, &high); /* which was checked */
+    st_request_extent(&prepared->plan.request, &low, &high); /* which was checked */
     status = st_memory_place_check(prepared->context, prepared->position, "input", &given.input, low, high, size, &checked.input);
     if (status == ST_OK)
         status = st_memory_place_check(prepared->context, prepared->position, "values", &given.values, 0, result_bytes,
                                        prepared->result_size, &checked.values);
     return status == ST_OK ? st_simt_launch_quantiles(prepared->handle, &checked, scratch, stream) : status;
+}
+
+uint64_t st_gpu_allow_tuning(st_gpu_prepared *prepared) {
+    uint64_t unset = 0;
+    if (prepared == NULL) return 0;
+    if (prepared->context->resident == NULL) return prepared->scratch_bytes;
+    if (prepared->tuned_scratch_bytes == 0) atomic_compare_exchange_strong(&prepared->tuned_scratch_bytes, &unset, prepared->scratch_bytes);
+    return prepared->tuned_scratch_bytes;
+}
+
+static st_status prepare_alternative(const st_backend *backend, const st_plan *plan, void **handle, uint64_t *scratch_bytes) {
+    st_simt_prepared *made = NULL;
+    const st_status status = st_simt_prepare(backend, plan, &made, scratch_bytes);
+    *handle = made;
+    return status;
+}
+
+static void close_alternative(void *handle) { st_simt_prepared_close(handle); }
+
+typedef struct prepared_call {
+    st_resident_call call;
+    st_simt_prepared *handle;
+    const st_backend_buffers *buffers;
+    st_backend_place scratch;
+} prepared_call;
+
+static st_status launch_prepared(const st_resident_call *call, const st_resident_launch *launch) {
+    const prepared_call *whole = (const prepared_call *)call;
+    const st_backend_place scratch = launch->scratch != NULL ? (st_backend_place){launch->scratch, 0} : whole->scratch;
+    st_simt_prepared *handle = launch->handle != NULL ? launch->handle : whole->handle;
+    return st_simt_launch_prepared(handle, whole->buffers, &scratch, launch->timer, call->stream);
+}
+
+static st_status run_tuned(st_gpu_prepared *prepared, const st_backend_buffers *buffers, const st_memory_place *scratch, void *stream) {
+    static const st_preparer preparer = {prepare_alternative, close_alternative, st_simt_is_capturing};
+    prepared_call whole = {{&prepared->plan, prepared->position, buffers->lengths.memory != NULL, &preparer, stream,
+                            scratch->memory->bytes - scratch->offset, .launch = launch_prepared},
+                           prepared->handle,
+                           buffers,
+                           {scratch->memory->handle, scratch->offset}};
+    if (whole.call.scratch_bytes > prepared->tuned_scratch_bytes) whole.call.scratch_bytes = prepared->tuned_scratch_bytes;
+    const st_status status = st_resident_run(prepared->context, &whole.call);
+    if (whole.call.wanted_scratch_bytes > prepared->tuned_scratch_bytes) prepared->tuned_scratch_bytes = whole.call.wanted_scratch_bytes;
+    return status;
 }
 
 st_status st_gpu_run_prepared(const st_gpu_prepared *prepared, const st_memory_buffers *buffers, const st_memory_place *scratch,
@@ -189,10 +235,12 @@ st_status st_gpu_run_prepared(const st_gpu_prepared *prepared, const st_memory_b
                        (unsigned long long)prepared->scratch_bytes);
     const st_backend_place place = {room->handle, scratch->offset};
     if (prepared->result_size > 0) return run_quantiles(prepared, buffers, &place, stream);
-    const st_status status = st_memory_buffers_check(prepared->context, prepared->position, &prepared->request, buffers, &checked);
+    const st_status status = st_memory_buffers_check(prepared->context, prepared->position, &prepared->plan.request, buffers, &checked);
     if (status != ST_OK || checked.output_rows == 0 || checked.input.memory == NULL) return status;
     if (checked.row_list.memory != NULL) return st_fail(ST_E_UNSUPPORTED, "row_list: a prepared plan serves all rows; use st_gpu_rank_on");
-    return st_simt_launch_prepared(prepared->handle, &checked, &place, stream);
+    if (prepared->context->resident != NULL && prepared->tuned_scratch_bytes > 0)
+        return run_tuned((st_gpu_prepared *)(uintptr_t)prepared, &checked, scratch, stream);
+    return st_simt_launch_prepared(prepared->handle, &checked, &place, NULL, stream);
 }
 
 void st_gpu_prepared_destroy(st_gpu_prepared *prepared) {
@@ -334,6 +382,11 @@ st_status st_gpu_run_prepared(const st_gpu_prepared *prepared, const st_memory_b
     ST_PLAIN_FLOATS;
     (void)prepared, (void)buffers, (void)scratch, (void)stream;
     return no_simt();
+}
+
+uint64_t st_gpu_allow_tuning(st_gpu_prepared *prepared) {
+    (void)prepared;
+    return 0;
 }
 
 void st_gpu_prepared_destroy(st_gpu_prepared *prepared) { (void)prepared; }

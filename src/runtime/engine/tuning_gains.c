@@ -27,12 +27,10 @@ static const double least_speedup = 1.01;
 static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
 
 static st_status make_plans(const st_tuner *tuner, const st_survey_cell *cell, const st_choice *winner, st_plan plans[ST_SIDES]) {
-    st_rank_request request;
-    st_cell_request(cell, &request);
-    const st_status status = st_plan_request(tuner->context, &request, tuner->device, NULL, &plans[ST_BEFORE]);
+    const st_status status = st_tuner_current_plan(tuner, cell, &plans[ST_BEFORE]);
     if (status != ST_OK) return status;
     plans[ST_BEFORE].choice = st_gpu_running_choice(&plans[ST_BEFORE]); /* a trial runs exactly its Choice */
-    return st_plan_with_choice(tuner->context, &request, tuner->device, winner, &plans[ST_AFTER]);
+    return st_plan_with_choice(tuner->context, &plans[ST_BEFORE].request, tuner->device, winner, &plans[ST_AFTER]);
 }
 
 /* Estimates ln(time before / time after). A plan that the finding does not list was slower than all that it does. */
@@ -134,6 +132,7 @@ static st_status keep_current(const st_tuner *tuner, st_tuner_gain *gain) {
     st_rank_request request;
     st_plan fallback;
     st_cell_request(&gain->cell, &request);
+    request.order = tuner->order;
     const st_status status = st_plan_fallback(tuner->context, &request, tuner->device, &fallback);
     gain->verdict = status == ST_OK && is_same(&fallback.choice, &gain->before) ? ST_GAIN_DEFAULT : ST_GAIN_CURRENT;
     gain->before_ns = gain->after_ns;
@@ -171,7 +170,7 @@ static st_status compare(st_tuner *tuner, st_tuner_gain *gain, int32_t *stopped)
         status = st_tuner_open_kernel_trial(tuner, &gain->cell, &duel.kernel);
     } else {
         status = st_tuner_prepare_data(tuner, &gain->cell);
-        if (status == ST_OK) status = st_trial_open(tuner->context, &duel.plans[ST_AFTER], tuner->data, &duel.trial);
+        if (status == ST_OK) status = st_trial_open_with(tuner->context, &duel.plans[ST_AFTER], tuner->data, tuner->lengths, &duel.trial);
     }
     if (status == ST_OK) status = st_tuner_compare(tuner, &duel, gain, &statistics, stopped);
     st_trial_close(duel.trial);

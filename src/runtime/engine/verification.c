@@ -22,12 +22,13 @@
 typedef struct data_kind {
     const char *name;
     uint64_t varying, fixed;
-    int has_offset;
+    int has_offset, has_lengths;
 } data_kind;
 
 static const data_kind kinds[] = {
-    {"random bits", 0xbfffffffffffffff, 0, 0},
-    {"nearly equal values", 0, 0x3090d050b070e020, 1},
+    {"random bits", 0xbfffffffffffffff, 0, 0, 0},
+    {"nearly equal values", 0, 0x3090d050b070e020, 1, 0},
+    {"rows with lengths", 0xbfffffffffffffff, 0, 0, 1},
 };
 
 /* Mostly 0 to 15. Beyond these, down to -31 and up to 46, each value is half as frequent as the one before. */
@@ -68,20 +69,24 @@ static st_rank_buffers buffers_for(const st_rank_request *request, const void *i
     return buffers;
 }
 
-st_status st_verify_plan(st_context *context, const st_plan *plan, const char **wrong_on) {
+st_status st_verify_plan(st_context *context, const st_plan *plan, int with_lengths, const char **wrong_on) {
     const st_rank_request *request = &plan->request;
     const size_t size = (size_t)st_dtype_size(request->dtype), elements = (size_t)(request->rows * request->cols);
     const size_t outputs = (size_t)(request->rows * st_request_width(request)), answer_bytes = 2 * outputs * sizeof(int64_t);
-    const size_t bytes = 2 * answer_bytes + elements * size;
+    const size_t bytes = 2 * answer_bytes + (size_t)request->rows * sizeof(int64_t) + elements * size;
     *wrong_on = NULL;
     int64_t *expected = st_allocate(&context->resources.host, bytes);
     if (expected == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes to verify a plan", bytes);
-    int64_t *found = expected + 2 * outputs;
-    char *input = (char *)(found + 2 * outputs);
-    const st_rank_buffers on_cpu = buffers_for(request, input, expected, outputs), on_gpu = buffers_for(request, input, found, outputs);
+    int64_t *found = expected + 2 * outputs, *lengths = found + 2 * outputs;
+    char *input = (char *)(lengths + request->rows);
+    uint64_t state = elements;
+    for (int64_t row = 0; row < request->rows; row++) lengths[row] = (int64_t)(st_random_bits(&state) % (uint64_t)(request->cols + 1));
+    st_rank_buffers on_cpu = buffers_for(request, input, expected, outputs), on_gpu = buffers_for(request, input, found, outputs);
     const int32_t was_poisoning = st_set_buffer_poisoning(1);
     st_status status = ST_OK;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && status == ST_OK && *wrong_on == NULL; i++) {
+        if (kinds[i].has_lengths && !with_lengths) continue;
+        on_cpu.lengths = on_gpu.lengths = kinds[i].has_lengths ? lengths : NULL;
         fill(&kinds[i], size, elements, input);
         memset(expected, ST_POISON_BYTE, 2 * answer_bytes);
         status = st_select_on_cpu(context, request, &on_cpu);

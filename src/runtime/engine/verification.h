@@ -10,8 +10,8 @@ st_status st_select_on_cpu(st_context *context, const st_rank_request *request, 
 
 /*
  * Runs a plan for contiguous rows on generated data. *wrong_on names the first kind of data with a wrong answer, or is NULL if there is
- * none. Errors as for st_execute_rank.
+ * none. with_lengths adds a run with random row lengths. Errors as for st_execute_rank.
  */
-st_status st_verify_plan(st_context *context, const st_plan *plan, const char **wrong_on);
+st_status st_verify_plan(st_context *context, const st_plan *plan, int with_lengths, const char **wrong_on);
 
 #endif

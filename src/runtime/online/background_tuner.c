@@ -26,6 +26,9 @@ static const int64_t pause_ns = 1000000000;
 /* Of the candidates that are predicted to be this much slower than the runner, only one per selection kernel family is tried. */
 static const double hopeless = 2;
 
+/* A resident call runs its challenger untried, so none may be predicted to take this many times as long as the best candidate. */
+static const double too_risky = 16;
+
 /* The first trial of a transform makes two of them, and compares what they give: so many times what one run takes. */
 enum { OPENING = 20 };
 
@@ -59,11 +62,19 @@ static void warn_once(teacher *self, const char *what) {
 
 static const st_registered *device_at(const teacher *self, int32_t position) { return &self->learner->setup.registry->items[position]; }
 
-static st_bucket bucket_of(const teacher *self, const st_rank_request *request, int32_t position) {
+static st_bucket bucket_of(const teacher *self, const st_rank_request *request, int32_t position, int32_t form) {
     const st_registered *device = device_at(self, position);
     char identity[256] = "";
     (void)st_spiralk_identity(&device->info, identity);
-    return st_bucket_of(request, identity, device->backend.kernel_hash(device->backend.self));
+    st_bucket bucket = st_bucket_of(request, identity, device->backend.kernel_hash(device->backend.self));
+    st_append_form(bucket.device, sizeof bucket.device, form);
+    return bucket;
+}
+
+static st_sources sources_of(const teacher *self, const st_contest *contest) {
+    st_sources sources = self->learner->setup.sources(self->learner->setup.user, contest->position);
+    sources.has_lengths = st_contest_has_lengths(contest);
+    return sources;
 }
 
 /* ---- the log ---------------------------------------------------------------------------------------------------------- */
@@ -94,7 +105,7 @@ static void write_log(teacher *self, int32_t count) {
         st_observation *pair = &self->pairs[i];
         const int32_t position = (int32_t)pair->request.struct_size; /* learner.c's keep_pair */
         pair->request.struct_size = sizeof pair->request;
-        const st_bucket bucket = bucket_of(self, &pair->request, position);
+        const st_bucket bucket = bucket_of(self, &pair->request, position, pair->form);
         memcpy(pair->device, bucket.device, sizeof pair->device);
         (void)st_arms_add(&self->arms, pair, NULL);
         used += st_observation_write(pair, self->lines + used);
@@ -216,12 +227,30 @@ static int32_t sort_candidates(teacher *self, const st_contest *contest, double 
     return count;
 }
 
+/*
+ * For resident calls, each challenger costs compilations. So only the best candidate of each strategy is added, and that with the other
+ * number of passes if it is not hopeless. `ns` is that of sort_candidates.
+ */
+static void add_families(teacher *self, st_contest *contest, const st_bucket *bucket, const double *ns, int32_t count) {
+    for (int32_t i = 0; i < count && ns[i] <= too_risky * ns[0]; i++) {
+        const st_choice *choice = &self->candidates[i];
+        int32_t first = 0;
+        while (self->candidates[first].mk != choice->mk || self->candidates[first].mkd != choice->mkd) first++;
+        if ((first == i || ns[i] <= hopeless * ns[0]) && !has_family(self, contest, choice))
+            add(self, contest, bucket, choice, 0, ST_CHALLENGER_FAMILY);
+    }
+}
+
 /* Adds one candidate of each kernel family, and then the variations. The cost model does not know the data, so no family is ruled out. */
 static void add_candidates(teacher *self, st_contest *contest, const st_bucket *bucket) {
     const st_plan *plan = &contest->plan;
     const double runner_ns = st_predict(device_at(self, contest->position), &plan->caps, &plan->request, &contest->runner);
     double ns[ST_BACKEND_CANDIDATES];
     const int32_t count = sort_candidates(self, contest, ns);
+    if (st_contest_is_resident(contest)) {
+        add_families(self, contest, bucket, ns, count);
+        return;
+    }
     int32_t likely = 0;
     while (likely < count && (runner_ns <= 0 || ns[likely] <= hopeless * runner_ns)) likely++;
     for (int32_t i = 0; i < (contest->kind == ST_FFT ? likely : count); i++)
@@ -235,10 +264,9 @@ static void add_candidates(teacher *self, st_contest *contest, const st_bucket *
  * then all candidates.
  */
 static void find_challengers(teacher *self, st_contest *contest) {
-    const st_learner_setup *setup = &self->learner->setup;
     const st_registered *device = device_at(self, contest->position);
-    const st_bucket bucket = bucket_of(self, &contest->plan.request, contest->position);
-    st_sources sources = setup->sources(setup->user, contest->position);
+    const st_bucket bucket = bucket_of(self, &contest->plan.request, contest->position, contest->form);
+    st_sources sources = sources_of(self, contest);
     st_plan plan;
     contest->at = contest->count = 0;
     contest->tried = st_arms_tried(&self->arms, &bucket);
@@ -277,11 +305,11 @@ static int32_t list_requests(const teacher *self, const st_contest *contest, con
 static int write_rule(teacher *self, const st_contest *contest, int *outcome) {
     const st_learner_setup *setup = &self->learner->setup;
     const st_registered *device = device_at(self, contest->position);
-    const st_sources sources = setup->sources(setup->user, contest->position);
+    const st_sources sources = sources_of(self, contest);
     const int64_t now = (int64_t)time(NULL);
     st_rank_request requests[ST_ARM_REQUESTS + 1];
     st_learned_line rule = {.learned = now, .pairs = contest->won.pairs, .gain = st_evidence_gain(&contest->won)};
-    rule.bucket = bucket_of(self, &contest->plan.request, contest->position);
+    rule.bucket = bucket_of(self, &contest->plan.request, contest->position, contest->form);
     rule.bet = st_evidence_bet(contest->won.pairs, contest->won.wins);
     st_learned_line withdrawn;
     st_rule_edit edit = {.add = &rule};
@@ -328,7 +356,8 @@ static void check_winner(teacher *self, const st_contest *contest, char setback[
     winner.choice = contest->challengers[contest->at].choice;
     backend->describe(backend->self, &winner.request, &winner.choice, &winner.caps, winner.kernel);
     st_stoppable_begin(&call, &(st_stops){is_closing, self->learner});
-    setup->check_winner(setup->user, &winner, &contest->unlearned, reason);
+    const st_winner_check check = st_contest_is_resident(contest) ? setup->check_resident_winner : setup->check_winner;
+    check(setup->user, &winner, &contest->unlearned, reason);
     (void)st_stoppable_end(&call, ST_OK);
     setback[0] = '\0';
     if (reason[0] != '\0') snprintf(setback, ST_SETBACK_BYTES, "online autotuning rejected %.63s: %.200s", winner.kernel, reason);
@@ -388,6 +417,18 @@ static int serve(teacher *self, st_contest *contest) {
     return !is_written;
 }
 
+/* With the mutex, which is free meanwhile. */
+static void run_errand(st_learner *learner) {
+    st_stoppable call;
+    learner->has_errand = 0;
+    if (learner->stops) return;
+    pthread_mutex_unlock(&learner->mutex);
+    st_stoppable_begin(&call, &(st_stops){is_closing, learner});
+    learner->setup.run_errand(learner->setup.user);
+    (void)st_stoppable_end(&call, ST_OK);
+    pthread_mutex_lock(&learner->mutex);
+}
+
 /* All that waits; the mutex is held, but not while anything is read or written. 1: something has to be tried again. */
 static int work(teacher *self) {
     st_learner *learner = self->learner;
@@ -402,6 +443,7 @@ static int work(teacher *self) {
     }
     for (int32_t i = 0; i < ST_CONTESTS; i++)
         if (needs_thread(&learner->contests[i])) again |= serve(self, &learner->contests[i]);
+    if (learner->has_errand) run_errand(learner);
     return again;
 }
 
@@ -446,7 +488,7 @@ static void sleep_until_asked(st_learner *learner, int is_short) {
 }
 
 static int has_work(const st_learner *learner) {
-    int found = 0;
+    int found = learner->has_errand;
     for (int32_t i = 0; i < ST_CONTESTS && !found; i++) found = needs_thread(&learner->contests[i]);
     return found;
 }

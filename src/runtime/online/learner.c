@@ -24,19 +24,13 @@
  */
 enum { CALLS_A_PART = 10, TIME_SHARE = 50, SHORT_NS = 5000, SHORT_ONES = 16 };
 
-/* A pair whose second call does not come is given up after a second. */
-static const int64_t pair_ns = 1000000000;
+/* A pair is given up if its second call does not come within a second, or its times within ten. */
+static const int64_t pair_ns = 1000000000, late_ns = 10000000000;
 
 /* The address of a thread's own byte is its number. */
 static uintptr_t this_thread(void) {
     static _Thread_local char own;
     return (uintptr_t)&own;
-}
-
-static int is_same_request(const st_rank_request *a, const st_rank_request *b) {
-    return a->kind == b->kind && a->dtype == b->dtype && a->rows == b->rows && a->cols == b->cols && a->k == b->k && a->lo == b->lo &&
-           a->hi == b->hi && a->descending == b->descending && a->threads == b->threads && a->nan_rule == b->nan_rule &&
-           a->order == b->order && a->outputs == b->outputs && a->index_dtype == b->index_dtype;
 }
 
 static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
@@ -56,13 +50,15 @@ static double lost_by(const st_contest *contest, double runner_ns, double challe
 
 static int is_of(const st_contest *contest, const st_contest *key) {
     return contest->position == key->position && contest->kind == key->kind && contest->bytes == key->bytes &&
-           contest->threads == key->threads && contest->rows == key->rows && contest->cols == key->cols && contest->kept == key->kept;
+           contest->threads == key->threads && contest->rows == key->rows && contest->cols == key->cols && contest->kept == key->kept &&
+           contest->form == key->form;
 }
 
 /* The contest of a plan's bucket, or a free place for it; NULL where there is none of either. */
-static st_contest *find(st_learner *learner, const st_plan *plan, int32_t position) {
+static st_contest *find(st_learner *learner, const st_plan *plan, int32_t position, int32_t form) {
     const st_rank_request *request = &plan->request;
     const st_contest key = {.position = position,
+                            .form = form,
                             .kind = request->kind,
                             .bytes = (int32_t)st_dtype_size(request->dtype),
                             .threads = request->threads,
@@ -71,7 +67,7 @@ static st_contest *find(st_learner *learner, const st_plan *plan, int32_t positi
                             .kept = st_octave(st_request_width(request))};
     const uint64_t mixed =
         ((uint64_t)key.rows << 24 | (uint64_t)key.cols << 16 | (uint64_t)key.kept << 8 | (uint64_t)key.kind << 4 | (uint64_t)key.bytes) +
-        (uint64_t)key.threads * 977 + (uint64_t)position * 131071;
+        (uint64_t)key.threads * 977 + (uint64_t)position * 131071 + (uint64_t)form * 8191;
     const uint32_t first = (uint32_t)(mixed * 0x9e3779b97f4a7c15u >> 57);
     for (uint32_t i = 0; i < 8; i++) {
         st_contest *contest = &learner->contests[(first + i) % ST_CONTESTS];
@@ -122,6 +118,7 @@ static void take_part(st_learner *learner, st_turn *turn, int32_t role, const st
     atomic_fetch_add_explicit(&learner->taking_part, 1, memory_order_relaxed);
     turn->role = role;
     turn->time_counts = 1;
+    turn->runner = contest->runner;
     turn->contest = (uint32_t)(contest - learner->contests);
 }
 
@@ -155,11 +152,13 @@ static void drop_pair(st_learner *learner) {
 
 /* The second call of the open pair, where this is it. */
 static int is_second(st_learner *learner, const st_plan *plan, const st_contest *contest, st_turn *turn) {
-    const st_open_pair *pair = &learner->pair;
-    if (!pair->is_open || atomic_load(&learner->pair_thread) != this_thread() || pair->first_ns == 0) return 0;
-    if (pair->contest != (uint32_t)(contest - learner->contests) || !is_same_request(&pair->request, &plan->request)) return 0;
+    st_open_pair *pair = &learner->pair;
+    if (!pair->is_open || pair->has_second || atomic_load(&learner->pair_thread) != this_thread()) return 0;
+    if (pair->first_ns == 0 && !st_contest_is_resident(contest)) return 0; /* the host runs ahead of a GPU */
+    if (pair->contest != (uint32_t)(contest - learner->contests) || !st_is_same_request(&pair->request, &plan->request)) return 0;
     take_part(learner, turn, role_of_pair(contest), contest);
     turn->number = pair->number;
+    pair->has_second = 1;
     run_by(turn, contest, pair->challenger_first ? &contest->runner : &pair->challenger);
     return 1;
 }
@@ -176,9 +175,10 @@ static void begin_trial(st_learner *learner, const st_plan *plan, const st_conte
     turn->challenger = challenger->choice;
 }
 
-static void choose_turn(st_learner *learner, const st_plan *plan, int32_t position, int may_begin, st_turn *turn) {
-    if (learner->pair.is_open && st_clock_ns() - learner->pair.opened_ns > pair_ns) drop_pair(learner);
-    st_contest *contest = find(learner, plan, position);
+static void choose_turn(st_learner *learner, const st_plan *plan, int32_t position, int32_t form, int may_begin, st_turn *turn) {
+    const st_open_pair *pair = &learner->pair;
+    if (pair->is_open && st_clock_ns() - pair->opened_ns > (pair->has_second ? late_ns : pair_ns)) drop_pair(learner);
+    st_contest *contest = find(learner, plan, position, form);
     if (contest == NULL) return;
     if (contest->state == ST_CONTEST_FREE) {
         if (!may_begin) return;
@@ -190,8 +190,12 @@ static void choose_turn(st_learner *learner, const st_plan *plan, int32_t positi
     if (!is_same(&plan->choice, &contest->plan.choice) || is_second(learner, plan, contest, turn)) return;
     run_by(turn, contest, &contest->runner);
     if (contest->state == ST_CONTEST_RESTING && st_clock_ns() >= contest->resume_ns) ask_thread(learner, contest);
+    if (may_begin && st_contest_is_resident(contest)) { /* such calls are not timed, so this one stands for eight at the last known time */
+        const double ns = contest->runner_ns > 0 ? contest->runner_ns : plan->predicted_ns;
+        atomic_fetch_add_explicit(&learner->all_ns, (int64_t)(8 * ns), memory_order_relaxed);
+    }
     if (may_begin && contest->state == ST_CONTEST_ON) begin_trial(learner, plan, contest, turn);
-    if (turn->role != ST_TURN_PLAIN || !is_watched(contest)) return;
+    if (turn->role != ST_TURN_PLAIN || !is_watched(contest) || st_contest_is_resident(contest)) return;
     turn->is_watched = 1;
     turn->contest = (uint32_t)(contest - learner->contests);
     turn->unlearned = contest->unlearned;
@@ -207,7 +211,7 @@ static int may_begin_at(const st_learner *learner, uint64_t call) {
     return call * 0x9e3779b97f4a7c15u >> 61 == 0 && (taking_part + 2) * CALLS_A_PART <= call;
 }
 
-void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position, st_turn *turn) {
+void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position, int32_t form, st_turn *turn) {
     turn->role = ST_TURN_PLAIN;
     turn->has_choice = 0;
     turn->time_counts = 0;
@@ -228,9 +232,16 @@ void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position
         atomic_load_explicit(&learner->tracked, memory_order_relaxed) == 0)
         return;
     if (pthread_mutex_trylock(&learner->mutex) != 0) return;
-    choose_turn(learner, plan, position, may_begin, turn);
+    choose_turn(learner, plan, position, form, may_begin, turn);
     pthread_mutex_unlock(&learner->mutex);
     if (turn->role == ST_TURN_PAIR || turn->role == ST_TURN_BESIDE) turn->is_told = tells;
+}
+
+void st_learner_ask(st_learner *learner) {
+    pthread_mutex_lock(&learner->mutex);
+    learner->has_errand = 1;
+    pthread_cond_signal(&learner->wake);
+    pthread_mutex_unlock(&learner->mutex);
 }
 
 /* ---- after a call ----------------------------------------------------------------------------------------------------- */
@@ -248,13 +259,14 @@ static void keep_pair(st_learner *learner, const st_contest *contest, double run
                              .challenger = contest->challengers[contest->at].choice,
                              .incumbent_ns = runner_ns,
                              .challenger_ns = challenger_ns,
-                             .challenger_first = learner->pair.challenger_first};
+                             .challenger_first = learner->pair.challenger_first,
+                             .form = contest->form};
     pair->request.struct_size = (uint32_t)contest->position; /* until the thread, which knows the device's name, writes it */
 }
 
 /* Counts the pair for the other machines. */
 static void tell_pair(st_learner *learner, const st_contest *contest, double runner_ns, double challenger_ns) {
-    st_tally key = st_tally_of(&contest->plan, contest->position);
+    st_tally key = st_tally_of(&contest->plan, contest->position, st_contest_has_lengths(contest));
     key.choice = contest->runner;
     (void)st_tally_add_pair(learner->tallies, ST_TALLIES, &key, &learner->pair.challenger, runner_ns, challenger_ns);
 }
@@ -283,6 +295,8 @@ static void judge(st_learner *learner, st_contest *contest, double runner_ns, do
     challenger->extra_ns = lost_by(contest, runner_ns, runner_ns * exp(-st_evidence_gain(&challenger->evidence)));
     const int verdict = st_evidence_judge(&challenger->evidence, &needed);
     challenger->best_gain = fmax(challenger->best_gain, log(runner_ns / challenger_ns));
+    const double element_ns = challenger_ns / (double)learner->pair.request.rows / (double)learner->pair.request.cols;
+    if (challenger->samples++ == 0 || element_ns < challenger->least_ns) challenger->least_ns = element_ns;
     challenger->is_out = verdict == ST_EVIDENCE_DROP;
     if (verdict != ST_EVIDENCE_ADOPT) {
         st_contest_go_on(learner, contest);
@@ -387,17 +401,17 @@ void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_
     pthread_mutex_unlock(&learner->mutex);
 }
 
-void st_learner_tell(st_learner *learner, const st_plan *plan, int32_t position, double ns) {
+void st_learner_tell(st_learner *learner, const st_plan *plan, int32_t position, int has_lengths, double ns) {
     if (learner->forks != st_forks() || pthread_mutex_trylock(&learner->mutex) != 0) return;
-    const st_tally key = st_tally_of(plan, position);
+    const st_tally key = st_tally_of(plan, position, has_lengths);
     (void)st_tally_add(learner->tallies, ST_TALLIES, &key, ns / (double)plan->request.rows / (double)plan->request.cols);
     pthread_mutex_unlock(&learner->mutex);
 }
 
-int st_learner_look(st_learner *learner, const st_plan *plan, int32_t position, st_learner_view *view) {
+int st_learner_look(st_learner *learner, const st_plan *plan, int32_t position, int32_t form, st_learner_view *view) {
     if (learner->forks != st_forks() || plan->request.kind > ST_WINDOW) return 0;
     pthread_mutex_lock(&learner->mutex);
-    const st_contest *contest = find(learner, plan, position);
+    const st_contest *contest = find(learner, plan, position, form);
     const int is_known = contest != NULL && contest->state != ST_CONTEST_FREE && is_same(&plan->choice, &contest->plan.choice);
     if (is_known) {
         *view = (st_learner_view){.runner = contest->runner, .is_learned = is_watched(contest), .gain = st_evidence_gain(&contest->won)};

@@ -6,6 +6,8 @@
  * Before a CPU selection plan is adopted, the background thread checks it on other kinds of data. Afterward, calls are watched, and the
  * rule is withdrawn as soon as it proves slower (slowdown_watch.h).
  *
+ * Calls on a GPU's own memory are *resident*. Their pairs end later, when the device's clock is read (engine/resident_tuning.c).
+ *
  * Timings can also be shared with other machines through Redis, with or without trials.
  *
  * Calls only ask which plan to run and report their time. They never block or do I/O. One background thread picks the challengers, and
@@ -49,6 +51,8 @@ typedef struct st_learner_setup {
     void *user;
     st_sources (*sources)(void *user, int32_t position); /* per-device sources without peer hints; they outlive the learner */
     st_winner_check check_winner;                        /* NULL: winners are adopted unchecked */
+    st_winner_check check_resident_winner;               /* replaces it for resident calls */
+    void (*run_errand)(void *user);                      /* see st_learner_ask */
 } st_learner_setup;
 
 /*
@@ -77,6 +81,7 @@ typedef struct st_turn {
     int32_t has_choice; /* 1: `choice` replaces the plan's, or runs after the call for an FFT */
     st_choice choice;
     st_choice challenger;     /* CHECK */
+    st_choice runner;         /* PAIR: for a call that cannot take part after all */
     int64_t time_counts;      /* how many calls this timing represents; 0: no timing needed */
     int32_t is_told;          /* also report the time to st_learner_tell */
     double lost_ns;           /* total overhead of an FFT trial, set by the engine */
@@ -86,8 +91,14 @@ typedef struct st_turn {
     st_audit audit;           /* private to the learner */
 } st_turn;
 
+/* Beside the flags of call_form.h: the call is resident. It is timed only in pairs, and never watched. */
+enum { ST_FORM_RESIDENT = 64 };
+
 /* Call before each tunable call. The plan must be resolved, and its Choice not set by the caller. Thread-safe and non-blocking. */
-void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position, st_turn *turn);
+void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position, int32_t form, st_turn *turn);
+
+/* Has the learner's thread call the setup's run_errand soon. Thread-safe. */
+void st_learner_ask(st_learner *learner);
 
 /* Call afterward if the call was timed. Pass ns = 0 if it failed or ran a different plan. Returns 1 if the call is to be audited. */
 int st_learner_end(st_learner *learner, const st_turn *turn, double ns);
@@ -107,13 +118,13 @@ typedef struct st_learner_view {
 } st_learner_view;
 
 /* Returns 0 if the learner does not handle the plan, which is as for st_learner_begin. Thread-safe. */
-int st_learner_look(st_learner *learner, const st_plan *plan, int32_t position, st_learner_view *view);
+int st_learner_look(st_learner *learner, const st_plan *plan, int32_t position, int32_t form, st_learner_view *view);
 
 /* Call after the extra run of a BESIDE turn. Pass ns = 0 if it failed. */
 void st_learner_end_beside(st_learner *learner, const st_turn *turn, double ns);
 
 /* Reports a successful run and the plan it used, for sharing with other machines. Thread-safe and non-blocking. */
-void st_learner_tell(st_learner *learner, const st_plan *plan, int32_t position, double ns);
+void st_learner_tell(st_learner *learner, const st_plan *plan, int32_t position, int has_lengths, double ns);
 
 /* Returns the planner hints from other machines. Valid for the learner's lifetime. */
 st_wish_board *st_learner_wishes(st_learner *learner);
@@ -121,6 +132,13 @@ st_wish_board *st_learner_wishes(st_learner *learner);
 /* The outcome of a check. For an FFT, the runner also runs separately from the call. */
 enum { ST_CHECK_SAME = 0, ST_CHECK_DIFFERENT, ST_CHECK_FAILED };
 void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_ns, double challenger_ns, int outcome);
+
+/* For requests with contiguous rows. */
+static inline int st_is_same_request(const st_rank_request *a, const st_rank_request *b) {
+    return a->cols == b->cols && a->rows == b->rows && a->k == b->k && a->kind == b->kind && a->dtype == b->dtype && a->lo == b->lo &&
+           a->hi == b->hi && a->descending == b->descending && a->threads == b->threads && a->nan_rule == b->nan_rule &&
+           a->order == b->order && a->outputs == b->outputs && a->index_dtype == b->index_dtype;
+}
 
 /* Such a challenger is dropped after its check. */
 static inline int st_is_far_slower(double challenger_ns, double runner_ns) { return challenger_ns > 3 * runner_ns; }

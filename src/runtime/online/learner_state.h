@@ -27,6 +27,8 @@ typedef struct st_challenger {
     int32_t is_checked;  /* its results were verified */
     int32_t withdraws;   /* it is the plan without the learned rule; a win removes the rule */
     double extra_ns;     /* expected extra time per run, relative to the runner */
+    int32_t samples;     /* its pairs in this process */
+    double least_ns;     /* its shortest time in them, per element */
     st_evidence evidence;
 } st_challenger;
 
@@ -40,6 +42,7 @@ enum { ST_WRITE_NOTHING = 0, ST_WRITE_RULE, ST_WRITE_WITHDRAWAL };
 typedef struct st_contest {
     int32_t state;
     int32_t position;
+    int32_t form;                                   /* ST_FORM_* */
     int32_t kind, bytes, threads, rows, cols, kept; /* as in st_bucket */
     st_plan plan;                                   /* the first plan seen; all plans of the bucket share its Choice */
     st_choice runner;                               /* the Choice in use; the plan's own if nothing was learned */
@@ -56,12 +59,16 @@ typedef struct st_contest {
     char setback[ST_SETBACK_BYTES];
 } st_contest;
 
+static inline int st_contest_has_lengths(const st_contest *contest) { return (contest->form & ST_FORM_LENGTHS) != 0; }
+static inline int st_contest_is_resident(const st_contest *contest) { return (contest->form & ST_FORM_RESIDENT) != 0; }
+
 /* The pair in progress. */
 typedef struct st_open_pair {
     int32_t is_open;
     uint32_t number;
     uint32_t contest;
     int32_t challenger_first;
+    int32_t has_second; /* the second run has begun */
     st_choice challenger;
     st_rank_request request;
     int64_t opened_ns;
@@ -75,7 +82,7 @@ struct st_learner {
     void *thread;
     pthread_mutex_t mutex;
     pthread_cond_t wake;
-    int32_t stops;
+    int32_t stops, has_errand;
     _Atomic uint64_t calls, taking_part; /* all calls, and those in pairs or checks */
     _Atomic int64_t all_ns;              /* time of all calls */
     _Atomic uintptr_t pair_thread;       /* the thread with an open pair, or 0 */

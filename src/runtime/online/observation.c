@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "device/choice_fields.h"
+#include "rank/call_form.h"
 #include "rank/request.h"
 #include "spiraltorch/json.h"
 #include "table/text_page.h"
@@ -181,6 +182,8 @@ int st_observation_read(const st_json_parser *parser, const char *line, size_t l
     st_rank_request_init(&pair->request, ST_TOPK, 0, 0, 0);
     const int right = read_members(parser, &root, pair);
     parser->release(parser->user, &root);
+    pair->form = st_form_in(pair->device);
+    if (pair->form & ST_FORM_UNSORTED) pair->request.order = ST_UNSORTED;
     pair->request.row_stride = pair->request.cols;
     if (!right || st_planned_request_check(&pair->request, pair->request.threads, &resolved) != ST_OK) return 0;
     pair->request = resolved;

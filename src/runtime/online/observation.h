@@ -23,6 +23,7 @@ typedef struct st_observation {
     st_choice incumbent, challenger;
     double incumbent_ns, challenger_ns;
     int32_t challenger_first; /* which of them ran first */
+    int32_t form;             /* call_form.h; the log has it in `device` */
 } st_observation;
 
 /* Returns the bucket that a pair belongs to. */

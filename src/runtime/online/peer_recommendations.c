@@ -87,7 +87,8 @@ typedef struct wish_list {
 static int has_contest(const st_learner *learner, const st_shared_wish *wish) {
     for (int32_t i = 0; i < ST_CONTESTS; i++) {
         const st_contest *one = &learner->contests[i];
-        if (one->state != ST_CONTEST_FREE && one->position == wish->position && one->kind == wish->kind && one->bytes == wish->bytes &&
+        const int32_t kind = one->kind | (one->form & ST_FORM_FLAGS);
+        if (one->state != ST_CONTEST_FREE && one->position == wish->position && kind == wish->kind && one->bytes == wish->bytes &&
             one->threads == wish->threads && one->rows == wish->rows && one->cols == wish->cols && one->kept == wish->kept)
             return 1;
     }
@@ -102,6 +103,8 @@ static int has_evidence(const st_learner *learner, const st_arms *arms, const st
     memcpy(&bucket, &wish->kind, 6 * sizeof(int32_t));
     (void)st_spiralk_identity(&device->info, identity);
     st_learned_device(identity, device->backend.kernel_hash(device->backend.self), bucket.device);
+    st_append_form(bucket.device, sizeof bucket.device, wish->kind);
+    bucket.kind &= ~ST_FORM_FLAGS;
     for (size_t i = 0; i < arms->count; i++)
         if (st_bucket_compare(&arms->items[i].bucket, &bucket) == 0) return 1;
     return 0;
@@ -185,7 +188,8 @@ int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest 
     winner winners[MOST_WINNERS];
     int32_t count = 0, first = 0, next, found = 0;
     if (learner->unison == NULL) return 0;
-    const st_tally key = st_tally_of(&contest->plan, contest->position), *heard = st_redis_sync_heard(learner->unison, &count, NULL);
+    const st_tally key = st_tally_of(&contest->plan, contest->position, st_contest_has_lengths(contest));
+    const st_tally *heard = st_redis_sync_heard(learner->unison, &count, NULL);
     while (first < count && st_tally_compare_buckets(&heard[first], &key) != 0) first++;
     const int32_t won = first < count ? find_winners(heard, count, first, &next, winners) : 0;
     for (; found < won && found < ST_HEARSAY && !is_same(winners[found].choice, &contest->runner); found++)

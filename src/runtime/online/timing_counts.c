@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "device/choice_fields.h"
+#include "rank/call_form.h"
 #include "rank/request.h"
 #include "spiralk/learned_line.h"
 
@@ -23,12 +24,12 @@ _Static_assert(ST_TALLY_BYTES >= 12 * (BUCKET_WORDS + 2 * ST_FIELDS), "a name ha
 int st_tally_compare(const st_tally *a, const st_tally *b) { return memcmp(a, b, KEY_BYTES); }
 int st_tally_compare_buckets(const st_tally *a, const st_tally *b) { return memcmp(a, b, BUCKET_BYTES); }
 
-st_tally st_tally_of(const st_plan *plan, int32_t position) {
+st_tally st_tally_of(const st_plan *plan, int32_t position, int has_lengths) {
     const st_rank_request *request = &plan->request;
     st_tally tally;
     memset(&tally, 0, sizeof tally);
     tally.position = position;
-    tally.kind = request->kind;
+    tally.kind = request->kind | st_form_of(request, has_lengths);
     tally.bytes = (int32_t)st_dtype_size(request->dtype);
     tally.threads = request->threads;
     tally.rows = st_octave(request->rows);
@@ -151,9 +152,10 @@ int st_tally_read(const char *text, size_t length, st_tally *tally) {
     const int32_t count = read_words(text, length, words, PAIRED);
     memset(tally, 0, sizeof *tally);
     if (count != SINGLE && count != PAIRED) return 0;
+    memcpy(&tally->kind, words, BUCKET_WORDS * sizeof *words);
+    words[0] &= ~ST_FORM_FLAGS;
     for (int32_t i = 0; i < BUCKET_WORDS; i++)
         if (words[i] < bounds[i][0] || words[i] > bounds[i][1]) return 0;
-    memcpy(&tally->kind, words, BUCKET_WORDS * sizeof *words);
     tally->is_paired = count == PAIRED;
     if (!read_choice(words + BUCKET_WORDS, &tally->choice)) return 0;
     return !tally->is_paired || (read_choice(words + SINGLE, &tally->rival) && is_lower(&tally->choice, &tally->rival));

@@ -18,7 +18,7 @@
 
 typedef struct st_tally {
     int32_t position;                               /* of the device */
-    int32_t kind, bytes, threads, rows, cols, kept; /* as in st_bucket */
+    int32_t kind, bytes, threads, rows, cols, kept; /* as in st_bucket; the kind has the flags of call_form.h */
     st_choice choice;
     int32_t is_paired;
     st_choice rival;            /* 0 where it is not paired */
@@ -27,7 +27,7 @@ typedef struct st_tally {
 } st_tally;
 
 /* Returns an empty tally for a plan. */
-st_tally st_tally_of(const st_plan *plan, int32_t position);
+st_tally st_tally_of(const st_plan *plan, int32_t position, int has_lengths);
 
 /* Adds a run to the tally for `key` in a zero-initialized hash table. capacity must be a power of two. Returns 0 if the table is full. */
 int st_tally_add(st_tally *tallies, uint32_t capacity, const st_tally *key, double element_ns);

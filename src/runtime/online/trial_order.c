@@ -11,10 +11,14 @@ enum { SAMPLE_PAIRS = 3 };
 /* The same for a family that has once been clearly ahead. */
 enum { PROMISING_PAIRS = 8 };
 
-/* In order of priority. */
-enum stage { LEADING, NEW_FAMILY, SECOND_CHANCE, NEW_LONG_SHOT, AHEAD, UNSAMPLED, UNDECIDED };
+/* Resident calls see no challenger's time before its pairs. So each gets this many first, or the first to beat a bad plan would stay. */
+enum { SURVEY_PAIRS = 2 };
 
-static enum stage stage_of(const st_challenger *challenger, double least_gain) {
+/* In order of priority. */
+enum stage { UNSURVEYED, LEADING, NEW_FAMILY, SECOND_CHANCE, NEW_LONG_SHOT, AHEAD, UNSAMPLED, UNDECIDED };
+
+static enum stage stage_of(const st_contest *contest, const st_challenger *challenger, double least_gain) {
+    if (st_contest_is_resident(contest) && challenger->samples < SURVEY_PAIRS) return UNSURVEYED;
     const st_evidence *evidence = &challenger->evidence;
     const double gain = 2 * evidence->wins > evidence->pairs ? st_evidence_gain(evidence) : 0;
     const int is_new = evidence->pairs == 0 && (!challenger->is_checked || challenger->best_gain > clear_lag);
@@ -22,6 +26,7 @@ static enum stage stage_of(const st_challenger *challenger, double least_gain) {
     const int has_promise =
         challenger->best_gain >= clear_lead ? evidence->pairs < PROMISING_PAIRS : challenger->best_gain > 0 && !is_sampled;
     if (gain >= clear_lead && gain >= least_gain) return LEADING;
+    if (st_contest_is_resident(contest) && has_promise && challenger->best_gain >= clear_lead) return LEADING; /* despite a lost pair */
     if (challenger->role == ST_CHALLENGER_FAMILY && is_new) return NEW_FAMILY;
     if (challenger->role != ST_CHALLENGER_VARIATION && has_promise) return SECOND_CHANCE;
     if (challenger->role == ST_CHALLENGER_LONG_SHOT && is_new) return NEW_LONG_SHOT;
@@ -30,7 +35,8 @@ static enum stage stage_of(const st_challenger *challenger, double least_gain) {
 }
 
 /* Within a stage, the larger value goes first. Ties keep the order of the list. */
-static double promise_of(const st_challenger *challenger, enum stage stage) {
+static double promise_of(const st_contest *contest, const st_challenger *challenger, enum stage stage) {
+    if (stage == LEADING && st_contest_is_resident(contest)) return -challenger->least_ns; /* large gains are clipped, and would tie */
     return stage == LEADING || stage == AHEAD ? st_evidence_gain(&challenger->evidence)
            : stage == SECOND_CHANCE           ? challenger->best_gain
                                               : 0;
@@ -42,9 +48,9 @@ int32_t st_next_challenger(const st_contest *contest, double least_gain) {
     for (int32_t i = 0; i < contest->count; i++) {
         const st_challenger *challenger = &contest->challengers[i];
         if (challenger->is_out) continue;
-        const enum stage stage = stage_of(challenger, least_gain);
+        const enum stage stage = stage_of(contest, challenger, least_gain);
         if (best < 0 || stage < best_stage ||
-            (stage == best_stage && promise_of(challenger, stage) > promise_of(&contest->challengers[best], stage))) {
+            (stage == best_stage && promise_of(contest, challenger, stage) > promise_of(contest, &contest->challengers[best], stage))) {
             best = i;
             best_stage = stage;
         }

@@ -43,7 +43,7 @@ static int applies(const st_table_key *key, const st_rank_request *request, cons
     if (!st_rows_within(request->rows, key->rows_min, key->rows_max) || (key->exact_dtype && key->dtype != request->dtype)) return 0;
     if (key->contiguous && !st_is_contiguous_request(request)) return 0;
 #if st_table_has_limits >= 2 /* and those of 0.5.0 this one */
-    if (key->is_measured && !st_is_tuned_order(request)) return 0;
+    if (key->is_measured && request->order != ST_SORTED) return 0;
 #endif
 #endif
     return request->cols >= key->cols_min && request->cols <= key->cols_max && k >= key->k_min && k <= key->k_max &&

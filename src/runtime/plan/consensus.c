@@ -505,7 +505,7 @@ st_status st_consensus(const st_registered *device, const st_device_caps *caps, 
     if (status != ST_OK) return status;
     int32_t text_count = learned.program != NULL;
     st_fallback_choice(device, caps, resolved, &fallback);
-    st_table_find(sources->table, resolved, caps, &found);
+    st_table_find(sources->table, resolved, sources->has_lengths, caps, &found);
     if (found.measured != NULL) found.hint = NULL; /* what was measured here says more than what was measured elsewhere */
     const int has_better = found.measured != NULL || learned.program != NULL;
     const st_shared_wish shared = has_better ? (st_shared_wish){.weight = 0} : st_hear_others(device, caps, resolved, sources);

@@ -11,6 +11,7 @@ st_status st_scene_prepare(struct scene *scene, st_decision *decision) {
     st_spiralk_facts facts = {.struct_size = sizeof facts};
     char key[256];
     st_status status = st_device_key(scene->device, scene->caps, scene->sources->identity, key);
+    if (status == ST_OK) st_append_form(key, sizeof key, st_form_of(scene->request, scene->sources->has_lengths));
     if (status == ST_OK) status = st_spiralk_facts_of(scene->request, scene->caps, key, &facts);
     if (status != ST_OK) return status;
     int32_t first = scene->text_count;

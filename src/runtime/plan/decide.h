@@ -10,7 +10,10 @@
 #include "spiralk/learned_line.h"
 #include "table/table.h"
 
-/* Whose learned rule a plan hears: the one that the rule book has for its bucket, none, or one that is given. */
+/*
+ * Whose learned rule a plan hears: the one that the rule book has for its bucket, none, or one that is given.
+ * A call with lengths that has no rule of its own hears that of calls without lengths.
+ */
 enum { ST_LEARNED_OF_BOOK = 0, ST_LEARNED_NONE, ST_LEARNED_GIVEN };
 
 /* What a plan may draw on beside the fallback. */
@@ -24,6 +27,7 @@ typedef struct st_sources {
     const st_learned_line *learned;
     st_wish_board *wishes; /* of other machines; NULL: none are heard */
     int32_t position;      /* of the device among them */
+    int32_t has_lengths;   /* the plan is for calls with lengths */
 } st_sources;
 
 /* A statement of a rule program by its line, or an entry of a table by its number. */

@@ -12,7 +12,7 @@
 /* Transforms are compared on lines along the memory, and for others another mk is several times as fast. */
 static int is_compared(const st_rank_request *resolved) {
     if (st_is_matmul(resolved->kind)) return 0; /* matrix products are not tuned online */
-    return resolved->kind == ST_FFT ? resolved->col_stride == 1 : st_is_tuned_order(resolved);
+    return resolved->kind != ST_FFT || resolved->col_stride == 1;
 }
 
 #ifdef ST_BROWSER /* where nothing was learned */
@@ -40,19 +40,23 @@ static st_status hear_given(const st_sources *sources, st_rule_text *learned) {
 st_status st_hear_learned(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,
                           const st_sources *sources, st_rule_text *learned) {
     const st_rule_book *book = sources->rules;
-    const st_spiralk *program;
+    const st_spiralk *program = NULL;
     char key[ST_BUCKET_DEVICE_BYTES];
     int32_t number = 1;
     learned->program = NULL;
     learned->name[0] = '\0';
     learned->before = 0;
     if (sources->learned_from == ST_LEARNED_GIVEN) return hear_given(sources, learned);
-    if (sources->learned_from == ST_LEARNED_NONE || book->learned.count == 0 || !is_compared(resolved)) return ST_OK;
+    if (book->learned.count == 0 || !is_compared(resolved)) return ST_OK;
     const int32_t place = st_learned_index_look(&book->learned, resolved); /* the device's name takes longer than that */
     if (place < 0) return ST_OK;
-    st_status status = st_device_key(device, caps, sources->identity, key);
-    if (status == ST_OK) status = st_learned_index_hear(&book->learned, place, key, &program, &number);
-    if (status != ST_OK) return status;
+    const int skips_own = sources->learned_from == ST_LEARNED_NONE;
+    for (int has_lengths = sources->has_lengths - skips_own; has_lengths >= 0 && program == NULL; has_lengths--) {
+        st_status status = st_device_key(device, caps, sources->identity, key);
+        if (status == ST_OK) st_append_form(key, sizeof key, st_form_of(resolved, has_lengths));
+        if (status == ST_OK) status = st_learned_index_hear(&book->learned, place, key, &program, &number);
+        if (status != ST_OK) return status;
+    }
     learned->program = (st_spiralk *)(uintptr_t)program; /* read alone, like those of the book */
     learned->before = number - 1;
     return ST_OK;
@@ -71,6 +75,6 @@ st_shared_wish st_hear_others(const st_registered *device, const st_device_caps 
     /* The weight of a rule is found without them: it has to do where no Redis is. */
     if (sources->learned_from == ST_LEARNED_GIVEN || !st_same_hardware(caps, &device->info.caps)) return wish;
     if (!is_compared(resolved)) return wish;
-    (void)st_wish_board_find(sources->wishes, sources->position, resolved, &wish);
+    (void)st_wish_board_find(sources->wishes, sources->position, resolved, sources->has_lengths, &wish);
     return wish;
 }

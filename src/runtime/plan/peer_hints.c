@@ -9,6 +9,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "rank/call_form.h"
 #include "rank/request.h"
 #include "spiralk/learned_line.h"
 
@@ -62,16 +63,16 @@ const st_shared_wish *st_wish_board_present(const st_wish_board *board, int32_t 
     return list == NULL ? NULL : list->items;
 }
 
-int st_wish_board_find(st_wish_board *board, int32_t position, const st_rank_request *resolved, st_shared_wish *wish) {
+int st_wish_board_find(st_wish_board *board, int32_t position, const st_rank_request *resolved, int has_lengths, st_shared_wish *wish) {
     const int32_t rows = st_octave(resolved->rows), cols = st_octave(resolved->cols), kept = st_octave(st_request_width(resolved));
-    const int32_t bytes = (int32_t)st_dtype_size(resolved->dtype);
+    const int32_t bytes = (int32_t)st_dtype_size(resolved->dtype), kind = resolved->kind | st_form_of(resolved, has_lengths);
     int found = 0;
     if (atomic_load_explicit(&board->list, memory_order_relaxed) == NULL) return 0;
     atomic_fetch_add(&board->readers, 1);
     const st_wish_list *list = atomic_load(&board->list);
     for (int32_t i = 0; i < list->count && !found; i++) {
         const st_shared_wish *one = &list->items[i];
-        found = one->cols == cols && one->rows == rows && one->kept == kept && one->kind == resolved->kind && one->bytes == bytes &&
+        found = one->cols == cols && one->rows == rows && one->kept == kept && one->kind == kind && one->bytes == bytes &&
                 one->threads == resolved->threads && one->position == position;
         if (found) *wish = *one;
     }

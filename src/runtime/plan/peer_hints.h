@@ -15,7 +15,7 @@
 
 typedef struct st_shared_wish {
     int32_t position;                               /* of the device */
-    int32_t kind, bytes, threads, rows, cols, kept; /* as in st_bucket */
+    int32_t kind, bytes, threads, rows, cols, kept; /* as in st_tally */
     st_choice choice;
     double weight; /* applies only if the whole Choice matches */
 } st_shared_wish;
@@ -39,7 +39,7 @@ st_status st_wish_board_put(st_wish_board *board, const st_host *host, const st_
 const st_shared_wish *st_wish_board_present(const st_wish_board *board, int32_t *count);
 
 /* Finds the hint for a resolved request on the device at `position`. Returns 0 if there is none. Thread-safe and non-blocking. */
-int st_wish_board_find(st_wish_board *board, int32_t position, const st_rank_request *resolved, st_shared_wish *wish);
+int st_wish_board_find(st_wish_board *board, int32_t position, const st_rank_request *resolved, int has_lengths, st_shared_wish *wish);
 
 /* Frees all lists. There must be no readers. */
 void st_wish_board_clear(st_wish_board *board, const st_host *host);

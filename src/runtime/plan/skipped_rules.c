@@ -59,7 +59,7 @@ static void note_table(const st_plan *plan, const st_sources *sources, st_decisi
     const char *other = is_matmul ? ", but for other shapes, and never for a batch" : ", but for other columns or k";
     int32_t akin = 0, unrelated = 0;
     if (table == NULL || table->count == 0) return;
-    st_table_find(sources->table, request, &plan->caps, &found);
+    st_table_find(sources->table, request, sources->has_lengths, &plan->caps, &found);
     if (found.measured != NULL || found.hint != NULL) return;
     for (int32_t i = 0; i < table->count; i++) {
         const st_table_entry *entry = &table->entries[i];
@@ -84,6 +84,7 @@ void st_note_unheard(const st_registered *device, const st_plan *plan, const st_
     char key[256];
     int32_t soft = 0;
     const int is_known = st_device_key(device, &plan->caps, sources->identity, key) == ST_OK;
+    if (is_known) st_append_form(key, sizeof key, st_form_of(&plan->request, sources->has_lengths));
     for (int32_t i = 0; i < rules->count; i++) {
         if (!(rules->texts[i].kinds >> plan->request.kind & 1)) continue;
         soft |= has_soft_rules(rules->texts[i].program);

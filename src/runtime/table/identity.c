@@ -10,6 +10,7 @@
 #include "base/show_text.h"
 #include "device/caps.h"
 #include "device/gpu_rules.h"
+#include "rank/call_form.h"
 
 st_device_identity st_identity_of(const st_registered *device) {
     st_device_identity identity;
@@ -39,7 +40,10 @@ int32_t st_standing_of(const st_table_entry *entry, const st_device_identity *id
     if (entry->trusted && (same_backend || entry->backend[0] == '\0')) return ST_STANDING_TRUSTED;
     if (entry->backend[0] == '\0' || entry->device[0] == '\0' || entry->kernel_hash[0] == '\0') return ST_STANDING_UNNAMED;
     if (!same_backend) return ST_STANDING_BACKEND;
-    if (strcmp(entry->device, identity->device) != 0) return ST_STANDING_DEVICE;
+    char device[sizeof identity->device];
+    memcpy(device, identity->device, sizeof device);
+    st_append_form(device, sizeof device, st_form_in(entry->device));
+    if (strcmp(entry->device, device) != 0) return ST_STANDING_DEVICE;
     if (strcmp(entry->isa, identity->isa) != 0) return ST_STANDING_ISA;
     if (strcmp(entry->driver, identity->driver) != 0) return ST_STANDING_DRIVER;
     if (strcmp(entry->kernel_hash, identity->kernel_hash) != 0) return ST_STANDING_KERNELS;

@@ -4,6 +4,7 @@
 #define ST_PLAN_TABLE_H
 
 #include "base/show_text.h"
+#include "rank/call_form.h"
 #include "rank/kinds.h"
 #include "spiraltorch/json_parser.h"
 #include "spiraltorch/rank.h"
@@ -111,9 +112,10 @@ typedef struct st_table_result {
  * Finds what a table has for a resolved request on caps of the view's device. An entry matches where kind, width of the
  * dtype and threads are the request's or not said, sg is equal, and rows, columns, k, dtype and strides are within its limits. Of
  * these the nearest in log2(rows) is taken; then one of the very dtype; then the last. Caps that are not the device's own make
- * what it measured a hint. Allocates nothing. Thread-safe.
+ * what it measured a hint. A measurement holds only for its own order, and one with lengths goes before all others in a call that has
+ * them. Allocates nothing. Thread-safe.
  */
-void st_table_find(const st_table_view *view, const st_rank_request *resolved, const st_device_caps *caps,
+void st_table_find(const st_table_view *view, const st_rank_request *resolved, int has_lengths, const st_device_caps *caps,
                    st_table_result *result);
 
 /* The same for a query, among all entries, whatever device they name: what a generated header answers. NULL: none. */
@@ -137,9 +139,6 @@ static inline int st_rows_within(int64_t rows, int64_t rows_min, int64_t rows_ma
 static inline int st_is_contiguous_request(const st_rank_request *resolved) {
     return resolved->col_stride == 1 && (resolved->rows == 1 || resolved->row_stride == resolved->cols);
 }
-
-/* The autotuners time only sorted selections. Unsorted ones have other winners, so no measurement applies to them. */
-static inline int st_is_tuned_order(const st_rank_request *resolved) { return resolved->order == ST_SORTED; }
 
 /* -1, 0 or 1: whether rows a are nearer to r than rows b, as near, or further. All from 1 to 2^31. */
 int st_rows_nearer(int64_t r, int64_t a, int64_t b);

@@ -66,6 +66,7 @@ struct search {
     int sort;                 /* MEASURED, KINDRED or FOREIGN */
     st_table_query query;
     const st_rank_request *request; /* of the query; NULL if standings is */
+    int32_t form;
     int64_t rows;
     const st_band *best;
     int64_t best_rows;
@@ -75,9 +76,11 @@ static int wanted(const struct search *search, const st_band *band) {
     const st_table_entry *entry = &search->table->entries[band->entry];
     if (!st_rows_within(search->rows, entry->rows_min, entry->rows_max)) return 0;
     if (entry->exact_dtype && entry->dtype != search->query.dtype) return 0;
+    const int32_t form = st_form_in(entry->device);
+    const int is_for_either_order = form == 0 && entry->n == 0 && search->form == ST_FORM_UNSORTED;
+    if (form != search->form && !is_for_either_order) return 0;
     if (search->standings == NULL) return 1;
     if (entry->contiguous && !st_is_contiguous_request(search->request)) return 0;
-    if (entry->n > 0 && !st_is_tuned_order(search->request)) return 0;
     if (!st_entry_reaches(entry->kind, entry->rows, search->request)) return 0;
     const int32_t standing = search->standings[band->source];
     if (standing == UNRELATED) return 0;
@@ -167,7 +170,7 @@ static const st_band *run_search(struct search *search) {
     return search->best;
 }
 
-void st_table_find(const st_table_view *view, const st_rank_request *resolved, const st_device_caps *caps,
+void st_table_find(const st_table_view *view, const st_rank_request *resolved, int has_lengths, const st_device_caps *caps,
                    st_table_result *result) {
     memset(result, 0, sizeof *result);
     if (view->table == NULL) return;
@@ -175,7 +178,10 @@ void st_table_find(const st_table_view *view, const st_rank_request *resolved, c
     if (resolved->kind == ST_FFT && resolved->col_stride != 1) return;
     struct search search = {.table = view->table, .standings = view->standings, .query = query_of(resolved, caps), .request = resolved};
     search.sort = MEASURED;
-    const st_band *measured = view->measured > 0 ? run_search(&search) : NULL;
+    search.form = st_form_of(resolved, has_lengths);
+    const st_band *measured = view->measured > 0 && has_lengths ? run_search(&search) : NULL;
+    search.form &= ~ST_FORM_LENGTHS;
+    if (measured == NULL && view->measured > 0) measured = run_search(&search);
     const st_band *hint = NULL;
     for (search.sort = KINDRED; search.sort <= FOREIGN && hint == NULL && view->hints > 0; search.sort++) hint = run_search(&search);
     if (hint != NULL) result->hint_standing = view->standings[hint->source];

@@ -150,6 +150,7 @@ static void put_cols(struct writer *writer, const int32_t *entries, int32_t coun
 }
 
 static int is_for(const st_table_entry *entry, int32_t kind) {
+    if (st_form_in(entry->device) != 0) return 0;
     if (entry->exact_dtype && entry->dtype != ST_F32) return 0;
     return (entry->kind == kind || entry->kind == 0) && (entry->bits == 32 || entry->bits == 0);
 }
@@ -239,11 +240,12 @@ static void put_keys(const struct writer *writer, const char *prefix) {
                      prefix, prefix, prefix);
     for (int32_t i = 0; i < writer->table->count; i++) {
         const st_table_entry *entry = &writer->table->entries[i];
+        const int32_t kind = st_form_in(entry->device) == 0 ? entry->kind : -1; /* a header knows no forms, so no request matches these */
         st_text_page_put(page, "        {\"");
         for (const char *at = entry->backend; *at != '\0'; at++) /* untrusted text */
             st_text_page_put(page, *at >= 'a' && *at <= 'z' ? "%c" : "\\%03o", (unsigned char)*at);
         st_text_page_put(page, "\", %d, %d, %d, %d, %d, %u, %ld, %" PRId64 ", %" PRId64 ", %" PRId64 ", %" PRId64 ", %" PRId64,
-                         entry->kind, entry->dtype, entry->bits, entry->sg, entry->threads, entry->decided, lround(entry->gain * 1e6),
+                         kind, entry->dtype, entry->bits, entry->sg, entry->threads, entry->decided, lround(entry->gain * 1e6),
                          entry->rows, entry->cols_min, entry->cols_max, entry->k_min, entry->k_max);
         st_text_page_put(page, ", %" PRId64 ", %" PRId64 ", %d, %d, %d},\n", entry->rows_min, entry->rows_max, entry->exact_dtype,
                          entry->contiguous, entry->n > 0);

@@ -104,3 +104,32 @@ def test_the_budget_abandons_every_cell_but_the_first(monkeypatch):
     lists = {"shapes": [(1, 300)], "k": [1, 2, 3, 4], "kinds": ["topk"], "dtypes": ["float32"], "threads": [1], "budget": 10}
     assert st.tune(**lists).cells == 1
     assert st.tune(**lists, resume=True).cells == 2
+
+
+def test_unsorted_calls_with_lengths_get_their_own_entry(tmp_path, monkeypatch):
+    x, lengths = np.random.default_rng(0).random((4, 512), dtype="f4"), [512, 0, 3, 100]
+    with monkeypatch.context() as patch:
+        patch.setenv("SPIRALTORCH_HOME", str(tmp_path / "home"))
+        found = st.tune(data=x, k=[8], sorted=False, lengths=lengths, device="cpu", install=True)
+        (entry,) = json.loads((tmp_path / "home/tuner.json").read_text())
+        assert found.wrong == 0 and entry["device"].endswith(" unsorted lengths")
+        # Whichever plan has won, one that no default uses shows which calls take the entry.
+        (tmp_path / "home/tuner.json").write_text(json.dumps([{**entry, "mk": 0, "mkd": 0, "gain": 1}]))
+        st.reload()
+        forms = [{"sorted": is_sorted, "lengths": each} for is_sorted in (False, True) for each in (lengths, None)]
+        assert [st.explain(x, 8, **form).source for form in forms] == ["table", "fallback", "fallback", "fallback"]
+        kernels = [st._engine.trace(lambda form=form: st.topk(x, 8, **form))["kernel"] for form in forms]
+        assert ["bitonic" in kernel for kernel in kernels] == [True, False, False, False]
+    st.reload()
+
+
+@pytest.mark.parametrize(("options", "error", "words"), [
+    ({"lengths": [1, 2, 3]}, ValueError, "lengths: has 3 elements; give one for each of the 2 rows"),
+    ({"lengths": [1.5, 2]}, TypeError, "lengths: has dtype float64"),
+    ({"lengths": [1, 17]}, ValueError, r"lengths\[1\] is 17"),
+    ({"lengths": [1, 2], "data": None}, ValueError, "lengths: needs data"),
+    ({"sorted": False, "data": None, "kinds": ["fft"]}, ValueError, "sorted: applies only to selections"),
+])
+def test_a_wrong_form_is_named(options, error, words):
+    with pytest.raises(error, match=words):
+        st.tune(**{"data": np.zeros((2, 16), "f4"), "k": [4], **options})

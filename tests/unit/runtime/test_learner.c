@@ -76,7 +76,7 @@ static double time_of(const machine *here, const st_choice *choice) {
 
 static void call(st_learner *learner, machine *here) {
     st_turn turn;
-    st_learner_begin(learner, here->plan, 0, &turn);
+    st_learner_begin(learner, here->plan, 0, 0, &turn);
     const double ns = time_of(here, turn.has_choice ? &turn.choice : &here->plan->choice);
     here->calls++;
     here->taking_part += turn.role != ST_TURN_PLAIN;
@@ -178,7 +178,7 @@ static int64_t calls_until_adoption(st_context *context, int32_t run) {
     int64_t calls = opening.calls, taking_part = opening.taking_part;
     for (; calls < 20000 && contest->state == ST_CONTEST_ON; calls++) {
         st_turn turn;
-        st_learner_begin(learner, &plan, 0, &turn);
+        st_learner_begin(learner, &plan, 0, 0, &turn);
         const double ns = noisy_time_of(&here, turn.has_choice ? &turn.choice : &plan.choice);
         taking_part += turn.role != ST_TURN_PLAIN;
         st_learner_end(learner, &turn, ns);
@@ -236,7 +236,7 @@ static void a_failed_call_ends_its_pair(void **state) {
     open_contest(learner, &here);
     for (int failed = 0, i = 0; failed < 5 && i < 100000; i++) {
         st_turn turn;
-        st_learner_begin(learner, &plan, 0, &turn);
+        st_learner_begin(learner, &plan, 0, 0, &turn);
         if (turn.role == ST_TURN_CHECK) st_learner_checked(learner, &turn, 1e5, 1.1e5, ST_CHECK_SAME);
         const int is_pair = turn.role == ST_TURN_PAIR;
         failed += is_pair;

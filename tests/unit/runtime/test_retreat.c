@@ -112,7 +112,7 @@ static void wait_for_thread(void) {
 static void call(void) {
     st_learner *learner = here.context->learner;
     st_turn turn;
-    st_learner_begin(learner, &here.plan, 0, &turn);
+    st_learner_begin(learner, &here.plan, 0, 0, &turn);
     const st_choice choice = turn.has_choice ? turn.choice : here.plan.choice;
     const double ns = time_of(&choice);
     here.heap_calls += choice.mkd == ST_MKD_HEAP;

@@ -179,7 +179,7 @@ static st_choice tell_of_a_better_one(int port) {
     st_sharing sharing = {.is_on = 1, .publishes = 1, .ttl = 600};
     st_context *context = open_context();
     const st_plan plan = plan_of(context);
-    const st_tally key = st_tally_of(&plan, 0);
+    const st_tally key = st_tally_of(&plan, 0, 0);
     st_tally tallies[ST_TALLIES] = {{.runs = 0}};
     st_choice better = plan.choice;
     st_redis_sync *unison;
@@ -213,7 +213,7 @@ static void what_others_found_is_heard(void **state) {
     const st_choice before = plan_of(context).choice;
     for (int i = 0; i < 60000 && atomic_load(&context->learner->wishes.edition) == 0; i++) usleep(10000);
     const st_plan plan = plan_of(context);
-    assert_true(st_wish_board_find(&context->learner->wishes, 0, &plan.request, &wish));
+    assert_true(st_wish_board_find(&context->learner->wishes, 0, &plan.request, 0, &wish));
     assert_memory_equal(&wish.choice, &better, sizeof better);
     assert_true(wish.weight > 0.04 && wish.weight <= 0.05);
     assert_int_equal(plan.source, ST_SOURCE_SOFTLOGIC);
@@ -423,7 +423,7 @@ static st_choice plan_with_wish(const char *rules, const st_choice *wished) {
     put_state("heur.kdsl", rules);
     st_context *context = open_context();
     const st_plan plan = plan_of(context);
-    const st_tally key = st_tally_of(&plan, 0);
+    const st_tally key = st_tally_of(&plan, 0, 0);
     memcpy(&wish, &key, offsetof(st_tally, choice));
     wish.choice = *wished;
     assert_int_equal(st_wish_board_put(&board, &context->resources.host, &wish, 1), ST_OK);
@@ -477,7 +477,7 @@ static st_choice hold_trials(void) {
     plan.predicted_ns = 1e5;
     for (int i = 0, tried = 0; i < 1000000 && tried < 100; i++) {
         st_turn turn;
-        st_learner_begin(learner, &plan, 0, &turn);
+        st_learner_begin(learner, &plan, 0, 0, &turn);
         if (turn.has_choice && tried++ == 0) first = turn.choice;
         const double ns = turn.has_choice ? 0.7e5 : 1e5;
         if (turn.time_counts > 0) st_learner_end(learner, &turn, ns);
@@ -502,7 +502,7 @@ static void trials_reach_the_others(void **state) {
     st_context *context = open_context();
     until_met(context);
     const st_plan plan = plan_of(context);
-    assert_true(st_wish_board_find(&context->learner->wishes, 0, &plan.request, &wish));
+    assert_true(st_wish_board_find(&context->learner->wishes, 0, &plan.request, 0, &wish));
     assert_memory_equal(&wish.choice, &won, sizeof won);
     assert_true(wish.weight > 0.0179 && wish.weight < 0.0181); /* of 9 pairs, which is what it takes */
     st_context_destroy(context);

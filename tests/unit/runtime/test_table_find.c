@@ -105,7 +105,7 @@ static void test_against_every_entry(void **state) {
             caps.subgroup = query.sg;
             view.identity.caps.subgroup = query.sg;
             st_table_result result;
-            st_table_find(&view, &request, &caps, &result);
+            st_table_find(&view, &request, 0, &caps, &result);
             const st_table_entry *measured = plain_find(table, &query, &identity, MEASURED);
             const st_table_entry *kindred = plain_find(table, &query, &identity, KINDRED);
             const st_table_entry *foreign = plain_find(table, &query, &identity, FOREIGN), *hint = kindred != NULL ? kindred : foreign;
@@ -157,7 +157,7 @@ static st_table_result find_one(const st_table_entry *entry, const st_device_ide
     st_rank_request_init(&request, ST_TOPK, 8, 500, 5);
     request.threads = 1;
     assert_int_equal(st_table_view_open(table, identity, &view), ST_OK);
-    st_table_find(&view, &request, caps, &result);
+    st_table_find(&view, &request, 0, caps, &result);
     if (result.measured != NULL) {
         kept = *result.measured;
         result.measured = &kept;
@@ -270,12 +270,12 @@ static void test_empty_views(void **state) {
     st_table_view view;
     st_rank_request_init(&request, ST_TOPK, 8, 500, 5);
     assert_int_equal(st_table_view_open(NULL, &identity, &view), ST_OK);
-    st_table_find(&view, &request, &identity.caps, &result);
+    st_table_find(&view, &request, 0, &identity.caps, &result);
     assert_true(result.measured == NULL && result.hint == NULL && result.measured_standing == 0 && result.hint_standing == 0);
     st_table_view_close(&view);
     st_table *table = table_of(NULL, 0);
     assert_int_equal(st_table_view_open(table, &identity, &view), ST_OK);
-    st_table_find(&view, &request, &identity.caps, &result);
+    st_table_find(&view, &request, 0, &identity.caps, &result);
     assert_null(result.hint);
     st_table_view_close(&view);
     st_table_close(table);
@@ -334,7 +334,7 @@ static void test_speed(void **state) {
     const double start = seconds();
     for (int i = 0; i < CALLS; i++) {
         st_table_result result;
-        st_table_find(&view, &requests[i % 1024], &identity.caps, &result);
+        st_table_find(&view, &requests[i % 1024], 0, &identity.caps, &result);
         found += result.measured != NULL;
     }
     print_message("%d entries: a lookup takes %.0f ns of processor time\n", st_table_count(table), (seconds() - start) / CALLS * 1e9);

@@ -153,7 +153,7 @@ static void test_context_loads_it(void **state) {
     assert_int_equal(st_request_check(&request, 1, &resolved), ST_OK);
     st_device_caps caps = context->registry.items[0].info.caps;
     caps.subgroup = 1;
-    st_table_find(&context->tables.views[0], &resolved, &caps, &result);
+    st_table_find(&context->tables.views[0], &resolved, 0, &caps, &result);
     assert_null(result.measured);
     assert_non_null(result.hint);
     assert_int_equal(result.hint->number, 2);
@@ -162,7 +162,7 @@ static void test_context_loads_it(void **state) {
 
     assert_int_equal(st_table_install(table, 1), ST_OK);
     assert_int_equal(st_context_create(&options, &context), ST_OK);
-    st_table_find(&context->tables.views[0], &resolved, &caps, &result);
+    st_table_find(&context->tables.views[0], &resolved, 0, &caps, &result);
     assert_non_null(result.measured);
     assert_int_equal(result.measured->number, 2);
     assert_int_equal(result.measured_standing, ST_STANDING_TRUSTED);
@@ -221,7 +221,7 @@ static void test_own_table(void **state) {
         st_table_result result;
         st_rank_request_init(&request, ST_TOPK, 8, 1000, 5);
         assert_int_equal(st_request_check(&request, 1, &resolved), ST_OK);
-        st_table_find(&context->tables.views[0], &resolved, &context->registry.items[0].info.caps, &result);
+        st_table_find(&context->tables.views[0], &resolved, 0, &context->registry.items[0].info.caps, &result);
         assert_int_equal(result.measured != NULL, turn == 0);
         assert_int_equal(result.hint_standing, standings[turn]);
         st_context_destroy(context);

@@ -63,7 +63,19 @@ static st_tally tally_of(int32_t wg) {
     st_rank_request_init(&request, ST_TOPK, 8, 4096, 10);
     assert_int_equal(st_plan_request(context, &request, "cpu", NULL, &plan), ST_OK);
     plan.choice.wg = wg;
-    return st_tally_of(&plan, 0);
+    return st_tally_of(&plan, 0, 0);
+}
+
+static void the_name_of_a_tally_keeps_the_form_of_its_calls(void **state) {
+    (void)state;
+    char name[ST_TALLY_BYTES];
+    st_tally tally = tally_of(1), read;
+    tally.kind |= ST_FORM_UNSORTED | ST_FORM_LENGTHS;
+    assert_true(st_tally_read(name, st_tally_write(&tally, name), &read));
+    assert_int_equal(st_tally_compare(&tally, &read), 0);
+    assert_memory_equal(name, "49,", 3); /* which earlier releases pass over */
+    tally.kind = ST_FORM_UNSORTED;
+    assert_false(st_tally_read(name, st_tally_write(&tally, name), &read));
 }
 
 /* ---- totals ----------------------------------------------------------------------------------------------------------- */
@@ -354,6 +366,7 @@ static void refused_news_end_no_listening(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_name_of_a_tally_keeps_the_form_of_its_calls),
         cmocka_unit_test(totals_are_exact),
         cmocka_unit_test(devices_never_mix),
         cmocka_unit_test(wrong_answers),

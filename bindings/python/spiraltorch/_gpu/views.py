@@ -118,6 +118,25 @@ def _view(x: object, name: str) -> _DeviceView:
     return seen
 
 
+def _download(x: object, name: str) -> tuple[Any, _DeviceView]:
+    """Wait for a device array, and return a NumPy copy and the array's view. The copy of a bfloat16 array is uint16."""
+    import numpy
+
+    seen = _view(x, name)
+    dtype = numpy.dtype(seen.dtype.replace("bfloat16", "uint16"))
+    if 0 in seen.shape:
+        return numpy.empty(seen.shape, dtype), seen
+    fence = _engine._gpu_fence(seen.device, seen.stream)
+    if fence is None:
+        raise ValueError(f"{name}: cannot be read while its stream captures a graph; tune before the capture")
+    _engine._gpu_wait(fence, True)
+    strides = [stride * dtype.itemsize for stride in seen.strides]
+    reaches = [(count - 1) * stride for count, stride in zip(seen.shape, strides, strict=True)]
+    below = -sum(min(reach, 0) for reach in reaches)
+    copy = _engine._gpu_download(seen.device, (seen.address - below, sum(map(abs, reaches)) + dtype.itemsize, 0))
+    return numpy.ndarray(seen.shape, dtype, copy, below, strides), seen
+
+
 def _is_available(device: str) -> bool:
     try:
         _engine._gpu_state(device)

@@ -18,6 +18,7 @@ typedef struct survey {
     st_survey_device found;
     st_tuner *tuner;
     Py_buffer data;  /* what the tuner measures on; obj is NULL if it generates its own */
+    Py_buffer lengths; /* likewise */
     int is_busy;     /* one thread measures */
     int interrupted; /* a signal handler or `check` raised an exception in that thread */
     PyObject *check; /* borrowed during a step, and called between its runs; may be NULL */
@@ -31,6 +32,7 @@ static void survey_dealloc(PyObject *self) {
     st_survey_destroy(made->survey);
     Py_XDECREF(made->rejected);
     if (made->data.obj != NULL) PyBuffer_Release(&made->data);
+    if (made->lengths.obj != NULL) PyBuffer_Release(&made->lengths);
     if (made->context != NULL && st_py_context_leave(made->context) < 0) PyErr_WriteUnraisable(self);
     PyObject_Free(self);
     Py_DECREF(type);
@@ -131,7 +133,7 @@ static void keep_rejection(void *user, const char *message) {
 }
 
 /* A cell's rounds are cut short where the coarse grid would else take more than half of the budget. */
-static st_status open_tuner(survey *made, const char *device, int is_grid, double budget, uint64_t seed) {
+static st_status open_tuner(survey *made, const char *device, int is_grid, int has_data, double budget, uint64_t seed) {
     int64_t recorded, coarse;
     st_survey_counts(made->survey, &recorded, &coarse);
     const double share = 0.5 * budget / (double)(coarse > 0 ? coarse : 1);
@@ -140,6 +142,7 @@ static st_status open_tuner(survey *made, const char *device, int is_grid, doubl
                                       .device = device,
                                       .seed = seed,
                                       .limit_ns = 1e9 * fmin(fmax(share, 0.05), 2),
+                                      .admission_ns = has_data ? 1e9 * share : 0,
                                       .user = made,
                                       .stops = is_interrupted,
                                       .wrong = keep_rejection,
@@ -156,16 +159,18 @@ static void raise_lists(const st_py_state *state, st_status status) {
 }
 
 static PyObject *survey_new(PyTypeObject *type, PyObject *arguments, PyObject *words) {
-    static char *names[] = {"kinds", "dtypes", "threads", "shapes", "k", "device", "budget", "seed", NULL};
+    static char *names[] = {"kinds", "dtypes", "threads", "shapes", "k", "device", "budget", "seed", "has_data", NULL};
     st_py_state *state = st_py_state_of_type(type);
     PyObject *kinds, *dtypes, *threads, *shapes, *k, *device;
     double budget;
+    int has_data = 0;
     unsigned long long seed;
     const char *id;
     lists given;
     st_survey_options options = {.struct_size = sizeof options, .kinds = given.kinds, .dtypes = given.dtypes, .threads = given.threads,
                                  .shapes = given.shapes, .k = given.k, .most_bytes = GRID_BYTES};
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOOOOOdK:Survey", names, &kinds, &dtypes, &threads, &shapes, &k, &device, &budget, &seed))
+    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOOOOOdK|p:Survey", names, &kinds, &dtypes, &threads, &shapes, &k, &device, &budget,
+                                     &seed, &has_data))
         return NULL;
     if (st_py_read_device(device, &id) < 0 || read_narrow(kinds, "kinds", read_kind, given.kinds, &options.kind_count) < 0 ||
         read_narrow(dtypes, "dtypes", st_py_read_dtype, given.dtypes, &options.dtype_count) < 0 ||
@@ -187,7 +192,7 @@ static PyObject *survey_new(PyTypeObject *type, PyObject *arguments, PyObject *w
             options.thread_count = is_cpu && all > 1 ? 2 : 1;
         }
         if (status == ST_OK) status = st_survey_create(NULL, &options, &made->survey);
-        if (status == ST_OK) status = open_tuner(made, id, options.shape_count == 0, budget, seed);
+        if (status == ST_OK) status = open_tuner(made, id, options.shape_count == 0, has_data, budget, seed);
         for (int32_t i = 0; i < options.kind_count && status == ST_OK; i++)
             if (given.kinds[i] == ST_MATMUL) status = st_tuner_enable_matmul(made->tuner);
         if (status == ST_OK) return (PyObject *)made;
@@ -278,6 +283,18 @@ static PyObject *survey_set_data(PyObject *self, PyObject *arguments) {
     if (made->data.obj != NULL) PyBuffer_Release(&made->data);
     made->data = view;
     Py_RETURN_NONE;
+}
+
+/* (sorted, None or a buffer with an int64 for each row of the data) */
+static PyObject *survey_set_form(PyObject *self, PyObject *arguments) {
+    survey *made = (survey *)self;
+    st_py_state *state = st_py_state_of_type(Py_TYPE(self));
+    PyObject *lengths;
+    int is_sorted;
+    if (!PyArg_ParseTuple(arguments, "pO", &is_sorted, &lengths) || begin(made, state) < 0) return NULL;
+    if (lengths != Py_None && PyObject_GetBuffer(lengths, &made->lengths, PyBUF_C_CONTIGUOUS) < 0) return NULL;
+    const st_status status = st_tuner_set_form(made->tuner, is_sorted ? ST_SORTED : ST_UNSORTED, made->lengths.buf, &made->found);
+    return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(state, status);
 }
 
 /* The fields of spiraltorch.tuning.Gain for each cell, and the table as text. */
@@ -393,6 +410,7 @@ PyTypeObject *st_py_survey_type(PyObject *module) {
         {"step", survey_step, METH_VARARGS, "Measure the next cell, and return its result, or None if none is left. An exception from "
                                             "check() abandons the cell."},
         {"set_data", survey_set_data, METH_VARARGS, "Measure on a contiguous buffer of this dtype and shape instead of generated data."},
+        {"set_form", survey_set_form, METH_VARARGS, "Measure unsorted calls, or calls with lengths."},
         {"gains", survey_gains, METH_VARARGS, "Time the most promising cells before and after tuning. Returns a list and a table."},
         {"counts", survey_counts, METH_NOARGS, "What was measured so far, a dict."},
         {"save", survey_save, METH_VARARGS, "Keeps what was measured in a file, under a line that says what it belongs to."},

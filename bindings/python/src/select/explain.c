@@ -109,8 +109,8 @@ static PyObject *facts_dict(st_context *engine, const st_rank_request *asked, co
                          predict(engine, asked, rows, device, dtype, asked->order), "unbatched_ns", predict_unbatched(engine, asked, rows));
 }
 
-PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const st_rank_request *request, const char *device, int64_t rows,
-                             const char *data) {
+PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const st_rank_request *request, const char *device,
+                             int has_lengths, int64_t rows, const char *data) {
     const double elements = (double)rows * (double)request->cols;
     st_rank_request each = *request;
     data_times times = {0, 0};
@@ -123,7 +123,7 @@ PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const
         times.read_ns = elements * (double)st_dtype_size(request->dtype) / plan.caps.bandwidth * 1e9;
     }
     if (status != ST_OK) return st_py_raise(state, status);
-    const st_plan_place place = {.struct_size = sizeof place, .device = plan.device};
+    const st_plan_place place = {.struct_size = sizeof place, .device = plan.device, .has_lengths = has_lengths};
     PyObject *found = st_py_plan_dict(state, engine, &each, &place);
     PyObject *facts = found == NULL ? NULL : facts_dict(engine, &each, plan.device, rows, &times);
     PyObject *pair = facts == NULL ? NULL : PyTuple_Pack(2, found, facts);
@@ -143,7 +143,8 @@ PyObject *st_py_explain_selection(st_py_state *state, const st_py_selection *sel
     st_context *engine = st_py_context_engine(context);
     const st_status status = st_py_select(engine, &only_asks, NULL);
     PyObject *pair = status != ST_OK ? st_py_raise(state, status)
-                                     : st_py_explain_rows(state, engine, &request, selection->device, st_py_rows_count(rows), rows->data);
+                                     : st_py_explain_rows(state, engine, &request, selection->device, selection->lengths != NULL,
+                                                          st_py_rows_count(rows), rows->data);
     PyObject *truth = PyBool_FromLong(is_copied);
     if (pair != NULL && PyDict_SetItemString(PyTuple_GetItem(pair, 1), "is_copied", truth) < 0) Py_CLEAR(pair);
     Py_DECREF(truth);

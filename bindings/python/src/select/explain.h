@@ -9,8 +9,8 @@
  * Returns two dicts: the plan() result for one engine call, and facts about all `rows` rows that such calls cover. data is element (0, 0)
  * of the first call, or NULL if it is on a device; part of it is read for timing. Returns NULL with an exception on failure.
  */
-PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const st_rank_request *request, const char *device, int64_t rows,
-                             const char *data);
+PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const st_rank_request *request, const char *device,
+                             int has_lengths, int64_t rows, const char *data);
 
 /* The same for a prepared selection. is_copied says whether preparing it had to copy the input. */
 PyObject *st_py_explain_selection(st_py_state *state, const st_py_selection *selection, int is_copied);

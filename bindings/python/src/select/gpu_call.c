@@ -31,14 +31,13 @@ typedef struct operand {
 typedef struct question {
     st_py_gpu_id device;
     st_rank_request request;
-    int32_t method, nan;
+    int32_t has_lengths, method, nan;
     int64_t quantiles; /* 0 for a selection */
 } question;
 
 typedef struct cached_plan {
     st_plan plan;
     st_gpu_prepared *prepared; /* NULL with the NaN rule `error`, whose answer is waited for */
-    uint64_t scratch_bytes;
 } cached_plan;
 
 /* ---- matrices ------------------------------------------------------------------------------------------------------------ */
@@ -104,10 +103,12 @@ static void drop_plan(PyObject *capsule) {
 
 static st_status prepare(st_context *engine, const question *asked, const double *q, cached_plan *cached) {
     const st_rank_request *matrix = &asked->request;
+    uint64_t scratch_bytes; /* each run asks again, since Self-Rewrite may change the kernels */
     if (asked->quantiles == 0) {
-        const st_status status = st_plan_request(engine, matrix, asked->device.text, NULL, &cached->plan);
+        const st_plan_place place = {.struct_size = sizeof place, .device = asked->device.text, .has_lengths = asked->has_lengths};
+        const st_status status = st_plan_for(engine, matrix, &place, &cached->plan);
         if (status != ST_OK || matrix->nan_rule == ST_NAN_ERROR) return status;
-        return st_gpu_prepare(engine, &cached->plan, &cached->prepared, &cached->scratch_bytes);
+        return st_gpu_prepare(engine, &cached->plan, &cached->prepared, &scratch_bytes);
     }
     st_quantile_request request;
     st_quantile_request_init(&request, matrix->rows, matrix->cols, asked->quantiles);
@@ -119,7 +120,7 @@ static st_status prepare(st_context *engine, const question *asked, const double
     request.device = asked->device.text;
     request.method = asked->method;
     request.nan = asked->nan;
-    return st_gpu_prepare_quantiles(engine, &request, q, &cached->prepared, &cached->scratch_bytes);
+    return st_gpu_prepare_quantiles(engine, &request, q, &cached->prepared, &scratch_bytes);
 }
 
 static PyObject *make_plan(const st_py_state *state, st_context *engine, const question *asked, const double *q) {
@@ -225,10 +226,10 @@ static int run(st_py_state *state, const question *asked, const double *q, opera
     int status = cached == NULL ? -1 : 0, made = 0;
     operand *scratch = &operands[SCRATCH]; /* a stage of no array */
     describe(scratch, SCRATCH, NULL, ST_PY_FLAT);
-    scratch->is_staged = cached != NULL && cached->scratch_bytes > 0;
     scratch->dtype = ST_U8;
     scratch->rows = 1;
-    scratch->cols = scratch->is_staged ? (int64_t)cached->scratch_bytes : 0;
+    scratch->cols = cached != NULL ? (int64_t)st_gpu_allow_tuning(cached->prepared) : 0;
+    scratch->is_staged = scratch->cols > 0;
     for (; made < OPERANDS && status == 0; made += status == 0) {
         operand *each = &operands[made];
         if (!each->is_staged) continue;
@@ -255,6 +256,7 @@ int st_py_gpu_select(st_py_state *state, const st_rank_request *request, const s
     describe(&operands[VALUES], VALUES, values, axis);
     describe(&operands[INDICES], INDICES, indices, axis);
     question asked = question_of(request, &operands[INPUT]);
+    asked.has_lengths = has_lengths;
     asked.request.outputs = (values != NULL ? ST_OUT_VALUES : 0) | (indices != NULL ? ST_OUT_INDICES : 0);
     const int64_t width = request->kind == ST_WINDOW ? request->hi - request->lo : request->k;
     const int status = asked.request.rows > 0 && width > 0 ? run(state, &asked, NULL, operands) : 0;
@@ -262,13 +264,14 @@ int st_py_gpu_select(st_py_state *state, const st_rank_request *request, const s
     return status;
 }
 
-PyObject *st_py_gpu_explain(st_py_state *state, const st_rank_request *request, const st_py_array *x, int32_t axis) {
+PyObject *st_py_gpu_explain(st_py_state *state, const st_rank_request *request, const st_py_array *x, int32_t axis, int has_lengths) {
     operand input;
     describe(&input, INPUT, x, axis);
     const question asked = question_of(request, &input);
     st_py_context *context = st_py_context_enter_resident(state);
     if (context == NULL) return NULL;
-    PyObject *found = st_py_explain_rows(state, st_py_context_engine(context), &asked.request, asked.device.text, input.rows, NULL);
+    PyObject *found =
+        st_py_explain_rows(state, st_py_context_engine(context), &asked.request, asked.device.text, has_lengths, input.rows, NULL);
     if (found != NULL && input.is_staged && PyDict_SetItemString(PyTuple_GetItem(found, 1), "is_staged", Py_True) < 0) Py_CLEAR(found);
     if (st_py_context_leave(context) < 0) Py_CLEAR(found);
     return found;

@@ -10,7 +10,7 @@ int st_py_gpu_select(st_py_state *state, const st_rank_request *request, const s
                      const st_py_array *values, const st_py_array *indices);
 
 /* Returns what explain.h says of that selection. */
-PyObject *st_py_gpu_explain(st_py_state *state, const st_rank_request *request, const st_py_array *x, int32_t axis);
+PyObject *st_py_gpu_explain(st_py_state *state, const st_rank_request *request, const st_py_array *x, int32_t axis, int has_lengths);
 
 /* As st_py_reduce, for quantiles along one axis or all. */
 PyObject *st_py_gpu_quantiles(st_py_state *state, const st_py_job *work, const st_py_array *x, st_py_reduction reduction);

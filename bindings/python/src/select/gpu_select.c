@@ -193,6 +193,25 @@ static st_status place(st_context *engine, const char *device, PyObject *given, 
     return status;
 }
 
+/* (device, (memory, bytes, offset)) -> all those bytes, which must be ready */
+PyObject *st_py_gpu_download(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    const char *device;
+    PyObject *given;
+    st_memory_place source = {NULL, 0};
+    st_memory *wrapped = NULL;
+    st_py_context *context =
+        PyArg_ParseTuple(arguments, "sO!", &device, &PyTuple_Type, &given) ? st_py_context_enter_resident(state) : NULL;
+    if (context == NULL) return NULL;
+    st_status status = place(st_py_context_engine(context), device, given, &source, &wrapped);
+    const uint64_t bytes = st_memory_bytes(source.memory);
+    PyObject *copy = status == ST_OK ? PyBytes_FromStringAndSize(NULL, (Py_ssize_t)bytes) : NULL;
+    if (copy != NULL) status = st_memory_download(source.memory, 0, PyBytes_AsString(copy), bytes);
+    st_memory_destroy(wrapped);
+    if (leave(state, context, status) < 0) Py_CLEAR(copy);
+    return copy;
+}
+
 /* (merge, device, stream, the parts' values and indices, values, indices) */
 PyObject *st_py_gpu_run_merge(PyObject *module, PyObject *arguments) {
     enum { PLACES = 4 };

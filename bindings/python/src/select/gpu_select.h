@@ -10,6 +10,7 @@ PyObject *st_py_gpu_fence(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_await(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_wait(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_memory(PyObject *module, PyObject *arguments);
+PyObject *st_py_gpu_download(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_export(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_prepare_merge(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_run_merge(PyObject *module, PyObject *arguments);

@@ -266,7 +266,7 @@ static PyObject *answer(PyObject *module, const question *asked) {
     made.values.object = made.indices.object = NULL;
     const int is_ready = prepare(state, asked, &made) == 0 && settle(state, &made) == 0;
     if (is_ready && asked->is_explained && made.x.is_on_gpu) {
-        result = st_py_gpu_explain(state, &made.selection.request, &made.x, made.axis);
+        result = st_py_gpu_explain(state, &made.selection.request, &made.x, made.axis, asked->lengths != NULL && asked->lengths != Py_None);
     } else if (is_ready && asked->is_explained) {
         result = st_py_explain_selection(state, &made.selection, made.x.copy != NULL || made.rows.gathered != NULL);
     } else if (is_ready && run(state, asked, &made) == 0) {

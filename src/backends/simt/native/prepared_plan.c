@@ -251,7 +251,7 @@ static st_status align(const char *name, const st_backend_place *place, int64_t 
 }
 
 st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_buffers *buffers, const st_backend_place *scratch,
-                                  void *stream) {
+                                  st_gpu_timer *timer, void *stream) {
     const st_rank_request *request = &prepared->request;
     const int64_t width = st_request_width(request), size = st_dtype_size(request->dtype),
                   index_size = request->index_dtype == ST_I32 ? 4 : 8;
@@ -271,6 +271,7 @@ st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_b
     uint32_t launched = 0;
     const st_backend_place places[ST_SIMT_PLACES] = {buffers->input, buffers->lengths, buffers->values, buffers->indices, *scratch};
     struct launching at = begin_launches(prepared, places, stream);
+    if (at.error == ST_CUDA_SUCCESS) at.error = st_simt_start_timer(prepared->device, timer, stream);
     for (; launched < prepared->count && at.error == ST_CUDA_SUCCESS; launched += at.error == ST_CUDA_SUCCESS) {
         st_gpu_step step = prepared->steps[launched].step;
         st_gpu_numbers *numbers = &step.numbers;
@@ -285,6 +286,7 @@ st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_b
         }
         at.error = st_simt_launch(prepared->device, prepared->steps[launched].kernel, &step, &bindings, stream);
     }
+    if (at.error == ST_CUDA_SUCCESS) at.error = st_simt_stop_timer(prepared->device, timer, stream);
     return end_launches(prepared, &at, launched > 0, stream, "a prepared plan");
 }
 

@@ -133,8 +133,10 @@ static st_status record(void *argument, const st_gpu_program *program, const st_
         uint32_t launched = 0;
         int error = st_simt_enter(device, &visit);
         const int inside = error == ST_CUDA_SUCCESS;
+        if (inside) error = st_simt_start_timer(device, bindings->timer, device->stream);
         for (; launched < program->count && error == ST_CUDA_SUCCESS; launched += error == ST_CUDA_SUCCESS)
             error = st_simt_launch(device, kernels[launched], &program->steps[launched], bindings, device->stream);
+        if (error == ST_CUDA_SUCCESS) error = st_simt_stop_timer(device, bindings->timer, device->stream);
         if (inside) st_simt_leave(device, &visit);
         status = st_simt_answer(device, error, "a launch");
     }
@@ -184,6 +186,54 @@ static void unmap(void *device, st_gpu_buffer *readback) {
     (void)readback;
 }
 
+/* ---- timers: two events ------------------------------------------------------------------------------------------- */
+
+enum { START, END };
+
+static st_status open_timer(void *argument, st_gpu_timer *timer) {
+    st_simt_device *device = argument;
+    st_simt_visit visit;
+    if (device->library->event_elapsed == NULL) return st_fail(ST_E_UNSUPPORTED, "device %s cannot time events", device->info.id);
+    int error = st_simt_enter(device, &visit);
+    if (error != ST_CUDA_SUCCESS) return st_simt_answer(device, error, "a timer");
+    for (int i = START; i <= END && error == ST_CUDA_SUCCESS; i++) error = device->library->cuda.event_make(&timer->handles[i], 0);
+    st_simt_leave(device, &visit);
+    return st_simt_answer(device, error, "a timer");
+}
+
+int st_simt_start_timer(const st_simt_device *device, st_gpu_timer *timer, void *stream) {
+    if (timer == NULL || timer->is_started) return ST_CUDA_SUCCESS;
+    timer->is_started = 1;
+    return device->library->cuda.event_record(timer->handles[START], stream);
+}
+
+int st_simt_stop_timer(const st_simt_device *device, st_gpu_timer *timer, void *stream) {
+    return timer == NULL ? ST_CUDA_SUCCESS : device->library->cuda.event_record(timer->handles[END], stream);
+}
+
+static int read_timer(void *argument, st_gpu_timer *timer, double *ns) {
+    const st_simt_device *device = argument;
+    st_simt_visit visit;
+    float milliseconds = 0;
+    int error = st_simt_enter(device, &visit);
+    if (error == ST_CUDA_SUCCESS) {
+        error = device->library->cuda.event_query(timer->handles[END]);
+        if (error == ST_CUDA_SUCCESS) error = device->library->event_elapsed(&milliseconds, timer->handles[START], timer->handles[END]);
+        st_simt_leave(device, &visit);
+    }
+    *ns = error == ST_CUDA_SUCCESS && milliseconds > 0 ? 1e6 * (double)milliseconds : 0;
+    timer->is_started = error == ST_CUDA_NOT_READY;
+    return !timer->is_started;
+}
+
+static void close_timer(void *argument, st_gpu_timer *timer) {
+    const st_simt_device *device = argument;
+    st_simt_visit visit;
+    if (timer->handles[START] == NULL || st_simt_is_left_behind(device) || st_simt_enter(device, &visit) != ST_CUDA_SUCCESS) return;
+    for (int i = START; i <= END && timer->handles[i] != NULL; i++) device->library->cuda.event_free(timer->handles[i]);
+    st_simt_leave(device, &visit);
+}
+
 const st_gpu_calls st_simt_calls = {.open = open_device,
                                     .check = check,
                                     .info = info_of,
@@ -205,4 +255,7 @@ const st_gpu_calls st_simt_calls = {.open = open_device,
                                     .wait = wait_for,
                                     .finish = finish,
                                     .map = map,
-                                    .unmap = unmap};
+                                    .unmap = unmap,
+                                    .open_timer = open_timer,
+                                    .read_timer = read_timer,
+                                    .close_timer = close_timer};

@@ -6,6 +6,7 @@
 #include <math.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -168,11 +169,19 @@ static int read_architecture(st_simt_device *device, int handle) {
     return error == ST_CUDA_SUCCESS ? ST_CUDA_NO_BINARY : error;
 }
 
+/* Up to ROCm 7.2, hipEventQuery ignores the relaxed capture mode (ROCm/rocm-systems#3176). */
+static int ignores_relaxed_mode(const st_simt_library *library) {
+    char *rest;
+    const long major = strtol(library->version, &rest, 10), minor = *rest == '.' ? strtol(rest + 1, NULL, 10) : 0;
+    return library->is_hip && !library->is_emulator && 100 * major + minor <= 702;
+}
+
 static int read_limits(st_simt_device *device, int handle) {
-    enum { FACTS = 6 };
+    enum { FACTS = 7 };
     static const int wanted[2][FACTS] = {
-        {ST_CUDA_MAX_THREADS, ST_CUDA_SHARED_BYTES, ST_CUDA_WARP_SIZE, ST_CUDA_MULTIPROCESSORS, ST_CUDA_MAJOR, ST_CUDA_MINOR},
-        {ST_HIP_MAX_THREADS, ST_HIP_SHARED_BYTES, ST_HIP_WARP_SIZE, ST_HIP_MULTIPROCESSORS, ST_HIP_MAJOR, ST_HIP_MINOR}};
+        {ST_CUDA_MAX_THREADS, ST_CUDA_SHARED_BYTES, ST_CUDA_WARP_SIZE, ST_CUDA_MULTIPROCESSORS, ST_CUDA_MAJOR, ST_CUDA_MINOR,
+         ST_CUDA_L2_BYTES},
+        {ST_HIP_MAX_THREADS, ST_HIP_SHARED_BYTES, ST_HIP_WARP_SIZE, ST_HIP_MULTIPROCESSORS, ST_HIP_MAJOR, ST_HIP_MINOR, ST_HIP_L2_BYTES}};
     const int is_hip = device->library->is_hip;
     int has[FACTS] = {0}, error = is_hip ? read_architecture(device, handle) : ST_CUDA_SUCCESS;
     for (int i = 0; i < FACTS && error == ST_CUDA_SUCCESS; i++)
@@ -187,6 +196,8 @@ static int read_limits(st_simt_device *device, int handle) {
                                                 .units = (uint32_t)has[3],
                                                 .offset_alignment = 256},
                                      .buffer_bytes = UINT64_MAX / 2,
+                                     .cache_bytes = (uint64_t)has[6],
+                                     .breaks_captures = ignores_relaxed_mode(device->library),
                                      .timeout = INFINITY, /* the driver itself says when a kernel has ended for good */
                                      .adapt = st_simt_choose_sweeps};
     return error;

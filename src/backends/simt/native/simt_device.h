@@ -106,6 +106,10 @@ st_status st_simt_mark(st_simt_device *device, st_gpu_ticket *ticket, const char
 /* Waits for up to `seconds`. Sets *done to 0 on timeout. */
 st_status st_simt_wait(st_simt_device *device, st_gpu_ticket ticket, double seconds, int *done);
 
+/* Within a visit: records a timer's start, unless it has started, or its end. Returns 0 or the driver's error. timer may be NULL. */
+int st_simt_start_timer(const st_simt_device *device, st_gpu_timer *timer, void *stream);
+int st_simt_stop_timer(const st_simt_device *device, st_gpu_timer *timer, void *stream);
+
 /* The implementation of gpu_calls.h, and the buffer pool's allocator. */
 extern const st_gpu_calls st_simt_calls;
 extern const st_gpu_maker st_simt_maker;

@@ -93,6 +93,7 @@ static st_status open_driver(const st_simt_settings *settings, st_simt_library *
     const char *missing = fill_cuda(handle, &library->cuda);
     if (missing != NULL)
         return st_fail(ST_E_DEVICE, "libcuda has no %s: a driver for CUDA 12 or later has it (Debian: nvidia-driver)", missing);
+    if (!find(handle, "cuEventElapsedTime_v2", &library->event_elapsed)) find(handle, "cuEventElapsedTime", &library->event_elapsed);
     void *lister = dlsym(handle, "nvmlInit_v2") != NULL ? handle : open_library("libnvidia-ml.so.1");
     if (lister == NULL)
         return st_fail(ST_E_DEVICE, "libnvidia-ml.so.1, which lists GPUs, not found: install NVIDIA's driver (containers: "
@@ -245,6 +246,7 @@ static st_status open_hip(const st_simt_settings *settings, st_simt_library *lib
     const char *missing = fill_hip(handle, &library->cuda);
     if (missing == NULL) missing = fill_hip_alone(handle, &library->hip);
     if (missing != NULL) return st_fail(ST_E_DEVICE, "libamdhip64 has no %s: ROCm 5.1 or later has it (Debian: libamdhip64-5)", missing);
+    find(handle, "hipEventElapsedTime", &library->event_elapsed);
     read_version(handle, library->version);
     library->is_emulator = dlsym(handle, "nvmlInit_v2") != NULL;
     if (dlsym(handle, "hiprtcCreateProgram") == NULL) handle = open_newest_of(compilers);

@@ -24,6 +24,14 @@ static st_status enter_stream(st_simt_device *device, void *stream, st_simt_visi
     return st_fail(ST_E_STATE, "stream captures a graph, which cannot be ordered with work outside of it");
 }
 
+int st_simt_is_capturing(const st_backend *backend, void *stream) {
+    st_simt_device *device = device_of(backend->self);
+    st_simt_visit visit;
+    if (enter_stream(device, stream, &visit) != ST_OK) return 1;
+    st_simt_leave(device, &visit);
+    return 0;
+}
+
 st_status st_simt_record(const st_backend *backend, void *stream, void **event) {
     st_simt_device *device = device_of(backend->self);
     const st_cuda_table *call = &device->library->cuda;

@@ -154,10 +154,9 @@ static void hear_map(WGPUMapAsyncStatus status, WGPUStringView message, void *se
     atomic_fetch_add(&device->answered, 1);
 }
 
-st_status st_wgpu_readback_map(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {
+st_status st_wgpu_readback_ask(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes) {
     const st_wgpu_table *call = device->opened.call;
-    *memory = NULL;
-    st_status status = st_wgpu_device_check(device);
+    const st_status status = st_wgpu_device_check(device);
     if (status != ST_OK) return status;
     atomic_store(&readback->mapping, MAP_ASKED);
     st_wgpu_scope_enter(device);
@@ -167,10 +166,24 @@ st_status st_wgpu_readback_map(st_wgpu_device *device, st_gpu_buffer *readback, 
                                                      .callback = hear_map,
                                                      .userdata1 = readback,
                                                      .userdata2 = device});
-    status = st_wgpu_scope_leave(device, "reading back");
-    if (status == ST_OK && !st_wgpu_await(device, &readback->mapping, MAP_THERE, device->timeout, 0))
+    return st_wgpu_scope_leave(device, "reading back");
+}
+
+int st_wgpu_readback_is_ready(st_wgpu_device *device, st_gpu_buffer *readback) {
+    return st_wgpu_await(device, &readback->mapping, MAP_THERE, 0, 0) || st_wgpu_device_check(device) != ST_OK;
+}
+
+st_status st_wgpu_readback_map(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {
+    *memory = NULL;
+    const st_status status = st_wgpu_readback_ask(device, readback, bytes);
+    return status == ST_OK ? st_wgpu_readback_get(device, readback, bytes, memory) : status;
+}
+
+st_status st_wgpu_readback_get(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {
+    const st_wgpu_table *call = device->opened.call;
+    *memory = NULL;
+    if (!st_wgpu_await(device, &readback->mapping, MAP_THERE, device->timeout, 0))
         st_wgpu_device_lose(device, UNANSWERED, sizeof UNANSWERED);
-    if (status != ST_OK) return status;
     /* No device is destroyed while one of its mappings is read. */
     pthread_mutex_lock(&device->calls);
     if (atomic_load(&device->lost) == 0) *memory = call->BufferGetConstMappedRange(readback->handle, 0, bytes);

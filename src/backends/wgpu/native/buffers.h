@@ -42,4 +42,9 @@ st_status st_wgpu_download(st_wgpu_device *device, WGPUBuffer buffer, uint64_t o
 st_status st_wgpu_readback_map(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory);
 void st_wgpu_readback_unmap(st_wgpu_device *device, st_gpu_buffer *readback);
 
+/* st_wgpu_readback_map in two steps. The second does not wait if the readback is ready. */
+st_status st_wgpu_readback_ask(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes);
+int st_wgpu_readback_is_ready(st_wgpu_device *device, st_gpu_buffer *readback);
+st_status st_wgpu_readback_get(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory);
+
 #endif

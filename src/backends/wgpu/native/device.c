@@ -212,11 +212,15 @@ static void hear_device(WGPURequestDeviceStatus status, WGPUDevice device, WGPUS
 }
 
 static st_status request(st_wgpu_device *device) {
-    const WGPUFeatureName subgroups = (WGPUFeatureName)WGPUNativeFeature_Subgroup;
+    WGPUFeatureName features[2];
+    size_t count = 0;
+    if (device->subgroups) features[count++] = (WGPUFeatureName)WGPUNativeFeature_Subgroup;
+    if (device->opened.call->AdapterHasFeature(device->adapter, WGPUFeatureName_TimestampQuery))
+        features[count++] = WGPUFeatureName_TimestampQuery;
     struct requested requested = {.device = NULL};
     const WGPUDeviceDescriptor descriptor = {
-        .requiredFeatureCount = device->subgroups ? 1 : 0,
-        .requiredFeatures = &subgroups,
+        .requiredFeatureCount = count,
+        .requiredFeatures = features,
         .requiredLimits = &device->wanted,
         .deviceLostCallbackInfo = {.mode = WGPUCallbackMode_AllowSpontaneous, .callback = hear_loss, .userdata1 = device},
         .uncapturedErrorCallbackInfo = {.callback = hear_error, .userdata1 = device}};

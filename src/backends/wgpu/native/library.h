@@ -33,6 +33,7 @@
     FUNCTION(CommandEncoderBeginComputePass)                                                                                 \
     FUNCTION(CommandEncoderCopyBufferToBuffer)                                                                               \
     FUNCTION(CommandEncoderFinish)                                                                                           \
+    FUNCTION(CommandEncoderResolveQuerySet)                                                                                  \
     FUNCTION(CommandEncoderRelease)                                                                                          \
     FUNCTION(ComputePassEncoderDispatchWorkgroups)                                                                           \
     FUNCTION(ComputePassEncoderEnd)                                                                                          \
@@ -48,6 +49,7 @@
     FUNCTION(DeviceCreateCommandEncoder)                                                                                     \
     FUNCTION(DeviceCreateComputePipeline)                                                                                    \
     FUNCTION(DeviceCreatePipelineLayout)                                                                                     \
+    FUNCTION(DeviceCreateQuerySet)                                                                                           \
     FUNCTION(DeviceDestroy)                                                                                                  \
     FUNCTION(DeviceGetLimits)                                                                                                \
     FUNCTION(DeviceGetQueue)                                                                                                 \
@@ -59,6 +61,7 @@
     FUNCTION(InstanceProcessEvents)                                                                                          \
     FUNCTION(InstanceRelease)                                                                                                \
     FUNCTION(PipelineLayoutRelease)                                                                                          \
+    FUNCTION(QuerySetRelease)                                                                                                \
     FUNCTION(QueueOnSubmittedWorkDone)                                                                                       \
     FUNCTION(QueueRelease)                                                                                                   \
     FUNCTION(QueueSubmit)                                                                                                    \
@@ -67,6 +70,7 @@
     FUNCTION(DeviceCreateShaderModuleTrusted)                                                                                \
     FUNCTION(GenerateReport)                                                                                                 \
     FUNCTION(GetVersion)                                                                                                     \
+    FUNCTION(QueueGetTimestampPeriod)                                                                                        \
     FUNCTION(InstanceEnumerateAdapters)
 
 #define ST_WGPU_MEMBER(name) __typeof__(&wgpu##name) name;

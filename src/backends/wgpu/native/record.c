@@ -9,6 +9,7 @@
 #include "gpu/filter_paths.h"
 #include "gpu/kernel_dump.h"
 #include "wgpu/native/device_state.h"
+#include "wgpu/native/timestamps.h"
 
 /* A uniform block in WGSL ends on 16 bytes. */
 enum { NUMBERS_BYTES = (sizeof(st_gpu_numbers) + 15) / 16 * 16 };
@@ -84,7 +85,7 @@ static st_status encode(st_wgpu_device *device, const st_gpu_program *program, c
     const uint64_t stride = stride_of(device);
     WGPUBindGroup group = NULL;
     st_wgpu_scope_enter(device);
-    WGPUComputePassEncoder pass = call->CommandEncoderBeginComputePass(encoder, NULL);
+    WGPUComputePassEncoder pass = st_wgpu_begin_pass(device, encoder, bindings->timer);
     for (uint32_t i = 0; i < program->count; i++) {
         const st_gpu_step *step = &program->steps[i];
         const uint32_t offset = (uint32_t)(i * stride);

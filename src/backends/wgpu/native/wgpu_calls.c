@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* wgpu_calls.c - implements gpu_calls.h for WebGPU. */
 #include "wgpu/native/device_state.h"
+#include "wgpu/native/timestamps.h"
 #include "wgpu/wgpu_backend.h"
 
 static st_status open_device(void *argument, st_gpu_opened *opened) {
     const st_wgpu_device *device = argument;
     const st_status status = st_wgpu_device_open(argument, NULL);
-    if (status == ST_OK)
-        *opened = (st_gpu_opened){.limits = device->opened.limits, .buffer_bytes = device->opened.buffer_bytes, .timeout = device->timeout};
+    if (status != ST_OK) return status;
+    *opened = (st_gpu_opened){.limits = device->opened.limits, .buffer_bytes = device->opened.buffer_bytes, .timeout = device->timeout};
+    opened->cache_bytes = device->info.software ? 1 << 20 : 64 << 20; /* WebGPU does not report it */
     return status;
 }
 
@@ -100,4 +102,7 @@ const st_gpu_calls st_wgpu_calls = {.open = open_device,
                                     .wait = wait_for,
                                     .finish = finish,
                                     .map = map,
-                                    .unmap = unmap};
+                                    .unmap = unmap,
+                                    .open_timer = st_wgpu_open_timer,
+                                    .read_timer = st_wgpu_read_timer,
+                                    .close_timer = st_wgpu_close_timer};

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * resident_tuning.c - a resident call may not wait, compile or allocate, so it runs only *alternatives* that the learner's thread has made:
+ *
+ *   1. The learner names a Choice. A call finds no alternative with it for its request, asks for one, and runs its own plan.
+ *   2. The thread verifies that plan on generated data, which compiles it, and allocates what a trial needs.
+ *   3. Two calls run the pair's plans, each between two readings of the device's clock.
+ *   4. Later calls poll these timers, and pass the times to the learner.
+ *
+ * Alternatives are only appended, so calls read them without a lock.
+ */
+#include "engine/resident_tuning.h"
+
+#include <string.h>
+
+#include "base/fork_detection.h"
+#include "base/hash64.h"
+#include "base/memory.h"
+#include "device/gpu_rules.h"
+#include "engine/online_tuning.h"
+#include "engine/verification.h"
+#include "rank/request.h"
+
+enum { MAX_ALTERNATIVES = 256, RECENT_MISSES = 64, CALLS_PER_POLL = 4, PAIR = 2 };
+
+/* Verification takes only as many rows as fit in MAX_VERIFIED_BYTES. Trials keep scratch memory, in powers of two up to 256 MiB. */
+enum { MAX_VERIFIED_BYTES = 64 << 20, SCRATCH_CLASSES = 29 };
+
+typedef struct alternative {
+    st_plan plan;
+    int32_t position, has_lengths;
+    const st_preparer *preparer;
+    int32_t outcome; /* ST_CHECK_* */
+    void *handle;
+    uint64_t scratch_bytes;
+    void *scratch; /* its device's, for trials; NULL if it needs none beyond the call's */
+} alternative;
+
+/* One pair runs at a time, and only one of its plans is a challenger. So a device's trials can share their scratch memory. */
+typedef struct trial_tools {
+    _Atomic int32_t has_timers; /* 0: not opened yet; -1: the device has no clock */
+    st_gpu_timer timers[PAIR];
+    void *scratch[SCRATCH_CLASSES];
+} trial_tools;
+
+typedef struct timed_run {
+    st_turn turn;
+    int32_t position;
+} timed_run;
+
+struct st_resident_tuning {
+    uint32_t forks;
+    pthread_mutex_t lock; /* only ever tried; guards the runs, the misses, and asking */
+    _Atomic int32_t count, is_asked, begun;
+    int32_t reported, polls;
+    timed_run runs[PAIR]; /* those from `reported` to `begun` are under way */
+    uint64_t misses[RECENT_MISSES];
+    trial_tools tools[ST_REGISTRY_MOST];
+    alternative alternatives[MAX_ALTERNATIVES]; /* the one after the last is asked for */
+};
+
+static const st_backend *backend_at(const st_context *context, int32_t position) { return &context->registry.items[position].backend; }
+
+void st_resident_open(st_context *context) {
+    context->resident = st_allocate_zeroed(&context->resources.host, sizeof *context->resident);
+    if (context->resident == NULL) return;
+    context->resident->forks = st_forks();
+    pthread_mutex_init(&context->resident->lock, NULL);
+}
+
+void st_resident_close(st_context *context) {
+    st_resident_tuning *self = context->resident;
+    if (self == NULL) return;
+    /* After a fork, the thread may have been changing these. They are the parent's anyway. */
+    const int is_ours = self->forks == st_forks();
+    for (int32_t i = 0; i < self->count && is_ours; i++)
+        if (self->alternatives[i].handle != NULL) self->alternatives[i].preparer->close(self->alternatives[i].handle);
+    for (int32_t position = 0; position < ST_REGISTRY_MOST && is_ours; position++) {
+        trial_tools *tools = &self->tools[position];
+        if (tools->has_timers == 0) continue;
+        const st_backend *backend = backend_at(context, position);
+        const st_gpu_self *gpu = backend->self;
+        for (int i = 0; i < PAIR; i++) gpu->calls->close_timer(gpu->device, &tools->timers[i]);
+        for (int i = 0; i < SCRATCH_CLASSES; i++)
+            if (tools->scratch[i] != NULL) backend->memory->destroy(backend->self, tools->scratch[i]);
+    }
+    if (is_ours) pthread_mutex_destroy(&self->lock);
+    st_release(&context->resources.host, self, sizeof *self);
+    context->resident = NULL;
+}
+
+/* ---- in the learner's thread ------------------------------------------------------------------------------------------ */
+
+static int open_timers(const st_context *context, const st_gpu_self *gpu, trial_tools *tools) {
+    st_gpu_opened opened;
+    if (tools->has_timers != 0) return tools->has_timers > 0;
+    st_status status = gpu->calls->open(gpu->device, &opened);
+    if (status == ST_OK && opened.breaks_captures) status = st_fail(ST_E_UNSUPPORTED, "it needs a ROCm that is known to be newer than 7.2");
+    for (int i = 0; i < PAIR && status == ST_OK; i++) status = gpu->calls->open_timer(gpu->device, &tools->timers[i]);
+    if (status != ST_OK) st_learning_warn(context, "no learning from data on the GPU", st_last_message());
+    tools->has_timers = status == ST_OK ? 1 : -1;
+    return status == ST_OK;
+}
+
+static int verify(st_context *context, const alternative *made) {
+    st_plan plan = made->plan;
+    st_rank_request *request = &plan.request;
+    const char *wrong_on;
+    const int64_t rows = MAX_VERIFIED_BYTES / (request->cols * st_dtype_size(request->dtype) + 32 * st_request_width(request));
+    if (rows < request->rows) request->rows = rows > 1 ? rows : 1;
+    if (st_verify_plan(context, &plan, made->has_lengths, &wrong_on) != ST_OK) return ST_CHECK_FAILED;
+    if (wrong_on == NULL) return ST_CHECK_SAME;
+    st_learning_tell_wrong(context, made->position, &made->plan);
+    return ST_CHECK_DIFFERENT;
+}
+
+/* On entry, made->scratch_bytes is what the call has. */
+static int prepare(const st_backend *backend, trial_tools *tools, alternative *made) {
+    const uint64_t given = made->scratch_bytes;
+    if (made->preparer->prepare(backend, &made->plan, &made->handle, &made->scratch_bytes) != ST_OK) return 0;
+    if (made->scratch_bytes <= given) return 1;
+    int32_t size = st_octave((int64_t)made->scratch_bytes);
+    if (size >= SCRATCH_CLASSES) return 0;
+    for (int32_t larger = size; larger < SCRATCH_CLASSES; larger++)
+        if (tools->scratch[larger] != NULL) size = larger;
+    if (tools->scratch[size] == NULL && backend->memory->create(backend->self, (uint64_t)1 << size, &tools->scratch[size]) != ST_OK)
+        return 0;
+    made->scratch = tools->scratch[size];
+    return 1;
+}
+
+void st_resident_prepare(void *user) {
+    st_context *context = user;
+    st_resident_tuning *self = context->resident;
+    alternative *made = &self->alternatives[self->count];
+    const st_backend *backend = backend_at(context, made->position);
+    trial_tools *tools = &self->tools[made->position];
+    made->outcome = open_timers(context, backend->self, tools) ? verify(context, made) : ST_CHECK_FAILED;
+    if (made->outcome == ST_CHECK_SAME && made->preparer != NULL && !prepare(backend, tools, made)) made->outcome = ST_CHECK_FAILED;
+    self->count++;
+    self->is_asked = 0;
+}
+
+/* ---- in calls --------------------------------------------------------------------------------------------------------- */
+
+static int is_capturing(const st_context *context, const st_resident_call *call) {
+    return call->preparer != NULL && call->preparer->is_capturing(backend_at(context, call->position), call->stream);
+}
+
+/* Only a shape that comes again is worth a compilation. */
+static int has_missed_before(st_resident_tuning *self, const st_rank_request *request) {
+    const int64_t shape[] = {request->rows, request->cols, st_request_width(request)};
+    const uint64_t hash = st_hash64_of(shape, sizeof shape, 0), before = self->misses[hash % RECENT_MISSES];
+    self->misses[hash % RECENT_MISSES] = hash;
+    return before == hash;
+}
+
+static void ask(const st_context *context, const st_resident_call *call, const st_choice *choice) {
+    st_resident_tuning *self = context->resident;
+    if (self->is_asked || pthread_mutex_trylock(&self->lock) != 0) return;
+    if (!self->is_asked && self->count < MAX_ALTERNATIVES && has_missed_before(self, &call->plan->request) &&
+        !is_capturing(context, call)) {
+        alternative *asked = &self->alternatives[self->count];
+        *asked = (alternative){*call->plan, call->position, call->has_lengths, call->preparer, .scratch_bytes = call->scratch_bytes};
+        asked->plan.choice = *choice;
+        asked->plan.source = ST_SOURCE_CALLER; /* so that it never hands over */
+        self->is_asked = 1;
+        st_learner_ask(context->learner);
+    }
+    pthread_mutex_unlock(&self->lock);
+}
+
+/* Returns the alternative with a Choice for the call. If there is none, asks for it and returns NULL. */
+static const alternative *find(const st_context *context, const st_resident_call *call, st_choice choice) {
+    const st_resident_tuning *self = context->resident;
+    const st_plan *plan = call->plan;
+    st_choice_normalise(backend_at(context, call->position), &plan->request, &plan->caps, &choice, NULL);
+    for (int32_t i = self->count - 1; i >= 0; i--) {
+        const alternative *each = &self->alternatives[i];
+        if (st_is_same_request(&each->plan.request, &plan->request) && memcmp(&each->plan.choice, &choice, sizeof choice) == 0 &&
+            each->position == call->position && each->has_lengths == call->has_lengths && each->preparer == call->preparer)
+            return each;
+    }
+    ask(context, call, &choice);
+    return NULL;
+}
+
+static void poll_timers(const st_context *context, const st_resident_call *call) {
+    st_resident_tuning *self = context->resident;
+    if (pthread_mutex_trylock(&self->lock) != 0) return;
+    const int is_due = ++self->polls == CALLS_PER_POLL;
+    if (is_due) self->polls = 0;
+    for (; is_due && self->reported < self->begun && !is_capturing(context, call); self->reported++) {
+        const timed_run *run = &self->runs[self->reported];
+        const st_gpu_self *gpu = backend_at(context, run->position)->self;
+        double ns;
+        if (!gpu->calls->read_timer(gpu->device, &self->tools[run->position].timers[self->reported], &ns)) break;
+        (void)st_learner_end(context->learner, &run->turn, ns);
+    }
+    if (self->reported == self->begun) self->begun = self->reported = 0;
+    pthread_mutex_unlock(&self->lock);
+}
+
+/* Fills *launch with the call's own plan, or the turn's if that is ready. Returns 0 if it is not. */
+static int choose(const st_context *context, st_resident_call *call, const st_choice *choice, int is_trial, st_resident_launch *launch) {
+    *launch = (st_resident_launch){.plan = call->plan};
+    if (memcmp(choice, &call->plan->choice, sizeof *choice) == 0) return 1;
+    const alternative *found = find(context, call, *choice);
+    if (found == NULL || found->outcome != ST_CHECK_SAME) return 0;
+    if (found->scratch_bytes > call->scratch_bytes) {
+        if (!is_trial) call->wanted_scratch_bytes = found->scratch_bytes;
+        if (!is_trial || found->scratch == NULL) return 0;
+        launch->scratch = found->scratch;
+    }
+    launch->plan = &found->plan;
+    launch->handle = found->handle;
+    return 1;
+}
+
+/* Launches one run of a pair. Returns 0 if it cannot, or if that fails. */
+static int launch_timed(const st_context *context, st_resident_call *call, const st_turn *turn) {
+    st_resident_tuning *self = context->resident;
+    trial_tools *tools = &self->tools[call->position];
+    st_resident_launch launch;
+    const int is_challenger = memcmp(&turn->choice, &turn->runner, sizeof turn->choice) != 0;
+    if (tools->has_timers <= 0 || !choose(context, call, &turn->choice, is_challenger, &launch)) return 0;
+    if (is_capturing(context, call) || pthread_mutex_trylock(&self->lock) != 0) return 0;
+    const int32_t at = self->begun;
+    int is_launched = at == 0 || (at == 1 && self->runs[0].turn.number == turn->number);
+    if (is_launched) {
+        launch.timer = &tools->timers[at];
+        launch.timer->is_started = 0;
+        is_launched = call->launch(call, &launch) == ST_OK;
+    }
+    if (is_launched) self->runs[self->begun++] = (timed_run){*turn, call->position};
+    pthread_mutex_unlock(&self->lock);
+    return is_launched;
+}
+
+static void report_check(const st_context *context, const st_resident_call *call, const st_turn *turn) {
+    const alternative *found = find(context, call, turn->challenger);
+    if (found != NULL || context->resident->count == MAX_ALTERNATIVES)
+        st_learner_checked(context->learner, turn, 0, 0, found != NULL ? found->outcome : ST_CHECK_FAILED);
+}
+
+st_status st_resident_run(const st_context *context, st_resident_call *call) {
+    const st_plan *plan = call->plan;
+    const st_resident_launch own = {.plan = plan};
+    st_resident_launch launch = own;
+    st_turn turn;
+    if (context->resident->forks != st_forks() || !st_is_gpu(plan->caps.backend) || !st_is_learnable(plan)) return call->launch(call, &own);
+    if (context->resident->begun > 0) poll_timers(context, call);
+    st_learner_begin(context->learner, plan, call->position, st_form_of(&plan->request, call->has_lengths) | ST_FORM_RESIDENT, &turn);
+    if (turn.role == ST_TURN_CHECK) report_check(context, call, &turn);
+    if (turn.role == ST_TURN_PAIR) {
+        if (launch_timed(context, call, &turn)) return ST_OK;
+        (void)st_learner_end(context->learner, &turn, 0);
+        turn.choice = turn.runner;
+        turn.has_choice = 1;
+    }
+    if (turn.has_choice) (void)choose(context, call, &turn.choice, 0, &launch);
+    const st_status status = call->launch(call, &launch);
+    return status == ST_OK || launch.plan == plan ? status : call->launch(call, &own);
+}
