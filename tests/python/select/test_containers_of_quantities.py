@@ -285,6 +285,8 @@ def test_a_quantile_in_percent(make):
                    sketch.quantile(q), st.quantile(x, q, weights=np.ones(201))]
         assert np.ravel(results).tolist() == pytest.approx([1] * 5, rel=1e-4)
     assert st.iqr(x, q=(make(0.5, "percent"), make(75.0, "percent"))) == pytest.approx(149)
+    assert st.trimmed_mean(x**2, make(0.4, "percent")) == np.mean(x**2)
+    assert st.trimmed_mean(st.tensor(x**2, requires_grad=True), make(25.0, "percent")).item() == pytest.approx(np.mean(x[50:151]**2))
     with pytest.raises(ValueError, match="q: has the unit|not convertible"):
         st.quantile(x, make(0.5, "m"))
 
@@ -324,3 +326,6 @@ def test_columns_in_different_units_are_not_ranked_together(name):
     with pytest.raises(ValueError, match="has columns in m and km"):
         st.band_compact(frame, QUANTITIES[name](1.0, "km"), np.inf, 0)
     assert st.median([frame, frame], 0).tolist() == frame.to_numpy().tolist()
+    in_meters = pd.DataFrame({label: pd.Series(QUANTITIES[name](np.ones(3), "m")) for label in frame}, copy=False)
+    with pytest.raises(ValueError, match="frame 1 has unit m, but frame 0 has km"):
+        st.median([frame, in_meters], 0)

@@ -73,17 +73,17 @@ def convert_argument(numbers: Any, unit: Any, target: Any, name: str, owner: str
         raise ValueError(f"{name}: has the unit {name_of(unit)}, which cannot be converted to {name_of(target)}, that of {owner}") from None
 
 
-def fractions(q: Any) -> Any:
+def fractions(q: Any, name: str = "q") -> Any:
     """Return quantiles as bare numbers, so 50 percent as 0.5. Raises ValueError if they have a dimension."""
     if isinstance(q, (list, tuple)):
-        return [each if type(each) is float else fractions(each) for each in q]
+        return [each if type(each) is float else fractions(each, name) for each in q]
     if package_of(unit := unit_of(q)) not in ("astropy", "pint", "quantities", "unyt") or not hasattr(q, "ndim"):
         return q
     numbers = q.magnitude if hasattr(type(q), "magnitude") else sys.modules["numpy"].asarray(q)
     try:
         return convert(numbers, unit, "" if package_of(unit) == "astropy" else "dimensionless")
     except ValueError:
-        raise ValueError(f"q: has the unit {name_of(unit)}; give plain numbers or percent") from None
+        raise ValueError(f"{name}: has the unit {name_of(unit)}; give plain numbers or percent") from None
 
 
 def _is_one_system(first: Any, second: Any) -> bool:

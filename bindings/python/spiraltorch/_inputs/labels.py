@@ -106,15 +106,20 @@ class Alike:
     def _error(self, who: str, problem: str) -> ValueError:
         return ValueError(f"{self._name}: {who} {problem}" if who.startswith(f"{self._item} ") else f"{who}: {problem}")
 
+    def _check_unit(self, key: object, given: Any, who: str) -> None:
+        unit, whose = self._first.setdefault(key, (given, who))
+        if not units.are_same(unit, given):
+            raise self._error(who, f"has unit {units.name_of(given)}, but {whose} has {units.name_of(unit)}; convert them to one unit")
+
     def check(self, data: Input, number: int | None = None) -> None:
         """Raise ValueError if an input differs from earlier ones. number is its position, if some inputs are not checked."""
         who = f"{self._item} {self._count if number is None else number}" if data.name == self._name else data.name
         self._count += 1
         if data.unit is not None:
-            unit, whose = self._first.setdefault("unit", (data.unit, who))
-            if not units.are_same(unit, data.unit):
-                raise self._error(who, f"has unit {units.name_of(data.unit)}, but {whose} has {units.name_of(unit)}; "
-                                       "convert them to one unit")
+            self._check_unit("unit", data.unit, who)
+            for position, column in enumerate(data.columns() if data.is_table and not self._any_order else ()):
+                if column.unit is not None:
+                    self._check_unit(("unit", position), column.unit, who)
         if self._axes == () or (self._columns_only and data.ndim < 2):
             return
         axes = range(data.ndim) if self._axes is None else [axis for axis in self._axes if -data.ndim <= axis < data.ndim]

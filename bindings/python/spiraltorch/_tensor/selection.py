@@ -8,6 +8,7 @@ import operator
 import typing
 
 from .. import _engine
+from .._core import units
 from .._core.dtypes import dtype, float32, float64, numpy
 from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
@@ -191,7 +192,7 @@ def _trimmed_mean(x: Tensor, proportiontocut: float, dim: int | None = None, *, 
     if not tracks_grad(x):
         return _statistic(found, x)
     rows = _rows(x, dim if axis is ... else axis)
-    cut = int(proportiontocut * rows.shape[-1])
+    cut = int(float(units.fractions(proportiontocut)) * rows.shape[-1])
     return _mean_of(rows, cut, rows.shape[-1] - cut, nan).reshape(*found.shape)
 
 

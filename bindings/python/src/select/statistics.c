@@ -49,10 +49,10 @@ static PyObject *answer(st_py_state *state, st_py_job *work, st_py_array *x, con
 static int has_units(PyObject *q) { return (PyType_GetFlags(Py_TYPE(q)) & Py_TPFLAGS_HEAPTYPE) && PyObject_HasAttrString(q, "units"); }
 
 /* A new reference to q in bare numbers. */
-static PyObject *without_unit(PyObject *q) {
+static PyObject *without_unit(PyObject *q, const char *name) {
     if (!has_units(q)) return Py_NewRef(q);
     PyObject *units = PyImport_ImportModule("spiraltorch._core.units");
-    PyObject *numbers = units == NULL ? NULL : PyObject_CallMethod(units, "fractions", "(O)", q);
+    PyObject *numbers = units == NULL ? NULL : PyObject_CallMethod(units, "fractions", "Os", q, name);
     Py_XDECREF(units);
     return numbers;
 }
@@ -75,7 +75,7 @@ static int read_one(PyObject *item, double *q) {
         PyErr_SetString(PyExc_TypeError, "q: has more than one axis; give a number, or a sequence of numbers such as q.ravel()");
         return -1;
     }
-    PyObject *number = without_unit(item);
+    PyObject *number = without_unit(item, "q");
     const int failed = number == NULL || st_py_read_number(number, "q", q) < 0;
     Py_XDECREF(number);
     if (failed) return -1;
@@ -105,7 +105,7 @@ static int read_plain(PyObject *given, double **q, int64_t *lead) {
 }
 
 int st_py_read_quantiles(PyObject *given, double **q, int64_t *lead) {
-    PyObject *bare = without_unit(given), *numbers = bare == NULL ? NULL : plain(bare);
+    PyObject *bare = without_unit(given, "q"), *numbers = bare == NULL ? NULL : plain(bare);
     Py_XDECREF(bare);
     const int failed = numbers == NULL || read_plain(numbers, q, lead) < 0;
     Py_XDECREF(numbers);
@@ -350,7 +350,10 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
                                      &device_name, &where.axis, &where.keepdims, &by))
         return st_py_explain_keywords("trimmed_mean", words);
     if (!is_given(by) && st_py_is_tensor(state, given)) return st_py_call_for_tensors("_trimmed_mean", arguments, words);
-    if (read_place(&where) < 0 || st_py_read_number(cut, "proportiontocut", &request.proportion) < 0) return NULL;
+    PyObject *fraction = read_place(&where) < 0 ? NULL : without_unit(cut, "proportiontocut");
+    const int is_read = fraction != NULL && st_py_read_number(fraction, "proportiontocut", &request.proportion) == 0;
+    Py_XDECREF(fraction);
+    if (!is_read) return NULL;
     if (!(request.proportion >= 0 && request.proportion < 0.5))
         return PyErr_Format(PyExc_ValueError, "proportiontocut: the fraction cut from each end must be at least 0 and below 0.5");
     if (st_py_read_nan_use(nan, &request.nan) < 0 || st_py_read_device(device_name, &device) < 0) return NULL;
