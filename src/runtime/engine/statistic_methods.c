@@ -33,7 +33,7 @@ static const double START_TIME = 400, COPY_BYTE_TIME = 0.06, SHORT_VECTOR_FACTOR
 enum { MAX_SAMPLED = 6, MAX_DOMINANT_SAMPLED = 3, MAX_PORTABLE_SAMPLED = 2, MAX_FORCED_SAMPLED = 12 };
 /* A job of these sizes has a dominant value if so many of the PAIRS are equal. Multiselect removes it quickly while it is cached. */
 enum { MIN_DOMINANT_COLS = 400, MIN_DOMINANT_ELEMENTS = 2048, PAIRS = 32, MIN_DOMINANT_PAIRS = 24, MAX_CACHED_BYTES = 16 << 20 };
-/* A top-1 is faster from these sizes on. Elements of 1 or 2 bytes, and strided rows, need the longer rows. */
+/* A top-1 is faster from these sizes on. Elements of 1 or 2 bytes, and strided rows, need longer rows. Short vectors need half. */
 enum { MIN_EXTREME_ELEMENTS = 4096, MIN_EXTREME_COLS = 448, MIN_LONGER_EXTREME_COLS = 800 };
 /* Sampling reads a table's columns together. That is slow if they have fewer bytes side by side: in short rows, and in long ones. */
 enum { MIN_SHORT_BAND_BYTES = 16, MIN_LONG_BAND_BYTES = 32, MIN_COPIED_COLS = 256 };
@@ -58,8 +58,8 @@ typedef struct facts {
     const st_statistic_job *job;
     const st_quantile_request *request;
     size_t rows, cols, size, vector_bytes;
-    size_t searches;                                       /* the results, where two neighboring ranks count as one */
-    int has_dominant_value, is_portable, has_idle_threads; /* which only a method that divides a row can use */
+    size_t searches;                                                      /* the results, where two neighboring ranks count as one */
+    int has_dominant_value, is_portable, lacks_minimum, has_idle_threads; /* which only a method that divides a row can use */
 } facts;
 
 /* ---- Networks and sampling ---- */
@@ -69,8 +69,7 @@ static double network_time(const facts *of) {
     const st_quantile_request *request = of->request;
     const size_t lanes = st_min(of->vector_bytes, 32) / of->size, vectors = (of->rows - 1) / lanes + 1;
     const int levels = 32 - __builtin_clz((unsigned)(of->cols - 1) / ST_NETWORK_BLOCK | 1);
-    const int lacks_minimum = of->size == 8 && request->dtype != ST_F64 && of->vector_bytes < ST_MAX_VECTOR_BYTES;
-    double sorting = (ST_NETWORK_BLOCK + levels * levels) * (lacks_minimum ? WIDE_COMPARISON_TIME : COMPARISON_TIME);
+    double sorting = (ST_NETWORK_BLOCK + levels * levels) * (of->lacks_minimum ? WIDE_COMPARISON_TIME : COMPARISON_TIME);
     if (of->cols > MAX_CACHED_COLS) sorting *= UNCACHED_FACTOR;
     if (st_is_float(request->dtype)) sorting += FLOAT_COLUMN_TIME;
     const double per_column = (double)vectors * sorting + COLUMN_TIME + (of->rows % lanes != 0) * PARTIAL_COLUMN_TIME;
@@ -80,7 +79,7 @@ static double network_time(const facts *of) {
 /* With a dominant value, a search only counts it, but multiselect removes it in one step. That has one thread for a row, however. */
 static int is_sampling_faster(const facts *of) {
     const int suits_multiselect = of->has_dominant_value && !of->has_idle_threads && of->cols <= MAX_CACHED_BYTES / of->size;
-    if (of->is_portable && !of->has_dominant_value && of->size >= 4) return of->searches <= MAX_PORTABLE_SAMPLED;
+    if (of->is_portable && !of->has_dominant_value && of->size >= 4) return of->searches <= MAX_PORTABLE_SAMPLED && !of->lacks_minimum;
     return of->searches <= (suits_multiselect ? MAX_DOMINANT_SAMPLED : MAX_SAMPLED);
 }
 
@@ -113,16 +112,15 @@ typedef enum pairing { ANYWHERE, NEIGHBORS, NUMBERS } pairing; /* NUMBERS: anywh
 
 static int has_equal_pairs(const facts *of, pairing where, int min_equal) {
     const ptrdiff_t row_step = of->rows > 1 ? (ptrdiff_t)of->request->row_stride * (ptrdiff_t)of->size : 0;
-    const ptrdiff_t step = (ptrdiff_t)of->request->col_stride * (ptrdiff_t)of->size;
     uint64_t random = 0;
     int possible = PAIRS;
     for (int i = 0; i < PAIRS && possible >= min_equal; i++) {
         const char *row = (const char *)of->job->input + (ptrdiff_t)st_sample_offset(&random, of->rows) * row_step;
         const size_t first = st_sample_offset(&random, of->cols - 1);
         const size_t second = where == NEIGHBORS ? first + 1 : st_sample_offset(&random, of->cols);
-        const char *element = row + (ptrdiff_t)first * step;
-        const int is_excluded = where == NUMBERS && isnan(st_element_load(of->request->dtype, element));
-        possible -= is_excluded || memcmp(element, row + (ptrdiff_t)second * step, of->size) != 0;
+        const ptrdiff_t step = (ptrdiff_t)of->request->col_stride * (ptrdiff_t)of->size;
+        const int is_excluded = where == NUMBERS && isnan(st_element_load(of->request->dtype, row + (ptrdiff_t)first * step));
+        possible -= is_excluded || memcmp(row + (ptrdiff_t)first * step, row + (ptrdiff_t)second * step, of->size) != 0;
     }
     return possible >= min_equal;
 }
@@ -175,7 +173,8 @@ static int is_counting_faster(const facts *of) {
 
 /* The passes of sampling are quick while the row is in cache, and they read the columns of a table together. */
 static int is_bucket_filter_faster(const facts *of) {
-    if (of->is_portable && of->size < 4) return of->cols > ST_NETWORK_MAX_COLS && (!of->has_dominant_value || of->size == 1);
+    if (of->is_portable && of->size < 4 && of->cols > MIN_COUNTED_BYTES) /* its searches are slow */
+        return of->searches > MAX_DOMINANT_SAMPLED || !has_equal_pairs(of, NEIGHBORS, MIN_DOMINANT_PAIRS);
     if (of->searches < min_filtered(of) || of->searches > MAX_SAMPLED || of->request->col_stride != 1) return 0;
     if (of->has_dominant_value || !are_buckets_faster(of)) return 0;
     if (of->size < 4) return is_counting_faster(of);
@@ -191,10 +190,10 @@ static int suits_small(const facts *of) {
            of->request->count <= ST_MAX_SMALL_RESULTS && st_is_allowed("quantile/small");
 }
 
-/* For strided rows: after a copy. */
 static int suits_extremes(const facts *of) {
     const size_t min_cols = of->size < 4 || of->request->col_stride != 1 ? MIN_LONGER_EXTREME_COLS : MIN_EXTREME_COLS;
-    const int is_faster = of->cols >= min_cols && of->rows > (MIN_EXTREME_ELEMENTS - 1) / of->cols;
+    const int is_faster =
+        of->cols >= (of->vector_bytes == 16 ? min_cols / 2 : min_cols) && of->rows > (MIN_EXTREME_ELEMENTS - 1) / of->cols;
     return ST_HAS_EXTREME_QUANTILES && of->request->count <= 2 && st_uses("quantile/extremes", is_faster) && st_wants_extremes(of->job);
 }
 
@@ -273,8 +272,9 @@ st_statistic_method st_statistic_method_of(const st_statistic_job *job, st_isa i
     const st_quantile_request *request = &job->request;
     facts of = {job, request, .rows = (size_t)request->rows, .cols = (size_t)request->cols, .size = (size_t)st_dtype_size(request->dtype)};
     if (allows(job, ST_METHOD_SMALL) && suits_small(&of)) return ST_METHOD_SMALL;
-    if (allows(job, ST_METHOD_EXTREMES) && request->col_stride == 1 && suits_extremes(&of)) return ST_METHOD_EXTREMES;
     of.vector_bytes = st_quantile_kernels_for(isa)->vector_bytes;
+    if (allows(job, ST_METHOD_EXTREMES) && request->col_stride == 1 && suits_extremes(&of)) return ST_METHOD_EXTREMES;
+    of.lacks_minimum = of.size == 8 && request->dtype != ST_F64 && of.vector_bytes < ST_MAX_VECTOR_BYTES;
     of.is_portable = isa == ST_ISA_PORTABLE;
     of.searches = count_searches(job);
     of.has_idle_threads = 2 * of.rows <= st_min((size_t)request->threads, of.cols / ST_BUCKET_SHARE);

@@ -112,7 +112,7 @@ static void test_repeated_values_change_the_method(void **state) {
     memset(input, 0, COLS * sizeof *input);
     assert_int_equal(method_for_input(*state, ST_F64, COLS, 3), ST_METHOD_SAMPLING);
     assert_int_equal(method_for_input(*state, ST_F64, COLS, 6), ST_METHOD_MULTISELECT);
-    assert_int_equal(method_for_input(*state, ST_I16, COLS, 30), ST_METHOD_MULTISELECT);
+    assert_int_equal(method_for_input(*state, ST_I16, COLS, 30), is_portable(*state) ? ST_METHOD_BUCKET_FILTER : ST_METHOD_MULTISELECT);
     assert_int_equal(method_for_input(*state, ST_F64, COLS, 30), ST_METHOD_MULTISELECT);
     memset(input, 0xff, COLS * sizeof *input); /* NaN */
     assert_int_equal(method_for_input(*state, ST_F64, COLS, 30), ST_METHOD_BUCKETS);
