@@ -16,6 +16,7 @@ typedef struct layer_run {
     st_context *context;
     st_tape *tape;
     const char *device;
+    int is_software;
     uint64_t random;
     st_status status;
     int count;
@@ -146,10 +147,10 @@ static st_value *find_medians(layer_run *run, median_placer *place, int64_t cols
     return is_cpu ? x : median_columns(x, has_ties ? ST_INDICES_FIRST_EQUAL : 0);
 }
 
-/* Hardware picks the filter for longer rows by itself, but a software adapter may not. */
+/* Hardware picks the filter for longer rows by itself. A software adapter may not, and would give each thread only one element. */
 static st_value *filter_medians(layer_run *run, median_placer *place, int64_t cols, int64_t step) {
-    static const char rules[] = "mk: shared; u2: 0";
-    run->status = st_context_set_rules(run->context, "check", rules, sizeof rules - 1);
+    const char *rules = run->is_software ? "mk: shared; u2: 0; ctile: 2048" : "mk: shared; u2: 0";
+    run->status = st_context_set_rules(run->context, "check", rules, strlen(rules));
     return run->status == ST_OK ? find_medians(run, place, cols, step) : NULL;
 }
 
@@ -252,7 +253,8 @@ static st_status compute(const st_check_case *self, layer_run *run, const st_ten
 }
 
 static st_status check_layer(const st_check_target *target, const st_check_case *self, st_check_result *result) {
-    layer_run runs[2] = {{.context = target->context, .device = target->device}, {.context = target->context, .device = "cpu"}};
+    layer_run runs[2] = {{.context = target->context, .device = target->device, .is_software = target->is_software},
+                         {.context = target->context, .device = "cpu"}};
     st_device_counts counts = {.struct_size = sizeof counts};
     const st_tensor *found = NULL, *expected = NULL;
     st_status status = compute(self, &runs[0], &found);
