@@ -371,11 +371,12 @@ void st_check_bisected_rows(st_context *context, const char *device) {
 
 /* Each word of these 64-bit integers has few values, so ties in the first are decided by the second, and some only by the index. */
 static void fill_two_words(const st_rank_request *request, void *input) {
+    static const uint64_t values_of_words[][2] = {{4, 1000}, {4, 5}, {1, 2}, {2, 1}, {1, 1}};
     st_random random;
     st_random_seed(&random, 5);
     for (int64_t i = 0; i < request->rows * request->cols; i++) {
-        const uint64_t low_words = i / request->cols % 2 ? 5 : 1000;
-        ((uint64_t *)input)[i] = st_random_below(&random, 4) << 32 | st_random_below(&random, low_words) * 1001;
+        const uint64_t *values = values_of_words[i / request->cols], high = st_random_below(&random, values[0]);
+        ((uint64_t *)input)[i] = high << 32 | st_random_below(&random, values[1]) * 1001;
     }
 }
 
@@ -391,7 +392,7 @@ void st_check_keys_of_two_words(st_context *context, const char *device) {
     for (size_t i = 0; i < sizeof families / sizeof families[0]; i++)
         for (int64_t cols = 300; cols <= 3000; cols *= 10) { /* in the shorter rows, the window spans several first words */
             st_gpu_case gpu_case = {.limits = &st_minimum_gpu, .choice = &families[i].choice, .fill = fill_two_words, .has_idle_groups = 1};
-            st_rank_request_init(&gpu_case.request, ST_BOTTOMK, 4, cols, 90);
+            st_rank_request_init(&gpu_case.request, ST_BOTTOMK, 5, cols, 90);
             gpu_case.request.dtype = ST_I64;
             assert_int_equal(st_gpu_dispatches_of(st_gpu_case_check(context, device, &gpu_case), families[i].kernel), 1);
         }
