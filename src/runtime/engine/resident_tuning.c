@@ -30,6 +30,7 @@ typedef struct alternative {
     st_plan plan;
     int32_t position, has_lengths;
     const st_preparer *preparer;
+    st_choice asked; /* the plan has it normalized for the request */
     int32_t outcome; /* ST_CHECK_* */
     void *handle;
     uint64_t scratch_bytes;
@@ -161,8 +162,10 @@ static void ask(const st_context *context, const st_resident_call *call, const s
     if (!self->is_asked && self->count < MAX_ALTERNATIVES && has_missed_before(self, &call->plan->request) &&
         !is_capturing(context, call)) {
         alternative *asked = &self->alternatives[self->count];
-        *asked = (alternative){*call->plan, call->position, call->has_lengths, call->preparer, .scratch_bytes = call->scratch_bytes};
+        *asked =
+            (alternative){*call->plan, call->position, call->has_lengths, call->preparer, *choice, .scratch_bytes = call->scratch_bytes};
         asked->plan.choice = *choice;
+        st_choice_normalise(backend_at(context, call->position), &call->plan->request, &call->plan->caps, &asked->plan.choice, NULL);
         asked->plan.source = ST_SOURCE_CALLER; /* so that it never hands over */
         self->is_asked = 1;
         st_learner_ask(context->learner);
@@ -171,17 +174,15 @@ static void ask(const st_context *context, const st_resident_call *call, const s
 }
 
 /* Returns the alternative with a Choice for the call. If there is none, asks for it and returns NULL. */
-static const alternative *find(const st_context *context, const st_resident_call *call, st_choice choice) {
+static const alternative *find(const st_context *context, const st_resident_call *call, const st_choice *choice) {
     const st_resident_tuning *self = context->resident;
-    const st_plan *plan = call->plan;
-    st_choice_normalise(backend_at(context, call->position), &plan->request, &plan->caps, &choice, NULL);
     for (int32_t i = self->count - 1; i >= 0; i--) {
         const alternative *each = &self->alternatives[i];
-        if (st_is_same_request(&each->plan.request, &plan->request) && memcmp(&each->plan.choice, &choice, sizeof choice) == 0 &&
+        if (st_is_same_request(&each->plan.request, &call->plan->request) && memcmp(&each->asked, choice, sizeof *choice) == 0 &&
             each->position == call->position && each->has_lengths == call->has_lengths && each->preparer == call->preparer)
             return each;
     }
-    ask(context, call, &choice);
+    ask(context, call, choice);
     return NULL;
 }
 
@@ -205,7 +206,7 @@ static void poll_timers(const st_context *context, const st_resident_call *call)
 static int choose(const st_context *context, st_resident_call *call, const st_choice *choice, int is_trial, st_resident_launch *launch) {
     *launch = (st_resident_launch){.plan = call->plan};
     if (memcmp(choice, &call->plan->choice, sizeof *choice) == 0) return 1;
-    const alternative *found = find(context, call, *choice);
+    const alternative *found = find(context, call, choice);
     if (found == NULL || found->outcome != ST_CHECK_SAME) return 0;
     if (found->scratch_bytes > call->scratch_bytes) {
         if (!is_trial) call->wanted_scratch_bytes = found->scratch_bytes;
@@ -238,7 +239,7 @@ static int launch_timed(const st_context *context, st_resident_call *call, const
 }
 
 static void report_check(const st_context *context, const st_resident_call *call, const st_turn *turn) {
-    const alternative *found = find(context, call, turn->challenger);
+    const alternative *found = find(context, call, &turn->challenger);
     if (found != NULL || context->resident->count == MAX_ALTERNATIVES)
         st_learner_checked(context->learner, turn, 0, 0, found != NULL ? found->outcome : ST_CHECK_FAILED);
 }
