@@ -338,12 +338,13 @@ st_status st_column_filter(const st_column *column, const double *q, size_t coun
     job.item = ITEM_BYTES / job.size;
     st_status status = plan(&job, q, count);
     if (status != ST_OK) return status;
-    const size_t workers = st_column_workers(column), bytes = workers * sizeof(scratch) + job.capacity * job.size;
-    job.scratch = st_column_allocate(column, bytes, 1);
-    if (job.scratch == NULL) return ST_E_MEMORY;
+    const size_t workers = st_column_workers(column), bytes = workers * sizeof(scratch) + job.capacity * job.size + ST_MAX_VECTOR_BYTES;
+    char *memory = st_column_allocate(column, bytes, 1);
+    if (memory == NULL) return ST_E_MEMORY;
+    job.scratch = memory + -(uintptr_t)memory % ST_MAX_VECTOR_BYTES; /* so that no vector straddles two cache lines */
     job.kept = (char *)job.scratch + workers * sizeof(scratch);
     status = filter_and_select(&job, workers, wanted, values);
-    st_column_release(column, job.scratch, bytes, 1);
+    st_column_release(column, memory, bytes, 1);
     if (status == ST_OK) ST_NOTE_PATH("column/filter");
     return status;
 }

@@ -82,19 +82,6 @@ static st_status reserve(const topk_job *job, candidates *list, size_t count) {
     return st_fail(ST_E_MEMORY, "no memory for %zu candidates of the column", count);
 }
 
-/* Removes the nulls from the candidates after the first `kept`, and returns the number of all that remain. */
-static size_t drop_nulls(const topk_job *job, const candidates *list, size_t kept) {
-    const size_t size = job->column.row.size, first = kept;
-    int64_t *rows = list->rows;
-    st_chunk_cursor cursor = {.row = &job->column.chunked};
-    for (size_t i = first; i < list->count; i++) {
-        if (st_chunked_is_null(&cursor, (size_t)rows[i])) continue;
-        if (kept < i) memcpy((char *)list->values + kept * size, (const char *)list->values + i * size, size);
-        rows[kept++] = rows[i];
-    }
-    return kept;
-}
-
 static st_status collect_stripe(void *argument, int64_t item, int32_t worker) {
     enum { ROWS_PER_DROPPED_NULL = 128 }; /* for more nulls among the candidates, filling is faster than dropping them */
     const topk_job *job = argument;
@@ -118,7 +105,8 @@ static st_status collect_stripe(void *argument, int64_t item, int32_t worker) {
         const st_collection block = {&job->order, elements, 1, count, first, .high = high, .limit = count};
         const st_cpu_outputs to = {(char *)list.values + before * row->size, (int64_t *)list.rows + before, sizeof(int64_t)};
         const size_t collected = list.count += job->column.call.cpu.copy_range(&block, &to);
-        if (!takes_nulls && job->column.nulls > 0) list.count = drop_nulls(job, &list, before);
+        if (!takes_nulls && job->column.nulls > 0)
+            list.count = before + st_chunked_drop_nulls(&chunked, to.values, to.indices, collected - before);
         must_fill |= collected - list.count > count / ROWS_PER_DROPPED_NULL;
     }
     job->stripes[item] = list;
@@ -143,7 +131,10 @@ static st_status collect(topk_job *job, size_t workers) {
 /* ---- The threshold ---- */
 
 /* A sample of n elements lets about rows / n candidates through for each rank of its margin, so the best n grows as the square root. */
-static size_t sample_size(size_t rows) { return rows < ST_MIN_SAMPLED_ROWS ? 0 : (size_t)(3 * sqrt((double)rows)); }
+static size_t sample_size(size_t rows) {
+    enum { MIN_ROWS = 256 }; /* fewer are all candidates */
+    return rows < MIN_ROWS ? 0 : (size_t)(3 * sqrt((double)rows));
+}
 
 /* The number of sampled elements among the best k has about a Poisson distribution. It exceeds this rank once in a thousand calls. */
 static size_t threshold_rank(size_t k, size_t rows) {
@@ -193,13 +184,26 @@ static st_status select_by_threshold(topk_job *job, void *values, int64_t *indic
     return status;
 }
 
-/* A candidate takes 8 bytes more than a copied element, so a copy is smaller for a large k. But it cannot mark a null integer. */
+/* A null integer in a copy ties with the worst integer, so it is selected only if that is too. */
+static int has_selected_null(const topk_job *job, const char *values, const int64_t *indices) {
+    const st_chunked_row *chunked = &job->column.chunked;
+    for (size_t i = 0; i < (size_t)job->request.k && has_fillers(&job->column); i++)
+        if (st_element_bits(values + i * chunked->size, job->order.bits) == chunked->filler &&
+            st_chunked_is_null(chunked, (size_t)indices[i]))
+            return 1;
+    return 0;
+}
+
+/* A candidate takes 8 bytes more than a copied element, so a copy is smaller for a large k. */
 static st_status select_numbers(topk_job *job, void *values, int64_t *indices) {
     enum { MIN_ROWS_PER_RANK = 8 };
     const size_t rows = job->column.row.count;
     if (job->request.k == 0) return ST_OK;
-    const int prefers_copy = rows < ST_MIN_SAMPLED_ROWS || (size_t)job->request.k > rows / MIN_ROWS_PER_RANK;
-    return prefers_copy && !has_fillers(&job->column) ? select_from_copy(job, values, indices) : select_by_threshold(job, values, indices);
+    if (rows < ST_MIN_SAMPLED_ROWS || (size_t)job->request.k > rows / MIN_ROWS_PER_RANK) {
+        const st_status status = select_from_copy(job, values, indices);
+        if (status != ST_OK || !has_selected_null(job, values, indices)) return status;
+    }
+    return select_by_threshold(job, values, indices);
 }
 
 /* ---- Null integers ---- */
@@ -252,9 +256,9 @@ static st_status run(topk_job *job, char *values, int64_t *indices, uint8_t *is_
     st_status status = has_fillers(column) ? select_with_null_integers(job, values, indices) : select_numbers(job, values, indices);
     status = st_stoppable_end(&call, status);
     const uint64_t null_bits = st_is_float(column->row.dtype) ? column->chunked.filler : 0;
-    st_chunk_cursor cursor = {.row = &column->chunked};
     for (size_t i = 0; i < k && is_null != NULL && status == ST_OK; i++)
-        is_null[i] = st_element_bits(values + i * size, job->order.bits) == null_bits && st_chunked_is_null(&cursor, (size_t)indices[i]);
+        is_null[i] =
+            st_element_bits(values + i * size, job->order.bits) == null_bits && st_chunked_is_null(&column->chunked, (size_t)indices[i]);
     return status;
 }
 

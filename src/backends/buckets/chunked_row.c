@@ -68,10 +68,29 @@ size_t st_chunked_gather(const st_chunked_row *row, const size_t *positions, siz
     return row->size == 2 ? gather(2, row, positions, count, to) : gather(1, row, positions, count, to);
 }
 
-int st_chunked_is_null(st_chunk_cursor *cursor, size_t position) {
-    const st_chunked_row *row = cursor->row;
-    if (position < row->starts[cursor->chunk] || position >= row->starts[cursor->chunk + 1]) cursor->chunk = chunk_of(row, position);
-    return is_null_at(&row->chunks[cursor->chunk], position - row->starts[cursor->chunk]);
+int st_chunked_is_null(const st_chunked_row *row, size_t position) {
+    const size_t number = chunk_of(row, position);
+    return is_null_at(&row->chunks[number], position - row->starts[number]);
+}
+
+INLINE size_t drop_nulls(size_t size, const st_chunked_row *row, char *elements, int64_t *positions, size_t count) {
+    size_t kept = 0;
+    for (size_t i = 0; i < count;) {
+        const size_t number = chunk_of(row, (size_t)positions[i]), start = row->starts[number], end = row->starts[number + 1];
+        const st_chunk chunk = row->chunks[number]; /* a copy, which the stores cannot alias */
+        for (; i < count && (size_t)positions[i] < end; i++) {
+            const int64_t position = positions[kept] = positions[i];
+            st_store_bits(size, st_load_bits(size, elements + i * size), elements + kept * size);
+            kept += !is_null_at(&chunk, (size_t)position - start);
+        }
+    }
+    return kept;
+}
+
+size_t st_chunked_drop_nulls(const st_chunked_row *row, char *elements, int64_t *positions, size_t count) {
+    if (row->size == 8) return drop_nulls(8, row, elements, positions, count);
+    if (row->size == 4) return drop_nulls(4, row, elements, positions, count);
+    return row->size == 2 ? drop_nulls(2, row, elements, positions, count) : drop_nulls(1, row, elements, positions, count);
 }
 
 size_t st_chunked_find_nulls(const st_chunked_row *row, size_t count, int64_t *positions) {

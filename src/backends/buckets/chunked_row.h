@@ -26,13 +26,10 @@ const char *st_chunked_read(const st_chunked_row *row, size_t first, size_t coun
 /* Copies the elements at ascending positions, and returns how many of them are null. */
 size_t st_chunked_gather(const st_chunked_row *row, const size_t *positions, size_t count, char *to);
 
-/* Remembers the latest chunk, which spares the search for the next position. Start with any valid one, such as 0. */
-typedef struct st_chunk_cursor {
-    const st_chunked_row *row;
-    size_t chunk;
-} st_chunk_cursor;
+int st_chunked_is_null(const st_chunked_row *row, size_t position);
 
-int st_chunked_is_null(st_chunk_cursor *cursor, size_t position);
+/* Removes the nulls from a list of elements and their ascending positions. Returns how many remain. */
+size_t st_chunked_drop_nulls(const st_chunked_row *row, char *elements, int64_t *positions, size_t count);
 
 /* Writes the positions of the first `count` nulls. Returns how many there were. */
 size_t st_chunked_find_nulls(const st_chunked_row *row, size_t count, int64_t *positions);

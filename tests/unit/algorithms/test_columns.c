@@ -282,6 +282,7 @@ static void test_short_columns(void **state) {
     (void)state;
     check_random_columns(600 / ST_SLOWER, 1, 8);
     check_random_columns(600 / ST_SLOWER, 1, 700);
+    check_random_columns(120 / ST_SLOWER, 700, 9000);
 }
 
 static void test_long_columns(void **state) {
