@@ -34,7 +34,7 @@ done >"$work/texts.new"
 cmp -s "$work/texts.new" "$work/texts.c" || cp "$work/texts.new" "$work/texts.c"
 
 # Exclude modules that browsers do not need, kernels for other CPUs, and drivers that are loaded at run time.
-library=$(find src -name '*.c' | sort | grep -vE '^src/(core/windows|backends/buckets|runtime/online|algorithms)/|/(random_seed|fft_calls|window_run|online_tuning|fft_online_tuning)\.c$|/(gpu_verdicts|site_packages)\.c$|/native/|_(avx2|avx512|neon)(_[a-z0-9_]+)?\.c$' |
+library=$(find src -name '*.c' | sort | grep -vE '^src/(core/windows|backends/buckets|runtime/online|algorithms)/|/(random_seed|fft_calls|window_run|online_tuning|fft_online_tuning|resident_tuning)\.c$|/(gpu_verdicts|site_packages)\.c$|/native/|_(avx2|avx512|neon)(_[a-z0-9_]+)?\.c$' |
     grep -vE '^src/ml/(autograd|bilevel|checkpoint|gpu_search|mesh|primitives|pure|rule_fit|select_ops)/')
 fast='/backends/cpu/|/rank/entry\.c|/spectral/fft_kernels_' # optimized for speed; everything else for size
 planning='/cpu/([a-z]+/)?(cpu_backend|cpu_fft_model|model|row_history|run_room|run_statistics|switch_report)\.c$' # also for size
