@@ -72,9 +72,9 @@ unsigned long streams_left(void);
 
 /* ---- clock.c -------------------------------------------------------------------------------------------------------- */
 
-/* What kernels have done: how many of them ST_SIMT_CLOCK names, and the host's time for all. */
+/* What kernels have done: how many of them ST_SIMT_CLOCK names, how many sort whole rows, and the host's time for all. */
 struct progress {
-    uint64_t favored;
+    uint64_t favored, sorts;
     double ns;
 };
 

@@ -77,6 +77,7 @@ static int do_first(struct stream *stream) {
     const int error = why_broken() == NULL ? work->run(work) : LAUNCH_FAILED;
     if (work->run != run_wait) {
         stream->progress.favored += progress_so_far().favored - before.favored;
+        stream->progress.sorts += progress_so_far().sorts - before.sorts;
         stream->progress.ns += progress_so_far().ns - before.ns;
     }
     free(work);
@@ -281,7 +282,8 @@ int cuEventElapsedTime(float *milliseconds, void *start, void *end) {
         if (both[i]->stream != NULL && both[i]->stream->done < both[i]->number) return ST_CUDA_NOT_READY;
     }
     const struct progress first = both[0]->progress, last = both[1]->progress;
-    *milliseconds = (float)(1e-6 * elapsed_ns((struct progress){last.favored - first.favored, last.ns - first.ns}));
+    const struct progress interval = {last.favored - first.favored, last.sorts - first.sorts, last.ns - first.ns};
+    *milliseconds = (float)(1e-6 * elapsed_ns(interval));
     return 0;
 }
 

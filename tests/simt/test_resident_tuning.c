@@ -63,7 +63,7 @@ static int is_resting(const resident_loop *loop) {
 
 static void learn_radix(int32_t order, int has_lengths, const char *rules) {
     enter_home(rules, "1");
-    setenv("ST_SIMT_CLOCK", "radix", 1);
+    setenv("ST_SIMT_CLOCK", "radix+", 1);
     resident_loop loop = start(order, has_lengths);
     const st_plan before = loop.plan;
     assert_false(runs_radix(&loop, call_unprepared));
