@@ -58,8 +58,8 @@ typedef struct facts {
     const st_statistic_job *job;
     const st_quantile_request *request;
     size_t rows, cols, size, vector_bytes;
-    size_t searches;                                                      /* the results, where two neighboring ranks count as one */
-    int has_dominant_value, is_portable, lacks_minimum, has_idle_threads; /* which only a method that divides a row can use */
+    size_t searches;                                       /* the results, where two neighboring ranks count as one */
+    int has_dominant_value, is_portable, has_idle_threads; /* which only a method that divides a row can use */
 } facts;
 
 /* ---- Networks and sampling ---- */
@@ -69,7 +69,8 @@ static double network_time(const facts *of) {
     const st_quantile_request *request = of->request;
     const size_t lanes = st_min(of->vector_bytes, 32) / of->size, vectors = (of->rows - 1) / lanes + 1;
     const int levels = 32 - __builtin_clz((unsigned)(of->cols - 1) / ST_NETWORK_BLOCK | 1);
-    double sorting = (ST_NETWORK_BLOCK + levels * levels) * (of->lacks_minimum ? WIDE_COMPARISON_TIME : COMPARISON_TIME);
+    const int lacks_minimum = of->size == 8 && request->dtype != ST_F64 && of->vector_bytes < ST_MAX_VECTOR_BYTES;
+    double sorting = (ST_NETWORK_BLOCK + levels * levels) * (lacks_minimum ? WIDE_COMPARISON_TIME : COMPARISON_TIME);
     if (of->cols > MAX_CACHED_COLS) sorting *= UNCACHED_FACTOR;
     if (st_is_float(request->dtype)) sorting += FLOAT_COLUMN_TIME;
     const double per_column = (double)vectors * sorting + COLUMN_TIME + (of->rows % lanes != 0) * PARTIAL_COLUMN_TIME;
@@ -79,7 +80,7 @@ static double network_time(const facts *of) {
 /* With a dominant value, a search only counts it, but multiselect removes it in one step. That has one thread for a row, however. */
 static int is_sampling_faster(const facts *of) {
     const int suits_multiselect = of->has_dominant_value && !of->has_idle_threads && of->cols <= MAX_CACHED_BYTES / of->size;
-    if (of->is_portable && !of->has_dominant_value && of->size >= 4) return of->searches <= MAX_PORTABLE_SAMPLED && !of->lacks_minimum;
+    if (of->is_portable && !of->has_dominant_value && of->size >= 4) return of->searches <= MAX_PORTABLE_SAMPLED;
     return of->searches <= (suits_multiselect ? MAX_DOMINANT_SAMPLED : MAX_SAMPLED);
 }
 
@@ -274,7 +275,6 @@ st_statistic_method st_statistic_method_of(const st_statistic_job *job, st_isa i
     if (allows(job, ST_METHOD_SMALL) && suits_small(&of)) return ST_METHOD_SMALL;
     of.vector_bytes = st_quantile_kernels_for(isa)->vector_bytes;
     if (allows(job, ST_METHOD_EXTREMES) && request->col_stride == 1 && suits_extremes(&of)) return ST_METHOD_EXTREMES;
-    of.lacks_minimum = of.size == 8 && request->dtype != ST_F64 && of.vector_bytes < ST_MAX_VECTOR_BYTES;
     of.is_portable = isa == ST_ISA_PORTABLE;
     of.searches = count_searches(job);
     of.has_idle_threads = 2 * of.rows <= st_min((size_t)request->threads, of.cols / ST_BUCKET_SHARE);
