@@ -102,6 +102,7 @@ static st_status run_or_stand_in(st_context *context, const st_plan *plan, int32
     return stand_in(context, &plan->request, *checked);
 }
 
+#ifndef ST_SMALL /* which has no rules or tables */
 /* Not inlined, so that other calls have no second plan on their stack. */
 __attribute__((noinline)) static st_status run_with_lengths(st_context *context, const st_plan *plan, int32_t position, uint64_t wanted,
                                                             const st_rank_buffers *checked) {
@@ -114,6 +115,7 @@ __attribute__((noinline)) static st_status run_with_lengths(st_context *context,
     if (is_tuned) return run_or_stand_in(context, &tuned, position, ST_WORKSPACE_ASKED, checked);
     return run_or_stand_in(context, plan, position, wanted, checked);
 }
+#endif
 
 /* Runs a plan that was revised or just made, for the device at `position`; wanted as for scratch_bytes. */
 static st_status execute(st_context *context, const st_plan *plan, int32_t position, uint64_t wanted, const st_rank_buffers *buffers) {
@@ -122,7 +124,9 @@ static st_status execute(st_context *context, const st_plan *plan, int32_t posit
     const st_status status = st_buffers_check(&plan->request, buffers, &checked);
     if (status != ST_OK || checked.row_list_count == 0 || st_request_width(&plan->request) == 0) return status;
     st_stoppable_begin(&call, &context->resources.stops);
+#ifndef ST_SMALL
     if (checked.lengths != NULL) return st_stoppable_end(&call, run_with_lengths(context, plan, position, wanted, &checked));
+#endif
     return st_stoppable_end(&call, run_or_stand_in(context, plan, position, wanted, &checked));
 }
 
