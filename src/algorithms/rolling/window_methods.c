@@ -56,11 +56,11 @@ static const double WIDE_VECTOR_FACTOR = 0.75 / 0.45; /* AVX-512 takes AVX2's ti
 static const double REPEATING_MARGIN = 0.95, PERIODIC_MARGIN = 0.7; /* since samples are noisy; on Zen 3, with that command */
 /* Blocks need up to this many threads to match one thread of heaps. Tiles of up to SHORT_TILE columns take too little time to matter. */
 enum { THREADS_PER_TILE = 3, SHORT_TILE = 1 << 15 };
-/* Longer windows are faster in sorted blocks (AVX2: on Zen 3, likewise). Lanes whose windows have different counts of NaN take turns. */
+/* Longer windows are faster in sorted blocks. That command on Zen 3 gave `ranked` below AVX-512, and the last one of AVX2. */
 static const struct longest_windows {
     int64_t ranked, deviated, deviated_without_nan;
 } longest_by_isa[] = {
-    [ST_ISA_PORTABLE] = {48, 48, 80}, [ST_ISA_SIMD128] = {48, 96, 144}, [ST_ISA_AVX2] = {136, 96, 240}, [ST_ISA_AVX512] = {136, 128, 320}};
+    [ST_ISA_PORTABLE] = {96, 48, 80}, [ST_ISA_SIMD128] = {96, 96, 144}, [ST_ISA_AVX2] = {136, 96, 240}, [ST_ISA_AVX512] = {136, 128, 320}};
 enum { WINDOWS_PER_ROW = 4, WINDOWS_PER_LONG_ROW = 16, SHORT_LANE_DIVISOR = 3 };
 enum { MAX_NETWORK_WINDOW = 128, MAX_LANE_WINDOW = 320 }; /* no longer window is worth estimating, or forcing */
 enum {
