@@ -184,13 +184,20 @@ static st_status select_by_threshold(topk_job *job, void *values, int64_t *indic
     return status;
 }
 
+/* Whether an element has these bits. A constant size makes each load one instruction. */
+static int has_bits(const char *element, size_t size, uint64_t bits) {
+    if (size == 8) return st_load_bits(8, element) == bits;
+    if (size == 4) return st_load_bits(4, element) == bits;
+    return (size == 2 ? st_load_bits(2, element) : st_load_bits(1, element)) == bits;
+}
+
 /* A null integer in a copy ties with the worst integer, so it is selected only if that is too. */
 static int has_selected_null(const topk_job *job, const char *values, const int64_t *indices) {
     const st_chunked_row *chunked = &job->column.chunked;
-    for (size_t i = 0; i < (size_t)job->request.k && has_fillers(&job->column); i++)
-        if (st_element_bits(values + i * chunked->size, job->order.bits) == chunked->filler &&
-            st_chunked_is_null(chunked, (size_t)indices[i]))
-            return 1;
+    const size_t size = chunked->size;
+    if (!has_fillers(&job->column)) return 0;
+    for (size_t i = 0; i < (size_t)job->request.k; i++)
+        if (has_bits(values + i * size, size, chunked->filler) && st_chunked_is_null(chunked, (size_t)indices[i])) return 1;
     return 0;
 }
 
@@ -257,8 +264,7 @@ static st_status run(topk_job *job, char *values, int64_t *indices, uint8_t *is_
     status = st_stoppable_end(&call, status);
     const uint64_t null_bits = st_is_float(column->row.dtype) ? column->chunked.filler : 0;
     for (size_t i = 0; i < k && is_null != NULL && status == ST_OK; i++)
-        is_null[i] =
-            st_element_bits(values + i * size, job->order.bits) == null_bits && st_chunked_is_null(&column->chunked, (size_t)indices[i]);
+        is_null[i] = has_bits(values + i * size, size, null_bits) && st_chunked_is_null(&column->chunked, (size_t)indices[i]);
     return status;
 }
 

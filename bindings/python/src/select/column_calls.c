@@ -22,14 +22,24 @@ enum { FEW_ROWS = 1024 };
 static int has_integer_nulls(const st_column_block *block) { return !st_py_is_float(block->dtype) && st_py_has_nulls(block); }
 
 int st_py_has_huge_integers(st_dtype dtype, const char *elements, int64_t count) {
-    for (int64_t i = 0; i < count && (dtype == ST_I64 || dtype == ST_U64); i++)
-        if (fabs(st_py_load(dtype, elements + 8 * i)) >= 0x1p53) return 1;
-    return 0;
+    const uint64_t *words = (const void *)elements;
+    uint64_t magnitudes = 0;
+    for (int64_t i = 0; i < count && dtype == ST_U64; i++) magnitudes |= words[i];
+    for (int64_t i = 0; i < count && dtype == ST_I64; i++) magnitudes |= (words[i] ^ -(words[i] >> 63)) + (words[i] >> 63);
+    return magnitudes >> 53 != 0;
 }
 
 void st_py_store_as_floats(st_dtype dtype, const char *elements, const uint8_t *is_null, int64_t count, st_dtype floats, char *to,
                            int64_t stride) {
     const int64_t size = st_dtype_size(dtype), step = stride * st_dtype_size(floats);
+    if (floats == ST_F64 && (dtype == ST_I32 || dtype == ST_I64)) { /* for a large k, the general loop takes as long as the selection */
+        const void *integers = elements;
+        for (int64_t i = 0; i < count; i++) {
+            const int64_t integer = dtype == ST_I32 ? ((const int32_t *)integers)[i] : ((const int64_t *)integers)[i];
+            ((double *)(void *)to)[i * stride] = is_null[i] ? (double)NAN : (double)integer;
+        }
+        return;
+    }
     for (int64_t i = 0; i < count; i++)
         st_py_store(floats, to + i * step, is_null[i] ? (double)NAN : st_py_load(dtype, elements + i * size));
 }
