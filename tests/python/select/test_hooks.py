@@ -232,6 +232,21 @@ def test_a_full_trial_waits_until_it_can_pay(toy: Any, monkeypatch: pytest.Monke
     assert ("this toy is new, and its trial would not pay yet" in handle.report()) == (expected[1] > 0)
 
 
+def test_a_deferred_trial_that_fails_lets_no_call_through(toy: Any) -> None:
+    lengths = [10, 100_001, 10, 100_001]
+    with st.accelerate() as handle:
+        install(unscaled, private=private(newest=(2, 9), trial_ms=100_000))
+        assert [toy.total(np.ones(length), 3) for length in lengths] == [3 * length for length in lengths]
+    assert handle.calls == {"toy.total": (0, 1)} and "gave another result than the original" in handle.report()
+
+
+def test_a_trial_does_not_wait_if_costs_are_ignored(toy: Any) -> None:
+    with st.accelerate() as handle, ignoring_cost():
+        install(scaled, private=private(newest=(2, 9), trial_ms=100_000))
+        assert toy.total(TEN) == 45
+    assert handle.calls == {"toy.total": (1, 0)}
+
+
 def test_internals_that_a_trial_has_missed_do_not_break_a_later_version(toy: Any) -> None:
     with st.accelerate(report=True) as handle:
         install(lambda values, scale=1: values.gone if scale == 3 else scaled(values, scale), private=private(newest=(2, 9)))

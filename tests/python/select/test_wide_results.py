@@ -46,6 +46,13 @@ def test_polars_gets_nulls_and_names(library: str) -> None:
     assert convert.call_count == 1 and found.equals(expected) and found.schema == expected.schema and found["x2"].null_count() == 1
 
 
+def test_elements_get_the_dtypes_of_their_columns_back() -> None:
+    frame = table().astype({"x3": "i4", "x5": "f4"})
+    result = st.median(frame, by=KEYS, method="lower", nan="omit")
+    expected = frame.groupby(KEYS).quantile(0.5, interpolation="lower").astype(frame.dtypes)
+    pd.testing.assert_frame_equal(result.to_pandas(), expected, check_exact=True)
+
+
 def test_a_frame_does_not_share_memory_with_its_result() -> None:
     result = st.median(table(), by=KEYS, method="linear")
     assert not np.shares_memory(result.to_pandas().to_numpy(), result.values)
