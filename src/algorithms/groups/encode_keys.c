@@ -139,6 +139,9 @@ static st_status encode_in_exact_range(const st_key_source *source, st_key_codes
 
 enum { KEY_PROBES = 4096, PROBE_BATCH = 64, FREQUENT = 8 };
 
+/* Shorter columns get a quarter of the probes. One thread takes no sample of them, so threads must make up for it. */
+enum { MIN_FULLY_SAMPLED = 700000 };
+
 /* An invalid key counts as null here. */
 static entry key_at(const st_key_source *source, int64_t row) {
     const st_key_column slice = st_key_slice(source, row, row + 1);
@@ -187,7 +190,7 @@ static st_status take_sample(const st_key_source *source, key_sample *sample) {
     if (sample->probes > 0) return ST_OK;
     uint8_t counts[KEY_PROBES] = {0};
     st_key_encoder *encoder;
-    sample->probes = source->count < 128 * KEY_PROBES ? KEY_PROBES / 4 : KEY_PROBES;
+    sample->probes = source->count < MIN_FULLY_SAMPLED ? KEY_PROBES / 4 : KEY_PROBES;
     st_status status = st_key_encoder_open(source->host, &encoder);
     if (status == ST_OK) status = count_sample(source, sample->probes, encoder, counts);
     sample->keys = st_key_encoder_count(encoder);
@@ -232,6 +235,9 @@ static int is_skewed(const st_key_source *source, const key_sample *sample) {
 /* With more keys than these, buckets are faster than hash tables of all keys. Several threads' tables share the last cache. */
 enum { MAX_SERIAL_KEYS = 350000, MAX_STRIPE_KEYS = 60000 };
 
+/* One table encodes up to so many words at one or two nanoseconds a row, which leaves threads little to gain. */
+enum { MAX_SERIAL_WORDS = 1 << 14 };
+
 /*
  * Stripes have two serial parts: the prefix, and merging the keys that it lacks from every stripe. Each may take a fraction of a stripe's
  * time. Merging a key takes as long as encoding MERGE_COST rows.
@@ -244,6 +250,12 @@ static int64_t prefix_for(int64_t rows, double keys, int32_t stripes) {
     const double share = (double)rows / stripes;
     const double prefix = fmin(PREFIX_PER_KEY * keys, share / PREFIXES_PER_STRIPE), lacking = keys * exp(-prefix / keys);
     return lacking * stripes * MERGE_COST > share / MERGES_PER_STRIPE ? 0 : (int64_t)prefix;
+}
+
+/* Each stripe copies or adds every key, at the cost of a hundred rows of words or more. Only long columns or few keys make up for that. */
+static int is_too_short_to_share(const st_key_source *source, double keys) {
+    enum { LONG_COLUMN = 750000, ROWS_PER_KEY = 512 };
+    return st_has_word_keys(source) && keys <= MAX_SERIAL_WORDS && (double)source->count < fmin(LONG_COLUMN, ROWS_PER_KEY * keys);
 }
 
 static st_status encode_many_keys(const st_key_source *source, st_key_codes *result) {
@@ -260,6 +272,7 @@ static st_status encode_by_hash(const st_key_source *source, key_sample *sample,
     if (status != ST_OK) return status;
     const double keys = estimate_keys(source, sample);
     if (keys > (threads == 1 ? MAX_SERIAL_KEYS : MAX_STRIPE_KEYS)) return encode_many_keys(source, result);
+    if (is_too_short_to_share(source, keys)) return st_encode_key_stripes(source, source->count, result);
     for (st_key_source fewer = *source; fewer.workers.threads > threads / BUCKET_COST; fewer.workers.threads--) {
         const int64_t prefix = prefix_for(source->count, keys, fewer.workers.threads);
         if (prefix > 0 && st_is_allowed("keys/stripes")) return st_encode_key_stripes(&fewer, prefix, result);
@@ -269,15 +282,16 @@ static st_status encode_by_hash(const st_key_source *source, key_sample *sample,
 
 /* ST_E_RANGE if the keys are not skewed, or too few to pay for the sample. */
 static st_status try_skewed(const st_key_source *source, key_sample *sample, st_key_codes *result) {
-    enum { MIN_ROWS = 1 << 18, MIN_FORCED_ROWS = 1 << 16, MAX_SERIAL_WORDS = 1 << 14 };
+    enum { MIN_ROWS = 1 << 18, MIN_FORCED_ROWS = 1 << 16 };
     const int is_serial = source->workers.threads == 1;
     if (source->count >= MIN_FORCED_ROWS && st_is_forced("keys/skewed")) return st_encode_skewed_keys(source, result);
     if (!st_is_allowed("keys/skewed") || source->count < (is_serial ? 2 * MAX_SERIAL_KEYS : MIN_ROWS)) return ST_E_RANGE;
     const st_status status = take_sample(source, sample);
     if (status != ST_OK) return status;
-    /* One thread has nothing to merge, so it is best served by one table, unless there are many keys. */
+    /* One thread has nothing to merge, and two have little, so they are best served by whole tables, unless there are many keys. */
     const double max_keys = st_has_word_keys(source) ? (double)MAX_SERIAL_WORDS : (double)MAX_SERIAL_KEYS;
-    if (is_serial && estimate_keys(source, sample) <= max_keys) return ST_E_RANGE;
+    const int merges_little = is_serial || (source->workers.threads == 2 && st_has_word_keys(source));
+    if (merges_little && estimate_keys(source, sample) <= max_keys) return ST_E_RANGE;
     return is_skewed(source, sample) ? st_encode_skewed_keys(source, result) : ST_E_RANGE;
 }
 

@@ -236,6 +236,16 @@ def test_an_ordinary_call_takes_the_path(name: str) -> None:
         assert name in child.submit(paths_of, name).result()
 
 
+@pytest.mark.parametrize(("make", "path"), [
+    (lambda: integers(5000, MANY), "keys/one_table"), (lambda: integers(5000, 3 * MANY), "keys/stripes"),
+    (lambda: integers(MANY, MANY), "keys/buckets"), (lambda: (3000 ** (integers(MANY, 3 * MANY) / MANY)).astype("i8"), "keys/stripes")],
+    ids=["short", "long", "many keys", "few skewed keys"])
+def test_two_threads_share_sparse_integers_only_where_they_gain(make: Callable[[], np.ndarray], path: str) -> None:
+    keys = make() << 32
+    paths = _engine.trace(lambda: st.topk(noise(len(keys)), 1, by=keys))["paths"].split()
+    assert [each for each in paths if each.startswith("keys/")] == [path]
+
+
 def test_disabling_avx2_disables_f16c(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ST_CPU_DISABLE", "avx2")
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:
