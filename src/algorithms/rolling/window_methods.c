@@ -93,7 +93,6 @@ static estimator estimator_of(const st_rolling_job *job) {
     of.result_bytes = of.results * (double)job->result_size;
     if (has_wide_integers && job->result == ST_F64) of.conversions = of.per->conversion * of.results;
     const double read = fmin(rows * (double)job->size / 64, 1), written = fmin(rows * (double)job->result_size / 64, 1); /* lines */
-    ;
     if (st_rolling_is_transposed(job)) of.strided = of.per->strided_line * (of.elements * read + of.results * written);
     return of;
 }
