@@ -171,7 +171,7 @@ def run_family(family: str, options: argparse.Namespace) -> list[Outcome]:
 def main(arguments: list[str] | None = None) -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--family", choices=FAMILIES, help="the default is all of them")
-    parser.add_argument("--calls", type=int, default=400, help="of each family")
+    parser.add_argument("--calls", type=int, default=400, help="of each family; the default is %(default)s")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--first", type=int, default=0, help="the number of the first call")
     parser.add_argument("--check", action="store_true", help="only compare the bytes, on all threads")

@@ -83,7 +83,8 @@ st_status st_read_switches(void) {
     for (word = own.switches; *(word += strspn(word, " ")) != '\0'; word += strcspn(word, " ")) {
         const size_t length = strcspn(word, " ");
         if ((*word != '-' && *word != '+') || find_name(switchable, " ", word + 1, length - 1) == NULL)
-            return st_fail(ST_E_ARGUMENT, "ST_METHODS: \"%.*s\" is not + or - and a method, as in -rolling/tree", (int)length, word);
+            return st_fail(ST_E_ARGUMENT, "ST_METHODS: \"%.*s\" is not + or - and a name from fast_paths.c, as in -rolling/tree",
+                           (int)length, word);
     }
     return ST_OK;
 }

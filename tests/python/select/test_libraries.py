@@ -562,3 +562,13 @@ def test_torch_subclasses_and_others(torch):
         st.topk(torch.randn(3, 3).to_sparse(), 1)
     with pytest.raises(TypeError, match="x: elements of"):
         st.topk(torch.zeros(3, dtype=torch.complex64), 1)
+
+
+@pytest.mark.parametrize(("library", "maker"), [("pandas", "DataFrame"), ("polars", "DataFrame"), ("pyarrow", "table")])
+def test_errors_about_a_table_say_what_to_do_with_its_columns(library, maker):
+    make = getattr(pytest.importorskip(library), maker)
+    with pytest.raises(TypeError, match="The first column without numbers is 'name'"):
+        st.median(make({"x": [1.0, 2.0], "name": ["a", "b"]}), dim=0)
+    if library != "pandas":  # which makes floats of them itself
+        with pytest.raises(ValueError, match="or pass one column at a time"):
+            st.median(make({"a": [2**60 + 1, None, 2**60 + 3], "b": [1, 2, 3]}), dim=0, nan="omit")

@@ -152,7 +152,8 @@ class Input:
     def _filled(self, values: NDArray, is_missing: NDArray) -> NDArray:
         if values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), is_missing):
             raise ValueError(f"{self.name}: its {self.type_name} became float64 because of nulls, which rounds integers from 2**53 on; "
-                             f"drop or fill the nulls ({self.name}.dropna() in pandas, {self.name}.drop_nulls() in polars)")
+                             f"drop or fill the nulls ({self.name}.dropna() in pandas, {self.name}.drop_nulls() in polars)"
+                             + (", or pass one column at a time" if self.is_table else ""))
         return with_nan(values, is_missing)
 
     def array(self) -> Any:

@@ -37,6 +37,13 @@ def stacked_flags(flags: Sequence[NDArray | None], shape: tuple[int, ...], axis:
     return np.stack([np.zeros(shape, bool) if each is None else each for each in flags], axis)
 
 
+def _has_numbers(column: Input) -> bool:
+    try:
+        return column.dtype.kind in "biuf"
+    except TypeError:
+        return False
+
+
 class Table(Input):
     """A subclass implements _read_columns."""
 
@@ -73,11 +80,21 @@ class Table(Input):
     def filling(self) -> str:
         return "{name} with numpy.ma.filled(column, ...) in place of each masked column"
 
+    def _common_dtype(self) -> np.dtype[Any]:
+        try:
+            return common_dtype(self.columns(), self.name, "columns")
+        except TypeError as error:
+            labels = range(self.shape[1]) if self.labels[1] is None else self.labels[1]
+            others = [label for label, column in zip(labels, self.columns(), strict=False) if not _has_numbers(column)]
+            if not others:
+                raise
+            raise TypeError(f"{error}. The first column without numbers is {others[0]!r}") from None
+
     def _load(self) -> tuple[NDArray, NDArray | None]:
         columns = self.columns()
         if any(column.is_list or column.ndim != 1 for column in columns):
             raise TypeError(f"{self.name}: has a column of lists or structs; pass that column by itself")
-        values = np.empty(self.shape, common_dtype(columns, self.name, "columns"), order="F")
+        values = np.empty(self.shape, self._common_dtype(), order="F")
         nulls = stacked_flags([column.nulls for column in columns], self.shape[:1])
         for number, column in enumerate(columns):
             column.check_order()
