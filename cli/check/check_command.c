@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* check_command.c - spiraltorch check. The main thread shows progress, watches the thread that uses the device, and prints the report. */
 #define _GNU_SOURCE /* nanosleep, setenv */
+#include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "check/check_runner.h"
@@ -54,11 +56,12 @@ static int start_runner(st_check_runner *runner, pthread_t *thread) {
 
 /* Whether the current step has crashed or taken too long, which is then reported. The caller holds the lock. */
 static int is_stuck(st_check_runner *runner, int64_t timeout, double ns_since_interrupt) {
-    char message[96];
+    char message[128];
     if (atomic_load(&crash_signal) != 0)
         snprintf(message, sizeof message, "the process crashed with signal %d", atomic_load(&crash_signal));
     else if (st_cli_now() - runner->step_start > (double)timeout * 1e9)
-        snprintf(message, sizeof message, "the device hung: no answer within %lld s (--timeout)", (long long)timeout);
+        snprintf(message, sizeof message, "the device hung: no answer within %lld s (a slow one needs a larger --timeout)",
+                 (long long)timeout);
     else if (ns_since_interrupt > GRACE_SECONDS * 1e9)
         snprintf(message, sizeof message, "the device gave no answer within %d s", GRACE_SECONDS);
     else
@@ -166,6 +169,18 @@ static int64_t apply_timeout(int64_t timeout) {
     return seconds;
 }
 
+/* A dump that cannot be written would fail every case, and with them a healthy GPU. */
+static int check_dump_folder(void) {
+    const char *folder = getenv("ST_GPU_DUMP");
+    char path[4096];
+    if (folder == NULL || folder[0] == '\0') return ST_CLI_OK;
+    (void)mkdir(folder, 0777);
+    snprintf(path, sizeof path, "%s/launches.txt", folder);
+    FILE *file = fopen(path, "ab");
+    if (file != NULL && fclose(file) == 0) return ST_CLI_OK;
+    return st_cli_usage("check", "ST_GPU_DUMP: cannot write to %.200s (%s); name a writable folder, or unset it", folder, strerror(errno));
+}
+
 int st_cli_check(int argc, char **argv) {
     const char *device = NULL, *only = NULL;
     int32_t is_quick = 0, as_json = 0, is_quiet = 0;
@@ -194,6 +209,7 @@ int st_cli_check(int argc, char **argv) {
         .operands_high = 1,
     };
     int status = st_options_read(&command, argc, argv, &device);
+    if (status == ST_CLI_OK) status = check_dump_folder();
     if (status != ST_CLI_OK) return status;
     st_check_runner *runner = calloc(ST_CHECK_MAX_DEVICES, sizeof *runner);
     if (runner == NULL) return st_cli_fail("check", "out of memory");

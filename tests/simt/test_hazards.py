@@ -8,6 +8,7 @@ import shutil
 import sys
 from pathlib import Path
 
+import numpy as np
 import pytest
 from cli_program import run
 from project_paths import BUILD, ROOT
@@ -87,8 +88,11 @@ def test_a_dump_has_the_texts_and_the_parameters(tmp_path) -> None:
 
 
 def test_a_dump_needs_a_writable_folder(tmp_path) -> None:
-    report, _ = check(tmp_path, "--only", "topk/filter/f32", status=1, ST_GPU_DUMP=os.devnull)
-    assert "ST_GPU_DUMP: cannot write" in report["cases"][0]["detail"]
+    settings = {"ST_CUDA_LIBRARY": EMULATOR, "ST_NVRTC_LIBRARY": EMULATOR, "ST_KERNEL_CACHE": "0", "ST_GPU_DUMP": os.devnull}
+    refused = run("check", "cuda", env=settings, check=2)
+    assert "ST_GPU_DUMP: cannot write" in refused.err and not refused.out
+    np.save(tmp_path / "x.npy", np.ones((2, 100), "f4"))
+    assert "ST_GPU_DUMP: cannot write" in run("topk", "-k", 1, "--device", "cuda", tmp_path / "x.npy", env=settings, check=1).err
 
 
 def edit_before_compiling(folder: Path, old: str, new: str) -> str:
