@@ -26,6 +26,7 @@ The package also has a PyTorch-compatible tensor runtime, which needs NumPy: ``t
 """
 from __future__ import annotations
 
+import atexit as _atexit
 import os as _os
 import sys as _sys
 
@@ -172,6 +173,9 @@ _warn_of_namesake()
 # A child has none of its parent's threads, and makes its own at its first call.
 if hasattr(_os, "register_at_fork"):
     _os.register_at_fork(after_in_child=_engine._after_fork)
+
+# Self-Rewrite's thread must not be in a GPU's compiler while the process exits, and Python may never free this module.
+_atexit.register(_engine._close_resident)
 
 _dynamo_hook.install_hook()
 _thread_limits.install_hook()

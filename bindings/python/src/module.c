@@ -305,6 +305,7 @@ static PyMethodDef functions[] = {
     {"_gpu_fence", st_py_gpu_fence, METH_VARARGS, "Return a fence behind a stream's work, or None during a capture."},
     {"_gpu_await", st_py_gpu_await, METH_VARARGS, "Make a stream wait for a fence. Return False during a capture."},
     {"_gpu_wait", st_py_gpu_wait, METH_VARARGS, "Return whether a fence is done, optionally after waiting for it."},
+    {"_close_resident", st_py_close_resident, METH_NOARGS, "Close the context of CUDA and HIP arrays."},
     {"_after_fork", after_fork, METH_NOARGS, "_after_fork()\n--\n\nForgets the threads that a forked child does not have."},
     {NULL, NULL, 0, NULL}};
 

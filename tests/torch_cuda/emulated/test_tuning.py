@@ -3,6 +3,8 @@
 
 import ctypes
 import json
+import subprocess
+import sys
 import time
 import types
 
@@ -81,3 +83,25 @@ def test_self_rewrite_swaps_the_cached_plan(torch, home, call, tmp_path):
     home.setenv("ST_SELF_REWRITE", "0")
     st.reload()
     assert "radix" in run(torch, call)
+
+
+def test_the_learners_thread_ends_before_the_process_exits(torch, home):
+    program = """
+import atexit, os, time
+
+def count_threads():
+    return len(os.listdir("/proc/self/task"))
+
+@atexit.register  # first, so that it runs last
+def report():
+    deadline = time.monotonic() + 20  # the kernel lists a joined thread a little longer
+    while count_threads() >= busy and time.monotonic() < deadline:
+        time.sleep(0.01)
+    print(busy - count_threads())
+
+import spiraltorch as st
+st._engine._gpu_memory("cuda:0", 4, None)
+busy = count_threads()
+"""
+    home.setenv("ST_SELF_REWRITE", "1")
+    assert subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout == "1\n"

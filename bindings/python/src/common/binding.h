@@ -166,6 +166,7 @@ int st_py_context_is_gone(const st_py_context *context);
 PyObject *st_py_set_num_threads(PyObject *module, PyObject *number);
 PyObject *st_py_get_num_threads(PyObject *module, PyObject *unused);
 PyObject *st_py_reload(PyObject *module, PyObject *unused);
+PyObject *st_py_close_resident(PyObject *module, PyObject *unused);
 PyObject *st_py_generation(PyObject *module, PyObject *unused);
 
 /* Frees the context of a module that goes, where no call is on it. */

@@ -256,6 +256,12 @@ static void close_resident(st_py_state *state) {
     if (context != NULL) st_py_context_drop(context);
 }
 
+PyObject *st_py_close_resident(PyObject *module, PyObject *unused) {
+    (void)unused;
+    close_resident(st_py_state_of(module));
+    Py_RETURN_NONE;
+}
+
 st_context *st_py_context_engine(const st_py_context *context) { return context->engine; }
 
 st_py_recent *st_py_context_recent(st_py_context *context) { return &context->recent; }
