@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "device/gpu_rules.h"
 #include "engine/measuring.h"
 #include "spiraltorch/parallel.h"
 
@@ -51,11 +52,11 @@ static void compile_some(void *argument, int64_t task) {
 }
 
 int32_t st_admit_candidates(const st_tuner *tuner, st_trial *trial, st_plan *plans, int32_t count) {
-    const int32_t backend = plans[0].caps.backend; /* WebGPU compiles one kernel at a time */
+    const int32_t tasks = st_gpu_is_simt(plans[0].caps.backend) ? count : 1; /* WebGPU compiles one kernel at a time */
     admission all = {tuner, trial, plans, count, st_clock_ns(), pthread_self(), 0, 0};
     char text[128];
     order_by_promise(plans, count);
-    (void)st_parallel_for(tuner->context, backend == ST_BACKEND_CUDA || backend == ST_BACKEND_HIP ? count : 1, compile_some, &all);
+    (void)st_parallel_for(tuner->context, tasks, compile_some, &all);
     if (all.next >= count) return count;
     snprintf(text, sizeof text, "%d of %d candidates untried, for lack of time to compile them; tune again, or with a larger budget",
              count - all.next, count);

@@ -411,10 +411,11 @@ static st_status confirm(const struct contest *contest, int32_t winner, st_surve
     const st_duel duel = {{contest->plans[0], contest->plans[winner]}, contest->trial, contest->kernel};
     char where[ST_REASON_BYTES] = "";
     if (!st_has_kernel_trial(contest->cell)) {
-        const st_robustness_check nearby = {.context = contest->tuner->context,
-                                            .plan = &contest->plans[winner],
-                                            .range = st_range_around(contest->cell),
-                                            .has_lengths = contest->tuner->lengths != NULL};
+        st_robustness_check nearby = {.context = contest->tuner->context,
+                                      .plan = &contest->plans[winner],
+                                      .range = st_range_around(contest->cell),
+                                      .has_lengths = contest->tuner->lengths != NULL};
+        st_compile_in_range(&nearby);
         const st_status status = st_verify_in_range(&nearby, where);
         if (status != ST_OK) return status;
     }

@@ -19,6 +19,7 @@
 #include "engine/planning.h"
 #include "engine/verification.h"
 #include "rank/request.h"
+#include "spiraltorch/parallel.h"
 #include "tuner/probe_data.h"
 #include "tuner/tuner_statistics.h"
 
@@ -152,6 +153,19 @@ st_status st_check_robustness(const st_robustness_check *check, char reason[ST_R
     if (status != ST_E_UNSUPPORTED) return status;
     snprintf(reason, ST_REASON_BYTES, "the device cannot run it at a nearby shape");
     return ST_OK;
+}
+
+/* The checks meet any error again. */
+static void compile_side(void *check, int64_t task) {
+    shape shapes[SHAPES];
+    st_plan plans[SIDES];
+    const int64_t corner = 1 + task / SIDES;
+    if (corner < list_shapes(check, shapes) && make_plans(check, shapes[corner], plans) == ST_OK)
+        (void)st_compile_plan(((const st_robustness_check *)check)->context, &plans[task % SIDES]);
+}
+
+void st_compile_in_range(st_robustness_check *check) {
+    if (st_gpu_is_simt(check->plan->caps.backend)) (void)st_parallel_for(check->context, (SHAPES - 1) * SIDES, compile_side, check);
 }
 
 st_status st_verify_in_range(const st_robustness_check *check, char where[ST_REASON_BYTES]) {

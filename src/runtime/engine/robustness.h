@@ -34,4 +34,7 @@ st_status st_check_robustness(const st_robustness_check *check, char reason[ST_R
  */
 st_status st_verify_in_range(const st_robustness_check *check, char where[ST_REASON_BYTES]);
 
+/* On CUDA and HIP, compiles the kernels that both checks need at the range's corners, in parallel. Else each would wait for the last. */
+void st_compile_in_range(st_robustness_check *check);
+
 #endif

@@ -14,6 +14,7 @@
 #include "base/memory.h"
 #include "base/poison.h"
 #include "base/splitmix.h"
+#include "engine/memories.h"
 #include "engine/planning.h"
 #include "rank/request.h"
 #include "spiraltorch/measure.h"
@@ -96,4 +97,22 @@ st_status st_verify_plan(st_context *context, const st_plan *plan, int with_leng
     st_set_buffer_poisoning(was_poisoning);
     st_release(&context->resources.host, expected, bytes);
     return status;
+}
+
+st_status st_compile_plan(st_context *context, const st_plan *plan) {
+    st_plan aliased = *plan;
+    const st_rank_request *request = &plan->request;
+    const uint64_t size = (uint64_t)st_dtype_size(request->dtype), outputs = (uint64_t)(request->rows * st_request_width(request));
+    st_memory_buffers buffers = {.struct_size = sizeof buffers};
+    aliased.request.row_stride = 0;
+    st_status status = st_memory_create(context, plan->device, (uint64_t)request->cols * size, &buffers.input.memory);
+    if (status == ST_OK && request->outputs & ST_OUT_VALUES)
+        status = st_memory_create(context, plan->device, outputs * size, &buffers.values.memory);
+    if (status == ST_OK && request->outputs & ST_OUT_INDICES)
+        status = st_memory_create(context, plan->device, outputs * sizeof(int64_t), &buffers.indices.memory);
+    if (status == ST_OK) status = st_execute_exactly_on(context, &aliased, &buffers, NULL, NULL);
+    st_memory_destroy(buffers.input.memory);
+    st_memory_destroy(buffers.values.memory);
+    st_memory_destroy(buffers.indices.memory);
+    return status == ST_E_NAN ? ST_OK : status; /* the input is whatever the memory held */
 }

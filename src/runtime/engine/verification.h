@@ -14,4 +14,10 @@ st_status st_select_on_cpu(st_context *context, const st_rank_request *request, 
  */
 st_status st_verify_plan(st_context *context, const st_plan *plan, int with_lengths, const char **wrong_on);
 
+/*
+ * Runs a GPU's plan once on the device's memory, so that its kernels are compiled. All rows share one row's memory, and the answer is
+ * ignored. Errors as for st_memory_create and st_execute_rank_on.
+ */
+st_status st_compile_plan(st_context *context, const st_plan *plan);
+
 #endif
