@@ -9,12 +9,25 @@
 #include "counts.h"
 #include "engine/context_state.h"
 #include "engine/measuring.h"
+#include "engine/resident_tuning.h"
+#include "engine/verification.h"
 #include "gpu/gpu_run.h"
 #include "resident_loop.h"
 #include "simt/native/simt_device.h"
 
 static const char bad_rule[] = "soft(mk, bitonic, 9, topk)\n";
+static char warning[512];
+static _Atomic int has_warned;
+
+static void keep_warning(void *user, const char *text) {
+    (void)user;
+    snprintf(warning, sizeof warning, "%s", text);
+    has_warned = 1;
+}
+
+static const st_host host = {.struct_size = sizeof host, .warn = keep_warning};
 static const st_context_options on_emulator = {.struct_size = sizeof on_emulator,
+                                               .host = &host,
                                                .threads = 1,
                                                .wgpu_library = "none",
                                                .cuda_library = ST_SIMT_LIBRARY,
@@ -38,16 +51,18 @@ static void assert_kernel(st_plan plan, const char *family) {
     if (strstr(plan.kernel, family) == NULL) fail_msg("%s runs instead of %s", plan.kernel, family);
 }
 
-/* Whether the next call runs radix selection. */
-static int runs_radix(const resident_loop *loop, void (*call)(const resident_loop *)) {
+/* Whether the name of the next call's first kernel begins so. */
+static int runs(const resident_loop *loop, void (*call)(const resident_loop *), const char *kernel) {
     static simt_counts counts;
     void (*take_counts)(simt_counts *);
     find(&take_counts, "simt_take_counts");
     take_counts(&counts);
     call(loop);
     take_counts(&counts);
-    return strncmp(counts.of[0].name, "st_radix", 8) == 0;
+    return strncmp(counts.of[0].name, kernel, strlen(kernel)) == 0;
 }
+
+static int runs_radix(const resident_loop *loop, void (*call)(const resident_loop *)) { return runs(loop, call, "st_radix"); }
 
 /* ---- Self-Rewrite ----------------------------------------------------------------------------------------------------- */
 
@@ -183,25 +198,14 @@ static void captures_take_no_part_and_are_not_disturbed(void **state) {
     close_loop(&loop);
 }
 
-static char warning[512];
-static _Atomic int has_warned;
-
-static void keep_warning(void *user, const char *text) {
-    (void)user;
-    snprintf(warning, sizeof warning, "%s", text);
-    has_warned = 1;
-}
-
 static void an_old_rocm_is_left_alone(void **state) {
     (void)state;
     enter_home(bad_rule, "1");
-    const st_host host = {.struct_size = sizeof host, .warn = keep_warning};
-    st_context_options options = on_emulator;
-    options.host = &host;
-    resident_loop loop = {device, 2, 300, 8, .options = &options};
+    resident_loop loop = {device, 2, 300, 8, .options = &on_emulator};
+    has_warned = 0;
     for (int is_new = 0; is_new < 2; is_new++) {
         st_device_info info = {.struct_size = sizeof info};
-        require_ok(st_context_create(&options, &loop.context));
+        require_ok(st_context_create(&on_emulator, &loop.context));
         require_ok(st_device_at(loop.context, ST_BACKEND_HIP - 1, &info));
         const st_gpu_self *gpu = loop.context->registry.items[ST_BACKEND_HIP - 1].backend.self;
         st_simt_library *library = ((st_simt_device *)gpu->device)->library;
@@ -224,17 +228,89 @@ static void a_wrong_candidate_never_runs(void **state) {
     (void)state;
     enter_home(bad_rule, "1");
     setenv("ST_SIMT_CLOCK", "radix", 1);
-    const st_host host = {.struct_size = sizeof host, .warn = keep_warning};
-    st_context_options options = on_emulator;
-    options.host = &host;
-    resident_loop loop = {device, 2, 300, 8, .options = &options};
-    open_loop(&loop);
-    has_warned = 0;
+    const resident_loop loop = start(ST_SORTED, 0);
     skip_kernel("st_kway");
     ST_WAIT_UNTIL(has_switched(&loop), (call_unprepared(&loop), usleep(100)));
     close_loop(&loop);
     skip_kernel(NULL);
     assert_non_null(strstr(warning, "kway gave different results"));
+}
+
+static st_contest *contest_of(const resident_loop *loop) {
+    st_contest *contest = loop->context->learner->contests;
+    while (contest->state == ST_CONTEST_FREE) contest++;
+    return contest;
+}
+
+/* Lets the loop's bucket open its contest without running anything, and makes the challenger of a family its only one, or its winner. */
+static void stage(const resident_loop *loop, const char *family, int has_won) {
+    st_learner *learner = loop->context->learner;
+    st_turn turn = {.role = ST_TURN_PLAIN};
+    ST_WAIT_UNTIL(turn.role == ST_TURN_CHECK, st_learner_begin(learner, &loop->plan, ST_BACKEND_CUDA - 1, ST_FORM_RESIDENT, &turn));
+    pthread_mutex_lock(&learner->mutex);
+    st_contest *contest = contest_of(loop);
+    const st_backend *backend = &loop->context->registry.items[contest->position].backend;
+    char name[64] = "";
+    for (int32_t i = 0; i < contest->count && strstr(name, family) == NULL; i++) {
+        contest->challengers[0] = contest->challengers[i];
+        backend->describe(backend->self, &loop->plan.request, &contest->challengers[0].choice, &loop->plan.caps, name);
+    }
+    contest->challengers[0].is_checked = 1; /* as if for another shape */
+    contest->at = 0;
+    contest->count = 1;
+    if (has_won) st_contest_adopt(learner, contest);
+    pthread_mutex_unlock(&learner->mutex);
+    assert_non_null(strstr(name, family));
+}
+
+static void a_challenger_that_is_wrong_for_another_shape_is_dropped(void **state) {
+    (void)state;
+    enter_home(bad_rule, "1");
+    const resident_loop loop = start(ST_SORTED, 0);
+    stage(&loop, "radix", 0);
+    skip_kernel("st_radix");
+    ST_WAIT_UNTIL(is_resting(&loop), (call_unprepared(&loop), usleep(100)));
+    skip_kernel(NULL);
+    assert_false(has_switched(&loop));
+    close_loop(&loop);
+}
+
+static void a_winner_that_is_wrong_for_another_shape_loses_its_rule(void **state) {
+    (void)state;
+    enter_home(bad_rule, "1");
+    resident_loop loop = start(ST_SORTED, 0), narrower = loop;
+    st_rank_request request = loop.plan.request;
+    request.cols = request.row_stride = 290;
+    require_ok(st_plan_request(loop.context, &request, device, NULL, &narrower.plan));
+    stage(&loop, "radix", 1);
+    ST_WAIT_UNTIL(runs_radix(&loop, call_unprepared), usleep(100));
+    skip_kernel("st_radix");
+    has_warned = 0;
+    for (const int64_t deadline = st_deadline(); !has_warned; ST_REQUIRE_BEFORE(deadline))
+        require_ok(st_execute_rank_on(loop.context, &narrower.plan, &loop.buffers, NULL));
+    skip_kernel(NULL);
+    ST_WAIT_UNTIL(!has_switched(&loop), (call_unprepared(&loop), usleep(100))); /* calls of the first shape suffice */
+    close_loop(&loop);
+    loop = start(ST_SORTED, 0);
+    assert_kernel(loop.plan, "bitonic");
+    close_loop(&loop);
+}
+
+/* Whether the next call runs the filter, which has another kernel once its rows fill the GPU. */
+static int runs_filter(const resident_loop *loop) { return runs(loop, call_unprepared, "st_filter"); }
+
+static void a_call_with_more_rows_than_are_verified_does_not_compile(void **state) {
+    (void)state;
+    enter_home(bad_rule, "1");
+    resident_loop loop = {device, 72, 300, 8, .options = &on_emulator};
+    open_loop(&loop);
+    st_resident_limit_verification(loop.context, 1);
+    assert_false(runs_filter(&loop));
+    stage(&loop, "filter", 1);
+    const unsigned long compilations = costly_calls("Compile");
+    ST_WAIT_UNTIL(runs_filter(&loop), usleep(50000));
+    assert_int_equal(costly_calls("Compile"), compilations);
+    close_loop(&loop);
 }
 
 /* The learner alone, since a hundred runs on the emulator take minutes. Times are as those of clock.c, and come late. */
@@ -326,14 +402,14 @@ static void the_tuner_follows_the_clock_on_a_cold_cache(void **state) {
 static void the_tuner_hardly_ever_prefers_an_equal_plan(void **state) {
     (void)state;
     const char *is_long = getenv("ST_TEST_LONG");
-    const int runs = is_long != NULL && is_long[0] == '1' ? 100 : 10;
+    const int count = is_long != NULL && is_long[0] == '1' ? 100 : 10;
     int adoptions = 0;
     enter_home("", "0");
     setenv("ST_SIMT_CLOCK", "none", 1);
     const resident_loop loop = start(ST_UNSORTED, 1);
-    for (int run = 0; run < runs; run++) adoptions += tune(&loop, 0).gain > 0;
-    print_message("%d of %d runs adopted a plan\n", adoptions, runs);
-    assert_in_range(adoptions, 0, runs / 100);
+    for (int run = 0; run < count; run++) adoptions += tune(&loop, 0).gain > 0;
+    print_message("%d of %d runs adopted a plan\n", adoptions, count);
+    assert_in_range(adoptions, 0, count / 100);
     close_loop(&loop);
 }
 
@@ -349,6 +425,27 @@ static void a_late_race_admits_only_one_rival_and_needs_no_clock(void **state) {
     close_loop(&loop);
 }
 
+static void a_winners_checks_find_their_kernels_compiled(void **state) {
+    (void)state;
+    enter_home("", "0");
+    setenv("ST_SIMT_CLOCK", "none", 1);
+    const resident_loop loop = start(ST_SORTED, 0);
+    st_plan winner;
+    char reason[ST_REASON_BYTES];
+    require_ok(st_plan_with_choice(loop.context, &loop.plan.request, device, &(st_choice){.mk = ST_MK_RADIX}, &winner));
+    st_robustness_check check = {.context = loop.context, .plan = &winner, .range = {2, 3, 200, 600, 6, 40}, .timer = time_quickly};
+    require_ok(st_compile_plan(loop.context, &loop.plan)); /* as the race does */
+    require_ok(st_compile_plan(loop.context, &winner));
+    const unsigned long for_the_race = costly_calls("Compile");
+    st_compile_in_range(&check);
+    const unsigned long for_the_range = costly_calls("Compile");
+    assert_true(for_the_range > for_the_race);
+    require_ok(st_verify_in_range(&check, reason));
+    require_ok(st_check_robustness(&check, reason));
+    assert_int_equal(costly_calls("Compile"), for_the_range);
+    close_loop(&loop);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_loop_under_a_bad_rule_ends_on_the_best_family, leave_home),
@@ -357,10 +454,14 @@ int main(void) {
         cmocka_unit_test_teardown(captures_take_no_part_and_are_not_disturbed, leave_home),
         cmocka_unit_test_setup_teardown(an_old_rocm_is_left_alone, begin_hip, leave_home),
         cmocka_unit_test_teardown(a_wrong_candidate_never_runs, leave_home),
+        cmocka_unit_test_teardown(a_challenger_that_is_wrong_for_another_shape_is_dropped, leave_home),
+        cmocka_unit_test_teardown(a_winner_that_is_wrong_for_another_shape_loses_its_rule, leave_home),
+        cmocka_unit_test_teardown(a_call_with_more_rows_than_are_verified_does_not_compile, leave_home),
         cmocka_unit_test_teardown(equal_times_are_hardly_ever_adopted, leave_home),
         cmocka_unit_test_teardown(the_tuner_follows_the_clock_on_a_cold_cache, leave_home),
         cmocka_unit_test_teardown(the_tuner_hardly_ever_prefers_an_equal_plan, leave_home),
         cmocka_unit_test_teardown(a_late_race_admits_only_one_rival_and_needs_no_clock, leave_home),
+        cmocka_unit_test_teardown(a_winners_checks_find_their_kernels_compiled, leave_home),
     };
     find(&costly_calls, "simt_costly_calls");
     find(&skip_kernel, "simt_skip");

@@ -54,7 +54,7 @@ static inline st_memory *memory_with(const resident_loop *loop, const void *data
 static inline void open_loop(resident_loop *loop) {
     const int64_t rows = loop->rows, elements = rows * loop->cols, outputs = rows * loop->k;
     st_rank_request request;
-    uint32_t narrow[64];
+    uint32_t narrow[128];
     require_ok(st_context_create(loop->options, &loop->context));
     st_rank_request_init(&request, ST_TOPK, rows, loop->cols, loop->k);
     request.order = loop->order;

@@ -30,8 +30,8 @@ typedef struct alternative {
     st_plan plan;
     int32_t position, has_lengths;
     const st_preparer *preparer;
-    st_choice asked; /* the plan has it normalized for the request */
-    int32_t outcome; /* ST_CHECK_* */
+    st_choice asked;         /* the plan has it normalized for the request */
+    _Atomic int32_t outcome; /* ST_CHECK_* */
     void *handle;
     uint64_t scratch_bytes;
     void *scratch; /* its device's, for trials; NULL if it needs none beyond the call's */
@@ -51,6 +51,7 @@ typedef struct timed_run {
 
 struct st_resident_tuning {
     uint32_t forks;
+    int64_t max_verified_bytes;
     pthread_mutex_t lock; /* only ever tried; guards the runs, the misses, and asking */
     _Atomic int32_t count, is_asked, begun;
     int32_t reported, polls;
@@ -60,14 +61,19 @@ struct st_resident_tuning {
     alternative alternatives[MAX_ALTERNATIVES]; /* the one after the last is asked for */
 };
 
+static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
+
 static const st_backend *backend_at(const st_context *context, int32_t position) { return &context->registry.items[position].backend; }
 
 void st_resident_open(st_context *context) {
     context->resident = st_allocate_zeroed(&context->resources.host, sizeof *context->resident);
     if (context->resident == NULL) return;
     context->resident->forks = st_forks();
+    context->resident->max_verified_bytes = MAX_VERIFIED_BYTES;
     pthread_mutex_init(&context->resident->lock, NULL);
 }
+
+void st_resident_limit_verification(st_context *context, int64_t bytes) { context->resident->max_verified_bytes = bytes; }
 
 void st_resident_close(st_context *context) {
     st_resident_tuning *self = context->resident;
@@ -107,12 +113,16 @@ static int verify(st_context *context, const alternative *made) {
     st_plan plan = made->plan;
     st_rank_request *request = &plan.request;
     const char *wrong_on;
-    const int64_t rows = MAX_VERIFIED_BYTES / (request->cols * st_dtype_size(request->dtype) + 32 * st_request_width(request));
+    const int64_t row_bytes = request->cols * st_dtype_size(request->dtype) + 32 * st_request_width(request);
+    const int64_t rows = context->resident->max_verified_bytes / row_bytes;
     if (rows < request->rows) request->rows = rows > 1 ? rows : 1;
     if (st_verify_plan(context, &plan, made->has_lengths, &wrong_on) != ST_OK) return ST_CHECK_FAILED;
-    if (wrong_on == NULL) return ST_CHECK_SAME;
-    st_learning_tell_wrong(context, made->position, &made->plan);
-    return ST_CHECK_DIFFERENT;
+    if (wrong_on != NULL) {
+        st_learning_tell_wrong(context, made->position, &made->plan);
+        return ST_CHECK_DIFFERENT;
+    }
+    const int is_compiled = made->preparer != NULL || request->rows == made->plan.request.rows; /* more rows may take other kernels */
+    return is_compiled || st_compile_plan(context, &made->plan) == ST_OK ? ST_CHECK_SAME : ST_CHECK_FAILED;
 }
 
 /* On entry, made->scratch_bytes is what the call has. */
@@ -138,6 +148,11 @@ void st_resident_prepare(void *user) {
     trial_tools *tools = &self->tools[made->position];
     made->outcome = open_timers(context, backend->self, tools) ? verify(context, made) : ST_CHECK_FAILED;
     if (made->outcome == ST_CHECK_SAME && made->preparer != NULL && !prepare(backend, tools, made)) made->outcome = ST_CHECK_FAILED;
+    for (alternative *each = self->alternatives; each < made; each++) { /* a rule covers many shapes, so one wrong answer counts for all */
+        const int is_wrong = each->outcome == ST_CHECK_DIFFERENT || made->outcome == ST_CHECK_DIFFERENT;
+        if (is_wrong && each->position == made->position && is_same(&each->asked, &made->asked))
+            each->outcome = made->outcome = ST_CHECK_DIFFERENT;
+    }
     self->count++;
     self->is_asked = 0;
 }
@@ -178,7 +193,7 @@ static const alternative *find(const st_context *context, const st_resident_call
     const st_resident_tuning *self = context->resident;
     for (int32_t i = self->count - 1; i >= 0; i--) {
         const alternative *each = &self->alternatives[i];
-        if (st_is_same_request(&each->plan.request, &call->plan->request) && memcmp(&each->asked, choice, sizeof *choice) == 0 &&
+        if (st_is_same_request(&each->plan.request, &call->plan->request) && is_same(&each->asked, choice) &&
             each->position == call->position && each->has_lengths == call->has_lengths && each->preparer == call->preparer)
             return each;
     }
@@ -203,11 +218,17 @@ static void poll_timers(const st_context *context, const st_resident_call *call)
 }
 
 /* Fills *launch with the call's own plan, or the turn's if that is ready. Returns 0 if it is not. */
-static int choose(const st_context *context, st_resident_call *call, const st_choice *choice, int is_trial, st_resident_launch *launch) {
+static int choose(const st_context *context, st_resident_call *call, st_turn *turn, int is_trial, st_resident_launch *launch) {
     *launch = (st_resident_launch){.plan = call->plan};
-    if (memcmp(choice, &call->plan->choice, sizeof *choice) == 0) return 1;
-    const alternative *found = find(context, call, choice);
-    if (found == NULL || found->outcome != ST_CHECK_SAME) return 0;
+    if (is_same(&turn->choice, &call->plan->choice)) return 1;
+    const alternative *found = find(context, call, &turn->choice);
+    if (found == NULL) return 0;
+    const int32_t outcome = found->outcome;
+    if (outcome != ST_CHECK_SAME) { /* the learner has only heard that it passed for another shape */
+        turn->challenger = turn->choice;
+        if (is_trial || outcome == ST_CHECK_DIFFERENT) st_learner_checked(context->learner, turn, 0, 0, outcome);
+        return 0;
+    }
     if (found->scratch_bytes > call->scratch_bytes) {
         if (!is_trial) call->wanted_scratch_bytes = found->scratch_bytes;
         if (!is_trial || found->scratch == NULL) return 0;
@@ -219,12 +240,11 @@ static int choose(const st_context *context, st_resident_call *call, const st_ch
 }
 
 /* Launches one run of a pair. Returns 0 if it cannot, or if that fails. */
-static int launch_timed(const st_context *context, st_resident_call *call, const st_turn *turn) {
+static int launch_timed(const st_context *context, st_resident_call *call, st_turn *turn) {
     st_resident_tuning *self = context->resident;
     trial_tools *tools = &self->tools[call->position];
     st_resident_launch launch;
-    const int is_challenger = memcmp(&turn->choice, &turn->runner, sizeof turn->choice) != 0;
-    if (tools->has_timers <= 0 || !choose(context, call, &turn->choice, is_challenger, &launch)) return 0;
+    if (!choose(context, call, turn, !is_same(&turn->choice, &turn->runner), &launch) || tools->has_timers <= 0) return 0;
     if (is_capturing(context, call) || pthread_mutex_trylock(&self->lock) != 0) return 0;
     const int32_t at = self->begun;
     int is_launched = at == 0 || (at == 1 && self->runs[0].turn.number == turn->number);
@@ -259,7 +279,7 @@ st_status st_resident_run(const st_context *context, st_resident_call *call) {
         turn.choice = turn.runner;
         turn.has_choice = 1;
     }
-    if (turn.has_choice) (void)choose(context, call, &turn.choice, 0, &launch);
+    if (turn.has_choice) (void)choose(context, call, &turn, 0, &launch);
     const st_status status = call->launch(call, &launch);
     return status == ST_OK || launch.plan == plan ? status : call->launch(call, &own);
 }

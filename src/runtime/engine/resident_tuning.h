@@ -38,6 +38,9 @@ st_status st_resident_run(const st_context *context, st_resident_call *call);
 void st_resident_open(st_context *context);
 void st_resident_close(st_context *context);
 
+/* For tests, which cannot afford 64 MiB: verifies only as many rows as fit in `bytes`. Call it before any selection. */
+void st_resident_limit_verification(st_context *context, int64_t bytes);
+
 /* The learner's errand, with the context as user: compiles and verifies the plan that a call has asked for. */
 void st_resident_prepare(void *user);
 

@@ -238,7 +238,7 @@ st_status st_gpu_run_prepared(const st_gpu_prepared *prepared, const st_memory_b
     const st_status status = st_memory_buffers_check(prepared->context, prepared->position, &prepared->plan.request, buffers, &checked);
     if (status != ST_OK || checked.output_rows == 0 || checked.input.memory == NULL) return status;
     if (checked.row_list.memory != NULL) return st_fail(ST_E_UNSUPPORTED, "row_list: a prepared plan serves all rows; use st_gpu_rank_on");
-    if (prepared->context->resident != NULL && prepared->tuned_scratch_bytes > 0)
+    if (prepared->tuned_scratch_bytes > 0 && prepared->context->resident != NULL)
         return run_tuned((st_gpu_prepared *)(uintptr_t)prepared, &checked, scratch, stream);
     return st_simt_launch_prepared(prepared->handle, &checked, &place, NULL, stream);
 }

@@ -119,7 +119,6 @@ static void take_part(st_learner *learner, st_turn *turn, int32_t role, const st
     turn->role = role;
     turn->time_counts = 1;
     turn->runner = contest->runner;
-    turn->contest = (uint32_t)(contest - learner->contests);
 }
 
 static int32_t role_of_pair(const st_contest *contest) { return contest->kind == ST_FFT ? ST_TURN_BESIDE : ST_TURN_PAIR; }
@@ -155,7 +154,7 @@ static int is_second(st_learner *learner, const st_plan *plan, const st_contest 
     st_open_pair *pair = &learner->pair;
     if (!pair->is_open || pair->has_second || atomic_load(&learner->pair_thread) != this_thread()) return 0;
     if (pair->first_ns == 0 && !st_contest_is_resident(contest)) return 0; /* the host runs ahead of a GPU */
-    if (pair->contest != (uint32_t)(contest - learner->contests) || !st_is_same_request(&pair->request, &plan->request)) return 0;
+    if (pair->contest != turn->contest || !st_is_same_request(&pair->request, &plan->request)) return 0;
     take_part(learner, turn, role_of_pair(contest), contest);
     turn->number = pair->number;
     pair->has_second = 1;
@@ -180,6 +179,7 @@ static void choose_turn(st_learner *learner, const st_plan *plan, int32_t positi
     if (pair->is_open && st_clock_ns() - pair->opened_ns > (pair->has_second ? late_ns : pair_ns)) drop_pair(learner);
     st_contest *contest = find(learner, plan, position, form);
     if (contest == NULL) return;
+    turn->contest = (uint32_t)(contest - learner->contests);
     if (contest->state == ST_CONTEST_FREE) {
         if (!may_begin) return;
         contest->plan = *plan;
@@ -197,7 +197,6 @@ static void choose_turn(st_learner *learner, const st_plan *plan, int32_t positi
     if (may_begin && contest->state == ST_CONTEST_ON) begin_trial(learner, plan, contest, turn);
     if (turn->role != ST_TURN_PLAIN || !is_watched(contest) || st_contest_is_resident(contest)) return;
     turn->is_watched = 1;
-    turn->contest = (uint32_t)(contest - learner->contests);
     turn->unlearned = contest->unlearned;
     turn->audit = (st_audit){.elements = (double)plan->request.rows * (double)plan->request.cols};
 }
@@ -397,6 +396,10 @@ void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_
         challenger->is_out = outcome != ST_CHECK_SAME || st_is_far_slower(challenger_ns, runner_ns);
         if (runner_ns > 0 && challenger_ns > 0) challenger->best_gain = log(runner_ns / challenger_ns);
         st_contest_go_on(learner, contest);
+    }
+    if (outcome == ST_CHECK_DIFFERENT && is_watched(contest) && is_same(&contest->runner, &turn->challenger)) {
+        snprintf(contest->setback, sizeof contest->setback, "online autotuning withdrew the learned rule: its plan gave a wrong answer");
+        switch_runner(learner, contest, &contest->unlearned, ST_WRITE_WITHDRAWAL);
     }
     pthread_mutex_unlock(&learner->mutex);
 }

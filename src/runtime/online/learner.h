@@ -129,7 +129,7 @@ void st_learner_tell(st_learner *learner, const st_plan *plan, int32_t position,
 /* Returns the planner hints from other machines. Valid for the learner's lifetime. */
 st_wish_board *st_learner_wishes(st_learner *learner);
 
-/* The outcome of a check. For an FFT, the runner also runs separately from the call. */
+/* The outcome of a check. For an FFT, the runner also runs separately from the call. A wrong plan that was adopted is withdrawn. */
 enum { ST_CHECK_SAME = 0, ST_CHECK_DIFFERENT, ST_CHECK_FAILED };
 void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_ns, double challenger_ns, int outcome);
 
