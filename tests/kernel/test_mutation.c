@@ -22,6 +22,7 @@
 #include "guard_pages.h"
 #include "random_elements.h"
 #include "sanitized.h"
+#include "spiraltorch/columns.h"
 
 enum {
     MOST_ELEMENTS = 6000,
@@ -241,6 +242,45 @@ static void test_band(void **state) {
     stop(&scribbler);
 }
 
+static void check_column(const st_chunk *chunk) {
+    static const double q[] = {0.5, 0.9, 0.95, 0, 0.1, 0.2, 0.3, 0.4, 0.7, 1};
+    double quantiles[sizeof q / sizeof *q];
+    st_quantile_request request;
+    st_quantile_request_init(&request, 1, 0, st_random_between(&rng, 1, sizeof q / sizeof *q));
+    request.dtype = (st_dtype)(ST_F32 + st_random_below(&rng, 12));
+    request.nan = ST_QUANTILE_NAN_OMITTED;
+    assert_int_equal(st_column_quantiles(NULL, &request, chunk, 1, q, ST_F64, quantiles, NULL), ST_OK);
+
+    const size_t k = 1 + st_random_below(&rng, st_random_chance(&rng, 1, 2) ? 50 : MOST_ELEMENTS);
+    const size_t size = (size_t)st_dtype_size(request.dtype);
+    st_rank_request topk;
+    st_rank_request_init(&topk, ST_TOPK, 1, 0, (int64_t)k);
+    topk.dtype = request.dtype;
+    topk.nan_rule = (int32_t)st_random_below(&rng, 3);
+    topk.order = (int32_t)st_random_below(&rng, 2);
+    void *values = st_guarded_place(&values_pages, k * size, 1);
+    int64_t *indices = st_guarded_place(&indices_pages, k * 8, 1);
+    const st_status status = st_column_topk(NULL, &topk, chunk, 1, values, indices, st_guarded_place(&input_pages, k, 1));
+    assert_true(status == ST_OK || status == ST_E_STATE);
+    assert_true(st_guarded_intact(&values_pages, values, k * size) && st_guarded_intact(&indices_pages, indices, k * 8));
+    for (size_t i = 0; i < k && status == ST_OK; i++) assert_true(indices[i] >= 0 && indices[i] < chunk->length);
+}
+
+/* The bitmap lies among the elements, so it changes too. */
+static void test_column(void **state) {
+    enum { LONG = 40000, BYTES = LONG * 8 };
+    (void)state;
+    skip_where_races_are_errors();
+    struct scribbler scribbler;
+    uint8_t *input = st_guarded_place(&scratch_pages, BYTES, 1);
+    start(&scribbler, input, BYTES);
+    for (int round = 0; round < ROUNDS * 4; round++) {
+        const int64_t rows = round % 2 ? LONG : MOST_ELEMENTS;
+        check_column(&(st_chunk){input, rows, 1, input + BYTES - rows / 8, 0});
+    }
+    stop(&scribbler);
+}
+
 static int set_up(void **state) {
     (void)state;
     st_processor_detect(&processor);
@@ -264,6 +304,6 @@ static int tear_down(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_select), cmocka_unit_test(test_run),
-                                       cmocka_unit_test(test_band)};
+                                       cmocka_unit_test(test_band), cmocka_unit_test(test_column)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
