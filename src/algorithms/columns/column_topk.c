@@ -61,13 +61,85 @@ static st_status select_from(topk_job *job, const void *elements, const int64_t 
     return status;
 }
 
+static st_status refuse_changed_bitmaps(void) { return st_fail(ST_E_STATE, "the validity bitmaps changed during the call"); }
+
+/* A constant size makes each load one instruction. */
+INLINE uint64_t bits_of(size_t size, const char *element) {
+    if (size == 8) return st_load_bits(8, element);
+    if (size == 4) return st_load_bits(4, element);
+    return size == 2 ? st_load_bits(2, element) : st_load_bits(1, element);
+}
+
+/*
+ * Puts k unsorted results in row order. The first `ties` are equal, and they and the others are each in that order already. `is_tie`
+ * may be NULL, and receives a 1 for each of the former.
+ */
+static st_status merge_ties(const st_column *column, size_t ties, size_t k, char *values, int64_t *indices, uint8_t *is_tie) {
+    const size_t size = column->row.size;
+    const uint64_t bits = bits_of(size, values);
+    int64_t *rows = st_column_allocate(column, ties, sizeof *rows);
+    if (rows == NULL) return ST_E_MEMORY;
+    memcpy(rows, indices, ties * sizeof *rows);
+    for (size_t tie = 0, other = ties, to = 0; tie < ties; tie++, to++) {
+        const int64_t row = rows[tie];
+        for (; other < k && indices[other] < row; other++, to++) {
+            st_store_bits(size, bits_of(size, values + other * size), values + to * size);
+            indices[to] = indices[other];
+        }
+        st_store_bits(size, bits, values + to * size);
+        indices[to] = row;
+        if (is_tie != NULL) is_tie[to] = 1;
+    }
+    st_column_release(column, rows, ties, sizeof *rows);
+    return ST_OK;
+}
+
+/* ---- A copy ---- */
+
+/* Writes the first `count` copies of the worst integer that are not null. */
+static st_status find_worst(const topk_job *job, const char *copy, size_t count, char *values, int64_t *indices) {
+    enum { BLOCK = 256 };
+    const size_t rows = job->column.row.count, size = job->column.row.size;
+    const uint64_t worst = job->order.mask;
+    size_t found = 0;
+    for (size_t first = 0; first < rows && found < count; first += BLOCK) {
+        uint64_t elements[BLOCK];
+        int64_t positions[BLOCK];
+        const size_t length = st_min(BLOCK, rows - first);
+        const st_collection block = {&job->order, copy + first * size, 1, length, first, .low = worst, .high = worst, .limit = length};
+        const size_t collected = job->column.call.cpu.copy_range(&block, &(st_cpu_outputs){(char *)elements, positions, sizeof *positions});
+        const size_t taken = st_min(st_chunked_drop_nulls(&job->column.chunked, (char *)elements, positions, collected), count - found);
+        memcpy(values + found * size, elements, taken * size);
+        memcpy(indices + found, positions, taken * sizeof *positions);
+        found += taken;
+    }
+    return found == count ? ST_OK : refuse_changed_bitmaps();
+}
+
+/* Null integers in a copy tie with the worst integer, such as the unsigned 0. So st_rank selects only the results that are better. */
+static st_status select_from_filled(topk_job *job, const char *copy, char *values, int64_t *indices) {
+    const size_t rows = job->column.row.count, size = job->column.row.size, k = (size_t)job->request.k;
+    const size_t better = job->column.call.cpu.count(&job->order, copy, 1, rows, 0, job->order.mask - 1);
+    if (better >= k) return select_from(job, copy, NULL, rows, values, indices);
+    const int is_sorted = job->request.order == ST_SORTED;
+    const size_t ties = k - better, first_tie = is_sorted ? better : 0, first_better = is_sorted ? 0 : ties;
+    st_status status = find_worst(job, copy, ties, values + first_tie * size, indices + first_tie);
+    if (status != ST_OK || better == 0) return status;
+    job->request.k = (int64_t)better;
+    status = select_from(job, copy, NULL, rows, values + first_better * size, indices + first_better);
+    return status != ST_OK || is_sorted ? status : merge_ties(&job->column, ties, k, values, indices, NULL);
+}
+
 static st_status select_from_copy(topk_job *job, void *values, int64_t *indices) {
     const st_bucket_row *row = &job->column.row;
     char *copy = st_column_allocate(&job->column, row->count, row->size);
     if (copy == NULL) return ST_E_MEMORY;
     ST_NOTE_PATH("column/topk_of_copy");
     st_status status = st_column_copy(&job->column, copy);
-    if (status == ST_OK) status = select_from(job, copy, NULL, row->count, values, indices);
+    if (status == ST_OK && has_fillers(&job->column))
+        status = select_from_filled(job, copy, values, indices);
+    else if (status == ST_OK)
+        status = select_from(job, copy, NULL, row->count, values, indices);
     st_column_release(&job->column, copy, row->count, row->size);
     return status;
 }
@@ -131,10 +203,7 @@ static st_status collect(topk_job *job, size_t workers) {
 /* ---- The threshold ---- */
 
 /* A sample of n elements lets about rows / n candidates through for each rank of its margin, so the best n grows as the square root. */
-static size_t sample_size(size_t rows) {
-    enum { MIN_ROWS = 256 }; /* fewer are all candidates */
-    return rows < MIN_ROWS ? 0 : (size_t)(3 * sqrt((double)rows));
-}
+static size_t sample_size(size_t rows) { return (size_t)(3 * sqrt((double)rows)); }
 
 /* The number of sampled elements among the best k has about a Poisson distribution. It exceeds this rank once in a thousand calls. */
 static size_t threshold_rank(size_t k, size_t rows) {
@@ -157,7 +226,7 @@ static st_status collect_enough(topk_job *job, size_t workers, uint64_t *keys) {
         }
         const st_status status = collect(job, workers);
         if (status != ST_OK || job->stripes->count >= (size_t)job->request.k) return status;
-        if (rank >= count) return st_fail(ST_E_STATE, "the validity bitmaps changed during the call");
+        if (rank >= count) return refuse_changed_bitmaps();
         ST_NOTE_PATH("column/threshold_missed");
     }
 }
@@ -166,7 +235,7 @@ static st_status select_by_threshold(topk_job *job, void *values, int64_t *indic
     enum { STRIPES_PER_WORKER = 4 }; /* so that a thread that starts late leaves its part to the others */
     const st_column *column = &job->column;
     const size_t workers = st_column_workers(column), key_count = 2 * sample_size(column->row.count);
-    job->block = st_min(ST_COLUMN_BLOCK_BYTES / column->row.size, column->row.count);
+    job->block = ST_COLUMN_BLOCK_BYTES / column->row.size;
     job->stripe_count = workers == 1 ? 1 : STRIPES_PER_WORKER * workers;
     const size_t bytes = key_count * sizeof(uint64_t) + job->stripe_count * sizeof(candidates) + workers * job->block * column->row.size;
     uint64_t *keys = st_column_allocate(column, bytes, 1);
@@ -184,53 +253,19 @@ static st_status select_by_threshold(topk_job *job, void *values, int64_t *indic
     return status;
 }
 
-/* Whether an element has these bits. A constant size makes each load one instruction. */
-static int has_bits(const char *element, size_t size, uint64_t bits) {
-    if (size == 8) return st_load_bits(8, element) == bits;
-    if (size == 4) return st_load_bits(4, element) == bits;
-    return (size == 2 ? st_load_bits(2, element) : st_load_bits(1, element)) == bits;
-}
-
-/* A null integer in a copy ties with the worst integer, so it is selected only if that is too. */
-static int has_selected_null(const topk_job *job, const char *values, const int64_t *indices) {
-    const st_chunked_row *chunked = &job->column.chunked;
-    const size_t size = chunked->size;
-    if (!has_fillers(&job->column)) return 0;
-    for (size_t i = 0; i < (size_t)job->request.k; i++)
-        if (has_bits(values + i * size, size, chunked->filler) && st_chunked_is_null(chunked, (size_t)indices[i])) return 1;
-    return 0;
-}
-
 /* A candidate takes 8 bytes more than a copied element, so a copy is smaller for a large k. */
 static st_status select_numbers(topk_job *job, void *values, int64_t *indices) {
     enum { MIN_ROWS_PER_RANK = 8 };
     const size_t rows = job->column.row.count;
     if (job->request.k == 0) return ST_OK;
-    if (rows < ST_MIN_SAMPLED_ROWS || (size_t)job->request.k > rows / MIN_ROWS_PER_RANK) {
-        const st_status status = select_from_copy(job, values, indices);
-        if (status != ST_OK || !has_selected_null(job, values, indices)) return status;
-    }
+    if (rows < ST_MIN_SAMPLED_ROWS || (size_t)job->request.k > rows / MIN_ROWS_PER_RANK) return select_from_copy(job, values, indices);
     return select_by_threshold(job, values, indices);
 }
 
-/* ---- Null integers ---- */
+/* ---- Nulls among the results ---- */
 
-/* Merges the first `nulls` nulls into the unsorted results, which are in row order and end at position nulls + k. */
-static st_status merge_nulls(const topk_job *job, size_t nulls, char *values, int64_t *indices) {
-    const size_t size = job->column.row.size, end = nulls + (size_t)job->request.k;
-    int64_t *rows = st_column_allocate(&job->column, nulls, sizeof *rows);
-    if (rows == NULL) return ST_E_MEMORY;
-    memcpy(rows, indices, nulls * sizeof *rows);
-    for (size_t null = 0, number = nulls, to = 0; null < nulls; to++) {
-        const int takes_null = number == end || rows[null] < indices[number];
-        st_store_bits(size, takes_null ? 0 : st_element_bits(values + number * size, job->order.bits), values + to * size);
-        indices[to] = takes_null ? rows[null++] : indices[number++];
-    }
-    st_column_release(&job->column, rows, nulls, sizeof *rows);
-    return ST_OK;
-}
-
-static st_status select_with_null_integers(topk_job *job, char *values, int64_t *indices) {
+/* is_null is NULL or all zero, here and below. */
+static st_status select_with_null_integers(topk_job *job, char *values, int64_t *indices, uint8_t *is_null) {
     const st_column *column = &job->column;
     const size_t k = (size_t)job->request.k, size = column->row.size, numbers = column->row.count - column->nulls;
     const int32_t first_rule = job->request.kind == ST_TOPK ? ST_NAN_GREATEST : ST_NAN_LEAST;
@@ -238,12 +273,24 @@ static st_status select_with_null_integers(topk_job *job, char *values, int64_t 
     const size_t nulls = ranks_nulls_first ? st_min(k, column->nulls) : k - st_min(k, numbers);
     const size_t first_null = ranks_nulls_first || !is_sorted ? 0 : k - nulls, first_number = first_null == 0 ? nulls : 0;
     memset(values + first_null * size, 0, nulls * size);
-    if (st_chunked_find_nulls(&column->chunked, nulls, indices + first_null) < nulls)
-        return st_fail(ST_E_STATE, "the validity bitmaps changed during the call");
+    if (st_chunked_find_nulls(&column->chunked, nulls, indices + first_null) < nulls) return refuse_changed_bitmaps();
     if (job->rejects_nan) return st_column_refuse_row((size_t)indices[0]);
     job->request.k -= (int64_t)nulls;
     const st_status status = select_numbers(job, values + first_number * size, indices + first_number);
-    return status != ST_OK || is_sorted || nulls == 0 ? status : merge_nulls(job, nulls, values, indices);
+    if (status == ST_OK && !is_sorted && nulls > 0 && nulls < k) return merge_ties(column, nulls, k, values, indices, is_null);
+    if (is_null != NULL) memset(is_null + first_null, 1, nulls);
+    return status;
+}
+
+/* For floats, and for integers without nulls. */
+static st_status select_with_nulls_as_nan(topk_job *job, char *values, int64_t *indices, uint8_t *is_null) {
+    const st_chunked_row *chunked = &job->column.chunked;
+    const size_t k = (size_t)job->request.k, size = chunked->size;
+    const st_status status = select_numbers(job, values, indices);
+    if (status != ST_OK || is_null == NULL || job->column.nulls == 0) return status;
+    for (size_t i = 0; i < k; i++)
+        if (bits_of(size, values + i * size) == chunked->filler) is_null[i] = (uint8_t)st_chunked_is_null(chunked, (size_t)indices[i]);
+    return ST_OK;
 }
 
 /* ---- The call ---- */
@@ -258,14 +305,12 @@ static st_status run(topk_job *job, char *values, int64_t *indices, uint8_t *is_
     job->rejects_nan = job->request.nan_rule == ST_NAN_ERROR;
     if (job->rejects_nan) job->request.nan_rule = is_descending ? ST_NAN_GREATEST : ST_NAN_LEAST; /* the first NaN is then a candidate */
     job->order = st_order_of(column->row.dtype, is_descending, job->request.nan_rule);
+    if (is_null != NULL) memset(is_null, 0, k);
     st_stoppable call;
     st_stoppable_begin(&call, &column->call.resources->stops);
-    st_status status = has_fillers(column) ? select_with_null_integers(job, values, indices) : select_numbers(job, values, indices);
-    status = st_stoppable_end(&call, status);
-    const uint64_t null_bits = st_is_float(column->row.dtype) ? column->chunked.filler : 0;
-    for (size_t i = 0; i < k && is_null != NULL && status == ST_OK; i++)
-        is_null[i] = has_bits(values + i * size, size, null_bits) && st_chunked_is_null(&column->chunked, (size_t)indices[i]);
-    return status;
+    const st_status status = has_fillers(column) ? select_with_null_integers(job, values, indices, is_null)
+                                                 : select_with_nulls_as_nan(job, values, indices, is_null);
+    return st_stoppable_end(&call, status);
 }
 
 /* Writes the request for one contiguous row, which is as long as k for now. */

@@ -407,6 +407,33 @@ static void test_too_many_quantiles_for_buckets_take_a_copy(void **state) {
     free_column(&x);
 }
 
+/* Every other row has the worst unsigned integer, which is also what a null reads as. */
+static void test_nulls_do_not_pass_for_the_worst_integer(void **state) {
+    enum { ROWS = 3000 };
+    static const st_dtype unsigned_dtypes[] = {ST_U8, ST_U16, ST_U32, ST_U64};
+    (void)state;
+    for (size_t i = 0; i < 8; i++) {
+        column x = counted_column(unsigned_dtypes[i % 4], ROWS, i < 4 ? FEW : MOST, two_values);
+        double *keys = ranks_of(&x);
+        int64_t better = 0, numbers = 0;
+        for (size_t row = 0; row < ROWS; row++) {
+            numbers += !x.is_null[row];
+            better += !x.is_null[row] && row % 2 == 1;
+        }
+        const int64_t ks[] = {better, better + 1, better + 99, numbers, numbers + 1, ROWS};
+        for (size_t j = 0; j < 4 * sizeof ks / sizeof *ks; j++) {
+            st_rank_request request;
+            st_rank_request_init(&request, ST_TOPK, 1, 0, ks[j / 4]);
+            request.order = j % 2 ? ST_SORTED : ST_UNSORTED;
+            request.nan_rule = j / 2 % 2 ? ST_NAN_LAST : ST_NAN_GREATEST;
+            check_topk(contexts[j % CONTEXTS], &x, keys, request);
+            assert_false(took("column/threshold")); /* which would make every row a candidate */
+        }
+        free(keys);
+        free_column(&x);
+    }
+}
+
 static void test_nothing_is_read_beyond_a_bitmap(void **state) {
     static int32_t elements[LONG];
     st_guarded guarded;
@@ -430,11 +457,13 @@ static void test_nothing_is_read_beyond_a_bitmap(void **state) {
 
 /* ---- Failures ---- */
 
+enum { SWEPT_K = 400 };
+
 static column swept[2];
 static struct {
     double quantiles[2][2 * MAX_COUNT];
-    uint64_t values[2][50];
-    int64_t indices[2][50];
+    uint64_t values[2][SWEPT_K];
+    int64_t indices[2][SWEPT_K];
 } results;
 
 static st_status call_all(st_context *context, const st_host *host) {
@@ -453,7 +482,7 @@ static st_status call_all(st_context *context, const st_host *host) {
     }
     for (size_t i = 0; i < 2 && status == ST_OK; i++) {
         st_rank_request request;
-        st_rank_request_init(&request, ST_TOPK, 1, 0, 50);
+        st_rank_request_init(&request, ST_TOPK, 1, 0, SWEPT_K);
         request.dtype = swept[i].dtype;
         request.order = ST_UNSORTED;
         status =
@@ -465,7 +494,7 @@ static st_status call_all(st_context *context, const st_host *host) {
 static void test_failing_allocations(void **state) {
     (void)state;
     swept[0] = counted_column(ST_F64, THREADED / 2, ONE, mostly_zeros);
-    swept[1] = counted_column(ST_I32, 500, FEW, shuffled);
+    swept[1] = counted_column(ST_U32, 500, FEW, two_values);
     st_sweep_allocations(&(st_allocation_sweep){.options = {.struct_size = sizeof(st_context_options), .threads = 2},
                                                 .call = call_all,
                                                 .result = &results,
@@ -548,6 +577,7 @@ int main(void) {
         cmocka_unit_test(test_many_quantiles_take_buckets),
         cmocka_unit_test(test_a_sample_that_misleads),
         cmocka_unit_test(test_too_many_quantiles_for_buckets_take_a_copy),
+        cmocka_unit_test(test_nulls_do_not_pass_for_the_worst_integer),
         cmocka_unit_test(test_nothing_is_read_beyond_a_bitmap),
         cmocka_unit_test(test_short_columns),
         cmocka_unit_test(test_long_columns),
