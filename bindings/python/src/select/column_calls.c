@@ -2,7 +2,6 @@
 /* column_calls.c - see column_calls.h. */
 #include "select/column_calls.h"
 
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,41 +20,24 @@ enum { FEW_ROWS = 1024 };
 
 static int has_integer_nulls(const st_column_block *block) { return !st_py_is_float(block->dtype) && st_py_has_nulls(block); }
 
-int st_py_has_huge_integers(st_dtype dtype, const char *elements, int64_t count) {
-    const uint64_t *words = (const void *)elements;
-    uint64_t magnitudes = 0;
-    for (int64_t i = 0; i < count && dtype == ST_U64; i++) magnitudes |= words[i];
-    for (int64_t i = 0; i < count && dtype == ST_I64; i++) magnitudes |= (words[i] ^ -(words[i] >> 63)) + (words[i] >> 63);
-    return magnitudes >> 53 != 0;
-}
-
-void st_py_store_as_floats(st_dtype dtype, const char *elements, const uint8_t *is_null, int64_t count, st_dtype floats, char *to,
-                           int64_t stride) {
-    const int64_t size = st_dtype_size(dtype), step = stride * st_dtype_size(floats);
-    if (floats == ST_F64 && (dtype == ST_I32 || dtype == ST_I64)) { /* for a large k, the general loop takes as long as the selection */
-        const void *integers = elements;
-        for (int64_t i = 0; i < count; i++) {
-            const int64_t integer = dtype == ST_I32 ? ((const int32_t *)integers)[i] : ((const int64_t *)integers)[i];
-            ((double *)(void *)to)[i * stride] = is_null[i] ? (double)NAN : (double)integer;
-        }
-        return;
-    }
-    for (int64_t i = 0; i < count; i++)
-        st_py_store(floats, to + i * step, is_null[i] ? (double)NAN : st_py_load(dtype, elements + i * size));
+int st_py_store_selected(st_dtype own, const char *elements, const uint8_t *is_null, int64_t count, st_dtype dtype, char *to,
+                         int64_t stride) {
+    st_py_conversion conversion = st_py_conversion_of_chunk(&(st_chunk){.data = elements, .length = count, .stride = 1}, own, dtype, to);
+    conversion.axes[0].to_step *= stride;
+    conversion.axes[0].mask_step = 1;
+    conversion.mask = is_null;
+    return st_py_convert_here(&conversion);
 }
 
 /* Takes over an array of integers that were selected from a column with nulls, and returns what column_calls.h promises. */
-static PyObject *with_nulls(st_py_state *state, PyObject *integers, const uint8_t *is_null, int64_t count, st_dtype floats) {
+static PyObject *with_nulls(st_py_state *state, PyObject *integers, const uint8_t *is_null, int64_t count) {
     const st_py_ndarray header = st_py_ndarray_of(integers);
     const int64_t shape[2] = {header.dims > 0 ? header.shape[0] : 1, 1}; /* a second axis is the one that was kept */
-    PyObject *result;
     char *to;
-    if (!st_py_has_huge_integers(header.dtype, header.data, count)) {
-        result = st_py_numpy_make(state, &like_numpy, floats, header.dims, shape, &to);
-        if (result != NULL) st_py_store_as_floats(header.dtype, header.data, is_null, count, floats, to, 1);
-    } else if (header.dims == 0) {
-        result = Py_NewRef(integers);
-    } else {
+    PyObject *result = st_py_numpy_make(state, &like_numpy, ST_F64, header.dims, shape, &to);
+    if (result != NULL && !st_py_store_selected(header.dtype, header.data, is_null, count, ST_F64, to, 1)) {
+        Py_DECREF(result);
+        if (header.dims == 0) return integers;
         PyObject *arguments = Py_BuildValue("(Oy#)", integers, (const char *)is_null, (Py_ssize_t)count);
         result = arguments == NULL ? NULL : st_py_call_in("spiraltorch._inputs.columns", "with_null_mask", arguments, NULL);
         Py_XDECREF(arguments);
@@ -108,7 +90,7 @@ PyObject *st_py_column_quantiles(st_py_state *state, const st_py_table *column, 
             Py_DECREF(values);
             return PyErr_NoMemory();
         }
-        values = with_nulls(state, values, memset(is_null, numbers == 0, (size_t)count), count, ST_F64);
+        values = with_nulls(state, values, memset(is_null, numbers == 0, (size_t)count), count);
         free(is_null);
     }
     return values == NULL ? NULL : st_py_array_finish(state, &like_numpy, values, dims);
@@ -116,14 +98,13 @@ PyObject *st_py_column_quantiles(st_py_state *state, const st_py_table *column, 
 
 /* ---- Top-k ---- */
 
-/* Returns the dtype that integers with nulls become, or 0 with an exception. Libraries differ in that for small ones. */
-static st_dtype floats_for(st_dtype dtype, PyObject *source) {
-    if (st_dtype_size(dtype) >= 4) return ST_F64;
-    PyObject *answer = st_py_forward("spiraltorch._inputs.kinds", "selects_float32", &source, 1, NULL);
-    if (answer == NULL) return 0;
-    const st_dtype floats = answer == Py_True ? ST_F32 : ST_F64;
-    Py_DECREF(answer);
-    return floats;
+/* Takes over the float64 results of integers with 8 or 16 bits, and gives them the dtype that the library of `source` would. */
+static PyObject *as_floats_of(PyObject *source, PyObject *doubles) {
+    PyObject *answer = st_py_forward("spiraltorch._inputs.kinds", "selects_float32", &source, 1, NULL), *result = NULL;
+    if (answer != NULL) result = answer == Py_True ? PyObject_CallMethod(doubles, "astype", "s", "float32") : Py_NewRef(doubles);
+    Py_XDECREF(answer);
+    Py_DECREF(doubles);
+    return result;
 }
 
 static int run_topk(st_py_state *state, const st_py_table *column, const st_rank_request *request, char *values, char *indices,
@@ -140,15 +121,16 @@ static int run_topk(st_py_state *state, const st_py_table *column, const st_rank
 PyObject *st_py_column_topk(st_py_state *state, const st_py_table *column, st_rank_request request, PyObject *source) {
     request.dtype = column->blocks->dtype;
     const int needs_floats = has_integer_nulls(column->blocks);
-    const st_dtype floats = needs_floats ? floats_for(request.dtype, source) : ST_F64;
-    if (floats == 0) return NULL;
     uint8_t *is_null = needs_floats ? malloc((size_t)request.k + 1) : NULL;
     if (needs_floats && is_null == NULL) return PyErr_NoMemory();
     char *values, *indices;
     PyObject *items[2] = {st_py_numpy_make(state, &like_numpy, request.dtype, 1, &request.k, &values), NULL};
     if (items[0] != NULL) items[1] = st_py_numpy_make(state, &like_numpy, ST_I64, 1, &request.k, &indices);
     if (items[1] != NULL && run_topk(state, column, &request, values, indices, is_null) < 0) Py_CLEAR(items[1]);
-    if (items[1] != NULL && needs_floats) items[0] = with_nulls(state, items[0], is_null, request.k, floats);
+    if (items[1] != NULL && needs_floats) {
+        items[0] = with_nulls(state, items[0], is_null, request.k);
+        if (items[0] != NULL && st_dtype_size(request.dtype) < 4) items[0] = as_floats_of(source, items[0]);
+    }
     free(is_null);
     return st_py_named_tuple(state->topk, 2, items);
 }

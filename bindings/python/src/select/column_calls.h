@@ -18,12 +18,12 @@ PyObject *st_py_column_quantiles(st_py_state *state, const st_py_table *column, 
 /* Returns a TopK. The request has the kind, k, the order and the NaN rule. `source` is the caller's container. */
 PyObject *st_py_column_topk(st_py_state *state, const st_py_table *column, st_rank_request request, PyObject *source);
 
-/* Whether one of these integers is so large that float64 may round it. */
-int st_py_has_huge_integers(st_dtype dtype, const char *elements, int64_t count);
-
-/* Converts `count` selected elements to floats that are `stride` elements apart, with NaN where is_null is set. */
-void st_py_store_as_floats(st_dtype dtype, const char *elements, const uint8_t *is_null, int64_t count, st_dtype floats, char *to,
-                           int64_t stride);
+/*
+ * Copies `count` selected elements to places that are `stride` elements apart, in their own dtype or ST_F64, with NaN where is_null is set.
+ * Returns 0 if float64 may have rounded an integer. The GIL is not required.
+ */
+int st_py_store_selected(st_dtype own, const char *elements, const uint8_t *is_null, int64_t count, st_dtype dtype, char *to,
+                         int64_t stride);
 
 /* For the containers that Python must decode, and for the hooks. */
 extern PyMethodDef st_py_column_functions[];

@@ -4,7 +4,6 @@
 
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "arrays/adapter.h"
 #include "arrays/numpy_arrays.h"
@@ -134,12 +133,7 @@ static st_status column_topk(st_context *engine, const frame_call *call, int64_t
     const st_status status = st_column_topk(engine, &request, block->chunks, block->chunk_count, elements, rows, is_null);
     if (status != ST_OK) return status;
     for (int64_t i = 0; i < k; i++) indices[i * columns] = rows[i];
-    if (block->dtype == call->common) {
-        for (int64_t i = 0; i < k; i++) memcpy(values + i * columns * size, elements + i * size, (size_t)size);
-        return ST_OK;
-    }
-    st_py_store_as_floats(block->dtype, elements, is_null, k, call->common, values, columns);
-    return st_py_has_huge_integers(block->dtype, elements, k) ? ST_E_RANGE : ST_OK;
+    return st_py_store_selected(block->dtype, elements, is_null, k, call->common, values, columns) ? ST_OK : ST_E_RANGE;
 }
 
 PyObject *st_py_frame_topk(st_py_state *state, const st_py_table *frame, st_rank_request request) {
