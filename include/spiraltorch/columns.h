@@ -44,10 +44,11 @@ ST_API st_status st_column_quantiles(st_context *context, const st_quantile_requ
  * strides and outputs are ignored, and index_dtype must be ST_I64.
  *
  * values, indices and is_null each receive k elements, and must not overlap each other or the chunks. Indices are row numbers across all
- * chunks. The value of a null is NaN or 0. is_null tells whether each result is a null, as 1 or 0; it may be NULL.
+ * chunks. The value of a null is NaN or 0. is_null tells whether each result is a null, as 1 or 0; only it may be NULL.
  *
- * This takes one pass, and memory for a small multiple of k and the square root of the rows. Errors: ST_E_ARGUMENT, ST_E_NAN (with
- * ST_NAN_ERROR) and ST_E_MEMORY, as above. Thread-safe.
+ * A long column usually takes one pass, and memory for a small multiple of k and the square root of the rows. A short column is copied, and
+ * so is any if k is a large part of it. Errors: ST_E_ARGUMENT, ST_E_NAN (with ST_NAN_ERROR) and ST_E_MEMORY, as above, and ST_E_STATE if it
+ * finds that a bitmap has changed during the call. Thread-safe.
  */
 ST_API st_status st_column_topk(st_context *context, const st_rank_request *request, const st_chunk *chunks, int64_t chunk_count,
                                 void *values, int64_t *indices, uint8_t *is_null);
