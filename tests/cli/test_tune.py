@@ -76,7 +76,7 @@ def test_a_long_run_shows_its_largest_gains(tmp_path, home):
 def test_a_long_run_claims_no_gain_that_it_does_not_show(tmp_path, home):
     shapes = ",".join(f"1x{5000 * i}" for i in range(1, 12))  # for k = 1, the default is rarely beaten
     said = tune(tmp_path, home, "tune", "--shapes", shapes, "-k", 1, "--dtypes", "f32", "--kinds", "topk", "--threads", 1).out.splitlines()
-    has_gain = any(" stays" not in row and "no clear gain" not in row for row in said[-10:])
+    has_gain = any(" stays" not in row and not row.endswith(("no clear gain", "slower")) for row in said[-10:])
     assert said[-12] == ("the 10 of 11 grid points with the largest gains:" if has_gain else "10 of 11 grid points, none with a clear gain:")
 
 

@@ -394,6 +394,9 @@ static void the_tuner_follows_the_clock_on_a_cold_cache(void **state) {
         assert_true(runs_radix(&loop, call_unprepared));
         assert_kernel(current_plan(&loop, ST_UNSORTED, 0), loop.plan.kernel);
         assert_int_equal(current_plan(&loop, ST_SORTED, 1).source, ST_SOURCE_FALLBACK);
+        const st_survey_finding hurried = tune(&loop, 1);
+        assert_int_equal(hurried.choice.mk, ST_MK_RADIX);
+        assert_int_equal(hurried.rival_count, 2); /* the default, and one more */
     }
     close_loop(&loop);
     assert_int_equal(left(), 0);

@@ -15,15 +15,15 @@ typedef struct admission {
     const st_tuner *tuner;
     st_trial *trial;
     const st_plan *plans;
-    int32_t count;
+    int32_t kept, count;
     int64_t start_ns;
     pthread_t caller; /* the only thread that may call `stops` */
     _Atomic int32_t next, is_stopped;
 } admission;
 
 /* Every kernel comes once before any comes again, each time the fastest by the model first. */
-static void order_by_promise(st_plan *plans, int32_t count) {
-    for (int32_t next = 1; next < count; next++) {
+static void order_by_promise(st_plan *plans, int32_t kept, int32_t count) {
+    for (int32_t next = kept; next < count; next++) {
         int32_t best = next, best_repeats = ST_RACE_MOST;
         for (int32_t i = next; i < count; i++) {
             int32_t repeats = 0;
@@ -43,7 +43,7 @@ static void compile_some(void *argument, int64_t task) {
     admission *all = argument;
     double ns;
     (void)task;
-    while (all->next < 2 || (!all->is_stopped && (double)(st_clock_ns() - all->start_ns) < all->tuner->options.admission_ns)) {
+    while (all->next <= all->kept || (!all->is_stopped && (double)(st_clock_ns() - all->start_ns) < all->tuner->options.admission_ns)) {
         const int32_t taken = all->next++;
         if (taken >= all->count) return;
         (void)st_trial_run(all->trial, &all->plans[taken], 1, &ns);
@@ -51,11 +51,11 @@ static void compile_some(void *argument, int64_t task) {
     }
 }
 
-int32_t st_admit_candidates(const st_tuner *tuner, st_trial *trial, st_plan *plans, int32_t count) {
+int32_t st_admit_candidates(const st_tuner *tuner, st_trial *trial, st_plan *plans, int32_t kept, int32_t count) {
     const int32_t tasks = st_gpu_is_simt(plans[0].caps.backend) ? count : 1; /* WebGPU compiles one kernel at a time */
-    admission all = {tuner, trial, plans, count, st_clock_ns(), pthread_self(), 0, 0};
+    admission all = {tuner, trial, plans, kept, count, st_clock_ns(), pthread_self(), 0, 0};
     char text[128];
-    order_by_promise(plans, count);
+    order_by_promise(plans, kept, count);
     (void)st_parallel_for(tuner->context, tasks, compile_some, &all);
     if (all.next >= count) return count;
     snprintf(text, sizeof text, "%d of %d candidates untried, for lack of time to compile them; tune again, or with a larger budget",

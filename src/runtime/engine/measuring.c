@@ -24,7 +24,7 @@ enum { DISTINCT_ROWS = 64, DISTINCT_ELEMENTS = 1 << 20 };
 /* Runs that a race has at least: two samples of some ten candidates, and a final. */
 enum { LEAST_RUNS = 50 };
 
-/* The context's own plan takes part in a race unless it is predicted to be more than this many times as slow as the fallback. */
+/* A sweep does not race a plan from rules that is predicted to be more than this many times as slow as the fallback. */
 enum { CURRENT_PLAN_SLOWDOWN = 5 };
 
 /* Plans of one race that may be put up for confirmation. */
@@ -44,6 +44,7 @@ struct contest {
     st_tuner *tuner;
     const st_survey_cell *cell;
     int32_t count;
+    int32_t current; /* the position of the plan that calls use: 1, or 0 if it is the fallback or takes no part */
     st_plan plans[ST_RACE_MOST];
     st_trial *trial;
     st_kernel_trial kernel; /* for ST_FFT and ST_MATMUL in place of the trial, and of the answers */
@@ -200,8 +201,10 @@ static st_status gather(struct contest *contest) {
     add_plan(contest, &plan);
     /* Rules or a table may have picked a good plan that is not among the candidates. */
     if (st_tuner_current_plan(tuner, contest->cell, &plan) == ST_OK && !st_gpu_hands_over(&plan) &&
-        plan.predicted_ns <= CURRENT_PLAN_SLOWDOWN * contest->plans[0].predicted_ns)
+        (has_callers_data(tuner) || plan.source == ST_SOURCE_TABLE ||
+         plan.predicted_ns <= CURRENT_PLAN_SLOWDOWN * contest->plans[0].predicted_ns))
         add_plan(contest, &plan);
+    contest->current = contest->count - 1;
     status = st_rank_candidates(tuner->context, &request, tuner->device, choices, ST_RACE_MOST, &count);
     if (status == ST_E_CAPACITY) {
         count = ST_RACE_MOST;
@@ -421,15 +424,44 @@ static st_status confirm(const struct contest *contest, int32_t winner, st_surve
     }
     if (where[0] == '\0') return st_tuner_confirm(contest->tuner, &duel, finding, outcome);
     report_wrong(contest, winner, where);
-    *outcome = ST_NOT_ROBUST;
+    *outcome = ST_WRONG;
     return ST_OK;
 }
 
-/* The finding is that of the first plan to be confirmed, or else the fallback's. It stays empty if the work is stopped. */
+/*
+ * Makes the plan in use the winner if it is faster than *winner. Noise may have cost it the race, or another plan of its kernel may have
+ * been rejected. `outcome` is that of its own confirmation so far.
+ */
+static st_status defend_current(const struct contest *contest, const st_race_standing *standings, st_confirmation outcome, int32_t *winner,
+                                st_survey_finding *found, int32_t *stopped) {
+    static const double far_behind = 0.7; /* twice the time */
+    const int32_t current = contest->current;
+    if (current == 0 || current == *winner || !was_timed(&standings[current])) return ST_OK;
+    const int is_installed = contest->plans[current].source == ST_SOURCE_TABLE;
+    if (!is_installed && standings[current].log_ns > standings[*winner].log_ns + far_behind) return ST_OK;
+    const st_duel duel = {{contest->plans[*winner], contest->plans[current]}, contest->trial, contest->kernel};
+    st_tuner_gain lead = {.cell = found->cell};
+    st_survey_finding kept = *found;
+    st_status status = st_tuner_compare(contest->tuner, &duel, &lead, &kept, stopped);
+    if (status != ST_OK || *stopped || lead.speedup <= 1) return status;
+    kept.gain = 0; /* unless it is confirmed, its entry covers only the measured shape */
+    if (outcome == ST_UNTESTED) status = confirm(contest, current, &kept, &outcome);
+    *stopped = status == ST_OK && outcome == ST_CONFIRMATION_STOPPED;
+    if (status != ST_OK || *stopped) return status;
+    if (outcome == ST_CONFIRMED || (is_installed && outcome != ST_WRONG)) {
+        if (outcome == ST_NOT_ROBUST) kept.noise = 0;
+        *winner = current;
+        *found = kept;
+    }
+    return ST_OK;
+}
+
+/* The finding is that of the first plan to be confirmed, or else the fallback's, unless the plan in use is faster. A stop leaves none. */
 static st_status fill_finding(const struct contest *contest, const st_race_result *result, const st_race_standing *standings,
                               st_survey_finding *finding, int32_t *stopped) {
     st_survey_finding found = *finding;
     st_confirmation outcome = ST_NOT_FASTER;
+    st_confirmation of_current = ST_UNTESTED;
     uint64_t excluded = 0;
     int32_t winner = result->winner;
     found.choice = contest->plans[0].choice;
@@ -443,9 +475,12 @@ static st_status fill_finding(const struct contest *contest, const st_race_resul
         *stopped = status == ST_OK && outcome == ST_CONFIRMATION_STOPPED;
         if (status != ST_OK || *stopped) return status;
         if (outcome == ST_CONFIRMED) break;
-        if (outcome == ST_NOT_ROBUST) found.noise = 0; /* noise did not hide a gain, so this result replaces any earlier one */
-        winner = outcome == ST_NOT_ROBUST && attempt < MAX_CONFIRMATIONS ? runner_up(contest, standings, winner, &excluded) : 0;
+        if (winner == contest->current) of_current = outcome;
+        if (outcome != ST_NOT_FASTER) found.noise = 0; /* noise did not hide a gain, so this result replaces any earlier one */
+        winner = outcome != ST_NOT_FASTER && attempt < MAX_CONFIRMATIONS ? runner_up(contest, standings, winner, &excluded) : 0;
     }
+    const st_status status = defend_current(contest, standings, of_current, &winner, &found, stopped);
+    if (status != ST_OK || *stopped) return status;
     for (int32_t i = 0; i < contest->count; i++)
         if (i != winner && was_timed(&standings[i])) add_rival(&found, &contest->plans[i].choice, standings[i].log_ns - standings[winner].log_ns);
     *finding = found;
@@ -479,7 +514,7 @@ static st_status enter(struct contest *contest, st_survey_finding *finding, int3
     if (status == ST_OK) status = open_answers(contest);
     if (status == ST_OK) status = st_trial_open_with(tuner->context, &contest->plans[0], tuner->data, tuner->lengths, &contest->trial);
     if (status == ST_OK && is_on_gpu(contest) && tuner->options.admission_ns > 0)
-        contest->count = st_admit_candidates(tuner, contest->trial, contest->plans, contest->count);
+        contest->count = st_admit_candidates(tuner, contest->trial, contest->plans, contest->current + 1, contest->count);
     return status == ST_OK ? race(contest, finding, stopped) : status;
 }
 

@@ -58,10 +58,10 @@ int st_tuner_is_stopped(const st_tuner *tuner);
 st_status st_tuner_run(const st_tuner *tuner, st_trial *trial, const st_plan *plan, int64_t repetitions, double *ns);
 
 /*
- * Reorders a GPU's candidates, of which the first stays, and compiles as many as the tuner's admission_ns allows: at least two. Returns
- * their number, and tells the `rejected` callback of the rest.
+ * Reorders a GPU's candidates, except the first `kept`, and compiles these, one more, and as many as the tuner's admission_ns allows.
+ * Returns their number, and tells the `rejected` callback of the rest.
  */
-int32_t st_admit_candidates(const st_tuner *tuner, st_trial *trial, st_plan *plans, int32_t count);
+int32_t st_admit_candidates(const st_tuner *tuner, st_trial *trial, st_plan *plans, int32_t kept, int32_t count);
 
 /* Two plans for one cell, and where they run. */
 enum { ST_BEFORE, ST_AFTER, ST_SIDES };
@@ -82,7 +82,7 @@ st_status st_tuner_compare(const st_tuner *tuner, const st_duel *duel, st_tuner_
  * Confirms that the plan after is better than the plan before, which is the fallback, or tells the `rejected` callback why it is not. A
  * confirmed plan and its statistics are written to *finding, whose cell must be set.
  */
-typedef enum st_confirmation { ST_CONFIRMED, ST_NOT_FASTER, ST_NOT_ROBUST, ST_CONFIRMATION_STOPPED } st_confirmation;
+typedef enum st_confirmation { ST_UNTESTED, ST_CONFIRMED, ST_NOT_FASTER, ST_NOT_ROBUST, ST_WRONG, ST_CONFIRMATION_STOPPED } st_confirmation;
 st_status st_tuner_confirm(st_tuner *tuner, const st_duel *duel, st_survey_finding *finding, st_confirmation *outcome);
 
 /* Formats a factor with two decimals, whatever the locale. Returns `text`. */

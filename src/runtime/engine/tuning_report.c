@@ -47,11 +47,12 @@ static void name_change(const st_tuner_gain *gain, char text[CELL_BYTES]) {
 
 static void name_gain(const st_tuner_gain *gain, char text[CELL_BYTES]) {
     char speedup[32], low[32], high[32];
+    const char *doubt = gain->high < 1 ? ", slower" : ", no clear gain";
     if (gain->verdict == ST_GAIN_DEFAULT || gain->verdict == ST_GAIN_CURRENT)
         snprintf(text, CELL_BYTES, "the %s stays", gain->verdict == ST_GAIN_DEFAULT ? "default" : "current plan");
     else
         snprintf(text, CELL_BYTES, "%sx (%s to %s)%s", st_factor_text(gain->speedup, speedup), st_factor_text(gain->low, low),
-                 st_factor_text(gain->high, high), gain->verdict == ST_GAIN_FASTER ? "" : ", no clear gain");
+                 st_factor_text(gain->high, high), gain->verdict == ST_GAIN_FASTER ? "" : doubt);
 }
 
 void st_rejection_text(const st_tuner_gain *gain, const char *reason, char text[ST_MESSAGE_BYTES]) {

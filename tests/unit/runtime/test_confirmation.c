@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_confirmation.c - the tuner reports only confirmed winners. The kernels really run, but their timings are simulated. */
+#define _GNU_SOURCE /* setenv */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
+#include "base/default_json_parser.h"
 #include "engine/measuring.h"
 #include "engine/planning.h"
 #include "spiraltorch/spiraltorch.h"
+#include "temporary_file.h"
 #include "tuner/probe_data.h"
 
 enum { ROWS = 4, COLS = 2000, K = 8 };
@@ -28,7 +32,8 @@ typedef struct machine {
     st_probe_data weak_data; /* on which the favorite takes weak_ns; ST_PROBE_KINDS: none */
     int64_t weak_cols;       /* likewise for rows of at least this length; 0: none */
     double weak_ns;
-    int64_t lucky_samples; /* if not 0, the favorite loses its lead after this many samples */
+    int64_t lucky_samples;   /* if not 0, the favorite loses its lead after this many samples */
+    int64_t unlucky_samples; /* it gains its lead only after this many */
     int64_t samples, stop_after, interrupt_every;
     int rejections;
     char rejection[ST_MESSAGE_BYTES]; /* the first */
@@ -48,7 +53,7 @@ static int ran_on(const machine *here, const st_trial *trial, const st_rank_requ
 }
 
 static double favorite_time(machine *here, const st_trial *trial, const st_plan *plan) {
-    here->samples++;
+    if (++here->samples <= here->unlucky_samples) return 1.6e5;
     if (here->lucky_samples != 0 && here->samples > here->lucky_samples) return 1.05e5;
     if (here->interrupt_every != 0 && here->samples % here->interrupt_every == 0) return 10 * here->favorite_ns;
     const int is_weak =
@@ -178,7 +183,7 @@ static int64_t samples_of_race(machine *here) {
 static void a_lucky_winner_is_rejected(void **state) {
     machine *here = *state;
     here->lucky_samples = samples_of_race(here);
-    assert_rejected(here, "speedup 0.95x (0.95 to 0.95), no clear gain");
+    assert_rejected(here, "speedup 0.95x (0.95 to 0.95), slower");
 }
 
 static void a_tiny_gain_is_rejected(void **state) {
@@ -209,16 +214,69 @@ static void a_stopped_confirmation_gives_no_result(void **state) {
     }
 }
 
-static void the_closing_table_shows_the_confirmation(void **state) {
-    machine *here = *state;
+static st_survey *survey_of(st_survey_finding finding) {
     const int64_t shape[] = {ROWS, COLS};
     const st_survey_options options = {sizeof options, 1, 1, 1, 1, 1, &cell.kind, &cell.dtype, &cell.threads, shape, &cell.k, 1 << 20};
-    const st_survey_finding finding = measure(here);
     st_survey *survey = NULL;
-    st_tuner_gain gain;
-    int32_t count = 0, stopped = 0;
     assert_int_equal(st_survey_create(NULL, &options, &survey), ST_OK);
     assert_int_equal(st_survey_record(survey, &finding), ST_OK);
+    return survey;
+}
+
+/* Tunes and installs. The machine's context is then a new one that reads the table. Returns the mkd of its plan for `cols`. */
+static int32_t install(machine *here, int64_t cols) {
+    const st_context_options options = {.struct_size = sizeof options, .threads = 1, .heuristics = ST_HEURISTICS_TABLE};
+    const st_tuner before = *here->tuner;
+    st_survey *survey = survey_of(measure(here));
+    st_survey_device device = {.struct_size = sizeof device};
+    st_survey_installed installed = {.struct_size = sizeof installed};
+    st_tuner_options same = before.options;
+    st_plan plan;
+    same.device = "cpu";
+    assert_int_equal(st_survey_device_of(here->context, "cpu", &device), ST_OK);
+    assert_int_equal(st_survey_install(survey, &device, NULL, NULL, 0, &installed), ST_OK);
+    st_survey_destroy(survey);
+    tear_down((void *[]){here});
+    assert_int_equal(st_context_create(&options, &here->context), ST_OK);
+    assert_int_equal(st_tuner_create(here->context, &same, &here->tuner), ST_OK);
+    assert_int_equal(st_tuner_set_data(here->tuner, ST_F32, ROWS, COLS, before.data), ST_OK);
+    here->tuner->timer = simulate;
+    assert_int_equal(st_plan_rank(here->context, ST_TOPK, ROWS, cols, K, NULL, &plan), ST_OK);
+    return plan.choice.mkd;
+}
+
+static int64_t heap_plans(const machine *here) {
+    st_choice choices[ST_RACE_MOST];
+    int32_t count = 0, heaps = 0;
+    assert_int_equal(st_rank_candidates(here->context, &here->fallback.request, "cpu", choices, ST_RACE_MOST, &count), ST_OK);
+    for (int32_t i = 0; i < count; i++) heaps += choices[i].mkd == ST_MKD_HEAP;
+    return heaps;
+}
+
+static void an_installed_plan_is_never_replaced_by_a_slower_one(void **state) {
+    machine *here = *state;
+    char folder[256];
+    if (st_own_json_parser() == NULL) skip();
+    st_temporary_folder(folder);
+    setenv("SPIRALTORCH_HOME", folder, 1);
+    assert_int_equal(install(here, COLS + 1), ST_MKD_HEAP);
+    here->unlucky_samples = 3 * heap_plans(here); /* it drops out of the race */
+    assert_int_equal(install(here, COLS + 1), ST_MKD_HEAP);
+    here->unlucky_samples = 0;
+    here->weak_cols = 2828;
+    here->second = "filter";
+    assert_int_equal(install(here, COLS), ST_MKD_HEAP);
+    assert_int_equal(install(here, COLS + 1), here->fallback.choice.mkd); /* unconfirmed, it keeps only its own shape */
+    here->favorite_ns = 0.9e5;
+    assert_int_not_equal(install(here, COLS), ST_MKD_HEAP);
+    st_remove_folder(folder);
+}
+
+static void the_closing_table_shows_the_confirmation(void **state) {
+    machine *here = *state;
+    st_survey *survey = survey_of(measure(here));
+    st_tuner_gain gain;
+    int32_t count = 0, stopped = 0;
     here->favorite_ns = 1.05e5;
     assert_int_equal(st_tuner_gains(here->tuner, survey, &gain, 1, &count, &stopped), ST_OK);
     assert_true(count == 1 && gain.verdict == ST_GAIN_FASTER && fabs(gain.speedup - 2) < 1e-9);
@@ -257,6 +315,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_tiny_gain_is_rejected, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_runner_up_replaces_a_rejected_winner, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stopped_confirmation_gives_no_result, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_installed_plan_is_never_replaced_by_a_slower_one, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_closing_table_shows_the_confirmation, set_up, tear_down),
         cmocka_unit_test(probe_data_has_its_properties),
     };
