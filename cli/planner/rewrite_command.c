@@ -149,8 +149,10 @@ static void show_trials(void *user, const st_trials *trials, int32_t adopted) {
         return;
     }
     const char *verdict = trials->outcome == ST_TRIALS_LOST ? "dropped" : adopted ? "adopted" : "won";
-    const int is_unused = trials->outcome == ST_TRIALS_WON && !adopted;
-    printf("; %s at pair %lld of the log%s\n", verdict, (long long)trials->decided, is_unused ? ", but no learned rule selects it" : "");
+    const int is_idle = trials->outcome == ST_TRIALS_WON && !adopted, is_unused = is_idle && trials->rule != NULL;
+    printf("; %s at pair %lld of the log%s", verdict, (long long)trials->decided, is_unused ? ", but no learned rule selects it" : "");
+    if (is_idle && !is_unused && !to->with_rules) printf(", but %s", trials->why);
+    printf("\n");
     to->unused += is_unused;
     if (!to->with_rules) return;
     if (trials->rule != NULL) printf("    %s%s\n", trials->written ? "written: " : "", trials->rule);

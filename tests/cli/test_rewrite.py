@@ -77,6 +77,12 @@ def test_a_log_becomes_rules_that_plans_follow(tmp_path, home):
     assert "no active learned rule" in error("rewrite", "--undo", 2, env=home, status=2)
 
 
+def test_a_winner_on_an_absent_device_is_not_said_to_lack_a_rule(tmp_path, home):
+    (tmp_path / "observations.ndjson").write_text(pair("cuda Another GPU 0123456789abcdef", 900000, 300000) * 12)
+    said = run("rewrite", env=home, check=0).out
+    assert "of the log, but its device is not present" in said and "selects it" not in said and "a winner has no rule" not in said
+
+
 def test_only_a_winner_with_a_rule_is_adopted(tmp_path, home):
     won = pair(device_key(home), 900000, 300000)
     changes = {"ctile": 4096}, {"mk": 1, "mkd": 6}
@@ -143,7 +149,7 @@ def test_a_log_without_reason_teaches_nothing(tmp_path, home):
     assert (trials["outcome"], trials["rule"]) == ("lost", None)
     log.write_text("".join(pair("cpu elsewhere 0", 900000, 300000) for i in range(9)))
     (trials,) = answer("rewrite", "--apply", log, env=home)["trials"]
-    assert trials["outcome"] == "won" and "device is absent" in trials["why"]
+    assert trials["outcome"] == "won" and "device is not present" in trials["why"]
     assert (tmp_path / "heur.kdsl").read_text() == "soft(mk, bitonic, 9, 1)\n"
 
 

@@ -168,7 +168,7 @@ static st_status conclude(const replay *all, const st_arm *arm, int apply, char 
     const st_registered *device = device_of(all->context, arm, &position);
     trials->why = why;
     if (device == NULL) {
-        snprintf(why, ST_MESSAGE_BYTES, "its device is absent, or its kernels have changed");
+        snprintf(why, ST_MESSAGE_BYTES, "its device is not present, or its kernels have changed");
         return ST_OK;
     }
     st_learned_line line = {.bucket = arm->bucket, .learned = now, .pairs = arm->evidence.pairs, .gain = trials->gain, .bet = trials->bet};
