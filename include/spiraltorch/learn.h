@@ -38,7 +38,7 @@ typedef struct st_learned_rule {
     st_learned_for where;
     int64_t learned, undone; /* Unix time in seconds; undone is 0 while the rule is active */
     int64_t pairs;           /* number of paired runs that it was learned from */
-    double gain;             /* mean of ln(time before / time after) */
+    double gain;             /* mean of ln(time before / time after), each clipped to [-1.4, 1.4] */
     double bet;              /* e-value of the sequential sign test */
 } st_learned_rule;
 

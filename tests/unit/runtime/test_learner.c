@@ -22,6 +22,7 @@
 #include "engine/context_state.h"
 #include "online/learner_state.h"
 #include "online/observation.h"
+#include "online/trial_order.h"
 #include "spiraltorch/learn.h"
 #include "spiraltorch/plan.h"
 #include "temporary_file.h"
@@ -199,6 +200,36 @@ static void a_faster_family_is_found_within_1000_calls(void **state) {
     assert_in_range(in_time, 19, 20);
 }
 
+/* Both challengers' gains are clipped to the same value. Resident calls prefer the faster one at once. */
+static void clipped_gains_do_not_hide_the_fastest(void **state) {
+    (void)state;
+    static st_contest contest = {.form = ST_FORM_RESIDENT, .count = 2};
+    for (int i = 0; i < 2; i++) {
+        st_challenger *challenger = &contest.challengers[i];
+        *challenger = (st_challenger){.is_checked = 1, .samples = 2, .least_ns = i == 0 ? 2e4 : 5e3};
+        for (int pair = 0; pair < 2; pair++) st_evidence_add(&challenger->evidence, 1e5, challenger->least_ns);
+        assert_true(st_evidence_gain(&challenger->evidence) == 1.4);
+    }
+    assert_int_equal(st_next_challenger(&contest, 0.05), 1);
+}
+
+/* Calls on the host may adopt a slower one first. The fastest then beats that after the cooldown. */
+static void the_fastest_of_several_much_faster_plans_wins_in_the_end(void **state) {
+    st_context *context = *state;
+    const st_plan plan = plan_of(context, 4096);
+    machine here = {.plan = &plan, .slow_ns = 1e5, .fast_ns = 5e3};
+    context->learner->setup.rules.limits.cooldown = 0;
+    const st_contest *contest = open_contest(context->learner, &here);
+    here.fast = contest->challengers[1].choice;
+    here.has_fast = 1;
+    here.slow_ns = 2e4;
+    for (int round = 0; round < 2000 && !is_same(&contest->runner, &here.fast); round++) {
+        for (int i = 0; i < 100; i++) call(context->learner, &here);
+        wait_for_thread(context->learner);
+    }
+    assert_true(is_same(&contest->runner, &here.fast));
+}
+
 static void plans_that_are_as_good_stay(void **state) {
     st_context *context = *state;
     const st_plan plan = plan_of(context, 10000);
@@ -347,6 +378,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_wins_is_run, set_up, tear_down),
         cmocka_unit_test(a_faster_family_is_found_within_1000_calls),
+        cmocka_unit_test(clipped_gains_do_not_hide_the_fastest),
+        cmocka_unit_test_setup_teardown(the_fastest_of_several_much_faster_plans_wins_in_the_end, set_up, tear_down),
         cmocka_unit_test_setup_teardown(plans_that_are_as_good_stay, set_up, tear_down),
         cmocka_unit_test_setup_teardown(requests_in_turns, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failed_call_ends_its_pair, set_up, tear_down),
