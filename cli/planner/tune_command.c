@@ -167,6 +167,11 @@ static int fail_cell(const survey_run *run, const char *message) {
 static void tell_wrong(void *user, const char *message) { (void)fail_cell(user, message); }
 static void keep_rejection(void *user, const char *message) { st_tune_gains_reject(&((survey_run *)user)->gains, message); }
 
+static void tell_untried(void *user, const char *message) {
+    st_progress_hide(((const survey_run *)user)->progress);
+    fprintf(stderr, "spiraltorch tune: %s (--budget)\n", message);
+}
+
 static int32_t must_stop(void *user) {
     const survey_run *run = user;
     return st_cli_interrupted() || (run->may_abandon && seconds(run) >= (double)run->chosen->budget);
@@ -175,7 +180,8 @@ static int32_t must_stop(void *user) {
 static int open_tuner(survey_run *run, double seconds_per_cell) {
     const double limit_ns = 1e9 * fmin(fmax(seconds_per_cell, LEAST_CELL_SECONDS), MOST_CELL_SECONDS);
     const st_tuner_options options = {sizeof options, !run->chosen->shapes, run->chosen->device, (uint64_t)run->chosen->seed, limit_ns, run,
-                                      must_stop, tell_wrong, keep_rejection, run->chosen->file.path ? 1e9 * seconds_per_cell : 0};
+                                      must_stop, tell_wrong, keep_rejection, run->chosen->file.path ? 1e9 * seconds_per_cell : 0,
+                                      tell_untried, 0};
     const st_array_file *file = &run->chosen->file;
     st_status status = st_tuner_create(run->context, &options, &run->tuner);
     if (status == ST_OK && file->path) {
@@ -317,18 +323,6 @@ static int report(const survey_run *run, const summary *found) {
     return st_tune_gains_print(&run->gains, found->cells);
 }
 
-/* Whether rules make another plan than the installed table. Fields that have no effect change no time. */
-static int is_overruled(st_context *by_table, st_context *by_all, const st_survey_cell *cell, const char *device) {
-    st_rank_request request;
-    st_plan tabled, planned;
-    st_rank_request_init(&request, cell->kind, cell->rows, cell->cols, cell->k);
-    request.dtype = cell->dtype;
-    request.threads = cell->threads;
-    return st_plan_request(by_table, &request, device, NULL, &tabled) == ST_OK &&
-           st_plan_request(by_all, &request, device, NULL, &planned) == ST_OK &&
-           (strcmp(tabled.kernel, planned.kernel) != 0 || tabled.predicted_ns != planned.predicted_ns);
-}
-
 static void count_overruled(survey_run *run) {
     st_context_options options = {.struct_size = sizeof options, .threads = st_context_threads(run->context),
                                   .heuristics = ST_HEURISTICS_TABLE};
@@ -338,7 +332,7 @@ static void count_overruled(survey_run *run) {
     options.heuristics = ST_HEURISTICS_ALL;
     status = status == ST_OK ? st_context_create(&options, &by_all) : status;
     for (int64_t i = 0; status == ST_OK && st_survey_at(run->survey, i, &finding) == ST_OK; i++) {
-        if (is_overruled(by_table, by_all, &finding.cell, run->chosen->device) && run->overruled++ == 0) {
+        if (st_tune_is_overruled(by_table, by_all, &finding.cell, run->chosen->device) && run->overruled++ == 0) {
             run->overruled_first = finding.cell;
         }
     }

@@ -43,6 +43,17 @@ int st_tune_gains_blame_rules(const st_tune_gains *gains) {
     return 0;
 }
 
+int st_tune_is_overruled(st_context *by_table, st_context *by_all, const st_survey_cell *cell, const char *device) {
+    st_rank_request request;
+    st_plan tabled, planned;
+    st_rank_request_init(&request, cell->kind, cell->rows, cell->cols, cell->k);
+    request.dtype = cell->dtype;
+    request.threads = cell->threads;
+    return st_plan_request(by_table, &request, device, NULL, &tabled) == ST_OK &&
+           st_plan_request(by_all, &request, device, NULL, &planned) == ST_OK &&
+           (strcmp(tabled.kernel, planned.kernel) != 0 || tabled.predicted_ns != planned.predicted_ns);
+}
+
 static void print_rejections(const st_tune_gains *gains) {
     const long long count = gains->rejection_count;
     if (count == 0) return;

@@ -26,6 +26,9 @@ int st_tune_gains_measure(st_tuner *tuner, const st_survey *survey, int32_t most
 /* Returns 1 if a plan that rules selected lost to the winner. */
 int st_tune_gains_blame_rules(const st_tune_gains *gains);
 
+/* Whether rules make another plan than the installed table. Fields that have no effect change no time. */
+int st_tune_is_overruled(st_context *by_table, st_context *by_all, const st_survey_cell *cell, const char *device);
+
 /* Prints the rejections and the table. `cells` is the number of cells that were tuned. */
 int st_tune_gains_print(const st_tune_gains *gains, int64_t cells);
 

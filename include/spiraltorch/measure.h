@@ -90,7 +90,9 @@ typedef struct st_tuner_options {
     int32_t (*stops)(void *user);                   /* asked between runs; not 0: the race ends here */
     void (*wrong)(void *user, const char *message); /* a candidate whose answer is wrong takes no part: its kernel, fields, and where */
     void (*rejected)(void *user, const char *message); /* a plan that led a race was not confirmed: the request, the plan, and why */
-    double admission_ns; /* time for compiling a GPU's candidates for a selection; `rejected` hears of those left out; 0: no limit */
+    double admission_ns; /* time for compiling a GPU's candidates for a selection; 0: no limit */
+    void (*untried)(void *user, const char *message); /* that time left candidates out: the request, and how many */
+    int64_t for_tensors; /* 1: selections are raced as a GPU's tensors run them; see st_plan_place */
 } st_tuner_options;
 
 /* *tuner is the caller's, for st_tuner_destroy, before st_context_destroy. ST_E_ARGUMENT; ST_E_DEVICE; ST_E_MEMORY. */
@@ -137,7 +139,8 @@ ST_API st_status st_tuner_enable_matmul(st_tuner *tuner);
 
 /*
  * What tuning gains for a cell. DEFAULT, CURRENT: the winner is the plan that calls already use, which is the fallback or another one.
- * FASTER: the winner is faster beyond doubt. UNCLEAR: it is another plan, but not measurably faster.
+ * FASTER: the winner is faster beyond doubt. UNCLEAR: it is another plan, but not measurably faster; or the same plan, but
+ * candidates were left untried.
  */
 enum { ST_GAIN_DEFAULT = 0, ST_GAIN_CURRENT = 1, ST_GAIN_FASTER = 2, ST_GAIN_UNCLEAR = 3 };
 

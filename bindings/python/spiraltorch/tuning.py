@@ -15,7 +15,7 @@ __all__ = ["Gain", "Tuning", "tune"]
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from typing import Any, Literal, NamedTuple
+    from typing import Any, Literal, NamedTuple, NoReturn
 
     class Gain(NamedTuple):
         kind: str
@@ -51,7 +51,7 @@ else:
     Gain = namedtuple("Gain", "kind dtype rows cols k threads verdict kernel_before kernel_after before_ns after_ns speedup low high")
     Gain.__doc__ = """The time per call of one request, before tuning (with the current rules and table) and after.
 
-    verdict: "faster"; "default" or "current" if that plan stays; "unclear" if the gain could be noise.
+    verdict: "faster"; "default" or "current" if that plan stays; "unclear" if the gain could be noise, or time ran out.
     speedup: before_ns / after_ns. low, high: its 99% confidence interval.
     """
     _Summary = namedtuple("Tuning", "out entries cells coarse changed wrong gain seconds finished installed")
@@ -80,6 +80,7 @@ _DTYPES = ("float32", "float64", "float16", "uint8")
 _BUDGET = 600.0
 
 _DATA_BUDGET = 4.0
+_OTHER_NAMES = {"dim": "; pass axis", "largest": '; pass kinds=["topk"] for the largest elements, or kinds=["bottomk"] for the smallest'}
 _SHOWN_CELLS = 10
 _FINISHED = "finished "  # starts the signature of a checkpoint with nothing left to measure, which any other run may replace
 KEEP_SECONDS = 20
@@ -111,26 +112,27 @@ class _BudgetSpent(Exception):
     """Abandons the cell that is being measured."""
 
 
-def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None = None, *,
+def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | int | None = None, *,
          kinds: Sequence[Literal["topk", "midk", "bottomk", "fft", "matmul"]] = _KINDS,
          dtypes: Sequence[str] = _DTYPES, threads: Sequence[int] | None = None,
          device: str | None = "auto", budget: float = _BUDGET, out: str | os.PathLike[str] = "tuner.json", install: bool = False,
          resume: bool = False, seed: int = 1, progress: bool | None = None, replace: bool = False,
-         data: Any = None, axis: int | None = None, verbose: bool | None = None, sorted: bool = True, lengths: Any = None) -> Tuning:
+         data: Any = None, axis: int | None = None, verbose: bool | None = None, sorted: bool = True, lengths: Any = None,
+         **unknown: NoReturn) -> Tuning:
     """Measures which plans are fastest here, and writes a table that says so.
 
     data: an array or tensor to measure on, along `axis` (the last by default), instead of generated data. It needs k, and replaces
         shapes and dtypes. The defaults then are "topk", its own GPU or the current number of threads, and a budget of 4 seconds. An
         installed result applies to all data of that shape and nearby shapes, so a plan that is much slower on other data is rejected.
     sorted, lengths: as in topk; lengths need data. The result applies only to such calls.
-    shapes: pairs of rows and columns; k: how many are kept of a row; None is a grid that begins coarse, and grows finer where
-        neighbours chose differently. kinds, dtypes: what is measured (a result applies only to its own dtype).
+    shapes: pairs of rows and columns; k: how many are kept of a row, a number or a list; None is a grid that begins coarse, and grows
+        finer where neighbours chose differently. kinds, dtypes: what is measured (a result applies only to its own dtype).
         "fft" measures transforms of rows lines of cols complex numbers, whose parts are float32 or float64; k is not read for them.
         "matmul" measures the float32 product of a rows x k and a k x cols tensor, and needs a GPU as the device.
     threads: of one call; None is 1 and all, and on a GPU they do not matter. budget: seconds.
     out: the table's file. install=True: contexts choose by what was found from now on, those of this process included, and by
         what earlier calls found; with replace=True by this call's findings alone. resume=True: goes on from what an earlier
-        call kept beside out, with the same lists, device and kernels.
+        call kept beside out, with the same lists, device and kernels; it does not work with data.
     progress: True or False; None shows a bar on a terminal.
     verbose: whether to print the times before and after tuning. None prints them if data is given, or on a terminal.
 
@@ -145,13 +147,17 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     (1, 0, True)
     """
     start = kept = time.monotonic()
+    for name in unknown:
+        raise TypeError(f"tune() got an unexpected keyword argument {name!r}{_OTHER_NAMES.get(name, '')}")
+    k = _as_list(k)
     _check_lists(k=k, kinds=kinds, dtypes=dtypes, threads=threads)
     matrix, is_moved = None, False
+    for_tensors = isinstance(data, _engine.Value) and data._device is not None
     if not sorted and ("fft" in kinds or "matmul" in kinds):
         raise ValueError("sorted: applies only to selections; leave it out, or tune fft and matmul in another call")
     if data is not None:
         _check_with_data(shapes, k, kinds, dtypes, resume)
-        data, own_device, own_dtype = _on_host(data, "data")
+        data, own_device, own_dtype = _on_host(_as_ranked(data, lengths) if for_tensors else data, "data")
         if own_device is not None and device not in (None, "auto", own_device, own_device.removesuffix(":0")):
             raise ValueError(f"device: is {device!r}, but data is on {own_device}; leave device out, or pass a copy on the host")
         device = own_device or device
@@ -177,7 +183,7 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
         warnings.warn("replace: has no effect without install=True; pass that too, or leave replace out", stacklevel=2)
     survey = _engine.Survey(list(kinds), list(dtypes), None if threads is None else list(threads),
                             None if shapes is None else list(shapes), None if k is None else list(k), device, budget, seed,
-                            matrix is not None)
+                            matrix is not None, for_tensors)
     if matrix is not None:
         survey.set_data(matrix, dtypes[0], *matrix.shape)
     survey.set_form(sorted, lengths)
@@ -242,15 +248,36 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     notes += [f"rejected {message}" for message in result.rejected[:_SHOWN_CELLS]]
     if len(result.rejected) > _SHOWN_CELLS:
         notes.append(f"and {len(result.rejected) - _SHOWN_CELLS} more, which the attribute rejected lists")
+    notes += [f"{message} than budget={budget:g}" for message in survey.untried]
     result.gains = tuple(Gain(*gain) for gain in gains)
     if len(gains) < result.cells:
         shown = f"{len(gains)} of {result.cells} grid points"
         has_gain = any(gain.verdict == "faster" for gain in result.gains)
         notes.append(f"the {shown} with the largest gains:" if has_gain else f"{shown}, none with a clear gain:")
-    result.report = "\n".join([*notes, report.rstrip()])
+    overrides = _overrides(survey.overridden(device), result.cells) if installed else ""
+    result.report = "\n".join([*notes, report.rstrip(), overrides]).rstrip()
     if verbose or (verbose is None and (matrix is not None or (sys.stdout is not None and sys.stdout.isatty()))):
         print(result.report)
+    elif overrides:
+        warnings.warn(overrides, stacklevel=2)
     return result
+
+
+def _overrides(plans: list[dict[str, Any]], cells: int) -> str:
+    """Return a sentence that names the rules behind plans that replace installed winners, or "" if there are none."""
+    import json
+
+    if not plans:
+        return ""
+    sources = [source for plan in plans for source in json.loads(plan["json"])["sources"] if source["name"] == plan["source"]]
+    rules = dict.fromkeys(rule for source in sources for rule in source["rules"])
+    where = f" at {len(plans)} of {cells} grid points" * (cells > 1)
+    return (f"calls do not get the installed result{where}, because rules override it: {', '.join(rules) or 'see explain()'}; "
+            "remove them, narrow their conditions, or lower their weights")
+
+
+def _as_list(k: Any) -> Sequence[int] | None:
+    return [k] if hasattr(k, "__index__") and getattr(k, "ndim", 0) == 0 else k
 
 
 def _check_lists(**lists: object) -> None:
@@ -269,7 +296,24 @@ def _check_with_data(shapes: object, k: Sequence[int] | None, kinds: Sequence[st
         if kind in kinds:
             raise ValueError(f"kinds: the time of {name} does not depend on the data; pass shapes instead")
     if k is None or not hasattr(k, "__len__") or len(k) == 0:
-        raise ValueError("k: with data, give a list of how many elements to select per row, such as k=[8]")
+        raise ValueError("k: with data, give how many elements to select per row, such as k=8")
+
+
+def _as_ranked(tensor: Any, lengths: Any) -> Any:
+    """Return one of SpiralTorch's own GPU tensors in the dtype in which its GPU ranks it."""
+    if lengths is not None or tensor._kind == "float64":
+        cause = "data: a GPU tensor of float64" if lengths is None else "lengths: a GPU tensor with lengths"
+        raise ValueError(f"{cause} is ranked on the CPU, so tuning the GPU would not apply; pass data.cpu()")
+    return tensor.int() if tensor._kind in ("int8", "uint8", "int16", "uint16") else tensor
+
+
+def _tensor_on_host(x: Any) -> tuple[Any, str | None, str | None]:
+    if x._device is None:
+        return x, None, None
+    copy = x.detach().cpu()
+    if x._kind != "bfloat16":
+        return copy, x._device, None
+    return (copy.numpy().view("uint32") >> 16).astype("uint16"), x._device, "bfloat16"  # numpy() has widened it to float32
 
 
 def _on_host(x: Any, name: str) -> tuple[Any, str | None, str | None]:
@@ -277,7 +321,7 @@ def _on_host(x: Any, name: str) -> tuple[Any, str | None, str | None]:
     from ._gpu import views
 
     if isinstance(x, _engine.Value):
-        return (x, None, None) if x._device is None else (x.detach().cpu(), x._device, None)  # type: ignore[attr-defined]
+        return _tensor_on_host(x)
     if not views._is_on_gpu(x):
         return x, None, None
     copy, seen = views._download(x, name)

@@ -3,7 +3,6 @@
 #define _GNU_SOURCE /* clock.h */
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -54,12 +53,7 @@ static void compile_some(void *argument, int64_t task) {
 int32_t st_admit_candidates(const st_tuner *tuner, st_trial *trial, st_plan *plans, int32_t kept, int32_t count) {
     const int32_t tasks = st_gpu_is_simt(plans[0].caps.backend) ? count : 1; /* WebGPU compiles one kernel at a time */
     admission all = {tuner, trial, plans, kept, count, st_clock_ns(), pthread_self(), 0, 0};
-    char text[128];
     order_by_promise(plans, kept, count);
     (void)st_parallel_for(tuner->context, tasks, compile_some, &all);
-    if (all.next >= count) return count;
-    snprintf(text, sizeof text, "%d of %d candidates untried, for lack of time to compile them; tune again, or with a larger budget",
-             count - all.next, count);
-    if (tuner->options.rejected != NULL) tuner->options.rejected(tuner->options.user, text);
-    return all.next;
+    return all.next < count ? all.next : count;
 }

@@ -23,7 +23,7 @@ static st_status time_unless_stopped(void *user, st_trial *trial, const st_plan 
     return state->stopped ? ST_E_STATE : st_tuner_run(state->tuner, trial, plan, repetitions, ns);
 }
 
-static st_status remember(st_tuner *tuner, const st_tuner_gain *gain) {
+st_status st_tuner_remember(st_tuner *tuner, const st_tuner_gain *gain) {
     void *confirmed = tuner->confirmed;
     const size_t needed = (tuner->confirmed_count + 1) * sizeof *gain;
     const st_status status = st_grow(&tuner->context->resources.host, &confirmed, &tuner->confirmed_bytes, needed);
@@ -65,5 +65,5 @@ st_status st_tuner_confirm(st_tuner *tuner, const st_duel *duel, st_survey_findi
     }
     *outcome = ST_CONFIRMED;
     *finding = measured;
-    return remember(tuner, &gain);
+    return st_tuner_remember(tuner, &gain);
 }

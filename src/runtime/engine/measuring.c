@@ -46,6 +46,7 @@ struct contest {
     int32_t count;
     int32_t current; /* the position of the plan that calls use: 1, or 0 if it is the fallback or takes no part */
     st_plan plans[ST_RACE_MOST];
+    st_choice fallback; /* as arrays run it: an entry for the default must not change their plan */
     st_trial *trial;
     st_kernel_trial kernel; /* for ST_FFT and ST_MATMUL in place of the trial, and of the answers */
     struct answer expected, found;
@@ -164,6 +165,13 @@ void st_cell_request(const st_survey_cell *cell, st_rank_request *request) {
     request->threads = cell->threads;
 }
 
+void st_tuner_fit(const st_tuner *tuner, st_plan *plan) {
+    int32_t position;
+    if (!tuner->options.for_tensors || !st_is_gpu(plan->caps.backend) || plan->request.kind > ST_WINDOW) return;
+    if (st_device_find(tuner->context, tuner->device, &position) == ST_OK)
+        st_gpu_fit_to_tensors(&tuner->context->registry.items[position].info, plan, NULL);
+}
+
 st_status st_tuner_current_plan(const st_tuner *tuner, const st_survey_cell *cell, st_plan *plan) {
     st_rank_request request;
     st_plan tuned;
@@ -172,10 +180,12 @@ st_status st_tuner_current_plan(const st_tuner *tuner, const st_survey_cell *cel
     request.order = tuner->order;
     const st_status status = st_request_plan(tuner->context, &request, tuner->device, NULL, plan, &position, NULL);
     if (status == ST_OK && tuner->lengths != NULL && st_plan_for_lengths(tuner->context, position, plan, &tuned)) *plan = tuned;
+    if (status == ST_OK) st_tuner_fit(tuner, plan);
     return status;
 }
 
-static void add_plan(struct contest *contest, const st_plan *plan) {
+static void add_plan(struct contest *contest, st_plan *plan) {
+    st_tuner_fit(contest->tuner, plan);
     for (int32_t i = 0; i < contest->count; i++)
         if (memcmp(&contest->plans[i].choice, &plan->choice, sizeof plan->choice) == 0) return;
     if (contest->count < ST_RACE_MOST) contest->plans[contest->count++] = *plan;
@@ -198,6 +208,7 @@ static st_status gather(struct contest *contest) {
     request.order = tuner->order;
     st_status status = st_plan_fallback(tuner->context, &request, tuner->device, &plan);
     if (status != ST_OK) return status;
+    contest->fallback = plan.choice;
     add_plan(contest, &plan);
     /* Rules or a table may have picked a good plan that is not among the candidates. */
     if (st_tuner_current_plan(tuner, contest->cell, &plan) == ST_OK && !st_gpu_hands_over(&plan) &&
@@ -464,7 +475,7 @@ static st_status fill_finding(const struct contest *contest, const st_race_resul
     st_confirmation of_current = ST_UNTESTED;
     uint64_t excluded = 0;
     int32_t winner = result->winner;
-    found.choice = contest->plans[0].choice;
+    found.choice = contest->fallback;
     found.n = result->n;
     found.mean_log_ns = result->mean_log_ns + result->gain; /* the fallback's, whichever plan won */
     found.var_log_ns = result->var_log_ns;
@@ -500,6 +511,17 @@ static st_status race(struct contest *contest, st_survey_finding *finding, int32
     return status == ST_OK && !result.stopped ? fill_finding(contest, &result, standings, finding, stopped) : status;
 }
 
+static st_status admit(struct contest *contest) {
+    st_tuner *tuner = contest->tuner;
+    const int32_t count = contest->count;
+    char text[ST_MESSAGE_BYTES];
+    contest->count = st_admit_candidates(tuner, contest->trial, contest->plans, contest->current + 1, count);
+    if (contest->count == count) return ST_OK;
+    st_untried_text(contest->cell, count - contest->count, count, text);
+    if (tuner->options.untried != NULL) tuner->options.untried(tuner->options.user, text);
+    return st_tuner_remember(tuner, &(st_tuner_gain){.cell = *contest->cell, .verdict = ST_GAIN_UNCLEAR});
+}
+
 static st_status enter(struct contest *contest, st_survey_finding *finding, int32_t *stopped) {
     st_tuner *tuner = contest->tuner;
     st_status status = gather(contest);
@@ -513,8 +535,7 @@ static st_status enter(struct contest *contest, st_survey_finding *finding, int3
     if (status == ST_OK) status = st_tuner_prepare_data(tuner, contest->cell);
     if (status == ST_OK) status = open_answers(contest);
     if (status == ST_OK) status = st_trial_open_with(tuner->context, &contest->plans[0], tuner->data, tuner->lengths, &contest->trial);
-    if (status == ST_OK && is_on_gpu(contest) && tuner->options.admission_ns > 0)
-        contest->count = st_admit_candidates(tuner, contest->trial, contest->plans, contest->current + 1, contest->count);
+    if (status == ST_OK && is_on_gpu(contest) && tuner->options.admission_ns > 0) status = admit(contest);
     return status == ST_OK ? race(contest, finding, stopped) : status;
 }
 

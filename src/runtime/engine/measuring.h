@@ -24,7 +24,7 @@ struct st_tuner {
     int64_t wrong;
     const st_kernel_trial_calls *matmul; /* NULL until st_tuner_enable_matmul */
     st_trial_timer timer;                /* replaces st_trial_time, so that tests can supply timings; usually NULL */
-    st_tuner_gain *confirmed;            /* the comparisons that confirmed winners */
+    st_tuner_gain *confirmed;            /* the comparisons that confirmed winners, and as UNCLEAR the cells with untried candidates */
     size_t confirmed_count, confirmed_bytes;
 };
 
@@ -38,6 +38,12 @@ static inline int st_has_kernel_trial(const st_survey_cell *cell) { return cell-
 st_status st_tuner_open_kernel_trial(const st_tuner *tuner, const st_survey_cell *cell, st_kernel_trial *trial);
 
 void st_cell_request(const st_survey_cell *cell, st_rank_request *request);
+
+/* Changes a plan to the one that tensors run, if the tuner is for them. */
+void st_tuner_fit(const st_tuner *tuner, st_plan *plan);
+
+/* Appends to tuner->confirmed. Errors: ST_E_MEMORY. */
+st_status st_tuner_remember(st_tuner *tuner, const st_tuner_gain *gain);
 
 /* The plan that the context makes for a cell in the tuner's form. Errors as st_plan_request. */
 st_status st_tuner_current_plan(const st_tuner *tuner, const st_survey_cell *cell, st_plan *plan);
@@ -59,7 +65,7 @@ st_status st_tuner_run(const st_tuner *tuner, st_trial *trial, const st_plan *pl
 
 /*
  * Reorders a GPU's candidates, except the first `kept`, and compiles these, one more, and as many as the tuner's admission_ns allows.
- * Returns their number, and tells the `rejected` callback of the rest.
+ * Returns their number.
  */
 int32_t st_admit_candidates(const st_tuner *tuner, st_trial *trial, st_plan *plans, int32_t kept, int32_t count);
 
@@ -87,6 +93,9 @@ st_status st_tuner_confirm(st_tuner *tuner, const st_duel *duel, st_survey_findi
 
 /* Formats a factor with two decimals, whatever the locale. Returns `text`. */
 const char *st_factor_text(double factor, char text[32]);
+
+/* Formats the message of the `untried` callback. */
+void st_untried_text(const st_survey_cell *cell, int32_t untried, int32_t count, char text[ST_MESSAGE_BYTES]);
 
 /* Formats the message of the `rejected` callback. `reason` is that of st_check_robustness, or "" if the gain was not confirmed. */
 void st_rejection_text(const st_tuner_gain *gain, const char *reason, char text[ST_MESSAGE_BYTES]);

@@ -27,10 +27,12 @@ static const double least_speedup = 1.01;
 static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
 
 static st_status make_plans(const st_tuner *tuner, const st_survey_cell *cell, const st_choice *winner, st_plan plans[ST_SIDES]) {
-    const st_status status = st_tuner_current_plan(tuner, cell, &plans[ST_BEFORE]);
+    st_status status = st_tuner_current_plan(tuner, cell, &plans[ST_BEFORE]);
     if (status != ST_OK) return status;
     plans[ST_BEFORE].choice = st_gpu_running_choice(&plans[ST_BEFORE]); /* a trial runs exactly its Choice */
-    return st_plan_with_choice(tuner->context, &plans[ST_BEFORE].request, tuner->device, winner, &plans[ST_AFTER]);
+    status = st_plan_with_choice(tuner->context, &plans[ST_BEFORE].request, tuner->device, winner, &plans[ST_AFTER]);
+    if (status == ST_OK) st_tuner_fit(tuner, &plans[ST_AFTER]);
+    return status;
 }
 
 /* Estimates ln(time before / time after). A plan that the finding does not list was slower than all that it does. */
@@ -127,6 +129,11 @@ st_status st_tuner_compare(const st_tuner *tuner, const st_duel *duel, st_tuner_
     return ST_OK;
 }
 
+static int is_same_cell(const st_survey_cell *a, const st_survey_cell *b) {
+    return a->kind == b->kind && a->dtype == b->dtype && a->threads == b->threads && a->rows == b->rows && a->cols == b->cols &&
+           a->k == b->k;
+}
+
 /* If the winner is the current plan, the race has already timed it. */
 static st_status keep_current(const st_tuner *tuner, st_tuner_gain *gain) {
     st_rank_request request;
@@ -134,15 +141,15 @@ static st_status keep_current(const st_tuner *tuner, st_tuner_gain *gain) {
     st_cell_request(&gain->cell, &request);
     request.order = tuner->order;
     const st_status status = st_plan_fallback(tuner->context, &request, tuner->device, &fallback);
+    if (status == ST_OK) st_tuner_fit(tuner, &fallback);
     gain->verdict = status == ST_OK && is_same(&fallback.choice, &gain->before) ? ST_GAIN_DEFAULT : ST_GAIN_CURRENT;
+    for (size_t i = 0; i < tuner->confirmed_count; i++) {
+        const st_tuner_gain *known = &tuner->confirmed[i];
+        if (known->verdict == ST_GAIN_UNCLEAR && is_same_cell(&known->cell, &gain->cell)) gain->verdict = ST_GAIN_UNCLEAR;
+    }
     gain->before_ns = gain->after_ns;
     gain->speedup = gain->low = gain->high = 1;
     return status;
-}
-
-static int is_same_cell(const st_survey_cell *a, const st_survey_cell *b) {
-    return a->kind == b->kind && a->dtype == b->dtype && a->threads == b->threads && a->rows == b->rows && a->cols == b->cols &&
-           a->k == b->k;
 }
 
 /* Copies the comparison that confirmed this change of plan, so that the report shows the evidence for the entry. Returns 0 if none did. */

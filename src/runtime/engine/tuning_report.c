@@ -50,9 +50,18 @@ static void name_gain(const st_tuner_gain *gain, char text[CELL_BYTES]) {
     const char *doubt = gain->high < 1 ? ", slower" : ", no clear gain";
     if (gain->verdict == ST_GAIN_DEFAULT || gain->verdict == ST_GAIN_CURRENT)
         snprintf(text, CELL_BYTES, "the %s stays", gain->verdict == ST_GAIN_DEFAULT ? "default" : "current plan");
+    else if (gain->verdict == ST_GAIN_UNCLEAR && gain->speedup == 1 && memcmp(&gain->before, &gain->after, sizeof gain->after) == 0)
+        snprintf(text, CELL_BYTES, "undecided: not all candidates were tried");
     else
         snprintf(text, CELL_BYTES, "%sx (%s to %s)%s", st_factor_text(gain->speedup, speedup), st_factor_text(gain->low, low),
                  st_factor_text(gain->high, high), gain->verdict == ST_GAIN_FASTER ? "" : doubt);
+}
+
+void st_untried_text(const st_survey_cell *cell, int32_t untried, int32_t count, char text[ST_MESSAGE_BYTES]) {
+    char request[CELL_BYTES];
+    name_request(cell, request);
+    snprintf(text, ST_MESSAGE_BYTES, "%.100s: %d of %d candidates were not tried, for lack of time; tune again with a larger budget",
+             request, untried, count);
 }
 
 void st_rejection_text(const st_tuner_gain *gain, const char *reason, char text[ST_MESSAGE_BYTES]) {

@@ -41,6 +41,20 @@ def test_a_slow_rule_shows_as_a_gain(slow_rule, capsys, patience=1):
     assert all(f"rejected {message}" in found.report for message in found.rejected)
 
 
+@pytest.mark.parametrize("rule", ["soft(mk, bitonic, 60, topk && c >= 1000)", "mk: sel(c >= 1000, bitonic, keep)"])
+def test_a_rule_that_overrides_the_installed_winner_is_named(rule, tmp_path, monkeypatch):
+    (tmp_path / "heur.kdsl").write_text(f"# mine\n{rule}\n")
+    x, options = np.random.default_rng(0).random(1 << 15, dtype="f4"), {"k": np.int64(8), "install": True, "out": "t.json", "device": "cpu"}
+    with monkeypatch.context() as patch:
+        patch.setenv("SPIRALTORCH_HOME", str(tmp_path))
+        st.reload()
+        with pytest.warns(UserWarning, match=r"^calls do not get the installed result, .*heur.kdsl:2; remove") as caught:
+            found = st.tune(data=x, verbose=False, **options)
+        assert found.report.endswith(str(caught[0].message)) and found.gains[0].k == 8 and "bitonic" in st.explain(x, 8).kernel
+        assert "override" not in st.tune(data=x[:500], **options).report
+    st.reload()
+
+
 def test_replace_without_install_warns():
     with pytest.warns(UserWarning, match="^replace: has no effect without install=True") as caught:
         found = st.tune(data=np.arange(100.0), k=[8], replace=True, verbose=False)
@@ -69,7 +83,9 @@ def test_axes_and_dtypes(dtype, axis, shape, capsys):
     ({"data": None, "axis": 0}, ValueError, "^axis: needs data"), ({"data": np.zeros((0, 9))}, ValueError, "^data: has shape"),
     ({"data": np.array(["a"])}, TypeError, "^data: has dtype"), ({"data": np.ma.zeros(9)}, TypeError, "^data: masked"),
     ({"data": "a.npy"}, TypeError, r"^data: .*numpy.load\('a.npy'\)"), ({"k": [99]}, ValueError, "^k: 99 is more than the 9"),
-    ({"kinds": "midk"}, ValueError, r"kinds=\['midk'\]"), ({"threads": 1}, TypeError, r"threads=\[1\]"), ({"k": 2}, TypeError, r"k=\[2\]"),
+    ({"kinds": "midk"}, ValueError, r"kinds=\['midk'\]"), ({"threads": 1}, TypeError, r"threads=\[1\]"),
+    ({"k": 99}, ValueError, "^k: 99 is more than the 9"), ({"dim": 0}, TypeError, "'dim'; pass axis"),
+    ({"largest": False}, TypeError, "'largest'; pass kinds="), ({"kk": 1}, TypeError, "unexpected keyword argument 'kk'$"),
 ])
 def test_errors(words, error, match):
     with pytest.raises(error, match=match):

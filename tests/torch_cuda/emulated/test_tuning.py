@@ -57,6 +57,14 @@ def test_tune_takes_what_the_call_takes(torch, home, call, tmp_path):
     assert st.explain(call.x, 8, sorted=False).source == st.explain(call.x, 8, lengths=call.options["lengths"]).source == "fallback"
 
 
+def test_untried_candidates_have_not_lost(torch, home, call):
+    home.setenv("ST_SIMT_CLOCK", run(torch, call).removeprefix("st_"))  # the default is the fastest
+    found = st.tune(data=call.x, k=8, budget=1e-9, **call.options)
+    assert "candidates were not tried, for lack of time; tune again with a larger budget than budget=1e-09" in found.report
+    assert not any("tried" in message for message in found.rejected)
+    assert found.gains[0].verdict == "unclear" and found.report.endswith("undecided: not all candidates were tried")
+
+
 def test_tune_reads_any_cuda_array(torch, call):
     from spiraltorch.tuning import _on_host
 

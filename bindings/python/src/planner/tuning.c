@@ -8,6 +8,7 @@
 
 #include "common/arguments.h"
 #include "common/json_parser.h"
+#include "planner/planning.h"
 
 enum { MOST_SERIES = 16, MOST_ENTRIES = 64, GRID_BYTES = 128 << 20 };
 
@@ -23,6 +24,8 @@ typedef struct survey {
     int interrupted; /* a signal handler or `check` raised an exception in that thread */
     PyObject *check; /* borrowed during a step, and called between its runs; may be NULL */
     PyObject *rejected; /* a list of messages about wrong plans, and winners that were not confirmed */
+    PyObject *untried;  /* a list of messages about candidates for which there was no time */
+    int is_sorted;
 } survey;
 
 static void survey_dealloc(PyObject *self) {
@@ -31,6 +34,7 @@ static void survey_dealloc(PyObject *self) {
     st_tuner_destroy(made->tuner);
     st_survey_destroy(made->survey);
     Py_XDECREF(made->rejected);
+    Py_XDECREF(made->untried);
     if (made->data.obj != NULL) PyBuffer_Release(&made->data);
     if (made->lengths.obj != NULL) PyBuffer_Release(&made->lengths);
     if (made->context != NULL && st_py_context_leave(made->context) < 0) PyErr_WriteUnraisable(self);
@@ -123,17 +127,19 @@ static int32_t is_interrupted(void *user) {
 }
 
 /* Called without the GIL. */
-static void keep_rejection(void *user, const char *message) {
-    survey *made = user;
+static void keep_message(survey *made, PyObject *list, const char *message) {
     const PyGILState_STATE gil = PyGILState_Ensure();
     PyObject *text = st_py_text(message);
-    if (text == NULL || PyList_Append(made->rejected, text) < 0) made->interrupted = 1;
+    if (text == NULL || PyList_Append(list, text) < 0) made->interrupted = 1;
     Py_XDECREF(text);
     PyGILState_Release(gil);
 }
 
+static void keep_rejection(void *user, const char *message) { keep_message(user, ((survey *)user)->rejected, message); }
+static void keep_untried(void *user, const char *message) { keep_message(user, ((survey *)user)->untried, message); }
+
 /* A cell's rounds are cut short where the coarse grid would else take more than half of the budget. */
-static st_status open_tuner(survey *made, const char *device, int is_grid, int has_data, double budget, uint64_t seed) {
+static st_status open_tuner(survey *made, const char *device, int is_grid, int has_data, int for_tensors, double budget, uint64_t seed) {
     int64_t recorded, coarse;
     st_survey_counts(made->survey, &recorded, &coarse);
     const double share = 0.5 * budget / (double)(coarse > 0 ? coarse : 1);
@@ -146,7 +152,9 @@ static st_status open_tuner(survey *made, const char *device, int is_grid, int h
                                       .user = made,
                                       .stops = is_interrupted,
                                       .wrong = keep_rejection,
-                                      .rejected = keep_rejection};
+                                      .rejected = keep_rejection,
+                                      .untried = keep_untried,
+                                      .for_tensors = for_tensors};
     return st_tuner_create(st_py_context_engine(made->context), &options, &made->tuner);
 }
 
@@ -159,18 +167,18 @@ static void raise_lists(const st_py_state *state, st_status status) {
 }
 
 static PyObject *survey_new(PyTypeObject *type, PyObject *arguments, PyObject *words) {
-    static char *names[] = {"kinds", "dtypes", "threads", "shapes", "k", "device", "budget", "seed", "has_data", NULL};
+    static char *names[] = {"kinds", "dtypes", "threads", "shapes", "k", "device", "budget", "seed", "has_data", "for_tensors", NULL};
     st_py_state *state = st_py_state_of_type(type);
     PyObject *kinds, *dtypes, *threads, *shapes, *k, *device;
     double budget;
-    int has_data = 0;
+    int has_data = 0, for_tensors = 0;
     unsigned long long seed;
     const char *id;
     lists given;
     st_survey_options options = {.struct_size = sizeof options, .kinds = given.kinds, .dtypes = given.dtypes, .threads = given.threads,
                                  .shapes = given.shapes, .k = given.k, .most_bytes = GRID_BYTES};
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOOOOOdK|p:Survey", names, &kinds, &dtypes, &threads, &shapes, &k, &device, &budget,
-                                     &seed, &has_data))
+    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOOOOOdK|pp:Survey", names, &kinds, &dtypes, &threads, &shapes, &k, &device,
+                                     &budget, &seed, &has_data, &for_tensors))
         return NULL;
     if (st_py_read_device(device, &id) < 0 || read_narrow(kinds, "kinds", read_kind, given.kinds, &options.kind_count) < 0 ||
         read_narrow(dtypes, "dtypes", st_py_read_dtype, given.dtypes, &options.dtype_count) < 0 ||
@@ -180,7 +188,8 @@ static PyObject *survey_new(PyTypeObject *type, PyObject *arguments, PyObject *w
     survey *made = (survey *)PyType_GenericAlloc(type, 0);
     if (made == NULL) return NULL;
     made->rejected = PyList_New(0);
-    made->context = made->rejected != NULL ? st_py_context_enter(state) : NULL;
+    made->untried = made->rejected != NULL ? PyList_New(0) : NULL;
+    made->context = made->untried != NULL ? st_py_context_enter(state) : NULL;
     if (made->context != NULL) {
         const st_context *engine = st_py_context_engine(made->context);
         made->found.struct_size = sizeof made->found;
@@ -192,7 +201,7 @@ static PyObject *survey_new(PyTypeObject *type, PyObject *arguments, PyObject *w
             options.thread_count = is_cpu && all > 1 ? 2 : 1;
         }
         if (status == ST_OK) status = st_survey_create(NULL, &options, &made->survey);
-        if (status == ST_OK) status = open_tuner(made, id, options.shape_count == 0, has_data, budget, seed);
+        if (status == ST_OK) status = open_tuner(made, id, options.shape_count == 0, has_data, for_tensors, budget, seed);
         for (int32_t i = 0; i < options.kind_count && status == ST_OK; i++)
             if (given.kinds[i] == ST_MATMUL) status = st_tuner_enable_matmul(made->tuner);
         if (status == ST_OK) return (PyObject *)made;
@@ -290,10 +299,9 @@ static PyObject *survey_set_form(PyObject *self, PyObject *arguments) {
     survey *made = (survey *)self;
     st_py_state *state = st_py_state_of_type(Py_TYPE(self));
     PyObject *lengths;
-    int is_sorted;
-    if (!PyArg_ParseTuple(arguments, "pO", &is_sorted, &lengths) || begin(made, state) < 0) return NULL;
+    if (!PyArg_ParseTuple(arguments, "pO", &made->is_sorted, &lengths) || begin(made, state) < 0) return NULL;
     if (lengths != Py_None && PyObject_GetBuffer(lengths, &made->lengths, PyBUF_C_CONTIGUOUS) < 0) return NULL;
-    const st_status status = st_tuner_set_form(made->tuner, is_sorted ? ST_SORTED : ST_UNSORTED, made->lengths.buf, &made->found);
+    const st_status status = st_tuner_set_form(made->tuner, made->is_sorted ? ST_SORTED : ST_UNSORTED, made->lengths.buf, &made->found);
     return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(state, status);
 }
 
@@ -343,6 +351,40 @@ static PyObject *survey_gains(PyObject *self, PyObject *arguments) {
     made->interrupted = 0;
     free(gains);
     return result;
+}
+
+/* Whether rules give a request another plan than its winner. Fields that have no effect change no time. */
+static int is_overridden(st_context *engine, const st_rank_request *request, const st_plan_place *place, const st_choice *winner) {
+    st_plan used, won;
+    if (st_plan_for(engine, request, place, &used) != ST_OK) return 0;
+    if (used.source != ST_SOURCE_DSL && used.source != ST_SOURCE_SOFTLOGIC) return 0;
+    return st_plan_with_choice(engine, request, used.device, winner, &won) == ST_OK &&
+           (strcmp(used.kernel, won.kernel) != 0 || used.predicted_ns != won.predicted_ns);
+}
+
+/* This asks the module's context, which after an installation is newer than the survey's. */
+static PyObject *survey_overridden(PyObject *self, PyObject *device) {
+    survey *made = (survey *)self;
+    st_py_state *state = st_py_state_of_type(Py_TYPE(self));
+    st_plan_place place = {.struct_size = sizeof place, .has_lengths = made->lengths.buf != NULL};
+    st_survey_finding finding = {.struct_size = sizeof finding};
+    st_py_context *context = begin(made, state) < 0 || st_py_read_device(device, &place.device) < 0 ? NULL : st_py_context_enter(state);
+    if (context == NULL) return NULL;
+    st_context *engine = st_py_context_engine(context);
+    PyObject *plans = PyList_New(0);
+    for (int64_t i = 0; plans != NULL && st_survey_at(made->survey, i, &finding) == ST_OK; i++) {
+        st_rank_request request;
+        st_rank_request_init(&request, finding.cell.kind, finding.cell.rows, finding.cell.cols, finding.cell.k);
+        request.dtype = finding.cell.dtype;
+        request.threads = finding.cell.threads;
+        request.order = made->is_sorted ? ST_SORTED : ST_UNSORTED;
+        if (finding.n == 0 || !is_overridden(engine, &request, &place, &finding.choice)) continue;
+        PyObject *plan = st_py_plan_dict(state, engine, &request, &place);
+        if (plan == NULL || PyList_Append(plans, plan) < 0) Py_CLEAR(plans);
+        Py_XDECREF(plan);
+    }
+    if (st_py_context_leave(context) < 0) Py_CLEAR(plans);
+    return plans;
 }
 
 /* A path as the file system's bytes, owned. */
@@ -405,6 +447,11 @@ static PyObject *survey_rejected(PyObject *self, void *unused) {
     return PyList_AsTuple(((survey *)self)->rejected);
 }
 
+static PyObject *survey_untried(PyObject *self, void *unused) {
+    (void)unused;
+    return PyList_AsTuple(((survey *)self)->untried);
+}
+
 PyTypeObject *st_py_survey_type(PyObject *module) {
     static PyMethodDef methods[] = {
         {"step", survey_step, METH_VARARGS, "Measure the next cell, and return its result, or None if none is left. An exception from "
@@ -412,6 +459,7 @@ PyTypeObject *st_py_survey_type(PyObject *module) {
         {"set_data", survey_set_data, METH_VARARGS, "Measure on a contiguous buffer of this dtype and shape instead of generated data."},
         {"set_form", survey_set_form, METH_VARARGS, "Measure unsorted calls, or calls with lengths."},
         {"gains", survey_gains, METH_VARARGS, "Time the most promising cells before and after tuning. Returns a list and a table."},
+        {"overridden", survey_overridden, METH_O, "The plans on this device that rules select in place of the winners."},
         {"counts", survey_counts, METH_NOARGS, "What was measured so far, a dict."},
         {"save", survey_save, METH_VARARGS, "Keeps what was measured in a file, under a line that says what it belongs to."},
         {"load", survey_load, METH_VARARGS, "Reads what was kept under the same line."},
@@ -420,6 +468,7 @@ PyTypeObject *st_py_survey_type(PyObject *module) {
         {NULL, NULL, 0, NULL}};
     static PyGetSetDef attributes[] = {{"device", survey_device, NULL, "Backend, name, driver, instruction set and kernels.", NULL},
                                        {"rejected", survey_rejected, NULL, "A message for each wrong or unconfirmed plan.", NULL},
+                                       {"untried", survey_untried, NULL, "A message for each cell with candidates left out.", NULL},
                                        {NULL, NULL, NULL, NULL, NULL}};
     static PyType_Slot slots[] = {{Py_tp_new, (void *)survey_new}, {Py_tp_dealloc, (void *)survey_dealloc}, {Py_tp_methods, methods},
                                   {Py_tp_getset, attributes}, {Py_tp_doc, "What spiraltorch.tune measures with."}, {0, NULL}};
