@@ -31,17 +31,21 @@ typedef struct work_times {
 } work_times;
 
 /* clang-format off */
+/* A build that lacks an instruction set does not use its times. */
+__attribute__((unused))
 static const work_times portable_times = {.block_call = 0, .block_element = 19, .block_result = 19, .conversion = 4.2F,
     .network_call = 1500, .network_float_load = 2, .network_load = 1.3F, .network_pair = 0.055F, .network_result = 2.2F, .network_run = 45,
     .network_truncated = 8.3F, .network_wide_pair = 0.12F, .periodic_call = 3700, .periodic_first = 0, .periodic_move = 6.9F,
     .periodic_result = 4.2F, .repeating_byte = 0.083F, .repeating_call = 1600, .repeating_first = 0, .repeating_result = 21,
     .repeating_step = 34, .strided_line = 1.5F};
+__attribute__((unused))
 static const work_times simd128_times = {.block_call = 870, .block_element = 5.8F, .block_result = 17, .conversion = 3.1F,
     .network_call = 320, .network_float_load = 1.2F, .network_load = 0.51F, .network_pair = 0.035F, .network_result = 0.99F,
     .network_run = 99, .network_truncated = 4.6F, .network_wide_pair = 0.055F, .periodic_call = 2500, .periodic_first = 0,
     .periodic_move = 5.1F, .periodic_result = 4.3F, .repeating_byte = 0.12F, .repeating_call = 1900, .repeating_first = 0.96F,
     .repeating_result = 20, .repeating_step = 17, .strided_line = 1.6F, .tree_across = 0.63F, .tree_build = 0.46F, .tree_byte = 0.093F,
     .tree_merge = 0.43F, .tree_step = 1.1F, .tree_tile = 360, .tree_truncated = 3.9F, .tree_wide_merge = 0.17F};
+__attribute__((unused))
 static const work_times avx2_times = {.block_call = 1300, .block_element = 3.9F, .block_result = 7.9F, .conversion = 1.4F,
     .network_call = 260, .network_float_load = 0.84F, .network_load = 0.61F, .network_pair = 0.028F, .network_result = 0.67F,
     .network_run = 59, .network_truncated = 5.4F, .network_wide_pair = 0.032F, .periodic_call = 2900, .periodic_first = 8.5F,
