@@ -36,7 +36,7 @@ _lock = threading.RLock()  # the filters of warnings belong to the whole process
 def largest_input(*arguments: Any) -> int:
     """Return the number of elements of the largest array or table. Objects of groupby and rolling count as their table."""
     sizes = (getattr(getattr(each, "__dict__", {}).get("obj", each), "size", 0) for each in arguments)
-    return max((size for size in sizes if type(size) is int), default=0)
+    return max((int(size) for size in sizes if isinstance(size, (int, np.integer))), default=0)
 
 
 class Costs(NamedTuple):
