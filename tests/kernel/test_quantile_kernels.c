@@ -321,15 +321,16 @@ static void test_sampler_between_two_clusters(void **state) {
 
 /* ---- Whole requests ---- */
 
-/* Returns 0 if the request is left to multiselect. */
+static st_statistic_method method_of(const example *of, st_isa isa) {
+    const unsigned others = 1U << ST_METHOD_SMALL | 1U << ST_METHOD_EXTREMES | 1U << ST_METHOD_BUCKET_FILTER;
+    return st_statistic_method_of(&(st_statistic_job){of->request, of->input, .q = of->q, .declined = others}, isa);
+}
+
+/* Runs a network if that is the request's method, and otherwise the sampler. Returns 0 if that gives up. */
 static int run_dedicated_kernels(const example *of, st_isa isa) {
     st_host host;
     st_pool *pool;
-    const unsigned others = 1U << ST_METHOD_SMALL | 1U << ST_METHOD_EXTREMES | 1U << ST_METHOD_BUCKET_FILTER;
-    const st_statistic_method method =
-        st_statistic_method_of(&(st_statistic_job){of->request, of->input, .q = of->q, .declined = others}, isa);
-    if (method != ST_METHOD_NETWORK && method != ST_METHOD_SAMPLING) return 0;
-    st_quantile_run run = {isa, method == ST_METHOD_NETWORK, &of->request, of->input, of->q, .values = of->values};
+    st_quantile_run run = {isa, method_of(of, isa) == ST_METHOD_NETWORK, &of->request, of->input, of->q, .values = of->values};
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
     assert_int_equal(st_pool_create(&host, 3, &pool), ST_OK);
     const st_backend_services services = {.struct_size = sizeof services, .host = &host, .pool = pool, .threads = 3};
@@ -366,6 +367,7 @@ static void run_in_context(const example *of, st_isa isa) {
 
 static void test_several_quantiles_of_rows_with_a_dominant_value(void **state) {
     (void)state;
+    size_t multiselected = 0;
     random_state = 7;
     for (size_t i = 0; i < 200; i++) {
         example made = make_example_with(8 + random_below(4), 513 + random_below(1500), 0, i % 2 ? ROWS : PADDED_ROWS);
@@ -380,10 +382,12 @@ static void test_several_quantiles_of_rows_with_a_dominant_value(void **state) {
             expect_row(&made, row, entries);
         }
         free(entries);
-        const int is_left = is_dominated && made.size >= 4 && made.count > (made.size == 8 ? 2 : 3);
-        assert_int_equal(run_dedicated_kernels(&made, ST_ISA_PORTABLE), !is_left);
+        const st_statistic_method method = method_of(&made, ST_ISA_PORTABLE);
+        if (method != ST_METHOD_NETWORK && is_dominated) assert_int_equal(method == ST_METHOD_SAMPLING, made.count <= 3);
+        multiselected += is_dominated && method == ST_METHOD_MULTISELECT;
         check_every_isa(made, run_in_context);
     }
+    assert_true(multiselected >= 10);
 }
 
 /* Overwrites the elements that the first searches of each row sample, with `kinds` values from `least` on. */
