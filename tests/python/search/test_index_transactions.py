@@ -142,7 +142,8 @@ def test_a_signal_ends_the_wait_for_the_lock(path, call):
             call(index)
     finally:
         signal.signal(signal.SIGUSR1, previous)
-    assert caught.value.__context__ is None  # it did not wait for the timeout
+    handled = caught.value.__context__  # the signal can arrive while a canceled attempt is being handled
+    assert handled is None or "canceled the wait" in str(handled)  # it did not wait for the timeout
     index.save()
     assert list(st.Index.load(path)) == ["from the handler"]
 
