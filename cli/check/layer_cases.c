@@ -144,7 +144,8 @@ static st_value *find_medians(layer_run *run, median_placer *place, int64_t cols
             place(elements + row * cols, cols, col);
     }
     st_value *x = st_value_to(st_tape_input(run->tape, *tensor), run->device);
-    return is_cpu ? x : median_columns(x, has_ties ? ST_INDICES_FIRST_EQUAL : 0);
+    if (is_cpu) return x;
+    return median_columns(x, has_ties ? ST_INDICES_FIRST_EQUAL : 0);
 }
 
 /* Hardware picks the filter for longer rows by itself. A software adapter may not, and would give each thread only one element. */

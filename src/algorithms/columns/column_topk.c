@@ -122,7 +122,8 @@ static st_status select_from_filled(topk_job *job, const char *copy, char *value
     const size_t better = job->column.call.cpu.count(&job->order, copy, 1, rows, 0, job->order.mask - 1);
     if (better >= k) return select_from(job, copy, NULL, rows, values, indices);
     const int is_sorted = job->request.order == ST_SORTED;
-    const size_t ties = k - better, first_tie = is_sorted ? better : 0, first_better = is_sorted ? 0 : ties;
+    const size_t ties = k - better, first_tie = is_sorted ? better : 0;
+    const size_t first_better = is_sorted ? 0 : ties;
     st_status status = find_worst(job, copy, ties, values + first_tie * size, indices + first_tie);
     if (status != ST_OK || better == 0) return status;
     job->request.k = (int64_t)better;
@@ -271,7 +272,8 @@ static st_status select_with_null_integers(topk_job *job, char *values, int64_t 
     const int32_t first_rule = job->request.kind == ST_TOPK ? ST_NAN_GREATEST : ST_NAN_LEAST;
     const int ranks_nulls_first = job->request.nan_rule == first_rule, is_sorted = job->request.order == ST_SORTED;
     const size_t nulls = ranks_nulls_first ? st_min(k, column->nulls) : k - st_min(k, numbers);
-    const size_t first_null = ranks_nulls_first || !is_sorted ? 0 : k - nulls, first_number = first_null == 0 ? nulls : 0;
+    const size_t first_null = ranks_nulls_first || !is_sorted ? 0 : k - nulls;
+    const size_t first_number = first_null == 0 ? nulls : 0;
     memset(values + first_null * size, 0, nulls * size);
     if (st_chunked_find_nulls(&column->chunked, nulls, indices + first_null) < nulls) return refuse_changed_bitmaps();
     if (job->rejects_nan) return st_column_refuse_row((size_t)indices[0]);

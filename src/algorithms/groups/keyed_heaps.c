@@ -309,7 +309,7 @@ static int64_t rows_per_entry(const st_keyed_rows *rows, int64_t kept) { return 
 /* ---- Dividing the work among threads ---- */
 
 /*
- * Costs, in units of the time to read and filter a row. They fit the cases "top 3 by" of bench/scaling/run.py, and their like with other k,
+ * Costs, in units of the time to read and filter a row. They fit the cases "top 3 by" of bench/scaling/run.py, also with other k,
  * on an AMD EPYC with AVX2.
  */
 enum {

@@ -3,6 +3,7 @@
 import multiprocessing
 import os
 import signal
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -132,6 +133,9 @@ def test_a_worker_can_go_on_after_its_file_was_deleted(path):
 @pytest.mark.parametrize("call", [st.Index.save, st.Index.compact, count_up])
 def test_a_signal_ends_the_wait_for_the_lock(path, call):
     def interrupt(*_):
+        if isinstance(sys.exc_info()[1], BlockingIOError):  # it came between two waits for the lock, so send another
+            threading.Timer(0.01, os.kill, (os.getpid(), signal.SIGUSR1)).start()
+            return
         index.add([1.0], "from the handler")
         raise KeyboardInterrupt
 
@@ -142,8 +146,7 @@ def test_a_signal_ends_the_wait_for_the_lock(path, call):
             call(index)
     finally:
         signal.signal(signal.SIGUSR1, previous)
-    handled = caught.value.__context__  # the signal can arrive while a canceled attempt is being handled
-    assert handled is None or "canceled the wait" in str(handled)  # it did not wait for the timeout
+    assert caught.value.__context__ is None  # it did not wait for the timeout
     index.save()
     assert list(st.Index.load(path)) == ["from the handler"]
 
