@@ -319,6 +319,9 @@ enum {
     ENTRY_COST = 4       /* of clearing and merging an entry of another stripe */
 };
 
+/* Waking threads, and moving the codes to their caches. Measured with 140,000 to a million rows on two threads of that CPU. */
+static const double THREADS_COST = 100000;
+
 /* If a sixteenth of the groups has SKEWED_PERCENT of the rows, most heaps stay nearly empty, and the insertions are so many times fewer. */
 enum { SKEWED_PERCENT = 85, SKEWED_SAVING = 4 };
 
@@ -357,7 +360,8 @@ static workload workload_of(const st_keyed_rows *rows, int64_t kept) {
 
 /* Twice the threads must save a fifth of the time, or they would mostly repeat each other's work. So this minimizes time^3 x threads. */
 static division divide(const st_keyed_rows *rows, int64_t kept) {
-    enum { MAX_SLICES = 8, MAX_WORK_PERCENT = 220 }; /* of one thread's */
+    enum { MAX_SLICES = 8 };
+    enum { MAX_TIME_PERCENT = 85, MAX_WORK_PERCENT = 220 }; /* of one thread's */
     const int32_t threads = rows->workers.threads;
     if (threads <= 1) return (division){1, 1, 0, 0};
     const workload work = workload_of(rows, kept);
@@ -367,6 +371,7 @@ static division divide(const st_keyed_rows *rows, int64_t kept) {
     for (int32_t slices = 1; slices <= MAX_SLICES && (size_t)slices <= rows->groups; slices++) {
         for (int32_t stripes = 1; stripes <= max_stripes && stripes * slices <= threads; stripes++) {
             const double time = time_of(&work, stripes, slices), ratio = time / best.time;
+            if (time + THREADS_COST > best.serial_time * MAX_TIME_PERCENT / 100) continue;
             if (100 * time * stripes * slices > MAX_WORK_PERCENT * best.serial_time) continue;
             if (ratio * ratio * ratio * stripes * slices < best.stripes * best.slices)
                 best = (division){stripes, slices, time, best.serial_time};
