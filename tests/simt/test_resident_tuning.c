@@ -174,6 +174,30 @@ static void prepared_calls_neither_wait_nor_compile_nor_allocate(void **state) {
     assert_int_equal(left(), 0);
 }
 
+/* Unprepared calls would otherwise run behind the thread's work. With one verified row, the thread also runs plans only to compile them. */
+static void the_thread_leaves_the_librarys_stream_alone(void **state) {
+    (void)state;
+    enter_home(bad_rule, "1");
+    setenv("ST_SIMT_CLOCK", "radix", 1);
+    const resident_loop loop = start(ST_SORTED, 0);
+    const st_gpu_self *gpu = loop.context->registry.items[ST_BACKEND_CUDA - 1].backend.self;
+    const st_simt_device *shared = gpu->device;
+    st_resident_limit_verification(loop.context, 1);
+    call_unprepared(&loop);
+    uint64_t tickets = shared->submitted;
+    call_unprepared(&loop);
+    const uint64_t tickets_per_call = shared->submitted - tickets;
+    for (const int64_t deadline = st_deadline(); !has_switched(&loop); ST_REQUIRE_BEFORE(deadline)) {
+        tickets = shared->submitted;
+        call_unprepared(&loop);
+        usleep(1000);
+        assert_int_equal(shared->submitted - tickets, tickets_per_call);
+    }
+    assert_true(shared->background->stream != shared->stream);
+    close_loop(&loop);
+    assert_int_equal(left(), 0);
+}
+
 /* Most of the time, a capture in the strictest mode is open while the learner's thread works. */
 static void captures_take_no_part_and_are_not_disturbed(void **state) {
     (void)state;
@@ -454,6 +478,7 @@ int main(void) {
         cmocka_unit_test_teardown(a_loop_under_a_bad_rule_ends_on_the_best_family, leave_home),
         cmocka_unit_test_setup_teardown(unsorted_calls_with_lengths_learn_their_own_rule, begin_hip, leave_home),
         cmocka_unit_test_teardown(prepared_calls_neither_wait_nor_compile_nor_allocate, leave_home),
+        cmocka_unit_test_teardown(the_thread_leaves_the_librarys_stream_alone, leave_home),
         cmocka_unit_test_teardown(captures_take_no_part_and_are_not_disturbed, leave_home),
         cmocka_unit_test_setup_teardown(an_old_rocm_is_left_alone, begin_hip, leave_home),
         cmocka_unit_test_teardown(a_wrong_candidate_never_runs, leave_home),

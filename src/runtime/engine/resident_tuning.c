@@ -16,6 +16,7 @@
 #include "base/fork_detection.h"
 #include "base/hash64.h"
 #include "base/memory.h"
+#include "device/background_work.h"
 #include "device/gpu_rules.h"
 #include "engine/online_tuning.h"
 #include "engine/verification.h"
@@ -146,7 +147,10 @@ void st_resident_prepare(void *user) {
     alternative *made = &self->alternatives[self->count];
     const st_backend *backend = backend_at(context, made->position);
     trial_tools *tools = &self->tools[made->position];
-    made->outcome = open_timers(context, backend->self, tools) ? verify(context, made) : ST_CHECK_FAILED;
+    const int has_timers = open_timers(context, backend->self, tools);
+    st_set_background_work(1);
+    made->outcome = has_timers ? verify(context, made) : ST_CHECK_FAILED;
+    st_set_background_work(0);
     if (made->outcome == ST_CHECK_SAME && made->preparer != NULL && !prepare(backend, tools, made)) made->outcome = ST_CHECK_FAILED;
     for (alternative *each = self->alternatives; each < made; each++) { /* a rule covers many shapes, so one wrong answer counts for all */
         const int is_wrong = each->outcome == ST_CHECK_DIFFERENT || made->outcome == ST_CHECK_DIFFERENT;

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/fail.h"
+#include "device/background_work.h"
 #include "simt/native/in_flight.h"
 #include "simt/native/simt_kernels.h"
 #include "simt/native/uploads.h"
@@ -14,9 +15,13 @@
 static void *handle_of(uint64_t address) { return (void *)(uintptr_t)address; }
 static uint64_t address_of(const void *handle) { return (uint64_t)(uintptr_t)handle; }
 
+/* The device whose stream, tickets and pool this thread uses. */
+static st_simt_device *for_thread(st_simt_device *device) { return st_is_background_work() ? device->background : device; }
+
 static st_status open_device(void *argument, st_gpu_opened *opened) {
     const st_simt_device *device = argument;
-    const st_status status = st_simt_device_open(argument);
+    st_status status = st_simt_device_open(argument);
+    if (status == ST_OK && st_is_background_work()) status = st_simt_open_background(argument);
     if (status == ST_OK) *opened = device->opened;
     return status;
 }
@@ -65,19 +70,19 @@ static void free_use(void *argument, int32_t use, void *handle) {
 }
 
 static st_status make(void *device, uint64_t bytes, void **buffer) {
-    st_simt_forget_graphs(device);
+    st_simt_forget_graphs(for_thread(device));
     return make_use(device, ST_GPU_USE_STORAGE, bytes, buffer);
 }
 
-static void free_buffer(void *device, void *buffer) { free_use(device, ST_GPU_USE_STORAGE, buffer); }
+static void free_buffer(void *device, void *buffer) { free_use(for_thread(device), ST_GPU_USE_STORAGE, buffer); }
 
 static st_status take(void *argument, int32_t use, uint64_t bytes, st_gpu_buffer **buffer) {
-    st_simt_device *device = argument;
+    st_simt_device *device = for_thread(argument);
     return st_gpu_pool_take(&device->pool, use, bytes, device->opened.buffer_bytes, buffer);
 }
 
 static void give(void *argument, st_gpu_buffer *buffer) {
-    st_simt_device *device = argument;
+    st_simt_device *device = for_thread(argument);
     if (buffer != NULL && st_simt_is_left_behind(device))
         st_gpu_pool_dispose(&device->pool, buffer);
     else
@@ -86,20 +91,24 @@ static void give(void *argument, st_gpu_buffer *buffer) {
 
 /* ---- copies ------------------------------------------------------------------------------------------------------- */
 
-static st_status upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
+static st_status upload_for_pool(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
     return st_simt_upload(device, address_of(buffer) + offset, memory, bytes);
 }
 
-const st_gpu_maker st_simt_maker = {make_use, free_use, upload};
+const st_gpu_maker st_simt_maker = {make_use, free_use, upload_for_pool};
 
-static st_status begin_upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
-    return st_simt_begin_upload(device, address_of(buffer) + offset, memory, bytes);
+static st_status upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
+    return upload_for_pool(for_thread(device), buffer, offset, memory, bytes);
 }
 
-static void end_uploads(void *device) { st_simt_finish_quietly(device); }
+static st_status begin_upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
+    return st_simt_begin_upload(for_thread(device), address_of(buffer) + offset, memory, bytes);
+}
+
+static void end_uploads(void *device) { st_simt_finish_quietly(for_thread(device)); }
 
 static st_status download(void *device, void *buffer, uint64_t offset, void *memory, uint64_t bytes) {
-    return st_simt_download(device, address_of(buffer) + offset, memory, bytes);
+    return st_simt_download(for_thread(device), address_of(buffer) + offset, memory, bytes);
 }
 
 /* ---- commands ----------------------------------------------------------------------------------------------------- */
@@ -131,12 +140,13 @@ static st_status record(void *argument, const st_gpu_program *program, const st_
     if (status == ST_OK) {
         st_simt_visit visit;
         uint32_t launched = 0;
+        void *const stream = for_thread(device)->stream;
         int error = st_simt_enter(device, &visit);
         const int inside = error == ST_CUDA_SUCCESS;
-        if (inside) error = st_simt_start_timer(device, bindings->timer, device->stream);
+        if (inside) error = st_simt_start_timer(device, bindings->timer, stream);
         for (; launched < program->count && error == ST_CUDA_SUCCESS; launched += error == ST_CUDA_SUCCESS)
-            error = st_simt_launch(device, kernels[launched], &program->steps[launched], bindings, device->stream);
-        if (error == ST_CUDA_SUCCESS) error = st_simt_stop_timer(device, bindings->timer, device->stream);
+            error = st_simt_launch(device, kernels[launched], &program->steps[launched], bindings, stream);
+        if (error == ST_CUDA_SUCCESS) error = st_simt_stop_timer(device, bindings->timer, stream);
         if (inside) st_simt_leave(device, &visit);
         status = st_simt_answer(device, error, "a launch");
     }
@@ -145,7 +155,7 @@ static st_status record(void *argument, const st_gpu_program *program, const st_
 }
 
 static st_status copy(void *argument, void *commands, const char *what, const st_gpu_span *from, void *to, uint64_t offset) {
-    st_simt_device *device = argument;
+    st_simt_device *device = for_thread(argument);
     st_simt_visit visit;
     (void)commands;
     int error = st_simt_enter(device, &visit);
@@ -160,19 +170,19 @@ static st_status copy(void *argument, void *commands, const char *what, const st
 static st_status submit(void *device, void *commands, const char *what, st_gpu_ticket *ticket) {
     st_gpu_ticket made;
     (void)commands;
-    return st_simt_mark(device, ticket == NULL ? &made : ticket, what);
+    return st_simt_mark(for_thread(device), ticket == NULL ? &made : ticket, what);
 }
 
-static st_status mark(void *device, st_gpu_ticket *ticket) { return st_simt_mark(device, ticket, "a run"); }
+static st_status mark(void *device, st_gpu_ticket *ticket) { return st_simt_mark(for_thread(device), ticket, "a run"); }
 
 static st_status wait_for(void *device, st_gpu_ticket ticket, double seconds, int *done) {
-    return st_simt_wait(device, ticket, seconds, done);
+    return st_simt_wait(for_thread(device), ticket, seconds, done);
 }
 
 static st_status finish(void *device, st_gpu_ticket ticket, const char *what) {
     int done;
     (void)what;
-    return st_simt_wait(device, ticket, INFINITY, &done);
+    return st_simt_wait(for_thread(device), ticket, INFINITY, &done);
 }
 
 static st_status map(void *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {

@@ -264,8 +264,25 @@ st_status st_simt_device_open(st_simt_device *device) {
     return status;
 }
 
+st_status st_simt_open_background(st_simt_device *device) {
+    st_simt_device *made;
+    if (device->background != NULL) return st_simt_device_check(device->background);
+    st_status status = st_simt_device_new(&device->host, device->library, &made);
+    if (status != ST_OK) return status;
+    made->info = device->info;
+    made->number = device->number;
+    memcpy(made->uuid, device->uuid, sizeof made->uuid);
+    status = st_simt_device_open(made);
+    if (status == ST_OK)
+        device->background = made;
+    else
+        st_simt_device_close(made);
+    return status;
+}
+
 void st_simt_device_close(st_simt_device *device) {
     if (device == NULL) return;
+    st_simt_device_close(device->background);
     const st_host host = device->host;
     st_simt_library *library = device->library;
     const int left_behind = st_simt_is_left_behind(device);

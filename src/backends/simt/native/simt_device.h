@@ -3,8 +3,9 @@
  * simt_device.h - the run-time state of a CUDA or HIP device. It is initialized at first use and shared by threads. Device loss is
  * permanent.
  *
- * All library work runs on one stream. Driver calls happen inside a "visit", which makes the device's context current and restores the
- * previous one afterward. A visit also relaxes the capture mode, so that it cannot invalidate another thread's graph capture.
+ * All library work runs on one stream, except background work (device/background_work.h). Driver calls happen inside a "visit", which
+ * makes the device's context current and restores the previous one afterward. A visit also relaxes the capture mode, so that it cannot
+ * invalidate another thread's graph capture.
  */
 #ifndef ST_BACKENDS_SIMT_NATIVE_SIMT_DEVICE_H
 #define ST_BACKENDS_SIMT_NATIVE_SIMT_DEVICE_H
@@ -55,6 +56,7 @@ struct st_simt_device {
     st_gpu_buffer *sent_first, *sent_last; /* staging blocks; see uploads.c */
     uint64_t sent_bytes;
     st_gpu_pool pool;
+    st_simt_device *_Atomic background; /* the same GPU with another stream and pool, but this device's kernels; NULL until it is used */
 
     pthread_mutex_t using; /* guards the tracking of callers' streams and graphs */
     st_simt_caller *_Atomic callers;
@@ -73,6 +75,9 @@ st_status st_simt_device_new(const st_host *host, st_simt_library *library, st_s
 
 /* Initializes CUDA on the device if needed. ST_E_DEVICE is permanent; after ST_E_MEMORY the call may be retried. */
 st_status st_simt_device_open(st_simt_device *device);
+
+/* Creates and opens device->background if needed. The device must be open. Errors as for st_simt_device_open. */
+st_status st_simt_open_background(st_simt_device *device);
 
 /* Returns ST_E_DEVICE if the device was lost, or was initialized before a fork. */
 st_status st_simt_device_check(const st_simt_device *device);

@@ -50,6 +50,7 @@ static void unload_later(st_simt_device *device, st_simt_kernel *kernel) {
     st_simt_visit visit;
     if (kernel == NULL || st_simt_enter(device, &visit) != ST_CUDA_SUCCESS) return;
     device->library->cuda.stream_finish(device->stream);
+    if (device->background != NULL) device->library->cuda.stream_finish(device->background->stream);
     st_simt_finish_callers(device);
     unload(device, kernel);
     st_simt_leave(device, &visit);
