@@ -187,12 +187,14 @@ static void the_thread_leaves_the_librarys_stream_alone(void **state) {
     uint64_t tickets = shared->submitted;
     call_unprepared(&loop);
     const uint64_t tickets_per_call = shared->submitted - tickets;
+    const unsigned long allocated = costly_calls("Alloc");
     for (const int64_t deadline = st_deadline(); !has_switched(&loop); ST_REQUIRE_BEFORE(deadline)) {
         tickets = shared->submitted;
         call_unprepared(&loop);
         usleep(1000);
         assert_int_equal(shared->submitted - tickets, tickets_per_call);
     }
+    assert_int_equal(costly_calls("Alloc"), allocated);
     assert_true(shared->background->stream != shared->stream);
     close_loop(&loop);
     assert_int_equal(left(), 0);

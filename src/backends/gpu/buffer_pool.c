@@ -37,14 +37,18 @@ static void dispose_all(st_gpu_pool *pool, st_gpu_buffer *list) {
     }
 }
 
-/* Takes all idle buffers of all uses out of the pool. */
-static void empty_shelves(st_gpu_pool *pool) {
-    st_gpu_buffer *lists[ST_GPU_USES];
+static void take_all_idle(st_gpu_pool *pool, st_gpu_buffer *lists[ST_GPU_USES]) {
     pthread_mutex_lock(&pool->shelves);
-    memcpy(lists, pool->idle, sizeof lists);
+    memcpy(lists, pool->idle, sizeof pool->idle);
     memset(pool->idle, 0, sizeof pool->idle);
     memset(pool->idle_bytes, 0, sizeof pool->idle_bytes);
     pthread_mutex_unlock(&pool->shelves);
+}
+
+/* Takes all idle buffers of all uses out of the pool. */
+static void empty_shelves(st_gpu_pool *pool) {
+    st_gpu_buffer *lists[ST_GPU_USES];
+    take_all_idle(pool, lists);
     for (int use = 0; use < ST_GPU_USES; use++) dispose_all(pool, lists[use]);
 }
 
@@ -121,4 +125,40 @@ void st_gpu_pool_give(st_gpu_pool *pool, st_gpu_buffer *buffer) {
     }
     pthread_mutex_unlock(&pool->shelves);
     dispose_all(pool, gone);
+}
+
+static int count_of_size(const st_gpu_buffer *list, uint64_t bytes) {
+    int count = 0;
+    for (; list != NULL; list = list->next) count += list->bytes == bytes;
+    return count;
+}
+
+/* Moves as many buffers of each size from `list` to *surplus as `idle` has. */
+static void take_surplus(const st_gpu_buffer *idle, st_gpu_buffer **list, st_gpu_buffer **surplus) {
+    while (*list != NULL) {
+        st_gpu_buffer *buffer = *list;
+        if (count_of_size(idle, buffer->bytes) <= count_of_size(*surplus, buffer->bytes)) {
+            list = &buffer->next;
+            continue;
+        }
+        *list = buffer->next;
+        buffer->next = *surplus;
+        *surplus = buffer;
+    }
+}
+
+void st_gpu_pool_merge(st_gpu_pool *pool, st_gpu_pool *other) {
+    st_gpu_buffer *lists[ST_GPU_USES];
+    take_all_idle(other, lists);
+    for (int use = 0; use < ST_GPU_USES; use++) {
+        st_gpu_buffer *surplus = NULL;
+        pthread_mutex_lock(&pool->shelves);
+        take_surplus(pool->idle[use], &lists[use], &surplus);
+        pthread_mutex_unlock(&pool->shelves);
+        dispose_all(other, surplus);
+        for (st_gpu_buffer *buffer = lists[use], *next; buffer != NULL; buffer = next) {
+            next = buffer->next;
+            st_gpu_pool_give(pool, buffer);
+        }
+    }
 }

@@ -37,6 +37,12 @@ st_status st_gpu_pool_take(st_gpu_pool *pool, int32_t use, uint64_t bytes, uint6
 /* Returns a buffer to the pool. Beyond 512 MiB of idle buffers per use, the oldest are freed. NULL is allowed. */
 void st_gpu_pool_give(st_gpu_pool *pool, st_gpu_buffer *buffer);
 
+/*
+ * Empties another pool of the same GPU, whose work must have finished. Afterward, `pool` has at least as many idle buffers of each size as
+ * that had, and the others are freed.
+ */
+void st_gpu_pool_merge(st_gpu_pool *pool, st_gpu_pool *other);
+
 /* Frees a buffer without locking. For a forked child, where the lock may never be released. */
 void st_gpu_pool_dispose(st_gpu_pool *pool, st_gpu_buffer *buffer);
 

@@ -127,6 +127,13 @@ typedef struct st_gpu_calls {
     st_status (*open_timer)(void *device, st_gpu_timer *timer);
     int (*read_timer)(void *device, st_gpu_timer *timer, double *ns);
     void (*close_timer)(void *device, st_gpu_timer *timer);
+
+    /*
+     * Between these, the calling thread's work runs on a second stream, and must use only buffers that it takes or makes meanwhile. One
+     * thread at a time may do this. Call end_background only after ST_OK. Both are NULL if the device has a single queue.
+     */
+    st_status (*begin_background)(void *device);
+    void (*end_background)(void *device);
 } st_gpu_calls;
 
 #endif

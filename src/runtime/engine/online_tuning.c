@@ -11,7 +11,6 @@
 #include "base/fast_paths.h"
 #include "base/memory.h"
 #include "base/poison.h"
-#include "device/background_work.h"
 #include "device/gpu_substitutes.h"
 #include "engine/planning.h"
 #include "engine/resident_tuning.h"
@@ -67,10 +66,7 @@ static void check_resident_winner(void *user, const st_plan *winner, const st_ch
     char where[ST_REASON_BYTES];
     (void)unlearned;
     reason[0] = '\0';
-    st_set_background_work(1);
-    const st_status status = st_verify_in_range(&check, where);
-    st_set_background_work(0);
-    if (status != ST_OK)
+    if (st_resident_verify_in_range(&check, where) != ST_OK)
         snprintf(reason, ST_SETBACK_BYTES, "it could not be checked: %.200s", st_last_message());
     else if (where[0] != '\0')
         snprintf(reason, ST_SETBACK_BYTES, "it is wrong %s", where);

@@ -16,9 +16,9 @@
 #include "base/fork_detection.h"
 #include "base/hash64.h"
 #include "base/memory.h"
-#include "device/background_work.h"
 #include "device/gpu_rules.h"
 #include "engine/online_tuning.h"
+#include "engine/planning.h"
 #include "engine/verification.h"
 #include "rank/request.h"
 
@@ -110,6 +110,14 @@ static int open_timers(const st_context *context, const st_gpu_self *gpu, trial_
     return status == ST_OK;
 }
 
+static st_status begin_background(const st_gpu_self *gpu) {
+    return gpu->calls->begin_background == NULL ? ST_OK : gpu->calls->begin_background(gpu->device);
+}
+
+static void end_background(const st_gpu_self *gpu) {
+    if (gpu->calls->end_background != NULL) gpu->calls->end_background(gpu->device);
+}
+
 static int verify(st_context *context, const alternative *made) {
     st_plan plan = made->plan;
     st_rank_request *request = &plan.request;
@@ -118,10 +126,7 @@ static int verify(st_context *context, const alternative *made) {
     const int64_t rows = context->resident->max_verified_bytes / row_bytes;
     if (rows < request->rows) request->rows = rows > 1 ? rows : 1;
     if (st_verify_plan(context, &plan, made->has_lengths, &wrong_on) != ST_OK) return ST_CHECK_FAILED;
-    if (wrong_on != NULL) {
-        st_learning_tell_wrong(context, made->position, &made->plan);
-        return ST_CHECK_DIFFERENT;
-    }
+    if (wrong_on != NULL) return ST_CHECK_DIFFERENT;
     const int is_compiled = made->preparer != NULL || request->rows == made->plan.request.rows; /* more rows may take other kernels */
     return is_compiled || st_compile_plan(context, &made->plan) == ST_OK ? ST_CHECK_SAME : ST_CHECK_FAILED;
 }
@@ -147,10 +152,12 @@ void st_resident_prepare(void *user) {
     alternative *made = &self->alternatives[self->count];
     const st_backend *backend = backend_at(context, made->position);
     trial_tools *tools = &self->tools[made->position];
-    const int has_timers = open_timers(context, backend->self, tools);
-    st_set_background_work(1);
-    made->outcome = has_timers ? verify(context, made) : ST_CHECK_FAILED;
-    st_set_background_work(0);
+    made->outcome = ST_CHECK_FAILED;
+    if (open_timers(context, backend->self, tools) && begin_background(backend->self) == ST_OK) {
+        made->outcome = verify(context, made);
+        end_background(backend->self);
+    }
+    if (made->outcome == ST_CHECK_DIFFERENT) st_learning_tell_wrong(context, made->position, &made->plan);
     if (made->outcome == ST_CHECK_SAME && made->preparer != NULL && !prepare(backend, tools, made)) made->outcome = ST_CHECK_FAILED;
     for (alternative *each = self->alternatives; each < made; each++) { /* a rule covers many shapes, so one wrong answer counts for all */
         const int is_wrong = each->outcome == ST_CHECK_DIFFERENT || made->outcome == ST_CHECK_DIFFERENT;
@@ -159,6 +166,17 @@ void st_resident_prepare(void *user) {
     }
     self->count++;
     self->is_asked = 0;
+}
+
+st_status st_resident_verify_in_range(const st_robustness_check *check, char where[ST_REASON_BYTES]) {
+    int32_t position;
+    st_status status = st_device_find(check->context, check->plan->device, &position);
+    if (status != ST_OK) return status;
+    const st_gpu_self *gpu = backend_at(check->context, position)->self;
+    if ((status = begin_background(gpu)) != ST_OK) return status;
+    status = st_verify_in_range(check, where);
+    end_background(gpu);
+    return status;
 }
 
 /* ---- in calls --------------------------------------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #define ST_ENGINE_RESIDENT_TUNING_H
 
 #include "engine/context_state.h"
+#include "engine/robustness.h"
 #include "gpu/gpu_run.h"
 
 /* What differs for calls of prepared plans, which run on the caller's stream and in the caller's scratch memory. */
@@ -43,5 +44,8 @@ void st_resident_limit_verification(st_context *context, int64_t bytes);
 
 /* The learner's errand, with the context as user: compiles and verifies the plan that a call has asked for. */
 void st_resident_prepare(void *user);
+
+/* st_verify_in_range for the learner's thread, on its own stream. */
+st_status st_resident_verify_in_range(const st_robustness_check *check, char where[ST_REASON_BYTES]);
 
 #endif

@@ -83,6 +83,8 @@ st_status st_verify_plan(st_context *context, const st_plan *plan, int with_leng
     uint64_t state = elements;
     for (int64_t row = 0; row < request->rows; row++) lengths[row] = (int64_t)(st_random_bits(&state) % (uint64_t)(request->cols + 1));
     st_rank_buffers on_cpu = buffers_for(request, input, expected, outputs), on_gpu = buffers_for(request, input, found, outputs);
+    st_rank_request serial = *request;
+    serial.threads = 1; /* a host's parallel_for could run the program's own GPU calls in this thread, which may be on another stream */
     const int32_t was_poisoning = st_set_buffer_poisoning(1);
     st_status status = ST_OK;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && status == ST_OK && *wrong_on == NULL; i++) {
@@ -90,7 +92,7 @@ st_status st_verify_plan(st_context *context, const st_plan *plan, int with_leng
         on_cpu.lengths = on_gpu.lengths = kinds[i].has_lengths ? lengths : NULL;
         fill(&kinds[i], size, elements, input);
         memset(expected, ST_POISON_BYTE, 2 * answer_bytes);
-        status = st_select_on_cpu(context, request, &on_cpu);
+        status = st_select_on_cpu(context, &serial, &on_cpu);
         if (status == ST_OK) status = run_exactly(context, *plan, &on_gpu);
         if (status == ST_OK && memcmp(expected, found, answer_bytes) != 0) *wrong_on = kinds[i].name;
     }

@@ -7,7 +7,6 @@
 #include <stdint.h>
 
 #include "base/fail.h"
-#include "device/background_work.h"
 #include "simt/native/in_flight.h"
 #include "simt/native/simt_kernels.h"
 #include "simt/native/uploads.h"
@@ -15,13 +14,30 @@
 static void *handle_of(uint64_t address) { return (void *)(uintptr_t)address; }
 static uint64_t address_of(const void *handle) { return (uint64_t)(uintptr_t)handle; }
 
+static _Thread_local const st_simt_device *in_background;
+
 /* The device whose stream, tickets and pool this thread uses. */
-static st_simt_device *for_thread(st_simt_device *device) { return st_is_background_work() ? device->background : device; }
+static st_simt_device *for_thread(st_simt_device *device) { return device == in_background ? device->background : device; }
+
+static st_status begin_background(void *device) {
+    st_status status = st_simt_device_open(device);
+    if (status == ST_OK) status = st_simt_open_background(device);
+    if (status == ST_OK) in_background = device;
+    return status;
+}
+
+/* Later calls of the same plans then find their scratch memory, and can free it if the GPU is full. */
+static void end_background(void *argument) {
+    st_simt_device *device = argument, *background = device->background;
+    in_background = NULL;
+    st_simt_finish_quietly(background);
+    st_simt_uploads_close(background);
+    st_gpu_pool_merge(&device->pool, &background->pool);
+}
 
 static st_status open_device(void *argument, st_gpu_opened *opened) {
     const st_simt_device *device = argument;
-    st_status status = st_simt_device_open(argument);
-    if (status == ST_OK && st_is_background_work()) status = st_simt_open_background(argument);
+    const st_status status = st_simt_device_open(argument);
     if (status == ST_OK) *opened = device->opened;
     return status;
 }
@@ -268,4 +284,6 @@ const st_gpu_calls st_simt_calls = {.open = open_device,
                                     .unmap = unmap,
                                     .open_timer = open_timer,
                                     .read_timer = read_timer,
-                                    .close_timer = close_timer};
+                                    .close_timer = close_timer,
+                                    .begin_background = begin_background,
+                                    .end_background = end_background};

@@ -3,9 +3,9 @@
  * simt_device.h - the run-time state of a CUDA or HIP device. It is initialized at first use and shared by threads. Device loss is
  * permanent.
  *
- * All library work runs on one stream, except background work (device/background_work.h). Driver calls happen inside a "visit", which
- * makes the device's context current and restores the previous one afterward. A visit also relaxes the capture mode, so that it cannot
- * invalidate another thread's graph capture.
+ * All library work runs on one stream, except background work (gpu_calls.h). Driver calls happen inside a "visit", which makes the
+ * device's context current and restores the previous one afterward. A visit also relaxes the capture mode, so that it cannot invalidate
+ * another thread's graph capture.
  */
 #ifndef ST_BACKENDS_SIMT_NATIVE_SIMT_DEVICE_H
 #define ST_BACKENDS_SIMT_NATIVE_SIMT_DEVICE_H
