@@ -329,3 +329,7 @@ def test_columns_in_different_units_are_not_ranked_together(name):
     in_meters = pd.DataFrame({label: pd.Series(QUANTITIES[name](np.ones(3), "m")) for label in frame}, copy=False)
     with pytest.raises(ValueError, match="frame 1 has unit m, but frame 0 has km"):
         st.median([frame, in_meters], 0)
+
+
+def test_iqr_reads_an_iterator_of_quantiles_once():
+    assert st.iqr(np.arange(9.0), q=(each / 100 for each in np.array([25, 75]))) == 4

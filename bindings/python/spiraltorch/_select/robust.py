@@ -131,7 +131,7 @@ def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     try:
         low, high = q
         if type(low) is not float or type(high) is not float:
-            low, high = map(float, units.fractions(q))
+            low, high = map(float, units.fractions((low, high)))
     except (TypeError, ValueError):
         raise ValueError(f"q: expected two quantiles, such as (0.25, 0.75), got {q!r}") from None
     statistic = "iqr", nan, method, (low, high) if low < high else (high, low), False, 0.0, divisor_of(scale, NORMAL_IQR)
