@@ -246,6 +246,13 @@ def test_two_threads_share_sparse_integers_only_where_they_gain(make: Callable[[
     assert [each for each in paths if each.startswith("keys/")] == [path]
 
 
+@pytest.mark.parametrize(("rows", "is_shared"), [(140_000, False), (1_000_000, True)])
+def test_two_threads_share_heaps_only_where_they_gain(rows: int, is_shared: bool) -> None:
+    paths = _engine.trace(lambda: st.topk(noise(rows), 2, by=integers(3000, rows)))["paths"].split()
+    assert "groups/heaps" in paths
+    assert bool({"groups/heap_slices", "groups/heap_stripes"} & set(paths)) == is_shared
+
+
 def test_disabling_avx2_disables_f16c(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ST_CPU_DISABLE", "avx2")
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:

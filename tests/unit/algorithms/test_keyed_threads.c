@@ -191,12 +191,12 @@ static void expect_error(st_status status, st_status wanted, const char *text) {
     if (strstr(st_last_message(), text) == NULL) fail_msg("\"%s\" does not contain \"%s\"", st_last_message(), text);
 }
 
-/* The first groups get heaps or ranges of their own. With very skewed codes, each of two threads has heaps for all groups. */
+/* The first groups get heaps or ranges of their own. With very skewed codes, each of three threads has heaps for all groups. */
 static void test_skewed_groups(void **state) {
     for (unsigned turn = 0; turn < 2 * VALUE_KINDS; turn++) {
         make_codes(turn % 2 == 0 ? SKEWED : VERY_SKEWED, turn % 2 == 0 ? MAX_GROUPS : 5000);
         make_values(turn / 2);
-        check_rank(*state, ST_TOPK, 3, 2);
+        check_rank(*state, ST_TOPK, 3, turn % 2 == 0 ? 2 : 3);
         check_rank(*state, ST_BOTTOMK, 7, turn % 3 == 0 ? 1 : 16);
         check_quantiles(*state, turn % 2 == 0 ? ST_QUANTILE_NAN_OMITTED : ST_QUANTILE_NAN_PROPAGATES, 3);
     }
