@@ -31,6 +31,8 @@ class Index:
     ({"lengths": "abc"}, TypeError, "lengths: expected an array"), ({"lengths": [2]}, ValueError, "lengths: got 1 integers.*3 rows"),
     ({"x": numpy.zeros((2, 2, 3)), "lengths": [1, 2]}, ValueError, "lengths: .*have 2; give an array"),
     ({"sorted": X}, ValueError, "truth value"),
+    ({"x": X.T, "k": 4}, ValueError, "k: 4 is not in 0 to 3.*; dim=0 ranks each column"), ({"x": X.T, "k": 5}, ValueError, "ranked$"),
+    ({"k": 4, "dim": 0}, ValueError, "ranked$"),
 ])
 def test_refused(words, error, match):
     with pytest.raises(error, match=match):

@@ -166,3 +166,9 @@ def test_the_flag_leaves_nan_that_is_not_null_to_pandas() -> None:
         assert repr(x.median()) == repr(median)
         pd.testing.assert_series_equal(x.nlargest(3), largest)
         assert "column/threshold" not in paths_of(lambda: x.nlargest(3))
+
+
+def test_a_lazy_frame_is_told_to_collect():
+    polars = pytest.importorskip("polars")
+    with pytest.raises(TypeError, match=r"x: is a lazy frame.*collect\(\) first"):
+        st.median(polars.LazyFrame({"a": [1, 2]}))

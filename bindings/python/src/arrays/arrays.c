@@ -131,6 +131,10 @@ int st_py_array_align(st_py_array *array, const char *name, int writable, const 
 }
 
 int st_py_refuse_object(const char *name, PyObject *object) {
+    if (PyObject_HasAttrString((PyObject *)Py_TYPE(object), "sink_parquet")) { /* the lazy frames of polars and narwhals */
+        PyErr_Format(PyExc_TypeError, "%s: is a lazy frame, which has no data yet; call its collect() first", name);
+        return -1;
+    }
     PyErr_Format(PyExc_TypeError, "%s: expected an array (of NumPy, torch or another library with DLPack, a buffer such as array.array, or "
                  "what NumPy can view), got %R", name, Py_TYPE(object));
     return -1;

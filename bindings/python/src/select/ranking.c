@@ -47,18 +47,20 @@ static int find_axis(const question *asked, call *made) {
     return asked->dim == Py_None ? 0 : st_py_read_axis(asked->dim, asked->axis_name, dims, &made->axis);
 }
 
-/* The number of a rank, in [0, most]. */
-static int read_rank(PyObject *value, const char *name, int64_t most, int64_t *number) {
+/* The number of a rank, in [0, most]. `height` is the number of rows if they are a matrix's, and else 0. */
+static int read_rank(PyObject *value, const char *name, int64_t most, int64_t height, int64_t *number) {
     if (st_py_read_integer(value, name, number) < 0) return -1;
     if (*number >= 0 && *number <= most) return 0;
-    PyErr_Format(PyExc_ValueError, "%s: %lld is not in 0 to %lld, the elements that are ranked", name, (long long)*number, (long long)most);
+    PyErr_Format(PyExc_ValueError, "%s: %lld is not in 0 to %lld, the elements that are ranked%s", name, (long long)*number, (long long)most,
+                 *number > 0 && *number <= height ? "; dim=0 ranks each column instead of each row" : "");
     return -1;
 }
 
 static int read_ranks(const question *asked, const call *made, st_rank_request *request) {
-    if (asked->kind != ST_WINDOW) return read_rank(asked->k, "k", made->rows.cols, &request->k);
+    const int64_t cols = made->rows.cols, height = made->x.dims == 2 && made->axis == 1 && !asked->is_2d ? made->x.shape[0] : 0;
+    if (asked->kind != ST_WINDOW) return read_rank(asked->k, "k", cols, height, &request->k);
     request->descending = asked->descending;
-    if (read_rank(asked->lo, "lo", made->rows.cols, &request->lo) < 0 || read_rank(asked->hi, "hi", made->rows.cols, &request->hi) < 0)
+    if (read_rank(asked->lo, "lo", cols, height, &request->lo) < 0 || read_rank(asked->hi, "hi", cols, height, &request->hi) < 0)
         return -1;
     if (request->lo <= request->hi) return 0;
     PyErr_Format(PyExc_ValueError, "hi: %lld is less than lo, %lld", (long long)request->hi, (long long)request->lo);
@@ -214,7 +216,7 @@ static int open_input(st_py_state *state, const question *asked, st_py_table *co
 
 static int read_column_request(const question *asked, int64_t rows, st_py_selection *selection) {
     st_rank_request_init(&selection->request, asked->kind, 1, rows, 0);
-    return read_rank(asked->k, "k", rows, &selection->request.k) < 0 ? -1 : read_options(asked, selection);
+    return read_rank(asked->k, "k", rows, 0, &selection->request.k) < 0 ? -1 : read_options(asked, selection);
 }
 
 static PyObject *answer_column(st_py_state *state, const question *asked, const st_py_table *column) {
