@@ -154,8 +154,9 @@ static void test_tree_serves_only_its_windows(void **state) {
     job = new_job(ST_F64, ST_QUANTILE_LINEAR, 1, MAX_ELEMENTS, 252, 0).rolling;
     assert_true(st_rolling_tree_time(&job) < 30 * MAX_ELEMENTS);
     const double per_element = st_rolling_tree_time(&job) / MAX_ELEMENTS;
-    job = new_job(ST_F64, ST_QUANTILE_LINEAR, 1, 252, 252, 0).rolling; /* most lanes would be idle */
-    assert_true(st_rolling_tree_time(&job) / 252 > 3 * per_element);
+    job = new_job(ST_F64, ST_QUANTILE_LINEAR, 1, 252, 252, 0).rolling; /* all lanes but one would be idle */
+    const double lanes = job.resources->isa == ST_ISA_SIMD128 ? 2 : 4; /* or more */
+    assert_true(st_rolling_tree_time(&job) / 252 > 0.75 * lanes * per_element);
 }
 
 static void check_deviations(st_moving_job *job) {
