@@ -224,3 +224,26 @@ def test_a_number_that_is_a_name_and_another_position_gets_a_note():
     assert "--by 2 was taken as the name of field 4" in run("topk", "-k", 1, "-c", 4, "--by", 2, input=text, check=0).err
     assert run("topk", "-k", 1, "-c", 4, input=text, check=0).err == ""
     assert run("topk", "-k", 1, "-c", 2022, input="land,2021,2022\nA,10,20\n", check=0).err == ""
+
+
+@pytest.mark.parametrize("names", [["age", "pay", "note"], ["age", "note", "pay"], ["note", "age", "pay"]])
+def test_an_empty_column_does_not_hide_the_index(names):
+    people = [{"age": "21", "pay": "300"}, {"age": "22", "pay": "100"}, {"age": "23", "pay": "200"}]
+    text = align([["", *names], *([str(row), *(person.get(name, "") for name in names)] for row, person in enumerate(people))], "<>>>")
+    text = "".join(line.ljust(text.index("\n")) + "\n" for line in text.splitlines())  # as pandas pads them
+    assert ranked(text, "pay", "age") == ([(300, "21"), (200, "23"), (100, "22")], "")
+
+
+def test_an_empty_column_may_be_one_space_from_the_name_before_it():
+    text = "   pay   age note  id\n0  300  2100        7\n1  100  2200        8\n"
+    assert ranked(text, "pay", "id")[0] == [(300, "7"), (100, "8")]
+
+
+def test_rows_that_are_merely_left_of_their_names_have_no_index():
+    assert ranked("     id pay size\n5427 76  30\n5118 22  81\n7940 50  40\n", "pay", "id")[0][0] == (76, "5427")
+
+
+def test_a_pivot_table_with_numbers_for_names_gets_a_note():
+    text = "year  2023  2024\nshop            \nx       10    20\ny       30    40\n"
+    assert "line 1 was taken as a record; --header yes" in ranked(text, 3, 1)[1]
+    assert ranked(text, 3, 1, "--header", "yes")[0] == [(40, "y"), (20, "x")]

@@ -29,6 +29,7 @@ typedef struct sheet {
     uint8_t header[MAX_PLACES + 1]; /* IN_* */
     uint8_t filled[MAX_PLACES + 1]; /* how many rows have a character at each place */
     uint32_t header_end;
+    int is_frame; /* it is indented and padded as by pandas, so a name without cells is no sign of chance */
 } sheet;
 
 typedef struct strip {
@@ -115,6 +116,18 @@ static void open_gutter(sheet *in, uint32_t start, uint32_t end) {
     }
 }
 
+/* Whether all lines are as wide as the header, with their trailing spaces, as pandas prints them. */
+static int are_equally_wide(const sheet *in) {
+    for (int at = 1; at < in->lines->count; at++) {
+        size_t length;
+        const char *const text = line_of(in, at, &length);
+        uint32_t width = 0;
+        for (size_t i = 0; i < length;) width += st_aligned_step(in->padding, text, length, &i);
+        if (!in->is_left_out[at] && width != in->header_end) return 0;
+    }
+    return 1;
+}
+
 /* Returns 0 if the lines are not those of an aligned table. */
 static int fill_sheet(sheet *in, const st_delimited_options *options) {
     size_t header_length, length;
@@ -140,6 +153,7 @@ static int fill_sheet(sheet *in, const st_delimited_options *options) {
         if (in->header[place] == 0 && in->header[place - 1] != 0) gap = place;
         if (in->header[place] != 0 && in->header[place - 1] == 0 && gap > 0) open_gutter(in, gap, place);
     }
+    in->is_frame = header[0] == ' ' && are_equally_wide(in);
     return 2 * in->rows >= in->lines->count - 1;
 }
 
@@ -228,7 +242,8 @@ static int choose_side(const strip *left, const strip *right) {
 
 /* For words of the header without cells. A name that an option gives is complete. */
 static int place_name(const sheet *in, const strip *left, const strip *own, const strip *right) {
-    const int may_left = left != NULL && has_name(left) && left->name_end + 1 == own->name;
+    const int is_left_complete = left != NULL && in->is_frame && name_sides(left) == ST_ALIGN_RIGHT;
+    const int may_left = left != NULL && has_name(left) && left->name_end + 1 == own->name && !is_left_complete;
     const int may_right = right != NULL && has_name(right) && own->name_end + 1 == right->name;
     const int is_left = may_left && (in->header[left->name_end - 1] & IN_OPTION) == 0;
     const int is_right = may_right && (in->header[right->name] & IN_OPTION) == 0;
@@ -377,7 +392,7 @@ static int find_columns(sheet *in, const st_delimited_options *options, st_align
         if (is_stray || has_two_names(in, own) || (!is_free_text && 2 * own->gapped > own->cells)) evidence->clear_columns = at;
         if (at + 1 < count && may_be_one(in, own, own + 1)) evidence->split_column = at;
         evidence->is_tidy &= has_name(own) ? is_tidy(own) : !is_stray && own->sides != 0;
-        evidence->is_exact &= has_name(own) ? name_sides(own) != 0 : !is_stray;
+        evidence->is_exact &= has_name(own) ? name_sides(own) != 0 || (in->is_frame && own->cells == 0) : !is_stray;
         evidence->is_exact &= 2 * own->gapped <= own->cells;
         evidence->is_full &= own->cells == in->rows;
         score += ST_FIRST_RECORDS * (name_sides(own) != 0);

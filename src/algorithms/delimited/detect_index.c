@@ -33,6 +33,14 @@ static int may_be_frame(const st_first_lines *lines, const st_cell_rules *rules)
            st_cell_classify(rules, &names) == ST_LOOKS_NAME;
 }
 
+int st_may_be_pivot_table(const st_first_lines *lines, const st_cell_rules *rules) {
+    if (lines->count < 3) return 0;
+    const st_plain_field header = trimmed_line(lines, 0), name = trimmed_line(lines, 1);
+    return name.length < lines->records[1].length && !st_has_padding(name.text, name.length) &&
+           count_characters(name.text, lines->records[1].length) == count_characters(header.text, header.length) &&
+           st_cell_classify(rules, &name) == ST_LOOKS_NAME;
+}
+
 /* Whether line 1 is one name, and line 2 has the gap of at least three spaces that follows the labels of a series. */
 static int may_be_series(const st_first_lines *lines, const st_cell_rules *rules) {
     const st_plain_field name = trimmed_line(lines, 0), row = trimmed_line(lines, 1);

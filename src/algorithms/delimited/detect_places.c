@@ -272,6 +272,11 @@ static int has_names_above_numbers(const st_first_lines *lines, const st_dialect
     return found;
 }
 
+static void note_record(const st_first_lines *lines, st_dialect *dialect) {
+    st_dialect_note(dialect, "line %lld was taken as a record; options.header yes takes it as the header",
+                    (long long)lines->records[0].line);
+}
+
 /* Decides whether to read by the alignment that was found, or to count words. */
 OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_first_lines *lines, const st_alignment *alignment,
                                st_alignment_evidence evidence, st_dialect *dialect) {
@@ -279,6 +284,10 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
     request requests[ST_DIALECT_COLUMNS + 2];
     const int has_words = resolve(options, lines, &words);
     const int seems_record = has_words && !words.has_header;
+    if (seems_record && st_may_be_pivot_table(lines, &words.cells)) {
+        note_record(lines, dialect);
+        return;
+    }
     if (seems_record && !may_have_names(lines, &words)) return;
     placed.alignment = *alignment;
     placed.is_placed = 1;
@@ -293,8 +302,7 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
             return;
         }
         if (words.note[0] == '\0' && st_first_lines_are_aligned(lines) && !(evidence.has_index && evidence.is_exact))
-            st_dialect_note(dialect, "line %lld was taken as a record; options.header yes takes it as the header",
-                            (long long)lines->records[0].line);
+            note_record(lines, dialect);
     }
     if (seems_record && !(evidence.has_index && evidence.is_exact)) return;
     int differs = !has_words || !words.has_header, counts_others = 0, spoiled = 0, strays = 0;

@@ -210,6 +210,9 @@ void st_split_column_note(const st_delimited_options *options, const st_first_li
 /* Switches `lines` and `dialect` to an aligned table whose index is named in a line of its own, or returns 0. */
 int st_index_names_find(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
 
+/* Whether line 2 is a name that is padded to the width of line 1, as pandas prints an index's name below named columns. */
+int st_may_be_pivot_table(const st_first_lines *lines, const st_cell_rules *rules);
+
 /* Whether line 1 is the indented name of the ranked column, above lines that are more than a number, as pandas prints one column. */
 int st_may_be_indexed_column(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
 
