@@ -174,7 +174,7 @@ def print_results(results: list[Result], on_all_cores: list[Result]) -> None:
     """The first paragraph is also the README's summary."""
     speedups, over_usual = [result.speedup for result in results], [result.speedup_over_usual for result in results]
     print(f"On these {len(results)} workloads, SpiralTorch is {ratio(min(speedups))} to {ratio(max(speedups))} times as fast as the "
-          f"fastest peer, with a geometric mean of {ratio(geometric_mean(speedups))}. Over the usual library, the median is "
+          f"fastest peer, with a geometric mean of {ratio(geometric_mean(speedups))}. The median speedup over the usual library is "
           f"{ratio(statistics.median(over_usual))}.\n")
     rows = []
     for result, parallel in zip(results, on_all_cores, strict=True):

@@ -24,7 +24,8 @@ RESULTS = [overview.make_result("Search", "Win", "data", {"faiss/loop": 9, "inde
 def test_the_speedup_is_over_the_best_setting_of_the_fastest_peer(capsys):
     overview.print_results(RESULTS, [RESULTS[0]._replace(ours=4), RESULTS[1]._replace(ours=2)])
     summary, table, slower = capsys.readouterr().out.strip().split("\n\n")
-    assert "0.98 to 4.0 times as fast" in summary and summary.endswith("geometric mean of 2.0. Over the usual library, the median is 5.0.")
+    assert "0.98 to 4.0 times as fast" in summary
+    assert summary.endswith("geometric mean of 2.0. The median speedup over the usual library is 5.0.")
     assert table.splitlines()[2:] == [
         "| Search: Win | data | 0.50 | Faiss 2.00 | 4.00 | 8.00 (OpenBLAS) | 0.50 (4.00 ms, Faiss 2.00) | OpenBLAS 4.00 |",
         "| Groups: Loss | data | 5.00 | polars 4.90 | 0.98 | 2.00 (DuckDB) | 2.45 (2.00 ms, polars 4.90) | DuckDB 10.0 |"]
