@@ -102,11 +102,24 @@ static void print_summary(const look *report, const char *file) {
     }
 }
 
-static void print_device(const st_table_finding *finding) {
+/* The calls that an entry is for, if its device's name ends in their form. */
+static const char *calls_of(const char *device) {
+    static const char *const forms[][2] = {{" unsorted lengths", " for unsorted calls with lengths"},
+                                           {" unsorted", " for unsorted calls"},
+                                           {" lengths", " for calls with lengths"}};
+    for (size_t i = 0, length = strlen(device); i < sizeof forms / sizeof forms[0]; i++) {
+        const size_t suffix = strlen(forms[i][0]);
+        if (length >= suffix && strcmp(device + length - suffix, forms[i][0]) == 0) return forms[i][1];
+    }
+    return "";
+}
+
+static void print_device(const look *report, const st_table_finding *finding) {
+    const st_table_entry entry = entry_at(report->table, finding->entry - 1);
     int counts = finding->standing == ST_STANDING_MEASURED || finding->standing == ST_STANDING_TRUSTED;
     printf("  %-10s%d %s %s", finding->id[0] ? finding->id : "-", (int)finding->entries, finding->entries == 1 ? "entry" : "entries",
            counts ? "count" : finding->entries == 1 ? "is only a hint" : "are only hints");
-    printf(": %s", finding->why);
+    printf("%s: %s", calls_of(entry.device), finding->why);
     putchar('\n');
 }
 
@@ -140,7 +153,7 @@ static void print_sort(const look *report, int32_t what, const char *name, const
             continue;
         }
         if (what == ST_FINDING_DEVICE) {
-            print_device(finding);
+            print_device(report, finding);
         } else {
             print_area(finding);
         }

@@ -300,7 +300,8 @@ static int report(const survey_run *run, const summary *found) {
                entries == 1 ? "entry" : "entries", cells, cells == 1 ? "grid point" : "grid points");
     }
     if (file->path) {
-        printf("%s applies to all data of this shape and nearby shapes with this dtype and contiguous rows, not only to %s\n",
+        printf("%s applies to all data of this shape with this dtype and contiguous rows, not only to %s; a faster plan also to "
+               "nearby shapes\n",
                run->is_installed ? "an installed entry" : "--install makes calls use the winner; an installed entry", file->path);
     }
     if (!run->is_installed && st_tune_gains_blame_rules(&run->gains)) {

@@ -359,3 +359,9 @@ int main(void) {
                    check=True, timeout=900)
     done = subprocess.run([program], capture_output=True, text=True, timeout=900)
     assert done.stdout.startswith("ST_E_UNSUPPORTED: tuner.json: ") and "libjansson-dev" in done.stdout
+
+
+def test_the_report_names_the_calls_that_entries_are_for():
+    lines = run("table", ROOT / "tests/released/9/stored/tuner.json", check=0).out.splitlines()
+    forms = [line.partition(":")[0].partition(" for ")[2] for line in lines if " 1 entry " in line]
+    assert forms == ["unsorted calls", "calls with lengths", "unsorted calls with lengths"]
