@@ -7,5 +7,6 @@ target=$(realpath "$1")
 name=${target##*/}
 cd "$(dirname "$0")/.."
 mkdir -p "build/fuzz/corpus/$name"
-exec "$target" -runs="${ST_FUZZ_RUNS:-200000}" -max_total_time="${ST_FUZZ_SECONDS:-20}" -timeout=10 -rss_limit_mb=1024 \
-    -artifact_prefix=build/fuzz/ -print_final_stats=1 "build/fuzz/corpus/$name" "tests/fuzz/corpus/$name"
+# libFuzzer reports a crash with the exit status 77, which CTest takes for a skip.
+"$target" -runs="${ST_FUZZ_RUNS:-200000}" -max_total_time="${ST_FUZZ_SECONDS:-20}" -timeout=10 -rss_limit_mb=1024 \
+    -artifact_prefix=build/fuzz/ -print_final_stats=1 "build/fuzz/corpus/$name" "tests/fuzz/corpus/$name" || exit 1

@@ -173,3 +173,11 @@ def test_long_tests_run_unless_they_are_turned_off(run, tmp_path, monkeypatch, s
 def test_an_unknown_part_is_a_usage_error():
     done = subprocess.run(["sh", ROOT / "test.sh", "unit", "tsna"], capture_output=True, text=True, timeout=900)
     assert done.returncode == 2 and 'no part is named "tsna"' in done.stderr and "tsan" in done.stderr
+
+
+def test_a_fuzzers_crash_is_no_skip(run, tmp_path):
+    (tmp_path / "tools").mkdir()
+    script, target = shutil.copy(ROOT / "tools/fuzz.sh", tmp_path / "tools"), tmp_path / "fuzz_crashes"
+    target.write_text("#!/bin/sh\nexit 77\n", encoding="utf-8")  # as libFuzzer does
+    target.chmod(0o755)
+    assert run(f'st_add_test(fuzz/crashes COMMAND sh "{script}" "{target}")')[:2] == (1, "0 passed, 1 failed, 0 skipped")
