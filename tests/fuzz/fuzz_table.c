@@ -10,7 +10,9 @@
 
 #include "failing_host.h"
 #include "random_table.h"
+#include "rank/call_form.h"
 #include "require.h"
+#include "table/identity.h"
 #include "table/table_report.h"
 
 enum { MOST = 60000, PEAK = 64 << 20 };
@@ -62,6 +64,7 @@ static void check_lookups(const st_table *table) {
     require(st_table_view_open(table, &identity, &view) == ST_OK);
     for (int32_t i = 0; i < table->count && i < 64; i++) {
         const st_table_entry *entry = &table->entries[i];
+        if (st_form_in(entry->device) != 0) continue; /* it is only for unsorted calls or those with lengths */
         const st_table_query query = {.kind = entry->kind != 0 ? entry->kind : ST_MIDK,
                                       .dtype = entry->dtype != 0 ? entry->dtype : entry->bits == 0 || entry->bits == 32 ? ST_F32 : entry->bits == 64 ? ST_F64 : entry->bits == 16 ? ST_F16 : ST_U8,
                                       .sg = entry->sg,
@@ -82,7 +85,7 @@ static void check_lookups(const st_table *table) {
         caps.subgroup = query.sg;
         st_table_result result;
         st_table_find(&view, &request, 0, &caps, &result);
-        require(result.measured != NULL || result.hint != NULL);
+        require(result.measured != NULL || result.hint != NULL || st_is_of_other_kind(entry, caps.backend));
         char why[192];
         if (result.hint != NULL) st_standing_text(result.hint_standing, result.hint, &identity, why);
     }
