@@ -73,7 +73,7 @@ def test_a_weight_that_rounds_to_one_keeps_the_lower_neighbor(device, nan, low):
 
 def test_the_quantiles_of_a_long_row_share_their_dispatches(device):
     x, dispatches = data(1, (1 << 20) + 3) if device.startswith("wgpu") else data(2, 40003), []  # lavapipe splits only long rows
-    for q in (DECILES[3:7], DECILES):  # for fewer, separate runs of the filter are faster
+    for q in (DECILES[:6], DECILES):  # for fewer, separate runs of the filter are faster
         before = counts()
         numpy.testing.assert_allclose(*on_both(device, lambda each, q=q: each.quantile(st.tensor(q), 1), x), 1e-6, 1e-7)
         dispatches.append((counts() - before).dispatches)
