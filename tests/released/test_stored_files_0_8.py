@@ -31,7 +31,8 @@ def as_if_written_here(name, state):
     """Return the text of a stored file, with this CPU's name, instruction set and kernel version."""
     source = "import spiraltorch as st; print(*st._engine.Survey(['topk'], ['float32'], None, [(1, 1)], [1], 'cpu', 1, 1).device, sep='|')"
     _, cpu, _, isa, kernels = printed(state, source).strip().split("|")
-    return (STORED / name).read_text(encoding="utf-8").replace(ISA, isa).replace(KERNELS, kernels).replace(NAME, cpu)
+    text = (STORED / name).read_text(encoding="utf-8").replace(ISA, isa).replace(KERNELS, kernels).replace(NAME, cpu)
+    return text.replace('"sg":true', '"sg":false') if isa == "portable" else text
 
 
 def plans(state):
