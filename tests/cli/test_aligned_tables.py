@@ -247,3 +247,12 @@ def test_a_pivot_table_with_numbers_for_names_gets_a_note():
     text = "year  2023  2024\nshop            \nx       10    20\ny       30    40\n"
     assert "line 1 was taken as a record; --header yes" in ranked(text, 3, 1)[1]
     assert ranked(text, 3, 1, "--header", "yes")[0] == [(40, "y"), (20, "x")]
+
+
+def test_a_pivot_table_with_words_in_its_names_is_read_by_place():
+    text = "when      week 1  week 2\ncity                    \nNew York      90       6\nRome          10      20\n"
+    assert ranked(text, 3, 1)[0] == [(20, "Rome"), (6, "New York")]
+
+
+def test_an_indented_table_without_an_index_has_no_empty_column():
+    assert ranked("  size MB  files\n    10         3\n   200         4\n    30         5\n", 2, 1)[0] == [(5, "30"), (4, "200"), (3, "10")]

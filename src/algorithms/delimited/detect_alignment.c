@@ -29,7 +29,7 @@ typedef struct sheet {
     uint8_t header[MAX_PLACES + 1]; /* IN_* */
     uint8_t filled[MAX_PLACES + 1]; /* how many rows have a character at each place */
     uint32_t header_end;
-    int is_frame; /* it is indented and padded as by pandas, so a name without cells is no sign of chance */
+    int is_frame; /* it has an index and is padded as by pandas, so a name without cells is no sign of chance */
 } sheet;
 
 typedef struct strip {
@@ -153,7 +153,7 @@ static int fill_sheet(sheet *in, const st_delimited_options *options) {
         if (in->header[place] == 0 && in->header[place - 1] != 0) gap = place;
         if (in->header[place] != 0 && in->header[place - 1] == 0 && gap > 0) open_gutter(in, gap, place);
     }
-    in->is_frame = header[0] == ' ' && are_equally_wide(in);
+    in->is_frame = header[0] == ' ' && in->filled[0] > 0 && are_equally_wide(in);
     return 2 * in->rows >= in->lines->count - 1;
 }
 

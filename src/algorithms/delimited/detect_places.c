@@ -284,10 +284,6 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
     request requests[ST_DIALECT_COLUMNS + 2];
     const int has_words = resolve(options, lines, &words);
     const int seems_record = has_words && !words.has_header;
-    if (seems_record && st_may_be_pivot_table(lines, &words.cells)) {
-        note_record(lines, dialect);
-        return;
-    }
     if (seems_record && !may_have_names(lines, &words)) return;
     placed.alignment = *alignment;
     placed.is_placed = 1;
@@ -341,11 +337,17 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
     if (!has_word_names || !do_words_fit(lines, &words)) st_split_column_note(options, lines, &resolved, &evidence, dialect);
 }
 
+OWN_FRAME void note_if_headless(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
+    st_dialect resolved = *dialect;
+    if (resolve(options, lines, &resolved) && !resolved.has_header) note_record(lines, dialect);
+}
+
 static void try_gutters(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     st_alignment alignment;
     st_alignment_evidence evidence;
-    if (st_alignment_find(options, lines, &dialect->cells, &alignment, &evidence))
-        weigh_alignment(options, lines, &alignment, evidence, dialect);
+    if (!st_alignment_find(options, lines, &dialect->cells, &alignment, &evidence)) return;
+    weigh_alignment(options, lines, &alignment, evidence, dialect);
+    if (dialect->note[0] == '\0' && st_may_be_pivot_table(lines, &dialect->cells)) note_if_headless(options, lines, dialect);
 }
 
 void st_places_try(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
