@@ -200,6 +200,24 @@ static void the_thread_leaves_the_librarys_stream_alone(void **state) {
     assert_int_equal(left(), 0);
 }
 
+static void calls_find_the_scratch_of_background_work(void **state) {
+    (void)state;
+    enter_home("", "0");
+    const resident_loop loop = start(ST_SORTED, 0);
+    const st_gpu_self *gpu = loop.context->registry.items[ST_BACKEND_CUDA - 1].backend.self;
+    st_gpu_buffer *buffer;
+    require_ok(gpu->calls->begin_background(gpu->device));
+    require_ok(gpu->calls->take(gpu->device, ST_GPU_USE_STORAGE, 1 << 20, &buffer));
+    gpu->calls->give(gpu->device, buffer);
+    gpu->calls->end_background(gpu->device);
+    const unsigned long allocated = costly_calls("Alloc");
+    require_ok(gpu->calls->take(gpu->device, ST_GPU_USE_STORAGE, 1 << 20, &buffer));
+    assert_int_equal(costly_calls("Alloc"), allocated);
+    gpu->calls->give(gpu->device, buffer);
+    close_loop(&loop);
+    assert_int_equal(left(), 0);
+}
+
 /* Most of the time, a capture in the strictest mode is open while the learner's thread works. */
 static void captures_take_no_part_and_are_not_disturbed(void **state) {
     (void)state;
@@ -481,6 +499,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(unsorted_calls_with_lengths_learn_their_own_rule, begin_hip, leave_home),
         cmocka_unit_test_teardown(prepared_calls_neither_wait_nor_compile_nor_allocate, leave_home),
         cmocka_unit_test_teardown(the_thread_leaves_the_librarys_stream_alone, leave_home),
+        cmocka_unit_test_teardown(calls_find_the_scratch_of_background_work, leave_home),
         cmocka_unit_test_teardown(captures_take_no_part_and_are_not_disturbed, leave_home),
         cmocka_unit_test_setup_teardown(an_old_rocm_is_left_alone, begin_hip, leave_home),
         cmocka_unit_test_teardown(a_wrong_candidate_never_runs, leave_home),
