@@ -319,7 +319,7 @@ enum {
     ENTRY_COST = 4       /* of clearing and merging an entry of another stripe */
 };
 
-/* Waking threads, and moving the codes to their caches. Measured with 140,000 to a million rows on two threads of that CPU. */
+/* Waking threads, and moving the codes to their caches. Set by hand, so that two threads of that CPU do not lose at 140,000 rows. */
 static const double THREADS_COST = 100000;
 
 /* If a sixteenth of the groups has SKEWED_PERCENT of the rows, most heaps stay nearly empty, and the insertions are so many times fewer. */
