@@ -227,10 +227,11 @@ def test_a_number_that_is_a_name_and_another_position_gets_a_note():
 
 
 @pytest.mark.parametrize("names", [["age", "pay", "note"], ["age", "note", "pay"], ["note", "age", "pay"]])
-def test_an_empty_column_does_not_hide_the_index(names):
+@pytest.mark.parametrize("margin", ["", "    "])
+def test_an_empty_column_does_not_hide_the_index(names, margin):
     people = [{"age": "21", "pay": "300"}, {"age": "22", "pay": "100"}, {"age": "23", "pay": "200"}]
     text = align([["", *names], *([str(row), *(person.get(name, "") for name in names)] for row, person in enumerate(people))], "<>>>")
-    text = "".join(line.ljust(text.index("\n")) + "\n" for line in text.splitlines())  # as pandas pads them
+    text = "".join(margin + line.ljust(text.index("\n")) + "\n" for line in text.splitlines())  # as pandas pads them
     assert ranked(text, "pay", "age") == ([(300, "21"), (200, "23"), (100, "22")], "")
 
 
@@ -254,5 +255,7 @@ def test_a_pivot_table_with_words_in_its_names_is_read_by_place():
     assert ranked(text, 3, 1)[0] == [(20, "Rome"), (6, "New York")]
 
 
-def test_an_indented_table_without_an_index_has_no_empty_column():
-    assert ranked("  size MB  files\n    10         3\n   200         4\n    30         5\n", 2, 1)[0] == [(5, "30"), (4, "200"), (3, "10")]
+@pytest.mark.parametrize("size", ["10", "100000"])
+def test_an_indented_table_without_an_index_has_no_empty_column(size):
+    text = f"  size MB  files\n{size:>6}         3\n   200         4\n    30         5\n"
+    assert ranked(text, 2, 1)[0] == [(5, "30"), (4, "200"), (3, size)]

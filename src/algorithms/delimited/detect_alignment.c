@@ -128,6 +128,13 @@ static int are_equally_wide(const sheet *in) {
     return 1;
 }
 
+/* Whether cells end to the left of the header's first word, as those of an index do. */
+static int has_cells_before(const sheet *in, const char *header) {
+    for (uint32_t place = 0; place + 1 < in->header_end && header[place] == ' ' && header[place + 1] == ' '; place++)
+        if (in->filled[place] != 0 && in->filled[place + 1] == 0) return 1;
+    return 0;
+}
+
 /* Returns 0 if the lines are not those of an aligned table. */
 static int fill_sheet(sheet *in, const st_delimited_options *options) {
     size_t header_length, length;
@@ -153,7 +160,7 @@ static int fill_sheet(sheet *in, const st_delimited_options *options) {
         if (in->header[place] == 0 && in->header[place - 1] != 0) gap = place;
         if (in->header[place] != 0 && in->header[place - 1] == 0 && gap > 0) open_gutter(in, gap, place);
     }
-    in->is_frame = header[0] == ' ' && in->filled[0] > 0 && are_equally_wide(in);
+    in->is_frame = has_cells_before(in, header) && are_equally_wide(in);
     return 2 * in->rows >= in->lines->count - 1;
 }
 
