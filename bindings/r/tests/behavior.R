@@ -74,13 +74,16 @@ options(spiraltorch.threads = NULL)
 if (.Platform$OS.type == "unix") same(parallel::mclapply(1:2, function(i) every_entry_point(large), mc.cores = 2), list(expected, expected))
 
 cat("interrupts\n")
-# Uninterrupted, this call takes many seconds. R raises an expired time limit where it raises an interrupt.
+# R raises an expired time limit where it raises an interrupt, but reads its clock only at every sixth check. The library checks ten times
+# a second, so one call can be too short. R's own checks between the calls are too few to pass twice in a row.
 slow <- matrix(rnorm(1e6), ncol = 1L)
 slow_call <- function() st_roll_quantile(slow, 1001, seq(0, 1, length.out = 40))
-fails({
-  setTimeLimit(elapsed = 0.05, transient = TRUE)
-  slow_call()
-}, gettext("reached elapsed time limit", domain = "R"))
+for (trial in 1:3) {
+  fails({
+    setTimeLimit(elapsed = 0.05, transient = TRUE)
+    for (attempt in 1:10) slow_call()
+  }, gettext("reached elapsed time limit", domain = "R"))
+}
 setTimeLimit()
 if (.Platform$OS.type == "unix") {
   system(sprintf("(sleep 0.3; kill -INT %d)", Sys.getpid()), wait = FALSE)
