@@ -259,3 +259,9 @@ def test_a_pivot_table_with_words_in_its_names_is_read_by_place():
 def test_an_indented_table_without_an_index_has_no_empty_column(size):
     text = f"  size MB  files\n{size:>6}         3\n   200         4\n    30         5\n"
     assert ranked(text, 2, 1)[0] == [(5, "30"), (4, "200"), (3, size)]
+
+
+@pytest.mark.parametrize("margin", ["", "    "])
+def test_the_first_word_of_one_wide_cell_is_no_index(margin):
+    lines = ["    city  size MB  files", "New York    10         3", "    Rome   200         4", "    Oslo    30         5"]
+    assert ranked("".join(f"{margin}{line}\n" for line in lines), 3, 1)[0] == [(5, "Oslo"), (4, "Rome"), (3, "New York")]
