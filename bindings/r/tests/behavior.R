@@ -75,7 +75,7 @@ if (.Platform$OS.type == "unix") same(parallel::mclapply(1:2, function(i) every_
 
 cat("interrupts\n")
 # R raises an expired time limit where it raises an interrupt, but reads its clock only at every sixth check. The library checks ten times
-# a second, so one call can be too short. R's own checks between the calls are too few to pass twice in a row.
+# a second, so one call can be too short. R's own checks, between the calls, are too few to end all three trials.
 slow <- matrix(rnorm(1e6), ncol = 1L)
 slow_call <- function() st_roll_quantile(slow, 1001, seq(0, 1, length.out = 40))
 for (trial in 1:3) {
