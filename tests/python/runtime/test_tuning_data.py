@@ -123,7 +123,7 @@ def test_the_budget_abandons_every_cell_but_the_first(monkeypatch):
 
 
 def test_unsorted_calls_with_lengths_get_their_own_entry(tmp_path, monkeypatch):
-    x, lengths = np.random.default_rng(0).random((4, 512), dtype="f4"), [512, 0, 3, 100]
+    x, lengths = np.random.default_rng(0).random((4, 4096), dtype="f4"), [4096, 0, 3, 100]
     with monkeypatch.context() as patch:
         patch.setenv("SPIRALTORCH_HOME", str(tmp_path / "home"))
         found = st.tune(data=x, k=[8], sorted=False, lengths=lengths, device="cpu", install=True)
