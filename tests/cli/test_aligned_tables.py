@@ -262,6 +262,7 @@ def test_an_indented_table_without_an_index_has_no_empty_column(size):
 
 
 @pytest.mark.parametrize("margin", ["", "    "])
-def test_the_first_word_of_one_wide_cell_is_no_index(margin):
-    lines = ["    city  size MB  files", "New York    10         3", "    Rome   200         4", "    Oslo    30         5"]
-    assert ranked("".join(f"{margin}{line}\n" for line in lines), 3, 1)[0] == [(5, "Oslo"), (4, "Rome"), (3, "New York")]
+@pytest.mark.parametrize("city", ["Rome", "San Jose"])
+def test_the_first_words_of_wide_cells_are_no_index(margin, city):
+    lines = ["    city  size MB  files", "New York    10         3", f"{city:>8}   200         4", "    Oslo    30         5"]
+    assert ranked("".join(f"{margin}{line}\n" for line in lines), 3, 1)[0] == [(5, "Oslo"), (4, city), (3, "New York")]

@@ -128,11 +128,11 @@ static int are_equally_wide(const sheet *in) {
     return 1;
 }
 
-/* Whether most rows have a cell that ends to the left of the header's first word, as those of an index do. */
+/* Whether all rows have a cell that ends to the left of the header's first word, as those of an index do. */
 static int has_cells_before(const sheet *in, const char *header) {
     int has_cells = 0;
     for (uint32_t place = 0; place + 1 < in->header_end && header[place] == ' ' && header[place + 1] == ' '; place++) {
-        has_cells |= 2 * in->filled[place] > in->rows;
+        has_cells |= in->filled[place] == in->rows;
         if (has_cells && in->filled[place + 1] == 0) return 1;
     }
     return 0;
