@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import os
+import sys
 import warnings
 from collections.abc import Sequence
 from typing import Any
@@ -117,6 +118,21 @@ def test_the_number_and_lines_of_warnings(shape: tuple[int, ...], action: Any) -
     with st.accelerate() as handle:
         assert record() == expected != []
     assert handle.calls == {"numpy.nanmedian": (1, 0), "numpy.nanquantile": (1, 0)}
+
+
+def test_the_warning_about_short_slices_builds_no_masked_array() -> None:
+    x, modules = np.full((124, 2), np.nan), set()
+    with st.accelerate(), warnings.catch_warnings(record=True) as caught:
+        warnings.resetwarnings()
+        np.nanmedian(x, 0)  # the first call asks NumPy for the result's layout
+        previous = sys.getprofile()
+        sys.setprofile(lambda frame, *_: modules.add(frame.f_globals.get("__name__")))
+        try:
+            np.nanmedian(x, 0)
+        finally:
+            sys.setprofile(previous)
+    assert {str(each.message) for each in caught} == {"All-NaN slice encountered"}
+    assert "spiraltorch._accelerate.nan_warnings" in modules and "numpy.ma.core" not in modules
 
 
 def test_iqr(draw: Draw) -> None:

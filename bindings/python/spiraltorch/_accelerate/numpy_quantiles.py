@@ -19,9 +19,11 @@ _LONG_SLICE = 600  # from this length on, nanmedian has another implementation
 
 class _Accelerated(Function):
     def warn(self, a: NDArray, axis: Any, slices: int) -> None:
-        axes = axes_of(axis, ..., a.ndim)
+        axes, repeats = axes_of(axis, ..., a.ndim), visible_repeats(slices)
         length = _LONG_SLICE if self.is_median and _has_long_slices(a, axes) else 1
-        shape = (length,) if len(axes) == a.ndim else (visible_repeats(slices), length)
+        # For short slices, nanmedian builds masked arrays, which is slow. Its warning for a vector names the same line.
+        is_vector = len(axes) == a.ndim or (self.is_median and length == repeats == 1)
+        shape = (length,) if is_vector else (repeats, length)
         q = () if self.is_median else (0.5,)
         nan_warnings.warn(nan_warnings.calling_frame(), ORIGINALS[self.name], shape, *q, -1)
 
