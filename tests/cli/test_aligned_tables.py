@@ -266,3 +266,11 @@ def test_an_indented_table_without_an_index_has_no_empty_column(size):
 def test_the_first_words_of_wide_cells_are_no_index(margin, city):
     lines = ["    city  size MB  files", "New York    10         3", f"{city:>8}   200         4", "    Oslo    30         5"]
     assert ranked("".join(f"{margin}{line}\n" for line in lines), 3, 1)[0] == [(5, "Oslo"), (4, city), (3, "New York")]
+
+
+@pytest.mark.parametrize("label", ["x", " "])
+@pytest.mark.parametrize("age", [21, 101])
+def test_an_empty_column_counts_with_a_blank_label_and_beside_full_cells(label, age):
+    rows = [f"{name}  {age + i:>3}       {400 - 100 * i}   {6 + i}\n" for i, name in enumerate(["w", label, "y", "z"])]
+    for column in (4, "pay"):
+        assert ranked("".join(["   age note  pay  id\n", *rows]), column, 5)[0][:2] == [(400, "6"), (300, "7")]

@@ -128,12 +128,12 @@ static int are_equally_wide(const sheet *in) {
     return 1;
 }
 
-/* Whether all rows have a cell that ends to the left of the header's first word, as those of an index do. */
+/* Whether cells end to the left of the header's first word, as those of an index do. If a row has none, two spaces must follow them. */
 static int has_cells_before(const sheet *in, const char *header) {
     int has_cells = 0;
     for (uint32_t place = 0; place + 1 < in->header_end && header[place] == ' ' && header[place + 1] == ' '; place++) {
         has_cells |= in->filled[place] == in->rows;
-        if (has_cells && in->filled[place + 1] == 0) return 1;
+        if (in->filled[place + 1] == 0 && (has_cells || (in->filled[place] > 0 && in->filled[place + 2] == 0))) return 1;
     }
     return 0;
 }
@@ -252,7 +252,7 @@ static int choose_side(const strip *left, const strip *right) {
 
 /* For words of the header without cells. A name that an option gives is complete. */
 static int place_name(const sheet *in, const strip *left, const strip *own, const strip *right) {
-    const int is_left_complete = left != NULL && in->is_frame && name_sides(left) == ST_ALIGN_RIGHT;
+    const int is_left_complete = left != NULL && in->is_frame && (name_sides(left) & ST_ALIGN_RIGHT) != 0;
     const int may_left = left != NULL && has_name(left) && left->name_end + 1 == own->name && !is_left_complete;
     const int may_right = right != NULL && has_name(right) && own->name_end + 1 == right->name;
     const int is_left = may_left && (in->header[left->name_end - 1] & IN_OPTION) == 0;
