@@ -73,9 +73,9 @@ def main() -> None:
                 sys.exit(f"{name}: accelerate() changes the result")
         original = accelerated = np.inf
         for _ in range(repeats):
-            original = min(original, sample(call))
+            original = min(original, sample(call), sample(call))  # the first call after a switch can fill a sample
             with st.accelerate():
-                accelerated = min(accelerated, sample(call))
+                accelerated = min(accelerated, sample(call), sample(call))
         table.append((name, original * 1e6, accelerated * 1e6, original / accelerated))
     print_table(["Call", "Original (µs)", "Accelerated (µs)", "Speedup"], table)
     print_slower((row[0], row[-1]) for row in table)
