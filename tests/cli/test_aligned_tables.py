@@ -274,3 +274,9 @@ def test_an_empty_column_counts_with_a_blank_label_and_beside_full_cells(label, 
     rows = [f"{name}  {age + i:>3}       {400 - 100 * i}   {6 + i}\n" for i, name in enumerate(["w", label, "y", "z"])]
     for column in (4, "pay"):
         assert ranked("".join(["   age note  pay  id\n", *rows]), column, 5)[0][:2] == [(400, "6"), (300, "7")]
+
+
+def test_a_left_aligned_frame_keeps_a_name_whose_first_word_is_as_wide_as_its_cells():
+    rows = [f"{i}  7{i}.5        {i + 1}      700{i}    30{i}  \n" for i in range(4)]
+    for column in (4, "target"):
+        assert ranked("".join(["   test score  rooms  target  price\n", *rows]), column, 1)[0][0] == (7003, "3")

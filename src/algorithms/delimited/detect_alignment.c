@@ -252,7 +252,9 @@ static int choose_side(const strip *left, const strip *right) {
 
 /* For words of the header without cells. A name that an option gives is complete. */
 static int place_name(const sheet *in, const strip *left, const strip *own, const strip *right) {
-    const int is_left_complete = left != NULL && in->is_frame && (name_sides(left) & ST_ALIGN_RIGHT) != 0;
+    const int sides = left != NULL && in->is_frame ? name_sides(left) : 0;
+    /* Cells as wide as their name fit both sides. The last column then shows how the frame is aligned. */
+    const int is_left_complete = sides == ST_ALIGN_RIGHT || ((sides & ST_ALIGN_RIGHT) != 0 && in->filled[in->header_end - 1] > 0);
     const int may_left = left != NULL && has_name(left) && left->name_end + 1 == own->name && !is_left_complete;
     const int may_right = right != NULL && has_name(right) && own->name_end + 1 == right->name;
     const int is_left = may_left && (in->header[left->name_end - 1] & IN_OPTION) == 0;
