@@ -244,8 +244,22 @@ def test_rows_that_are_merely_left_of_their_names_have_no_index():
     assert ranked("     id pay size\n5427 76  30\n5118 22  81\n7940 50  40\n", "pay", "id")[0][0] == (76, "5427")
 
 
-def test_a_pivot_table_with_numbers_for_names_gets_a_note():
-    text = "year  2023  2024\nshop            \nx       10    20\ny       30    40\n"
+@pytest.mark.parametrize(("column", "show"), [(2, 1), (2020, 1), (2020, "city"), (-2, "city")])
+def test_a_pivot_table_with_sorted_numbers_for_names_has_a_header_of_two_lines(column, show):
+    text = "year      2020  2021\ncity                \nNew York    90     5\nParis       30     6\n"
+    found, notes = ranked(text, column, show)
+    assert found == [(90, "New York"), (30, "Paris")] and "left out" not in notes
+    assert ranked(text, 2021, "year")[0] == [(6, "Paris"), (5, "New York")]
+
+
+def test_the_second_line_of_a_padded_table_is_a_record_unless_an_option_names_it():
+    text = "when      won  lost\ncity               \nNew York   90     6\nRome       10    20\n"
+    assert run("topk", "-k", 1, "-c", "won", input=text, check=0).out == "0\t0\t1\t90\n"
+    assert ranked(text, "lost", "city")[0] == [(20, "Rome"), (6, "New York")]
+
+
+def test_a_pivot_table_with_unsorted_numbers_for_names_gets_a_note():
+    text = "year  2024  2023\nshop            \nx       10    20\ny       30    40\n"
     assert "line 1 was taken as a record; --header yes" in ranked(text, 3, 1)[1]
     assert ranked(text, 3, 1, "--header", "yes")[0] == [(40, "y"), (20, "x")]
 

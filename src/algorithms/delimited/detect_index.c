@@ -2,11 +2,12 @@
 /*
  * detect_index.c - detects the line in which pandas prints the name of an index, as in the results of groupby and value_counts.
  *
- *               qty   price        city
- *     city                         Oslo        2
- *     New York   31  153.39        New York    1
- *     a frame                      a series
+ *               qty   price        year      2020  2021        city
+ *     city                         city                        Oslo        2
+ *     New York   31  153.39        New York    90     5        New York    1
+ *     a frame                      a pivot table               a series
  */
+#include <math.h>
 #include <string.h>
 
 #include "base/min_max.h"
@@ -63,13 +64,36 @@ static int has_blank_labels(const st_first_lines *lines, const st_dialect *resol
     return 0;
 }
 
+/* Whether line 1 has several numbers after its first cell, in the ascending order that pandas gives the columns of a pivot table. */
+static int has_ascending_names(const st_first_lines *lines, const st_dialect *dialect) {
+    double previous = -INFINITY, value;
+    uint32_t rest;
+    for (int column = 1; column < dialect->alignment.count; column++, previous = value) {
+        st_plain_field name = trimmed_line(lines, 0);
+        st_aligned_field(&dialect->alignment, column, &name.text, &name.length);
+        if (st_cell_read(&dialect->cells, name.text, name.length, &value, &rest) != ST_CELL_NUMBER || value <= previous) return 0;
+    }
+    return dialect->alignment.count > 2;
+}
+
+/* Line 2 may also be a record with empty cells. It is not if the names are sorted numbers, or if an option needs it as a name. */
+static int is_pivot_table(const st_delimited_options *options, st_first_lines *lines, const st_dialect *dialect) {
+    const st_plain_record names = lines->index_names;
+    lines->index_names.length = 0;
+    const int needs_name = !st_columns_are_there(options, lines, dialect);
+    lines->index_names = names;
+    return (needs_name || has_ascending_names(lines, dialect)) && st_columns_are_there(options, lines, dialect);
+}
+
 OWN_FRAME int read_frame(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     st_alignment_evidence evidence;
+    const int has_blank_corner = may_be_frame(lines, &dialect->cells);
     lines->index_names = lines->records[1];
     st_first_lines_extend_header(dialect, text, 1, lines);
     if (!st_alignment_find(options, lines, &dialect->cells, &dialect->alignment, &evidence) || !evidence.is_tidy) return 0;
     dialect->is_placed = dialect->has_header = 1;
     dialect->fields = dialect->alignment.count;
+    if (!has_blank_corner && !is_pivot_table(options, lines, dialect)) return 0;
     st_dialect resolved = *dialect;
     /* With one name that fits, the error about another lists the right names. */
     if (st_columns_find(options, "", lines, &resolved) != ST_OK) return st_columns_stand_in(options, lines, dialect);
@@ -156,7 +180,7 @@ OWN_FRAME int read_series(const st_delimited_options *options, st_first_lines *l
 int st_index_names_find(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     if (lines->count < 2 || options->header == ST_HEADER_NO || (options->column == NULL && options->by == NULL)) return 0;
     if (dialect->delimiter == ' ' ? dialect->quotes != ST_QUOTES_NONE : options->delimiter != ST_DELIMITER_AUTO) return 0;
-    const int is_frame = may_be_frame(lines, &dialect->cells);
+    const int is_frame = may_be_frame(lines, &dialect->cells) || st_may_be_pivot_table(lines, &dialect->cells);
     const int is_delimited = dialect->delimiter != ' ' && dialect->fields > 1;
     if (!is_frame && (is_delimited || !may_be_series(lines, &dialect->cells))) return 0;
     st_dialect blanks = *dialect;

@@ -49,12 +49,13 @@ int st_first_lines_next_name(const st_first_lines *lines, st_plain_fields *field
     const st_plain_record *const index = &lines->index_names;
     if (!st_plain_fields_next(fields, name)) return 0;
     const int is_series = index->start == lines->records[0].start; /* its name may be wider than the labels */
-    if (index->length == 0 || (name->length > 0 && !is_series)) return 1;
-    *name = (st_plain_field){.text = lines->text + index->start, .length = index->length};
+    if (index->length == 0) return 1;
+    st_plain_field label = {.text = lines->text + index->start, .length = index->length};
     if (!is_series)
-        st_aligned_cell(&fields->dialect->alignment, fields->count - 1, &name->text, &name->length);
+        st_aligned_cell(&fields->dialect->alignment, fields->count - 1, &label.text, &label.length);
     else if (fields->count > 1)
-        name->length = 0;
+        label.length = 0;
+    if (is_series || label.length > 0) *name = label;
     return 1;
 }
 
