@@ -245,7 +245,7 @@ def test_rows_that_are_merely_left_of_their_names_have_no_index():
 
 
 @pytest.mark.parametrize(("column", "show"), [(2, 1), (2020, 1), (2020, "city"), (-2, "city")])
-def test_a_pivot_table_with_sorted_numbers_for_names_has_a_header_of_two_lines(column, show):
+def test_a_pivot_table_with_years_for_names_has_a_header_of_two_lines(column, show):
     text = "year      2020  2021\ncity                \nNew York    90     5\nParis       30     6\n"
     found, notes = ranked(text, column, show)
     assert found == [(90, "New York"), (30, "Paris")] and "left out" not in notes
@@ -256,6 +256,12 @@ def test_the_second_line_of_a_padded_table_is_a_record_unless_an_option_names_it
     text = "when      won  lost\ncity               \nNew York   90     6\nRome       10    20\n"
     assert run("topk", "-k", 1, "-c", "won", input=text, check=0).out == "0\t0\t1\t90\n"
     assert ranked(text, "lost", "city")[0] == [(20, "Rome"), (6, "New York")]
+
+
+@pytest.mark.parametrize("first", [("90.0", "95.0"), ("2", "3"), ("2000", "7000"), ("2000.5", "2001.5")])
+def test_a_first_record_with_ascending_numbers_stays_above_one_with_empty_cells(first):
+    rows = [("Oslo", *first), ("Rome", "", ""), ("Bern", "1", "4"), ("Riga", "0", "9")]
+    assert ranked("".join(f"{city}  {a:>6}  {b:>6}\n" for city, a, b in rows), 2, 1)[0][0] == (float(first[0]), "Oslo")
 
 
 def test_a_pivot_table_with_unsorted_numbers_for_names_gets_a_note():

@@ -7,7 +7,6 @@
  *     New York   31  153.39        New York    90     5        New York    1
  *     a frame                      a pivot table               a series
  */
-#include <math.h>
 #include <string.h>
 
 #include "base/min_max.h"
@@ -64,25 +63,26 @@ static int has_blank_labels(const st_first_lines *lines, const st_dialect *resol
     return 0;
 }
 
-/* Whether line 1 has several numbers after its first cell, in the ascending order that pandas gives the columns of a pivot table. */
-static int has_ascending_names(const st_first_lines *lines, const st_dialect *dialect) {
-    double previous = -INFINITY, value;
+/* Whether line 1 has several years after its first cell, in the ascending order that pandas gives the columns of a pivot table. */
+static int has_years(const st_first_lines *lines, const st_dialect *dialect) {
+    double previous = 1899, value = 0;
     uint32_t rest;
     for (int column = 1; column < dialect->alignment.count; column++, previous = value) {
         st_plain_field name = trimmed_line(lines, 0);
         st_aligned_field(&dialect->alignment, column, &name.text, &name.length);
-        if (st_cell_read(&dialect->cells, name.text, name.length, &value, &rest) != ST_CELL_NUMBER || value <= previous) return 0;
+        if (name.length != 4 || st_cell_read(&dialect->cells, name.text, name.length, &value, &rest) != ST_CELL_NUMBER) return 0;
+        if (value <= previous || value > 2100) return 0;
     }
     return dialect->alignment.count > 2;
 }
 
-/* Line 2 may also be a record with empty cells. It is not if the names are sorted numbers, or if an option needs it as a name. */
+/* Line 2 may also be a record with empty cells. It is not if the names are years, or if an option needs it as a name. */
 static int is_pivot_table(const st_delimited_options *options, st_first_lines *lines, const st_dialect *dialect) {
     const st_plain_record names = lines->index_names;
     lines->index_names.length = 0;
     const int needs_name = !st_columns_are_there(options, lines, dialect);
     lines->index_names = names;
-    return (needs_name || has_ascending_names(lines, dialect)) && st_columns_are_there(options, lines, dialect);
+    return (needs_name || has_years(lines, dialect)) && st_columns_are_there(options, lines, dialect);
 }
 
 OWN_FRAME int read_frame(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
