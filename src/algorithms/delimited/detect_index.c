@@ -67,11 +67,12 @@ static int has_blank_labels(const st_first_lines *lines, const st_dialect *resol
 static int has_years(const st_first_lines *lines, const st_dialect *dialect) {
     double previous = 1899, value = 0;
     uint32_t rest;
-    for (int column = 1; column < dialect->alignment.count; column++, previous = value) {
+    for (int column = 1; column < dialect->alignment.count; column++) {
         st_plain_field name = trimmed_line(lines, 0);
         st_aligned_field(&dialect->alignment, column, &name.text, &name.length);
         if (name.length != 4 || st_cell_read(&dialect->cells, name.text, name.length, &value, &rest) != ST_CELL_NUMBER) return 0;
         if (value <= previous || value > 2100) return 0;
+        previous = value;
     }
     return dialect->alignment.count > 2;
 }
