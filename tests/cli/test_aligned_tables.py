@@ -264,6 +264,10 @@ def test_a_first_record_with_ascending_numbers_stays_above_one_with_empty_cells(
     assert ranked("".join(f"{city}  {a:>6}  {b:>6}\n" for city, a, b in rows), 2, 1)[0][0] == (float(first[0]), "Oslo")
 
 
+def test_a_single_year_above_an_empty_cell_is_a_record():
+    assert ranked("Oslo  2020\nRome      \nBern  1999\nRiga  1980\n", 2, 1)[0][0] == (2020, "Oslo")
+
+
 def test_a_pivot_table_with_unsorted_numbers_for_names_gets_a_note():
     text = "year  2024  2023\nshop            \nx       10    20\ny       30    40\n"
     assert "line 1 was taken as a record; --header yes" in ranked(text, 3, 1)[1]
