@@ -264,6 +264,18 @@ def test_a_first_record_with_ascending_numbers_stays_above_one_with_empty_cells(
     assert ranked("".join(f"{city}  {a:>6}  {b:>6}\n" for city, a, b in rows), 2, 1)[0][0] == (float(first[0]), "Oslo")
 
 
+def test_a_pivot_table_whose_header_is_skipped_as_a_title_gets_advice_that_works():
+    text = "size      10  20\ncity            \nNew York  90   5\nRome      30   6\nOslo      20   7\nBern      10   8\n"
+    assert "add --header yes, or line 3 may be left out" in ranked(text, 2, 1)[1]
+    assert ranked(text, 2, 1, "--header", "yes")[0][:2] == [(90, "New York"), (30, "Rome")]
+
+
+def test_a_first_record_that_is_taken_for_a_header_of_years_gets_advice_that_works():
+    text = "Oslo  1990  2020\nRome            \nBern  1950  1999\nRiga  1980  1985\n"
+    assert "line 1 was taken as the header; --header no" in ranked(text, 2, 1)[1]
+    assert ranked(text, 2, 1, "--header", "no")[0][0] == (1990, "Oslo")
+
+
 def test_a_single_year_above_an_empty_cell_is_a_record():
     assert ranked("Oslo  2020\nRome      \nBern  1999\nRiga  1980\n", 2, 1)[0][0] == (2020, "Oslo")
 

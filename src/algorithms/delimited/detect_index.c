@@ -100,6 +100,8 @@ OWN_FRAME int read_frame(const st_delimited_options *options, const st_plain_tex
     if (st_columns_find(options, "", lines, &resolved) != ST_OK) return st_columns_stand_in(options, lines, dialect);
     if (resolved.column >= evidence.clear_columns) return 0;
     st_dialect_note(dialect, "line %lld was taken as the name of the index", (long long)lines->index_names.line);
+    if (!has_blank_corner && options->header == ST_HEADER_AUTO && !st_columns_stand_in(options, lines, dialect))
+        st_dialect_note(dialect, "line %lld was taken as the header; options.header no overrides this", (long long)lines->records[0].line);
     st_split_column_note(options, lines, &resolved, &evidence, dialect);
     if (has_blank_labels(lines, &resolved))
         st_dialect_note(dialect, "empty cells of the index were not filled from above; pandas prints them after reset_index()");
