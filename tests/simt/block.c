@@ -10,6 +10,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+/* Fibres fill AddressSanitizer's table of stack frames. Every call then searches all of it, and a test of seconds takes hours. */
+#ifdef __SANITIZE_ADDRESS__
+#error "Compile the emulator without sanitizers: -fno-sanitize=all must be the last such option"
+#endif
+
 /* What a thread waits for. */
 enum state { READY, AT_WARP, AT_BLOCK, FINISHED };
 
