@@ -266,8 +266,14 @@ def test_a_first_record_with_ascending_numbers_stays_above_one_with_empty_cells(
 
 def test_a_pivot_table_whose_header_is_skipped_as_a_title_gets_advice_that_works():
     text = "size      10  20\ncity            \nNew York  90   5\nRome      30   6\nOslo      20   7\nBern      10   8\n"
-    assert "add --header yes, or line 3 may be left out" in ranked(text, 2, 1)[1]
+    assert "line 3 was taken as the header; if it is a pivot table's first row, add --header yes" in ranked(text, 2, 1)[1]
     assert ranked(text, 2, 1, "--header", "yes")[0][:2] == [(90, "New York"), (30, "Rome")]
+
+
+@pytest.mark.parametrize(("header", "column"), [("", 2), ("city  qty  price\n", "qty")])
+def test_a_padded_title_gets_no_note_about_pivot_tables(header, column):
+    found, notes = ranked(f"Sales report\nMarch       \n{header}Rome   30      6\nOslo   20      7\nBern   10      8\n", column, 1)
+    assert found[0] == (30, "Rome") and "pivot" not in notes
 
 
 def test_a_first_record_that_is_taken_for_a_header_of_years_gets_advice_that_works():

@@ -254,15 +254,14 @@ OWN_FRAME int fits_directive(const st_first_lines *lines, const st_dialect *dial
     return count > 1 && count <= dialect->fields;
 }
 
-/* Moves `lines` past a title, a preamble or comments, with a note. A pivot table's header of two lines can look like a title. */
-static void skip_to_table(const st_delimited_options *options, const char *file, const st_plain_text *text, const st_comments *comments,
-                          st_first_lines *lines, st_dialect *dialect) {
+/* Moves `lines` past a title, a preamble or comments, with a note. Returns whether these lines may have been a pivot table's header. */
+static int skip_to_table(const st_delimited_options *options, const char *file, const st_plain_text *text, const st_comments *comments,
+                         st_first_lines *lines, st_dialect *dialect) {
     const int may_be_pivot_table = options->header == ST_HEADER_AUTO && st_may_be_pivot_table(lines, &dialect->cells);
-    if (!find_table(options, file, text, lines, dialect) && !skip_comments(options, file, comments, lines, dialect)) return;
-    const long long line = lines->records[0].line;
-    st_dialect_note(dialect, "the table was taken to begin at line %lld; options.skip_lines overrides this", line);
-    if (may_be_pivot_table && dialect->delimiter == ' ')
-        st_dialect_note(dialect, "if it is a pivot table, add options.header yes, or line %lld may be left out", line);
+    if (!find_table(options, file, text, lines, dialect) && !skip_comments(options, file, comments, lines, dialect)) return 0;
+    st_dialect_note(dialect, "the table was taken to begin at line %lld; options.skip_lines overrides this",
+                    (long long)lines->records[0].line);
+    return may_be_pivot_table && dialect->delimiter == ' ' && !st_columns_stand_in(options, lines, dialect);
 }
 
 /* Whether the first record repeats the names of a #Fields line, and so is the header itself. */
@@ -395,7 +394,8 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     const int has_index = !is_declared && st_index_names_find(options, &text, &lines, dialect);
     const int lacks_columns = !st_columns_are_there(options, &lines, dialect) || st_may_be_indexed_column(options, &lines, dialect);
     const int is_aligned = has_index || (!is_declared && lacks_columns && st_places_find_names(options, &text, &lines, dialect));
-    if (options->skip_lines == 0 && !is_declared && !is_aligned) skip_to_table(options, file, &text, &comments, &lines, dialect);
+    const int may_lack_header =
+        options->skip_lines == 0 && !is_declared && !is_aligned && skip_to_table(options, file, &text, &comments, &lines, dialect);
     st_plain_record units;
     const int has_units =
         !is_declared && options->header != ST_HEADER_NO && !skips_any_text(options) && st_units_row_remove(&text, &lines, dialect, &units);
@@ -406,6 +406,9 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
         st_header_find(options, &lines, is_declared || has_index || has_units || st_columns_stand_in(options, &lines, dialect), dialect);
         st_columns_note_negative_name(options, &lines, dialect);
     }
+    if (may_lack_header && dialect->has_header)
+        st_dialect_note(dialect, "line %lld was taken as the header; if it is a pivot table's first row, add options.header yes",
+                        (long long)lines.records[0].line);
     dialect->is_padded = dialect->delimiter == '|' && is_padded(content, &lines);
     locate_records(options, &lines, dialect);
     status = st_columns_find(options, file, &lines, dialect);
