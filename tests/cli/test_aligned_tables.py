@@ -282,6 +282,27 @@ def test_a_first_record_that_is_taken_for_a_header_of_years_gets_advice_that_wor
     assert ranked(text, 2, 1, "--header", "no")[0][0] == (1990, "Oslo")
 
 
+YEARS = "year  2020  2021\ncity            \nOslo    90     5\nRome    30     6\n"
+SALES = "city  qty  price\nOslo   90      5\nRome   30      6\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "column", "show", "options"),
+    [
+        ("      qty  price\ncity            \nOslo   90      5\nRome   30      6\n", 2, 1, ()),
+        (YEARS, 2, 1, ("--header", "yes")),
+        (YEARS, 2, "city", ()),
+        ("Sales\nMarch\n" + SALES, 2, 1, ()),
+        ("Sales\nMay  \n" + SALES, 2, 1, ("--header", "yes")),
+        ("Sales\nMay  \ncity,qty,price\nOslo,90,5\nRome,30,6\n", 2, 1, ()),
+    ],
+    ids=["frame", "header given", "index named", "title", "padded title, header given", "padded title, commas"],
+)
+def test_a_header_that_is_not_in_doubt_gets_no_advice(text, column, show, options):
+    found, notes = ranked(text, column, show, *options)
+    assert found == [(90, "Oslo"), (30, "Rome")] and "--header" not in notes
+
+
 def test_a_single_year_above_an_empty_cell_is_a_record():
     assert ranked("Oslo  2020\nRome      \nBern  1999\nRiga  1980\n", 2, 1)[0][0] == (2020, "Oslo")
 
