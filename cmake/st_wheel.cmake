@@ -16,14 +16,3 @@ endif()
 if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
     target_compile_options(st_compile INTERFACE "SHELL:-mllvm -unroll-runtime=false")
 endif()
-
-# The CLI gets its own tensor kernel tables, without the kernels that it never calls (src/core/tensor/kernel_subset.h). The linker then
-# has no reason to take those of the archive.
-set(table_sources ${library_sources})
-list(FILTER table_sources INCLUDE REGEX
-    "/src/(ml/primitives/(.*_kernels_.*|typed_dispatch)|ml/autograd/(real_kernels_.*|kernel_dispatch)|core/tensor/(unpacked_kernels_.*|kernel_tables))\\.c$")
-add_library(spiraltorch_kernel_subset OBJECT ${table_sources})
-target_include_directories(spiraltorch_kernel_subset PRIVATE include ${group_folders})
-target_compile_definitions(spiraltorch_kernel_subset PRIVATE ST_KERNEL_SUBSET)
-target_link_libraries(spiraltorch_kernel_subset PRIVATE st_compile)
-target_link_libraries(spiraltorch PRIVATE spiraltorch_kernel_subset)

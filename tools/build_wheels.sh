@@ -149,8 +149,8 @@ check_wheel() {
     esac
     [ "$1" = win_amd64 ] || grep -q 'hiredis: [0-9]' "$folder"/build/python/spiraltorch/_engine*.so || fail "$wheel: has no hiredis"
     case $abi in *abi3) abi3audit --strict --assume-minimum-abi3 3.11 "$wheel" || fail "$wheel: abi3audit" ;; esac
-    has_wgpu=OFF limit=7600000
-    case $("$python" -m zipfile -l "$wheel") in *wgpu_native-release*) has_wgpu=ON limit=11100000 ;; esac
+    has_wgpu=OFF limit=9100000
+    case $("$python" -m zipfile -l "$wheel") in *wgpu_native-release*) has_wgpu=ON limit=12600000 ;; esac
     [ "$has_wgpu" = "$2" ] || fail "$wheel: its contents do not match ST_BUNDLE_WGPU=$2"
     bytes=$(wc -c <"$wheel")
     [ "$bytes" -lt "$limit" ] || fail "$wheel has $bytes bytes; the limit is $limit"

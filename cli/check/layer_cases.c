@@ -199,7 +199,7 @@ static st_value *training_step(layer_run *run) {
     st_value *x = input(run, 2, (int64_t[]){TOKENS, WIDTH}), *gradient = NULL;
     st_value *weight = st_value_share(input(run, 2, (int64_t[]){WIDTH, WIDTH}));
     if (run->status == ST_OK) run->status = st_value_want_gradient(weight, 1);
-    st_value *hidden = st_value_layer_norm(st_value_tanh(st_value_matmul(x, weight)), NULL, NULL, 1e-5);
+    st_value *hidden = st_value_layer_norm(st_value_gelu(st_value_matmul(x, weight)), NULL, NULL, 1e-5);
     st_value *tokens = st_value_reshape(hidden, 3, (int64_t[]){1, TOKENS, WIDTH});
     hidden = st_value_reshape(st_value_attention(tokens, tokens, tokens, 2, 1), 2, (int64_t[]){TOKENS, WIDTH});
     st_value *loss = st_value_cross_entropy(st_value_matmul(st_value_softmax(hidden), weight), labels_of(x));

@@ -200,8 +200,7 @@ def test_the_program_comes_along(installed, tmp_path):
 
 @needs_wgpu
 @needs_lavapipe
-def test_the_program_has_every_kernel_that_it_checks(installed, tmp_path):
-    """A wheel's CLI has a subset of the tensor kernels. The GPU's cases use further ones on the CPU, for reference."""
+def test_the_program_passes_its_check(installed, tmp_path):
     for device in ("cpu", "wgpu:0"):
         run([installed.parent / "spiraltorch", "check", device, "--quick"], tmp_path, SPIRALTORCH_HOME=tmp_path / "state",
             VK_ICD_FILENAMES=LAVAPIPE[0], XDG_RUNTIME_DIR=tmp_path, MESA_SHADER_CACHE_DIR=CACHE / "mesa")

@@ -2,7 +2,6 @@
 /* kernel_tables.c - which kernels go with an instruction set. */
 #include "base/dispatch.h"
 #include "tensor/conv_kernels.h"
-#include "tensor/kernel_subset.h"
 #include "tensor/matmul_kernels.h"
 #include "tensor/row_kernels.h"
 #include "tensor/strided_matmul_kernels.h"
@@ -26,7 +25,6 @@ const st_product_kernels *st_product_kernels_for(st_isa isa) {
 }
 
 const st_image_kernels *st_image_kernels_for(st_isa isa, st_dtype dtype) {
-    isa = ST_PORTABLE_IN_CLI(isa);
     if (dtype == ST_F32)
         return ST_FOR_ISA(isa, &st_image_kernels_f32_portable, ST_NEON_OR(&st_image_kernels_f32_neon, &st_image_kernels_f32_portable), &st_image_kernels_f32_avx2,
                           &st_image_kernels_f32_avx512);

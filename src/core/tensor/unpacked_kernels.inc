@@ -18,7 +18,6 @@
 #include <string.h>
 
 #include "base/inline.h"
-#include "tensor/kernel_subset.h"
 #include "tensor/shuffles.h"
 #include "tensor/unpacked_kernels.h"
 
@@ -33,11 +32,7 @@ typedef float quad __attribute__((vector_size(16), aligned(4)));
 #define UNROLLED _Pragma("GCC unroll 16")
 
 /* Runs CALL(dtype) with a constant dtype. */
-#if ST_HAS_ALL_KERNELS
 #define FOR_DTYPE(dtype, CALL) ((dtype) == ST_F32 ? CALL(ST_F32) : (dtype) == ST_BF16 ? CALL(ST_BF16) : CALL(ST_F16))
-#else
-#define FOR_DTYPE(dtype, CALL) ((dtype) == ST_F32 ? CALL(ST_F32) : __builtin_trap())
-#endif
 
 /* ---- loads ------------------------------------------------------------------------------------------------------------ */
 

@@ -3,12 +3,11 @@
 #include "autograd/real_kernels.h"
 
 #include "base/dispatch.h"
-#include "tensor/kernel_subset.h"
 
 const st_real_kernels *st_real_kernels_for(st_isa isa, st_dtype dtype) {
     if (dtype == ST_F32)
         return ST_FOR_ISA(isa, &st_real_kernels_f32_portable, &st_real_kernels_f32_portable, &st_real_kernels_f32_avx2,
                           &st_real_kernels_f32_avx512);
-    return ST_NOT_IN_CLI(ST_FOR_ISA(isa, &st_real_kernels_f64_portable, &st_real_kernels_f64_portable, &st_real_kernels_f64_avx2,
-                                    &st_real_kernels_f64_avx512));
+    return ST_FOR_ISA(isa, &st_real_kernels_f64_portable, &st_real_kernels_f64_portable, &st_real_kernels_f64_avx2,
+                      &st_real_kernels_f64_avx512);
 }

@@ -75,10 +75,10 @@ ST_ELEMENTWISE_LIST(DEFINE)
         (void)as, (void)bs, (void)cs, (void)ds, (void)ys, (void)gs;                                                                        \
         for (size_t i = 0; i < count; i++) ((T *)out)[i] = (EXPRESSION);                                                                   \
     }
-#define DERIVATIVE_KERNEL(OP, OPERAND, DERIVATIVE) KERNEL(derivative_##OP##_##OPERAND, fn_conj(DERIVATIVE))
+#define DERIVATIVE_KERNEL(PREFIX, OPERAND, DERIVATIVE) KERNEL(PREFIX##_##OPERAND, fn_conj(DERIVATIVE))
 #define KERNELS_OF(NAME, N, CLASS, EXPRESSION, ...)                                                                                        \
     FOR_##CLASS(KERNEL(map_##NAME, NAME(ARGUMENTS_##N)))                                                                                   \
-        GRADIENTS_##CLASS(EACH_DERIVATIVE_##N(DERIVATIVE_KERNEL, ST_MAP_##NAME, __VA_ARGS__))
+        GRADIENTS_##CLASS(EACH_DERIVATIVE_##N(DERIVATIVE_KERNEL, derivative_##NAME, __VA_ARGS__))
 ST_ELEMENTWISE_LIST(KERNELS_OF)
 
 #undef a
@@ -88,14 +88,7 @@ ST_ELEMENTWISE_LIST(KERNELS_OF)
 #undef y
 #undef g
 
-/* The operators that cli/check uses. With a subset of the kernels, st_value_map reports any other as unsupported. */
-#define IS_USED_BY_CLI(op)                                                                                                                 \
-    ((op) == ST_MAP_COPY || (op) == ST_MAP_ADD || (op) == ST_MAP_MUL || (op) == ST_MAP_DIV || (op) == ST_MAP_MAXIMUM ||                    \
-     (op) == ST_MAP_SQRT || (op) == ST_MAP_EXP || (op) == ST_MAP_LOG || (op) == ST_MAP_SIN || (op) == ST_MAP_TANH)
-
-/* Its training step differentiates only tanh. */
-#define DERIVATIVE_SLOT(OP, OPERAND, DERIVATIVE)                                                                                           \
-    (OP) == ST_MAP_TANH ? derivative_##OP##_##OPERAND : ST_NOT_IN_CLI(derivative_##OP##_##OPERAND),
+#define DERIVATIVE_SLOT(PREFIX, OPERAND, DERIVATIVE) PREFIX##_##OPERAND,
 #define MAP_SLOTS(NAME, N, CLASS, EXPRESSION, ...)                                                                                         \
-    FOR_##CLASS(.map[ST_MAP_##NAME] = IS_USED_BY_CLI(ST_MAP_##NAME) ? map_##NAME : ST_NOT_IN_CLI(map_##NAME), )                            \
-        GRADIENTS_##CLASS(.derivative[ST_MAP_##NAME] = {EACH_DERIVATIVE_##N(DERIVATIVE_SLOT, ST_MAP_##NAME, __VA_ARGS__)}, )
+    FOR_##CLASS(.map[ST_MAP_##NAME] = map_##NAME, )                                                                                        \
+        GRADIENTS_##CLASS(.derivative[ST_MAP_##NAME] = {EACH_DERIVATIVE_##N(DERIVATIVE_SLOT, derivative_##NAME, __VA_ARGS__)}, )

@@ -8,7 +8,6 @@
 #include "primitives/element_conversions.h"
 #include "primitives/map_macros.h"
 #include "primitives/typed_kernels.h"
-#include "tensor/kernel_subset.h"
 
 #if defined(IS_F32) || defined(IS_F64)
 #define IS_FLOAT
