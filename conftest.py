@@ -9,6 +9,8 @@ import re
 import shutil
 import sys
 import tempfile
+import time
+from collections.abc import Iterator
 from fnmatch import fnmatchcase
 
 import hidden_packages
@@ -32,6 +34,7 @@ MARKERS = {
     "gpu_sim": ("test_on_cuda.py::*", "test_nvrtc_versions.py::*"),
 }
 NOT_QUICK = re.findall(r"^\S+::\S+", (ROOT / "tests/not_quick.txt").read_text(encoding="utf-8"), re.M)
+CPU_SECONDS_AT_START = pytest.StashKey[float]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -70,6 +73,25 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker("torch")
     config.hook.pytest_deselected(items=[item for item in items if is_left_out(item)])
     items[:] = [item for item in items if not is_left_out(item)]
+
+
+def cpu_seconds() -> float:
+    """Of this process, and of the children that it has waited for."""
+    times = os.times()
+    return time.process_time() + times.children_user + times.children_system
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    item.stash[CPU_SECONDS_AT_START] = cpu_seconds()
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_teardown(item: pytest.Item) -> Iterator[None]:
+    """Add the test's CPU time, with that of its fixtures, to the JUnit file for tools/summarize_tests.py."""
+    yield
+    if CPU_SECONDS_AT_START in item.stash:  # a marker can skip a test before its setup
+        item.user_properties.append(("cpu_seconds", round(cpu_seconds() - item.stash[CPU_SECONDS_AT_START], 4)))
 
 
 def pytest_sessionfinish(session: pytest.Session, exitstatus: int) -> None:

@@ -71,9 +71,11 @@ run() {
     shift
     rm -rf "$out" && mkdir -p "$out"
     echo "$preset: building"
-    { cmake --preset "$preset" "-DCMAKE_C_COMPILER_LAUNCHER=$(command -v ccache)" "-DST_TEST_PYTHON=$ST_PYTHON" "$@" &&
-        cmake --build --preset "$preset" -j "$jobs" ${target:+--target "$target"} && touch "$out/built"; } 2>&1 |
-        tee "$out/build.log" | report_progress "$preset: built"
+    {
+        cmake --preset "$preset" "-DCMAKE_C_COMPILER_LAUNCHER=$(command -v ccache)" "-DST_TEST_PYTHON=$ST_PYTHON" "$@" &&
+            cmake --build --preset "$preset" -j "$jobs" ${target:+--target "$target"} && touch "$out/built"
+        times >"$out/build.cpu"
+    } 2>&1 | tee "$out/build.log" | report_progress "$preset: built"
     [ -f "$out/built" ] || return
     echo "$preset: testing"
     set -- --test-dir "build/$preset" -L "^($labels)\$"
@@ -109,4 +111,4 @@ if wanted coverage; then
     cat build/coverage/junit/coverage.txt 2>/dev/null
 fi
 # shellcheck disable=SC2086 # a list of words
-exec "$ST_PYTHON" tools/summarize_tests.py --list build/test_cases.txt --skips build/test_skips.txt $reports
+exec "$ST_PYTHON" tools/summarize_tests.py --list build/test_cases.txt --skips build/test_skips.txt --costs build/test_costs.txt $reports

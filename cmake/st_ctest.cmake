@@ -13,6 +13,7 @@ if("$ENV{XDG_CACHE_HOME}" STREQUAL "")
 endif()
 set(test_state "${CMAKE_CURRENT_BINARY_DIR}/state")
 set(test_reports "${PROJECT_BINARY_DIR}/junit")
+cmake_path(SET count_cpu NORMALIZE "${CMAKE_CURRENT_LIST_DIR}/../tools/count_cpu.sh")
 cmake_host_system_information(RESULT test_cores QUERY NUMBER_OF_LOGICAL_CORES)
 
 set(system_python "${ST_TEST_PYTHON}")
@@ -81,7 +82,15 @@ function(st_add_test name)
     list(PREPEND changes ${test_unset})
     list(APPEND arg_NEEDS state)
 
-    add_test(NAME ${name} COMMAND ${test_launcher} ${arg_COMMAND} ${arg_ARGS} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+    # CTest records only wall time, and it resolves a target's name only as the first word of a command.
+    list(POP_FRONT arg_COMMAND program)
+    if(TARGET "${program}")
+        set(program ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${program}>)
+    endif()
+    st_report_path(${name} cpu_time)
+    cmake_path(REPLACE_EXTENSION cpu_time LAST_ONLY cpu)
+    add_test(NAME ${name} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
+        COMMAND sh "${count_cpu}" "${cpu_time}" ${test_launcher} ${program} ${arg_COMMAND} ${arg_ARGS})
     set_tests_properties(${name} PROPERTIES
         LABELS "${labels}" TIMEOUT 3600 SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION "${changes}" FIXTURES_REQUIRED "${arg_NEEDS}"
         FIXTURES_SETUP "${arg_SETUP}" ATTACHED_FILES "${arg_REPORT}" RUN_SERIAL ${arg_SERIAL})

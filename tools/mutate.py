@@ -30,6 +30,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from summarize_tests import command_of
+
 ROOT = Path(__file__).resolve().parents[1]
 
 # Stands before each mutated file. Byte n of the file ST_MUTANT_LOG is set when mutant n would change its condition.
@@ -188,7 +190,7 @@ def tests_of(build: Path, label: str, pattern: str) -> Iterator[Test]:
             name, _, action = change.partition("=")
             if action.startswith("set:"):
                 environment[name] = action.removeprefix("set:")
-        command = entry.get("command", [])
+        command = command_of(entry)
         files = [word for word in command if word.endswith(".py") and "pytest" in command]
         if "pytest" in command:
             command = [*(word for word in command if word not in files and not word.startswith("--junitxml")), "-x"]

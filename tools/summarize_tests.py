@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Sums the results of CTest runs by test case: failures in full, skips by cause, a line per suite, and "N passed, N failed, N skipped".
+"""Sums the results of CTest runs by test case: failures in full, skips by cause, CPU time, and "N passed, N failed, N skipped".
 
 Each DIRECTORY holds one run as test.sh leaves it: build.log, plan.json (ctest --show-only=json-v1), ctest.xml (--output-junit) and
-ctest.log (--output-log). The cases of a CTest entry come from
+ctest.log (--output-log), and the CPU times of the build and of each entry, in build.cpu and PART.NAME.cpu (see count_cpu.sh).
+The cases of a CTest entry come from
 
 - the JUnit file that its ATTACHED_FILES property names (pytest, Node);
 - its output, if it has the label cmocka;
@@ -30,6 +31,7 @@ OUTCOMES: tuple[Outcome, ...] = ("passed", "failed", "skipped")
 SKIP_EXIT_STATUS = "SKIP_RETURN_CODE"
 MAX_NAMES = 6  # of packages or programs on one line
 MAX_OTHER_REASONS = 3
+COSTLIEST_ENTRIES = 20
 
 # Pairs of a line of the summary and a pattern of the reasons that it counts. The first match wins, and its group names what is missing.
 SKIP_CAUSES = (
@@ -51,15 +53,16 @@ class Case(NamedTuple):
     name: str
     outcome: Outcome
     reason: str = ""  # of a skip
+    cpu_seconds: float = 0.0  # only pytest reports them
 
 
 @dataclass
 class Entry:
-    """One CTest test, named SUITE/NAME. `details` is shown if a case failed."""
+    """One CTest test, named PART/NAME. `details` is shown if a case failed."""
 
     name: str
     cases: list[Case] = field(default_factory=list)
-    seconds: float = 0.0
+    cpu_seconds: float = 0.0
     details: str = ""
 
     def has_failed(self) -> bool:
@@ -78,10 +81,11 @@ def junit_cases(path: Path) -> list[Case]:
     cases = []
     for element in parse_xml(path):
         name, skip = f"{element.get('classname')}::{element.get('name')}", element.find("skipped")
+        seconds = sum(float(each.get("value", 0)) for each in element.iterfind("properties/property[@name='cpu_seconds']"))
         if element.find("failure") is not None or element.find("error") is not None:
-            cases.append(Case(name, "failed"))
+            cases.append(Case(name, "failed", cpu_seconds=seconds))
         elif skip is None:
-            cases.append(Case(name, "passed"))
+            cases.append(Case(name, "passed", cpu_seconds=seconds))
         elif skip.get("message") == "collection skipped":  # pytest skipped a whole file: the text is (FILE, LINE, "Skipped: REASON")
             cases.append(Case(name, "skipped", ast.literal_eval(skip.text or "('',)")[-1].removeprefix("Skipped: ")))
         else:
@@ -115,13 +119,25 @@ def counted_cases(output: str) -> list[Case]:
     return [Case(f"check {number}", outcome, reason) for number, outcome in enumerate(outcomes, 1)]
 
 
-def read_entry(planned: dict[str, Any], result: ElementTree.Element | None, log: str) -> Entry:
+def read_cpu_seconds(path: Path) -> float:
+    """The sum of what `times` has written, such as 1m2.5s; 0 for a process that was stopped or never started."""
+    times = re.findall(r"(\d+)m *(\d+)[.,](\d+)s", read_text(path))
+    return sum(60 * int(minutes) + float(f"{seconds}.{fraction}") for minutes, seconds, fraction in times)
+
+
+def command_of(planned: dict[str, Any]) -> list[str]:
+    """The command of an entry of CTest's plan, without the script that counts its CPU time."""
+    words: list[str] = planned.get("command", [])
+    return words[3:] if any(word.endswith("/count_cpu.sh") for word in words[:2]) else words
+
+
+def read_entry(directory: Path, planned: dict[str, Any], result: ElementTree.Element | None, log: str) -> Entry:
     name = planned["name"]
     if result is None:
         return Entry(name, [Case("result", "failed")], details="CTest reported no result")
     properties = {each["name"]: each["value"] for each in planned.get("properties", [])}
     output, skip = result.findtext("system-out") or "", result.find("skipped")
-    entry = Entry(name, seconds=float(result.get("time", 0)))
+    entry = Entry(name, cpu_seconds=read_cpu_seconds(directory / f"{name.replace('/', '.')}.cpu"))
     if skip is not None and SKIP_EXIT_STATUS in skip.get("message", ""):
         entry.cases = [Case("all cases", "skipped", output.strip().removeprefix("skipped: "))]
         return entry
@@ -139,7 +155,7 @@ def read_entry(planned: dict[str, Any], result: ElementTree.Element | None, log:
     if entry.has_failed():
         verdict = re.search(rf"^\s*\d+ - {re.escape(name)} \((.*)\)", log, re.M)  # such as Timeout or SEGFAULT
         cause = verdict[1] if verdict else "no test case was reported" if succeeded else "Failed"
-        entry.details = f"{cause} after {entry.seconds:.0f} s: {shlex.join(planned.get('command', []))}\n{output.rstrip()}"
+        entry.details = f"{cause} after {float(result.get('time', 0)):.0f} s: {shlex.join(command_of(planned))}\n{output.rstrip()}"
     return entry
 
 
@@ -152,12 +168,14 @@ def read_run(directory: Path) -> list[Entry]:
         plan = json.loads(read_text(directory / "plan.json"))["tests"]
     except ValueError:
         plan = []
+    build = Entry(f"build/{directory.parent.name}", cpu_seconds=read_cpu_seconds(directory / "build.cpu"))
     if not plan:
         log = [line for line in read_text(directory / "build.log").splitlines() if not re.match(r"\[\d+/\d+\] ", line)]
-        return [Entry(f"build/{directory.parent.name}", [Case("build", "failed")], details="\n".join(["no tests were built", *log]))]
+        build.cases, build.details = [Case("build", "failed")], "\n".join(["no tests were built", *log])
+        return [build]
     results = {element.get("name"): element for element in parse_xml(directory / "ctest.xml")}
     ctest_log = read_text(directory / "ctest.log")
-    return [read_entry(planned, results.get(planned["name"]), ctest_log) for planned in plan]
+    return [build, *(read_entry(directory, planned, results.get(planned["name"]), ctest_log) for planned in plan)]
 
 
 def tally(entries: list[Entry]) -> str:
@@ -208,7 +226,31 @@ def and_more(count: int) -> str:
     return f" and {count} more" if count > 0 else ""
 
 
-def print_summary(entries: list[Entry], skips_file: Path | None) -> None:
+def cost_lines(entries: list[Entry]) -> list[str]:
+    """CPU seconds of each entry, and of each pytest function with all its parameters, the costliest first."""
+    costs: dict[str, float] = defaultdict(float)
+    for entry in entries:
+        costs[entry.name] += entry.cpu_seconds
+        for case in entry.cases:
+            costs[f"{entry.name}\t{case.name.partition('[')[0]}"] += case.cpu_seconds
+    return [f"{seconds:.2f}\t{name}\n" for name, seconds in sorted(costs.items(), key=lambda item: -item[1]) if seconds > 0]
+
+
+def print_costs(entries: list[Entry], costs_file: Path | None) -> None:
+    print(f"\nCostliest entries, in CPU seconds{f' ({costs_file} lists all, and each Python function)' if costs_file else ''}:")
+    for entry in sorted(entries, key=lambda entry: -entry.cpu_seconds)[:COSTLIEST_ENTRIES]:
+        print(f"{entry.cpu_seconds:6.0f}  {entry.name}")
+
+    parts: dict[str, list[Entry]] = defaultdict(list)
+    for entry in entries:
+        parts[entry.name.partition("/")[0]].append(entry)
+    print(f"\nParts, in CPU seconds ({sum(entry.cpu_seconds for entry in entries) / 60:.1f} CPU minutes in all):")
+    for part, members in parts.items():
+        counts = tally(members).replace(", ", "  ") if any(entry.cases for entry in members) else ""
+        print(f"  {part:<12}{sum(entry.cpu_seconds for entry in members):6.0f} s  {counts}".rstrip())
+
+
+def print_summary(entries: list[Entry], skips_file: Path | None, costs_file: Path | None) -> None:
     failed = [entry for entry in entries if entry.has_failed()]
     for entry in failed:
         print(f"\n==== FAILED {entry.name}: {entry.details}\n==== end of {entry.name}")
@@ -219,12 +261,7 @@ def print_summary(entries: list[Entry], skips_file: Path | None) -> None:
     for count, cause in skips:
         print(f"{count:6}  {cause}")
 
-    suites: dict[str, list[Entry]] = defaultdict(list)
-    for entry in entries:
-        suites[entry.name.partition("/")[0]].append(entry)
-    print("\nSuites (seconds are summed over their processes):")
-    for suite, members in suites.items():
-        print(f"  {suite:<12}{sum(entry.seconds for entry in members):6.0f} s  {tally(members).replace(', ', '  ')}")
+    print_costs(entries, costs_file)
     if failed:
         print(f"\nFailed, with output above: {' '.join(entry.name for entry in failed)}")
     print(f"\n{tally(entries)}")
@@ -234,7 +271,7 @@ def write_list(path: Path | None, lines: list[str]) -> list[Entry]:
     """A file that cannot be written is one more failure. The summary must still be printed, since a full disk fails tests too."""
     try:
         if path:
-            path.write_text("".join(sorted(lines)), encoding="utf-8")
+            path.write_text("".join(lines), encoding="utf-8")
     except OSError as error:
         return [Entry("build/report", [Case(str(path), "failed")], details=f"cannot write {path}: {error.strerror}")]
     return []
@@ -244,14 +281,16 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--list", type=Path, metavar="FILE", help="also write the sorted names of all cases, to compare runs")
     parser.add_argument("--skips", type=Path, metavar="FILE", help="also write each skipped case with its reason")
+    parser.add_argument("--costs", type=Path, metavar="FILE", help="also write the CPU seconds of each entry and pytest function")
     parser.add_argument("directories", type=Path, nargs="+", metavar="DIRECTORY")
     arguments = parser.parse_args()
     entries = [entry for directory in arguments.directories for entry in read_run(directory)]
     if not any(entry.cases for entry in entries):
         entries.append(Entry("build/tests", [Case("any test", "failed")], details="no test ran"))
-    entries += write_list(arguments.list, [f"{entry.name}\t{case.name}\n" for entry in entries for case in entry.cases])
-    entries += write_list(arguments.skips, [f"{case.reason}\t{entry.name}\t{case.name}\n" for entry, case in skipped_cases(entries)])
-    print_summary(entries, arguments.skips)
+    entries += write_list(arguments.list, sorted(f"{entry.name}\t{case.name}\n" for entry in entries for case in entry.cases))
+    entries += write_list(arguments.skips, sorted(f"{case.reason}\t{entry.name}\t{case.name}\n" for entry, case in skipped_cases(entries)))
+    entries += write_list(arguments.costs, cost_lines(entries))
+    print_summary(entries, arguments.skips, arguments.costs)
     return int(any(entry.has_failed() for entry in entries))
 
 

@@ -46,7 +46,7 @@ def run(tmp_path):
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "NODE_TEST"))}
         subprocess.run([*ctest, "-j2", "-Q", "--output-log", out / "ctest.log", "--output-junit", out / "ctest.xml",
                         "--test-output-size-passed", "100000"], capture_output=True, timeout=900, env=environment)
-        return summarize("--list", tmp_path / "cases.txt", "--skips", tmp_path / "skips.txt", out)
+        return summarize("--list", tmp_path / "cases.txt", "--skips", tmp_path / "skips.txt", "--costs", tmp_path / "costs.txt", out)
 
     return run
 
@@ -69,9 +69,10 @@ def test_plain_programs(run):
     good = [shell("echo hello"), shell("echo '3 passed, 0 failed, 1 skipped'", name="probe/two")]
     assert run(*good)[:2] == (0, "4 passed, 0 failed, 1 skipped")
     status, last, output = run(*good, shell("echo the reason && exit 3", name="probe/three"),
-                               shell("echo '5 passed, 0 failed, 0 skipped' && kill -9 $$", name="probe/four"))
-    assert (status, last) == (1, "9 passed, 2 failed, 1 skipped")
-    assert "\nthe reason\n" in output and "killed" in output and "hello" not in output
+                               shell("echo '5 passed, 0 failed, 0 skipped' && exit 1", name="probe/four"),
+                               shell("kill -9 $$", name="probe/five"))
+    assert (status, last) == (1, "9 passed, 3 failed, 1 skipped")
+    assert "\nthe reason\n" in output and "Killed" in output and "hello" not in output
 
 
 def test_a_hang_is_a_failure(run):
@@ -151,6 +152,22 @@ def test_skips_and_parts_are_reported(run):
     assert (status, last) == (0, "1 passed, 0 failed, 2 skipped")
     assert output.count("no clang") == 1 and "2  no clang (fuzz/a and 1 more)" in output
     assert [line.split()[0] for line in output.splitlines() if " s  " in line] == ["fuzz", "probe"]
+
+
+def test_cpu_time_is_reported_by_part_entry_and_function(run, tmp_path):
+    spin = "import time\ndef spin(seconds):\n    end = time.process_time() + seconds\n    while time.process_time() < end: pass\n"
+    (tmp_path / "spin.py").write_text(f"{spin}spin(0.6)\n", encoding="utf-8")
+    functions = f"{spin}import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_a(n): spin(0.1)\ndef test_b(): time.sleep(0.3)\n"
+    waiting = [shell("true", name=f"idle/{number}") for number in range(20)]
+    output = run(shell(f"{sys.executable} spin.py; sleep 0.3", name="busy/child"), pytest_probe(tmp_path, functions), *waiting)[2]
+    rows = [line.split("\t") for line in (tmp_path / "costs.txt").read_text(encoding="utf-8").splitlines()]
+    costs = {names[-1].rpartition("::")[2]: float(seconds) for seconds, *names in rows}
+    assert costs["busy/child"] >= 0.58 and 0.2 <= costs["test_a"] < costs["probe/python"] and costs.get("test_b", 0) < 0.2
+    assert list(costs.values()) == sorted(costs.values(), reverse=True)
+    costliest, parts = output.partition("Python function):\n")[2].split("\n\n")[:2]
+    names = [line.split()[1] for line in costliest.splitlines()]
+    assert len(names) == 20 and set(names[:2]) == {"busy/child", "probe/python"}
+    assert f"busy {costs['busy/child']:.0f} s 1 passed" in " ".join(parts.split())
 
 
 def test_skips_are_counted_by_cause(run, tmp_path):
