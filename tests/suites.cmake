@@ -46,10 +46,11 @@ endforeach()
 
 # ---- GPUs --------------------------------------------------------------------------------------------------------------
 if(TARGET simt)
-    st_add_cmocka(gpu-sim simt EXCEPT "gpu_(allocations|ranks|filter)|resident_tuning" SIZE quick COST 5)
+    st_add_cmocka(gpu-sim simt EXCEPT "gpu_(allocations|ranks|filter|special_values)|resident_tuning" SIZE quick COST 5)
     st_add_cmocka(gpu-sim simt ONLY gpu_allocations COST 10)
     st_add_cmocka(gpu-sim simt ONLY "gpu_(ranks|filter)" SIZE ci COST 60 ENV ST_SIMT_ORDER=1)
     st_add_cmocka(gpu-sim simt ONLY resident_tuning SIZE ci COST 60)
+    st_add_cmocka(gpu-sim simt ONLY gpu_special_values SIZE ci COST 20)
     set(emulated ST_CUDA_LIBRARY=$<TARGET_FILE:simt> ST_NVRTC_LIBRARY=$<TARGET_FILE:simt> ST_HIP_LIBRARY=$<TARGET_FILE:simt>)
     set(on_cuda COST 60 ARGS --backend cuda:0 ENV ${emulated} ST_SIMT_LANES=32)
     set(on_hip COST 60 ARGS --backend hip:0 ENV ${emulated} ST_SIMT_LANES=64)

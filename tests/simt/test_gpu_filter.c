@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE /* setenv */
 #include "counts.h"
+#include "device/gpu_filter_sizes.h"
 #include "gpu/gpu_kernels.h"
 #include "gpu_filter.h"
 #include "ranking_there.h"
@@ -220,6 +221,50 @@ static void test_ties_need_no_bitonic_sort(void **state) {
     }
 }
 
+static st_gpu_step list_writer;
+static int64_t crowd;
+
+/*
+ * Gives the first piece exactly `crowd` candidates for the bottom k. The sample draws none of them, and takes its bound from columns of
+ * the other pieces. Pieces take runs of 32 columns in turn, and move on by one with each block (first_load in sampled_window.wgsl).
+ */
+static void fill_first_piece(const st_rank_request *request, void *elements) {
+    enum { RUN = 32, DRAWN = 100000, BEYOND = 1000000000 };
+    const int64_t pieces = list_writer.numbers.pieces, block = RUN * pieces * list_writer.variant.unroll;
+    const int64_t draws = st_gpu_filter_row_sizes(request).draws;
+    float *row = elements;
+    int64_t missing = crowd;
+    for (int64_t col = 0, draw = 0; col < request->cols; col++) {
+        const int is_first_piece = col / RUN % pieces == col / block % pieces;
+        row[col] = BEYOND;
+        if (draw < draws && col == st_gpu_sampled_place(request->cols, draws, draw)) {
+            draw++;
+            if (!is_first_piece) row[col] = (float)(DRAWN + 1000 * draw);
+        } else if (is_first_piece && missing > 0) {
+            row[col] = (float)missing--;
+        }
+    }
+    assert_int_equal(missing, 0);
+}
+
+/* The other pieces' lists are nearly empty, so the sum of the counts does not show an overflow. Only the fallback reads the row. */
+static void test_a_list_that_one_piece_fills(void **state) {
+    (void)state;
+    static const st_choice two_passes = {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .use_2ce = 1, .wg = 64, .tile = 1024, .ctile = 128};
+    st_gpu_case gpu_case = {.limits = &st_minimum_gpu, .choice = &two_passes, .fill = fill_first_piece};
+    st_rank_request_init(&gpu_case.request, ST_BOTTOMK, 1, 32768, 3);
+    gpu_case.request.hi = 3;
+    list_writer = st_gpu_case_program(context, &gpu_case)->steps[0];
+    assert_true(list_writer.variant.options & ST_GPU_FILTER_WRITES_LISTS);
+    const int64_t slots = list_writer.numbers.extra[1] / list_writer.numbers.pieces;
+    for (crowd = slots - 1; crowd <= slots + 1; crowd++) {
+        take_counts(&counts);
+        st_gpu_case_check(context, device, &gpu_case);
+        take_counts(&counts);
+        assert_int_equal(counts.of[1].loaded > (size_t)gpu_case.request.cols * sizeof(float), crowd > slots);
+    }
+}
+
 /* A call's first launches are its self-check: first a row that needs the fallback, and so a second round of barriers. */
 static void test_the_self_check_reaches_the_fallback(void **state) {
     enum { LENGTH = 40000, BARRIERS_WITHOUT_FALLBACK = 15, BARRIERS_OF_A_SWEEP = 7 };
@@ -256,6 +301,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_counts_of_held_rows, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_rows_that_large_workgroups_hold, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_ties_need_no_bitonic_sort, open_cuda, close_cuda),
+        cmocka_unit_test_setup_teardown(test_a_list_that_one_piece_fills, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_the_self_check_reaches_the_fallback, open_cuda, close_cuda)};
     return cmocka_run_group_tests(tests, find_more, NULL);
 }

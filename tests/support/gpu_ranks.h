@@ -51,4 +51,7 @@ void st_check_bisected_rows(st_context *context, const char *device);
 void st_check_keys_of_two_words(st_context *context, const char *device);
 void st_check_many_bands(st_context *context, const char *device);
 
+/* In gpu_special_values.c. The families that need subgroups run only with `has_warps`, on st_cuda_gpu. */
+void st_check_special_values(st_context *context, const char *device, int has_warps);
+
 #endif

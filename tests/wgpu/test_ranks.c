@@ -57,9 +57,15 @@ static void test_filter(void **state) {
     for (int number = 0; number < ST_FILTER_FORMS; number++) st_check_filter_form(*state, "wgpu:0", number);
 }
 
+static void test_special_values(void **state) {
+    if (*state == NULL) skip();
+    st_check_special_values(*state, "wgpu:0", 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_wide_selections), cmocka_unit_test(test_shared_windows),
                                        cmocka_unit_test(test_wide_sorts),      cmocka_unit_test(test_short_rows),
-                                       cmocka_unit_test(test_bisected_rows),   cmocka_unit_test(test_filter)};
+                                       cmocka_unit_test(test_bisected_rows),   cmocka_unit_test(test_filter),
+                                       cmocka_unit_test(test_special_values)};
     return cmocka_run_group_tests(tests, open_context, close_context);
 }
