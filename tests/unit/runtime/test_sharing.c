@@ -20,6 +20,7 @@
 #include "engine/planning.h"
 #include "online/learner_state.h"
 #include "online/peer_recommendations.h"
+#include "rank/call_form.h"
 #include "redis_server.h"
 #include "spiraltorch/fft.h"
 #include "spiraltorch/plan.h"
@@ -69,20 +70,34 @@ static void name_server(int port) {
     setenv("ST_KV_BROADCAST", "1", 1);
 }
 
+/* The forms of call that have tallies of their own. */
+static const int32_t forms[] = {0, ST_FORM_UNSORTED, ST_FORM_LENGTHS, ST_FORM_UNSORTED | ST_FORM_LENGTHS};
+enum { FORMS = sizeof forms / sizeof forms[0] };
+
+static st_rank_request request_in_form(int32_t form) {
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK, ROWS, COLS, KEPT);
+    request.order = form & ST_FORM_UNSORTED ? ST_UNSORTED : ST_SORTED;
+    return request;
+}
+
 /* Calls, each of which must be right. */
-static void run(st_context *context, int calls) {
+static void run_in_form(st_context *context, int32_t form, int calls) {
+    static const int64_t lengths[ROWS] = {COLS, COLS, COLS, COLS, COLS, COLS, COLS, COLS - 1};
     static float data[ROWS * COLS];
     float values[ROWS * KEPT];
     int64_t indices[ROWS * KEPT];
     for (int i = 0; i < ROWS * COLS; i++) data[i] = (float)(i * 7919LL % COLS);
     for (int i = 0; i < calls; i++) {
-        st_rank_request request;
-        st_rank_request_init(&request, ST_TOPK, ROWS, COLS, KEPT);
+        const st_rank_request request = request_in_form(form);
         st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = data, .values = values, .indices = indices};
+        buffers.lengths = form & ST_FORM_LENGTHS ? lengths : NULL;
         assert_int_equal(st_rank(context, &request, &buffers), ST_OK);
-        for (int j = 0; j < KEPT; j++) assert_true(values[j] == (float)(COLS - 1 - j));
+        for (int j = 0; j < KEPT; j++) assert_true(form & ST_FORM_UNSORTED ? values[j] >= COLS - KEPT : values[j] == (float)(COLS - 1 - j));
     }
 }
+
+static void run(st_context *context, int calls) { run_in_form(context, 0, calls); }
 
 /* ---- broken servers --------------------------------------------------------------------------------------------------- */
 
@@ -161,13 +176,14 @@ static void need_redis(st_test_redis *server) {
     skip();
 }
 
-static st_plan plan_of(st_context *context) {
-    st_rank_request request;
+static st_plan plan_in_form(st_context *context, int32_t form) {
+    const st_rank_request request = request_in_form(form);
     st_plan plan;
-    st_rank_request_init(&request, ST_TOPK, ROWS, COLS, KEPT);
     assert_int_equal(st_plan_request(context, &request, "cpu", NULL, &plan), ST_OK);
     return plan;
 }
+
+static st_plan plan_of(st_context *context) { return plan_in_form(context, 0); }
 
 static void until_met(const st_context *context) {
     for (int i = 0; i < 60000 && atomic_load(&context->learner->meetings) == 0; i++) usleep(10000);
@@ -270,6 +286,32 @@ static void calls_are_told(void **state) {
     assert_int_equal(count, 1);
     assert_in_range(heard->runs, 99, 101); /* one in sixteen */
     assert_int_equal(heard->cols, 12);
+    st_context_destroy(context);
+    assert_int_equal(warning_count, 0);
+    st_redis_server_end(&server);
+}
+
+/* Each form gets another number of calls, by which its tally is known. */
+static void each_form_has_its_own_tally(void **state) {
+    st_test_redis server;
+    int32_t count = 0;
+    (void)state;
+    need_redis(&server);
+    set_url(server.port);
+    setenv("ST_KV_BROADCAST", "1", 1);
+    st_context *context = open_context();
+    until_met(context);
+    for (int i = 0; i < FORMS; i++) run_in_form(context, forms[i], 160 * (i + 1));
+    st_context_destroy(context);
+    context = open_context();
+    until_met(context);
+    const st_tally *heard = st_redis_sync_heard(context->learner->unison, &count, NULL);
+    assert_int_equal(count, FORMS);
+    for (int i = 0; i < FORMS; i++) {
+        int64_t runs = 0;
+        for (int j = 0; j < count; j++) runs += heard[j].kind == (ST_TOPK | forms[i]) ? heard[j].runs : 0;
+        assert_in_range(runs, 10 * (i + 1) - 1, 10 * (i + 1) + 1); /* one in sixteen */
+    }
     st_context_destroy(context);
     assert_int_equal(warning_count, 0);
     st_redis_server_end(&server);
@@ -466,18 +508,18 @@ static void plans_of_others_count_whole(void **state) {
 /* ---- pairs ------------------------------------------------------------------------------------------------------------ */
 
 /* Trials on made-up times, until a challenger has won; returns it. */
-static st_choice hold_trials(void) {
+static st_choice hold_trials(int32_t form) {
     st_choice first = {.mk = 0};
     setenv("ST_SELF_REWRITE", "1", 1);
     st_context *context = open_context();
     st_learner *learner = context->learner;
     learner->setup.check_winner = NULL; /* it would take real timings */
     until_met(context);
-    st_plan plan = plan_of(context);
+    st_plan plan = plan_in_form(context, form);
     plan.predicted_ns = 1e5;
     for (int i = 0, tried = 0; i < 1000000 && tried < 100; i++) {
         st_turn turn;
-        st_learner_begin(learner, &plan, 0, 0, &turn);
+        st_learner_begin(learner, &plan, 0, form, &turn);
         if (turn.has_choice && tried++ == 0) first = turn.choice;
         const double ns = turn.has_choice ? 0.7e5 : 1e5;
         if (turn.time_counts > 0) st_learner_end(learner, &turn, ns);
@@ -489,25 +531,33 @@ static st_choice hold_trials(void) {
     return first;
 }
 
-static void trials_reach_the_others(void **state) {
+static void share_trials(int32_t form) {
     st_test_redis server;
     st_shared_wish wish;
-    (void)state;
     need_redis(&server);
     set_url(server.port);
     setenv("ST_KV_BROADCAST", "1", 1);
-    const st_choice won = hold_trials();
+    const st_choice won = hold_trials(form);
     put_state("heur.kdsl", "");
     put_state("observations.ndjson", "");
     st_context *context = open_context();
     until_met(context);
-    const st_plan plan = plan_of(context);
-    assert_true(st_wish_board_find(&context->learner->wishes, 0, &plan.request, 0, &wish));
-    assert_memory_equal(&wish.choice, &won, sizeof won);
-    assert_true(wish.weight > 0.0179 && wish.weight < 0.0181); /* of 9 pairs, which is what it takes */
+    for (int i = 0; i < FORMS; i++) {
+        const st_plan plan = plan_in_form(context, forms[i]);
+        const int is_found = st_wish_board_find(&context->learner->wishes, 0, &plan.request, (forms[i] & ST_FORM_LENGTHS) != 0, &wish);
+        assert_int_equal(is_found, forms[i] == form);
+        if (!is_found) continue;
+        assert_memory_equal(&wish.choice, &won, sizeof won);
+        assert_true(wish.weight > 0.0179 && wish.weight < 0.0181); /* of 9 pairs, which is what it takes */
+    }
     st_context_destroy(context);
     assert_int_equal(warning_count, 0);
     st_redis_server_end(&server);
+}
+
+static void trials_reach_calls_of_their_own_form(void **state) {
+    (void)state;
+    for (int i = 0; i < FORMS; i++) share_trials(forms[i]);
 }
 
 int main(void) {
@@ -516,11 +566,12 @@ int main(void) {
         cmocka_unit_test_setup_teardown(wrong_settings, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_others_found_is_heard, set_up, tear_down),
         cmocka_unit_test_setup_teardown(calls_are_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(each_form_has_its_own_tally, set_up, tear_down),
         cmocka_unit_test_setup_teardown(transforms_are_shared, set_up, tear_down),
         cmocka_unit_test_setup_teardown(explanations_name_the_plan_that_runs, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_refused_program_hears, set_up, tear_down),
         cmocka_unit_test_setup_teardown(plans_of_others_count_whole, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(trials_reach_the_others, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(trials_reach_calls_of_their_own_form, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
