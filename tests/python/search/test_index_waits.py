@@ -181,6 +181,32 @@ def test_a_pool_that_another_thread_forks_has_the_state_from_before(path):
         assert other.submit(look_from_pool).result(PATIENCE) == [(["kept"], True, "kept")] * 3
 
 
+def accepted_columns():
+    """The sets of column labels that a query of the shared index may have."""
+    import pandas as pd
+
+    accepted = []
+    for label in ("undone", "other"):
+        with contextlib.suppress(ValueError):
+            shared.search(pd.DataFrame({label: [1.0]}), 1)
+            accepted.append(label)
+    return accepted
+
+
+@needs_fork
+def test_a_pool_that_another_thread_forks_has_no_uncommitted_labels(path):
+    def ask_pool():
+        with multiprocessing.get_context("fork").Pool(1) as pool:
+            return pool.apply_async(accepted_columns).get(PATIENCE)
+
+    pd = pytest.importorskip("pandas")
+    open_shared(path)
+    with shared.transaction(), ThreadPoolExecutor(1) as other:
+        shared.add(pd.DataFrame({"undone": [1.0]}), ["new"])
+        assert accepted_columns() == ask_pool() == ["undone"]
+        assert other.submit(ask_pool).result(PATIENCE) == ["undone", "other"]
+
+
 @needs_fork
 def test_the_block_s_own_pool_has_its_rows_also_in_replaced_workers(path):
     open_shared(path)
