@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """ST_METHODS turns methods off and forces them, and bench/methods finds that all methods give the same bytes."""
 import importlib
+import multiprocessing
+import os
 import re
 from collections.abc import Callable, Iterator
+from concurrent.futures import ProcessPoolExecutor
 from types import ModuleType
 
 import numpy as np
@@ -34,9 +37,19 @@ def paths_of(call: Callable[[], object]) -> set[str]:
     return {path for path in _engine.trace(call)["paths"].split() if path.startswith(("rolling/", "filter/", "quantile/"))}
 
 
-def needs_avx2() -> None:
-    if "avx2" not in st.explain(NOISE, 10, device="cpu").kernel:
-        pytest.skip("these choices were measured with AVX2")
+def has_avx2_kernels() -> bool:
+    return "avx2" in st.explain(NOISE, 10, device="cpu").kernel
+
+
+@pytest.fixture(scope="module")
+def with_avx2() -> Iterator[ProcessPoolExecutor]:
+    """A process whose best instruction set is AVX2, with which the choices of methods were measured."""
+    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("ST_CPU_DISABLE", f"avx512,{os.environ.get('ST_CPU_DISABLE', 'avx512')}")
+            if not child.submit(has_avx2_kernels).result():
+                pytest.skip("this CPU, or this build, has no AVX2")
+        yield child
 
 
 @pytest.mark.parametrize(("switches", "path"), [
@@ -111,11 +124,15 @@ def test_the_benchmark_prints_worth_and_regret(bench: ModuleType, capsys: pytest
     assert re.search(r"`quantile/multiselect`.*\| rows \| 3 \|", capsys.readouterr().out, re.DOTALL)
 
 
-@pytest.mark.parametrize(("window", "is_sorted"), [(81, False), (151, True)])
-def test_long_deviations_with_nan_go_on_to_sorted_blocks(window: int, is_sorted: bool) -> None:
-    needs_avx2()
+def paths_of_deviations(window: int) -> str:
+    st.set_num_threads(2)
     x = np.where(NOISE[:9000] > 2, np.nan, NOISE[:9000])
-    paths = _engine.trace(lambda: st.rolling_mad(x, window, min_count=1))["paths"]
+    return _engine.trace(lambda: st.rolling_mad(x, window, min_count=1))["paths"]
+
+
+@pytest.mark.parametrize(("window", "is_sorted"), [(81, False), (151, True)])
+def test_long_deviations_with_nan_go_on_to_sorted_blocks(with_avx2: ProcessPoolExecutor, window: int, is_sorted: bool) -> None:
+    paths = with_avx2.submit(paths_of_deviations, window).result()
     assert ("rank/" in paths or "batch/" in paths) == is_sorted
 
 
@@ -142,9 +159,11 @@ CHOICES: dict[str, tuple[Callable[[], object], str]] = {
 }
 
 
-@pytest.mark.parametrize("name", CHOICES)
-def test_the_default_picks_the_faster_method(name: str) -> None:
-    needs_avx2()
+def paths_of_choice(name: str) -> set[str]:
     st.set_num_threads(1)
-    call, wanted = CHOICES[name]
-    assert paths_of(call) == set(wanted.split())
+    return paths_of(CHOICES[name][0])
+
+
+@pytest.mark.parametrize("name", CHOICES)
+def test_the_default_picks_the_faster_method(with_avx2: ProcessPoolExecutor, name: str) -> None:
+    assert with_avx2.submit(paths_of_choice, name).result() == set(CHOICES[name][1].split())
