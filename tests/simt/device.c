@@ -93,6 +93,9 @@ int cuDriverGetVersion(int *version) {
 
 /* ---- devices and their contexts ------------------------------------------------------------------------------------- */
 
+/* NVML lists GPUs in the order of the bus. With ST_SIMT_REVERSED=1, CUDA has the opposite one, which no estimate finds. */
+static int place_on_bus(int device) { return number_in("ST_SIMT_REVERSED", 0) ? device_count() - 1 - device : device; }
+
 int cuDeviceGetCount(int *count) {
     CALL(STARTED);
     *count = device_count();
@@ -109,7 +112,7 @@ int cuDeviceGet(int *device, int ordinal) {
 int cuDeviceGetUuid_v2(unsigned char uuid[16], int device) {
     CALL(STARTED);
     memset(uuid, 0x51, 16);
-    uuid[15] = (unsigned char)device;
+    uuid[15] = (unsigned char)place_on_bus(device);
     return 0;
 }
 
@@ -122,8 +125,8 @@ int cuDeviceGetAttribute(int *value, int attribute, int device) {
         case ST_CUDA_WARP_SIZE: *value = (int)simt_lanes(); break;
         case ST_CUDA_MULTIPROCESSORS: *value = MULTIPROCESSORS; break;
         case ST_CUDA_L2_BYTES: *value = SIMT_CACHE_BYTES; break;
-        case ST_CUDA_MAJOR: *value = architecture_of(device) / 10; break;
-        case ST_CUDA_MINOR: *value = architecture_of(device) % 10; break;
+        case ST_CUDA_MAJOR: *value = architecture_of(place_on_bus(device)) / 10; break;
+        case ST_CUDA_MINOR: *value = architecture_of(place_on_bus(device)) % 10; break;
         case ST_CUDA_SHARED_OPT_IN: *value = SIMT_SHARED_BYTES; break;
         default: return ST_CUDA_INVALID_VALUE;
     }
@@ -172,7 +175,27 @@ int cuCtxPopCurrent_v2(void **context) {
 #pragma GCC visibility push(default)
 int cuCtxCreate_v2(void **context, unsigned flags, int device);
 int cuCtxDestroy_v2(void *context);
+int cuCtxSetCurrent(void *context);
+int cuCtxGetCurrent(const void **context);
+int cuCtxGetDevice(int *device);
 #pragma GCC visibility pop
+
+int cuCtxSetCurrent(void *context) {
+    if (pushed.count > 0) pushed.count--;
+    return context == NULL ? 0 : cuCtxPushCurrent_v2(context);
+}
+
+int cuCtxGetCurrent(const void **context) {
+    CALL(STARTED);
+    *context = current_context();
+    return 0;
+}
+
+int cuCtxGetDevice(int *device) {
+    CALL(IN_CONTEXT);
+    *device = current_device();
+    return 0;
+}
 
 /* The new one is the thread's current one. */
 int cuCtxCreate_v2(void **context, unsigned flags, int device) {

@@ -200,5 +200,6 @@ int cuLaunchKernel(void *function, unsigned grid_x, unsigned grid_y, unsigned gr
     for (unsigned i = 0; i < kernel->bytes[0]; at += room_of(kernel->bytes[++i])) memcpy(at, arguments[i], kernel->bytes[i + 1]);
     const int error = submit(stream, &launch->work);
     free(launch);
+    if (error == 0) run_early(stream);
     return error;
 }

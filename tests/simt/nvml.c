@@ -114,7 +114,7 @@ FACT(nvmlDeviceGetMaxPcieLinkWidth, 16)
 
 int nvmlDeviceGetMaxClockInfo(void *device, int clock, unsigned *mhz) {
     CALL(NOTHING);
-    (void)device;
-    *mhz = clock == 2 ? 7000 : 1500;
+    const char *const step = getenv("ST_SIMT_MHZ_STEP"); /* by which each GPU on the bus is faster than the one before */
+    *mhz = clock == 2 ? 7000 : (unsigned)(1500 + (step == NULL ? 0 : atoi(step) * number_of(device)));
     return 0;
 }

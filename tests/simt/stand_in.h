@@ -64,6 +64,8 @@ int submit(void *stream, const struct work *work);
 /* Does what the stream has to do, or all streams. */
 int finish(void *stream);
 int finish_all(void);
+/* With ST_SIMT_EARLY=1, a stream runs as soon as it gets a kernel, and so ahead of all work that it was not told to wait for. */
+void run_early(void *stream);
 /* Whether what may wait, or makes things, is refused, because some stream's work is being captured. That spoils the capture. */
 bool capture_forbids(void);
 /* Whether work is still to be done, or a graph may bring some. What is freed stays until then, so that its use is seen. */

@@ -128,6 +128,11 @@ int submit(void *to, const struct work *work) {
 
 int finish(void *stream) { return finish_until(stream_of(stream), stream_of(stream)->submitted); }
 
+void run_early(void *stream) {
+    const char *const setting = getenv("ST_SIMT_EARLY");
+    if (setting != NULL && strcmp(setting, "1") == 0 && stream_of(stream)->graph == NULL) finish(stream);
+}
+
 bool work_may_come(void) {
     const struct stream *stream = streams;
     while (stream != NULL && stream->first == NULL) stream = stream->next;
