@@ -6,6 +6,9 @@
  * A stream is a CUstream, cudaStream_t or hipStream_t cast to void *; NULL is the default stream. No call changes the thread's current
  * context or device. Device ids must begin with "cuda" or "hip". On other devices, all calls except merges return ST_E_ARGUMENT. With HIP,
  * library resources that a graph has captured are kept until the process exits.
+ *
+ * "cuda:N" is CUDA's device N if CUDA was initialized before the context first needed a GPU. Otherwise the context estimates CUDA's order,
+ * which can be wrong if the GPUs are of different models; CUDA_DEVICE_ORDER=PCI_BUS_ID makes it exact.
  */
 #ifndef SPIRALTORCH_GPU_H
 #define SPIRALTORCH_GPU_H
@@ -34,6 +37,16 @@ extern "C" {
  * application created itself, or a range past the end of the allocation. Thread-safe.
  */
 ST_API st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory);
+
+/*
+ * Like st_gpu_wrap, but trusts the caller that the bytes are memory of `device`, which must not be NULL. So it also takes memory that the
+ * driver describes incompletely: a range that is mapped in pieces, or one from cudaMallocAsync during a capture. With any other pointer,
+ * kernels fault, which ends CUDA or HIP in this process.
+ *
+ * It asks the driver in two cases only. If the id's number is not the driver's own, it is st_gpu_wrap. And the first pointer of a HIP
+ * device must be known to the copy of HIP that the context has loaded. Errors: as for st_gpu_wrap. Thread-safe.
+ */
+ST_API st_status st_gpu_wrap_unchecked(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory);
 
 /*
  * Returns the CUDA or HIP device address of a memory object, for use in your own kernels. Returns 0 for other devices and for NULL. Waits

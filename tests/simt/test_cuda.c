@@ -316,6 +316,50 @@ static void test_pointers_are_checked(void **state) {
     close_scene(&scene);
 }
 
+static void test_an_unchecked_pointer_costs_no_call_of_the_driver(void **state) {
+    (void)state;
+    struct scene scene = open_scene();
+    st_memory *memory;
+    void *const pointer = (void *)(uintptr_t)scene.input;
+    const unsigned long before = calls();
+    assert_fine(st_gpu_wrap_unchecked(scene.context, device, pointer, sizeof input * 2, &memory)); /* as if mapped in two pieces */
+    assert_int_equal(calls(), before);
+    assert_int_equal(st_gpu_address(memory), scene.input);
+    st_memory_destroy(memory);
+    refused(st_gpu_wrap_unchecked(scene.context, NULL, pointer, 4, &memory), ST_E_ARGUMENT, "device is NULL");
+    refused(st_gpu_wrap_unchecked(scene.context, device, NULL, 4, &memory), ST_E_ARGUMENT, "pointer is NULL");
+    st_context *fresh = open_usual();
+    if (is_hip()) refused(st_gpu_wrap_unchecked(fresh, device, input, 4, &memory), ST_E_ARGUMENT, "another libamdhip64.so");
+    st_context_destroy(fresh);
+    close_scene(&scene);
+}
+
+/* Returns how a pointer of CUDA's device 2 is taken for cuda:2, where CUDA's order is the opposite of the bus's. */
+static st_status wrap_on_the_third_gpu(int is_listed_first, const char *mhz_step) {
+    void *primary = NULL;
+    uint64_t address = 0;
+    st_memory *memory;
+    setenv("ST_SIMT_DEVICES", "3", 1);
+    setenv("ST_SIMT_REVERSED", "1", 1);
+    setenv("ST_SIMT_MHZ_STEP", mhz_step, 1);
+    assert_int_equal(cuda.init(0) || cuda.context_retain(&primary, 2) || cuda.context_push(primary) || cuda.memory_make(&address, 4), 0);
+    fail_call(is_listed_first ? "cuDeviceGetCount=3" : ""); /* as before CUDA is initialized */
+    st_context *context = open_usual();
+    const st_status status = st_gpu_wrap_unchecked(context, "cuda:2", (void *)(uintptr_t)address, 4, &memory);
+    st_memory_destroy(memory);
+    st_context_destroy(context);
+    assert_int_equal(cuda.memory_free(address) || cuda.context_pop(&primary) || cuda.context_release(2), 0);
+    assert_int_equal(unsetenv("ST_SIMT_DEVICES") || unsetenv("ST_SIMT_REVERSED") || unsetenv("ST_SIMT_MHZ_STEP"), 0);
+    return status;
+}
+
+static void test_gpus_have_the_numbers_of_cuda(void **state) {
+    (void)state;
+    assert_fine(wrap_on_the_third_gpu(0, "0"));
+    assert_fine(wrap_on_the_third_gpu(1, "100"));
+    refused(wrap_on_the_third_gpu(1, "0"), ST_E_ARGUMENT, "pointer belongs to CUDA device 2, and cuda:2 is device 0");
+}
+
 /* ---- faults ---------------------------------------------------------------------------------------------------------- */
 
 /* Ranks on the host's memory and on the device's; what is made is freed whatever happens. */
@@ -497,26 +541,30 @@ static void test_a_prepared_run_allocates_nothing(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_what_is_missing_is_said),
-                                       cmocka_unit_test(test_visible_devices),
-                                       cmocka_unit_test(test_nothing_starts_before_it_is_needed),
-                                       cmocka_unit_test(test_a_plan_on_a_stream_and_in_a_graph),
-                                       cmocka_unit_test(test_a_prepared_plan_stops_after_a_failed_self_check),
-                                       cmocka_unit_test(test_many_passes_are_remembered_without_a_disk),
-                                       cmocka_unit_test(test_an_unprepared_plan),
-                                       cmocka_unit_test(test_the_state_of_a_gpu),
-                                       cmocka_unit_test(test_pointers_are_checked),
-                                       cmocka_unit_test(test_what_faults_mean),
-                                       cmocka_unit_test(test_short_rows),
-                                       cmocka_unit_test(test_an_unknown_architecture),
-                                       cmocka_unit_test(test_a_prepared_run_allocates_nothing),
-                                       cmocka_unit_test_setup_teardown(test_a_prepared_run_allocates_nothing, begin_hip, end_hip),
-                                       cmocka_unit_test_setup_teardown(test_an_unprepared_plan, begin_hip, end_hip),
-                                       cmocka_unit_test_setup_teardown(test_pointers_are_checked, begin_hip, end_hip),
-                                       cmocka_unit_test_setup_teardown(test_a_plan_on_a_stream_and_in_a_graph, begin_hip, end_hip),
-                                       cmocka_unit_test(test_every_call_may_fail),
-                                       cmocka_unit_test_setup_teardown(test_hip_is_listed, begin_hip, end_hip),
-                                       cmocka_unit_test_setup_teardown(test_what_faults_mean, begin_hip, end_hip),
-                                       cmocka_unit_test_setup_teardown(test_every_call_may_fail, begin_hip, end_hip)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_what_is_missing_is_said),
+        cmocka_unit_test(test_visible_devices),
+        cmocka_unit_test(test_nothing_starts_before_it_is_needed),
+        cmocka_unit_test(test_a_plan_on_a_stream_and_in_a_graph),
+        cmocka_unit_test(test_a_prepared_plan_stops_after_a_failed_self_check),
+        cmocka_unit_test(test_many_passes_are_remembered_without_a_disk),
+        cmocka_unit_test(test_an_unprepared_plan),
+        cmocka_unit_test(test_the_state_of_a_gpu),
+        cmocka_unit_test(test_pointers_are_checked),
+        cmocka_unit_test(test_an_unchecked_pointer_costs_no_call_of_the_driver),
+        cmocka_unit_test(test_gpus_have_the_numbers_of_cuda),
+        cmocka_unit_test(test_what_faults_mean),
+        cmocka_unit_test(test_short_rows),
+        cmocka_unit_test(test_an_unknown_architecture),
+        cmocka_unit_test(test_a_prepared_run_allocates_nothing),
+        cmocka_unit_test_setup_teardown(test_a_prepared_run_allocates_nothing, begin_hip, end_hip),
+        cmocka_unit_test_setup_teardown(test_an_unprepared_plan, begin_hip, end_hip),
+        cmocka_unit_test_setup_teardown(test_pointers_are_checked, begin_hip, end_hip),
+        cmocka_unit_test_setup_teardown(test_an_unchecked_pointer_costs_no_call_of_the_driver, begin_hip, end_hip),
+        cmocka_unit_test_setup_teardown(test_a_plan_on_a_stream_and_in_a_graph, begin_hip, end_hip),
+        cmocka_unit_test(test_every_call_may_fail),
+        cmocka_unit_test_setup_teardown(test_hip_is_listed, begin_hip, end_hip),
+        cmocka_unit_test_setup_teardown(test_what_faults_mean, begin_hip, end_hip),
+        cmocka_unit_test_setup_teardown(test_every_call_may_fail, begin_hip, end_hip)};
     return cmocka_run_group_tests(tests, set_up, NULL);
 }

@@ -10,7 +10,7 @@
 
 /* In order: test whether a pointer belongs to this device; wrap it as backend memory; get a memory's address after pending copies. */
 int st_simt_owns(const st_backend *backend, const void *pointer);
-st_status st_simt_wrap(const st_backend *backend, void *pointer, uint64_t bytes, void **memory);
+st_status st_simt_wrap(const st_backend *backend, void *pointer, uint64_t bytes, int is_trusted, void **memory);
 uint64_t st_simt_address(const st_backend *backend, const void *memory);
 
 /* The time that this device has spent compiling and loading kernels. */

@@ -50,8 +50,7 @@ static st_status find_owner(const st_context *context, const void *pointer, int3
     return st_fail(ST_E_ARGUMENT, "pointer does not belong to a CUDA or HIP device of this context");
 }
 
-st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory) {
-    ST_PLAIN_FLOATS;
+static st_status wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, int is_trusted, st_memory **memory) {
     int32_t position;
     void *handle = NULL;
     if (memory == NULL) return st_fail(ST_E_ARGUMENT, "memory is NULL; give the address of a pointer");
@@ -59,11 +58,12 @@ st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, ui
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     if (pointer == NULL) return st_fail(ST_E_ARGUMENT, "pointer is NULL");
     if (bytes == 0) return st_fail(ST_E_ARGUMENT, "bytes is 0; it must be at least 1");
+    if (device == NULL && is_trusted) return st_fail(ST_E_ARGUMENT, "device is NULL; give its id, or let st_gpu_wrap find it");
     st_status status = device == NULL ? find_owner(context, pointer, &position) : st_device_find_for_memory(context, device, &position);
     if (status == ST_OK) status = check_simt(context, position);
     if (status != ST_OK) return status;
     const st_backend *backend = backend_at(context, position);
-    if ((status = st_simt_wrap(backend, pointer, bytes, &handle)) != ST_OK) return status;
+    if ((status = st_simt_wrap(backend, pointer, bytes, is_trusted, &handle)) != ST_OK) return status;
     status = st_memory_open(context, position, handle, bytes, memory);
     if (status != ST_OK) backend->memory->destroy(backend->self, handle);
     return status;
@@ -346,9 +346,8 @@ st_status st_gpu_await_fence(const st_fence *fence, void *stream) {
 
 static st_status no_simt(void) { return st_fail(ST_E_UNSUPPORTED, "this build has no cuda or hip backend"); }
 
-st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory) {
-    ST_PLAIN_FLOATS;
-    (void)context, (void)device, (void)pointer, (void)bytes;
+static st_status wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, int is_trusted, st_memory **memory) {
+    (void)context, (void)device, (void)pointer, (void)bytes, (void)is_trusted;
     if (memory != NULL) *memory = NULL;
     return no_simt();
 }
@@ -425,3 +424,13 @@ st_status st_gpu_await_fence(const st_fence *fence, void *stream) {
 }
 
 #endif
+
+st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory) {
+    ST_PLAIN_FLOATS;
+    return wrap(context, device, pointer, bytes, 0, memory);
+}
+
+st_status st_gpu_wrap_unchecked(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory) {
+    ST_PLAIN_FLOATS;
+    return wrap(context, device, pointer, bytes, 1, memory);
+}

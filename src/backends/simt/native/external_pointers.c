@@ -56,27 +56,41 @@ static int ask(const st_simt_device *device, const void *pointer, struct origin 
     return error;
 }
 
+static st_status check_ordinal(const st_simt_device *device, int owner, int own) {
+    if (owner == own) return ST_OK;
+    return st_fail(ST_E_ARGUMENT, "pointer belongs to %s device %d, and %s is device %d", device->library->name, owner, device->info.id,
+                   own);
+}
+
+/* Opens a device, unless the pointer is another's: a CUDA context takes hundreds of megabytes on a GPU that may not be the program's. */
+static st_status open_for(st_simt_device *device, const void *pointer) {
+    int attributes[] = {ST_CUDA_POINTER_MEMORY_TYPE, ST_CUDA_POINTER_ORDINAL}, own = 0;
+    struct origin origin = {0};
+    void *values[] = {&origin.type, &origin.ordinal};
+    const int is_known = !device->library->is_hip && atomic_load(&device->state) == ST_SIMT_CLOSED &&
+                         device->library->cuda.pointer_attributes(2, attributes, values, (uintptr_t)pointer) == ST_CUDA_SUCCESS &&
+                         origin.type == ON_DEVICE && st_simt_find_ordinal(device, &own) == ST_CUDA_SUCCESS;
+    const st_status status = is_known ? check_ordinal(device, origin.ordinal, own) : ST_OK;
+    return status == ST_OK ? st_simt_device_open(device) : status;
+}
+
 int st_simt_owns(const st_backend *backend, const void *pointer) {
     st_simt_device *device = ((st_gpu_self *)backend->self)->device;
     struct origin origin;
-    return st_simt_device_open(device) == ST_OK && ask(device, pointer, &origin) == ST_CUDA_SUCCESS && origin.type == ON_DEVICE &&
+    return open_for(device, pointer) == ST_OK && ask(device, pointer, &origin) == ST_CUDA_SUCCESS && origin.type == ON_DEVICE &&
            origin.ordinal == device->ordinal;
 }
 
-st_status st_simt_wrap(const st_backend *backend, void *pointer, uint64_t bytes, void **memory) {
-    st_gpu_self *self = backend->self;
-    st_simt_device *device = self->device;
+static st_status check_pointer(st_simt_device *device, const void *pointer, uint64_t bytes) {
     const uint64_t address = (uint64_t)(uintptr_t)pointer;
     struct origin origin;
-    st_status status = st_simt_device_open(device);
+    st_status status = open_for(device, pointer);
     if (status == ST_OK) status = st_simt_answer(device, ask(device, pointer, &origin), "a caller's pointer");
     if (status != ST_OK) return status;
     if (origin.type != ON_DEVICE)
         return st_fail(ST_E_ARGUMENT, "pointer is not device memory; copy it there, or use st_execute_rank%s",
                        device->library->is_hip ? ". If another libamdhip64.so made it, name that one in ST_HIP_LIBRARY" : "");
-    if (origin.ordinal != device->ordinal)
-        return st_fail(ST_E_ARGUMENT, "pointer belongs to %s device %d, and %s is device %d", device->library->name, origin.ordinal,
-                       device->info.id, device->ordinal);
+    if ((status = check_ordinal(device, origin.ordinal, device->ordinal)) != ST_OK) return status;
     if (!origin.is_reached)
         return st_fail(
             ST_E_ARGUMENT,
@@ -85,6 +99,23 @@ st_status st_simt_wrap(const st_backend *backend, void *pointer, uint64_t bytes,
             device->info.id);
     if (address < origin.start || address - origin.start > origin.bytes || bytes > origin.bytes - (address - origin.start))
         return st_fail(ST_E_ARGUMENT, "bytes is %llu, which extends past the end of the allocation", (unsigned long long)bytes);
+    atomic_store(&device->knows_caller, 1);
+    return ST_OK;
+}
+
+/* Checks what a caller cannot know: that we number the GPUs as the driver does, and share its copy of HIP, and so its streams. */
+static st_status check_trusted(st_simt_device *device, const void *pointer, uint64_t bytes) {
+    const st_status status = st_simt_device_open(device);
+    if (status != ST_OK) return status;
+    if (device->ordinal != device->number) return check_pointer(device, pointer, bytes);
+    return device->library->is_hip && !atomic_load(&device->knows_caller) ? check_pointer(device, pointer, 1) : ST_OK;
+}
+
+st_status st_simt_wrap(const st_backend *backend, void *pointer, uint64_t bytes, int is_trusted, void **memory) {
+    st_gpu_self *self = backend->self;
+    const uint64_t address = (uint64_t)(uintptr_t)pointer;
+    const st_status status = is_trusted ? check_trusted(self->device, pointer, bytes) : check_pointer(self->device, pointer, bytes);
+    if (status != ST_OK) return status;
     /* Kernels read whole words, and some more at a time: they begin at an aligned address, which is inside what was allocated. */
     const uint64_t start = address / ALIGNMENT * ALIGNMENT;
     const st_gpu_memory made = {.users = 1,

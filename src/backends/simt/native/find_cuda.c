@@ -21,22 +21,19 @@ static unsigned ask(int (*question)(void *, unsigned *), void *handle) {
     return question(handle, &answer) == 0 ? answer : 0;
 }
 
-/* CUDA puts the fastest first and leaves the others in the order of the bus; what it takes for fast is not written down. */
-static void put_fastest_first(const st_nvml_table *call, void **handles, int count) {
-    double most = 0;
-    int fastest = 0;
-    for (int i = 0; i < count; i++) {
-        unsigned clock = 0;
-        if (call->most_clock(handles[i], CLOCK_SM, &clock) != 0) clock = 0;
-        const double speed = (double)ask(call->cores, handles[i]) * clock;
-        if (speed > most * 1.001) {
-            most = speed;
-            fastest = i;
-        }
+static double speed_of(const st_nvml_table *call, void *handle) {
+    unsigned clock = 0;
+    return call->most_clock(handle, CLOCK_SM, &clock) == 0 ? (double)ask(call->cores, handle) * clock : 0;
+}
+
+/* Estimates CUDA's order: from the fastest to the slowest, and equal GPUs as on the bus. What it takes for fast is not documented. */
+static void sort_by_speed(const st_nvml_table *call, void **handles, int count) {
+    for (int i = 1; i < count; i++) {
+        void *moved = handles[i];
+        int at = i;
+        for (; at > 0 && speed_of(call, moved) > 1.001 * speed_of(call, handles[at - 1]); at--) handles[at] = handles[at - 1];
+        handles[at] = moved;
     }
-    void *first = handles[fastest];
-    memmove(handles + 1, handles, (size_t)fastest * sizeof *handles);
-    handles[0] = first;
 }
 
 /* The GPU that an entry of CUDA_VISIBLE_DEVICES names, by its number or the beginning of its UUID; NULL: none, and so for all behind it. */
@@ -54,11 +51,10 @@ static void *find_named(const st_nvml_table *call, const char *name, size_t leng
     return NULL;
 }
 
-static int choose_visible(const st_nvml_table *call, const char *visible, void **handles, int count) {
-    void *all[MOST_GPUS];
+static int choose_visible(const st_nvml_table *call, const char *visible, void **all, int count, void **handles) {
     int chosen = 0;
+    memcpy(handles, all, (size_t)count * sizeof *all);
     if (visible == NULL) return count;
-    memcpy(all, handles, (size_t)count * sizeof *all);
     while (chosen < MOST_GPUS) {
         visible += strspn(visible, " ");
         const size_t entry = strcspn(visible, ", ");
@@ -84,6 +80,29 @@ static void read_uuid(const char *text, unsigned char uuid[16]) {
         uuid[digits / 2] = (unsigned char)(uuid[digits / 2] << 4 | value);
         digits++;
     }
+}
+
+/*
+ * Lists the GPUs as CUDA numbers them, if the process has initialized it, as the owner of a GPU array has. Until then these calls fail, and
+ * initialize nothing. Returns 0 in that case, and if a device is not among `all`, as a MIG instance is not.
+ */
+static int ask_cuda(const st_simt_library *library, void **all, int count, void **handles) {
+    int visible = 0;
+    if (library->cuda.device_count(&visible) != ST_CUDA_SUCCESS || visible > count) return 0;
+    for (int ordinal = 0; ordinal < visible; ordinal++) {
+        unsigned char wanted[16], uuid[16];
+        char text[UUID_BYTES];
+        int device;
+        if (library->cuda.device_get(&device, ordinal) != ST_CUDA_SUCCESS || library->cuda.device_uuid(wanted, device) != ST_CUDA_SUCCESS)
+            return 0;
+        handles[ordinal] = NULL;
+        for (int i = 0; i < count && library->nvml.uuid(all[i], text, sizeof text) == 0; i++) {
+            read_uuid(text, uuid);
+            if (memcmp(uuid, wanted, sizeof uuid) == 0) handles[ordinal] = all[i];
+        }
+        if (handles[ordinal] == NULL) return 0;
+    }
+    return visible;
 }
 
 /* Bytes a second of a PCIe lane by generation; ordinary memory, which the driver copies once more, gets about half of it. */
@@ -117,16 +136,17 @@ static void describe(st_simt_device *device, void *handle, const char *driver, i
 static st_status list(const st_host *host, const st_simt_settings *settings, st_simt_library *library, st_simt_found *found,
                       int *cuda_version) {
     const st_nvml_table *call = &library->nvml;
-    void *handles[MOST_GPUS];
+    void *on_bus[MOST_GPUS], *handles[MOST_GPUS];
     char driver[80] = "unknown driver";
     unsigned all = 0;
     int count = 0;
     st_status status = ST_OK;
     if (call->driver(driver, sizeof driver) != 0 || call->cuda_version(cuda_version) != 0 || call->count(&all) != 0) all = 0;
-    for (unsigned i = 0; i < all && count < MOST_GPUS; i++) count += call->by_index(i, &handles[count]) == 0;
+    for (unsigned i = 0; i < all && count < MOST_GPUS; i++) count += call->by_index(i, &on_bus[count]) == 0;
     if (count == 0) return st_fail(ST_E_DEVICE, "NVIDIA's driver lists no GPU that this process may use");
-    if (!settings->by_bus) put_fastest_first(call, handles, count);
-    count = choose_visible(call, settings->visible, handles, count);
+    const int numbered = ask_cuda(library, on_bus, count, handles);
+    if (numbered == 0 && !settings->by_bus) sort_by_speed(call, on_bus, count);
+    count = numbered > 0 ? numbered : choose_visible(call, settings->visible, on_bus, count, handles);
     if (count == 0) return st_fail(ST_E_DEVICE, "CUDA_VISIBLE_DEVICES is \"%.60s\", which leaves no GPU", settings->visible);
     found->more = count > ST_SIMT_MOST_DEVICES ? count - ST_SIMT_MOST_DEVICES : 0;
     for (int i = 0; i < count - found->more && status == ST_OK; i++) {

@@ -139,7 +139,7 @@ st_status st_simt_device_new(const st_host *host, st_simt_library *library, st_s
 }
 
 /* The driver's number of the GPU that was listed; where it knows none of that name, the device's own. */
-static int find_ordinal(const st_simt_device *device, int *ordinal) {
+int st_simt_find_ordinal(const st_simt_device *device, int *ordinal) {
     const st_cuda_table *call = &device->library->cuda;
     unsigned char uuid[16];
     int count = 0, error = call->device_count(&count);
@@ -207,7 +207,7 @@ static int read_limits(st_simt_device *device, int handle) {
 static int start(st_simt_device *device) {
     const st_cuda_table *call = &device->library->cuda;
     int handle = 0, error = call->init(0);
-    if (error == ST_CUDA_SUCCESS) error = find_ordinal(device, &device->ordinal);
+    if (error == ST_CUDA_SUCCESS) error = st_simt_find_ordinal(device, &device->ordinal);
     if (error == ST_CUDA_SUCCESS) error = call->device_get(&handle, device->ordinal);
     if (error == ST_CUDA_SUCCESS) error = read_limits(device, handle);
     device->context = device; /* HIP has none: whether there is something to close is told by this */

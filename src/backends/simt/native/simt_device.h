@@ -45,6 +45,7 @@ struct st_simt_device {
     int major, minor;       /* compute capability */
     char architecture[128]; /* HIP's, such as "gfx90a:sramecc+:xnack-" */
     st_gpu_opened opened;
+    _Atomic int32_t knows_caller; /* the driver has recognized one of the caller's pointers */
 
     _Atomic int32_t lost; /* 0: no; 1: `why` is being written; 2: yes, see `why` */
     char why[200];
@@ -72,6 +73,9 @@ struct st_simt_device {
 
 /* Creates a device without initializing CUDA. It retains the library until it is closed. Errors: ST_E_MEMORY. */
 st_status st_simt_device_new(const st_host *host, st_simt_library *library, st_simt_device **device);
+
+/* Finds the driver's number of a device, which need not be open. Returns 0 or the driver's error. */
+int st_simt_find_ordinal(const st_simt_device *device, int *ordinal);
 
 /* Initializes CUDA on the device if needed. ST_E_DEVICE is permanent; after ST_E_MEMORY the call may be retried. */
 st_status st_simt_device_open(st_simt_device *device);
