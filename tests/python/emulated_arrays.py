@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Arrays on the GPU emulator, as a library such as Numba or JAX would make and describe them."""
+"""Arrays on the GPU emulator, as other libraries make and describe them. tests/gpu_libraries has the real ones."""
 import ctypes
 
 import numpy
@@ -13,12 +13,12 @@ pointer_of = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.py_object, ctypes.c_char_
 class Driver:
     """The few calls of CUDA's driver that a library of arrays would make."""
 
-    def __init__(self, backend):
-        self.device, self.dlpack = f"{backend}:0", (2 if backend == "cuda" else 10, 0)
+    def __init__(self, backend, ordinal=0):
+        self.device, self.dlpack = f"{backend}:{ordinal}", (2 if backend == "cuda" else 10, ordinal)
         self.library = ctypes.CDLL(str(STAND_IN))
         context = ctypes.c_void_p()
         self.call("cuInit", ctypes.c_uint(0))
-        self.call("cuDevicePrimaryCtxRetain", ctypes.byref(context), ctypes.c_int(0))
+        self.call("cuDevicePrimaryCtxRetain", ctypes.byref(context), ctypes.c_int(ordinal))
         self.call("cuCtxPushCurrent_v2", context)
         self.consumer = self.stream()
 
@@ -59,13 +59,13 @@ class Driver:
 
 
 class There:
-    """An array of another library: a copy of NumPy's on the device, with the same shape and strides. On ROCm it has DLPack alone."""
+    """A copy of a NumPy array on the device, with the same shape and strides, described as CuPy does. On ROCm it has DLPack alone."""
 
     def __init__(self, driver, array, base=None, address=None):
         whole = array if array.base is None else array.base
         self.address = address or driver.up(whole) + array.ctypes.data - whole.ctypes.data
         self.driver, self.array, self.base, self.streams = driver, array, base, []
-        if driver.device == "cuda:0":
+        if driver.device.startswith("cuda"):
             self.__cuda_array_interface__ = {"shape": array.shape, "typestr": array.dtype.str, "data": (self.address, False),
                                              "strides": array.strides, "version": 3, "stream": 1}
         self.exporter = Exporter(array, False, device=driver.dlpack, data=self.address)
@@ -76,9 +76,34 @@ class There:
         return self.driver.dlpack
 
     def __dlpack__(self, *, stream=None):
-        assert stream != (0 if self.driver.device == "cuda:0" else 1)
+        assert stream != (0 if self.driver.device.startswith("cuda") else 1)
         self.streams.append(stream)
         return self.exporter.__dlpack__()
 
     def __iter__(self):
         return (There(self.driver, each, self, self.address + i * self.array.strides[0]) for i, each in enumerate(self.array))
+
+
+class OfNumba:
+    """It names its stream, but has no DLPack, and so no device."""
+
+    def __init__(self, driver, array):
+        self.__cuda_array_interface__ = There(driver, array).__cuda_array_interface__ | {"stream": None}
+
+
+class OfJax(There):
+    """It is read-only, and still being written on a non-blocking stream, which its interface does not name. Only DLPack waits for that."""
+
+    def __init__(self, driver, array):
+        super().__init__(driver, numpy.zeros_like(array))
+        if driver.device.startswith("cuda"):
+            self.__cuda_array_interface__ = {"shape": array.shape, "typestr": array.dtype.str, "data": (self.address, True), "version": 2}
+        self.written, producer = ctypes.c_void_p(), driver.stream()
+        addresses = ctypes.c_uint64(self.address), ctypes.c_uint64(driver.up(array.copy()))
+        driver.call("cuMemcpyAsync", *addresses, ctypes.c_size_t(array.nbytes), producer)
+        driver.call("cuEventCreate", ctypes.byref(self.written), ctypes.c_uint(2))
+        driver.call("cuEventRecord", self.written, producer)
+
+    def __dlpack__(self, *, stream=None):
+        self.driver.call("cuStreamWaitEvent", ctypes.c_void_p(stream), self.written, ctypes.c_uint(0))
+        return super().__dlpack__(stream=stream)

@@ -302,6 +302,8 @@ static PyMethodDef functions[] = {
     {"_gpu_state", st_py_gpu_state, METH_O, "Whether a GPU has passed a check, and the seconds spent compiling for it."},
     {"_gpu_run_merge", st_py_gpu_run_merge, METH_VARARGS, "Puts a prepared merge on a stream."},
     {"_gpu_cache", st_py_gpu_cache, METH_NOARGS, "Return the dict of prepared plans and idle GPU memory."},
+    {"_gpu_devices", st_py_gpu_devices, METH_NOARGS, "Return devices() as calls on GPU arrays see them, without loading WebGPU."},
+    {"_gpu_owner", st_py_gpu_owner, METH_O, "Return the id of the CUDA device that has an address, or None without CUDA."},
     {"_gpu_fence", st_py_gpu_fence, METH_VARARGS, "Return a fence behind a stream's work, or None during a capture."},
     {"_gpu_await", st_py_gpu_await, METH_VARARGS, "Make a stream wait for a fence. Return False during a capture."},
     {"_gpu_wait", st_py_gpu_wait, METH_VARARGS, "Return whether a fence is done, optionally after waiting for it."},

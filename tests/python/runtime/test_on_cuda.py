@@ -282,8 +282,6 @@ def test_every_axis_of_any_layout(driver, dtype):
 
 
 def test_more_axes_than_the_cpu_takes(driver):
-    if driver.device != "cuda:0":
-        pytest.skip("DLPack is read with at most 8 axes")
     x = numpy.random.default_rng(2).standard_normal((2, 1, 3, 1, 1, 2, 1, 1, 7)).astype("f4")
     check(driver, st.topk(There(driver, x), 2), [each.reshape(*x.shape[:-1], 2) for each in st.topk(x.reshape(-1, 7), 2)])
     check(driver, st.topk(There(driver, x), 2, None), st.topk(x.ravel(), 2))

@@ -18,6 +18,13 @@ def test_a_long_row_takes_fewer_launches_than_in_pytorch(torch):
     assert ours["torch_launch"] == ours["cuMemAlloc_v2"] == waits(ours) == 0
 
 
+def test_the_driver_is_not_asked_about_a_tensors_memory(torch):
+    """It describes expandable segments, and cudaMallocAsync in a capture, as if they were not the device's."""
+    x = torch.empty(1, 131072, device="cuda")
+    for call in (lambda: st.topk(x, 50), lambda: st.median(x, 1), lambda: st.merge([st.topk(x, 2), st.topk(x, 1)], 2)):
+        assert counts_of(call)["cuPointerGetAttributes"] == 0
+
+
 def test_waits_and_transfers_are_counted(torch):
     x = torch.empty(1000, device="cuda")
     counts = counts_of(x.cpu)

@@ -2,6 +2,7 @@
 """The result type for GPU inputs from libraries other than PyTorch and CuPy."""
 from __future__ import annotations
 
+import importlib
 import math
 import sys
 from typing import Any
@@ -25,8 +26,8 @@ def _handle(stream: int | None) -> int:
 class CudaArray:
     """A C-contiguous array that spiraltorch allocated on a CUDA or HIP device.
 
-    Convert it without a copy by any from_dlpack function, or on CUDA by cupy.asarray or numba.cuda.as_cuda_array. Its attributes are device
-    (such as "cuda:0"), shape and dtype (such as "float32").
+    Convert it without a copy by any from_dlpack function, or jax.numpy.asarray, or on CUDA by cupy.asarray or numba.cuda.as_cuda_array.
+    Its attributes are device (such as "cuda:0"), shape and dtype (such as "float32").
     """
 
     def __init__(self, device: str, shape: tuple[int, ...], dtype: str, stream: int, data: bytes | None = None) -> None:
@@ -61,6 +62,10 @@ class CudaArray:
         cupy = sys.modules.get("cupy")  # destroys its streams, unlike PyTorch and JAX
         self._block.consumers[consumer] = self._block.consumers.get(consumer) or (cupy and cupy.cuda.get_current_stream())
         return _engine._gpu_export(self, self._address, self.__dlpack_device__(), self.dtype, self.shape)
+
+    def __jax_array__(self) -> Any:
+        """Return it as an array of JAX, which through __cuda_array_interface__ would neither wait for it nor keep its memory."""
+        return importlib.import_module("jax.dlpack").from_dlpack(self)
 
     def __repr__(self) -> str:
         return f"CudaArray(device={self.device!r}, shape={self.shape}, dtype={self.dtype!r})"

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import math
-import types
 from typing import Any
 
 from .. import _engine
-from .array import _CODES, _SIZES, CudaArray
-from .views import _is_cupy, _is_tensor, _joined, _view
+from .array import CudaArray
+from .views import _is_cupy, _is_tensor, _joined, _view, _Viewed
 
 
 def _with_three_axes(x: Any, dim: int | None) -> tuple[Any, tuple[int, ...], tuple[int, ...]]:
@@ -23,12 +22,8 @@ def _with_three_axes(x: Any, dim: int | None) -> tuple[Any, tuple[int, ...], tup
     axes = [axis for part in parts for axis in _joined(list(zip(seen.shape[part], seen.strides[part], strict=True)))]
     if len(axes) > 3:
         raise ValueError(f"x: has {len(seen.shape)} axes whose strides do not let them be joined; give a copy of it")
-    interface = {"shape": [count for count, _ in axes], "strides": [stride * _SIZES[seen.dtype] for _, stride in axes],
-                 "typestr": _CODES[seen.dtype], "data": (seen.address, True), "stream": seen.stream or 1}
-    joined = types.SimpleNamespace(__cuda_array_interface__=interface, owner=x, stream=getattr(x, "stream", None))
-    if hasattr(x, "__dlpack_device__"):
-        joined.__dlpack_device__ = x.__dlpack_device__
-    return joined, seen.shape[:start], seen.shape[end:]
+    shape, strides = zip(*axes, strict=True)
+    return _Viewed(seen._replace(shape=shape, strides=strides)), seen.shape[:start], seen.shape[end:]
 
 
 def _reshaped(array: Any, shape: tuple[int, ...]) -> Any:

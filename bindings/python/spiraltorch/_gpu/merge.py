@@ -35,15 +35,14 @@ def _bytes_of(seen: _DeviceView) -> int:
     return 0 if 0 in seen.shape else _SIZES[seen.dtype] * (reach + 1)
 
 
-def _read(parts: list[Any], offsets: Any) -> tuple[list[tuple[_DeviceView, _DeviceView]], tuple[int, ...]]:
+def _read(parts: list[Any], offsets: Any, device: str) -> tuple[list[tuple[_DeviceView, _DeviceView]], tuple[int, ...]]:
     seen = []
     for number, pair in enumerate(parts):
         if not isinstance(pair, (tuple, list)) or len(pair) != 2:
             raise TypeError(f"parts: item {number} ({type(pair)}) is not a (values, indices) pair")
         for which, each in enumerate(pair):
-            if not _is_on_gpu(each) or _device_of(each) != _device_of(parts[0][0]):
-                raise ValueError(f"parts[{number}][{which}]: is not on the device of parts[0][0], {_device_of(parts[0][0])}; "
-                                 "move all to one device")
+            if not _is_on_gpu(each) or _device_of(each, device) != device:
+                raise ValueError(f"parts[{number}][{which}]: is not on the device of parts[0][0], {device}; move all to one device")
         values, indices = (each.contiguous() if _is_tensor(each) else each for each in pair)
         seen.append((_view(values, f"parts[{number}][0]"), _view(indices, f"parts[{number}][1]")))
         one, other, first = *seen[-1], seen[0][0]
@@ -81,11 +80,12 @@ def _merge(parts: list[Any], k: int, largest: bool, is_sorted: bool, nan: object
     """Merge on the GPU. Returns NotImplemented if the device is not available to the engine."""
     if not _is_on_gpu(parts[0][0]):
         raise ValueError("parts: some are on a GPU, and parts[0][0] is not; move all to one device")
-    if not _is_available(_device_of(parts[0][0])):
+    device = _device_of(parts[0][0])
+    if not _is_available(device):
         return NotImplemented
     if not is_sorted:
         raise ValueError("sorted: on a GPU the result is sorted, whatever the parts are; leave it out")
-    seen, firsts = _read(parts, offsets)
+    seen, firsts = _read(parts, offsets, device)
     first, widths, used = seen[0][0], tuple(values.shape[-1] for values, _ in seen), [each for pair in seen for each in pair]
     rows, size = math.prod(first.shape[:-1]), _SIZES[first.dtype]
     for stream in {each.stream for each in used}:

@@ -2,7 +2,8 @@
 """What the C reader asks about GPU arrays other than plain PyTorch tensors; see src/arrays/gpu_arrays.h.
 
 An input is a PyTorch tensor, or any array with ``__cuda_array_interface__`` (CuPy, Numba, JAX) or ``__dlpack__``. Results stay on the same
-device, as PyTorch tensors, CuPy arrays, or a `CudaArray`, which all of these libraries can view.
+device, as PyTorch tensors, CuPy arrays, or a `CudaArray`, which all of these libraries can view. What a library says about its array is
+trusted, and the driver is asked only for a device that it does not name.
 """
 from __future__ import annotations
 
@@ -32,6 +33,15 @@ class _DeviceView(NamedTuple):
     is_read_only: bool = False
 
 
+class _Viewed:
+    """Presents a view to the C reader as a GPU array."""
+
+    __cuda_array_interface__ = None
+
+    def __init__(self, seen: _DeviceView) -> None:
+        self.seen = seen
+
+
 def _is_tensor(x: object) -> bool:
     torch = sys.modules.get("torch")
     return torch is not None and isinstance(x, getattr(torch, "Tensor", ()))
@@ -47,12 +57,17 @@ def _is_on_gpu(x: Any) -> bool:
     return hasattr(x, "__cuda_array_interface__") or (hasattr(x, "__dlpack_device__") and int(x.__dlpack_device__()[0]) in _BACKENDS)
 
 
-def _device_of(x: Any) -> str:
+def _device_of(x: Any, if_empty: str = "cuda:0") -> str:
     """Return the device id, such as "cuda:0". PyTorch's ROCm build also calls its devices cuda; they become "hip:0"."""
     if _is_tensor(x):
         return f"{'hip' if getattr(sys.modules['torch'].version, 'hip', None) else 'cuda'}:{x.device.index}"
-    kind, number = x.__dlpack_device__() if hasattr(x, "__dlpack_device__") else (2, 0)
-    return f"{_BACKENDS.get(int(kind), 'cuda')}:{int(number)}"
+    if isinstance(x, _Viewed):
+        return x.seen.device
+    if hasattr(x, "__dlpack_device__"):
+        kind, number = x.__dlpack_device__()
+        return f"{_BACKENDS.get(int(kind), 'cuda')}:{int(number)}"
+    interface = x.__cuda_array_interface__  # as Numba's, which leaves the device to the driver
+    return if_empty if 0 in interface["shape"] else _engine._gpu_owner(interface["data"][0]) or "cuda:0"
 
 
 def _cupy_stream(x: Any) -> Any:
@@ -77,16 +92,27 @@ def _is_contiguous(seen: _DeviceView) -> bool:
     return 0 in seen.shape or all(count == 1 or stride == packed for count, stride, packed in steps)
 
 
-def _view_interface(x: Any, name: str) -> _DeviceView:
-    """Read https://numba.readthedocs.io/en/stable/cuda/cuda_array_interface.html. It names no device, so that comes from DLPack."""
-    interface = x.__cuda_array_interface__
+def _view_foreign(x: Any, name: str) -> _DeviceView:
+    """Read an array through the CUDA Array Interface if that names its stream and dtype, and otherwise through DLPack."""
+    interface = getattr(x, "__cuda_array_interface__", None)
+    if interface is None:  # JAX has none for bfloat16 or on ROCm, and its capsules do not say that they are read-only
+        return _view_dlpack(x, name, is_read_only=isinstance(x, getattr(sys.modules.get("jax"), "Array", ())))
+    if interface.get("mask") is not None:
+        raise ValueError(f"{name}: has a mask, which is not supported; fill the masked elements first")
+    # JAX's interface names no stream and does not wait. CuPy's describes bfloat16 as two opaque bytes.
+    is_complete = "stream" in interface and interface["typestr"][1] in "biufc"
+    if is_complete or not hasattr(x, "__dlpack__"):
+        return _view_interface(x, interface, name)
+    return _view_dlpack(x, name, is_read_only=interface["data"][1])
+
+
+def _view_interface(x: object, interface: dict[str, Any], name: str) -> _DeviceView:
+    """Read https://numba.readthedocs.io/en/stable/cuda/cuda_array_interface.html."""
     code, shape = interface["typestr"], tuple(interface["shape"])
     dtype = _DTYPES.get(code[1:])
     if dtype is None or code[0] == ">":
         raise TypeError(f"{name}: elements of {code} cannot be ranked; give float16, float32, float64, or an integer of 8 to 64 bits")
     size, steps = _SIZES[dtype], interface.get("strides")
-    if interface.get("mask") is not None:
-        raise ValueError(f"{name}: has a mask, which is not supported; fill the masked elements first")
     if steps is not None and any(step % size for step in steps):
         raise ValueError(f"{name}: has strides that are not a multiple of the element size; give a copy of it")
     strides = _dense_strides(shape) if steps is None else tuple(step // size for step in steps)
@@ -94,25 +120,25 @@ def _view_interface(x: Any, name: str) -> _DeviceView:
     return _DeviceView(x, address, _device_of(x), _handle(interface.get("stream")), dtype, shape, strides, is_read_only=is_read_only)
 
 
-def _view_dlpack(x: object, name: str) -> _DeviceView:
-    """Read an array through DLPack, the only interface of CuPy on ROCm. The default stream is 1 on CUDA and 0 on ROCm."""
+def _view_dlpack(x: object, name: str, is_read_only: bool) -> _DeviceView:
+    """Read an array through DLPack, whose owner makes our stream wait for it. The default stream is 1 on CUDA and 0 on ROCm."""
     device, stream = _device_of(x), _cupy_stream(x).ptr if _is_cupy(x) else 0
     address, dtype, shape, strides, holder = _engine._gpu_dlpack(x, stream or int(device.startswith("cuda")), name)
-    return _DeviceView(x, address, device, stream, dtype, shape, strides, holder=holder)
+    return _DeviceView(x, address, device, stream, dtype, shape, strides or _dense_strides(shape), None, holder, is_read_only)
 
 
 def _view(x: object, name: str) -> _DeviceView:
     if isinstance(x, _DeviceView):
         return x
+    if isinstance(x, _Viewed):
+        return x.seen
     if _is_tensor(x):
         seen = _view_tensor(x, name)
     elif isinstance(x, CudaArray):
         memory = x._block.memory if x._block.generation == _engine._generation() else None
         seen = _DeviceView(x, x._address, x.device, x._stream, x.dtype, tuple(x.shape), _dense_strides(x.shape), memory)
-    elif hasattr(x, "__cuda_array_interface__"):
-        seen = _view_interface(x, name)
     else:
-        seen = _view_dlpack(x, name)
+        seen = _view_foreign(x, name)
     if seen.dtype not in _SIZES:
         raise TypeError(f"{name}: elements of {seen.dtype} cannot be ranked; give float16, bfloat16, float32, float64, or an integer")
     return seen
@@ -153,7 +179,7 @@ def _read_input(x: object) -> Any:
 def _read_beside(like: object, given: Any, name: str) -> _DeviceView:
     """Read another argument of the call on `like`, whose stream then follows that argument's."""
     first = _view(like, "x")
-    if not _is_on_gpu(given) or _device_of(given) != first.device:
+    if not _is_on_gpu(given) or _device_of(given, first.device) != first.device:
         raise ValueError(f"{name}: is not on the device of x, {first.device}; move it there")
     seen = _view(given, name)
     pool.follow(first.device, first.stream, seen.stream)

@@ -204,13 +204,12 @@ int st_py_dlpack_import(const st_py_state *state, PyObject *object, const char *
 
 /* ---- what lies on a GPU, for _gpu/views.py ---------------------------------------------------------------------------- */
 
-/* A tuple of so many numbers, which are strides of C order where there are none. */
+/* A tuple with a number for each axis, or None for the missing strides of an array in C order. */
 static PyObject *numbers_of(const int64_t *numbers, const st_dl_tensor *tensor) {
-    int64_t packed[ST_PY_MOST_DIMS];
-    if (numbers == NULL) st_py_packed_strides(tensor->dims, tensor->shape, packed);
+    if (numbers == NULL && tensor->dims > 0) return Py_NewRef(Py_None);
     PyObject *tuple = PyTuple_New(tensor->dims);
     for (int32_t i = 0; i < tensor->dims && tuple != NULL; i++) {
-        PyObject *number = PyLong_FromLongLong(numbers == NULL ? packed[i] : numbers[i]);
+        PyObject *number = PyLong_FromLongLong(numbers[i]);
         if (number == NULL || PyTuple_SetItem(tuple, i, number) < 0) Py_CLEAR(tuple);
     }
     return tuple;
@@ -232,8 +231,8 @@ PyObject *st_py_gpu_dlpack(PyObject *module, PyObject *arguments) {
     if (holder == NULL) return NULL;
     void *managed = PyCapsule_GetPointer(holder, PyCapsule_GetName(holder));
     const st_dl_tensor *tensor = PyCapsule_GetName(holder) == used_versioned_name ? &((st_dl_versioned *)managed)->tensor : &((st_dl_managed *)managed)->tensor;
-    if (tensor->dims < 0 || tensor->dims > ST_PY_MOST_DIMS) {
-        PyErr_Format(PyExc_ValueError, "%s: has %d axes; at most %d are ranked", name, tensor->dims, ST_PY_MOST_DIMS);
+    if (tensor->dims < 0 || (tensor->dims > 0 && tensor->shape == NULL)) {
+        refuse_capsule(name, "gave no shape");
     } else if (st_dl_dtype_of(tensor) == 0) {
         refuse_element(name, tensor);
     } else {

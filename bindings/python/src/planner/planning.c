@@ -191,10 +191,8 @@ PyObject *st_py_gpu_state(PyObject *module, PyObject *device) {
     return pair;
 }
 
-PyObject *st_py_devices(PyObject *module, PyObject *unused) {
-    (void)unused;
-    st_py_state *state = st_py_state_of(module);
-    st_py_context *context = st_py_context_enter(state);
+/* Leaves the context, which may be NULL with an exception. */
+static PyObject *list_devices(const st_py_state *state, st_py_context *context) {
     if (context == NULL) return NULL;
     st_context *engine = st_py_context_engine(context);
     PyObject *list = PyList_New(0);
@@ -207,4 +205,14 @@ PyObject *st_py_devices(PyObject *module, PyObject *unused) {
     }
     if (st_py_context_leave(context) < 0) Py_CLEAR(list);
     return list;
+}
+
+PyObject *st_py_devices(PyObject *module, PyObject *unused) {
+    (void)unused;
+    return list_devices(st_py_state_of(module), st_py_context_enter(st_py_state_of(module)));
+}
+
+PyObject *st_py_gpu_devices(PyObject *module, PyObject *unused) {
+    (void)unused;
+    return list_devices(st_py_state_of(module), st_py_context_enter_resident(st_py_state_of(module)));
 }

@@ -11,6 +11,7 @@ PyObject *st_py_plan(PyObject *module, PyObject *arguments, PyObject *words);
 PyObject *st_py_plan_dict(const st_py_state *state, st_context *engine, const st_rank_request *request, const st_plan_place *place);
 
 PyObject *st_py_devices(PyObject *module, PyObject *unused);
+PyObject *st_py_gpu_devices(PyObject *module, PyObject *unused);
 PyObject *st_py_gpu_state(PyObject *module, PyObject *device);
 PyObject *st_py_cpu_name(PyObject *module, PyObject *unused);
 

@@ -163,7 +163,7 @@ static st_status place_of(st_context *engine, const question *asked, const st_py
     *place = (st_memory_place){st_py_gpu_memory_of(array), 0};
     if (place->memory != NULL) return ST_OK; /* unlike wrapped memory, a graph keeps it alive */
     st_py_array_extent(array, &first, &last);
-    const st_status status = st_gpu_wrap(engine, asked->device.text, (void *)first, last - first, wrapped);
+    const st_status status = st_gpu_wrap_unchecked(engine, asked->device.text, (void *)first, last - first, wrapped);
     *place = (st_memory_place){*wrapped, (uintptr_t)array->data - first};
     return status;
 }

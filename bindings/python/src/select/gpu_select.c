@@ -35,6 +35,25 @@ PyObject *st_py_gpu_cache(PyObject *module, PyObject *unused) {
     return cache;
 }
 
+/* address -> the id of the CUDA device that has this memory, or None if the engine can use no CUDA device */
+PyObject *st_py_gpu_owner(PyObject *module, PyObject *address) {
+    st_py_state *state = st_py_state_of(module);
+    void *pointer = PyLong_AsVoidPtr(address);
+    st_py_context *context = PyErr_Occurred() ? NULL : st_py_context_enter_resident(state);
+    if (context == NULL) return NULL;
+    st_context *engine = st_py_context_engine(context);
+    st_device_info info = {.struct_size = sizeof info};
+    st_memory *memory = NULL;
+    st_status status = ST_OK;
+    for (int32_t i = 0; memory == NULL && i < st_device_count(engine); i++)
+        if (st_device_at(engine, i, &info) == ST_OK && info.available && info.caps.backend == ST_BACKEND_CUDA)
+            status = st_gpu_wrap(engine, info.id, pointer, 1, &memory);
+    if (status == ST_E_ARGUMENT) (void)st_gpu_wrap(engine, NULL, pointer, 1, &memory); /* words the error for the owner, if there is one */
+    st_memory_destroy(memory);
+    if (leave(state, context, status) < 0) return NULL;
+    return Py_BuildValue("z", memory == NULL ? NULL : info.id);
+}
+
 /* (device, stream) -> a fence behind the stream's work, or None if it captures a graph */
 PyObject *st_py_gpu_fence(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
@@ -96,7 +115,7 @@ PyObject *st_py_gpu_memory(PyObject *module, PyObject *arguments) {
 
 typedef struct exported {
     st_dl_managed managed;
-    int64_t shape[ST_PY_MOST_DIMS], strides[ST_PY_MOST_DIMS];
+    int64_t shape[]; /* and then the strides */
 } exported;
 
 /* On any thread of the taker's. */
@@ -117,17 +136,17 @@ PyObject *st_py_gpu_export(PyObject *module, PyObject *arguments) {
     const char *dtype;
     (void)module;
     if (!PyArg_ParseTuple(arguments, "OK(ii)sO!", &owner, &address, &type, &id, &dtype, &PyTuple_Type, &shape)) return NULL;
-    if (PyTuple_Size(shape) > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_BufferError, "it has over %d axes", ST_PY_MOST_DIMS);
     const int32_t dims = (int32_t)PyTuple_Size(shape);
-    exported *made = calloc(1, sizeof *made);
+    exported *made = calloc(1, sizeof *made + 2 * (size_t)dims * sizeof *made->shape);
     if (made == NULL) return PyErr_NoMemory();
+    int64_t *strides = made->shape + dims;
     PyObject *capsule = st_py_read_integers(shape, "shape", made->shape) < 0 ? NULL : PyCapsule_New(made, "dltensor", st_dl_drop_capsule);
     if (capsule == NULL) {
         free(made);
         return NULL;
     }
-    st_py_packed_strides(dims, made->shape, made->strides);
-    made->managed = (st_dl_managed){st_dl_tensor_of(st_py_dtype_named(dtype), dims, made->shape, made->strides, (char *)(uintptr_t)address),
+    st_py_packed_strides(dims, made->shape, strides);
+    made->managed = (st_dl_managed){st_dl_tensor_of(st_py_dtype_named(dtype), dims, made->shape, strides, (char *)(uintptr_t)address),
                                     Py_NewRef(owner), delete_exported};
     made->managed.tensor.device.type = type;
     made->managed.tensor.device.id = id;
@@ -188,7 +207,7 @@ static st_status place(st_context *engine, const char *device, PyObject *given, 
     }
     const unsigned long long address = PyLong_AsUnsignedLongLong(memory);
     if (PyErr_Occurred()) return ST_E_ARGUMENT;
-    const st_status status = st_gpu_wrap(engine, device, (void *)(uintptr_t)address, bytes, wrapped);
+    const st_status status = st_gpu_wrap_unchecked(engine, device, (void *)(uintptr_t)address, bytes, wrapped);
     target->memory = *wrapped;
     return status;
 }

@@ -6,6 +6,7 @@
 #include "common/binding.h"
 
 PyObject *st_py_gpu_cache(PyObject *module, PyObject *unused);
+PyObject *st_py_gpu_owner(PyObject *module, PyObject *address);
 PyObject *st_py_gpu_fence(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_await(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_wait(PyObject *module, PyObject *arguments);
