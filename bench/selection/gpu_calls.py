@@ -8,9 +8,6 @@ It needs PyTorch for CUDA 13, and the targets runtime_shim and counting_driver. 
 
 import contextlib
 import functools
-import os
-import pathlib
-import tempfile
 import time
 import timeit
 from collections.abc import Callable
@@ -87,8 +84,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as home:  # the flag needs a GPU that has passed its check
-        pathlib.Path(home, "gpus.txt").write_text("passed cuda Counting GPU\n", encoding="utf-8")
-        os.environ["SPIRALTORCH_HOME"] = home
-        st.reload()
-        main()
+    main()

@@ -85,11 +85,13 @@ static int consider(st_automatic *automatic, const st_host *host, st_registered 
     return 1;
 }
 
-static void explain(st_registry *registry, const st_priorities *order) {
+static void explain(st_registry *registry, const st_priorities *order, const st_gpu_verdicts *verdicts) {
     for (int32_t position = 0; position < registry->count; position++) {
         st_device_info *info = &registry->items[position].info;
         if (info->reason[0] != '\0') continue;
-        if (info->software)
+        if (HAS_VERDICTS && st_verdict_of(verdicts, st_verdict_key(info->backend, info->name), info->driver) == ST_VERDICT_FAILED)
+            snprintf(info->reason, sizeof info->reason, "ST_DEVICE_AUTO_PRIORITIES decides on it, although its last check failed");
+        else if (info->software)
             snprintf(info->reason, sizeof info->reason, "a software adapter, which auto never picks");
         else if (priority_of(order, info->caps.backend) < 0)
             snprintf(info->reason, sizeof info->reason, "not in ST_DEVICE_AUTO_PRIORITIES, so auto skips it");
@@ -110,5 +112,5 @@ void st_automatic_settle(st_automatic *automatic, const st_host *host, st_regist
             else if (consider(automatic, host, item, position) && twin == NULL && automatic->for_memory < 0)
                 automatic->for_memory = position;
         }
-    explain(registry, order);
+    explain(registry, order, &automatic->verdicts);
 }

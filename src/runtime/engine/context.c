@@ -50,8 +50,7 @@ static st_status extend(st_context *context, const st_settings *settings) {
     context->heuristics = settings->heuristics;
     memcpy(context->table_weights, settings->table_weights, sizeof context->table_weights);
     status = load_heuristics(context, settings, &context->rules, &context->tables);
-    if (status == ST_OK && !settings->priorities.are_named)
-        status = st_gpu_verdicts_load(&context->resources.host, context->tables.table, &context->automatic.verdicts);
+    if (status == ST_OK) status = st_gpu_verdicts_load(&context->resources.host, context->tables.table, &context->automatic.verdicts);
     /* Priorities that name a GPU ask for one. All others include the CPU, which auto uses until the GPUs are discovered. */
     if (status == ST_OK && settings->priorities.are_named && context->automatic.allows_gpus) status = st_gpus_discover(context);
     if (status == ST_OK) st_learning_open(context, settings);

@@ -14,6 +14,9 @@ TAKEN = {
     "topk": lambda x: x.topk(50),
     "topk_largest_k": lambda x: x.topk(2048),
     "topk_shortest_row": lambda x: x[:, :8192].topk(50),
+    "topk_first_axis": lambda x: x.view(8192, 8, 8).topk(5, 0),
+    "topk_last_position": lambda x: x.view(4, 16, 8192)[:, -1:].topk(5),
+    "topk_transposed": lambda x: x.view(4, 16, 8192).mT.topk(5, 1),
     "topk_gradient": lambda x: x.detach().requires_grad_().topk(50),
     "kthvalue": lambda x: x.kthvalue(50),
     "median": lambda x: x.median(),
@@ -23,7 +26,14 @@ TAKEN = {
     "quantile_of_short_rows": lambda x: x.view(-1, 2).quantile(0.3),
 }
 SHORT = "the rows have fewer than 8,192 elements"
+COPY = "the layout would need a copy"
 DECLINED = [
+    (lambda x: x.view(4, 8192, 16).topk(5, 1), COPY),
+    (lambda x: x.view(4, 8192, 16)[:1].topk(5, 1), COPY),  # as in a larger batch
+    (lambda x: x.view(4, 16, 8192)[:, :3].kthvalue(5), COPY),
+    (lambda x: x.view(4, 8192, 16).median(-2), COPY),
+    (lambda x: x[:, :9000].median(), COPY),
+    (lambda x: x.view(4, 8192, 16).quantile(0.3, 1), COPY),
     (lambda x: x[:, :8191].topk(50), SHORT),
     (lambda x: x.topk(2, 0), SHORT),
     (lambda x: x[0, 0].topk(1), "these arguments are not supported"),
@@ -40,8 +50,7 @@ DECLINED = [
 
 
 @pytest.fixture
-def x(torch, set_verdict):
-    set_verdict("passed")
+def x(torch, set_verdict):  # which starts without a verdict, and with no kernel loaded
     return torch.empty(4, 131072, device="cuda")
 
 
@@ -113,14 +122,15 @@ def test_cuda_kernels_are_replaced_only_while_a_handle_asks_for_it(torch, x):
         assert registrations() == before and not is_ours(lambda: x.topk(50))
 
 
-@pytest.mark.parametrize("verdict", [None, ("failed",), ("passed", "an older driver")])
-def test_a_gpu_must_have_passed_its_check(torch, set_verdict, verdict):
-    if verdict:
-        set_verdict(*verdict)
-    x = torch.empty(131072, device="cuda")
+@pytest.mark.parametrize("priorities", ["", "cuda,cpu", "cpu"])
+@pytest.mark.parametrize("verdict", [None, ("failed",), ("passed",), ("passed", "an older driver")])
+def test_only_a_failed_check_keeps_a_gpu_with_pytorch(x, set_verdict, monkeypatch, verdict, priorities):
+    monkeypatch.setenv("ST_DEVICE_AUTO_PRIORITIES", priorities)
+    set_verdict(*verdict) if verdict else st.reload()
     with st.accelerate(gpu=True) as handle:
-        assert not is_ours(lambda: x.topk(50))
-    assert "torch on cuda:0: not accelerated: cuda:0 has not passed 'spiraltorch check cuda:0' with this driver" in handle.report()
+        assert is_ours(lambda: x.topk(50)) == (verdict != ("failed",))
+    monkeypatch.undo()
+    assert ("torch on cuda:0: not accelerated: cuda:0 has failed 'spiraltorch check cuda:0'" in handle.report()) == (verdict == ("failed",))
 
 
 def test_pytorch_answers_if_the_engine_cannot_use_the_gpu(x, monkeypatch):

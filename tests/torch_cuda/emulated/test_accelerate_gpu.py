@@ -17,9 +17,8 @@ LENGTH = 8192  # the shortest row that is taken
 
 
 @pytest.fixture
-def accelerated(torch, set_verdict):
+def accelerated(torch):
     """A context manager that turns the flag on, and asserts how many GPU calls it has answered and passed on."""
-    set_verdict("passed")
 
     @contextlib.contextmanager
     def manager(whole_programs=True, **expected):
@@ -132,7 +131,7 @@ def test_gradients(torch, accelerated):
 
 @pytest.mark.filterwarnings("ignore:There is a performance drop")
 @pytest.mark.parametrize("transform", ["jvp", "dual", "vmap", "make_fx"])
-def test_a_quantile_stays_visible_to_transforms(torch, set_verdict, transform):
+def test_a_quantile_stays_visible_to_transforms(torch, transform):
     from torch.autograd import forward_ad
     from torch.fx.experimental.proxy_tensor import make_fx
 
@@ -151,17 +150,16 @@ def test_a_quantile_stays_visible_to_transforms(torch, set_verdict, transform):
     }[transform]
     x, y = distinct(torch, 2, LENGTH), distinct(torch, 2, LENGTH, seed=1) + 1
     expected = run(x, y)
-    set_verdict("passed")
     with pytorch_kernels_on_cpu(), st.accelerate(gpu=True):
         assert_same(torch, run(x.cuda(), y.cuda()), expected)
 
 
 def test_inductor(torch, accelerated, tmp_path, monkeypatch):
     def program(x):
-        return *x.topk(5, 1), *x.kthvalue(77, 1), x.median()
+        return *x.topk(5, 0), *x.kthvalue(77, 0), x.median()
 
     monkeypatch.setenv("TORCHINDUCTOR_CACHE_DIR", str(tmp_path / "inductor"))
-    x = distinct(torch, 2, LENGTH, 2)
+    x = distinct(torch, LENGTH, 2, 2)
     expected = program(x)
     with accelerated(whole_programs=False, topk=(1, 0), kthvalue=(1, 0), median=(1, 0)):
         assert_same(torch, compile_with_inductor(program)(x.cuda()), expected)
@@ -178,15 +176,48 @@ def test_compiled_gradients_follow_the_ties_of_eager_mode(torch, accelerated):
     assert eager.cpu().equal(compiled.cpu()) and eager.cpu()[0, 99:599:100].tolist() == [198] * 5
 
 
-def test_pytorch_answers_if_a_kernel_cannot_be_loaded(torch, set_verdict):
+def test_pytorch_answers_if_a_kernel_cannot_be_loaded(torch):
     x, fail = distinct(torch, LENGTH), ctypes.CDLL(str(DRIVERS["emulator"])).simt_fail
     expected = x.topk(5)
-    set_verdict("passed")
+    st.reload()  # unloads the kernels
     with pytorch_kernels_on_cpu(), st.accelerate(gpu=True, report=True) as handle:
         fail(b"cuModuleGetFunction")
         assert_same(torch, x.cuda().topk(5), expected)
         fail(b"")
     assert "torch.topk (GPU): the engine failed on this GPU\ntorch on cuda:0: not accelerated: " in handle.report()
+
+
+@contextlib.contextmanager
+def full_gpu():
+    """The driver has no memory for the next kernel."""
+    fail = ctypes.CDLL(str(DRIVERS["emulator"])).simt_fail
+    st.reload()
+    fail(b"cuModuleLoadData=2")
+    try:
+        yield
+    finally:
+        fail(b"")
+
+
+def test_pytorch_keeps_calls_whose_first_ran_out_of_memory(torch, accelerated, capsys):
+    x = distinct(torch, 2, LENGTH + 1)
+    there, expected = x.cuda(), {k: x.topk(k) for k in (5, 6, 7)}
+    for k in (6, 7):
+        with accelerated(topk=(0, 1)), full_gpu():
+            assert_same(torch, there.topk(k), expected[k])
+    with accelerated(topk=(1, 2)):  # with enough memory, and under another handle
+        for k in expected:
+            assert_same(torch, there.topk(k), expected[k])
+    assert capsys.readouterr().err.count("is not accelerated: the GPU was out of memory in the first call") == 1
+
+
+def test_a_later_call_raises_since_pytorch_might_break_ties_differently(torch, accelerated):
+    x = distinct(torch, 2, LENGTH).cuda()
+    with accelerated(whole_programs=False, topk=(2, 0)):
+        x.topk(5)
+        with full_gpu(), pytest.raises(torch.OutOfMemoryError, match="out of memory"):
+            x.topk(5)
+        x.topk(5)
 
 
 def test_the_top_k_processor_of_transformers(torch, accelerated):

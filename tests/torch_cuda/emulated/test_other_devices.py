@@ -9,14 +9,11 @@ import pytest
 from cuda_without_gpu import DRIVERS
 
 PROGRAM = """
-import os, pathlib, sys, torch
+import sys, torch
 backend = sys.argv[1]
 torch.version.hip = "6.4" if backend == "hip" else None
 import spiraltorch as st
 
-gpu = next(each for each in st.devices() if each.id == f"{backend}:1")
-pathlib.Path(os.environ["SPIRALTORCH_HOME"], "gpus.txt").write_text(f"passed {backend} {gpu.name}\\t{gpu.driver}\\n")
-st.reload()
 x = torch.arange(8192.0).to("cuda:1")
 with st.accelerate(gpu=True):
     found = st.topk(x, 2).indices, x.topk(2).indices

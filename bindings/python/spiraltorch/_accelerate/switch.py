@@ -118,8 +118,9 @@ def accelerate(*, report: bool = False, gpu: bool = False) -> Acceleration:
     No library is imported: each is patched when the program imports it.
 
     report: time the calls that are passed on, and print the report to standard error when the handle stops or the program exits.
-    gpu: also take PyTorch's topk, kthvalue, median and quantile for CUDA and ROCm tensors whose rows have 8,192 elements or more, on GPUs
-        that have passed ``spiraltorch check``. PyTorch keeps a k over 2,048, and quantiles whose q is a tensor.
+    gpu: also take PyTorch's topk, kthvalue, median and quantile for CUDA and ROCm tensors whose rows have 8,192 elements or more. PyTorch
+        keeps a k over 2,048, quantiles whose q is a tensor, layouts that would need a copy, GPUs that have failed ``spiraltorch check``,
+        and each function, shape, dtype and k whose first call runs out of memory.
 
     Returns an Acceleration, which is also a context manager. The patched functions raise the errors of the originals.
 

@@ -3,16 +3,18 @@
 
 Nothing here waits for the device or copies to it, so every call can be captured in a graph. Who answers a call depends only on its
 arguments, never on timings or the batch size: ties then break alike in eager mode, in a graph, in a recomputation and on every rank.
+The exception is a kind of call that runs out of memory the first time, which then stays with PyTorch in this process.
 """
 
 from __future__ import annotations
 
 import functools
+import itertools
 from collections.abc import Callable
 from typing import Any
 
 from .. import _engine
-from .._core.declined import DECLINING_ERRORS, reason_of, require
+from .._core.declined import DECLINING_ERRORS, Declined, reason_of, require
 from . import counts
 from .torch_patch import float32_rank_dtype, original_kernel, replace_kernels, torch
 
@@ -21,24 +23,38 @@ MIN_LENGTH = 8192
 MAX_K = 2048  # the limit of the filter kernel
 _TOO_SHORT = f"the rows have fewer than {MIN_LENGTH:,} elements"
 _TOO_MANY = f"k is over {MAX_K:,}"
+_NEEDS_COPY = "the layout would need a copy"
+_NO_MEMORY = "the GPU was out of memory in the first call of this shape, dtype and k"
 _BACKEND = "hip" if torch.version.hip else "cuda"
+_has_fitted: dict[tuple[Any, ...], bool] = {}  # for each kind of call, whether the first one had enough memory
 
 
 # ---- The rule: each returns why PyTorch keeps a call, or "". They are flat, since short rows pay for every Python call ----
 
 
+def _layout_rule(x: Any, dim: int | None) -> str:
+    """The engine copies x unless one stride reaches all rows, or without `dim` all elements. A batch of one counts as a larger one."""
+    if x.is_contiguous() and dim in (None, -1, x.dim() - 1):
+        return ""
+    axes = [axis for axis, size in enumerate(x.shape) if size > 1]
+    if dim is not None:
+        axes = sorted({0, *axes} - {dim % x.dim()})
+    is_matrix = all(x.stride(outer) == x.shape[inner] * x.stride(inner) for outer, inner in itertools.pairwise(axes))
+    return "" if is_matrix else _NEEDS_COPY
+
+
 def _median_rule(x: Any, dim: int | None = None, keepdim: bool = False) -> str:
-    return _TOO_SHORT if x.numel() < MIN_LENGTH or (dim is not None and x.shape[dim] < MIN_LENGTH) else ""
+    return _TOO_SHORT if x.numel() < MIN_LENGTH or (dim is not None and x.shape[dim] < MIN_LENGTH) else _layout_rule(x, dim)
 
 
 def _kthvalue_rule(x: Any, k: int, dim: int = -1, keepdim: bool = False) -> str:
-    return _TOO_SHORT if x.shape[dim] < MIN_LENGTH else ""
+    return _TOO_SHORT if x.shape[dim] < MIN_LENGTH else _layout_rule(x, dim)
 
 
 def _topk_rule(x: Any, k: int, dim: int = -1, largest: bool = True, sorted: bool = True) -> str:
     if x.shape[dim] < MIN_LENGTH:
         return _TOO_SHORT
-    return _TOO_MANY if k > MAX_K else ""
+    return _TOO_MANY if k > MAX_K else _layout_rule(x, dim)
 
 
 def _quantile_rule(x: Any, q: Any, dim: int | None = None, keepdim: bool = False) -> str:
@@ -54,8 +70,9 @@ def _obstacle(index: int) -> str:
     """Return why a GPU is left to PyTorch, or "". Says so once, because the user has asked for it."""
     device = f"{_BACKEND}:{index}"
     try:
-        has_passed, _ = _engine._gpu_state(device)
-        reason = "" if has_passed else f"{device} has not passed 'spiraltorch check {device}' with this driver"
+        _engine._gpu_state(device)
+        has_failed = any(gpu["id"] == device and "its last check failed" in gpu["reason"] for gpu in _engine._gpu_devices())
+        reason = f"{device} has failed 'spiraltorch check {device}', and must pass it first" if has_failed else ""
     except (ValueError, _engine.Error) as error:
         reason = getattr(error, "message", str(error))
     if reason:
@@ -133,6 +150,22 @@ def _counting_compilation(name: str, on_engine: Callable[..., Any], x: Any, *arg
     return result
 
 
+def _within_memory(name: str, kind: tuple[Any, ...], run: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+    """Run a call, unless the first of its kind ran out of memory. Later ones raise, since a recomputation must break ties alike."""
+    require(_has_fitted.get(kind, True), _NO_MEMORY)
+    try:
+        result = run(*args, **kwargs)
+    except (MemoryError, torch.OutOfMemoryError) as error:
+        if _has_fitted.setdefault(kind, False):
+            raise torch.OutOfMemoryError(f"{name} in SpiralTorch: {error}") from error
+        calls = f"{name} of shape {list(args[0].shape)}"
+        counts.add_objection(calls, _NO_MEMORY)
+        counts.announce("GPU memory", calls, _NO_MEMORY)
+        raise Declined(_NO_MEMORY) from None
+    _has_fitted[kind] = True
+    return result
+
+
 def _kernel(name: str) -> Callable[..., Any]:
     """Return a kernel that gives the engine what the rule allows. The original takes all that the engine rejects, and raises errors."""
     rule, on_engine = _OPERATORS[name]
@@ -146,7 +179,8 @@ def _kernel(name: str) -> Callable[..., Any]:
             reason = rule(*args) or _obstacle(x.get_device())
             if not reason:
                 given = (x.detach(), *args[1:]) if x.requires_grad else args
-                result = (timed if counts.is_timing else on_engine)(*given, **kwargs)
+                kind = name, x.get_device(), x.shape, x.dtype, args[1] if name in ("topk", "kthvalue") else None
+                result = _within_memory(public_name, kind, timed if counts.is_timing else on_engine, given, kwargs)
                 counts.add(public_name)
                 return result
         except (*DECLINING_ERRORS, ImportError) as error:
