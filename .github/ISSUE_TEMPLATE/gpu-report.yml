@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 name: GPU report
-description: Send the output of spiraltorch check, whether it passed or failed.
+description: Send the output of --gpu-report or spiraltorch check, whether it passed or failed.
 title: "GPU report: "
 body:
   - type: markdown
     attributes:
       value: |
-        Run `spiraltorch check`, or `python -m spiraltorch check`. To choose a GPU that `spiraltorch devices` lists, add its name, as in
-        `spiraltorch check wgpu:1`. The report contains no user names or paths. Reports that pass are as useful as those that fail.
-        So are those of the demo page "Test your GPU", and of `examples/gpu_report.ipynb`.
+        Run `python -m spiraltorch --gpu-report`, or without Python `spiraltorch check`, which also takes a GPU that `spiraltorch devices`
+        lists, as in `spiraltorch check wgpu:1`. The report contains no user names or paths.
+        Reports that pass are as useful as those that fail. So are those of the demo page "Test your GPU" and of `examples/gpu_report.ipynb`.
   - type: textarea
     id: report
     attributes:

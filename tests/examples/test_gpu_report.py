@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The cells of examples/gpu_report.ipynb, on the CUDA emulator, with fewer cases and smaller arrays."""
+"""The cells of examples/gpu_report.ipynb, on the CUDA emulator, with fewer cases and smaller arrays, and its command without a GPU."""
 
 import json
 import os
@@ -21,6 +21,7 @@ def test_the_cells_report_on_a_cuda_device(tmp_path) -> None:
     changes = {
         "SOURCE = ''": "SOURCE = 'built'",  # as the documentation workflow does
         r"assert run\('pip'.*": "",  # the build is on the path
+        "'--gpu-report'": "'version'",  # tests/torch_cuda has its tests, since it needs PyTorch's runtime
         r"OPTIONS = .*": "OPTIONS = ['--only', 'subnormal/copy']",
         r"SHAPES = .*": "SHAPES = [(300, 9)]",
     }
@@ -32,3 +33,28 @@ def test_the_cells_report_on_a_cuda_device(tmp_path) -> None:
     done = subprocess.run([sys.executable, "-c", code], env=variables, capture_output=True, text=True, timeout=600, check=False)
     assert done.returncode == 0 and len(cells) == 3, done.stderr
     assert "## spiraltorch check cuda:0: passed" in done.stdout and done.stdout.count("| right |") == 2, done.stdout
+
+
+LAUNCH = """
+import sys, types, spiraltorch.__main__ as launcher
+without_gpu = types.SimpleNamespace(cuda=types.SimpleNamespace(is_available=lambda: False))
+sys.modules["torch"] = {}
+launcher._run_program = lambda: print(*sys.argv[1:])
+launcher.main()
+"""
+
+
+@pytest.mark.parametrize(
+    "module, options, printed, message",
+    [
+        ("None", [], "check --quick\n", "PyTorch cannot be imported"),
+        ("without_gpu", [], "check --quick\n", "no PyTorch that finds"),
+        ("sys.modules['spiraltorch']", [], "check --quick\n", "no PyTorch that finds"),
+        ("None", ["cuda:1"], "", "takes no arguments"),
+    ],
+)
+def test_without_gpu_tensors_of_pytorch_the_command_runs_the_quick_check(module, options, printed, message) -> None:
+    pytest.importorskip("spiraltorch")
+    command = [sys.executable, "-c", LAUNCH.format(module), "--gpu-report", *options]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
+    assert done.stdout == printed and message in done.stderr, done.stderr

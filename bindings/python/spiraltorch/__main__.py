@@ -13,6 +13,7 @@
                                                   the same for a module, such as pytest
        python -m spiraltorch --accelerate-gpu [--report] FILE.py ARGUMENTS
                                                   the same, and also for PyTorch's CUDA and ROCm tensors with long rows
+       python -m spiraltorch --gpu-report         check and time selections on PyTorch's GPU tensors, and print a report
        python -m spiraltorch COMMAND ARGUMENTS    run the spiraltorch CLI; --help lists its commands"""
 from __future__ import annotations
 
@@ -153,6 +154,22 @@ def _run_program() -> None:
     os.execv(program, ["spiraltorch", *sys.argv[1:]])
 
 
+def _report_on_gpu() -> None:
+    if sys.argv[1:] != ["--gpu-report"]:
+        sys.exit("spiraltorch: --gpu-report takes no arguments; choose a GPU with CUDA_VISIBLE_DEVICES")
+    try:
+        from ._gpu import report
+    except (ImportError, OSError) as error:
+        reason = f"PyTorch cannot be imported ({error})"
+    else:
+        if report.torch is not sys.modules["spiraltorch"] and report.torch.cuda.is_available():  # --install-as-torch makes them one
+            sys.exit(report.main())
+        reason = "there is no PyTorch that finds a CUDA or ROCm GPU"
+    print(f"spiraltorch: {reason}, so this runs 'spiraltorch check --quick'", file=sys.stderr, flush=True)
+    sys.argv[1:] = ["check", "--quick"]
+    _run_program()
+
+
 def main() -> None:
     """Run a PyTorch script if the first argument ends in .py, and the CLI otherwise."""
     if len(sys.argv) < 2:
@@ -169,6 +186,8 @@ def main() -> None:
         _run_accelerated()
     elif sys.argv[1] in ("--install-as-torch", "--uninstall-as-torch"):
         _change_environment()
+    elif option == "--gpu-report":
+        _report_on_gpu()
     elif sys.argv[1].endswith(".py"):
         _run_file()
     else:
