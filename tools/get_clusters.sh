@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # get_clusters.sh - installs Open MPI and PySpark (600 MB) from PyPI, pinned by version and hash, into a virtual environment in the cache
 # directory. Debian's Open MPI would replace MPICH as the system's mpicc. Needs no network if they are installed. Prints the environment.
-# With the argument oldest-spark, it installs PySpark 3.5 into another one.
+# With the argument oldest-spark, it installs PySpark 3.5 into another one, and with gpu-libraries the CUDA builds of JAX, Numba and CuPy.
 set -eu
 cd "$(dirname "$0")/.."
 . tools/cache.sh

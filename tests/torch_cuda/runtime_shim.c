@@ -6,12 +6,9 @@
  * PyTorch's own kernels and fills do nothing; the counting driver counts them as torch_launch and torch_memset. The library's name is
  * libcuda.so.1, because PyTorch opens that for one question. Trailing arguments that are not read are left out.
  */
-#include <dlfcn.h>
 #include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "simt/driver.h"
+#include "driver_calls.h"
 
 #pragma GCC diagnostic ignored "-Wunused-parameter" /* they only precede the ones that are used */
 
@@ -19,28 +16,6 @@ enum { VERSION = 13020, MAX_STREAMS = 1024, MAX_EMULATED_BYTES = 1 << 28, HOST_T
 static const size_t memory_bytes = (size_t)80 << 30;
 
 /* ---- the driver ----------------------------------------------------------------------------------------------------- */
-
-typedef int (*driver_function)(void);
-
-static driver_function find(const char *name) {
-    static void *driver;
-    if (driver == NULL) driver = dlopen(getenv("ST_CUDA_LIBRARY"), RTLD_NOW);
-    if (driver == NULL) abort();
-    void *const symbol = dlsym(driver, name);
-    driver_function function;
-    memcpy(&function, &symbol, sizeof function);
-    return function;
-}
-
-/* On the two supported processors, integers and pointers travel in the same registers, so that one type serves all functions. */
-typedef int (*word_function)(uintptr_t, uintptr_t, uintptr_t, uintptr_t, uintptr_t, uintptr_t);
-#define WORDS(a, b, c, d, e, f, ...) (uintptr_t)(a), (uintptr_t)(b), (uintptr_t)(c), (uintptr_t)(d), (uintptr_t)(e), (uintptr_t)(f)
-#define CALL(name, ...)                                                                                                                    \
-    __extension__({                                                                                                                        \
-        static word_function function;                                                                                                     \
-        if (function == NULL) function = (word_function)(void (*)(void))find(#name);                                                       \
-        function(WORDS(__VA_ARGS__, 0, 0, 0, 0, 0, 0));                                                                                    \
-    })
 
 static _Thread_local int current_device;
 static _Thread_local bool has_context;
@@ -64,11 +39,6 @@ static uint64_t *counter_of(const char *name) {
 
 #pragma GCC visibility push(default)
 
-#define SUCCEEDS(name, arguments, body)                                                                                                    \
-    int name arguments {                                                                                                                   \
-        body;                                                                                                                              \
-        return 0;                                                                                                                          \
-    }
 #define IGNORED(name) SUCCEEDS(name, (void), )
 #define COUNTED(name, counted) SUCCEEDS(name, (void), static uint64_t *counter; if (!counter) counter = counter_of(counted); ++*counter)
 #define FORWARDED(name, arguments, ...)                                                                                                    \
@@ -228,6 +198,8 @@ int cudaStreamGetCaptureInfo(void *stream, int *status, unsigned long long *id, 
     if (count != NULL) *count = 0;
     return DRIVER(cuStreamGetCaptureInfo_v2, stream, status, id, graph == NULL ? &unasked : graph);
 }
+
+int cudaStreamCreateWithFlags(void **stream, unsigned flags) { return cudaStreamCreateWithPriority(stream, flags); } /* for CuPy */
 
 SUCCEEDS(cudaDeviceGetStreamPriorityRange, (int *least, int *greatest), *least = 0; *greatest = -5)
 FORWARDED(cudaStreamSynchronize, (void *stream), cuStreamSynchronize, stream)
