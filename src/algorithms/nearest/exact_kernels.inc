@@ -6,6 +6,7 @@
 #include "base/x86_intrinsics.h"
 #endif
 
+#include "base/convert_vector.h"
 #include "base/inline.h"
 #include "nearest/exact_kernels.h"
 

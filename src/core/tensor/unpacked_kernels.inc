@@ -17,6 +17,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/convert_vector.h"
 #include "base/inline.h"
 #include "tensor/shuffles.h"
 #include "tensor/unpacked_kernels.h"
@@ -77,7 +78,7 @@ INLINE float sum_of_lanes(vector x) {
     memcpy(parts, &x, sizeof x);
     sum = parts[0];
     UNROLLED for (size_t i = 1; i < LANES / 4; i++) sum += parts[i];
-    sum += __builtin_shufflevector(sum, sum, 2, 3, 2, 3);
+    sum += SHUFFLE_LANES(sum, sum, 2, 3, 2, 3);
     return sum[0] + sum[1];
 }
 
