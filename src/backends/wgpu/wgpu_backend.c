@@ -23,7 +23,7 @@ st_status st_wgpu_backend_record(const st_backend *backend, const st_plan *plan,
 
 #else
 
-static st_status no_wgpu(void) { return st_fail(ST_E_UNSUPPORTED, "this build has no wgpu backend"); }
+static st_status no_wgpu(void) { return st_fail(ST_E_UNSUPPORTED, ST_NO_WGPU_TEXT); }
 
 st_status st_wgpu_backend_open(const st_host *host, st_wgpu_device *device, st_backend *backend) {
     (void)device;

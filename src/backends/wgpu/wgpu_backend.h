@@ -10,6 +10,11 @@
 #include "spiraltorch/backend.h"
 #include "wgpu/adapters.h"
 
+/* The error of a build without webgpu.h. pip hides what the build said about it. It must fit st_device_info's reason. */
+#define ST_NO_WGPU_TEXT                                                                                                                    \
+    "this build has no wgpu backend, as wgpu-native was not downloaded: with pip and a network, run 'pip install .' in the source "        \
+    "directory again, or CMake with -DST_FETCH_WGPU=ON"
+
 /*
  * Fills *backend for a device, which it owns from then on: backend->close closes it. device NULL: the pure calls answer for any
  * caps, and nothing runs. ST_E_MEMORY, with the device still the caller's.

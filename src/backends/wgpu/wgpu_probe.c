@@ -114,9 +114,8 @@ static st_status find(const st_host *host, const void *memory, st_registry *regi
 }
 #else
 static st_status find(const st_host *host, const void *memory, st_registry *registry) {
-    const char *reason = "this build has no wgpu backend, as wgpu-native's headers were missing: build online with -DST_FETCH_WGPU=ON";
     (void)memory;
-    return place_absent(host, reason, registry);
+    return place_absent(host, ST_NO_WGPU_TEXT, registry);
 }
 #endif
 

@@ -292,9 +292,21 @@ int st_redis_is_up(const st_redis_link *link) { return link->socket >= 0; }
 st_status st_redis_check(const st_redis_address *address) { return st_name_check(address->host, address->port); }
 
 #else
+#ifdef _WIN32
+#define HOW_TO_GET_HIREDIS "no build for Windows can"
+#else /* pip hides what the build said about it */
+#define HOW_TO_GET_HIREDIS                                                                                                                 \
+    "install hiredis and pkg-config (Debian: libhiredis-dev pkgconf; conda: libhiredis pkg-config), then run 'pip install .' in the "      \
+    "source directory again, or CMake"
+#endif
+
+static st_status no_hiredis(void) {
+    return st_fail(ST_E_UNSUPPORTED, "this build has no hiredis, so it cannot use Redis: " HOW_TO_GET_HIREDIS);
+}
+
 st_status st_redis_check(const st_redis_address *address) {
     (void)address;
-    return st_fail(ST_E_UNSUPPORTED, "this build has no hiredis, so it cannot use Redis");
+    return no_hiredis();
 }
 st_status st_redis_create(const st_host *host, const st_redis_address *address, st_redis_link **link) {
     (void)host;
@@ -311,6 +323,6 @@ int st_redis_is_up(const st_redis_link *link) {
 st_status st_redis_ask(st_redis_link *link, const st_redis_command *command, int64_t *integer) {
     (void)link, (void)command;
     *integer = 0;
-    return st_fail(ST_E_UNSUPPORTED, "this build has no hiredis, so it cannot use Redis");
+    return no_hiredis();
 }
 #endif
