@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import pathlib
 from typing import Any, Callable, Mapping, Sequence
 
@@ -112,7 +111,10 @@ class Detokenizer:
 
     def _pending_text(self) -> str:
         text = self._decode(self._context + self._pending)
-        return text[len(os.path.commonprefix([self._decode(self._context), text])):]
+        known = self._decode(self._context)
+        while not text.startswith(known):  # a later token can change the end of the text before it
+            known = known[:-1]
+        return text[len(known):]
 
     def _release(self, text: str, is_last: bool) -> str:
         text = self._held + text
