@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22...3.25)
 project(spiraltorch VERSION 0.8.0 LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
 
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
+include(st_compiler_check)
 
 include(CMakeDependentOption)
 cmake_dependent_option(ST_BUILD_SHARED "Build the shared library" ON "NOT WIN32" OFF)
@@ -38,6 +39,7 @@ set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)
 include(st_compile)
 include(st_pkg_config)
+include(st_probe)
 
 # ---- the library: compiled once, then packed as an archive and linked as a shared object ----------------------------
 # Each group of modules (docs/internals/architecture.md) is an include folder, so that sources say #include "module/file.h".

@@ -1,16 +1,15 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # st_blas.cmake - matrix products by a BLAS library, for those who ask for it: results, threads and memory are then that library's.
 option(ST_BLAS "Multiply matrices with the CBLAS that is found" OFF)
-find_package(PkgConfig QUIET)
-if(PkgConfig_FOUND)
-    pkg_search_module(BLAS QUIET IMPORTED_TARGET openblas cblas blis)
+if(ST_BLAS OR ST_BUILD_TESTS)
+    st_find_optional(BLAS "openblas;cblas;blis" cblas.h "cblas_sdot(0, NULL, 1, NULL, 1)")
 endif()
 if(ST_BLAS)
     if(NOT "tensor" IN_LIST components)
         message(FATAL_ERROR "ST_BLAS needs the component tensor: add it to ST_COMPONENTS, or set ST_BLAS=OFF")
     endif()
     if(NOT BLAS_FOUND)
-        message(FATAL_ERROR "ST_BLAS: pkg-config found none of openblas, cblas and blis (Debian: libopenblas-dev)")
+        message(FATAL_ERROR "ST_BLAS: pkg-config found no openblas, cblas or blis that this compiler can use (Debian: libopenblas-dev)")
     endif()
     set_property(SOURCE src/core/tensor/matmul.c src/runtime/engine/version.c APPEND PROPERTY COMPILE_DEFINITIONS
                  ST_BLAS="${BLAS_MODULE_NAME} ${BLAS_VERSION}")

@@ -70,9 +70,15 @@ function(st_define definition)
     set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_DEFINITIONS "${definition}")
 endfunction()
 
-# st_use_headers(DIRECTORIES FILE...): likewise, for a list of another library's include directories.
-function(st_use_headers directories)
+# st_header_flags(RESULT DIRECTORIES): the flags for a list of another library's include directories.
+function(st_header_flags result directories)
     list(REMOVE_ITEM directories ${CMAKE_C_IMPLICIT_INCLUDE_DIRECTORIES} "")
     list(TRANSFORM directories PREPEND -isystem)
-    set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS ${directories})
+    set(${result} "${directories}" PARENT_SCOPE)
+endfunction()
+
+# st_use_headers(DIRECTORIES FILE...): gives those flags to these files alone.
+function(st_use_headers directories)
+    st_header_flags(flags "${directories}")
+    set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS ${flags})
 endfunction()

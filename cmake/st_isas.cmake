@@ -15,10 +15,15 @@ function(st_native_isa result)
         message(FATAL_ERROR "ST_ISAS=native does not apply to a cross build; name the instruction sets, or use all")
     endif()
     set(base "${PROJECT_SOURCE_DIR}/src/core/base")
-    try_run(failed compiled SOURCES "${PROJECT_SOURCE_DIR}/cmake/native_isa.c" "${base}/processor.c" "${base}/cgroups.c" "${base}/fail.c"
-        NO_CACHE CMAKE_FLAGS "-DINCLUDE_DIRECTORIES=${PROJECT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR}/src/core"
-        LINK_LIBRARIES Threads::Threads COMPILE_OUTPUT_VARIABLE log RUN_OUTPUT_VARIABLE isa)
-    if(NOT compiled OR failed)
+    set(program "${PROJECT_BINARY_DIR}/probe/native_isa${CMAKE_EXECUTABLE_SUFFIX}")
+    try_compile(ST_COMPILES_NATIVE_ISA "${PROJECT_BINARY_DIR}/probe"
+        SOURCES "${PROJECT_SOURCE_DIR}/cmake/native_isa.c" "${base}/processor.c" "${base}/cgroups.c" "${base}/fail.c"
+        CMAKE_FLAGS "-DINCLUDE_DIRECTORIES=${PROJECT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR}/src/core"
+        LINK_LIBRARIES Threads::Threads OUTPUT_VARIABLE log COPY_FILE "${program}")
+    if(ST_COMPILES_NATIVE_ISA)
+        execute_process(COMMAND "${program}" RESULT_VARIABLE failed OUTPUT_VARIABLE isa)
+    endif()
+    if(NOT ST_COMPILES_NATIVE_ISA OR failed)
         message(FATAL_ERROR "ST_ISAS=native: the detection failed; name the instruction sets, or use all\n${log}")
     endif()
     set(${result} "${isa}" PARENT_SCOPE)

@@ -24,11 +24,17 @@ set(avx512_flags ${avx2_flags} -mavx512f -mavx512bw -mavx512dq -mavx512vl -mavx5
 if("sse42" IN_LIST architecture_isas)
     set(simd128_flags -msse4.2 -mpopcnt)
 endif()
-# Files named *_vnni.c also get the byte dot products. A compiler without AVX-VNNI builds that file with plain AVX2.
+# Files named *_vnni.c also get the byte dot products. A compiler without AVX-VNNI builds that file with plain AVX2. So does one whose
+# assembler lacks it: GCC 11 knows the flag, but binutils before 2.36 do not know the instructions.
 include(CheckCCompilerFlag)
+include(CheckCSourceCompiles)
 set(avx512_vnni_flags -mavx512vnni)
-check_c_compiler_flag(-mavxvnni ST_C_HAS_AVX_VNNI)
-if(ST_C_HAS_AVX_VNNI)
+set(CMAKE_REQUIRED_FLAGS "-mavx2 -mavxvnni")
+check_c_source_compiles("#include <immintrin.h>
+    __m256i sums;
+    int main(void) { sums = _mm256_dpbusd_avx_epi32(sums, sums, sums); return 0; }" ST_C_ASSEMBLES_AVX_VNNI)
+unset(CMAKE_REQUIRED_FLAGS)
+if(ST_C_ASSEMBLES_AVX_VNNI)
     set(avx2_vnni_flags -mavxvnni)
 endif()
 # Where stacks are watched after a return, GCC before 14 puts variables of 64 bytes at places that AVX-512 refuses (its bug 110027).

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # Examples: users of the public headers, with libraries of their own that the core does without.
-find_package(PkgConfig)
 find_package(ZLIB)
-if(PkgConfig_FOUND)
-    pkg_check_modules(LIBPNG IMPORTED_TARGET libpng)
-    pkg_check_modules(FREETYPE IMPORTED_TARGET freetype2)
-    pkg_check_modules(LIBZMQ IMPORTED_TARGET libzmq)
+if(ZLIB_FOUND)
+    st_probe(ZLIB_FOUND zlib.h "zlibVersion()" "${ZLIB_INCLUDE_DIRS}" ZLIB::ZLIB)
 endif()
+st_find_optional(LIBPNG libpng png.h "png_access_version_number()")
+st_find_optional(FREETYPE freetype2 "ft2build.h;freetype/freetype.h" "FT_Init_FreeType(NULL)")
+st_find_optional(LIBZMQ libzmq zmq.h "zmq_ctx_new()")
 set(pictures "${PROJECT_SOURCE_DIR}/cli/picture") # which the program draws with, too
 
 if(ZLIB_FOUND)

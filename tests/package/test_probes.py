@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The build asks the compiler: it goes on without a library that is installed but unusable, and judges a compiler in one sentence."""
+import os
+import subprocess
+
+import pytest
+from building import run
+from project_paths import ROOT
+
+PROJECT = f"""cmake_minimum_required(VERSION 3.22)
+project(probes C)
+list(APPEND CMAKE_MODULE_PATH "{ROOT}/cmake")
+find_package(Threads REQUIRED)
+include(st_compile)
+include(st_probe)
+foreach(name IN ITEMS usable foreign_headers unlinkable)
+    st_find_optional(${{name}} ${{name}} answer.h "answer()")
+    message(STATUS "${{name}}: ${{${{name}}_FOUND}}")
+endforeach()
+st_find_optional(loaded unlinkable answer.h ANSWER HEADERS_ONLY)
+message(STATUS "loaded: ${{loaded_FOUND}}")
+"""
+
+
+def install(folder, name, function):
+    """A library with one function, in a directory whose name has a space."""
+    prefix = folder / f"the {name}"
+    prefix.mkdir(exist_ok=True)
+    (prefix / "answer.h").write_text("#define ANSWER 42\nint answer(void);\n", encoding="utf-8")
+    (prefix / "answer.c").write_text(f"int {function}(void) {{ return 42; }}\n", encoding="utf-8")
+    run(["cc", "-shared", "-fPIC", "answer.c", "-o", f"lib{name}.so"], prefix)
+    (folder / f"{name}.pc").write_text(f'Name: {name}\nDescription: test\nVersion: 1\nCflags: -I"{prefix}"\nLibs: -L"{prefix}" -l{name}\n',
+                                       encoding="utf-8")
+    return prefix
+
+
+def test_a_library_counts_only_if_it_compiles_and_links(tmp_path):
+    def found():
+        lines = run(["cmake", "-G", "Ninja", "-B", "build"], tmp_path, PKG_CONFIG_PATH=tmp_path).splitlines()
+        return {line.split()[1].rstrip(":") for line in lines if line.endswith(": TRUE") and "Threads" not in line}
+
+    (tmp_path / "CMakeLists.txt").write_text(PROJECT, encoding="utf-8")
+    install(tmp_path, "usable", "answer")
+    install(tmp_path, "unlinkable", "question")
+    foreign = install(tmp_path, "foreign_headers", "answer") / "stdlib.h"
+    foreign.write_text("#error another C library\n", encoding="utf-8")
+    assert found() == {"usable", "loaded"}
+    foreign.unlink()
+    assert found() == {"usable", "loaded", "foreign_headers"}
+
+
+@pytest.mark.parametrize(("name", "version", "standard", "verdict"), [
+    ("GNU", "7.5.0", 11, "GCC 7.5.0 lacks C17, which every component needs"), ("GNU", "10.2.1", 17, "With GCC 10.2.1, only selection"),
+    ("GNU", "11.1.0", 17, ""), ("Clang", "13.0.1", 17, "Clang 13.0.1 is not tested"), ("Clang", "14.0.0", 17, "")])
+def test_only_a_compiler_that_cannot_work_is_refused(name, version, standard, verdict):
+    done = subprocess.run(["cmake", f"-DCMAKE_C_COMPILER_ID={name}", f"-DCMAKE_C_COMPILER_VERSION={version}",
+                           f"-DCMAKE_C_COMPILE_FEATURES=c_std_{standard}", "-P", ROOT / "cmake/st_compiler_check.cmake"],
+                          env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=900, check=False)
+    assert (done.returncode != 0) == (standard < 17)
+    assert verdict in " ".join(done.stderr.split()) and bool(verdict) == bool(done.stderr)
