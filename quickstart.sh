@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# quickstart.sh - builds the CLI, and runs it on real data. Installs what is missing with apt.
+# quickstart.sh - builds the CLI, and runs it on real data. Installs what is missing with apt, if it may.
 set -eu
 cd "$(dirname "$0")"
 
@@ -23,11 +23,13 @@ case $scope in
 esac
 
 . tools/packages.sh
-need_packages cmake ninja-build gcc libc6-dev pkgconf libjansson-dev
-need_packages ferret-datasets scid-spell-data || true # the demonstration says if it lacks its data
+. tools/build_tools.sh
+need_build_tools
+want_packages "Going on: the CLI may be unable to read tuning tables." pkgconf libjansson-dev
+want_packages "Going on: the demonstration will use random numbers." ferret-datasets scid-spell-data
 if [ "$scope" = all ]; then
     echo "WebGPU needs wgpu-native, which pip downloads once into build/wgpu."
-    need_packages libhiredis-dev python3-pip libvulkan1 || echo "Without them, Redis and WebGPU may be unavailable."
+    want_packages "Going on: Redis and WebGPU may be unavailable." libhiredis-dev python3-pip libvulkan1
 fi
 
 # test.sh configures the same folder with the same flags, so it keeps the files that are compiled here.
@@ -35,9 +37,9 @@ fi
 configure() {
     launcher=-DCMAKE_C_COMPILER_LAUNCHER=$(command -v ccache) || true
     if [ "$scope" = all ]; then
-        cmake --preset release "$launcher" "-DST_FETCH_WGPU=$(sh tools/get_wgpu.sh build/wgpu 60 >&2 && echo ON)"
+        configure_preset release "$launcher" "-DST_FETCH_WGPU=$(sh tools/get_wgpu.sh build/wgpu 60 >&2 && echo ON)"
     elif [ ! -f build/release/build.ninja ]; then # an earlier, larger build stays as it is
-        cmake --preset quickstart "$launcher"
+        configure_preset quickstart "$launcher"
     fi
 }
 
@@ -52,6 +54,7 @@ show_progress() {
     printf 'Building build/release '
     while read -r word finished total _; do
         if [ "$word" != step ] || [ "$total" -le 2 ]; then continue; fi # the first steps only check whether to configure again
+        [ "$finished" -ne $((total - 1)) ] || finished=$total # newer versions of Ninja never report the last step
         if [ -t 1 ]; then
             printf "\rBuilding build/release [%-30.$((30 * finished / total))s] %d/%d " "$bar" "$finished" "$total"
         elif [ $((10 * finished / total)) -gt "$shown" ]; then
@@ -69,5 +72,6 @@ if [ "$(tail -n 1 "$log")" = 'The build failed.' ]; then
     grep -v '^step ' "$log" >&2
     exit 1
 fi
+sed -nE '/^CMake Warning/,/^(Call Stack|$)/s/^  //p' "$log"
 
 sh examples/demo.sh build/release/spiraltorch

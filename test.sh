@@ -48,10 +48,13 @@ if wanted structure released cli python wgpu examples mpi dask spark models web 
 unset PYTHONPATH $(sh tools/variables_to_clear.sh | grep -vx TERM)
 # shellcheck disable=SC2086 # a list of words
 sh tools/install_deps.sh $parts || give_up "The packages that the tests need could not be installed."
-for ST_PYTHON in /usr/bin/python3 "$(command -v python3)" ''; do "$ST_PYTHON" -c 'import numpy, pytest' 2>/dev/null && break; done
-[ -n "$ST_PYTHON" ] || give_up "No python3 can import numpy and pytest."
+for ST_PYTHON in /usr/bin/python3 "$(command -v python3)" ''; do
+    "$ST_PYTHON" -c 'import sys, numpy, pytest; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && break
+done
+[ -n "$ST_PYTHON" ] || give_up "Python 3.11 or later is required, with numpy and pytest. Activate an environment whose python3 has them."
 . tools/cache.sh
 . tools/progress.sh
+. tools/build_tools.sh
 export ST_PYTHON ST_TEST_LONG ST_TEST_QUICK ST_TEST_SEED="${ST_TEST_SEED:-$(($(date +%s) % 1000000000))}"
 peers=
 if wanted peers; then peers=$(sh tools/get_python_peers.sh) || give_up "tests/requirements.txt could not be installed."; fi
@@ -72,8 +75,8 @@ run() {
     rm -rf "$out" && mkdir -p "$out"
     echo "$preset: building"
     {
-        cmake --preset "$preset" "-DCMAKE_C_COMPILER_LAUNCHER=$(command -v ccache)" "-DST_TEST_PYTHON=$ST_PYTHON" "$@" &&
-            cmake --build --preset "$preset" -j "$jobs" ${target:+--target "$target"} && touch "$out/built"
+        configure_preset "$preset" "-DCMAKE_C_COMPILER_LAUNCHER=$(command -v ccache)" "-DST_TEST_PYTHON=$ST_PYTHON" "$@" &&
+            build_preset "$preset" -j "$jobs" ${target:+--target "$target"} && touch "$out/built"
         times >"$out/build.cpu"
     } 2>&1 | tee "$out/build.log" | report_progress "$preset: built"
     [ -f "$out/built" ] || return

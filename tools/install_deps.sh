@@ -5,9 +5,14 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . tools/packages.sh
+. tools/build_tools.sh
 
-need_packages cmake ninja-build gcc g++ libc6-dev pkgconf libjansson-dev libcmocka-dev python3 python3-numpy python3-pytest \
-    python3-pandas libopenblas-dev zlib1g-dev git || exit 1
+# A failure of apt is an error. A user who may not run it goes on with what the machine has.
+try_packages() { need_packages "$@" || [ $? -eq 2 ]; }
+
+need_build_tools || exit 1
+try_packages g++ pkgconf libjansson-dev libcmocka-dev python3 python3-numpy python3-pytest python3-pandas libopenblas-dev zlib1g-dev \
+    git || exit 1
 # redis-tools includes the server, and unlike redis-server starts no service.
 need_packages libhiredis-dev redis-tools locales mandoc abigail-tools python3-venv python3-dev python3-pip libvulkan1 \
     mesa-vulkan-drivers || echo "The tests that need these packages will be skipped."
@@ -27,6 +32,7 @@ for part in "$@"; do
         more=
         command -v java >/dev/null || more=default-jre-headless
         ;;
+    syntax | compilers) more=gcc-11 ;;
     lint) more="clang-format-14 clang-tidy-14 shellcheck" ;;
     web | firefox)
         more=chromium
@@ -48,4 +54,4 @@ for part in "$@"; do
     packages="$packages $more"
 done
 # shellcheck disable=SC2086 # a list of words
-need_packages $packages
+try_packages $packages

@@ -14,7 +14,14 @@ run_apt() {
     done
 }
 
-# need_packages PACKAGE...: 0 where all are there afterwards. Needs no network where none is missing.
+# may_use_sudo: on a shared machine sudo is installed too, but would ask for a password and then report the attempt.
+may_use_sudo() {
+    command -v sudo >/dev/null 2>&1 || return 1
+    case " $(id -Gn) " in *" sudo "* | *" admin "* | *" wheel "*) return 0 ;; esac
+    sudo -n true 2>/dev/null
+}
+
+# need_packages PACKAGE...: 0 where all are there afterwards, 2 without the right to install them. Needs no network where none is missing.
 need_packages() {
     if ! command -v dpkg-query >/dev/null 2>&1; then
         echo "This is not a Debian system. Please install the equivalents of: $*"
@@ -30,10 +37,9 @@ need_packages() {
     [ -n "$packages_missing" ] || return 0
     packages_root=
     if [ "$(id -u)" -ne 0 ]; then
-        if ! command -v sudo >/dev/null 2>&1; then
-            echo "Packages are missing, and there is no sudo to install them. Run as root:"
-            echo "    apt-get install$packages_missing"
-            return 1
+        if ! may_use_sudo; then
+            echo "Not installed, for lack of root: apt-get install$packages_missing"
+            return 2
         fi
         packages_root="sudo"
     fi
@@ -48,4 +54,11 @@ need_packages() {
     rm -f "$packages_log"
     echo "apt could not install:$packages_missing"
     return 1
+}
+
+# want_packages CONSEQUENCE PACKAGE...: installs optional packages if apt can. Otherwise the build goes on, and finds out what it can use.
+want_packages() {
+    packages_consequence=$1
+    shift
+    ! command -v dpkg-query >/dev/null 2>&1 || need_packages "$@" || echo "    $packages_consequence"
 }

@@ -18,7 +18,7 @@ def install(folder, failing_command, message):
                        [ $command = {failing_command} ] && [ "$(grep -c $command calls)" -le 2 ] || exit 0
                        echo "{message}" >&2
                        exit 100""",
-        "sudo": 'exec "$@"',
+        "sudo": '[ "$1" = -n ] || exec "$@"',
         "sleep": "",
     }
     for name, text in scripts.items():

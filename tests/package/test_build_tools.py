@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""quickstart.sh for a user without root: it takes its tools from the PATH, and stops only for a required one.
+
+The tools are scripts here, and dpkg knows no package. The build ends when CMake is asked to configure it.
+"""
+import json
+import shutil
+import subprocess
+
+import pytest
+from building import run
+from project_paths import ROOT
+
+MOCKS = {
+    "id": 'if [ "$1" = -u ]; then echo 1000; else echo users; fi',
+    "sudo": 'echo "sudo $*" >>"$HOME/calls"; exit 1',
+    "dpkg-query": "exit 1",
+    "cc": "exit 0",
+    "ninja": "exit 0",
+    "cmake": 'case $1 in --version) echo cmake version 3.22.1 ;; *) echo cmake >>"$HOME/calls"; exit 1 ;; esac',
+}
+
+
+def quickstart(folder, **changes):
+    """Returns the output, and the calls of sudo and of the build. A tool that is changed to None is missing."""
+    (folder / "bin").mkdir()
+    (folder / "calls").touch()
+    shutil.copy(ROOT / "quickstart.sh", folder)
+    (folder / "tools").symlink_to(ROOT / "tools")
+    for name in ("dirname", "mkdir", "mktemp", "rm", "sed", "tee", "tail", "grep", "date"):
+        (folder / "bin" / name).symlink_to(shutil.which(name))
+    for name, text in (MOCKS | changes).items():
+        if text is not None:
+            (folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n", encoding="utf-8")
+            (folder / "bin" / name).chmod(0o755)
+    done = subprocess.run(["/bin/sh", "quickstart.sh"], cwd=folder, env={"HOME": str(folder), "PATH": str(folder / "bin")}, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900, check=False)
+    return done.stdout, set((folder / "calls").read_text(encoding="utf-8").splitlines())
+
+
+@pytest.mark.parametrize("changes", [{}, {"dpkg-query": None}, {"cc": None, "clang": "exit 0"}], ids=["debian", "no apt", "clang"])
+def test_it_goes_on_without_optional_packages(tmp_path, changes):
+    printed, calls = quickstart(tmp_path, **changes)
+    assert calls - {"sudo -n true"} == {"cmake"} and "is required" not in printed
+    assert ("apt-get install pkgconf libjansson-dev" in printed) == ("dpkg-query" not in changes)
+
+
+@pytest.mark.parametrize(("changes", "message"), [
+    ({"cc": None}, "A C compiler is required"), ({"cc": "exit 1"}, "A C compiler is required"), ({"ninja": None}, "Ninja is required"),
+    ({"cmake": None}, "CMake 3.22 or later is required, but the PATH has none"),
+    ({"cmake": MOCKS["cmake"].replace("3.22.1", "3.21.7")}, "the PATH has 3.21.7. Without root, run: pip install cmake")])
+def test_it_names_the_missing_tool(tmp_path, changes, message):
+    printed, calls = quickstart(tmp_path, **changes)
+    assert message in printed and printed.count("is required") == 1 and "cmake" not in calls
+
+
+def test_a_member_of_the_group_sudo_is_asked_for_the_password(tmp_path):
+    _, calls = quickstart(tmp_path, id=MOCKS["id"].replace("users", "users sudo"))
+    assert any(call.startswith("sudo env") and "apt-get" in call for call in calls)
+
+
+@pytest.mark.parametrize("preset", ["release", "quickstart"])
+def test_an_older_cmake_gets_the_variables_of_the_presets(preset):
+    document = json.loads((ROOT / "CMakePresets.json").read_text(encoding="utf-8"))
+    version = json.loads(run(["cmake", "-E", "capabilities"]))["version"]
+    if (version["major"], version["minor"]) < (3, document["cmakeMinimumRequired"]["minor"]):
+        pytest.skip("this CMake cannot read the presets")
+    options = run(["cmake", f"-DPRESET={preset}", "-P", ROOT / "cmake/preset_options.cmake"]).split()
+    listed = run(["cmake", "--preset", preset, "-N"], ROOT).replace('"', "").split()
+    assert dict(option.removeprefix("-D").split("=") for option in options) == dict(word.split("=") for word in listed if "=" in word)
