@@ -147,6 +147,7 @@ check_wheel() {
         cp "$folder/build/spiraltorch.exe" "$wgpu/wgpu_native-release.dll" "$work/tree/tools/wgpu_licenses.txt" "$work/dist/"
         ;;
     esac
+    grep -q 'jansson: [0-9]' "$folder"/build/python/spiraltorch/_engine*.* || fail "$wheel: has no jansson"
     [ "$1" = win_amd64 ] || grep -q 'hiredis: [0-9]' "$folder"/build/python/spiraltorch/_engine*.so || fail "$wheel: has no hiredis"
     case $abi in *abi3) abi3audit --strict --assume-minimum-abi3 3.11 "$wheel" || fail "$wheel: abi3audit" ;; esac
     has_wgpu=OFF limit=9100000

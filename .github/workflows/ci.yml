@@ -11,6 +11,10 @@ on:
         description: The seed of the random cases. Without one, each run draws its own.
         type: string
         default: ""
+      only-linux-x86-64:
+        description: Leave out the other systems. In a release, each of them decides only on its own wheels.
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -28,15 +32,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { system: linux-x86_64-gcc, runner: ubuntu-24.04, compiler: gcc }
-          - { system: linux-x86_64-clang, runner: ubuntu-24.04, compiler: clang-14 }
-          - { system: linux-aarch64-gcc, runner: ubuntu-24.04-arm, compiler: gcc }
-    runs-on: ${{ matrix.runner }}
+        system: [linux-x86_64-gcc, linux-x86_64-clang, linux-aarch64-gcc]
+        exclude:
+          - system: ${{ inputs.only-linux-x86-64 && 'linux-aarch64-gcc' || 'none' }}
+    runs-on: ${{ contains(matrix.system, 'aarch64') && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
     container: { image: "buildpack-deps:bookworm-scm", options: --init --shm-size=2g }
     timeout-minutes: 45
     env:
-      CC: ${{ matrix.compiler }}
+      CC: ${{ endsWith(matrix.system, 'clang') && 'clang-14' || 'gcc' }}
     steps:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
@@ -99,6 +102,7 @@ jobs:
   # test.sh builds every test program, and some of them need Linux. This job runs the portable ones, with Apple's compiler.
   macos:
     name: macos-arm64
+    if: ${{ !inputs.only-linux-x86-64 }}
     runs-on: macos-15
     timeout-minutes: 60
     env:
@@ -155,13 +159,14 @@ jobs:
             tee -a "$GITHUB_STEP_SUMMARY"
 
   windows:
+    if: ${{ !inputs.only-linux-x86-64 }}
     uses: ./.github/workflows/windows.yml
     with: { seed: "${{ inputs.seed }}" }
 
   # The engine returns the same bits on every system. A system that delivered no hash fails, too.
   same-results:
     needs: [linux, macos, windows]
-    if: ${{ !cancelled() }}
+    if: ${{ !cancelled() && !inputs.only-linux-x86-64 }}
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:

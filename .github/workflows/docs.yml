@@ -33,7 +33,7 @@ jobs:
         with: { cache: docs }
       - id: pages
         if: github.ref == format('refs/heads/{0}', github.event.repository.default_branch)
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - name: Build the site strictly, and check the reference
         run: sh ./test.sh docs
         env:
@@ -46,7 +46,7 @@ jobs:
           sh tools/build_web.sh
           cp -r build/web/site build/site/demos
           sed "s|SOURCE = ''|SOURCE = 'git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY@$GITHUB_SHA'|" examples/gpu_report.ipynb >build/site/demos/gpu_report.ipynb
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with: { path: build/site }
 
   publish:
@@ -62,4 +62,4 @@ jobs:
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

@@ -18,7 +18,7 @@ env:
 jobs:
   tests:
     uses: ./.github/workflows/ci.yml
-    with: { seed: "1" }
+    with: { seed: "1", only-linux-x86-64: true }
 
   build:
     runs-on: ubuntu-24.04
@@ -28,49 +28,31 @@ jobs:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
       - uses: ./.github/actions/debian
-      - run: sh tools/build_release.sh
+      - run: sh tools/build_release.sh common
         env:
           ST_RELEASE_TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
           ST_DOCS_REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
       - uses: actions/upload-artifact@v7
-        with: { name: dist, path: build/dist, if-no-files-found: error }
+        with: { name: release-common, path: build/dist, if-no-files-found: error }
 
   wheels:
-    name: ${{ matrix.wheel.platform }}, Python ${{ matrix.python }}
-    needs: build
+    name: ${{ matrix.target }}
     strategy:
       fail-fast: false
       matrix:
-        wheel:
-          - { platform: manylinux_2_17_x86_64, runner: ubuntu-24.04 }
-          - { platform: manylinux_2_28_x86_64, runner: ubuntu-24.04 }
-          - { platform: manylinux_2_17_aarch64, runner: ubuntu-24.04-arm }
-          - { platform: manylinux_2_28_aarch64, runner: ubuntu-24.04-arm }
-          - { platform: macosx_11_0_x86_64, runner: macos-15-intel }
-          - { platform: macosx_11_0_arm64, runner: macos-15 }
-          - { platform: win_amd64, runner: windows-2025 }
-        python: ["3.11", "3.14"]
-    runs-on: ${{ matrix.wheel.runner }}
-    timeout-minutes: 30
-    defaults:
-      run: { shell: bash }
-    steps:
-      - run: git config --global core.autocrlf false
-      - uses: actions/checkout@v6
-        with: { persist-credentials: false }
-      - uses: actions/setup-python@v6
-        with: { python-version: "${{ matrix.python }}" }
-      - uses: actions/download-artifact@v8
-        with: { name: dist, path: dist }
-      - run: python -m pip install numpy pytest dist/pypi/*-${{ matrix.wheel.platform }}.whl
-      - run: spiraltorch version
-      - run: python tests/package/try_installed.py
-      - if: ${{ !cancelled() }}
-        uses: ./.github/actions/timings
+        include:
+          - { target: linux-x86_64, runner: ubuntu-24.04, platforms: '["manylinux_2_17_x86_64", "manylinux_2_28_x86_64"]' }
+          - { target: linux-aarch64, runner: ubuntu-24.04-arm, platforms: '["manylinux_2_17_aarch64", "manylinux_2_28_aarch64"]' }
+          - { target: macos-x86_64, runner: macos-15-intel, platforms: '["macosx_11_0_x86_64"]' }
+          - { target: macos-arm64, runner: macos-15, platforms: '["macosx_11_0_arm64"]' }
+          - { target: windows-x86_64, runner: windows-2025, platforms: '["win_amd64"]' }
+    uses: ./.github/workflows/wheel.yml
+    with: { target: "${{ matrix.target }}", runner: "${{ matrix.runner }}", platforms: "${{ matrix.platforms }}" }
 
+  # This job and `github` wait for the wheels, but also run if some of them failed.
   pypi:
-    if: github.event_name == 'push'
-    needs: [tests, wheels]
+    if: ${{ !cancelled() && github.event_name == 'push' && needs.tests.result == 'success' && needs.build.result == 'success' }}
+    needs: [tests, build, wheels]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -78,13 +60,13 @@ jobs:
       id-token: write
     steps:
       - uses: actions/download-artifact@v8
-        with: { name: dist, path: dist }
+        with: { pattern: release-*, merge-multiple: true, path: dist }
       - uses: pypa/gh-action-pypi-publish@release/v1
         with: { packages-dir: dist/pypi, skip-existing: true }
 
   npm:
     if: github.event_name == 'push'
-    needs: [tests, wheels]
+    needs: [tests, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -94,7 +76,7 @@ jobs:
       - uses: actions/setup-node@v6
         with: { node-version: 24, registry-url: "https://registry.npmjs.org" }
       - uses: actions/download-artifact@v8
-        with: { name: dist, path: dist }
+        with: { name: release-common, path: dist }
       - name: Publish, unless the package has yet to be created
         run: |
           if npm view spiraltorch version 2>&1 | grep -q E404; then
@@ -104,15 +86,18 @@ jobs:
           fi
 
   github:
-    if: github.event_name == 'push'
-    needs: [tests, wheels]
+    if: ${{ !cancelled() && github.event_name == 'push' && needs.tests.result == 'success' && needs.build.result == 'success' }}
+    needs: [tests, build, wheels]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: write
     steps:
       - uses: actions/download-artifact@v8
-        with: { name: dist, path: dist }
+        with: { pattern: release-*, merge-multiple: true, path: dist }
       - env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" dist/*/* --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes
+          GH_REPO: ${{ github.repository }}
+        run: | # a second run adds the wheels that have passed since
+          gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1 || gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes
+          gh release upload "$GITHUB_REF_NAME" dist/*/* --clobber

@@ -51,6 +51,15 @@ def test_the_manual_has_the_size_limits_of_wheels() -> None:
     assert f"under {limits['ON']} MB" in page and f"{limits['OFF']} MB without wgpu-native" in page
 
 
+def test_one_target_is_collected_without_the_others(tree: Path) -> None:
+    version = re.search(r"spiraltorch VERSION ([\d.]+)", (tree / "CMakeLists.txt").read_text(encoding="utf-8")).group(1)
+    wheel = f"spiraltorch_c-{version}-cp311-abi3-macosx_11_0_arm64.whl"
+    (tree / "tools/build_wheels.sh").write_text(f'[ "$*" = macos-arm64 ] && mkdir -p build/wheels/dist && : >build/wheels/dist/{wheel}',
+                                                encoding="utf-8")
+    subprocess.run(["sh", tree / "tools/build_release.sh", "macos-arm64"], check=True, timeout=900)
+    assert list((tree / "build/dist").glob("*/*")) == [tree / "build/dist/pypi" / wheel]
+
+
 def test_a_release_has_all_of_its_files_or_none(tree: Path) -> None:
     """Supplies each file that the script misses, until it succeeds."""
     while (done := collect(tree)).returncode != 0:

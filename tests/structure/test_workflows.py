@@ -3,6 +3,7 @@
 
 actionlint checks their syntax.
 """
+import json
 import re
 import subprocess
 from itertools import pairwise
@@ -31,25 +32,43 @@ def test_the_workflows_run_exactly_the_parts_of_test_sh():
 
 
 def test_hosted_runners_keep_the_slower_tests():
-    """They are the only ARM and Apple hardware, and a release waits for them."""
+    """They are the only ARM and Apple hardware."""
     assert "sh ./test.sh medium" in WORKFLOWS and not re.search(r"(test\.sh|-L) \W*quick", WORKFLOWS)
 
 
 def test_every_system_that_uploads_a_hash_is_compared():
-    uploaded = words(r"\bsystem: ([a-z][\w-]+)", WORKFLOWS)
+    uploaded = words(r"\bsystem: \[?([a-z][\w -]+)", WORKFLOWS.replace(", linux-", " linux-"))
     assert len(uploaded) >= 5 and uploaded == words(r"for system in ([\w -]+);", WORKFLOWS)
 
 
-def test_publishing_jobs_are_independent_and_skipped_in_a_dry_run():
-    jobs = (ROOT / ".github/workflows/release.yml").read_text(encoding="utf-8").split("\n\n")
-    publishing = [job for job in jobs if ": write" in job]
+def jobs_of(name):
+    text = (ROOT / ".github/workflows" / name).read_text(encoding="utf-8").partition("\njobs:")[2]
+    return dict(re.findall(r"^  ([\w-]+):\n((?:    .*\n)+)", text, re.M))
+
+
+def test_publishing_needs_the_common_tests_but_no_platform_and_is_skipped_in_a_dry_run():
+    publishing = [job for job in jobs_of("release.yml").values() if ": write" in job]
     assert len(publishing) == 3
-    assert all("needs: [tests, wheels]" in job and "if: github.event_name == 'push'" in job for job in publishing)
+    for job in publishing:
+        condition, needs = (re.search(rf"^    {key}: (.*)", job, re.M)[1] for key in ("if", "needs"))
+        assert "github.event_name == 'push'" in condition and re.search(r"(name|pattern): release-", job)
+        assert needs == "[tests, build]" or (needs == "[tests, build, wheels]" and "!cancelled()" in condition
+                                             and re.findall(r"needs\.(\w+)\.result == 'success'", condition) == ["tests", "build"])
+
+
+def test_a_wheel_is_released_on_its_own_tests():
+    (releasing,) = (job for job in jobs_of("wheel.yml").values() if "release-" in job)
+    assert "needs: test\n" in releasing and not re.search(r"cancelled|always", releasing)
+    assert "only-linux-x86-64: true" in jobs_of("release.yml")["tests"]
+    other_systems = [job for job in jobs_of("ci.yml").values() if re.search("macos|windows|-arm", job)]
+    assert len(other_systems) == 4 and all("inputs.only-linux-x86-64" in job for job in other_systems)
 
 
 def test_every_released_wheel_is_tested():
-    released = words(r"\b((?:manylinux|macosx|win)_\w+)", (ROOT / "tools/build_release.sh").read_text(encoding="utf-8"))
-    assert len(released) >= 7 and released == words(r"\bplatform: (\w+)", WORKFLOWS)
+    script = (ROOT / "tools/build_release.sh").read_text(encoding="utf-8")
+    released = {target: platforms.split() for target, platforms in re.findall(r"([\w-]+)\)\s+stage_wheels ([\w ]+)", script)}
+    tested = {target: json.loads(platforms) for target, platforms in re.findall(r"target: ([\w-]+),.*platforms: '(.*)'", WORKFLOWS)}
+    assert released == tested and set(tested) == words(r'^targets="(.*)"', script) and sum(map(len, tested.values())) >= 7
 
 
 def test_file_names_are_valid_on_windows_and_macos():
