@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import functools
+import gc
 import itertools
+import weakref
 from typing import Any
 
 import numpy as np
@@ -154,3 +156,25 @@ def test_quantile_of_scipy_passes_on_rare_options():
     calls = [late(stats, "quantile", x, p, **options) for p, options in cases]
     calls += [late(stats, "quantile", each, 0.5) for each in (x[:0], x > 0, np.ma.masked_invalid(x), 2.0)]
     compare("scipy.stats.quantile", calls, 0)
+
+
+def test_libraries_that_have_bound_bottleneck_before() -> None:
+    bn, pd, xarray = (pytest.importorskip(name) for name in ("bottleneck", "pandas", "xarray"))
+    nanfunctions = pytest.importorskip("astropy.stats.nanfunctions")
+    x = np.random.default_rng(0).normal(size=(20_000, 3))
+    options = {"use_numbagg": False} if "use_numbagg" in xarray.get_options() else {}
+
+    def rolling() -> object:
+        with xarray.set_options(use_bottleneck=True, **options):
+            return xarray.DataArray(x[:, 0]).rolling(dim_0=9).median()
+
+    for call, name in ((pd.DataFrame(x).median, "nanmedian"), (lambda: nanfunctions.nanmedian(x, axis=0), "nanmedian"),
+                       (rolling, "move_median")):
+        expected = call()
+        for _ in range(2):
+            with st.accelerate() as handle:
+                np.testing.assert_array_equal(call(), expected)
+                wrapper = weakref.ref(getattr(bn, name))
+            assert handle.calls[f"bottleneck.{name}"] == (1, 0)
+            gc.collect()
+            assert wrapper() is None  # no library has kept it

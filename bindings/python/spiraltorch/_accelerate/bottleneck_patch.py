@@ -2,9 +2,12 @@
 """Hooks for Bottleneck's medians, which xarray and pandas call too."""
 from __future__ import annotations
 
+import contextlib
 import functools
 import operator
 import sys
+import types
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -18,7 +21,10 @@ from . import layout
 from .hooks import Library, require_gain
 
 library = Library("bottleneck")
-install = library.install
+
+# Where libraries keep the functions of Bottleneck that they have looked up at their import: a module, and a path of attributes in it.
+_HOLDERS = (("pandas.core.nanops", "nanmedian"), ("astropy.stats.nanfunctions", "bn_funcs"),
+            ("xarray.computation.rolling", "Rolling.median"), ("xarray.core.rolling", "Rolling.median"))
 
 # Bottleneck's own dtypes, and the medians from which on its sum of the middle two overflows or rounds. It leaves other dtypes to NumPy.
 _LIMITS = {np.dtype("f8"): 2.0 ** 1023, np.dtype("f4"): 2.0 ** 127, np.dtype("i8"): 2.0 ** 52, np.dtype("i4"): 2.0 ** 30}
@@ -73,3 +79,41 @@ def _move_median(a: Any, window: Any, min_count: Any = None, axis: Any = -1) -> 
     result = _moving_medians(native(values), operator.index(window), min_count, axis)
     result = layout.like_original(result, sys.modules["bottleneck"].move_median, values, window=min(window, 2), axis=axis)
     return result.astype(values.dtype, copy=False) if values.dtype.kind == "f" else result
+
+
+def _current(function: Any) -> Any:
+    """Return what Bottleneck now has for one of its functions, which is that function or its wrapper. Anything else stays."""
+    name = getattr(function, "__name__", None)
+    current = getattr(sys.modules["bottleneck"], name) if name in ("median", "nanmedian", "move_median") else function
+    return current if current == function else function
+
+
+def _rebind(holder: Any, depth: int = 4) -> None:
+    """Update the functions in a decorated function's closures, or in a dictionary of partial functions."""
+    if depth < 0:
+        return
+    if type(holder) is dict:
+        for each in holder.values():
+            _rebind(each, depth - 1)
+    elif type(holder) is functools.partial:
+        state = holder.func, tuple(map(_current, holder.args)), holder.keywords, vars(holder)
+        holder.__setstate__(state)  # type: ignore[attr-defined] # the only way to change its arguments
+    elif type(holder) is types.FunctionType:
+        for cell in holder.__closure__ or ():
+            cell.cell_contents = _current(cell.cell_contents)
+            _rebind(cell.cell_contents, depth - 1)
+
+
+def _rebind_holders() -> None:
+    for module, path in _HOLDERS:
+        with contextlib.suppress(KeyError, AttributeError, ValueError):  # it is not imported, or another version has other internals
+            _rebind(operator.attrgetter(path)(sys.modules[module]))
+
+
+def install() -> Callable[[], None]:
+    """Install the hooks, also in libraries that were imported earlier, and return the function that removes them."""
+    undo = contextlib.ExitStack()
+    undo.callback(_rebind_holders)  # which runs last
+    undo.callback(library.install())
+    _rebind_holders()
+    return undo.close
