@@ -95,3 +95,26 @@ def test_keys_in_a_sequence_keep_their_types(sequence):
         distinct = list(dict.fromkeys(keys))
         assert st.median([1, 2, 3], by=sequence(keys)).keys.tolist() == distinct
         assert st.median([1, 2, 3], by=[sequence(keys), sequence("aaa")]).keys[0].tolist() == distinct
+
+
+def test_items_that_never_end_in_numbers():
+    class Annotated:
+        """Each row is a matrix again, as in an AnnData."""
+
+        shape, reads = (1000, 4), 0
+
+        def __len__(self):
+            return 1000
+
+        def __getitem__(self, row):
+            Annotated.reads += 1
+            return [Annotated()][row // 1000]
+
+    cycle = []
+    cycle.append(cycle)
+    for x in (Annotated(), [np.ones(2), Annotated()], cycle):
+        for call in (lambda x: st.median(x, 0), lambda x: st.topk(x, 1), lambda x: st.rolling_median(x, 2), st.mad, st.rankdata):
+            Annotated.reads = 0
+            with pytest.raises(TypeError, match="x: the items of this (Annotated|list) are sequences at every level"):
+                call(x)
+            assert Annotated.reads < 1000

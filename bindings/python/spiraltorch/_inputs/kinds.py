@@ -7,6 +7,12 @@ from collections import deque
 
 from .._core.units import is_foreign_array
 
+TYPE_CHECKING = False  # avoids importing typing
+if TYPE_CHECKING:
+    from typing import Any
+
+_MAX_AXES = 64  # as in NumPy
+
 # The package that defines a type or one of its bases, and the module that reads it.
 _BY_PACKAGE = {"pandas": "pandas_inputs", "polars": "polars_inputs", "xarray": "xarray_inputs"}
 
@@ -72,6 +78,20 @@ def is_sequence(cls: type) -> bool:
         return False
     is_other = _has(cls, "keys", "__array__") or describes_memory(cls)
     return hasattr(cls, "__len__") and hasattr(cls, "__getitem__") and not is_other
+
+
+def check_depth(x: Any, name: str) -> None:
+    """Raise TypeError for a sequence whose first item is a sequence at every level, as a row of an AnnData is a matrix again."""
+    item = x
+    for _ in range(_MAX_AXES + 1):
+        try:
+            if not is_sequence(type(item)) or len(item) == 0:
+                return
+            item = item[0]
+        except (LookupError, TypeError):  # it can only be iterated over
+            return
+    raise TypeError(f"{name}: the items of this {type(x).__name__} are sequences at every level, and never numbers; pass the array that it "
+                    f"holds, such as {name}.X of an AnnData")
 
 
 def itself(x: object) -> object:

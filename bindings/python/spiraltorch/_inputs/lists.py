@@ -95,6 +95,7 @@ class Stack(Input):
     """Equally shaped arrays ("frames"), which are stacked only on demand. Results are tensors if all are tensors of one library."""
 
     def __init__(self, source: Sequence[Any], name: str) -> None:
+        kinds.check_depth(source, name)
         self.parts = [read_item(item, name) for item in source]
         alike, shape = Alike(name, None, item="frame"), self.parts[0].shape
         super().__init__(source, name, (len(source), *shape))

@@ -54,6 +54,7 @@ def _agrees(found: tuple[int, ...], declared: tuple[int, ...]) -> bool:
 
 
 def _read_sequence(x: Any, name: str) -> Input:
+    kinds.check_depth(x, name)  # before all items are made
     data, declared = adapter.read(list(x), name), _declared_shape(x)
     if declared is None:
         return data
