@@ -11,6 +11,7 @@ import textwrap
 from pathlib import Path
 
 import spiraltorch
+from spiraltorch._inputs import table_defaults
 
 FOLDER = Path(__file__).resolve().parents[1] / "bindings/python/spiraltorch"
 HEADER = """# SPDX-License-Identifier: AGPL-3.0-or-later
@@ -67,7 +68,9 @@ def parameters(function: ast.FunctionDef, narrowed: dict[str, str]) -> list[str]
         typed = f"{parameter.arg}: {narrowed.get(parameter.arg) or ast.unparse(parameter.annotation or ast.Name('Any'))}"
         if default is None:
             return typed
-        return f"{typed} = {'...' if isinstance(default, ast.Name) else ast.unparse(default)}"
+        if isinstance(default, ast.Name):  # those of table_defaults print as the literals that they stand for
+            return f"{typed} = {getattr(table_defaults, default.id)!r}" if hasattr(table_defaults, default.id) else f"{typed} = ..."
+        return f"{typed} = {ast.unparse(default)}"
 
     given = function.args
     defaults = [None] * (len(given.args) - len(given.defaults)) + given.defaults

@@ -1,6 +1,16 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Fast, exact top-k, medians, quantiles and ranks of arrays.
 
+The main functions by task, each with its own help:
+
+- Speed up unchanged pandas, NumPy, SciPy or PyTorch code: ``accelerate``.
+- Find the largest or smallest elements: ``topk``, ``bottomk``.
+- Summarize, also within groups with ``by=``: ``median``, ``quantile``, ``trimmed_mean``, ``mad``.
+- Rank all elements, or find outliers: ``rankdata``, ``sigma_clip``.
+- Smooth a series or an image: ``rolling_median``, ``rolling_quantile``, ``median_filter``.
+- Summarize data that is larger than memory: ``stream_quantile``.
+- Search vectors, or draw the tokens of an LLM: ``nearest``, ``sample``.
+
 >>> import numpy, spiraltorch as st
 >>> x = numpy.array([3.0, 1.0, 4.0, 1.0, 5.0])
 >>> values, indices = st.topk(x, 2)
@@ -9,14 +19,8 @@
 >>> float(st.median(x)), st.rolling_median(x, 3).tolist()
 (3.0, [nan, nan, 3.0, 1.0, 4.0])
 
-The main functions, each with its own help:
-
-- Selection: ``topk``, ``bottomk``, ``midk``, ``rank_window``, ``rankdata``.
-- Statistics: ``median``, ``quantile``, ``trimmed_mean``, ``mad``, ``iqr``, ``sigma_clip``. With ``by=``, they work within groups.
-- Windows: ``rolling_median``, ``rolling_quantile``, ``median_filter``.
-- Data larger than memory: ``stream_topk``, ``stream_quantile``, ``QuantileSketch``, and the modules ``dask`` and ``spark``.
-- Applications: ``nearest`` and ``Index`` for vector search, ``sample`` for LLM tokens, and the module ``fft``.
-- ``accelerate`` speeds up the same calls in unchanged NumPy, pandas, SciPy and PyTorch code.
+The defaults are PyTorch's. For pandas' median of each column, pass ``dim=0, method="linear", nan="omit"``. The module ``numpy`` has
+NumPy's arguments and defaults, and the modules ``dask``, ``spark`` and ``xarray`` take the data of those libraries.
 
 Inputs may be NumPy arrays, PyTorch tensors, other DLPack arrays, lists, or columns of pandas, polars and Arrow. Selections are
 deterministic: equal values are ordered by index, on every device and for any number of threads.
@@ -66,6 +70,7 @@ from ._engine import (
     trimmed_mean,
     within,
 )
+from ._inputs.table_defaults import DefaultsWarning
 from .planning import Device, Plan, devices, explain, plan
 from .tuning import Tuning, tune
 
@@ -281,6 +286,7 @@ __all__ = [
     "Band",
     "Candidates",
     "Clipped",
+    "DefaultsWarning",
     "Device",
     "Embedding",
     "Error",

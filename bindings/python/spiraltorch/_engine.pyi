@@ -40,6 +40,7 @@ _Buffer = Buffer
 _V = TypeVar("_V", covariant=True)
 _X = TypeVar("_X", bound=_Exporter | Value)
 _NanRule = Literal["greatest", "least", "last", "error"]
+_NanChoice = Literal["greatest", "least", "last", "error", "omit"]
 _Closed = Literal["right", "left", "both", "neither"]
 _NanUse = Literal["propagate", "omit", "error"]
 _Arrow = _ArrowStream | _ArrowArray
@@ -102,7 +103,7 @@ class Band(NamedTuple, Generic[_V]):
 
 @overload
 def topk(
-    x: _X, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+    x: _X, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanChoice = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
     offsets: Any = None, by: None = None,
 ) -> TopK[_X]:
@@ -114,7 +115,8 @@ def topk(
         Masked elements are omitted; if a row has fewer than k others, the rest of its values are masked, with index -1.
     k: how many, at most the length of the axis. dim, or axis: the axis; None takes x as one row, in C order.
     largest=False: the smallest. sorted=False: the same elements by ascending index.
-    nan: where NaN ranks: 'greatest' (as torch), 'least', 'last' (after all numbers, as NumPy) or 'error'.
+    nan: where NaN ranks: 'greatest' (as torch), 'least', 'last' (after all numbers, as NumPy) or 'error'. On the CPU, 'omit'
+        leaves NaN, NaT and nulls out, as pandas does, and pads all short rows with index -1 and NaN, NaT, or 0 for integers.
     lengths: how many elements of each row count: integers, of the shape of x without the axis. A row of fewer
         than k ends in index -1 and value 0.
     offsets: selects from each group x[offsets[i]:offsets[i + 1]] of 1-D values. The results have shape (groups, k), are
@@ -129,6 +131,7 @@ def topk(
     Equal values come lowest index first, the same on every device and for every number of threads.
 
     ValueError and TypeError name the argument; Error: a NaN under nan='error', or a device that cannot run.
+    A table gives a DefaultsWarning if a default that its own library does not have affects the result.
     Thread-safe; other Python threads run meanwhile.
 
     >>> import numpy, spiraltorch
@@ -141,28 +144,28 @@ def topk(
     """
 @overload
 def topk(
-    x: _Buffer, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+    x: _Buffer, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanChoice = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
     offsets: Any = None, by: None = None,
 ) -> TopK[Array]: ...
 @overload
 def topk(
     x: _Container | _Sparse,
-    k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+    k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanChoice = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
     offsets: Any = None, by: None = None,
 ) -> TopK[Any]: ...
 @overload
 def topk(
     x: _Exporter | _Buffer | _Container,
-    k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: None = None,
+    k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanChoice = "greatest", lengths: None = None,
     device: str | None = "auto", out: None = None, axis: int | None = ...,
     offsets: None = None, by: _Keys | None = None,
 ) -> Grouped: ...
 @overload
 def top_k(
     x: _X, k: int, /, *, axis: int | None = -1, mode: Literal["largest", "smallest"] = "largest", sorted: bool = True,
-    nan: _NanRule = "greatest",
+    nan: _NanChoice = "greatest",
 ) -> TopK[_X]:
     """topk as the draft of the Array API standard spells it, which may still change: mode is 'largest' or 'smallest'.
     sorted and nan are those of topk.
@@ -176,12 +179,12 @@ def top_k(
 @overload
 def top_k(
     x: _Buffer, k: int, /, *, axis: int | None = -1, mode: Literal["largest", "smallest"] = "largest", sorted: bool = True,
-    nan: _NanRule = "greatest",
+    nan: _NanChoice = "greatest",
 ) -> TopK[Array]: ...
 @overload
 def top_k(
     x: _Container, k: int, /, *, axis: int | None = -1, mode: Literal["largest", "smallest"] = "largest", sorted: bool = True,
-    nan: _NanRule = "greatest",
+    nan: _NanChoice = "greatest",
 ) -> TopK[Any]: ...
 @overload
 def midk(
@@ -190,7 +193,7 @@ def midk(
 ) -> TopK[_X]:
     """The k middle elements along an axis, ascending: those from rank (n - k) // 2 on. k=1 is the lower median.
 
-    n counts NaN, but not masked elements or those beyond lengths. All arguments are as in topk.
+    n counts NaN, but not masked elements or those beyond lengths. The arguments are as in rank_window.
 
     Returns TopK(values, indices), with k in place of the axis, and raises what topk raises.
 
@@ -210,7 +213,7 @@ def midk(
 ) -> TopK[Any]: ...
 @overload
 def bottomk(
-    x: _X, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: _Lengths = None,
+    x: _X, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanChoice = "greatest", lengths: _Lengths = None,
     device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ..., offsets: Any = None, by: None = None,
 ) -> TopK[_X]:
     """The k smallest elements along an axis, ascending. It is topk with largest=False, which documents the arguments.
@@ -223,23 +226,23 @@ def bottomk(
     """
 @overload
 def bottomk(
-    x: _Buffer, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: _Lengths = None,
+    x: _Buffer, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanChoice = "greatest", lengths: _Lengths = None,
     device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ..., offsets: Any = None, by: None = None,
 ) -> TopK[Array]: ...
 @overload
 def bottomk(
-    x: _Container | _Sparse, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: _Lengths = None,
+    x: _Container | _Sparse, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanChoice = "greatest", lengths: _Lengths = None,
     device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ..., offsets: Any = None, by: None = None,
 ) -> TopK[Any]: ...
 @overload
 def bottomk(
-    x: _Exporter | _Buffer | _Container, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanRule = "greatest",
+    x: _Exporter | _Buffer | _Container, k: int, dim: int | None = -1, sorted: bool = True, *, nan: _NanChoice = "greatest",
     lengths: None = None, device: str | None = "auto", out: None = None, axis: int | None = ..., offsets: None = None,
     by: _Keys | None = None,
 ) -> Grouped: ...
 @overload
 def topk2d(
-    x: _X, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
+    x: _X, k: int, *, sorted: bool = True, nan: _NanChoice = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
 ) -> TopK[_X]:
     """The k largest elements of each row.
@@ -255,12 +258,12 @@ def topk2d(
     """
 @overload
 def topk2d(
-    x: _Buffer, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
+    x: _Buffer, k: int, *, sorted: bool = True, nan: _NanChoice = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
 ) -> TopK[Array]: ...
 @overload
 def topk2d(
-    x: _Container, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
+    x: _Container, k: int, *, sorted: bool = True, nan: _NanChoice = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
 ) -> TopK[Any]: ...
 @overload
@@ -291,7 +294,7 @@ def midk2d(
 ) -> TopK[Any]: ...
 @overload
 def bottomk2d(
-    x: _X, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
+    x: _X, k: int, *, sorted: bool = True, nan: _NanChoice = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
 ) -> TopK[_X]:
     """The k smallest elements of each row, ascending.
@@ -307,12 +310,12 @@ def bottomk2d(
     """
 @overload
 def bottomk2d(
-    x: _Buffer, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
+    x: _Buffer, k: int, *, sorted: bool = True, nan: _NanChoice = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
 ) -> TopK[Array]: ...
 @overload
 def bottomk2d(
-    x: _Container, k: int, *, sorted: bool = True, nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto",
+    x: _Container, k: int, *, sorted: bool = True, nan: _NanChoice = "greatest", lengths: _Lengths = None, device: str | None = "auto",
     out: Sequence[Any] | None = None,
 ) -> TopK[Any]: ...
 @overload
@@ -323,7 +326,8 @@ def rank_window(
 ) -> TopK[_X]:
     """The elements of ranks lo to hi, hi left out, along an axis, as a sort would place them.
 
-    lo, hi: 0 <= lo <= hi <= the length of the axis; descending=True counts ranks from the largest. All else as in topk.
+    lo, hi: 0 <= lo <= hi <= the length of the axis; descending=True counts ranks from the largest. All else as in topk,
+        except that nan cannot be 'omit'.
 
     Returns TopK(values, indices), with hi - lo in place of the axis, and raises what topk raises.
 
@@ -381,7 +385,7 @@ def band_compact(
 ) -> Band[Any]: ...
 @overload
 def stream_topk(
-    chunks: Iterable[_X], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+    chunks: Iterable[_X], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanChoice = "greatest",
 ) -> TopK[_X]:
     """The k largest elements of a row that comes in chunks, in memory for k elements.
 
@@ -398,15 +402,15 @@ def stream_topk(
     """
 @overload
 def stream_topk(
-    chunks: Iterable[_Buffer], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+    chunks: Iterable[_Buffer], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanChoice = "greatest",
 ) -> TopK[Array]: ...
 @overload
 def stream_topk(
-    chunks: Iterable[_Container], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+    chunks: Iterable[_Container], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanChoice = "greatest",
 ) -> TopK[Any]: ...
 @overload
 def merge(
-    parts: Iterable[tuple[_X, Any]], k: int, largest: bool = True, sorted: bool = True, nan: _NanRule = "greatest", *,
+    parts: Iterable[tuple[_X, Any]], k: int, largest: bool = True, sorted: bool = True, nan: _NanChoice = "greatest", *,
     offsets: Iterable[int] | None = None,
 ) -> TopK[_X]:
     """The k largest elements of a whole, from selections of its parts; in any order, at once or one after the other.
@@ -414,7 +418,7 @@ def merge(
     parts: pairs (values, indices) such as topk gives. They lie along the last axis, and may differ in its length. Index -1
         is a missing place. At least one pair. Those on one GPU are merged there, and the result is sorted.
     offsets: where each part begins in the whole, which is added to its indices; None: they are those of the whole.
-    k: how many; where the parts have fewer, the rest is index -1 and value 0.
+    k: how many; where the parts have fewer, the rest is index -1 and value 0, or with nan='omit', NaN or NaT.
     largest, sorted, nan: as in topk, and as the parts were selected with.
 
     Returns TopK(values, indices), of the first part's library and dtype: what topk of the whole gives, where each part has
@@ -428,7 +432,7 @@ def merge(
     """
 @overload
 def merge(
-    parts: Iterable[Sequence[Any]], k: int, largest: bool = True, sorted: bool = True, nan: _NanRule = "greatest", *,
+    parts: Iterable[Sequence[Any]], k: int, largest: bool = True, sorted: bool = True, nan: _NanChoice = "greatest", *,
     offsets: Iterable[int] | None = None,
 ) -> TopK[Any]: ...
 @overload
@@ -509,6 +513,7 @@ def moving(
 def rolling_quantile(
     x: _T, q: Any, window: Any, dim: int = -1, *, min_count: int | None = None, center: bool = False, method: _Method = "linear",
     axis: int = ..., closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> _T:
     """Quantiles of a window that moves along an axis, like pandas' rolling(window).quantile(q).
 
@@ -524,6 +529,7 @@ def rolling_quantile(
     by: a key for each element, as in quantile. A window has only elements with its own key.
     min_count, or min_periods: NaN and masked elements are omitted, and a window with fewer remaining elements gives NaN.
         The default is window for a number of elements, else 1. If the results are integers, all windows need that many.
+    nan: only 'omit', so that the keywords of quantile can be passed here too.
 
     Returns an array of x's library and shape, with a leading axis for q if that is a sequence. Each value equals
     quantile(window, q, nan='omit') bit for bit. Raises ValueError for an invalid window or min_count, or for unsorted
@@ -537,23 +543,29 @@ def rolling_quantile(
 def rolling_quantile(
     x: _Masked, q: Any, window: Any, dim: int = -1, *, min_count: int | None = None, center: bool = False, method: _Method = "linear",
     axis: int = ..., closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> _Masked: ...
 @overload
 def rolling_quantile(
     x: _GivesNumPy, q: Any, window: Any, dim: int = -1, *, min_count: int | None = None, center: bool = False, method: _Method = "linear",
     axis: int = ..., closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> NDArray[Any]: ...
 @overload
 def rolling_quantile(
     x: _Exporter | _Buffer | _Container, q: Any, window: Any, dim: int = -1, *, min_count: int | None = None, center: bool = False,
     method: _Method = "linear", axis: int = ..., closed: _Closed = "right", times: Any = None, by: Any = None,
-    min_periods: int | None = None,
+    min_periods: int | None = None, nan: Literal["omit"] = "omit",
 ) -> Any: ...
 def function_table() -> Any: ...
 def sparse_rank(matrix: tuple[Any, ...], k: int, largest: bool, sorted: bool, nan: _NanRule, values: Any, columns: Any, /) -> None: ...
 def sparse_product_topk(a: tuple[Any, ...], b: tuple[Any, ...], k: int, threshold: float, values: Any, columns: Any, /) -> None: ...
 def as_numpy(x: object, name: str = "x", /) -> Any: ...
 def is_plain(x: object, /) -> bool: ...
+def is_table(x: object, /) -> bool: ...
+def may_warn(x: object, result: object, lacks_method: bool, lacks_dim: bool, lacks_nan: bool, /) -> bool: ...
+def has_made_tensor() -> bool: ...
+def omit_nan(result: tuple[Any, ...], axis: int, /) -> tuple[Any, Any]: ...
 def array_like(model: object, array: object, /) -> Any: ...
 def column_quantiles(storage: object, q: object, method: str, nan: str, /) -> tuple[Any, int] | None: ...
 def column_topk(storage: object, k: int, largest: bool, sorted: bool, nan: str, source: object, /) -> TopK[Any] | None: ...
@@ -564,10 +576,10 @@ def filled(values: Any, mask: Any, fill: int = ..., /) -> Any: ...
 def library_quantile(rules: object, a: object, q: object, axis: object, method: object, keepdims: object, /) -> Any: ...
 def plain_median(*arguments: object) -> Any: ...
 def plain_stream_topk(
-    chunks: Iterable[Any], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+    chunks: Iterable[Any], k: int, largest: bool = True, sorted: bool = True, *, nan: _NanChoice = "greatest",
 ) -> TopK[Any]: ...
 def plain_stream_quantile(
-    chunks: Callable[[], Iterable[Any]], q: Any, *, method: _Method = "linear", nan: _NanUse = "propagate",
+    chunks: list[Any] | Callable[[], Iterable[Any]], q: Any, *, method: _Method = "linear", nan: _NanUse = "propagate",
 ) -> Any: ...
 def stream_neighbors(chunks: Callable[[], Iterable[Any]], q: Any, *, method: _Method = "linear", nan: _NanUse = "propagate") -> bytes: ...
 def filter_windows(
@@ -826,7 +838,7 @@ def plan(
     device: str | None, caps: dict[str, Any] | None, tensor_strides: tuple[int, ...] = ...,
 ) -> dict[str, Any]: ...
 def explain(
-    x: _Exporter | _Buffer | _Viewed, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, nan: _NanRule = "greatest",
+    x: _Exporter | _Buffer | _Viewed, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, nan: _NanChoice = "greatest",
     lengths: _Lengths = None, device: str | None = None, axis: int | None = ..., /
 ) -> tuple[dict[str, Any], dict[str, Any]]: ...
 def trace(function: Callable[[], object], /) -> dict[str, Any]: ...

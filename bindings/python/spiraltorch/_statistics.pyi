@@ -128,7 +128,7 @@ def median(
     method: of an even number of elements the lower of the two in the middle, as torch has it; "linear", as in NumPy, is
         half-way between the two; and all other methods of quantile. spiraltorch.numpy.median is a drop-in for NumPy's.
     nan: a row with NaN gives NaN ("propagate"), is ranked without them ("omit"), or is an "error".
-        pandas' median is method="linear" with nan="omit".
+        pandas' median is method="linear" with nan="omit". A table that leaves out method, dim or nan may give a DefaultsWarning.
     weights: as in quantile. The median is the least element up to which at least half of the weight lies.
 
     Returns an array of x's library: of x's dtype, or float64 where x has integers and the method can lie between two.
@@ -302,6 +302,7 @@ def rankdata(
 def rolling_mad(
     x: _T, window: Any, dim: int = ..., *, scale: float | Literal["normal"] = 1.0, min_count: int | None = None, center: bool = False,
     closed: _Closed = "right", times: Any = None, by: Any = None, axis: Any = ..., min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> _T:
     """The median absolute deviation of a window that moves along an axis: median(abs(w - median(w))) / scale for each window w.
 
@@ -320,21 +321,24 @@ def rolling_mad(
 def rolling_mad(
     x: _Masked, window: Any, dim: int = ..., *, scale: float | Literal["normal"] = 1.0, min_count: int | None = None, center: bool = False,
     closed: _Closed = "right", times: Any = None, by: Any = None, axis: Any = ..., min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> _Masked: ...
 @overload
 def rolling_mad(
     x: _GivesNumPy, window: Any, dim: int = ..., *, scale: float | Literal["normal"] = 1.0, min_count: int | None = None,
     center: bool = False, closed: _Closed = "right", times: Any = None, by: Any = None, axis: Any = ..., min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> NDArray[Any]: ...
 @overload
 def rolling_mad(
     x: Any, window: Any, dim: int = ..., *, scale: float | Literal["normal"] = 1.0, min_count: int | None = None, center: bool = False,
     closed: _Closed = "right", times: Any = None, by: Any = None, axis: Any = ..., min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> Any: ...
 @overload
 def rolling_median(
     x: _T, window: Any, dim: int = ..., *, min_count: int | None = None, center: bool = False, method: _Method = "linear", axis: Any = ...,
-    closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+    closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None, nan: Literal["omit"] = "omit",
 ) -> _T:
     """The median of a window that moves along an axis, like pandas' rolling(window).median().
 
@@ -357,23 +361,25 @@ def rolling_median(
 def rolling_median(
     x: _Masked, window: Any, dim: int = ..., *, min_count: int | None = None, center: bool = False, method: _Method = "linear",
     axis: Any = ..., closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> _Masked: ...
 @overload
 def rolling_median(
     x: _GivesNumPy, window: Any, dim: int = ..., *, min_count: int | None = None, center: bool = False, method: _Method = "linear",
     axis: Any = ..., closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+    nan: Literal["omit"] = "omit",
 ) -> NDArray[Any]: ...
 @overload
 def rolling_median(
     x: _Exporter | _Buffer | _Container, window: Any, dim: int = ..., *, min_count: int | None = None, center: bool = False,
     method: _Method = "linear", axis: Any = ..., closed: _Closed = "right", times: Any = None, by: Any = None,
-    min_periods: int | None = None,
+    min_periods: int | None = None, nan: Literal["omit"] = "omit",
 ) -> Any: ...
 @overload
 def rolling_rank(
     x: _T, window: Any, dim: int = ..., *, method: Literal["average", "min", "max"] = "average", ascending: bool = True, pct: bool = False,
     min_count: int | None = None, center: bool = False, closed: _Closed = "right", times: Any = None, by: Any = None, axis: Any = ...,
-    min_periods: int | None = None,
+    min_periods: int | None = None, nan: Literal["omit"] = "omit",
 ) -> _T:
     """The rank of each element within its window, from 1, like pandas' rolling(window).rank().
 
@@ -394,24 +400,25 @@ def rolling_rank(
 def rolling_rank(
     x: _Masked, window: Any, dim: int = ..., *, method: Literal["average", "min", "max"] = "average", ascending: bool = True,
     pct: bool = False, min_count: int | None = None, center: bool = False, closed: _Closed = "right", times: Any = None, by: Any = None,
-    axis: Any = ..., min_periods: int | None = None,
+    axis: Any = ..., min_periods: int | None = None, nan: Literal["omit"] = "omit",
 ) -> _Masked: ...
 @overload
 def rolling_rank(
     x: _GivesNumPy, window: Any, dim: int = ..., *, method: Literal["average", "min", "max"] = "average", ascending: bool = True,
     pct: bool = False, min_count: int | None = None, center: bool = False, closed: _Closed = "right", times: Any = None, by: Any = None,
-    axis: Any = ..., min_periods: int | None = None,
+    axis: Any = ..., min_periods: int | None = None, nan: Literal["omit"] = "omit",
 ) -> NDArray[np.float64]: ...
 @overload
 def rolling_rank(
     x: Any, window: Any, dim: int = ..., *, method: Literal["average", "min", "max"] = "average", ascending: bool = True, pct: bool = False,
     min_count: int | None = None, center: bool = False, closed: _Closed = "right", times: Any = None, by: Any = None, axis: Any = ...,
-    min_periods: int | None = None,
+    min_periods: int | None = None, nan: Literal["omit"] = "omit",
 ) -> Any: ...
 def sigma_clip(
     x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = None, *, sigma_lower: float | None = None,
     sigma_upper: float | None = None, maxiters: int | None = 5, cenfunc: Literal["median", "mean"] = "median",
     stdfunc: Literal["std", "mad_std"] = "std", keepdim: bool = False, axis: Any = ..., keepdims: Any = ..., by: Any = None,
+    nan: Literal["omit"] = "omit",
 ) -> Clipped:
     """Find the outliers along one or more axes, like astropy.stats.sigma_clip.
 
@@ -422,6 +429,7 @@ def sigma_clip(
     sigma_lower, sigma_upper: replace sigma below or above the center.
     cenfunc: the center, "median" or "mean". stdfunc: the spread, "std", or "mad_std" for mad(scale="normal").
     by: as in quantile. Each group is clipped separately, and lower and upper are Grouped(keys, values, None).
+    nan: only "omit", so that the keywords of quantile can be passed here too.
 
     Returns Clipped(mask, lower, upper), arrays of x's library. mask has the shape of x, and is True for elements that are outside the last
     bounds, missing or infinite. The bounds are float64, or times if x has times, and NaN for a slice without numbers. A time beyond the

@@ -10,7 +10,7 @@ TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     from typing import Any, Literal, NamedTuple
 
-    from ._engine import _Buffer, _Exporter, _Lengths, _NanRule, _Viewed
+    from ._engine import _Buffer, _Exporter, _Lengths, _NanChoice, _NanRule, _Viewed
 
     class Device(NamedTuple):
         id: str
@@ -109,7 +109,7 @@ def plan(rows: int, cols: int, k: int | None = None, *, kind: Literal["topk", "m
 
 
 def explain(x: _Exporter | _Buffer | _Viewed, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *,
-            nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto", axis: Any = ...,
+            nan: _NanChoice = "greatest", lengths: _Lengths = None, device: str | None = "auto", axis: Any = ...,
             run: bool = False) -> Plan:
     """Why topk takes its time for this very array, and what would be faster; print the answer.
 

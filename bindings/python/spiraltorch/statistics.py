@@ -2,14 +2,15 @@
 """Medians: of whole rows, and of rolling windows."""
 from __future__ import annotations
 
-from ._engine import Value, plain_median, quantile, rolling_quantile
+from ._engine import Value, is_table, may_warn, plain_median, quantile, rolling_quantile
+from ._inputs.table_defaults import ALL_AXES, LOWER, PROPAGATE, warn_of_defaults
 
 __all__ = ["median", "rolling_median"]
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from typing import Any
+    from typing import Any, Literal
 
     from ._engine import _Arrow, _Buffer, _Closed, _Container, _Exporter, _Method, _NanUse, _Viewed
 
@@ -24,8 +25,8 @@ _LAST_AXIS = _Default(-1)
 _WITH_INDICES: type[Value] | tuple[()] = Value  # the inputs whose median along an axis is PyTorch's pair
 
 
-def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int | Sequence[int] | None = None, keepdim: bool = False,
-           *, method: _Method = "lower", nan: _NanUse = "propagate", device: str | None = "auto", axis: Any = ...,
+def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int | Sequence[int] | None = ALL_AXES, keepdim: bool = False,
+           *, method: _Method = LOWER, nan: _NanUse = PROPAGATE, device: str | None = "auto", axis: Any = ...,
            keepdims: Any = ..., weights: Any = None, lengths: Any = None, offsets: Any = None, by: Any = None, **unknown: object) -> Any:
     """The median along an axis, by selection in place of a sort.
 
@@ -34,7 +35,7 @@ def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int |
     method: of an even number of elements the lower of the two in the middle, as torch has it; "linear", as in NumPy, is
         half-way between the two; and all other methods of quantile. spiraltorch.numpy.median is a drop-in for NumPy's.
     nan: a row with NaN gives NaN ("propagate"), is ranked without them ("omit"), or is an "error".
-        pandas' median is method="linear" with nan="omit".
+        pandas' median is method="linear" with nan="omit". A table that leaves out method, dim or nan may give a DefaultsWarning.
     weights: as in quantile. The median is the least element up to which at least half of the weight lies.
 
     Returns an array of x's library: of x's dtype, or float64 where x has integers and the method can lie between two.
@@ -55,22 +56,25 @@ def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int |
     found = plain_median(x, dim, keepdim, method, nan, device, axis, keepdims, weights, lengths, offsets, by)
     if found is not None:
         return found
-    if offsets is not None or by is not None:
-        return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights,
-                        lengths=lengths, offsets=offsets, by=by)
-    if isinstance(x, _WITH_INDICES) and (method, nan) == ("lower", "propagate") and weights is lengths is None:
+    given, dim = dim, None if dim is ALL_AXES else dim
+    if isinstance(x, _WITH_INDICES) and (method, nan) == ("lower", "propagate") and weights is lengths is offsets is by is None:
         along: Any = dim if axis is ... else axis
         if device in ("auto", "cpu", None) and (along is None or hasattr(along, "__index__")) and (dim is None or axis is ...):
             keeps = keepdim if keepdims is ... else keepdims
             found = x.median(along, keeps)  # type: ignore[attr-defined] # a Tensor, whose module needs NumPy
             return found.reshape((1,) * len(x._shape)) if keeps and along is None else found
-    return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights,
-                    lengths=lengths)
+    found = quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights,
+                     lengths=lengths, offsets=offsets, by=by)
+    if not is_table(x):
+        return found
+    left_out = method is LOWER and weights is None, given is ALL_AXES and axis is ... and offsets is by is None, nan is PROPAGATE
+    return warn_of_defaults("median", x, found, *left_out) if may_warn(x, found, *left_out) else found
 
 
 def rolling_median(x: _Exporter | _Buffer | _Container, window: Any, dim: int = _LAST_AXIS, *,
                    min_count: int | None = None, center: bool = False, method: _Method = "linear", axis: Any = ...,
-                   closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None, **unknown: object) -> Any:
+                   closed: _Closed = "right", times: Any = None, by: Any = None, min_periods: int | None = None,
+                   nan: Literal["omit"] = "omit", **unknown: object) -> Any:
     """The median of a window that moves along an axis, like pandas' rolling(window).median().
 
     This is rolling_quantile with q=0.5, which documents the arguments. By default, an even number of elements gives the mean of the
@@ -92,10 +96,10 @@ def rolling_median(x: _Exporter | _Buffer | _Container, window: Any, dim: int = 
         from ._core.keywords import check_keywords
 
         check_keywords("rolling_median", unknown)
-    if times is by is min_periods is None and closed == "right" and dim is _LAST_AXIS:  # fewer keywords make a small call faster
+    if times is by is min_periods is None and closed == "right" and dim is _LAST_AXIS and nan == "omit":  # fewer keywords are faster
         return rolling_quantile(x, 0.5, window, axis=axis, min_count=min_count, center=center, method=method)
     if dim is _LAST_AXIS:  # unpacking an optional argument would put the keywords into a dictionary, which is slow
         return rolling_quantile(x, 0.5, window, axis=axis, min_count=min_count, min_periods=min_periods, center=center, closed=closed,
-                                times=times, by=by, method=method)
+                                times=times, by=by, method=method, nan=nan)
     return rolling_quantile(x, 0.5, window, dim, axis=axis, min_count=min_count, min_periods=min_periods, center=center, closed=closed,
-                            times=times, by=by, method=method)
+                            times=times, by=by, method=method, nan=nan)

@@ -26,14 +26,14 @@ from torch.utils._python_dispatch import _get_current_dispatch_mode_stack
 from . import _engine as st
 
 if typing.TYPE_CHECKING:
-    from ._engine import _Lengths, _NanRule
+    from ._engine import _Lengths, _NanChoice, _NanRule
 
 __all__ = ["midk", "rank_window", "topk"]
 
 
 def topk(x: torch.Tensor, k: int, dim: typing.Optional[int] = -1, largest: bool = True, sorted: bool = True, *,
-         nan: "_NanRule" = "greatest", lengths: "_Lengths" = None, axis: typing.Any = ...) -> "st.TopK[torch.Tensor]":
-    """As ``spiraltorch.topk``, with a gradient. Places beyond a short row's elements have index -1, value 0 and no gradient."""
+         nan: "_NanChoice" = "greatest", lengths: "_Lengths" = None, axis: typing.Any = ...) -> "st.TopK[torch.Tensor]":
+    """As ``spiraltorch.topk``, with a gradient. The padding of a short row has index -1 and no gradient."""
     if axis is ... and lengths is None and type(k) is int and type(dim) is int and _is_eager(x, None):
         return _eager(x, 0, k, dim, largest, sorted, nan, None)  # the engine checks the arguments
     _check_tensor(x, "topk")
@@ -121,12 +121,12 @@ def _eager(x: torch.Tensor, lo: int, hi: int, dim: int, descending: bool, sorted
         if not x.requires_grad:
             return st.topk(x, hi, dim, descending, sorted, nan=nan)
         values, indices = st.topk(x.data, hi, dim, descending, sorted, nan=nan)  # quicker than detach, which is an operator
-        if 0 < hi <= _MAX_INDEXED and indices.numel() == hi:
+        if 0 < hi <= _MAX_INDEXED and indices.numel() == hi and nan != "omit":
             # One row: index_select saves only the indices too, and its backward pass needs no Python.
             return st.TopK(x.index_select(dim, indices.ravel()), indices)
     else:
         values, indices = _forward(x, lo, hi, dim, descending, sorted, nan, lengths)
-    return st.TopK(_with_gradient(x, values, indices, dim, lengths), indices)
+    return st.TopK(_with_gradient(x, values, indices, dim, lengths is not None or nan == "omit"), indices)
 
 
 def _window(x: typing.Any, lo: int, hi: int, dim: typing.Optional[int], descending: bool, sorted: bool, nan: str,
@@ -281,25 +281,26 @@ class _Select(torch.autograd.Function):
         return gradient.new_zeros(ctx.shape).scatter_add_(ctx.dim, indices, gradient), None
 
 
-def _with_gradient(x: torch.Tensor, values: torch.Tensor, indices: torch.Tensor, dim: int, lengths: typing.Any) -> typing.Any:
+def _with_gradient(x: torch.Tensor, values: torch.Tensor, indices: torch.Tensor, dim: int, is_padded: bool) -> typing.Any:
     """Return the selected values, connected to x if it needs a gradient."""
     if not (x.requires_grad and torch.is_grad_enabled()):
         return values
-    return _Select.apply(x, (values, indices, dim, lengths is not None))  # in a tuple, autograd does not take them for inputs
+    return _Select.apply(x, (values, indices, dim, is_padded))  # in a tuple, autograd does not take them for inputs
 
 
 def _follow(x: torch.Tensor, lo: int, hi: int, dim: int, descending: bool, sorted: bool, nan: str,
             lengths: typing.Optional[torch.Tensor] = None) -> typing.Any:
     """The operator where derivatives are followed. All but the plain gradient are those of PyTorch's gather from the places selected."""
     values, indices = _below(x, lo, hi, dim, descending, sorted, nan, lengths)
+    is_padded = lengths is not None or nan == "omit"
     if not _is_transformed():
-        return _with_gradient(x, values, indices, dim, lengths), indices
+        return _with_gradient(x, values, indices, dim, is_padded), indices
     if not x.is_floating_point():
         return values, indices
-    if lengths is None:
+    if not is_padded:
         return torch.gather(x, dim, indices), indices
     values = torch.gather(x, dim, indices.clamp(min=0))
-    return torch.where(indices >= 0, values, torch.zeros_like(values)), indices
+    return torch.where(indices >= 0, values, torch.full_like(values, torch.nan if nan == "omit" else 0)), indices
 
 
 _is_last_key: typing.Dict[int, bool] = {}  # by set of dispatch keys: whether only the device's kernel is below autograd

@@ -13,7 +13,8 @@
     "    Masked elements are omitted; if a row has fewer than k others, the rest of its values are masked, with index -1.\n"     \
     "k: how many, at most the length of the axis. dim, or axis: the axis; None takes x as one row, in C order.\n"                \
     "largest=False: the smallest. sorted=False: the same elements by ascending index.\n"                                         \
-    "nan: where NaN ranks: 'greatest' (as torch), 'least', 'last' (after all numbers, as NumPy) or 'error'.\n"                   \
+    "nan: where NaN ranks: 'greatest' (as torch), 'least', 'last' (after all numbers, as NumPy) or 'error'. On the CPU, 'omit'\n"\
+    "    leaves NaN, NaT and nulls out, as pandas does, and pads all short rows with index -1 and NaN, NaT, or 0 for integers.\n"\
     "lengths: how many elements of each row count: integers, of the shape of x without the axis. A row of fewer\n"               \
     "    than k ends in index -1 and value 0.\n"                                                                                 \
     "offsets: selects from each group x[offsets[i]:offsets[i + 1]] of 1-D values. The results have shape (groups, k), are\n"     \
@@ -26,6 +27,7 @@
     "k in place of the axis.\n"                                                                                                  \
     "Equal values come lowest index first, the same on every device and for every number of threads.\n\n"                        \
     "ValueError and TypeError name the argument; Error: a NaN under nan='error', or a device that cannot run.\n"                 \
+    "A table gives a DefaultsWarning if a default that its own library does not have affects the result.\n"                      \
     "Thread-safe; other Python threads run meanwhile.\n\n"                                                                       \
     ">>> import numpy, spiraltorch\n"                                                                                            \
     ">>> x = numpy.array([[3., 1., 4., 1.], [5., 9., 2., 6.]])\n"                                                                \
@@ -47,7 +49,7 @@
 #define ST_PY_DOC_MIDK                                                                                                           \
     "midk(x, k, dim=-1, sorted=True, *, nan='greatest', lengths=None, device='auto', out=None, axis=...)\n--\n\n"                \
     "The k middle elements along an axis, ascending: those from rank (n - k) // 2 on. k=1 is the lower median.\n\n"              \
-    "n counts NaN, but not masked elements or those beyond lengths. All arguments are as in topk.\n\n"                           \
+    "n counts NaN, but not masked elements or those beyond lengths. The arguments are as in rank_window.\n\n"                    \
     "Returns TopK(values, indices), with k in place of the axis, and raises what topk raises.\n\n"                               \
     ">>> import array, spiraltorch\n"                                                                                            \
     ">>> spiraltorch.midk(array.array('i', [40, 10, 30, 20]), 2).values.tolist()\n"                                              \
@@ -90,7 +92,8 @@
     "rank_window(x, lo, hi, dim=-1, descending=False, sorted=True, *, nan='greatest', lengths=None, device='auto', "             \
     "out=None, axis=..., offsets=None, by=None)\n--\n\n"                                                                         \
     "The elements of ranks lo to hi, hi left out, along an axis, as a sort would place them.\n\n"                                \
-    "lo, hi: 0 <= lo <= hi <= the length of the axis; descending=True counts ranks from the largest. All else as in topk.\n\n"   \
+    "lo, hi: 0 <= lo <= hi <= the length of the axis; descending=True counts ranks from the largest. All else as in topk,\n"     \
+    "    except that nan cannot be 'omit'.\n\n"                                                                                  \
     "Returns TopK(values, indices), with hi - lo in place of the axis, and raises what topk raises.\n\n"                         \
     ">>> import array, spiraltorch\n"                                                                                            \
     ">>> spiraltorch.rank_window(array.array('i', [40, 10, 30, 20]), 1, 3).values.tolist()\n"                                    \
@@ -128,7 +131,7 @@
     "parts: pairs (values, indices) such as topk gives. They lie along the last axis, and may differ in its length. Index -1\n"  \
     "    is a missing place. At least one pair. Those on one GPU are merged there, and the result is sorted.\n"                 \
     "offsets: where each part begins in the whole, which is added to its indices; None: they are those of the whole.\n"          \
-    "k: how many; where the parts have fewer, the rest is index -1 and value 0.\n"                                               \
+    "k: how many; where the parts have fewer, the rest is index -1 and value 0, or with nan='omit', NaN or NaT.\n"               \
     "largest, sorted, nan: as in topk, and as the parts were selected with.\n\n"                                                 \
     "Returns TopK(values, indices), of the first part's library and dtype: what topk of the whole gives, where each part has\n"  \
     "its k largest elements, or all of them. Raises what topk raises.\n\n"                                                       \
@@ -167,7 +170,7 @@
 
 #define ST_PY_DOC_ROLLING_QUANTILE                                                                                               \
     "rolling_quantile(x, q, window, dim=-1, *, min_count=None, center=False, method='linear', axis=..., closed='right', "        \
-    "times=None, by=None, min_periods=None)\n"                                                                                   \
+    "times=None, by=None, min_periods=None, nan='omit')\n"                                                                       \
     "--\n\n"                                                                                                                     \
     "Quantiles of a window that moves along an axis, like pandas' rolling(window).quantile(q).\n\n"                              \
     "x: as in topk, on the CPU. q, method: as in quantile. Several quantiles share most of the work.\n"                          \
@@ -181,7 +184,8 @@
     "closed: which ends of that interval are included: 'right', 'left', 'both' or 'neither'.\n"                                  \
     "by: a key for each element, as in quantile. A window has only elements with its own key.\n"                                 \
     "min_count, or min_periods: NaN and masked elements are omitted, and a window with fewer remaining elements gives NaN.\n"    \
-    "    The default is window for a number of elements, else 1. If the results are integers, all windows need that many.\n\n"   \
+    "    The default is window for a number of elements, else 1. If the results are integers, all windows need that many.\n"     \
+    "nan: only 'omit', so that the keywords of quantile can be passed here too.\n\n"                                             \
     "Returns an array of x's library and shape, with a leading axis for q if that is a sequence. Each value equals\n"            \
     "quantile(window, q, nan='omit') bit for bit. Raises ValueError for an invalid window or min_count, or for unsorted\n"       \
     "times, and what topk raises.\n\n"                                                                                           \

@@ -31,6 +31,7 @@
 #include "select/grouping.h"
 #include "select/library_quantiles.h"
 #include "select/merge.h"
+#include "select/omission.h"
 #include "select/rankdata.h"
 #include "select/ranking.h"
 #include "select/robust_rows.h"
@@ -38,6 +39,7 @@
 #include "select/sketches.h"
 #include "select/sparse_matrices.h"
 #include "select/statistics.h"
+#include "select/table_defaults.h"
 #include "tensor/primitives.h"
 #include "tensor/values.h"
 
@@ -112,6 +114,7 @@ static int execute(PyObject *module) {
     if (PyModule_AddFunctions(module, st_py_sparse_functions) < 0 || st_py_add_adapter_functions(module) < 0) return -1;
     if (add_groups(module) < 0 || st_py_add_primitives(module) < 0 || st_py_add_device_functions(module) < 0) return -1;
     if (st_py_add_recording_functions(module) < 0 || PyModule_AddFunctions(module, st_py_column_functions) < 0) return -1;
+    if (st_py_add_table_defaults(module) < 0) return -1;
     return PyModule_AddStringConstant(module, "__version__", st_version());
 }
 
@@ -119,6 +122,11 @@ static PyObject *features(PyObject *module, PyObject *unused) {
     (void)module;
     (void)unused;
     return PyUnicode_FromString(st_features());
+}
+
+static PyObject *has_made_tensor(PyObject *module, PyObject *unused) {
+    (void)unused;
+    return PyBool_FromLong(st_py_state_of(module)->has_made_tensor);
 }
 
 /* ---- what it holds ------------------------------------------------------------------------------------------------------- */
@@ -132,6 +140,10 @@ static int traverse(PyObject *module, visitproc visit, void *arg) {
     Py_VISIT(state->sample);
     Py_VISIT(state->candidates);
     Py_VISIT(state->routes);
+    Py_VISIT(state->table_kinds);
+    Py_VISIT(state->default_method);
+    Py_VISIT(state->default_dim);
+    Py_VISIT(state->default_nan);
     Py_VISIT(state->array);
     Py_VISIT(state->survey);
     Py_VISIT(state->value);
@@ -158,6 +170,10 @@ static int clear(PyObject *module) {
     Py_CLEAR(state->sample);
     Py_CLEAR(state->candidates);
     Py_CLEAR(state->routes);
+    Py_CLEAR(state->table_kinds);
+    Py_CLEAR(state->default_method);
+    Py_CLEAR(state->default_dim);
+    Py_CLEAR(state->default_nan);
     Py_CLEAR(state->array);
     Py_CLEAR(state->survey);
     Py_CLEAR(state->value);
@@ -225,6 +241,7 @@ static PyMethodDef functions[] = {
     {"band_compact", FAST(st_py_band_compact), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_BAND_COMPACT},
     {"stream_topk", FAST(stream_topk), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_STREAM_TOPK},
     {"merge", FAST(st_py_merge), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_MERGE},
+    {"omit_nan", st_py_omit_nan_of_result, METH_VARARGS, "Turn the NaNs of a selection into padding, in place, and return it."},
     {"quantile", FAST(st_py_quantile), METH_FASTCALL | METH_KEYWORDS, ST_PY_DOC_QUANTILE},
     {"library_quantile", FAST(st_py_library_quantile), METH_FASTCALL, "Quantiles with the rounding of another library, or None."},
     {"plain_median", FAST(st_py_plain_median), METH_FASTCALL, "median of what the reader takes, or None."},
@@ -289,6 +306,7 @@ static PyMethodDef functions[] = {
     {"resample_bytes", st_py_resample_bytes, METH_VARARGS, "Fill a matrix of uint8 with fixed-point sums of the rows of another."},
     {"is_recording", st_py_is_recording, METH_NOARGS, "Whether this thread's operations are recorded."},
     {"set_recording", st_py_set_recording, METH_O, "Whether this thread's are from now on; returns what was before."},
+    {"has_made_tensor", has_made_tensor, METH_NOARGS, "Return whether this process has ever made a tensor."},
     {"set_tensor_type", st_py_set_tensor_type, METH_O, "The subclass of Value that operations answer with."},
     {"_array", st_py_own_rebuild, METH_VARARGS, "_array(dtype, shape, data, /)\n--\n\nAn Array out of a pickle."},
     {"_gpu_band", st_py_gpu_band, METH_VARARGS, "Counts or gathers a band of rows on a GPU, and returns its size."},

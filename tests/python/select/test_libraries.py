@@ -33,8 +33,9 @@ def test_no_library_is_imported():
 def test_the_import_loads_few_modules():
     code = "import sys, spiraltorch; print(*sorted(name.partition('.')[2] for name in sys.modules if name.startswith('spiraltorch.')))"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900)
-    assert done.stdout.split() == ["_core", "_core.dynamo", "_core.import_hooks", "_core.thread_limits", "_engine", "_moved", "_results",
-                                   "_results.grouped", "kdsl", "planning", "statistics", "tuning"], done.stderr
+    assert done.stdout.split() == ["_core", "_core.dynamo", "_core.import_hooks", "_core.thread_limits", "_engine", "_inputs",
+                                   "_inputs.table_defaults", "_moved", "_results", "_results.grouped", "kdsl", "planning", "statistics",
+                                   "tuning"], done.stderr
 
 
 # ---- buffers ------------------------------------------------------------------------------------------------------------

@@ -94,3 +94,30 @@ def test_refusals():
         st.stream_quantile([np.zeros(2), np.zeros(2, "float32")], 0.5)
     with pytest.raises(ValueError, match="not in 0 to 1"):
         st.stream_quantile([np.zeros(2)], 50)
+
+
+def paths_of(call):
+    return st._engine.trace(call)["paths"].split()
+
+
+@pytest.mark.parametrize("rows", [100_000, 1_200_000])  # the longer one has a context of its own
+def test_mapped_arrays_take_the_column_filter(rows, tmp_path):
+    x = np.random.default_rng(6).normal(size=rows)
+    x[5000] = np.nan
+    np.save(tmp_path / "x.npy", x)
+    uneven = [x[:0], x[:1], x[1:1001].reshape(10, 1, 100), x[1001:][::-1]]
+    for chunks in (np.load(tmp_path / "x.npy", mmap_mode="r"), np.array_split(x, 9), uneven, tuple(uneven)):
+        assert "column/filter" in paths_of(lambda chunks=chunks: st.stream_quantile(chunks, 0.9, nan="omit"))
+        assert st.stream_quantile(chunks, 0.9, nan="omit") == st.quantile(x, 0.9, nan="omit")
+    for chunks in ([x.astype(">f8")], [x.reshape(100, -1).T], lambda: [x]):
+        assert "column/filter" not in paths_of(lambda chunks=chunks: st.stream_quantile(chunks, 0.9, nan="omit"))
+        assert st.stream_quantile(chunks, 0.9, nan="omit") == st.quantile(x, 0.9, nan="omit")
+
+
+def test_the_stream_takes_over_at_its_bound_on_memory():
+    """The buckets of a column would gather two tight clusters whole, which takes 32 MB."""
+    random, q = np.random.default_rng(7), np.linspace(0, 1, 20)
+    x = np.where(random.random(1 << 22) < 0.5, 1, -1) * (1 + random.random(1 << 22) * 1e-9)
+    assert "column/buckets" in paths_of(lambda: st.stream_quantile(x[:1 << 21], q))
+    assert not any(path.startswith("column/") for path in paths_of(lambda: st.stream_quantile(x, q)))
+    assert st.stream_quantile(x, q).tobytes() == st.quantile(x, q).tobytes()

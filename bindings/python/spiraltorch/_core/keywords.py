@@ -22,10 +22,10 @@ def _hint(function: str, keyword: str, parameters: list[str]) -> str:
     name = next((each for each in ours if each in parameters and (each != "mode" or function == "top_k")), None)
     if name == "nan" and function == "median":
         return "; use nan='omit' to skip NaN, and method='linear' for the mean of two middle values, as in pandas and NumPy"
-    if name == "nan":
-        return f"; use nan=, such as nan={'last' if 'sorted' in parameters else 'omit'!r} to skip NaN"
-    if ours == ("nan",):
+    if ours == ("nan",) and (name is None or function.startswith(("rolling_", "sigma_"))):
         return "; it always omits NaN"
+    if name == "nan":
+        return f"; use nan=, such as nan={'last' if function.startswith(('midk', 'rank_window')) else 'omit'!r} to skip NaN"
     if function in ("nanmedian", "nanquantile") and keyword in _keywords_of(function[3:]):
         return f"; use {function[3:]}(..., {keyword}=..., nan='omit')"
     return f"; use {name}=" if name else ""

@@ -65,7 +65,8 @@ class Column:
 
     def storage(self) -> list[Chunk]:
         """Return the chunks for the engine's column_quantiles and column_topk. Only unaligned ones are copied."""
-        return [chunk if chunk.data.flags.aligned else chunk._replace(data=chunk.data.copy()) for chunk in self.chunks]
+        chunks = [chunk if chunk.data.flags.aligned else chunk._replace(data=chunk.data.copy()) for chunk in self.chunks]
+        return chunks if self.time_dtype is None else [chunk._replace(data=chunk.data.view(self.time_dtype)) for chunk in chunks]
 
     def restore(self, values: Any, is_missing: Any) -> Any:
         """Convert integer results, of which some may be missing: to times with NaT, to floats with NaN if exact, or else masked."""

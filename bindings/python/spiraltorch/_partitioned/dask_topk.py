@@ -31,10 +31,11 @@ def best_of_chunk(x: Any, axis: tuple[int, ...], keepdims: bool, k: int, rule: d
 
 
 def moved(places: Any, region: tuple[int, ...], start: list[int], whole: tuple[int, ...]) -> Any:
-    """Convert flat indices within a region to flat indices within the enclosing region."""
+    """Convert flat indices within a region to flat indices within the enclosing region. The padding of nan="omit" stays -1."""
     if places.size == 0 or not region:
         return places
-    return np.ravel_multi_index([at + first for at, first in zip(np.unravel_index(places, region), start, strict=True)], whole)
+    positions = np.unravel_index(np.maximum(places, 0), region)
+    return np.where(places < 0, -1, np.ravel_multi_index([at + first for at, first in zip(positions, start, strict=True)], whole))
 
 
 def best_of_cells(cells: Any, axis: tuple[int, ...], keepdims: bool, k: int, rule: dict[str, Any]) -> Any:
@@ -55,7 +56,7 @@ def taken(cells: Any, holes: Any, probe: Any, which: str, k: int, axis: int, ran
         raise ValueError(f"k: {k} is not in 0 to {math.prod(best.region)}, the elements that are ranked")
     found = widened(getattr(best, which), probe)
     if not is_sorted:
-        found = np.take_along_axis(found, np.argsort(best.places, axis=-1), axis=-1)
+        found = np.take_along_axis(found, np.argsort(best.places.astype("u8"), axis=-1), axis=-1)  # which puts -1 last
     return np.moveaxis(found, -1, axis)
 
 

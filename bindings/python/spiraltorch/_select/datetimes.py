@@ -27,17 +27,18 @@ def array_of(x: Any) -> Any:
 
 def _shift(largest: Any, nan: Any) -> int:
     """Return 1 if NaT must rank greatest, else 0. NaT is the smallest int64, so subtracting 1 wraps only NaT around."""
-    return int(nan in ("greatest", None) or (nan == "last" and not largest))
+    return int(nan in ("greatest", None) or (nan in ("last", "omit") and not largest))
 
 
 def _keys(x: Any, shift: int) -> Any:
     return sys.modules["numpy"].subtract(x.view("i8"), shift) if shift else x.view("i8")
 
 
-def _selection(found: Any, shift: int, dtype: Any) -> Any:
+def _selection(found: Any, shift: int, dtype: Any, nan: Any, axis: Any) -> Any:
     values = found.values + shift
     values[found.indices < 0] = 0
-    return _engine.TopK(values.view(dtype), found.indices)
+    selection = _engine.TopK(values.view(dtype), found.indices)
+    return _engine.omit_nan(selection, axis or 0) if nan == "omit" else selection
 
 
 def _nan_for_nat(x: Any) -> Any:
@@ -53,7 +54,8 @@ def select(run: Callable[..., Any], x: Any, descending: Any, *, out: Any = None,
     if options.get("nan") == "error":
         run(_nan_for_nat(x), **options)
     shift = _shift(descending, options.get("nan", "greatest"))
-    return _selection(run(_keys(x, shift), **options), shift, x.dtype)
+    axis = options.get("axis", options.get("dim", -1))
+    return _selection(run(_keys(x, shift), **options), shift, x.dtype, options.get("nan"), axis)
 
 
 def merge(parts: Any, k: int, largest: bool = True, nan: Any = "greatest", **options: Any) -> Any:
@@ -65,7 +67,7 @@ def merge(parts: Any, k: int, largest: bool = True, nan: Any = "greatest", **opt
     if nan == "error":
         _engine.merge([(_nan_for_nat(values), places) for values, places in parts], k, nan=nan)
     keys = [(_keys(values, shift), places) for values, places in parts]
-    return _selection(_engine.merge(keys, k, largest, nan=nan, **options), shift, dtype)
+    return _selection(_engine.merge(keys, k, largest, nan=nan, **options), shift, dtype, nan, -1)
 
 
 def between(below: Any, above: Any, way: Any, dtype: Any = None) -> Any:

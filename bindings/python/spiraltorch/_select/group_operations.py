@@ -39,8 +39,18 @@ class Rank:
             values = column.restore(values, column.has_nulls and column.nulls_at(indices))
         return (values if column.mask is None else np.ma.MaskedArray(values, indices < 0)), indices
 
+    def without_missing(self, values: Any, indices: Any, axis: int) -> Results:
+        """Complete nan="omit" for what the engine has ranked as integers, but has since become times or floats, or has got a mask."""
+        if self.nan != "omit" or not isinstance(values, np.ndarray):
+            return values, indices
+        if not isinstance(values, np.ma.MaskedArray):
+            return _engine.omit_nan((values, indices), axis)
+        indices[np.ma.getmaskarray(values)] = -1
+        values, indices = _engine.omit_nan((values.data, indices), axis)
+        return np.ma.MaskedArray(values, indices < 0), indices
+
     def of_segments(self, values: Any, indices: Any, lengths: NDArray) -> Any:
-        return _engine.TopK(values, indices)
+        return _engine.TopK(*self.without_missing(values, indices, 1))
 
 
 class Reduction:

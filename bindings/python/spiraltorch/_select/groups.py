@@ -79,6 +79,8 @@ def _by_keys(operation: Operation, data: Input, dim: Any, by: object) -> Any:
     if isinstance(operation, Reduction):
         operation.prepare(data, axis)
     results = group_columns.run(operation, data, axis, groups) if column is None else operation.run(column, groups)
+    if isinstance(operation, Rank):
+        results = operation.without_missing(*results, axis + 1)
     return _engine.Grouped(distinct, *results)
 
 
@@ -203,6 +205,8 @@ def bottomk(x: Any, k: Any, dim: Any = ..., sorted: Any = True, **options: Any) 
 def rank_window(x: Any, lo: Any, hi: Any, dim: Any = ..., descending: Any = False, sorted: Any = True, *, nan: Any = "greatest",
                 axis: Any = ..., offsets: Any = None, by: Any = None, **options: Any) -> Any:
     dim, lo = either(dim, ..., axis, ("dim", "axis")), integer_of(lo, "lo", 0, _RANK_BITS)
+    if nan == "omit":
+        raise ValueError("nan: 'omit' is not one of greatest, least, last, error")
     return _run(Rank(lo, integer_of(hi, "hi", lo, _RANK_BITS), descending, sorted, nan), x, dim, offsets, by, options)
 
 

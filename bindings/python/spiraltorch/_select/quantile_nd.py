@@ -95,7 +95,8 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
     options = {"keepdim": keepdim, "device": device, "weights": weights, "lengths": lengths}
     if data.is_list:
         return groups.quantile(data, q, named, method=method, nan=nan, **options)
-    if weights is lengths is None and not (is_stack or isinstance(named, (tuple, list)) or data.mask is not None or data.is_time):
+    has_own_times = not is_stack and data.is_time and data.arrow is None  # they have no chunks, and NaT in place of nulls
+    if weights is lengths is None and not (is_stack or isinstance(named, (tuple, list)) or data.mask is not None or has_own_times):
         found = _of_column(data, q, method, nan) if data.ndim == 1 and not groups.unsupported_option(named, options) else None
         return found if found is not None else _engine.quantile(data.array(), q, dim, method=method, keepdim=keepdim, nan=nan,
                                                                 device=device, axis=axis)

@@ -8,6 +8,7 @@ from .. import _engine
 from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
+from .._inputs.table_defaults import PROPAGATE, warn_of_defaults
 from .robust import named_dim
 
 if TYPE_CHECKING:
@@ -79,7 +80,7 @@ def _rank_container(data: Input, given: Any, name: str, rule: _Rule, by: Any) ->
 
 
 def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min", "max", "dense", "ordinal"] = "average",
-             ascending: bool = True, pct: bool = False, nan: Literal["propagate", "omit", "error", "greatest", "least"] = "propagate",
+             ascending: bool = True, pct: bool = False, nan: Literal["propagate", "omit", "error", "greatest", "least"] = PROPAGATE,
              by: Any = None, axis: Any = ..., **unknown: object) -> Any:
     """The rank of each element, from 1, like scipy.stats.rankdata and pandas' rank.
 
@@ -108,12 +109,14 @@ def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min"
     rule = method, not ascending, pct, nan
     if by is None and _engine.is_plain(x):
         return _engine.rank_elements(x, given, name, *rule)
-    if by is not None and (keyed := _engine.read_keyed(x, by)):
-        return _engine.rank_elements(keyed[0], given, name, *rule, *keyed[1:])
     values = _engine.read_values(x) if by is None else None
-    if values is not None and hasattr(values, "dtype") and values.dtype.kind in "fiu" and (values.ndim == 1 or type(given) is int):
-        return _rank_array(values, given, name, *rule)
-    return _rank_container(implementation("read_values")(x), given, name, rule, by)
+    if by is not None and (keyed := _engine.read_keyed(x, by)):
+        ranks = _engine.rank_elements(keyed[0], given, name, *rule, *keyed[1:])
+    elif values is not None and hasattr(values, "dtype") and values.dtype.kind in "fiu" and (values.ndim == 1 or type(given) is int):
+        ranks = _rank_array(values, given, name, *rule)
+    else:
+        ranks = _rank_container(implementation("read_values")(x), given, name, rule, by)
+    return warn_of_defaults("rankdata", x, ranks, False, False, True) if nan is PROPAGATE and _engine.is_table(x) else ranks
 
 
 set_module("spiraltorch", rankdata)

@@ -65,12 +65,13 @@ def select(x: Any, kind: str, descending: bool, required_ndim: int, **options: A
     if data.mask is not None:
         options.pop("axis", None)
         return masked.select(run, data.array(), data.mask, kind, descending, required_ndim, **{**options, "dim": dim})
-    if data.is_time:
-        return datetimes.select(run, data.array(), descending, **options)
-    if data.ndim == 1 and not required_ndim and not groups.unsupported_option(dim, options):
+    is_column = data.ndim == 1 and not required_ndim and not groups.unsupported_option(dim, options)
+    if is_column and (not data.is_time or (kind in ("topk", "bottomk") and data.arrow is not None)):
         data.check_rankable()
         if (found := _of_column(data, kind, descending, options)) is not None:
             return found
+    if data.is_time:
+        return datetimes.select(run, data.array(), descending, **options)
     return run(data.for_selection(data.array()), **options)
 
 

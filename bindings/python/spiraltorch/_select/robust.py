@@ -14,6 +14,7 @@ from .._core import units
 from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
+from .._inputs.table_defaults import ALL_AXES, PROPAGATE, warn_of_defaults
 from .._results.labels import attach
 
 if TYPE_CHECKING:
@@ -73,6 +74,11 @@ def divisor_of(scale: float | str, normal: float) -> float:
     return float(scale)
 
 
+def only_omit(nan: object) -> ValueError:
+    """Return the error for another `nan` than "omit" in a function that has no other policy."""
+    return ValueError(f"nan: got {nan!r}, but this function always omits NaN; pass 'omit', or leave it out")
+
+
 def interpolates(method: _Method) -> bool:
     """Return whether a quantile method can give a value between two elements."""
     return not isinstance(_engine.quantile(array.array("b", [0]), 0.5, method=method), int)
@@ -81,16 +87,22 @@ def interpolates(method: _Method) -> bool:
 def _spread(statistic: tuple[Any, ...], x: Any, dim: Any, axis: Any, keepdim: bool, keepdims: Any, by: Any) -> Any:
     """statistic has the fields of spreads.Statistic."""
     keepdim = bool(keepdim) if keepdims is ... else _keeps(keepdim, keepdims)
+    given, dim = dim, None if dim is ALL_AXES else dim
     if statistic[1] not in ("propagate", "omit", "error"):
         raise ValueError(f"nan: expected 'propagate', 'omit' or 'error', got {statistic[1]!r}")
     found = _engine.robust_statistic(x, statistic, *named_dim(dim, axis), keepdim, by) if by is None or axis is ... else None
     if found is None:
         found = implementation("spread_of")(statistic, x, dim, axis, keepdim, by)
-    return found if by is None else attach(found, False, None, dim if axis is ... else axis, x, by)
+    if by is not None:
+        attach(found, False, None, dim if axis is ... else axis, x, by)
+    if not _engine.is_table(x):
+        return found
+    left_out = False, given is ALL_AXES and axis is ... and by is None, statistic[1] is PROPAGATE
+    return warn_of_defaults(statistic[0], x, found, *left_out, level=3) if _engine.may_warn(x, found, *left_out) else found
 
 
-def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, scale: float | Literal["normal"] = 1.0,
-        nan: _NanUse = "propagate", axis: Any = ..., keepdims: Any = ..., by: Any = None, **unknown: object) -> Any:
+def mad(x: Any, dim: int | Sequence[int] | None = ALL_AXES, keepdim: bool = False, *, scale: float | Literal["normal"] = 1.0,
+        nan: _NanUse = PROPAGATE, axis: Any = ..., keepdims: Any = ..., by: Any = None, **unknown: object) -> Any:
     """The median absolute deviation from the median, like scipy.stats.median_abs_deviation.
 
     x, dim (or axis), keepdim (or keepdims), nan, by: as in quantile. By default, all elements count, where SciPy takes axis 0. Both medians
@@ -110,8 +122,8 @@ def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     return _spread(statistic, x, dim, axis, keepdim, keepdims, by)
 
 
-def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, q: Sequence[float] = (0.25, 0.75),
-        scale: float | Literal["normal"] = 1.0, method: _Method = "linear", nan: _NanUse = "propagate", axis: Any = ...,
+def iqr(x: Any, dim: int | Sequence[int] | None = ALL_AXES, keepdim: bool = False, *, q: Sequence[float] = (0.25, 0.75),
+        scale: float | Literal["normal"] = 1.0, method: _Method = "linear", nan: _NanUse = PROPAGATE, axis: Any = ...,
         keepdims: Any = ..., by: Any = None, **unknown: object) -> Any:
     """The interquartile range, or the distance between two other quantiles, like scipy.stats.iqr.
 
@@ -162,10 +174,10 @@ def _is_second(value: str, name: str, words: tuple[str, str]) -> bool:
     return value == words[1]
 
 
-def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = None, *, sigma_lower: float | None = None,
+def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = ALL_AXES, *, sigma_lower: float | None = None,
                sigma_upper: float | None = None, maxiters: int | None = 5, cenfunc: Literal["median", "mean"] = "median",
                stdfunc: Literal["std", "mad_std"] = "std", keepdim: bool = False, axis: Any = ..., keepdims: Any = ...,
-               by: Any = None, **unknown: object) -> Clipped:
+               by: Any = None, nan: Literal["omit"] = "omit", **unknown: object) -> Clipped:
     """Find the outliers along one or more axes, like astropy.stats.sigma_clip.
 
     Each slice starts with its finite, unmasked elements. An iteration rejects those that are more than sigma spreads from their center.
@@ -175,6 +187,7 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
     sigma_lower, sigma_upper: replace sigma below or above the center.
     cenfunc: the center, "median" or "mean". stdfunc: the spread, "std", or "mad_std" for mad(scale="normal").
     by: as in quantile. Each group is clipped separately, and lower and upper are Grouped(keys, values, None).
+    nan: only "omit", so that the keywords of quantile can be passed here too.
 
     Returns Clipped(mask, lower, upper), arrays of x's library. mask has the shape of x, and is True for elements that are outside the last
     bounds, missing or infinite. The bounds are float64, or times if x has times, and NaN for a slice without numbers. A time beyond the
@@ -186,6 +199,9 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
     """
     if unknown:
         check_keywords("sigma_clip", unknown)
+    if nan != "omit":
+        raise only_omit(nan)
+    given, dim = dim, None if dim is ALL_AXES else dim
     sigma = _sigma(sigma, "sigma")
     # The fields of clipping.Rule, whose module imports NumPy.
     rule = (sigma if sigma_lower is None else _sigma(sigma_lower, "sigma_lower"),
@@ -199,6 +215,8 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
     clipped = Clipped._make(found[:3] if found else implementation("clip_input")(x, dim, axis, keepdim, rule, by))
     if by is not None:
         clipped.upper._st_labels = attach(clipped.lower, False, None, dim if axis is ... else axis, x, by)._st_labels
+    elif given is ALL_AXES and axis is ... and _engine.is_table(x):
+        warn_of_defaults("sigma_clip", x, clipped, False, True, False)
     return clipped
 
 

@@ -13,7 +13,7 @@ from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
 from ..statistics import _LAST_AXIS
-from .robust import NORMAL_MAD, divisor_of, either, integer_of, interpolates
+from .robust import NORMAL_MAD, divisor_of, either, integer_of, interpolates, only_omit
 
 if TYPE_CHECKING:
     from .._engine import _Closed, _Method
@@ -147,15 +147,17 @@ def _roll(x: Any, statistic: tuple[Any, ...], kind: str, window: Any, dim: Any, 
 
 def rolling_quantile(x: Any, q: Any, window: Any, dim: Any = _LAST_AXIS, *, min_count: int | None = None, center: bool = False,
                      method: _Method = "linear", axis: Any = ..., closed: _Closed = "right", times: Any = None, by: Any = None,
-                     min_periods: int | None = None) -> Any:
+                     min_periods: int | None = None, nan: object = "omit") -> Any:
     """The implementation of spiraltorch.rolling_quantile, for the calls that the extension declines."""
+    if nan != "omit":
+        raise only_omit(nan)
     kind = "value" if interpolates(method) else "element"
     return _roll_any(x, dim, axis, _Windows(window, min_count, min_periods, center, closed, times, by), ("quantiles", q, method), kind)
 
 
 def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Literal["normal"] = 1.0, min_count: int | None = None,
                 center: bool = False, closed: _Closed = "right", times: Any = None, by: Any = None, axis: Any = ...,
-                min_periods: int | None = None, **unknown: object) -> Any:
+                min_periods: int | None = None, nan: Literal["omit"] = "omit", **unknown: object) -> Any:
     """The median absolute deviation of a window that moves along an axis: median(abs(w - median(w))) / scale for each window w.
 
     scale: a positive number, or "normal" to estimate the standard deviation of normally distributed data, as in SciPy.
@@ -171,12 +173,15 @@ def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Li
     """
     if unknown:
         check_keywords("rolling_mad", unknown)
+    if nan != "omit":
+        raise only_omit(nan)
     return _roll(x, ("mad", divisor_of(scale, NORMAL_MAD)), "spread", window, dim, axis, min_count, min_periods, center, closed, times, by)
 
 
 def rolling_rank(x: Any, window: Any, dim: int = _LAST_AXIS, *, method: Literal["average", "min", "max"] = "average",
                  ascending: bool = True, pct: bool = False, min_count: int | None = None, center: bool = False, closed: _Closed = "right",
-                 times: Any = None, by: Any = None, axis: Any = ..., min_periods: int | None = None, **unknown: object) -> Any:
+                 times: Any = None, by: Any = None, axis: Any = ..., min_periods: int | None = None,
+                 nan: Literal["omit"] = "omit", **unknown: object) -> Any:
     """The rank of each element within its window, from 1, like pandas' rolling(window).rank().
 
     method: equal values get the mean of their ranks, the lowest or the highest. ascending=False gives the largest value rank 1.
@@ -194,6 +199,8 @@ def rolling_rank(x: Any, window: Any, dim: int = _LAST_AXIS, *, method: Literal[
     """
     if unknown:
         check_keywords("rolling_rank", unknown)
+    if nan != "omit":
+        raise only_omit(nan)
     return _roll(x, ("rank", method, not ascending, pct), "plain", window, dim, axis, min_count, min_periods, center, closed, times, by)
 
 

@@ -67,7 +67,9 @@ def select(x: Any, largest: bool, required_ndim: int, *, k: Any, dim: Any = -1, 
         matrix.sum_duplicates()
     dtype, k = np.dtype("uint8" if matrix.dtype == bool else matrix.dtype.name), _read_k(k, matrix.shape[1])
     values, columns = np.empty((matrix.shape[0], k), dtype), np.empty((matrix.shape[0], k), "int64")
-    _engine.sparse_rank(_arrays(matrix, dtype), k, largest, sorted, nan, values, columns)
+    _engine.sparse_rank(_arrays(matrix, dtype), k, largest, sorted, "last" if nan == "omit" else nan, values, columns)
+    if nan == "omit":
+        _engine.omit_nan((values, columns), 1)
     values = values.view(matrix.dtype.name)
     return _engine.TopK(*(found[0] if ndim == 1 else found.T if is_transposed else found for found in (values, columns)))
 

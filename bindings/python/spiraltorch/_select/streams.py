@@ -7,6 +7,7 @@ import itertools
 
 from .. import _engine
 from .._inputs.entry import has_numpy
+from .._inputs.table_defaults import PROPAGATE, warn_of_defaults
 
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
@@ -42,11 +43,18 @@ def _peeked(chunks: Iterable[Any]) -> tuple[Any, Iterator[Any]]:
     return None if is_plain else head[0], itertools.chain(iter(head), rest)
 
 
-def stream_topk(chunks: Iterable[Any], k: int, largest: bool = True, sorted: bool = True, *, nan: Any = "greatest") -> Any:
+def _is_table(first: Any) -> bool:
+    return first is not None and _engine.is_table(first.source)
+
+
+def stream_topk(chunks: Iterable[Any], k: int, largest: bool = True, sorted: bool = True, *, nan: Any = ...) -> Any:
     first, chunks = _peeked(chunks)
+    rule: Any = "greatest" if nan is ... else nan
     if first is not None and (first.is_time or first.mask is not None):
-        return _for_containers().topk_by_merging(chunks, k, largest, sorted, nan)
-    return _engine.plain_stream_topk(_arrays(chunks, False), k, largest, sorted, nan=nan)
+        found = _for_containers().topk_by_merging(chunks, k, largest, sorted, rule)
+    else:
+        found = _engine.plain_stream_topk(_arrays(chunks, False), k, largest, sorted, nan=rule)
+    return warn_of_defaults("stream_topk", None, found, False, False, True) if nan is ... and largest and _is_table(first) else found
 
 
 def _is_one_array(chunks: Any) -> bool:
@@ -74,7 +82,9 @@ def _opener(chunks: Any) -> Callable[[], Iterable[Any]]:
     return lambda: whole
 
 
-def stream_quantile(chunks: Any, q: Any, *, method: Any = "linear", nan: Any = "propagate") -> Any:
+def stream_quantile(chunks: Any, q: Any, *, method: Any = "linear", nan: Any = PROPAGATE) -> Any:
+    if _is_one_array(chunks) and _engine.is_plain(chunks):  # in a list, which the engine may read in place
+        return _engine.plain_stream_quantile([chunks], q, method=method, nan=nan)
     reopen = _opener(chunks)
     first, opened = _peeked(reopen())
     unused = [opened]
@@ -83,5 +93,7 @@ def stream_quantile(chunks: Any, q: Any, *, method: Any = "linear", nan: Any = "
         return unused.pop() if unused else reopen()
 
     if first is not None and first.is_time:
-        return _for_containers().time_quantiles(next_pass, q, method, nan)
-    return _engine.plain_stream_quantile(lambda: _arrays(next_pass(), True), q, method=method, nan=nan)
+        found = _for_containers().time_quantiles(next_pass, q, method, nan)
+    else:
+        found = _engine.plain_stream_quantile(lambda: _arrays(next_pass(), True), q, method=method, nan=nan)
+    return warn_of_defaults("stream_quantile", None, found, False, False, True) if nan is PROPAGATE and _is_table(first) else found

@@ -99,7 +99,7 @@ def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any 
     if on_gpu is not None:
         return _engine.TopK(*_engine.select_along(*on_gpu, kind, k, lo, hi, descending and kind == "window", *_order_of(words)))
     if axes:
-        select = {"topk": _engine.topk2d, "midk": _engine.midk2d, "bottomk": _engine.bottomk2d}[kind]
+        select: typing.Any = {"topk": _engine.topk2d, "midk": _engine.midk2d, "bottomk": _engine.bottomk2d}[kind]
         found = _on_array(select, x, k, **words)
     elif kind == "window":
         found = _on_array(_engine.rank_window, x, lo, hi, dim, descending, **words)
@@ -108,7 +108,10 @@ def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any 
     else:
         found = _on_array(_engine.topk, x, k, dim, descending, **words)
     indices = _wrap(found.indices).to(x.device)
-    return _engine.TopK(gather_or_zero(x if dim is not None else x.reshape(-1), -1 if dim is None else dim, indices), indices)
+    values = gather_or_zero(x if dim is not None else x.reshape(-1), -1 if dim is None else dim, indices)
+    if words.get("nan") == "omit" and x.is_floating_point():
+        values = values.masked_fill(indices < 0, math.nan)
+    return _engine.TopK(values, indices)
 
 
 def _explain(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any, dim: typing.Any,

@@ -99,7 +99,8 @@ static PyObject *join_pieces(st_py_state *state, table *given, st_dtype dtype, P
         return st_py_numpy_new(state, st_py_arrow_descr(state, schema), &layout, owner);
     }
     const int is_column = has_numpy && !given->has_fields;
-    const int is_open = is_column && how.column != NULL ? st_py_table_of_arrow(owner, given->arrow, how.column) : 0;
+    if (how.column != NULL) how.column->takes_times = how.takes_times;
+    const int is_open = is_column && how.column != NULL ? st_py_table_of_arrow(state, owner, given->arrow, how.column) : 0;
     if (is_open < 0) return NULL;
     if (is_open || (is_column && !st_py_may_copy(how, rows))) Py_RETURN_NONE;
     if (is_time(schema)) return copy_pieces(state, given, st_py_numpy_new(state, st_py_arrow_descr(state, schema), &layout, NULL), &layout);

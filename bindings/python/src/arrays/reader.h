@@ -27,7 +27,7 @@ typedef struct st_py_reading {
     int keeps_shards;   /* declines an array of JAX on several devices, which is otherwise gathered */
     int64_t max_copied; /* declines a longer column that needs a copy, because the function can read its chunks; 0: no limit */
     /*
-     * NULL, or a zeroed table of table_reader.h for the caller to close. A column of numbers that would need a copy is opened there and
+     * NULL, or a zeroed table of table_reader.h for the caller to close. A column that would need a copy is opened there and
      * declined. Its `dims` is then 1.
      */
     struct st_py_table *column;

@@ -167,7 +167,11 @@ static int add_vector(const st_py_state *state, PyObject *vector, const uint8_t 
                       st_py_table *table) {
     if (!is_vector(state, vector)) return 0;
     const st_py_ndarray array = st_py_ndarray_of(vector);
-    if (array.dtype == 0 || st_py_is_time_kind(array.kind) || array.steps[0] % st_dtype_size(array.dtype) != 0) return 0;
+    if (array.dtype == 0 || array.steps[0] % st_dtype_size(array.dtype) != 0) return 0;
+    if (st_py_is_time_kind(array.kind)) {
+        if (!table->takes_times) return 0;
+        if (is_first && keep(table, table->time_dtype = Py_NewRef(array.descr)) < 0) return -1;
+    }
     if (is_first) add_column(table, array.dtype);
     if (array.dtype != table->blocks[table->block_count - 1].dtype) return 0;
     const int64_t stride = array.steps[0] / st_dtype_size(array.dtype);
@@ -200,10 +204,12 @@ static int add_masked(st_py_state *state, PyObject *pair, st_py_table *table) {
 }
 
 /* Adds a field of an Arrow table, or with -1 an Arrow column. */
-static int add_arrow(const st_py_arrow *arrow, int64_t field, st_py_table *table) {
+static int add_arrow(const st_py_state *state, const st_py_arrow *arrow, int64_t field, st_py_table *table) {
     const arrow_schema *schema = field < 0 ? &arrow->schema : arrow->schema.children[field];
     const st_dtype dtype = st_py_arrow_dtype(schema);
-    if (dtype == 0 || schema->format[0] == 't' || schema->dictionary != NULL) return 0;
+    const int is_time = schema->format[0] == 't';
+    if (dtype == 0 || (is_time && !table->takes_times) || schema->dictionary != NULL) return 0;
+    if (is_time && keep(table, table->time_dtype = st_py_arrow_descr(state, schema)) < 0) return -1;
     st_trace_note_path("reader/arrow_column");
     add_column(table, dtype);
     int status = 1;
@@ -234,7 +240,7 @@ static int add_storage(st_py_state *state, PyObject *storage, st_py_table *table
     if (st_py_numpy_is_array(state, storage)) return add_vector(state, storage, NULL, 0, 1, table);
     if (PyTuple_Check(storage)) return add_masked(state, storage, table);
     const int status = storage == Py_None ? 0 : export_arrow(state, storage, table, &arrow);
-    return status == 1 ? add_arrow(arrow, -1, table) : status;
+    return status == 1 ? add_arrow(state, arrow, -1, table) : status;
 }
 
 static int begin_column(st_py_table *table) { return (table->owners = PyList_New(0)) == NULL ? -1 : begin_columns(table, 1); }
@@ -248,10 +254,24 @@ int st_py_table_of_column(st_py_state *state, PyObject *storage, st_py_table *ta
     return table->block_count == 0 ? 0 : end_columns(table, 1);
 }
 
-int st_py_table_of_arrow(PyObject *owner, const st_py_arrow *arrow, st_py_table *table) {
+int st_py_table_of_times(st_py_state *state, PyObject *x, st_py_table *table) {
+    st_py_table_close(table);
+    *table = (st_py_table){.takes_times = 1};
+    const int is_frame = st_py_is_frame(state, x);
+    if (is_frame != 0 || state->numpy.type == NULL) return is_frame < 0 ? -1 : 0;
+    PyObject *storage = st_py_storage_of(state, x);
+    if (storage == NULL) return -1;
+    const int status = PyList_Check(storage) ? 0 : st_py_table_of_column(state, storage, table);
+    Py_DECREF(storage);
+    if (table->time_dtype != NULL || status < 0) return status;
+    table->dims = 0;
+    return 0;
+}
+
+int st_py_table_of_arrow(const st_py_state *state, PyObject *owner, const st_py_arrow *arrow, st_py_table *table) {
     int status = begin_column(table);
     if (status == 1) status = keep(table, Py_NewRef(owner));
-    if (status == 1) status = add_arrow(arrow, -1, table);
+    if (status == 1) status = add_arrow(state, arrow, -1, table);
     return status == 1 ? end_columns(table, 1) : status;
 }
 
@@ -323,7 +343,7 @@ static int open_arrow_table(const st_py_state *state, PyObject *exporter, st_py_
     /* Python decides whether a table of one column is that column. */
     if (strcmp(arrow->schema.format, "+s") != 0 || st_py_arrow_is_extension(&arrow->schema) || arrow->schema.child_count < 2) return 0;
     status = begin_columns(table, arrow->schema.child_count);
-    for (int64_t field = 0; field < arrow->schema.child_count && status == 1; field++) status = add_arrow(arrow, field, table);
+    for (int64_t field = 0; field < arrow->schema.child_count && status == 1; field++) status = add_arrow(state, arrow, field, table);
     return status;
 }
 

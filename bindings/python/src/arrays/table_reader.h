@@ -3,7 +3,7 @@
  * table_reader.h - sees a data frame, a column or the slices of an array as the library's blocks of columns, without a copy.
  *
  * A frame's second view (see adapter.h) returns a NumPy matrix, an object that exports an Arrow table, a list with the storage of each
- * column as in reader.h, or None. Only integers and floats are read, and nothing empty.
+ * column as in reader.h, or None. Only integers and floats are read, and nothing empty. A single column may have times, as int64.
  */
 #ifndef ST_PY_TABLE_READER_H
 #define ST_PY_TABLE_READER_H
@@ -19,6 +19,8 @@ typedef struct st_py_table {
     int32_t dims, axis; /* the rows run along `axis` */
     int64_t shape[ST_PY_MOST_DIMS];
     int64_t steps[ST_PY_MOST_DIMS]; /* by axis, how much the number of a column grows along it */
+    int takes_times;                /* the caller may set it before it opens a column */
+    PyObject *time_dtype;           /* NumPy's dtype of a column of times, or NULL. `owners` has it */
     /* What holds the memory: */
     st_py_array array;
     PyObject *owners;
@@ -34,8 +36,11 @@ int st_py_table_of_frame(st_py_state *state, PyObject *storage, st_py_table *tab
 /* Opens the storage of one column as in reader.h, or a list of the chunks that _inputs/arrow.py has decoded. */
 int st_py_table_of_column(st_py_state *state, PyObject *storage, st_py_table *table);
 
+/* Opens a container or a NumPy vector if it is one column of times. It first closes what an earlier attempt has left in the table. */
+int st_py_table_of_times(st_py_state *state, PyObject *x, st_py_table *table);
+
 /* Opens an Arrow column that has been exported already, and keeps its owner. */
-int st_py_table_of_arrow(PyObject *owner, const st_py_arrow *arrow, st_py_table *table);
+int st_py_table_of_arrow(const st_py_state *state, PyObject *owner, const st_py_arrow *arrow, st_py_table *table);
 
 /*
  * Opens a frame along its rows, a column, or a NumPy array along `dim`, if that has fewer than ST_PY_MOST_DIMS axes. dim may be NULL or

@@ -26,7 +26,7 @@
     X(requires_grad) X(is_neg) X(is_cpu) X(new_empty) X(data_ptr) X(copy_) X(cpu) X(dtype) X(shape) X(stride)                     \
     X(__module__) X(__dlpack__) X(__dlpack_device__) X(__array_namespace__) X(__cuda_array_interface__) X(from_dlpack) X(tolist) X(mask) X(name)               \
     X(_current_level) X(__torch_function__) X(__array__) X(__array_interface__) X(keepdim) X(keepdims) X(q) X(method) X(weights)  \
-    X(offsets) X(by) X(__arrow_c_stream__) X(__arrow_c_array__) X(lower) X(propagate) X(auto) X(window) X(min_count)           \
+    X(offsets) X(by) X(__arrow_c_stream__) X(__arrow_c_array__) X(auto) X(window) X(min_count)                                 \
     X(center) X(closed) X(times) X(min_periods) X(read_keyed) X(iloc) X(dims) X(index) X(equals)
 
 enum {
@@ -66,6 +66,7 @@ typedef struct st_py_state {
     PyTypeObject *array, *survey;
     PyObject *names[ST_PY_NAME_COUNT];
     PyObject *routes; /* how each type of input is read; see arrays/adapter.c */
+    PyObject *table_kinds, *default_method, *default_dim, *default_nan; /* see select/table_defaults.h */
     st_py_numpy numpy;
     st_py_torch torch;
     st_py_context *context; /* NULL until the first call, and in a child after fork */
@@ -89,6 +90,7 @@ typedef struct st_py_state {
     PyObject *on_fallback;                 /* tensor_devices.c; NULL until tensors use GPUs */
     _Atomic int forbids_fallback;
     int32_t is_returning;
+    int32_t has_made_tensor;
     int32_t has_views;                  /* PyTorch's semantics: parts of tensors share their memory */
     int32_t long_calls, has_long_calls; /* calls that have released the GIL: now, and ever */
     int32_t forks;          /* that led to this process */

@@ -3,7 +3,7 @@
  * column_calls.h - quantiles and top-k of a column with chunks or nulls, which the library reads in place.
  *
  * Results are those of the joined column with NaN for its nulls, so integers with nulls give float64. Selected integers from 2^53 on are
- * not rounded: they keep their dtype, and an array of them has a mask.
+ * not rounded: they keep their dtype, and an array of them has a mask. Times keep their dtype, with NaT for nulls.
  */
 #ifndef ST_PY_COLUMN_CALLS_H
 #define ST_PY_COLUMN_CALLS_H
@@ -16,7 +16,7 @@ PyObject *st_py_column_quantiles(st_py_state *state, const st_py_table *column, 
                                  int64_t *ranked);
 
 /* Returns a TopK. The request has the kind, k, the order and the NaN rule. `source` is the caller's container. */
-PyObject *st_py_column_topk(st_py_state *state, const st_py_table *column, st_rank_request request, PyObject *source);
+PyObject *st_py_column_topk(st_py_state *state, const st_py_table *column, st_rank_request request, int omits_nan, PyObject *source);
 
 /*
  * Copies `count` selected elements to places that are `stride` elements apart, in their own dtype or ST_F64, with NaN where is_null is set.

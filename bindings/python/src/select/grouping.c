@@ -13,6 +13,7 @@
 #include "common/arguments.h"
 #include "select/clipping.h"
 #include "select/key_columns.h"
+#include "select/omission.h"
 #include "select/reduction.h"
 #include "select/robust_rows.h"
 #include "select/statistics.h"
@@ -138,7 +139,7 @@ static void close_call(grouped_call *call) {
     Py_XDECREF(call->column);
 }
 
-static PyObject *run_rank(st_py_state *state, grouped_call *call, st_rank_request *request) {
+static PyObject *run_rank(st_py_state *state, grouped_call *call, st_rank_request *request, int omits_nan) {
     const int64_t shape[] = {call->groups, request->hi - request->lo};
     request->rows = call->groups;
     request->dtype = call->held->array.dtype;
@@ -151,6 +152,7 @@ static PyObject *run_rank(st_py_state *state, grouped_call *call, st_rank_reques
     const st_status status =
         call->has_offsets ? st_group_rank(engine, request, call->grouping.buf, &buffers)
                           : st_keyed_rank(engine, request, call->chunks, call->count, call->grouping.buf, buffers.values, buffers.indices);
+    if (status == ST_OK && omits_nan) st_py_omit_nan(&call->values.array, &call->indices.array, 1, 0);
     PyEval_RestoreThread(thread);
     return end_run(state, call, status);
 }
@@ -159,7 +161,7 @@ static PyObject *group_rank(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
     PyObject *chunks, *grouping, *nan, *result = NULL;
     long long groups, lo, hi;
-    int is_descending, is_sorted;
+    int is_descending, is_sorted, omits_nan;
     if (!PyArg_ParseTuple(arguments, "O!OLLLppO", &PyTuple_Type, &chunks, &grouping, &groups, &lo, &hi, &is_descending, &is_sorted, &nan))
         return NULL;
     if (lo < 0 || hi < lo) return PyErr_Format(PyExc_ValueError, "the ranks %lld to %lld are invalid", lo, hi);
@@ -170,8 +172,8 @@ static PyObject *group_rank(PyObject *module, PyObject *arguments) {
     request.descending = is_descending;
     request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
     grouped_call call = {.count = 0};
-    if (st_py_read_word(nan, "nan", st_py_nan_words, &request.nan_rule) == 0 && open_call(state, chunks, grouping, groups, &call) == 0)
-        result = run_rank(state, &call, &request);
+    if (st_py_read_nan_choice(nan, &request.nan_rule, &omits_nan) == 0 && open_call(state, chunks, grouping, groups, &call) == 0)
+        result = run_rank(state, &call, &request, omits_nan);
     close_call(&call);
     return result;
 }

@@ -10,6 +10,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "select/omission.h"
 
 enum { VALUES = 0, INDICES = 1, PAIR = 2 };
 
@@ -31,6 +32,7 @@ typedef struct merging {
     int64_t *widths; /* these three are the request's, of one row */
     const void **values;
     const int64_t **indices;
+    int omits_nan;
     int is_on_gpu; /* 1: an array was refused for that */
 } merging;
 
@@ -239,6 +241,7 @@ static PyObject *answer(st_py_state *state, merging *made) {
         return PyErr_Format(PyExc_ValueError, "k: %lld is more than memory can hold", (long long)made->request.k);
     if (st_py_outcome_make(state, like, like->dtype, like->dims, shape, &values) == 0 &&
         st_py_outcome_make(state, like, ST_I64, like->dims, shape, &indices) == 0 && run(state, made, &values, &indices) == 0) {
+        if (made->omits_nan) st_py_omit_nan(&values.array, &indices.array, like->dims - 1, 0);
         PyObject *first = st_py_outcome_finish(state, like, &values);
         PyObject *items[] = {first, first == NULL ? NULL : st_py_outcome_finish(state, like, &indices)};
         result = st_py_named_tuple(state->topk, PAIR, items);
@@ -270,7 +273,7 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     merging made = {.request = {.struct_size = sizeof made.request}};
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|ppO$O:merge", names, &given, &k, &is_largest, &is_sorted, &nan, &offsets))
         return NULL;
-    if (st_py_read_integer(k, "k", &made.request.k) < 0 || st_py_read_word(nan, "nan", st_py_nan_words, &made.request.nan_rule) < 0)
+    if (st_py_read_integer(k, "k", &made.request.k) < 0 || st_py_read_nan_choice(nan, &made.request.nan_rule, &made.omits_nan) < 0)
         return NULL;
     if (made.request.k < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)made.request.k);
     made.request.descending = is_largest;
@@ -279,9 +282,13 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     const int is_plain = pairs == NULL ? -1 : are_plain_pairs(state, pairs);
     if (is_plain == 1 && read_parts(state, &made, pairs) == 0 && read_offsets(&made, offsets) == 0) result = answer(state, &made);
     PyObject *asked = NULL;
-    if (is_plain == 0 || made.is_on_gpu)
+    if (made.is_on_gpu && made.omits_nan) {
+        PyErr_Clear();
+        st_py_refuse_omission_on_gpu("a part");
+    } else if (is_plain == 0 || made.is_on_gpu) {
         asked = Py_BuildValue("(OLiiOO)", pairs, (long long)made.request.k, is_largest, is_sorted, nan != NULL ? nan : Py_None,
                               offsets != NULL ? offsets : Py_None);
+    }
     if (asked != NULL) result = is_plain == 0 ? st_py_hand_over("merge", asked, NULL) : st_py_answer_on_gpu(merge_on_gpu, asked);
     Py_XDECREF(asked);
     drop(&made);

@@ -17,7 +17,9 @@
 #include "select/grouping.h"
 #include "select/long_frames.h"
 #include "arrays/outcomes.h"
+#include "select/omission.h"
 #include "select/selecting.h"
+#include "select/table_defaults.h"
 
 /* A call's arguments, borrowed: NULL where one was not given. */
 typedef struct question {
@@ -35,6 +37,7 @@ typedef struct call {
     int64_t *lengths;
     st_py_outcome values, indices;
     st_py_selection selection;
+    int omits_nan;
 } call;
 
 static int find_axis(const question *asked, call *made) {
@@ -67,11 +70,18 @@ static int read_ranks(const question *asked, const call *made, st_rank_request *
     return -1;
 }
 
-static int read_options(const question *asked, st_py_selection *selection) {
+static int read_nan(const question *asked, int32_t *rule, int *omits_nan) {
+    *omits_nan = 0;
+    if (asked->nan == NULL) return 0;
+    if (asked->kind == ST_TOPK || asked->kind == ST_BOTTOMK) return st_py_read_nan_choice(asked->nan, rule, omits_nan);
+    return st_py_read_word(asked->nan, "nan", st_py_nan_words, rule);
+}
+
+static int read_options(const question *asked, st_py_selection *selection, int *omits_nan) {
     int is_sorted;
     if (st_py_read_flag(asked->sorted, 1, &is_sorted) < 0) return -1;
     selection->request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
-    if (asked->nan != NULL && st_py_read_word(asked->nan, "nan", st_py_nan_words, &selection->request.nan_rule) < 0) return -1;
+    if (read_nan(asked, &selection->request.nan_rule, omits_nan) < 0) return -1;
     return st_py_read_device(asked->device, &selection->device);
 }
 
@@ -112,9 +122,12 @@ static int open_outcomes(st_py_state *state, const question *asked, call *made) 
     const int32_t dims = made->axis == ST_PY_FLAT ? 1 : made->x.dims;
     memcpy(shape, made->x.shape, sizeof shape);
     shape[made->axis == ST_PY_FLAT ? 0 : made->axis] = st_py_selection_width(&made->selection);
-    if (asked->out != NULL && asked->out != Py_None) return take_outcomes(state, asked, made, dims, shape);
-    if (st_py_outcome_make(state, &made->x, made->x.dtype, dims, shape, &made->values) < 0) return -1;
-    return st_py_outcome_make(state, &made->x, ST_I64, dims, shape, &made->indices);
+    if (asked->out != NULL && asked->out != Py_None) {
+        if (take_outcomes(state, asked, made, dims, shape) < 0) return -1;
+        if (!made->omits_nan) return 0; /* which needs both arrays, even if the caller wants only one */
+    }
+    if (made->values.object == NULL && st_py_outcome_make(state, &made->x, made->x.dtype, dims, shape, &made->values) < 0) return -1;
+    return made->indices.object != NULL ? 0 : st_py_outcome_make(state, &made->x, ST_I64, dims, shape, &made->indices);
 }
 
 static int prepare(st_py_state *state, const question *asked, call *made) {
@@ -125,8 +138,9 @@ static int prepare(st_py_state *state, const question *asked, call *made) {
         return -1;
     }
     st_py_selection_start(&made->selection, asked->kind, made->x.dtype, &made->rows);
-    if (read_ranks(asked, made, &made->selection.request) < 0 || read_options(asked, &made->selection) < 0) return -1;
+    if (read_ranks(asked, made, &made->selection.request) < 0 || read_options(asked, &made->selection, &made->omits_nan) < 0) return -1;
     if (made->x.is_on_gpu) {
+        if (made->omits_nan) return st_py_refuse_omission_on_gpu("x");
         if (st_py_gpu_check_device(&made->x, made->selection.device) < 0) return -1;
         return asked->is_explained ? 0 : open_outcomes(state, asked, made);
     }
@@ -152,14 +166,18 @@ static int settle(const st_py_state *state, const call *made) {
 }
 
 static int run(st_py_state *state, const question *asked, const call *made) {
-    if (!made->x.is_on_gpu) return st_py_select_released(state, &made->selection);
+    if (!made->x.is_on_gpu) {
+        if (st_py_select_released(state, &made->selection) < 0) return -1;
+        if (made->omits_nan) st_py_omit_nan(&made->values.array, &made->indices.array, made->axis == ST_PY_FLAT ? 0 : made->axis, 0);
+        return 0;
+    }
     return st_py_gpu_select(state, &made->selection.request, &made->x, made->axis, asked->lengths,
                             made->values.object != NULL ? &made->values.array : NULL,
                             made->indices.object != NULL ? &made->indices.array : NULL);
 }
 
-static PyObject *finish(const st_py_state *state, const call *made, st_py_outcome *outcome) {
-    return outcome->object == NULL ? Py_NewRef(Py_None) : st_py_outcome_finish(state, &made->x, outcome);
+static PyObject *finish(const st_py_state *state, const call *made, st_py_outcome *outcome, int has_out) {
+    return has_out && !is_callers(outcome) ? Py_NewRef(Py_None) : st_py_outcome_finish(state, &made->x, outcome);
 }
 
 /* The same call as one of a function in Python. module_name NULL: it is handed over to the adapter. */
@@ -211,19 +229,24 @@ static int open_input(st_py_state *state, const question *asked, st_py_table *co
     const int is_plain = is_absent(asked->lengths) ? 1 : st_py_is_plain(state, asked->x);
     st_py_array_start(asked->x, x);
     const st_py_reading how = {.keeps_shards = 1, .column = reads_chunks(asked) ? column : NULL};
-    return is_plain == 1 ? st_py_input_open(state, asked->x, "x", how, x) : is_plain;
+    if (is_plain != 1) return is_plain;
+    const int found = st_py_input_open(state, asked->x, "x", how, x);
+    if (found != 0 || how.column == NULL || column->dims == 1) return found;
+    return st_py_table_of_times(state, asked->x, column) < 0 ? -1 : 0;
 }
 
-static int read_column_request(const question *asked, int64_t rows, st_py_selection *selection) {
+static int read_column_request(const question *asked, int64_t rows, st_py_selection *selection, int *omits_nan) {
     st_rank_request_init(&selection->request, asked->kind, 1, rows, 0);
-    return read_rank(asked->k, "k", rows, 0, &selection->request.k) < 0 ? -1 : read_options(asked, selection);
+    return read_rank(asked->k, "k", rows, 0, &selection->request.k) < 0 ? -1 : read_options(asked, selection, omits_nan);
 }
 
 static PyObject *answer_column(st_py_state *state, const question *asked, const st_py_table *column) {
     st_py_selection selection;
     int32_t axis;
+    int omits_nan;
     if (asked->dim != Py_None && st_py_read_axis(asked->dim, asked->axis_name, 1, &axis) < 0) return NULL;
-    return read_column_request(asked, column->rows, &selection) < 0 ? NULL : st_py_column_topk(state, column, selection.request, asked->x);
+    if (read_column_request(asked, column->rows, &selection, &omits_nan) < 0) return NULL;
+    return st_py_column_topk(state, column, selection.request, omits_nan, asked->x);
 }
 
 /* Returns None unless it is the top-k of each column of a long data frame. */
@@ -231,11 +254,13 @@ static PyObject *answer_frame(st_py_state *state, const question *asked) {
     if (is_absent(asked->dim) || Py_TYPE(asked->x) == state->numpy.type || !reads_chunks(asked)) Py_RETURN_NONE;
     st_py_table frame = {.blocks = NULL};
     st_py_selection selection;
+    int omits_nan = 0;
     const int found = st_py_long_frame_open(state, asked->x, asked->dim, &frame);
     PyObject *result = found == 0 ? Py_NewRef(Py_None) : NULL;
-    if (found == 1 && read_column_request(asked, frame.rows, &selection) == 0) result = st_py_frame_topk(state, &frame, selection.request);
+    if (found == 1 && read_column_request(asked, frame.rows, &selection, &omits_nan) == 0)
+        result = st_py_frame_topk(state, &frame, selection.request);
     st_py_table_close(&frame);
-    return result;
+    return omits_nan ? st_py_without_nan(state, result, 0) : result;
 }
 
 static PyObject *answer(PyObject *module, const question *asked) {
@@ -272,8 +297,8 @@ static PyObject *answer(PyObject *module, const question *asked) {
     } else if (is_ready && asked->is_explained) {
         result = st_py_explain_selection(state, &made.selection, made.x.copy != NULL || made.rows.gathered != NULL);
     } else if (is_ready && run(state, asked, &made) == 0) {
-        PyObject *values = finish(state, &made, &made.values);
-        PyObject *items[] = {values, values == NULL ? NULL : finish(state, &made, &made.indices)};
+        PyObject *values = finish(state, &made, &made.values, !is_absent(asked->out));
+        PyObject *items[] = {values, values == NULL ? NULL : finish(state, &made, &made.indices, !is_absent(asked->out))};
         result = st_py_named_tuple(state->topk, 2, items);
     }
     st_py_outcome_drop(&made.indices);
@@ -287,14 +312,35 @@ static PyObject *answer(PyObject *module, const question *asked) {
 /* Returns None if the call must be handed over, which also words the errors for k. */
 static PyObject *answer_by_key(PyObject *module, const question *asked, PyObject *by) {
     st_py_selection selection;
-    int overflows = 0;
+    int overflows = 0, omits_nan;
     const long long k = PyLong_CheckExact(asked->k) ? PyLong_AsLongLongAndOverflow(asked->k, &overflows) : -1;
     if (k < 0 || k > INT32_MAX || asked->lengths != NULL || asked->device != NULL || asked->out != NULL) Py_RETURN_NONE;
     st_rank_request_init(&selection.request, asked->kind, 0, 0, k);
     selection.request.lo = 0;
     selection.request.hi = k;
     selection.request.descending = asked->kind == ST_TOPK;
-    return read_options(asked, &selection) < 0 ? NULL : st_py_rank_by_key(module, asked->x, asked->dim, by, &selection.request);
+    if (read_options(asked, &selection, &omits_nan) < 0) return NULL;
+    PyObject *result = st_py_rank_by_key(module, asked->x, asked->dim, by, &selection.request);
+    if (!omits_nan || result == NULL || result == Py_None) return result;
+    const int32_t axis = is_absent(asked->dim) ? 0 : (int32_t)PyLong_AsLong(asked->dim); /* which the groups and the ranks have replaced */
+    return st_py_without_nan(st_py_state_of(module), result, axis < 0 ? axis : axis + 1);
+}
+
+/* Takes over the result of a public function. A table may warn of NaN that ranks first and, with `checks_dim`, of the default axis. */
+static PyObject *checked(PyObject *module, const char *function, const question *asked, int checks_dim, PyObject *result) {
+    const int is_descending = asked->kind == ST_TOPK || asked->descending;
+    const st_py_left_out left_out = {.dim = checks_dim && asked->dim == NULL, .nan = is_descending && asked->nan == NULL};
+    return st_py_warn_of_defaults(st_py_state_of(module), function, asked->x, result, left_out);
+}
+
+/* topk and bottomk, whose Python implementation for groups takes the caller's own arguments. offsets and by may be NULL or None. */
+static PyObject *answer_with_groups(PyObject *module, const question *asked, PyObject *offsets, PyObject *by, const char *implementation,
+                                    PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
+    if (!is_absent(offsets)) return st_py_hand_over_vector(implementation, arguments, count, keywords);
+    if (is_absent(by)) return answer(module, asked);
+    PyObject *result = answer_by_key(module, asked, by);
+    if (st_py_is_declined(result)) result = st_py_hand_over_vector(implementation, arguments, count, keywords);
+    return st_py_with_labels(st_py_state_of(module), result, (st_py_labels){.is_ranks = 1, .x = asked->x, .by = by, .dim = asked->dim});
 }
 
 /* ---- the functions ------------------------------------------------------------------------------------------------------- */
@@ -312,14 +358,11 @@ PyObject *st_py_topk(PyObject *module, PyObject *const *arguments, Py_ssize_t co
     int is_largest;
     if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
-    if (st_py_has_groups(v[10], NULL)) return st_py_hand_over_vector("grouped_topk", arguments, count, keywords);
     if (st_py_read_alias(&v[2], &axis_name, v[9], "axis") < 0 || st_py_read_flag(v[3], 1, &is_largest) < 0) return NULL;
     const question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2],
                             .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7], .out = v[8]};
-    if (!st_py_has_groups(NULL, v[11])) return answer(module, &asked);
-    PyObject *result = answer_by_key(module, &asked, v[11]);
-    if (st_py_is_declined(result)) result = st_py_hand_over_vector("grouped_topk", arguments, count, keywords);
-    return st_py_with_labels(state, result, (st_py_labels){.is_ranks = 1, .x = v[0], .by = v[11], .dim = v[2]});
+    PyObject *result = answer_with_groups(module, &asked, v[10], v[11], "grouped_topk", arguments, count, keywords);
+    return checked(module, "topk", &asked, !st_py_has_groups(v[10], v[11]), result);
 }
 
 PyObject *st_py_explain(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -346,7 +389,7 @@ PyObject *st_py_top_k(PyObject *module, PyObject *const *arguments, Py_ssize_t c
     if (st_py_read_word(v[3], "mode", modes, &mode) < 0) return NULL;
     const question asked = {.kind = mode == 0 ? ST_TOPK : ST_BOTTOMK, .axis_name = "axis", .x = v[0], .k = v[1], .dim = v[2],
                             .sorted = v[4], .nan = v[5]};
-    return answer(module, &asked);
+    return checked(module, "top_k", &asked, 1, answer(module, &asked));
 }
 
 /* midk and bottomk have the arguments of topk, except `largest`. Only bottomk has the last two, for groups. */
@@ -359,14 +402,12 @@ static PyObject *answer_ascending(PyObject *module, int32_t kind, PyObject *cons
     const char *axis_name = "dim";
     if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
-    if (has_groups && st_py_has_groups(v[9], NULL)) return st_py_hand_over_vector("grouped_bottomk", arguments, count, keywords);
     if (st_py_read_alias(&v[2], &axis_name, v[8], "axis") < 0) return NULL;
     const question asked = {.kind = kind, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2], .sorted = v[3], .nan = v[4],
                             .lengths = v[5], .device = v[6], .out = v[7]};
-    if (!has_groups || !st_py_has_groups(NULL, v[10])) return answer(module, &asked);
-    PyObject *result = answer_by_key(module, &asked, v[10]);
-    if (st_py_is_declined(result)) result = st_py_hand_over_vector("grouped_bottomk", arguments, count, keywords);
-    return st_py_with_labels(st_py_state_of(module), result, (st_py_labels){.is_ranks = 1, .x = v[0], .by = v[10], .dim = v[2]});
+    if (!has_groups) return answer(module, &asked);
+    PyObject *result = answer_with_groups(module, &asked, v[9], v[10], "grouped_bottomk", arguments, count, keywords);
+    return checked(module, "bottomk", &asked, !st_py_has_groups(v[9], v[10]), result);
 }
 
 PyObject *st_py_midk(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -385,7 +426,7 @@ static PyObject *answer_2d(PyObject *module, const char *function, int32_t kind,
         return st_py_explain_keywords(signature.function, keywords);
     const question asked = {.kind = kind, .is_2d = 1, .x = v[0], .k = v[1], .sorted = v[2], .nan = v[3], .lengths = v[4], .device = v[5],
                             .out = v[6]};
-    return answer(module, &asked);
+    return checked(module, function, &asked, 0, answer(module, &asked));
 }
 
 PyObject *st_py_topk2d(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -411,11 +452,11 @@ PyObject *st_py_rank_window(PyObject *module, PyObject *const *arguments, Py_ssi
     int is_descending;
     if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
-    if (st_py_has_groups(v[11], v[12]))
-        return st_py_with_labels(state, st_py_hand_over_vector("grouped_rank_window", arguments, count, keywords),
-                                 (st_py_labels){.is_ranks = 1, .x = v[0], .by = v[12], .dim = v[3], .axis = v[10]});
     if (st_py_read_alias(&v[3], &axis_name, v[10], "axis") < 0 || st_py_read_flag(v[4], 0, &is_descending) < 0) return NULL;
     const question asked = {.kind = ST_WINDOW, .descending = is_descending, .axis_name = axis_name, .x = v[0], .lo = v[1], .hi = v[2],
                             .dim = v[3], .sorted = v[5], .nan = v[6], .lengths = v[7], .device = v[8], .out = v[9]};
-    return answer(module, &asked);
+    if (!st_py_has_groups(v[11], v[12])) return checked(module, "rank_window", &asked, 0, answer(module, &asked));
+    PyObject *result = st_py_hand_over_vector("grouped_rank_window", arguments, count, keywords);
+    result = st_py_with_labels(state, result, (st_py_labels){.is_ranks = 1, .x = v[0], .by = v[12], .dim = v[3]});
+    return checked(module, "rank_window", &asked, 0, result);
 }

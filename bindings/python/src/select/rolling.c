@@ -147,8 +147,8 @@ static int is_number(PyObject *window) {
     return integer != NULL;
 }
 
-/* The arguments of st_py_roll. rolling_quantile has q in place of the statistic, and a method. */
-enum { X, STATISTIC, WINDOW, DIM, AXIS, MIN_COUNT, MIN_PERIODS, CENTER, CLOSED, ROW_TIMES, BY, METHOD, ARGUMENTS };
+/* The arguments of st_py_roll. rolling_quantile has q in place of the statistic, a method and nan. */
+enum { X, STATISTIC, WINDOW, DIM, AXIS, MIN_COUNT, MIN_PERIODS, CENTER, CLOSED, ROW_TIMES, BY, METHOD, NAN_USE, ARGUMENTS };
 
 typedef struct rolling_call {
     PyObject *given[ARGUMENTS]; /* borrowed; NULL if not given */
@@ -275,12 +275,13 @@ PyObject *st_py_rolling_quantile(PyObject *module, PyObject *const *arguments, P
                                               .count = ARGUMENTS,
                                               .names = {ST_PY_NAME_x, ST_PY_NAME_q, ST_PY_NAME_window, ST_PY_NAME_dim, ST_PY_NAME_axis,
                                                         ST_PY_NAME_min_count, ST_PY_NAME_min_periods, ST_PY_NAME_center, ST_PY_NAME_closed,
-                                                        ST_PY_NAME_times, ST_PY_NAME_by, ST_PY_NAME_method}};
+                                                        ST_PY_NAME_times, ST_PY_NAME_by, ST_PY_NAME_method, ST_PY_NAME_nan}};
     rolling_call call = {.statistic = {.kind = QUANTILES, .method = ST_QUANTILE_LINEAR}};
     PyObject **given = call.given;
     if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, given) < 0)
         return st_py_explain_keywords("rolling_quantile", keywords);
-    int found = read_options(&call);
+    const int omits_nan = given[NAN_USE] == NULL || strcmp(st_py_word_text(given[NAN_USE]), "omit") == 0;
+    int found = omits_nan ? read_options(&call) : 0; /* Python words the error */
     if (found == 1 && st_py_read_quantiles(given[STATISTIC], &call.statistic.q, &call.statistic.lead) < 0) found = -1;
     if (found < 0 && (is_given(given[ROW_TIMES]) || is_given(given[BY]) || is_given(given[MIN_PERIODS]))) found = decline_invalid();
     PyObject *result = finish_call(module, &call, found);

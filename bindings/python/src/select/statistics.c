@@ -19,6 +19,7 @@
 #include "select/long_frames.h"
 #include "select/reduction.h"
 #include "select/robust_rows.h"
+#include "select/table_defaults.h"
 
 static const char *const nan_words[] = {"propagate", "omit", "error", NULL}; /* in the order of ST_QUANTILE_NAN_* */
 
@@ -141,11 +142,11 @@ static PyObject *answer_on_gpu(st_py_state *state, st_py_job *work, st_py_array 
 
 /* Any argument may be NULL. The words that median passes by default are recognized by their address. */
 static int read_options(const st_py_state *state, PyObject *method, PyObject *nan, PyObject *device, st_py_job *work) {
-    if (method == ST_PY_INTERNED(state, lower))
+    if (method == state->default_method)
         work->method = ST_QUANTILE_LOWER;
     else if (st_py_read_method(method, &work->method) < 0)
         return -1;
-    if (nan != ST_PY_INTERNED(state, propagate) && st_py_read_nan_use(nan, &work->nan) < 0) return -1;
+    if (nan != state->default_nan && st_py_read_nan_use(nan, &work->nan) < 0) return -1;
     return device == ST_PY_INTERNED(state, auto) ? 0 : st_py_read_device(device, &work->device);
 }
 
@@ -228,7 +229,12 @@ PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ss
     if (st_py_is_tensor(state, arguments[X]) || is_list(arguments[DIM]) || is_list(arguments[AXIS])) Py_RETURN_NONE;
     for (int i = WEIGHTS; i < COUNT; i++)
         if (arguments[i] != Py_None) Py_RETURN_NONE;
-    place where = {.dim = arguments[DIM], .axis = arguments[AXIS], .keepdim = arguments[KEEPDIM], .keepdims = arguments[KEEPDIMS]};
+    const st_py_left_out left_out = {.method = arguments[METHOD] == state->default_method, .dim = arguments[DIM] == state->default_dim,
+                                     .nan = arguments[NAN_USE] == state->default_nan};
+    const int may_warn = st_py_may_warn(state, arguments[X], left_out);
+    if (may_warn != 0) return may_warn < 0 ? NULL : Py_NewRef(Py_None);
+    place where = {.dim = left_out.dim ? NULL : arguments[DIM], .axis = arguments[AXIS], .keepdim = arguments[KEEPDIM],
+                   .keepdims = arguments[KEEPDIMS]};
     st_py_job work = {.compute = st_py_compute_quantiles, .q = &half};
     st_py_array x;
     if (read_place(&where) < 0 || read_options(state, arguments[METHOD], arguments[NAN_USE], arguments[DEVICE], &work) < 0) return NULL;
@@ -244,7 +250,9 @@ PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ss
     return result;
 }
 
-PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
+/* Sets *input to x, and *left_out, unless the arguments are not its own. */
+static PyObject *quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords, PyObject **input,
+                          st_py_left_out *left_out) {
     enum { X, Q, DIM, METHOD, KEEPDIM, NAN_USE, DEVICE, AXIS, KEEPDIMS, WEIGHTS, LENGTHS, OFFSETS, BY, COUNT };
     static const st_py_signature signature = {.function = "quantile",
                                               .positional = 3,
@@ -262,6 +270,9 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
     }
     PyObject *given = values[X];
     const int has_keys = is_given(values[BY]), has_weights = is_given(values[WEIGHTS]), has_lengths = is_given(values[LENGTHS]);
+    *input = given;
+    left_out->dim = values[DIM] == NULL && !st_py_is_explicit(values[AXIS]) && !has_keys && !is_given(values[OFFSETS]);
+    left_out->nan = values[NAN_USE] == NULL;
     const int names_device = is_given(values[DEVICE]) && values[DEVICE] != ST_PY_INTERNED(state, auto);
     const int has_rare_options = has_weights || has_lengths || names_device || values[METHOD] == Py_None;
     const st_py_labels labels = {.x = given, .by = values[BY], .q = values[Q], .dim = values[DIM], .axis = values[AXIS]};
@@ -305,6 +316,13 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
     return has_keys ? st_py_with_labels(state, result, labels) : result;
 }
 
+PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
+    PyObject *x = NULL;
+    st_py_left_out left_out = {0};
+    PyObject *result = quantile(module, arguments, count, keywords, &x, &left_out);
+    return x == NULL ? result : st_py_warn_of_defaults(st_py_state_of(module), "quantile", x, result, left_out);
+}
+
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments) {
     PyObject *quantiles, *word, *length, *result = NULL;
     double *q = NULL;
@@ -337,7 +355,8 @@ static PyObject *answer_robust(st_py_state *state, st_robust_request *request, d
     return result;
 }
 
-PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *words) {
+/* Sets *input and *left_out as quantile does. */
+static PyObject *trimmed_mean(PyObject *module, PyObject *arguments, PyObject *words, PyObject **input, st_py_left_out *left_out) {
     static char *names[] = {"x", "proportiontocut", "dim", "keepdim", "nan", "device", "axis", "keepdims", "by", NULL};
     st_py_state *state = st_py_state_of(module);
     PyObject *given, *cut, *nan = NULL, *device_name = NULL, *by = NULL;
@@ -349,6 +368,8 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOO:trimmed_mean", names, &given, &cut, &where.dim, &where.keepdim, &nan,
                                      &device_name, &where.axis, &where.keepdims, &by))
         return st_py_explain_keywords("trimmed_mean", words);
+    *input = given;
+    *left_out = (st_py_left_out){.dim = where.dim == NULL && !st_py_is_explicit(where.axis) && !is_given(by), .nan = nan == NULL};
     if (!is_given(by) && st_py_is_tensor(state, given)) return st_py_call_for_tensors("_trimmed_mean", arguments, words);
     PyObject *fraction = read_place(&where) < 0 ? NULL : without_unit(cut, "proportiontocut");
     const int is_read = fraction != NULL && st_py_read_number(fraction, "proportiontocut", &request.proportion) == 0;
@@ -370,6 +391,13 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
         return NULL;
     }
     return answer_robust(state, &request, 1, device, &x, &where);
+}
+
+PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *words) {
+    PyObject *x = NULL;
+    st_py_left_out left_out = {0};
+    PyObject *result = trimmed_mean(module, arguments, words, &x, &left_out);
+    return x == NULL ? result : st_py_warn_of_defaults(st_py_state_of(module), "trimmed_mean", x, result, left_out);
 }
 
 PyObject *st_py_robust_statistic(PyObject *module, PyObject *arguments) {

@@ -6,7 +6,7 @@
 #include "common/binding.h"
 
 PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords);
-/* spiraltorch.median of what the reader takes, given all its arguments by position. Returns None for any other call. */
+/* spiraltorch.median of what the reader takes, given all its arguments by position. Returns None for other calls, or if it may warn. */
 PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ssize_t count);
 /* Between which ranks of so many elements quantiles lie, for spiraltorch.dask, which finds the elements itself. */
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments);

@@ -3,10 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arrays/adapter.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/narrow.h"
 #include "select/statistics.h"
+#include "select/stream_in_place.h"
 #include "spiraltorch/quantile_stream.h"
 
 /* Elements that are copied at a time from a chunk that is not contiguous. */
@@ -161,7 +163,11 @@ static PyObject *stream(PyObject *module, PyObject *arguments, PyObject *words, 
     if (st_py_read_quantiles(quantiles, &q, &lead) == 0 && (made.context = st_py_context_enter_here(made.state)) != NULL) {
         made.options.q = q;
         made.options.count = lead < 0 ? 1 : lead;
-        if (read_passes(&made) == 0) result = wants_neighbors ? neighbors_of(&made) : quantiles_of(&made, lead >= 0);
+        if (!wants_neighbors) result = st_py_stream_in_place(made.state, made.context, made.chunks, &made.options, lead >= 0);
+        if (wants_neighbors || st_py_is_declined(result)) {
+            result = NULL;
+            if (read_passes(&made) == 0) result = wants_neighbors ? neighbors_of(&made) : quantiles_of(&made, lead >= 0);
+        }
         st_quantile_stream_close(made.stream);
         if (made.first_object != NULL) st_py_array_release(&made.first);
         Py_XDECREF(made.first_object);

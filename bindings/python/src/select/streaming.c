@@ -5,6 +5,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "select/banding.h"
+#include "select/omission.h"
 
 typedef struct streaming {
     st_py_context *context;
@@ -66,7 +67,7 @@ static int take(st_py_state *state, streaming *made, st_stream_options *options,
     return failed ? -1 : 0;
 }
 
-static PyObject *finish(st_py_state *state, streaming *made, int64_t k) {
+static PyObject *finish(st_py_state *state, streaming *made, int64_t k, int omits_nan) {
     st_py_outcome values = {.object = NULL}, indices = {.object = NULL};
     const st_py_array *like = &made->first;
     PyObject *result = NULL;
@@ -76,6 +77,7 @@ static PyObject *finish(st_py_state *state, streaming *made, int64_t k) {
         st_status status = ST_OK;
         if (k > 0) status = st_stream_finish(made->stream, values.array.data, (int64_t *)(void *)indices.array.data, k);
         if (status == ST_OK) {
+            if (omits_nan) st_py_omit_nan(&values.array, &indices.array, 0, 0);
             PyObject *first = st_py_outcome_finish(state, like, &values);
             PyObject *items[] = {first, first == NULL ? NULL : st_py_outcome_finish(state, like, &indices)};
             result = st_py_named_tuple(state->topk, 2, items);
@@ -88,7 +90,7 @@ static PyObject *finish(st_py_state *state, streaming *made, int64_t k) {
     return result;
 }
 
-static PyObject *run(st_py_state *state, PyObject *chunks, st_stream_options *options) {
+static PyObject *run(st_py_state *state, PyObject *chunks, st_stream_options *options, int omits_nan) {
     streaming made = {.chunks = 0};
     PyObject *result = NULL, *iterator = PyObject_GetIter(chunks), *chunk;
     int failed = 0;
@@ -106,7 +108,7 @@ static PyObject *run(st_py_state *state, PyObject *chunks, st_stream_options *op
     if (made.context == NULL) return NULL;
     if (!failed && PyErr_Occurred() == NULL) {
         if (made.chunks == 0) PyErr_SetString(PyExc_ValueError, "chunks: there are none, so the dtype of the result is unknown");
-        else result = finish(state, &made, options->hi);
+        else result = finish(state, &made, options->hi, omits_nan);
     }
     st_stream_close(made.stream);
     if (made.first_object != NULL) st_py_array_release(&made.first);
@@ -118,13 +120,13 @@ static PyObject *run(st_py_state *state, PyObject *chunks, st_stream_options *op
 PyObject *st_py_stream_topk(PyObject *module, PyObject *arguments, PyObject *words) {
     static char *names[] = {"chunks", "k", "largest", "sorted", "nan", NULL};
     PyObject *chunks, *k, *nan = NULL;
-    int is_largest = 1, is_sorted = 1;
+    int is_largest = 1, is_sorted = 1, omits_nan;
     st_stream_options options;
     st_stream_options_init(&options, 0, 0, 0); /* the dtype is the first chunk's */
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|pp$O:stream_topk", names, &chunks, &k, &is_largest, &is_sorted, &nan)) return NULL;
-    if (st_py_read_integer(k, "k", &options.hi) < 0 || st_py_read_word(nan, "nan", st_py_nan_words, &options.nan_rule) < 0) return NULL;
+    if (st_py_read_integer(k, "k", &options.hi) < 0 || st_py_read_nan_choice(nan, &options.nan_rule, &omits_nan) < 0) return NULL;
     if (options.hi < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)options.hi);
     options.descending = is_largest;
     options.order = is_sorted ? ST_SORTED : ST_UNSORTED;
-    return run(st_py_state_of(module), chunks, &options);
+    return run(st_py_state_of(module), chunks, &options, omits_nan);
 }

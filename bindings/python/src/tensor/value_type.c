@@ -64,6 +64,7 @@ PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_value *value)
     made->value = value;
     made->state = state;
     state->live_values++;
+    state->has_made_tensor = 1;
     st_py_describe(made);
     return (PyObject *)made;
 }

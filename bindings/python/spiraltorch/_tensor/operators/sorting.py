@@ -10,6 +10,7 @@ from ..._core.dtypes import dtype, float64, int32, int64, numpy
 from ..._core.errors import ArgumentError, BoundsError, warn_caller
 from ..._core.grad_mode import tracks_grad
 from ..._core.keywords import check_keywords
+from ..._inputs.table_defaults import ALL_AXES, LOWER, warn_of_defaults
 from ..._engine import TopK
 from .. import ops, views
 from ..ops import Tensor
@@ -171,7 +172,7 @@ def _as_tensor(found: typing.Any) -> typing.Any:
 
 
 @op(takes_containers=True)
-def nanmedian(x: typing.Any, dim: int | None = None, keepdim: bool = False, *, interpolation: str = "lower",
+def nanmedian(x: typing.Any, dim: int | None = ALL_AXES, keepdim: bool = False, *, interpolation: str = LOWER,
               method: str | None = None, **_unknown: object) -> typing.Any:
     """Return the median of the elements that are not NaN. See ``Tensor.median``.
 
@@ -181,6 +182,10 @@ def nanmedian(x: typing.Any, dim: int | None = None, keepdim: bool = False, *, i
     """
     if _unknown:
         check_keywords("nanmedian", _unknown)
+    lacks_dim, dim = dim is ALL_AXES, None if dim is ALL_AXES else dim
+    if _engine.is_table(x):
+        found = nanquantile(x, 0.5, dim, keepdim, method=_method_of(method, interpolation, "lower"))
+        return warn_of_defaults("nanmedian", x, found, method is None and interpolation is LOWER, lacks_dim, False)
     if (method := _method_of(method, interpolation, "lower")) != "lower":
         return nanquantile(x, 0.5, dim, keepdim, method=method)
     if dim is None and _is_float_array(x):
@@ -236,7 +241,7 @@ def quantile(x: Tensor, q: typing.Any, dim: int | None = None, keepdim: bool = F
 
 
 @op(takes_containers=True)
-def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = None, keepdim: bool = False, *,
+def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = ALL_AXES, keepdim: bool = False, *,
                 interpolation: str = "linear", method: str | None = None, **_unknown: object) -> typing.Any:
     """Return the quantiles `q` of the elements that are not NaN.
 
@@ -248,10 +253,12 @@ def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = None, keepdim: b
         check_keywords("nanquantile", _unknown)
     engine = typing.cast(typing.Any, _engine)  # its quantile selects, and is exact next to infinities
     interpolation = _method_of(method, interpolation, "linear")
+    lacks_dim, dim = dim is ALL_AXES, None if dim is ALL_AXES else dim
     if dim is None and type(q) is float and 0 <= q <= 1 and interpolation in INTERPOLATIONS and _is_float_array(x):
         return _as_tensor(engine.quantile(x, q, keepdim=keepdim, method=interpolation, nan="omit"))
     if (tensor := _tensor_or_none(x, dim, q)) is None:
-        return engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
+        found = engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
+        return warn_of_defaults("nanquantile", x, found, False, lacks_dim, False) if _engine.is_table(x) else found
     x = tensor
     if method is not None and method not in INTERPOLATIONS:
         return engine.quantile(x, q, dim, keepdim=keepdim, method=method, nan="omit")

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* omission.c - see omission.h. */
+#include "select/omission.h"
+
+#include <string.h>
+
+#include "arrays/numpy_arrays.h"
+#include "arrays/reader.h"
+#include "common/arguments.h"
+#include "common/narrow.h"
+
+int st_py_read_nan_choice(PyObject *nan, int32_t *rule, int *omits) {
+    static const char *const words[] = {"greatest", "least", "last", "error", "omit", NULL}; /* begins as ST_NAN_* */
+    if (st_py_read_word(nan, "nan", words, rule) < 0) return -1;
+    *omits = *rule > ST_NAN_ERROR;
+    if (*omits) *rule = ST_NAN_LAST;
+    return 0;
+}
+
+int st_py_refuse_omission_on_gpu(const char *name) {
+    PyErr_Format(PyExc_ValueError, "nan: 'omit' works only on the CPU, but %s is on a GPU; pass nan='last' to rank NaN after all numbers",
+                 name);
+    return -1;
+}
+
+/* The rows of a result. Steps are in bytes. */
+typedef struct ranked_rows {
+    int64_t width, value_size, value_step, index_size, index_step;
+    uint64_t padding;
+    uint64_t mask, first_missing, last_missing; /* an element is missing if its masked bits are in this range, which may be empty */
+} ranked_rows;
+
+static inline uint64_t load(int64_t size, const char *element) {
+    switch (size) {
+        case 8: return *(const uint64_t *)(const void *)element;
+        case 4: return *(const uint32_t *)(const void *)element;
+        case 2: return *(const uint16_t *)(const void *)element;
+        default: return *(const uint8_t *)element;
+    }
+}
+
+static inline void store(int64_t size, char *element, uint64_t bits) {
+    switch (size) {
+        case 8: *(uint64_t *)(void *)element = bits; break;
+        case 4: *(uint32_t *)(void *)element = (uint32_t)bits; break;
+        case 2: *(uint16_t *)(void *)element = (uint16_t)bits; break;
+        default: *(uint8_t *)element = (uint8_t)bits;
+    }
+}
+
+static void describe_missing(st_dtype dtype, int are_times, ranked_rows *rows) {
+    static const uint64_t infinities[] = {[ST_F32] = 0x7f800000, [ST_F64] = UINT64_C(0x7ff) << 52, [ST_F16] = 0x7c00, [ST_BF16] = 0x7f80};
+    if (are_times) {
+        rows->mask = UINT64_MAX;
+        rows->first_missing = rows->last_missing = rows->padding = (uint64_t)ST_NAT;
+    } else if (st_py_is_float(dtype)) {
+        rows->mask = rows->last_missing = UINT64_MAX >> (65 - 8 * rows->value_size); /* all bits but the sign */
+        rows->first_missing = infinities[dtype] + 1;
+        rows->padding = infinities[dtype] | infinities[dtype] >> 1; /* the quiet NaN */
+    } else {
+        rows->first_missing = 1;
+    }
+}
+
+static void omit_from_row(ranked_rows rows, char *values, char *indices) {
+    const uint64_t index_sign = (uint64_t)1 << (8 * rows.index_size - 1);
+    int64_t kept = 0;
+    for (int64_t i = 0; i < rows.width; i++) {
+        const uint64_t value = load(rows.value_size, values + i * rows.value_step), bits = value & rows.mask;
+        const uint64_t index = load(rows.index_size, indices + i * rows.index_step);
+        if ((index & index_sign) != 0 || (bits >= rows.first_missing && bits <= rows.last_missing)) continue;
+        if (kept < i) {
+            store(rows.value_size, values + kept * rows.value_step, value);
+            store(rows.index_size, indices + kept * rows.index_step, index);
+        }
+        kept++;
+    }
+    for (; kept < rows.width; kept++) {
+        store(rows.value_size, values + kept * rows.value_step, rows.padding);
+        store(rows.index_size, indices + kept * rows.index_step, UINT64_MAX);
+    }
+}
+
+/* Visits all positions of the axes from `first` on, except for `axis`. Offsets are in elements. */
+static void omit_from_rows(const ranked_rows *rows, const st_py_array *values, const st_py_array *indices, int32_t axis, int32_t first,
+                           int64_t value_offset, int64_t index_offset) {
+    if (first == axis) first++;
+    if (first == values->dims) {
+        omit_from_row(*rows, values->data + value_offset * rows->value_size, indices->data + index_offset * rows->index_size);
+        return;
+    }
+    for (int64_t i = 0; i < values->shape[first]; i++)
+        omit_from_rows(rows, values, indices, axis, first + 1, value_offset + i * values->strides[first],
+                       index_offset + i * indices->strides[first]);
+}
+
+void st_py_omit_nan(const st_py_array *values, const st_py_array *indices, int32_t axis, int are_times) {
+    ranked_rows rows = {
+        .width = values->shape[axis], .value_size = st_dtype_size(values->dtype), .index_size = st_dtype_size(indices->dtype)};
+    rows.value_step = values->strides[axis] * rows.value_size;
+    rows.index_step = indices->strides[axis] * rows.index_size;
+    describe_missing(values->dtype, are_times, &rows);
+    if (rows.width > 0) omit_from_rows(&rows, values, indices, axis, 0, 0, 0);
+}
+
+static int open_item(st_py_state *state, PyObject *result, Py_ssize_t from_end, st_py_array *array) {
+    PyObject *item = PyTuple_GetItem(result, PyTuple_Size(result) - from_end);
+    const int found = item == NULL ? -1 : st_py_import_with_times(state, item, "result", array);
+    return found == 0 ? st_py_refuse_object("result", item) : found;
+}
+
+static int are_alike(const st_py_array *values, const st_py_array *indices) {
+    const size_t bytes = (size_t)values->dims * sizeof *values->shape;
+    return indices->dtype == ST_I64 && values->dims == indices->dims && memcmp(values->shape, indices->shape, bytes) == 0;
+}
+
+PyObject *st_py_without_nan(st_py_state *state, PyObject *result, int32_t axis) {
+    if (result == NULL || result == Py_None) return result;
+    st_py_array values, indices;
+    st_py_array_start(NULL, &values);
+    st_py_array_start(NULL, &indices);
+    int is_valid = open_item(state, result, 2, &values) == 1 && open_item(state, result, 1, &indices) == 1;
+    if (is_valid && !(are_alike(&values, &indices) && axis >= -values.dims && axis < values.dims)) {
+        PyErr_SetString(PyExc_ValueError, "result: expected values and int64 indices of one shape, which has the axis");
+        is_valid = 0;
+    }
+    if (is_valid) st_py_omit_nan(&values, &indices, axis < 0 ? axis + values.dims : axis, st_py_has_times(&values));
+    st_py_array_release(&values);
+    st_py_array_release(&indices);
+    if (!is_valid) Py_CLEAR(result);
+    return result;
+}
+
+PyObject *st_py_omit_nan_of_result(PyObject *module, PyObject *arguments) {
+    PyObject *result;
+    int axis;
+    if (!PyArg_ParseTuple(arguments, "O!i:omit_nan", &PyTuple_Type, &result, &axis)) return NULL;
+    return st_py_without_nan(st_py_state_of(module), Py_NewRef(result), axis);
+}
