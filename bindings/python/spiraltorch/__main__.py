@@ -17,6 +17,7 @@
        python -m spiraltorch COMMAND ARGUMENTS    run the spiraltorch CLI; --help lists its commands"""
 from __future__ import annotations
 
+import atexit
 import builtins
 import io
 import os
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
 
 _NAME = "spiraltorch.exe" if sys.platform == "win32" else "spiraltorch"
 _ACCELERATE_OPTIONS = ("--accelerate", "--accelerate-gpu", "--report")
+_PROCESS = os.getpid()  # a script may fork
 
 
 def _enter_script(options: int) -> None:
@@ -86,6 +88,18 @@ def _run_accelerated() -> None:
         _run_script()
 
 
+def _hint_at_exit(script: str) -> None:
+    """Name the flag if a script that has succeeded never makes a tensor. Its threads may still do so."""
+    from . import _engine
+
+    def hint() -> None:
+        if os.getpid() == _PROCESS and not _engine.has_made_tensor() and sys.stderr is not None and not sys.stderr.closed:
+            print(f"spiraltorch: {script} made no tensor, so nothing ran on SpiralTorch in place of PyTorch; to speed up pandas, NumPy or "
+                  f"SciPy, run python -m spiraltorch --accelerate {script}", file=sys.stderr)
+
+    atexit.register(hint)
+
+
 def _run_file(options: int = 0, cuda: str | None = None) -> None:
     from ._core import launcher
     from ._core.torch_mode import as_torch
@@ -96,7 +110,15 @@ def _run_file(options: int = 0, cuda: str | None = None) -> None:
             as_torch(cuda)
         except ValueError as error:
             sys.exit(f"spiraltorch: --{error}")
-        _run_script()
+        name = sys.argv[0]  # the script may change the list
+        try:
+            _run_script()
+        except SystemExit as error:
+            if cuda is None and error.code in (None, 0):
+                _hint_at_exit(name)
+            raise
+        if cuda is None:
+            _hint_at_exit(name)
 
 
 def _change_environment() -> None:

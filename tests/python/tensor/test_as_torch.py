@@ -157,3 +157,14 @@ def test_the_fork_server_switches_before_it_imports_anything(preload, tmp_path):
     (tmp_path / "weights.py").write_text(WEIGHTS, encoding="utf-8")
     ran = run("-m", "spiraltorch", str(tmp_path / "main.py"), preload)
     assert (ran.returncode, ran.stderr) == (0, "")
+
+
+@pytest.mark.parametrize(("code", "has_hint"), [
+    ("print(1)", True), ("import sys, torch.nn, torch.optim; sys.argv.clear(); sys.exit()", True), ("import torch; torch.ones(1)", False),
+    ("raise SystemExit(3)", False), ("1 / 0", False),
+    ("import threading, torch; threading.Timer(0.1, torch.ones, [1]).start()", False)])
+def test_a_script_without_tensors_is_told_of_the_flag(code, has_hint, tmp_path):
+    (tmp_path / "main.py").write_text(code, encoding="utf-8")
+    ran = run("-m", "spiraltorch", str(tmp_path / "main.py"))
+    hints = [line for line in ran.stderr.splitlines() if "--accelerate" in line]
+    assert len(hints) == has_hint and all(line.endswith(f"--accelerate {tmp_path / 'main.py'}") for line in hints), ran.stderr
