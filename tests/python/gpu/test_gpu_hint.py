@@ -19,7 +19,8 @@ pytestmark = pytest.mark.skipif(os.environ.get("ST_TEST_WGPU") != "llvmpipe" or 
 def ask_twice(folder: Path, environment: dict[str, str], *options: str, module: str = "torch") -> tuple[str, str]:
     """Return the output and the warnings of a script that calls is_available twice."""
     script = folder / "main.py"
-    script.write_text(f"import {module}\nprint({module}.cuda.is_available())\nprint({module}.cuda.is_available())\n", encoding="utf-8")
+    question = f"print({module}.cuda.is_available())\n"
+    script.write_text(f"import {module}\n{question * 2}{module}.ones(1)\n", encoding="utf-8")  # without a tensor, it gets another hint
     launcher = ["-m", "spiraltorch", *options] if module == "torch" else []
     done = subprocess.run([sys.executable, "-W", "always", *launcher, script], capture_output=True, text=True, timeout=900, check=True,
                           env={**os.environ, "ST_CUDA_LIBRARY": "none", "ST_HIP_LIBRARY": "none", **environment})
