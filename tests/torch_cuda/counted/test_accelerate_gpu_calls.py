@@ -191,3 +191,17 @@ def test_the_flag_reaches_a_program_and_its_workers(x, tmp_path):
     report = subprocess.run(command, capture_output=True, text=True, timeout=900, check=True).stderr
     assert "torch.topk (GPU): 2 of 2 calls accelerated" in report and "torch.topk: 1 of 1 calls accelerated" in report
     assert re.search(r"compiling: [\d.]+ s in 2 calls", report)
+
+
+def test_pytorchs_own_allocator_running_out_counts_too(torch):
+    x = torch.empty(1 << 16, 8192, dtype=torch.float16, device="cuda")  # its results need a new segment
+    with st.accelerate(gpu=True) as handle:
+        torch.cuda.empty_cache()
+        torch.cuda.set_per_process_memory_fraction(0.0)
+        try:
+            with pytest.raises(torch.OutOfMemoryError):
+                x.topk(2000)
+        finally:
+            torch.cuda.set_per_process_memory_fraction(1.0)
+        assert not is_ours(lambda: x.topk(2000)) and is_ours(lambda: x.topk(5))
+    assert "torch.topk (GPU) of shape [65536, 8192]: not accelerated: the GPU was out of memory in the first call" in handle.report()
