@@ -81,12 +81,9 @@ def test_jax_takes_a_result_through_dlpack(start, monkeypatch):
 def test_an_array_is_ranked_on_its_own_gpu_and_no_other_is_opened(start, library):
     driver = start("cuda", 2, ST_SIMT_DEVICES=3, ST_SIMT_REVERSED=1)
     x, empty = library(driver, X), library(driver, X[:, :0].copy())
-    driver.library.simt_fail(b"cuDevicePrimaryCtxRetain:2")
-    try:
-        values = st.topk(x, 5).values
-        assert st.topk(x, 0, out=(empty, None)).values is empty
-    finally:
-        driver.library.simt_fail(b"")
+    values = st.topk(x, 5).values
+    assert st.topk(x, 0, out=(empty, None)).values is empty
+    assert driver.library.cuDevicePrimaryCtxRelease_v2(1) != 0  # nothing has retained it
     assert values.device == "cuda:2" and driver.down(values).tolist() == st.topk(X, 5).values.tolist()
 
 
