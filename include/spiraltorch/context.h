@@ -3,8 +3,10 @@
  * context.h - the one object that a program makes: it holds the threads, the devices and the plans.
  *
  * A context may be used from any number of threads at once, but for st_context_destroy and st_context_reload.
- * st_quantile, st_quantiles, st_rank, st_topk, st_midk and st_bottomk also accept NULL for a context. They then run on the calling thread,
- * on the CPU, and read no settings.
+ *
+ * Every selection, statistic, filter and sampler for the CPU also accepts NULL for a context, and so do the calls that make or run plans.
+ * They then work on the calling thread, read no settings, and leave nothing to free. Calls that change a context, st_tune, and calls for
+ * GPUs need one from st_context_create.
  *
  * GPU drivers are loaded by the first call that names a GPU or its caps, passes device memory, lists or adds devices, or lets auto choose
  * for a request so large that a GPU might win. That call can take 100 ms more, and fail with ST_E_MEMORY; the next one then tries again.

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* filter.h - exact median and quantile filters of signals, images and volumes, computed on the CPU. The conventions are scipy.ndimage's. */
+/*
+ * filter.h - exact median and quantile filters of signals, images and volumes, computed on the CPU. The conventions are scipy.ndimage's.
+ * For a plain image, st_median_filter needs no request.
+ */
 #ifndef SPIRALTORCH_FILTER_H
 #define SPIRALTORCH_FILTER_H
 
@@ -30,7 +33,7 @@ enum {
 typedef struct st_filter_axis {
     int64_t extent;       /* of the input and the output */
     int64_t stride;       /* of the input; may be negative or 0 */
-    int64_t value_stride; /* of the output; not negative */
+    int64_t value_stride; /* of the output; positive */
     int64_t size;         /* at least 1; may exceed extent */
     int64_t origin;       /* from -(size / 2) to (size - 1) / 2; default 0 */
     int32_t mode;         /* ST_BORDER_*; default ST_BORDER_REFLECT */

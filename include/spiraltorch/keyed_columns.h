@@ -37,7 +37,7 @@ typedef struct st_column_block {
     int64_t column_stride;       /* in elements, from a column to the next, in every chunk; may be negative or 0 */
     void *values;                /* the first column's results, of st_quantile_dtype(dtype, method) */
     int64_t *indices;            /* NULL, or with the layout of values */
-    int64_t value_column_stride; /* in elements, from a column's results to those of the next; not negative */
+    int64_t value_column_stride; /* in elements, from a column's results to those of the next; positive */
 } st_column_block;
 
 /*

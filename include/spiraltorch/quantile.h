@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * quantile.h - exact quantiles of each row, by any of NumPy's 13 methods. For data that is selected elsewhere, the two steps are also
- * available separately: finding the ranks around a quantile, and interpolating between two elements.
+ * available separately: finding the ranks around a quantile, and interpolating between two elements. For one array, see median.h.
  */
 #ifndef SPIRALTORCH_QUANTILE_H
 #define SPIRALTORCH_QUANTILE_H
@@ -80,8 +80,8 @@ typedef struct st_quantile_request {
     int64_t row_stride;       /* in elements; default cols; may be negative or 0, and rows may overlap */
     int64_t col_stride;       /* in elements; default 1; may be negative or 0 */
     int64_t count;            /* number of quantiles per row */
-    int64_t value_row_stride; /* stride of `values` between rows, in elements; default count; not negative */
-    int64_t value_stride;     /* stride of `values` between quantiles; default 1; not negative */
+    int64_t value_row_stride; /* stride of `values` between rows, in elements; default count; positive */
+    int64_t value_stride;     /* stride of `values` between quantiles; default 1; positive */
     const char *device;       /* an id such as "wgpu:0"; NULL (default) or "auto", as in order_statistics.h */
 } st_quantile_request;
 
@@ -90,7 +90,8 @@ ST_API void st_quantile_request_init(st_quantile_request *request, int64_t rows,
 
 /*
  * Writes quantile q[i] of row r to values[r * value_row_stride + i * value_stride]. The q[i] are in [0, 1], in any order. values has the
- * dtype st_quantile_dtype(dtype, method). input points to element (0, 0). The arrays must not overlap.
+ * dtype st_quantile_dtype(dtype, method). input points to element (0, 0). The arrays must not overlap. In this and all other requests for
+ * statistics, an output stride of 0 is an error, unless its axis has only one result or an input stride of 0.
  *
  * The time per row is O(cols log count). Each thread needs memory for up to one row, plus a few MiB for a batch of rows. Thread-safe.
  * Errors:
@@ -102,7 +103,8 @@ ST_API st_status st_quantiles(st_context *context, const st_quantile_request *re
 
 /*
  * Computes one quantile q, in [0, 1], of each row with the default options; 0.5 is the median. input is a contiguous rows x cols array of
- * dtype. values receives one element per row, of st_quantile_dtype(dtype, ST_QUANTILE_LINEAR). Errors: as for st_quantiles. Thread-safe.
+ * dtype. values receives one element per row: of dtype if that is a float type, but a double for every integer type.
+ * Errors: as for st_quantiles. Thread-safe.
  */
 ST_API st_status st_quantile(st_context *context, st_dtype dtype, const void *input, int64_t rows, int64_t cols, double q, void *values);
 

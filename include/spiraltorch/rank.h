@@ -6,7 +6,8 @@
  * first, ascending and descending alike. Values come back in the input's dtype, bit for bit. The answer is the same on
  * every backend, instruction set and thread count, for every Choice.
  *
- * Plan once (st_plan_rank), run often (st_execute_rank), or do both in one call (st_rank, st_topk).
+ * Plan once (st_plan_rank), run often (st_execute_rank), or do both in one call (st_rank, st_topk). st_tune makes a plan the fastest one
+ * for its data.
  */
 #ifndef SPIRALTORCH_RANK_H
 #define SPIRALTORCH_RANK_H

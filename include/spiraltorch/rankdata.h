@@ -48,8 +48,8 @@ typedef struct st_rankdata_request {
     int64_t rows, cols;      /* shape of the input */
     int64_t row_stride;      /* in elements; default cols; may be negative or 0, and rows may overlap */
     int64_t col_stride;      /* in elements; default 1; may be negative or 0 */
-    int64_t rank_row_stride; /* of `ranks`; default cols; not negative */
-    int64_t rank_col_stride; /* of `ranks`; default 1; not negative */
+    int64_t rank_row_stride; /* of `ranks`; default cols; positive */
+    int64_t rank_col_stride; /* of `ranks`; default 1; positive */
     const int32_t *groups;   /* NULL (default), or the group of each column, in any order. A column with -1 is skipped: its rank is NaN */
     int64_t group_count;     /* every group is less than this */
 } st_rankdata_request;

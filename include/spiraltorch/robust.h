@@ -43,7 +43,7 @@ typedef struct st_robust_request {
     int64_t rows, cols;      /* shape of the input; cols must be at least 1 unless rows is 0 */
     int64_t row_stride;      /* in elements; default cols; may be negative or 0, and rows may overlap */
     int64_t col_stride;      /* in elements; default 1; may be negative or 0 */
-    int64_t value_stride;    /* stride of `values`, in elements; default 1; not negative */
+    int64_t value_stride;    /* stride of `values`, in elements; default 1; positive */
     double q_lower, q_upper; /* IQR: 0 <= q_lower <= q_upper <= 1; default 0.25 and 0.75 */
     double proportion;       /* trimmed mean: at least 0 and less than 0.5; default 0.1 */
     const char *device;      /* where elements are selected, as in quantile.h; default NULL. The arithmetic runs on the CPU */

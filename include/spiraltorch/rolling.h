@@ -28,9 +28,9 @@ typedef struct st_rolling_request {
     int64_t window;           /* at least 1; may exceed cols */
     int64_t min_count;        /* a window with fewer non-NaN elements gives NaN; 0 to window (default); 0 acts as 1 */
     int64_t count;            /* number of quantiles */
-    int64_t value_row_stride; /* stride of `values` between rows; default cols; not negative */
-    int64_t value_col_stride; /* between columns; default 1; not negative */
-    int64_t value_stride;     /* between quantiles; default rows * cols; not negative */
+    int64_t value_row_stride; /* stride of `values` between rows; default cols; positive */
+    int64_t value_col_stride; /* between columns; default 1; positive */
+    int64_t value_stride;     /* between quantiles; default rows * cols; positive */
 } st_rolling_request;
 
 /* Initializes *request for contiguous f32 rows and a contiguous count x rows x cols output. Arguments are not validated. */
@@ -91,9 +91,9 @@ typedef struct st_moving_request {
     const int64_t *ends;      /* must keep their defaults. 0 <= starts[i] <= ends[i] <= cols */
     int64_t windows;          /* results per row; equals cols unless starts is set */
     int64_t min_count;        /* a window with fewer non-NaN elements gives NaN; default 1; 0 acts as 1 */
-    int64_t value_row_stride; /* stride of `values` between rows; default windows; not negative */
-    int64_t value_col_stride; /* between windows; default 1; not negative */
-    int64_t value_stride;     /* between quantiles; default rows * windows; not negative */
+    int64_t value_row_stride; /* stride of `values` between rows; default windows; positive */
+    int64_t value_col_stride; /* between windows; default 1; positive */
+    int64_t value_stride;     /* between quantiles; default rows * windows; positive */
 } st_moving_request;
 
 /* Both initialize *request for contiguous f32 rows and a contiguous output. Arguments are not validated, and arrays are not copied. */

@@ -12,6 +12,20 @@
  *
  * Both thresholds are multiplied by 1 - 2^-44 to allow for rounding in the logits. A token with a logit of -inf is never kept. Tokens with
  * a logit of +inf share all of the weight.
+ *
+ * This draws one token after another. Two fields mislead at 0: a top_p of 0 keeps only the most likely token, and a step that stays 0
+ * repeats the same random number for every token.
+ *
+ *     st_sampling sampling;
+ *     st_sample_request request;
+ *     st_sampling_init(&sampling);
+ *     sampling.top_p = 0.9;
+ *     sampling.seed = st_fresh_seed();
+ *     st_sample_request_init(&request, 1, vocabulary_size, &sampling);
+ *     for (sampling.step = 0; sampling.step < length; sampling.step++) {
+ *         const float *logits = run_model(tokens, sampling.step);
+ *         if (st_sample(NULL, &request, logits, &tokens[sampling.step], NULL) != ST_OK) break;
+ *     }
  */
 #ifndef SPIRALTORCH_SAMPLE_H
 #define SPIRALTORCH_SAMPLE_H
@@ -35,7 +49,7 @@ typedef struct st_sampling {
     int64_t top_k;            /* 0 (default), -1, or more than the vocabulary size disables the filter */
     uint64_t seed;            /* seed, sequence and step determine the draw; st_fresh_seed gives a random seed */
     uint64_t sequence;        /* distinguishes sequences that share a seed; default 0 */
-    uint64_t step;            /* tokens drawn so far; default 0 */
+    uint64_t step;            /* tokens drawn so far; default 0; add 1 after each draw */
     const int64_t *leave_out; /* banned tokens, in any order; NULL (default): none */
     int64_t leave_out_count;
 } st_sampling;

@@ -33,8 +33,8 @@ typedef struct st_clip_request {
     int64_t rows, cols;              /* shape of the input */
     int64_t row_stride;              /* in elements; default cols; may be negative or 0, and rows may overlap */
     int64_t col_stride;              /* in elements; default 1; may be negative or 0 */
-    int64_t clipped_row_stride;      /* of `clipped`; default cols; not negative */
-    int64_t clipped_col_stride;      /* of `clipped`; default 1; not negative */
+    int64_t clipped_row_stride;      /* of `clipped`; default cols; positive */
+    int64_t clipped_col_stride;      /* of `clipped`; default 1; positive */
     int64_t max_iterations;          /* default 5; 0: no limit */
     double sigma_lower, sigma_upper; /* default 3; at least 0 */
 } st_clip_request;

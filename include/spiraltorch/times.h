@@ -31,7 +31,7 @@ enum {
     ST_TIME_TRIMMED_MEAN = 3 /* rounded to the nearest tick, ties to an even distance from the earliest element */
 };
 
-/* Zero-initialize it, and set what the statistic needs. */
+/* It has no _init function. Zero-initialize it, and set struct_size, the shape, all four strides, and what the statistic needs. */
 typedef struct st_time_request {
     uint32_t struct_size;           /* sizeof(st_time_request) */
     int32_t statistic;              /* ST_TIME_* */
@@ -40,8 +40,8 @@ typedef struct st_time_request {
     int32_t threads;                /* maximum threads; 0: the context's setting */
     int64_t rows, cols;             /* shape of the input; cols must be at least 1 unless the output is empty */
     int64_t row_stride, col_stride; /* in elements; may be negative or 0 */
-    int64_t value_row_stride;       /* stride of `values` between rows, in elements; not negative */
-    int64_t value_stride;           /* stride of `values` between quantiles; not negative */
+    int64_t value_row_stride;       /* stride of `values` between rows, in elements; positive */
+    int64_t value_stride;           /* stride of `values` between quantiles; positive */
     int64_t count;                  /* quantiles: their number */
     const double *q;                /* in [0, 1], in any order: `count` quantiles, or the two of the IQR */
     double scale;                   /* MAD, IQR: divides the result before it is rounded; positive and finite, or 0 for none */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * tune.h - which Choice is fastest, by measuring: a race between the candidates for one request, and a survey of many
- * requests, whose findings become the entries of a table. The caller measures: nothing here reads a clock or runs a plan,
- * and equal measurements give equal results. docs/tuning/autotuner.md has the method.
+ * tune.h - which Choice is fastest, by measuring. st_tune does all of it for one plan.
+ *
+ * The rest is for writing a tuner: a race between the candidates for one request, and a survey of many requests, whose findings become the
+ * entries of a table. There the caller measures, and equal measurements give equal results. docs/tuning/autotuner.md has the method.
  */
 #ifndef SPIRALTORCH_TUNE_H
 #define SPIRALTORCH_TUNE_H
@@ -15,11 +16,32 @@
 #include "export.h"
 #include "host.h"
 #include "json_parser.h"
+#include "rank.h"
 #include "status.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+/* ---- one plan ----------------------------------------------------------------------------------------------------- */
+
+/*
+ * Times the kernels that can run a plan, on its device and on the input and lengths of `buffers`, and replaces *plan with the fastest. The
+ * results of a plan stay the same, but its workspace may change. The outputs of `buffers` are not used. `seconds`, above 0, is the time to
+ * aim for. Small inputs take less, and inputs that are slow to select from take more.
+ *
+ * From then on, the context plans this request with the winner. It keeps its rules and its table, and rules can override the winner. The
+ * result is also stored in the configuration directory. A request that already has a result, there or in the context's table, is not
+ * measured again. If the result cannot be stored, the call still succeeds, and warns (see st_context_options.warnings).
+ *
+ * The plan must be for ST_TOPK, ST_MIDK or ST_BOTTOMK of contiguous rows, sorted or not. Thread-safe, also while other threads use the
+ * context, but their work disturbs the timings. After an error, *plan is unchanged:
+ * - ST_E_ARGUMENT: names the argument. context must not be NULL.
+ * - ST_E_UNSUPPORTED: another kind, strides, or a row_list.
+ * - ST_E_DEVICE: the plan's device is absent, or its default kernel gives no correct answer to compare with.
+ * - ST_E_MEMORY, or ST_E_STATE if the call was canceled.
+ */
+ST_API st_status st_tune(st_context *context, st_plan *plan, const st_rank_buffers *buffers, double seconds);
 
 /* ---- a race ------------------------------------------------------------------------------------------------------- */
 

@@ -55,6 +55,11 @@ def test_a_plugin_takes_the_functions_of_its_program(library_folder, tmp_path):
     assert run([tmp_path / "host", tmp_path / "plugin.so"]) == NUMBER
 
 
+def test_unloading_the_library_leaks_nothing(library_folder, tmp_path):
+    run(["cc", f"-I{ROOT / 'include'}", HOSTS / "reloading.c", "-ldl", "-o", tmp_path / "host"])
+    assert int(run([tmp_path / "host", library_folder / "libspiraltorch.so"])) < 64
+
+
 @pytest.mark.parametrize("compiler", ["cc -std=c99 -no-pie -fno-pic", "c++ -std=c++20 -x c++"])
 def test_other_standards(library_folder, tmp_path, compiler):
     """A program that is not position-independent keeps addresses of functions, which linkers refuse where these are protected."""

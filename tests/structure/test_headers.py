@@ -73,6 +73,26 @@ def test_explains_its_functions(header):
     assert unexplained(header.read_text(encoding="utf-8")) == []
 
 
+DTYPES = """#include "spiraltorch/spiraltorch.h"
+#define CHECK(name, declaration, dtype) extern declaration; extern char check_##name[ST_DTYPE_OF(name) == dtype ? 1 : -1];
+CHECK(a, float a[3], ST_F32) CHECK(b, const double *b, ST_F64) CHECK(c, int8_t c[2][3], ST_I8) CHECK(d, const uint8_t d[2][3], ST_U8)
+CHECK(e, int16_t *e, ST_I16) CHECK(f, uint16_t *const f, ST_U16) CHECK(g, int32_t *g, ST_I32) CHECK(h, uint32_t (*h)[4], ST_U32)
+CHECK(i, int64_t *i, ST_I64) CHECK(j, uint64_t *j, ST_U64)
+"""
+
+
+@pytest.mark.parametrize("compiler", ["gcc -std=c99 -x c", "g++ -std=c++98 -Wno-variadic-macros -x c++"])
+def test_dtypes_follow_from_types_in_the_oldest_standards(compiler):
+    def errors(text):
+        command = [*compiler.split(), "-Wall", "-Wextra", "-pedantic-errors", "-Werror", "-fsyntax-only", f"-I{ROOT / 'include'}", "-"]
+        return subprocess.run(command, input=text, capture_output=True, text=True, timeout=900).stderr
+
+    assert errors(DTYPES) == ""
+    for declaration, is_valid in ("float *x", True), ("void *x", False), ("char *x", False), ("float **x", False):
+        program = f'#include "spiraltorch/dtype_of.h"\nst_dtype of({declaration}) {{ (void)x; return ST_DTYPE_OF(x); }}\n'
+        assert (errors(program) == "") == is_valid, declaration
+
+
 def test_the_sum_of_headers_is_whole():
     text = (ROOT / "include/spiraltorch/spiraltorch.h").read_text(encoding="utf-8")
     others = {path.name for path in HEADERS} - {"spiraltorch.h", "export.h"}

@@ -11,6 +11,7 @@
 #include "base/fp_env.h"
 #include "base/request_size.h"
 #include "clipping/clip_job.h"
+#include "engine/default_context.h"
 #include "groups/keyed_sort.h"
 #include "robust/row_batches.h"
 
@@ -111,7 +112,8 @@ static st_status find_bounds(const st_resources *resources, const keyed_clip *jo
 st_status st_keyed_sigma_clip(st_context *context, const st_clip_request *request, const st_chunk *chunks, int64_t chunk_count,
                               const int32_t *codes, double *lower, double *upper, uint8_t *clipped) {
     ST_PLAIN_FLOATS;
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+    context = st_context_or_default(context);
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_clip_request, request) != ST_OK) return ST_E_ARGUMENT;
     if (request->cumulative != 0) return st_fail(ST_E_ARGUMENT, "cumulative is %d; groups support only 0", request->cumulative);
     const st_resources *resources = st_resources_of(context);

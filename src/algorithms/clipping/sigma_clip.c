@@ -7,9 +7,11 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/output_strides.h"
 #include "base/overlap.h"
 #include "base/request_size.h"
 #include "clipping/clip_job.h"
+#include "engine/default_context.h"
 #include "rank/request.h"
 
 /* Elements that make waking another thread worthwhile, and about as many as a thread takes at a time. */
@@ -93,6 +95,11 @@ static st_status check_arrays(const st_clip_job *job, const st_rank_request *mat
     if (!st_request_extent(matrix, &low, &high) || !st_range_of(job->input, low, high, &pieces[3].range))
         return st_fail(ST_E_ARGUMENT, "input: the strides reach outside the address space");
     if (job->clipped != NULL &&
+        ST_CHECK_OUTPUT_STRIDES("st_clip_request_init",
+                                {"clipped_row_stride", request->clipped_row_stride, request->rows, request->row_stride == 0},
+                                {"clipped_col_stride", request->clipped_col_stride, request->cols, request->col_stride == 0}) != ST_OK)
+        return ST_E_ARGUMENT;
+    if (job->clipped != NULL &&
         (!st_multiply_i64(request->rows - 1, request->clipped_row_stride, &down) ||
          !st_multiply_i64(request->cols - 1, request->clipped_col_stride, &across) || !st_add_i64(down, across, &high) ||
          !st_add_i64(high, 1, &high) || !st_range_of(job->clipped, 0, high, &pieces[2].range)))
@@ -174,7 +181,8 @@ static st_status run(st_clip_job *job, int32_t threads, st_clip_summary *summary
 st_status st_sigma_clip(st_context *context, const st_clip_request *request, const void *input, double *lower, double *upper,
                         uint8_t *clipped, st_clip_summary *summary) {
     ST_PLAIN_FLOATS;
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+    context = st_context_or_default(context);
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_clip_request, request) != ST_OK) return ST_E_ARGUMENT;
     const st_resources *resources = st_resources_of(context);
     st_clip_job job = {.resources = resources, .request = *request, .input = input, .bounds = {lower, upper}, .clipped = clipped};

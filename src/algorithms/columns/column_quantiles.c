@@ -180,8 +180,8 @@ static st_status check(const st_context *context, const st_quantile_request *req
 st_status st_column_quantiles(st_context *context, const st_quantile_request *request, const st_chunk *chunks, int64_t chunk_count,
                               const double *q, st_dtype result, void *values, int64_t *ranked) {
     ST_PLAIN_FLOATS;
-    st_status status = st_context_or_default(&context);
-    if (status == ST_OK) status = check(context, request, q, result, values);
+    context = st_context_or_default(context);
+    st_status status = check(context, request, q, result, values);
     if (status != ST_OK) return status;
     quantile_job job = {.omits_nan = request->nan == ST_QUANTILE_NAN_OMITTED,
                         .points = {.dtype = request->dtype, .result = result, .method = request->method, .count = request->count}};

@@ -334,8 +334,8 @@ st_status st_column_topk(st_context *context, const st_rank_request *request, co
                          int64_t *indices, uint8_t *is_null) {
     ST_PLAIN_FLOATS;
     topk_job job = {.stripes = NULL};
-    st_status status = st_context_or_default(&context);
-    if (status == ST_OK) status = check(context, request, &job.request);
+    context = st_context_or_default(context);
+    st_status status = check(context, request, &job.request);
     if (status != ST_OK) return status;
     status = st_column_open(context, request->dtype, request->threads, chunks, chunk_count, request->kind == ST_BOTTOMK, &job.column);
     if (status == ST_OK && (uint64_t)request->k > job.column.row.count)

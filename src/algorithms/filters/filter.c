@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* filter.c - validates a call of st_quantile_filter, and arranges its axes for the algorithms. */
+/* filter.c - validates a call of st_quantile_filter or st_median_filter, and arranges its axes for the algorithms. */
 #include <float.h>
 #include <math.h>
 #include <stdio.h>
@@ -11,13 +11,16 @@
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/fp_env.h"
+#include "base/output_strides.h"
 #include "base/overlap.h"
 #include "base/request_size.h"
+#include "engine/default_context.h"
 #include "filters/filter_plan.h"
 #include "filters/output_blocks.h"
 #include "rank/element_number.h"
 #include "rank/order.h"
 #include "rank/request.h"
+#include "spiraltorch/median.h"
 
 /* Positions in a tile have 31 bits. Lines shorter than MIN_LINE fill too few lanes. */
 enum { MAX_BOX = 1 << 26, MIN_LINE = 16 };
@@ -104,6 +107,18 @@ static int range_of(const st_filter_request *request, const st_filter_job *job, 
             return 0;
     }
     return low > INT64_MIN && st_range_of(is_input ? job->input : job->values, low, high, range);
+}
+
+static st_status check_output_strides(const st_filter_request *request) {
+    static const char *const fields[ST_FILTER_DIMENSIONS] = {"axes[0].value_stride", "axes[1].value_stride", "axes[2].value_stride",
+                                                             "axes[3].value_stride", "axes[4].value_stride", "axes[5].value_stride",
+                                                             "axes[6].value_stride", "axes[7].value_stride"};
+    st_output_axis axes[ST_FILTER_DIMENSIONS];
+    for (int32_t i = 0; i < request->dimensions; i++) {
+        const st_filter_axis *axis = &request->axes[i];
+        axes[i] = (st_output_axis){fields[i], axis->value_stride, axis->extent, axis->stride == 0};
+    }
+    return st_check_output_strides("st_filter_request_init", axes, request->dimensions);
 }
 
 static st_status check_arrays(const st_filter_request *request, st_filter_job *job) {
@@ -228,7 +243,8 @@ static st_status report_first_nan(const st_filter_request *request, const st_fil
 
 st_status st_quantile_filter(st_context *context, const st_filter_request *request, const void *input, double q, void *values) {
     ST_PLAIN_FLOATS;
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+    context = st_context_or_default(context);
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_filter_request, request) != ST_OK) return ST_E_ARGUMENT;
     st_filter_job job = {.resources = st_resources_of(context), .input = input, .values = values};
     st_status status = read_options(request, q, &job);
@@ -236,7 +252,7 @@ st_status st_quantile_filter(st_context *context, const st_filter_request *reque
     if (status != ST_OK) return status;
     for (int32_t i = 0; i < request->dimensions; i++)
         if (request->axes[i].extent == 0) return ST_OK;
-    if ((status = check_arrays(request, &job)) != ST_OK) return status;
+    if ((status = check_output_strides(request)) != ST_OK || (status = check_arrays(request, &job)) != ST_OK) return status;
     if (job.nan == ST_QUANTILE_NAN_REFUSED && has_nan_constant(request))
         return st_fail(ST_E_NAN, "the constant beyond the borders is NaN; omit or propagate NaN instead");
     job.kernels = ST_FOR_ISA(job.resources->isa, &st_window_filter_portable, &st_window_filter_simd128, &st_window_filter_avx2,
@@ -246,4 +262,19 @@ st_status st_quantile_filter(st_context *context, const st_filter_request *reque
     st_stoppable_begin(&call, &job.resources->stops);
     status = st_stoppable_end(&call, st_filter_run(&job));
     return status == ST_E_NAN ? report_first_nan(request, &job) : status;
+}
+
+st_status st_median_filter(st_context *context, st_dtype dtype, const void *image, int64_t height, int64_t width, int64_t size,
+                           void *values) {
+    ST_PLAIN_FLOATS;
+    st_filter_request request;
+    if (height < 0 || width < 0)
+        return st_fail(ST_E_ARGUMENT, "height is %lld and width %lld; neither may be negative", (long long)height, (long long)width);
+    if (size < 1) return st_fail(ST_E_ARGUMENT, "size is %lld; it must be at least 1", (long long)size);
+    st_filter_request_init(&request, 2, (const int64_t[]){height, width}, size);
+    request.dtype = dtype;
+    /* Reflecting a single line repeats every element equally often, which does not change a median. */
+    if (height == 1) request.axes[0].size = 1;
+    if (width == 1) request.axes[1].size = 1;
+    return st_quantile_filter(context, &request, image, 0.5, values);
 }

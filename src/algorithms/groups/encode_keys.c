@@ -355,7 +355,7 @@ static st_status encode_chunks(const st_resources *resources, const st_key_colum
 st_status st_encode_keys(st_context *context, const st_key_column *chunks, int64_t chunk_count, int32_t *codes, int64_t *first_rows,
                          int64_t *key_count) {
     ST_PLAIN_FLOATS;
-    if (context == NULL || key_count == NULL) return st_fail(ST_E_ARGUMENT, "context or key_count is NULL");
+    if (key_count == NULL) return st_fail(ST_E_ARGUMENT, "key_count is NULL");
     *key_count = 0;
     if (chunk_count < 0 || chunk_count > PTRDIFF_MAX / 2 / (int64_t)sizeof *chunks)
         return st_fail(ST_E_ARGUMENT, "chunk_count is %lld, which is negative or too large", (long long)chunk_count);

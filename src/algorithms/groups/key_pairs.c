@@ -116,7 +116,6 @@ static st_status check_and_number(const st_resources *resources, const int32_t *
 st_status st_encode_pairs(st_context *context, const int32_t *first, int32_t first_count, const int32_t *second, int32_t second_count,
                           int64_t length, int32_t *codes, int32_t *pairs, int64_t *pair_count) {
     ST_PLAIN_FLOATS;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     return check_and_number(st_resources_of(context), first, first_count, second, second_count, length, codes, pairs, pair_count);
 }
 

@@ -7,7 +7,9 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/method_switches.h"
+#include "base/output_strides.h"
 #include "base/resources.h"
+#include "engine/default_context.h"
 #include "engine/quantiles.h"
 #include "groups/group_methods.h"
 #include "groups/stacks.h"
@@ -134,6 +136,9 @@ static st_status check_width(const st_quantile_request *request, const st_column
         if (!st_request_extent(&matrix, &low, &high)) return st_fail(ST_E_ARGUMENT, "width or column_stride is too large");
     }
     if (request->rows == 0 || request->count == 0) return ST_OK;
+    if (ST_CHECK_OUTPUT_STRIDES(NULL, {"value_column_stride", block->value_column_stride, block->width, block->column_stride == 0}) !=
+        ST_OK)
+        return ST_E_ARGUMENT;
     const int64_t of_column = last_group * request->value_row_stride + last_quantile * request->value_stride; /* which has been checked */
     if (!st_multiply_i64(block->width, block->value_column_stride, &end) || !st_add_i64(end, of_column, &end) || end > INT64_MAX >> 4)
         return st_fail(ST_E_ARGUMENT, "width or value_column_stride is too large");
@@ -147,7 +152,7 @@ static st_status check_block(table *all, const st_column_block *block) {
     st_quantile_request request = *all->request;
     request.dtype = block->dtype;
     st_keyed_rows rows = {.chunks = block->chunks, .chunk_count = block->chunk_count, .codes = all->rows.codes, .dtype = block->dtype};
-    st_status status = st_quantiles_check(all->context, &request, &request /* any input: the chunks come next */, all->q, block->values);
+    st_status status = st_group_quantiles_check(all->context, &request, &request /* any input: chunks come next */, all->q, block->values);
     if (status == ST_OK) status = st_keyed_rows_check(&rows, request.rows);
     if (status == ST_OK) status = check_width(&request, block);
     if (status != ST_OK) return status;
@@ -173,7 +178,7 @@ st_status st_keyed_column_quantiles(st_context *context, const st_quantile_reque
     ST_PLAIN_FLOATS;
     static const uint64_t zero = 0;
     st_stoppable call;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     if (request == NULL || request->struct_size != sizeof *request) return st_quantiles_check(context, request, NULL, q, NULL);
     if (block_count < 0) return st_fail(ST_E_ARGUMENT, "block_count is %lld; it must be at least 0", (long long)block_count);
     if (block_count > 0 && blocks == NULL) return st_fail(ST_E_ARGUMENT, "blocks is NULL");

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "base/resources.h"
+#include "engine/default_context.h"
 #include "engine/quantiles.h"
 #include "groups/grouping.h"
 #include "rank/quantile_points.h"
@@ -139,12 +140,12 @@ static st_status compute(st_context *context, const st_keyed_rows *rows, st_grou
 static st_status check_and_compute(st_context *context, const st_quantile_request *request, const st_chunk *chunks, int64_t chunk_count,
                                    const int32_t *codes, st_grouping *grouping, const double *q, void *values, int64_t *indices) {
     st_stoppable call;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     if (request == NULL || request->struct_size != sizeof *request) return st_quantiles_check(context, request, NULL, q, values);
     st_quantile_request resolved = *request;
     resolved.cols = resolved.col_stride = 1;
     resolved.row_stride = 0;
-    st_status status = st_quantiles_check(context, &resolved, &resolved /* any input: the chunks are checked below */, q, values);
+    st_status status = st_group_quantiles_check(context, &resolved, &resolved /* any input: the chunks are checked below */, q, values);
     if (status != ST_OK) return status;
     const st_resources *resources = st_resources_of(context);
     st_keyed_rows rows = {.host = &resources->host,

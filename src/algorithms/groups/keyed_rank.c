@@ -13,6 +13,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/min_max.h"
+#include "engine/default_context.h"
 #include "groups/group_methods.h"
 #include "groups/keyed_heaps.h"
 #include "groups/keyed_sort.h"
@@ -175,7 +176,7 @@ st_status st_keyed_rank(st_context *context, const st_rank_request *request, con
     ST_PLAIN_FLOATS;
     st_rank_request resolved = {.struct_size = 0};
     st_stoppable call;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     const st_resources *resources = st_resources_of(context);
     st_status status = check_request(request, resources->threads, &resolved);
     if (status != ST_OK) return status;

@@ -8,9 +8,11 @@
 #include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/min_max.h"
+#include "base/output_strides.h"
 #include "base/overlap.h"
 #include "base/request_size.h"
 #include "base/resources.h"
+#include "engine/default_context.h"
 #include "engine/scratch.h"
 #include "groups/keyed_sort.h"
 #include "rank/request.h"
@@ -71,6 +73,10 @@ static st_status check_arrays(const st_rankdata_request *request, const st_rank_
     st_status status = check_array(&output, ranks, &pieces[0]);
     if (status == ST_OK) status = check_array(matrix, input, &pieces[1]);
     if (status == ST_OK && request->groups != NULL) status = check_array(&groups, request->groups, &pieces[2]);
+    if (status == ST_OK)
+        status = ST_CHECK_OUTPUT_STRIDES("st_rankdata_request_init",
+                                         {"rank_row_stride", request->rank_row_stride, request->rows, request->row_stride == 0},
+                                         {"rank_col_stride", request->rank_col_stride, request->cols, request->col_stride == 0});
     if (status != ST_OK) return status;
     if (!has_distinct_ranks(request)) return st_fail(ST_E_ARGUMENT, "rank_row_stride and rank_col_stride make the rows of ranks overlap");
     return st_check_apart(pieces, 1, 3);
@@ -235,7 +241,8 @@ static st_status run(st_context *context, const st_rankdata_request *request, in
 
 st_status st_rankdata(st_context *context, const st_rankdata_request *request, const void *input, double *ranks) {
     ST_PLAIN_FLOATS;
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+    context = st_context_or_default(context);
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_rankdata_request, request) != ST_OK) return ST_E_ARGUMENT;
     const st_resources *resources = st_resources_of(context);
     st_rank_request given, matrix; /* the input and the threads follow the rules of selections */

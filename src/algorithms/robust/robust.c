@@ -9,7 +9,9 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/min_max.h"
+#include "base/output_strides.h"
 #include "base/request_size.h"
+#include "engine/default_context.h"
 #include "engine/quantiles.h"
 #include "groups/keyed_sort.h"
 #include "rank/request.h"
@@ -60,7 +62,8 @@ static st_status check_options(const st_robust_request *request) {
 
 static st_status begin_statistic(st_context *context, const st_robust_request *request, void *values, call *to) {
     static st_status (*const functions[])(const st_row_batch *) = {st_batch_mad, st_batch_iqr, st_batch_trimmed_means};
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+    context = st_context_or_default(context);
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_robust_request, request) != ST_OK || check_options(request) != ST_OK) return ST_E_ARGUMENT;
     *to = (call){.context = context, .robust = {.request = request, .q = &median, .values = values}, .run = functions[request->statistic]};
     st_quantile_request_init(&to->layout, request->rows, request->cols, 1);
@@ -75,7 +78,8 @@ static st_status begin_statistic(st_context *context, const st_robust_request *r
 }
 
 static st_status begin_weighted(st_context *context, const st_quantile_request *request, const st_robust_job *arrays, call *to) {
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+    context = st_context_or_default(context);
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_quantile_request, request) != ST_OK) return ST_E_ARGUMENT;
     if (request->method != ST_QUANTILE_INVERTED_CDF)
         return st_fail(ST_E_ARGUMENT, "method is %d; weights support only ST_QUANTILE_INVERTED_CDF", request->method);
@@ -89,6 +93,15 @@ static st_status check_weights(const call *all, int64_t rows, int64_t cols, int6
         st_input_check(all->robust.weights, ST_F64, rows, cols, row_stride, col_stride) == ST_OK)
         return ST_OK;
     return st_fail(ST_E_ARGUMENT, "weights is NULL or not aligned, or its strides reach outside the address space");
+}
+
+/* This comes before the check of quantiles, which knows neither the weights nor the names in st_robust_request. */
+static st_status check_output_strides(const call *all, int repeats_rows) {
+    const st_quantile_request *layout = &all->layout;
+    if (all->robust.request != NULL)
+        return ST_CHECK_OUTPUT_STRIDES("st_robust_request_init", {"value_stride", layout->value_row_stride, layout->rows, repeats_rows});
+    return ST_CHECK_OUTPUT_STRIDES("st_quantile_request_init", {"value_row_stride", layout->value_row_stride, layout->rows, repeats_rows},
+                                   {"value_stride", layout->value_stride, layout->count, 0});
 }
 
 /* ---- Running ---- */
@@ -136,7 +149,8 @@ static st_status reject_nan(const call *all, const char *input) {
 
 static st_status run_on_matrix(call *all, const void *input, int64_t weight_row_stride, int64_t weight_col_stride) {
     const st_quantile_request *layout = &all->layout;
-    st_status status = st_quantiles_check(all->context, layout, input, all->robust.q, all->robust.values);
+    st_status status = check_output_strides(all, layout->row_stride == 0 && weight_row_stride == 0);
+    if (status == ST_OK) status = st_quantiles_check(all->context, layout, input, all->robust.q, all->robust.values);
     if (status != ST_OK || layout->rows == 0 || layout->count == 0) return status;
     status = st_input_check(input, layout->dtype, layout->rows, layout->cols, layout->row_stride, layout->col_stride);
     if (status == ST_OK) status = check_weights(all, layout->rows, layout->cols, weight_row_stride, weight_col_stride);
@@ -197,7 +211,8 @@ static st_status run_on_keys(call *all, const st_chunk *chunks, int64_t chunk_co
                           .codes = codes,
                           .dtype = layout->dtype,
                           .rejects_nan = layout->nan == ST_QUANTILE_NAN_REFUSED};
-    st_status status = st_quantiles_check(all->context, layout, layout /* any input */, all->robust.q, all->robust.values);
+    st_status status = check_output_strides(all, 0);
+    if (status == ST_OK) status = st_quantiles_check(all->context, layout, layout /* any input */, all->robust.q, all->robust.values);
     if (status == ST_OK) status = st_keyed_rows_check(&rows, layout->rows);
     if (status != ST_OK || layout->rows == 0 || layout->count == 0) return status;
     if ((status = check_weights(all, 1, rows.count, 0, 1)) != ST_OK) return status;

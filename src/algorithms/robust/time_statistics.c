@@ -17,7 +17,9 @@
 #include "base/fp_env.h"
 #include "base/invariant.h"
 #include "base/memory.h"
+#include "base/output_strides.h"
 #include "cpu/quantiles/sample_select.h"
+#include "engine/default_context.h"
 #include "engine/quantiles.h"
 #include "engine/statistic_methods.h"
 #include "groups/keyed_sort.h"
@@ -416,7 +418,8 @@ static st_status compute(time_job *job) {
 static st_status begin(st_context *context, const st_time_request *request, time_job *job) {
     static const double halves[] = {0.5, 0.5, 0.5};
     static const int64_t point_counts[] = {[ST_TIME_MAD] = 1, [ST_TIME_IQR] = 2, [ST_TIME_TRIMMED_MEAN] = 3};
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+    context = st_context_or_default(context);
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (request->struct_size != sizeof *request)
         return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; set it to sizeof(st_time_request)", request->struct_size);
     if (request->statistic < ST_TIME_QUANTILES || request->statistic > ST_TIME_TRIMMED_MEAN)
@@ -438,8 +441,11 @@ static st_status begin(st_context *context, const st_time_request *request, time
     return ST_OK;
 }
 
-static st_status check_as_quantiles(const time_job *job, const void *input) {
+static st_status check_as_quantiles(const time_job *job, const void *input, int repeats_rows) {
     const st_time_request *request = &job->request;
+    if (ST_CHECK_OUTPUT_STRIDES(NULL, {"value_row_stride", request->value_row_stride, request->rows, repeats_rows},
+                                {"value_stride", request->value_stride, request->count, 0}) != ST_OK)
+        return ST_E_ARGUMENT;
     st_quantile_request layout;
     st_quantile_request_init(&layout, request->rows, request->cols, request->count);
     layout.dtype = ST_I64;
@@ -462,7 +468,7 @@ st_status st_time_statistic(st_context *context, const st_time_request *request,
     time_job job = {.input = input, .has_overflowed = &has_overflowed};
     job.values = values;
     st_status status = begin(context, request, &job);
-    if (status == ST_OK) status = check_as_quantiles(&job, input);
+    if (status == ST_OK) status = check_as_quantiles(&job, input, request->row_stride == 0);
     if (status != ST_OK || job.request.rows == 0 || job.request.count == 0) return status;
     status = st_input_check(input, ST_I64, request->rows, request->cols, request->row_stride, request->col_stride);
     if (status != ST_OK) return status;
@@ -489,7 +495,7 @@ st_status st_keyed_time_statistic(st_context *context, const st_time_request *re
                           .codes = codes,
                           .dtype = ST_I64,
                           .rejects_nan = job.request.nan == ST_QUANTILE_NAN_REFUSED};
-    status = check_as_quantiles(&job, &job /* any input: the chunks are checked next */);
+    status = check_as_quantiles(&job, &job /* any input: the chunks are checked next */, 0);
     if (status == ST_OK) status = st_keyed_rows_check(&rows, job.request.rows);
     if (status != ST_OK || job.request.rows == 0 || job.request.count == 0) return status;
     st_stoppable call;

@@ -6,6 +6,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/request_size.h"
+#include "engine/default_context.h"
 #include "rank/element_number.h"
 #include "rolling/moving_job.h"
 #include "rolling/rolling_checks.h"
@@ -156,11 +157,12 @@ static st_rolling_request rolling_request_of(const st_moving_request *request, i
 /* The job has its statistic, options, arrays and result dtype. */
 static st_status run(st_context *context, const st_moving_request *request, int32_t method, int64_t count, st_moving_job *job) {
     st_rolling_job *rolling = &job->rolling;
-    rolling->resources = st_resources_of(context);
+    rolling->resources = st_resources_of(st_context_or_default(context));
     rolling->request = rolling_request_of(request, method, count);
     rolling->request.min_count = st_rolling_min(st_rolling_max(request->min_count, 1), INT32_MAX);
     rolling->outputs = request->windows;
     st_status status = st_rolling_check_request(rolling);
+    if (status == ST_OK) status = st_rolling_check_strides(&rolling->request, request->windows, "st_moving_request_init");
     if (status != ST_OK || request->rows == 0 || request->windows == 0 || count == 0) return status;
     if ((status = check_arrays(rolling, request)) != ST_OK) return status;
     st_stoppable call;
@@ -171,8 +173,8 @@ static st_status run(st_context *context, const st_moving_request *request, int3
     return st_stoppable_end(&call, status);
 }
 
-static st_status check_call(const st_context *context, const st_moving_request *request) {
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+static st_status check_call(const st_moving_request *request) {
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_moving_request, request) != ST_OK) return ST_E_ARGUMENT;
     return check_windows(request);
 }
@@ -186,7 +188,7 @@ static int is_rolling_request(const st_moving_request *request) {
 st_status st_moving_quantiles(st_context *context, const st_moving_request *request, const void *input, int32_t method, const double *q,
                               int64_t count, void *values) {
     ST_PLAIN_FLOATS;
-    const st_status status = check_call(context, request);
+    const st_status status = check_call(request);
     if (status != ST_OK) return status;
     const int rounds_as_pandas = method >= ST_PANDAS_ROUNDING && st_quantile_method_name(method - ST_PANDAS_ROUNDING) != NULL;
     if (rounds_as_pandas) {
@@ -194,6 +196,7 @@ st_status st_moving_quantiles(st_context *context, const st_moving_request *requ
         method -= ST_PANDAS_ROUNDING;
     } else if (is_rolling_request(request)) {
         const st_rolling_request rolling = rolling_request_of(request, method, count);
+        if (st_rolling_check_strides(&rolling, request->cols, "st_moving_request_init") != ST_OK) return ST_E_ARGUMENT;
         return st_rolling_quantiles(context, &rolling, input, q, values);
     }
     st_moving_job job = {.rolling = {.result = st_quantile_dtype(request->dtype, method), .input = input, .q = q, .values = values},
@@ -205,7 +208,7 @@ st_status st_moving_quantiles(st_context *context, const st_moving_request *requ
 st_status st_moving_time_quantiles(st_context *context, const st_moving_request *request, const int64_t *input, int32_t method,
                                    const double *q, int64_t count, int64_t *values) {
     ST_PLAIN_FLOATS;
-    const st_status status = check_call(context, request);
+    const st_status status = check_call(request);
     if (status != ST_OK) return status;
     if (request->dtype != ST_I64) return st_fail(ST_E_ARGUMENT, "dtype is %d; times require ST_I64", request->dtype);
     st_moving_job job = {.rolling = {.result = ST_I64, .input = (const char *)input, .q = q}, .statistic = &st_time_quantile_statistic};
@@ -218,7 +221,7 @@ static const double median = 0.5;
 
 st_status st_moving_mads(st_context *context, const st_moving_request *request, const void *input, double scale, void *values) {
     ST_PLAIN_FLOATS;
-    const st_status status = check_call(context, request);
+    const st_status status = check_call(request);
     if (status != ST_OK) return status;
     if (!(scale > 0) || isinf(scale)) return st_fail(ST_E_ARGUMENT, "scale is %g; it must be positive and finite", scale);
     st_moving_job job = {
@@ -231,7 +234,7 @@ st_status st_moving_mads(st_context *context, const st_moving_request *request, 
 st_status st_moving_ranks(st_context *context, const st_moving_request *request, const void *input, int32_t ties, int32_t descending,
                           int32_t as_fraction, double *values) {
     ST_PLAIN_FLOATS;
-    st_status status = check_call(context, request);
+    st_status status = check_call(request);
     if (status == ST_OK) status = check_flag("descending", descending);
     if (status == ST_OK) status = check_flag("as_fraction", as_fraction);
     if (status != ST_OK) return status;

@@ -3,6 +3,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/request_size.h"
+#include "engine/default_context.h"
 #include "rank/element_number.h"
 #include "rolling/moving_job.h"
 #include "rolling/rolling_checks.h"
@@ -49,7 +50,8 @@ static st_status place_windows(st_moving_job *job) {
 
 st_status st_rolling_quantiles(st_context *context, const st_rolling_request *request, const void *input, const double *q, void *values) {
     ST_PLAIN_FLOATS;
-    if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
+    context = st_context_or_default(context);
+    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_rolling_request, request) != ST_OK) return ST_E_ARGUMENT;
     st_moving_job job = {.rolling = {.resources = st_resources_of(context),
                                      .request = *request,
@@ -61,6 +63,7 @@ st_status st_rolling_quantiles(st_context *context, const st_rolling_request *re
     job.rolling.result = st_quantile_dtype(request->dtype, request->method);
     st_status status = st_rolling_check_request(&job.rolling);
     if (status == ST_OK) status = check_options(request);
+    if (status == ST_OK) status = st_rolling_check_strides(request, request->cols, "st_rolling_request_init");
     if (status != ST_OK || request->rows == 0 || request->cols == 0 || request->count == 0) return status;
     status = st_rolling_check_arrays(&job.rolling, NULL, 0);
     if (status == ST_OK) status = place_windows(&job);

@@ -3,6 +3,7 @@
 #include "rolling/rolling_checks.h"
 
 #include "base/checked.h"
+#include "base/output_strides.h"
 #include "rank/request.h"
 
 /* A second thread pays for its wake-up from this many elements on. */
@@ -36,6 +37,12 @@ st_status st_rolling_check_request(st_rolling_job *job) {
     const int is_small = st_multiply_i64(request->rows, st_rolling_max(request->cols, job->outputs), &work) && work < MIN_SHARED;
     request->threads = is_small ? 1 : resolved.threads;
     return ST_OK;
+}
+
+st_status st_rolling_check_strides(const st_rolling_request *request, int64_t windows, const char *init) {
+    return ST_CHECK_OUTPUT_STRIDES(init, {"value_row_stride", request->value_row_stride, request->rows, request->row_stride == 0},
+                                   {"value_col_stride", request->value_col_stride, windows, request->col_stride == 0},
+                                   {"value_stride", request->value_stride, request->count, 0});
 }
 
 /* Computes the bytes that the output spans. Returns 0 if they, or the number of results, overflow. */

@@ -9,6 +9,9 @@
 /* Checks the request, except for the fields that place windows and min_count. Sets the job's element sizes and threads. */
 st_status st_rolling_check_request(st_rolling_job *job);
 
+/* Checks that no output stride of 0 loses results. `init` names the function that initializes the caller's request. */
+st_status st_rolling_check_strides(const st_rolling_request *request, int64_t windows, const char *init);
+
 /* Checks the pointers and quantiles of a job that has outputs, and that these overlap neither its input nor the `count` others. */
 st_status st_rolling_check_arrays(const st_rolling_job *job, const st_piece *others, int count);
 

@@ -113,9 +113,8 @@ static st_status refuse_dtype(st_dtype dtype) {
     return st_fail(ST_E_ARGUMENT, "logits: have dtype %s; give floats", name);
 }
 
-static st_status check(const st_context *context, const st_sample_request *request, const void *logits, const void *out, const char *name) {
+static st_status check(const st_sample_request *request, const void *logits, const void *out, const char *name) {
     int64_t down, across, reach;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL; st_context_create makes one");
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_sample_request, request) != ST_OK) return ST_E_ARGUMENT;
     if (!st_is_float(request->dtype)) return refuse_dtype(request->dtype);
@@ -306,7 +305,7 @@ st_status st_sample_changed(st_context *context, const st_sample_request *reques
                             int64_t *tokens, double *log_probabilities) {
     ST_PLAIN_FLOATS;
     struct call call = {.context = context, .request = request, .logits = logits, .tokens = tokens, .numbers = log_probabilities};
-    st_status status = check(context, request, logits, tokens, "tokens");
+    st_status status = check(request, logits, tokens, "tokens");
     if (status == ST_OK) status = read_changes(request, changes, &call.changes);
     if (status != ST_OK || request->rows == 0) return status;
     call.resources = st_resources_of(context);
@@ -348,7 +347,7 @@ st_status st_candidates_changed(st_context *context, const st_sample_request *re
                                 int64_t *counts, int64_t *tokens, double *probabilities, int64_t capacity) {
     ST_PLAIN_FLOATS;
     struct call call = {.context = context, .request = request, .logits = logits};
-    st_status status = check(context, request, logits, counts, "counts");
+    st_status status = check(request, logits, counts, "counts");
     if (status == ST_OK && ((tokens == NULL) != (probabilities == NULL) || capacity < 0 || (tokens == NULL && capacity > 0)))
         status = st_fail(ST_E_ARGUMENT, "tokens, probabilities and capacity do not fit together; give all three, or NULL, NULL and 0");
     if (status == ST_OK) status = read_changes(request, changes, &call.changes);
@@ -385,7 +384,7 @@ st_status st_log_probabilities(st_context *context, const st_sample_request *req
     own = *request;
     own.sampling = &sampling;
     own.is_for_each = 0;
-    st_status status = check(context, &own, logits, log_probabilities, "log_probabilities");
+    st_status status = check(&own, logits, log_probabilities, "log_probabilities");
     if (status != ST_OK || own.rows == 0 || each == 0) return status;
     if (each < 0 || !st_multiply_i64(own.rows, each, &count)) return st_fail(ST_E_ARGUMENT, "each is %lld", (long long)each);
     status = check_tokens("tokens", tokens, count, -1, 0, own.cols);

@@ -8,6 +8,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/resources.h"
+#include "engine/default_context.h"
 #include "engine/scratch.h"
 #include "sparse/csr.h"
 #include "sparse/product_kernels.h"
@@ -135,7 +136,7 @@ static st_status check_product(const st_csr *a, const st_csr *b, int64_t k, doub
 st_status st_sparse_product_topk(st_context *context, const st_csr *a, const st_csr *b, int64_t k, double threshold, void *values,
                                  int64_t *columns) {
     ST_PLAIN_FLOATS;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     const st_status status = check_product(a, b, k, threshold, values, columns);
     if (status != ST_OK || a->rows == 0 || k == 0) return status;
     st_product product = {.a = *a, .b = *b, .k = k, .threshold = threshold, .values = values, .columns = columns};

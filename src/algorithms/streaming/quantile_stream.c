@@ -81,7 +81,7 @@ st_status st_quantile_stream_open(st_context *context, const st_quantile_stream_
     ST_PLAIN_FLOATS;
     st_quantile_stream_options own;
     if (stream != NULL) *stream = NULL;
-    if (context == NULL || options == NULL || stream == NULL) return st_fail(ST_E_ARGUMENT, "context, options or stream is NULL");
+    if (options == NULL || stream == NULL) return st_fail(ST_E_ARGUMENT, "options or stream is NULL");
     st_status status = ST_SIZED_READ(st_quantile_stream_options, &own, options, "options");
     if (status == ST_OK) status = check_options(&own);
     if (status != ST_OK) return status;

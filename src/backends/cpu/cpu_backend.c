@@ -107,10 +107,7 @@ static void cpu_close(void *self) {
     st_release(&host, cpu, sizeof *cpu);
 }
 
-st_status st_cpu_backend_open(const st_host *host, const st_processor *processor, st_backend *backend) {
-    struct cpu *cpu = st_allocate_zeroed(host, sizeof *cpu);
-    if (cpu == NULL) return st_fail(ST_E_MEMORY, "no memory for the CPU backend");
-    cpu->host = *host;
+static void fill_backend(struct cpu *cpu, const st_processor *processor, st_backend *backend) {
     cpu->processor = *processor;
     st_cpu_kernels_fill(processor->isas, &cpu->table);
     cpu->pickers = st_pickers_of(processor->isas);
@@ -128,9 +125,21 @@ st_status st_cpu_backend_open(const st_host *host, const st_processor *processor
                             .normalise = cpu_normalise,
                             .workspace = cpu_workspace,
                             .run = cpu_run,
-                            .band = cpu_band,
-                            .close = cpu_close};
+                            .band = cpu_band};
+}
+
+st_status st_cpu_backend_open(const st_host *host, const st_processor *processor, st_backend *backend) {
+    struct cpu *cpu = st_allocate_zeroed(host, sizeof *cpu);
+    if (cpu == NULL) return st_fail(ST_E_MEMORY, "no memory for the CPU backend");
+    cpu->host = *host;
+    fill_backend(cpu, processor, backend);
+    backend->close = cpu_close;
     return ST_OK;
+}
+
+void st_cpu_backend_open_default(const st_processor *processor, st_backend *backend) {
+    static struct cpu cpu;
+    fill_backend(&cpu, processor, backend);
 }
 
 st_scanner st_cpu_scanner(const st_backend *backend) {

@@ -16,6 +16,9 @@
 /* Fills *backend for a processor (its disabled instruction sets already removed); backend->close frees it. ST_E_MEMORY. */
 st_status st_cpu_backend_open(const st_host *host, const st_processor *processor, st_backend *backend);
 
+/* The same in static storage, for the default context. Call it only once, and never close the backend. */
+void st_cpu_backend_open_default(const st_processor *processor, st_backend *backend);
+
 /* A conservative Choice for a resolved request on CPU caps, with no measurement: what the fallback chooser proposes. */
 void st_cpu_fallback(const st_rank_request *request, const st_device_caps *caps, st_choice *choice);
 

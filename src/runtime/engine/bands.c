@@ -7,6 +7,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "engine/default_context.h"
 #include "engine/planning.h"
 #include "rank/request.h"
 
@@ -83,7 +84,7 @@ st_status st_band_compact(st_context *context, const st_band_request *request, c
     st_band_buffers checked;
     st_stoppable call;
     int32_t position = 0;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     st_status status = st_band_check(request, buffers, context->resources.threads, &resolved, &checked);
     if (status != ST_OK) return status;
     const int automatic = resolved.device == NULL || strcmp(resolved.device, "auto") == 0;

@@ -2,7 +2,9 @@
 /* chosen_plans.c - plans from rules and tables, from a caller's Choice, or from the fallback. */
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "engine/default_context.h"
 #include "engine/planning.h"
+#include "engine/tuned_results.h"
 #include "plan/fallback.h"
 
 st_sources st_own_sources_of(const st_context *context, int32_t position) {
@@ -23,6 +25,7 @@ st_sources st_sources_of(const st_context *context, int32_t position) {
 st_status st_target_decide(const st_context *context, const st_target *target, st_plan *plan) {
     st_sources sources = st_sources_of(context, target->position);
     sources.has_lengths = target->has_lengths;
+    if (ST_HAS_TUNED_RESULTS) sources.table = st_view_for(context, target);
     return st_decide(&context->registry.items[target->position], &target->caps, &target->request, &sources, NULL, plan, NULL);
 }
 
@@ -33,6 +36,7 @@ st_status st_plan_with_choice(st_context *context, const st_rank_request *reques
     st_plan made;
     if (plan == NULL) return st_fail(ST_E_ARGUMENT, "plan is NULL");
     if (choice == NULL) return st_fail(ST_E_ARGUMENT, "choice is NULL");
+    context = st_context_or_default(context);
     st_status status = st_target_find(context, request, device, NULL, &target);
     if (status != ST_OK) return status;
     const st_sources sources = st_sources_of(context, target.position);
@@ -60,6 +64,7 @@ st_status st_rank_candidates(st_context *context, const st_rank_request *request
     if (capacity < 0) return st_fail(ST_E_ARGUMENT, "capacity is %d; it must be at least 0", capacity);
     if (choices == NULL && capacity > 0)
         return st_fail(ST_E_ARGUMENT, "choices is NULL but capacity is %d; use capacity 0 to count", capacity);
+    context = st_context_or_default(context);
     const st_status status = st_target_find(context, request, device, NULL, &target);
     if (status != ST_OK) return status;
     const st_backend *backend = &context->registry.items[target.position].backend;

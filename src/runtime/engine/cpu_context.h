@@ -8,6 +8,7 @@
 #ifndef ST_ENGINE_CPU_CONTEXT_H
 #define ST_ENGINE_CPU_CONTEXT_H
 
+#include "engine/default_context.h"
 #include "engine/online_tuning.h"
 #include "engine/planning.h"
 #include "gpu/window_run.h"
@@ -26,8 +27,5 @@ typedef struct st_extensions {
 
 /* Allocates a context with its threads, plan cache and CPU backend. The caller sets the rest. ST_E_ARGUMENT, ST_E_MEMORY. */
 st_status st_context_open_cpu(const st_host *host, const st_settings *settings, st_context **context);
-
-/* Replaces NULL by the default context, which has one thread and reads no environment. Thread-safe. ST_E_MEMORY. */
-st_status st_context_or_default(st_context **context);
 
 #endif

@@ -43,6 +43,7 @@ st_status st_rank_workspace(st_context *context, const st_plan *plan, uint64_t *
     int32_t position;
     size_t wanted = 0;
     if (bytes == NULL) return st_fail(ST_E_ARGUMENT, "bytes is NULL");
+    context = st_context_or_default(context);
     st_status status = st_plan_revise(context, plan, &revised, &position);
     if (status == ST_OK) status = scratch_bytes(context, &context->registry.items[position], &revised, ST_WORKSPACE_ASKED, &wanted);
     if (status == ST_OK) *bytes = wanted;
@@ -135,6 +136,7 @@ st_status st_execute_rank(st_context *context, const st_plan *plan, const st_ran
     st_plan revised;
     int32_t position;
     uint64_t wanted;
+    context = st_context_or_default(context);
     const st_status status = st_last_plan_revise(context, plan, &revised, &position, &wanted);
     return status == ST_OK ? execute(context, &revised, position, wanted, buffers) : status;
 }
@@ -144,8 +146,8 @@ st_status st_rank(st_context *context, const st_rank_request *request, const st_
     st_plan plan;
     int32_t position = 0;
     uint64_t wanted = ST_WORKSPACE_ASKED;
-    st_status status = st_context_or_default(&context);
-    if (status == ST_OK) status = st_request_plan(context, request, NULL, NULL, &plan, &position, &wanted);
+    context = st_context_or_default(context);
+    st_status status = st_request_plan(context, request, NULL, NULL, &plan, &position, &wanted);
     if (status == ST_OK) status = st_selection_check(plan.request.kind);
     return status == ST_OK ? execute(context, &plan, position, wanted, buffers) : status;
 }

@@ -8,8 +8,10 @@
 #include "base/memory.h"
 #include "base/struct_compat.h"
 #include "device/gpu_substitutes.h"
+#include "engine/default_context.h"
 #include "engine/online_tuning.h"
 #include "engine/planning.h"
+#include "engine/tuned_results.h"
 #include "plan/explain.h"
 #include "plan/skipped_rules.h"
 #include "spiraltorch/plan.h"
@@ -34,10 +36,11 @@ static st_status look(const st_context *context, const st_rank_request *request,
     if ((status = st_target_find(context, request, own.device, own.caps, &scene->target)) != ST_OK) return status;
     scene->device = &context->registry.items[scene->target.position];
     scene->sources = st_sources_of(context, scene->target.position);
-    scene->sources.has_lengths = own.has_lengths != 0;
+    scene->sources.has_lengths = scene->target.has_lengths = own.has_lengths != 0;
     st_rank_request *resolved = &scene->target.request;
     scene->is_for_gpu_tensors = own.for_tensors != 0 && st_is_gpu(scene->target.caps.backend) && resolved->kind <= ST_WINDOW;
     if (scene->is_for_gpu_tensors) st_gpu_request_of_tensor(resolved);
+    if (ST_HAS_TUNED_RESULTS) scene->sources.table = st_view_for(context, &scene->target);
     status = st_device_key(scene->device, &scene->target.caps, NULL, scene->identity);
     if (own.identity == NULL || (status == ST_OK && strcmp(own.identity, scene->identity) == 0)) return status;
     /* Only another device's identity goes into the sources: with one, a plan does not hear what machines of this kind found. */
@@ -78,6 +81,7 @@ st_status st_plan_identity(st_context *context, const st_rank_request *request, 
     ST_PLAIN_FLOATS;
     struct scene scene;
     if (text == NULL) return st_fail(ST_E_ARGUMENT, "text is NULL");
+    context = st_context_or_default(context);
     const st_status status = look(context, request, place, &scene);
     if (status == ST_OK) memcpy(text, scene.identity, sizeof scene.identity);
     return status;
@@ -88,6 +92,7 @@ st_status st_plan_for(st_context *context, const st_rank_request *request, const
     struct scene scene;
     st_plan made;
     if (plan == NULL) return st_fail(ST_E_ARGUMENT, "plan is NULL");
+    context = st_context_or_default(context);
     st_status status = look(context, request, place, &scene);
     if (status == ST_OK) status = decide_current(context, &scene, &made, NULL);
     if (status != ST_OK) return status;
@@ -107,6 +112,7 @@ st_status st_plan_explain_for(st_context *context, const st_rank_request *reques
     st_status status;
     st_text_page page;
     if ((status = st_text_page_start(&page, text, capacity, length)) != ST_OK) return status;
+    context = st_context_or_default(context);
     if ((status = look(context, request, place, &scene)) != ST_OK) return status;
     if ((status = decide_current(context, &scene, &plan, &decision)) != ST_OK) return status;
     for (int32_t i = 0; i < context->rules.note_count; i++) st_note(&decision, "%s", context->rules.notes[i]);
@@ -114,7 +120,7 @@ st_status st_plan_explain_for(st_context *context, const st_rank_request *reques
     if (context->rules.passed_over[0] != '\0') st_note(&decision, "%s", context->rules.passed_over);
 #if !defined(ST_BROWSER) && !defined(ST_WITHOUT_GPU)
     const st_automatic *automatic = &context->automatic;
-    if (scene.target.automatic && !automatic->order.are_named && !st_automatic_uses_gpus(automatic))
+    if (scene.target.automatic && !context->is_default && !automatic->order.are_named && !st_automatic_uses_gpus(automatic))
         decision.auto_status = "considers no GPU until 'spiraltorch check' passes on one, or ST_DEVICE_AUTO_PRIORITIES names one";
 #endif
     st_note_unheard(scene.device, &plan, &scene.sources, &decision);
@@ -139,6 +145,7 @@ st_status st_plan_rules_cost(st_context *context, const st_rank_request *request
     st_decision decision;
     st_rules_cost own = {.struct_size = sizeof own, .factor = 1};
     if (cost == NULL) return st_fail(ST_E_ARGUMENT, "cost is NULL");
+    context = st_context_or_default(context);
     st_status status = ST_SIZED_CHECK(st_rules_cost, cost, "cost");
     if (status == ST_OK) status = look(context, request, place, &scene);
     if (status == ST_OK) status = decide(&scene, &plan, &decision);
@@ -189,6 +196,7 @@ st_status st_plan_families(st_context *context, const st_rank_request *request, 
     if (capacity < 0) return st_fail(ST_E_ARGUMENT, "capacity is %d; it must be at least 0", capacity);
     if (families == NULL && capacity > 0)
         return st_fail(ST_E_ARGUMENT, "families is NULL but capacity is %d; use capacity 0 to count", capacity);
+    context = st_context_or_default(context);
     const st_status status = look(context, request, place, &scene);
     if (status != ST_OK) return status;
     const st_host *host = &context->resources.host;

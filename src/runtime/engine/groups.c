@@ -14,6 +14,7 @@
 #include "base/overlap.h"
 #include "base/struct_compat.h"
 #include "cpu/cpu_backend.h"
+#include "engine/default_context.h"
 #include "engine/quantiles.h"
 #include "engine/short_groups.h"
 #include "engine/statistic_methods.h"
@@ -230,7 +231,7 @@ st_status st_group_rank(st_context *context, const st_rank_request *request, con
     st_rank_buffers checked = {.struct_size = 0};
     st_stoppable call;
     extent all;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     if (request == NULL || request->struct_size != sizeof *request)
         return st_request_check(request, 1, &resolved); /* which says what is wrong */
     st_status status = measure(request->rows, offsets, &all);
@@ -277,7 +278,7 @@ static st_status check_quantiles(const st_context *context, const st_quantile_re
     resolved->row_stride = 0;
     resolved->device = NULL;
     if (all->rows.end == 0) input = all->rows.offsets; /* nothing is read */
-    const st_status status = st_quantiles_check(context, resolved, input, q, values);
+    const st_status status = st_group_quantiles_check(context, resolved, input, q, values);
     if (status != ST_OK) return status;
     const st_rank_request whole = {.dtype = request->dtype, .rows = 1, .cols = all->rows.end, .col_stride = request->col_stride};
     int64_t low, high;
@@ -294,7 +295,7 @@ st_status st_group_quantiles(st_context *context, const st_quantile_request *req
     st_quantile_request resolved;
     extent all;
     size_t bytes;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     if (request == NULL || request->struct_size != sizeof *request) return st_quantiles_check(context, request, input, q, values);
     st_status status = measure(request->rows, offsets, &all);
     if (status == ST_OK) status = check_quantiles(context, request, &all, input, q, values, &resolved);

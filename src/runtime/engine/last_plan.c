@@ -39,7 +39,7 @@ static int is_last(const st_context *context, const st_plan *plan) {
 }
 
 st_status st_last_plan_revise(const st_context *context, const st_plan *plan, st_plan *revised, int32_t *position, uint64_t *workspace) {
-    if (context == NULL || plan == NULL) return st_plan_revise(context, plan, revised, position); /* which refuses them */
+    if (plan == NULL) return st_plan_revise(context, plan, revised, position); /* which refuses it */
     if (is_last(context, plan)) {
         *revised = last.revised;
         revised->source = plan->source;

@@ -160,7 +160,7 @@ st_status st_order_statistics(st_context *context, const st_order_statistics_req
                               void *values) {
     ST_PLAIN_FLOATS;
     st_order_statistics_request resolved;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     const st_status status = st_order_statistics_check(request, input, ranks, values, context->resources.threads, &resolved);
     if (status != ST_OK || resolved.rows == 0 || resolved.count == 0) return status;
     st_statistic_job job = st_order_statistics_job(&resolved, input, ranks, values);

@@ -18,7 +18,7 @@ static void run_task(void *argument, int64_t item, int32_t worker) {
 
 st_status st_parallel_for(st_context *context, int64_t tasks, void (*task)(void *argument, int64_t i), void *argument) {
     ST_PLAIN_FLOATS;
-    if (context == NULL || task == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "task");
+    if (task == NULL) return st_fail(ST_E_ARGUMENT, "task is NULL");
     if (tasks < 0) return st_fail(ST_E_ARGUMENT, "tasks is %lld; give 0 or more", (long long)tasks);
     loop body = {task, argument};
     st_resources_run(st_resources_of(context), tasks, run_task, &body);

@@ -7,6 +7,7 @@
 #include "base/fp_env.h"
 #include "cpu/cpu_backend.h"
 #include "engine/context_state.h"
+#include "engine/default_context.h"
 #include "rank/request.h"
 #include "rank/streaming.h"
 
@@ -14,7 +15,7 @@ static const st_backend *cpu_of(const st_context *context) { return &context->re
 
 st_status st_stream_open(st_context *context, const st_stream_options *options, st_stream **stream) {
     ST_PLAIN_FLOATS;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     if (stream == NULL) return st_fail(ST_E_ARGUMENT, "stream is NULL; give the address of a pointer");
     *stream = NULL;
     const st_status status = st_stream_check(options);
@@ -35,7 +36,7 @@ static st_status open_passes(st_context *context, const st_stream_options *optio
 
 st_status st_passes_open(st_context *context, const st_stream_options *options, int64_t candidates, st_passes **passes) {
     ST_PLAIN_FLOATS;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     if (passes == NULL) return st_fail(ST_E_ARGUMENT, "passes is NULL; give the address of a pointer");
     *passes = NULL;
     const st_status status = st_stream_check(options);
@@ -48,7 +49,7 @@ st_status st_passes_open_part(st_context *context, const st_stream_options *opti
                               int64_t count, int64_t candidates, st_passes **passes) {
     ST_PLAIN_FLOATS;
     int64_t end;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     if (passes == NULL) return st_fail(ST_E_ARGUMENT, "passes is NULL; give the address of a pointer");
     *passes = NULL;
     const st_status status = st_stream_check(options);
@@ -66,7 +67,7 @@ st_status st_passes_open_part(st_context *context, const st_stream_options *opti
 
 st_status st_rank_merge(st_context *context, const st_merge_request *request, void *values, int64_t *indices) {
     ST_PLAIN_FLOATS;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    context = st_context_or_default(context);
     st_merge_request checked;
     const st_status status = st_merge_check(request, values, indices, &checked);
     if (status != ST_OK || checked.k == 0) return status;

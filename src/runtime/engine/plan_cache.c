@@ -79,6 +79,11 @@ void st_plan_cache_destroy(st_plan_cache *cache) {
     st_release(&host, cache, sizeof *cache);
 }
 
+st_plan_cache *st_default_plan_cache(void) {
+    static st_plan_cache cache;
+    return &cache;
+}
+
 /* 1 where the slot holds the key now, untouched by writers while it was read; version 0 is an empty slot. */
 static int read_slot(const struct slot *slot, const st_plan_key *key, uint64_t answer[ANSWER_WORDS]) {
     const uint64_t version = atomic_load_explicit(&slot->version, memory_order_acquire);

@@ -32,6 +32,9 @@ typedef struct st_plan_answer {
 st_status st_plan_cache_create(const st_host *host, st_plan_cache **cache);
 void st_plan_cache_destroy(st_plan_cache *cache);
 
+/* The default context's cache, in static storage. It is never destroyed. */
+st_plan_cache *st_default_plan_cache(void);
+
 /* 1 and the answer where the key is there. Never waits. Thread-safe. */
 int st_plan_cache_find(const st_plan_cache *cache, const st_plan_key *key, st_plan_answer *answer);
 

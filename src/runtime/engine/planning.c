@@ -9,6 +9,7 @@
 #include "device/caps.h"
 #include "device/choice_fields.h"
 #include "engine/cpu_context.h"
+#include "engine/tuned_results.h"
 #include "rank/request.h"
 
 uint64_t st_plan_workspace(const st_context *context, const st_registered *registered, const st_plan *plan) {
@@ -24,6 +25,7 @@ st_status st_target_plan(const st_context *context, const st_target *target, st_
     /* Beside the element's type, which is a small number: plans from before other machines were heard are not found again. */
     if (context->learner != NULL) key.words[0] ^= (uint64_t)(atomic_load_explicit(&context->extensions->wishes(context->learner)->edition, memory_order_relaxed) & 0xffffff) << 8;
     key.words[0] ^= (uint64_t)target->has_lengths << 7;
+    key.words[0] ^= (uint64_t)st_tuned_count(&context->tables) << 40; /* above the kind, which is a small number too */
     if (st_plan_cache_find(context->plans, &key, &answer)) {
         plan->struct_size = sizeof *plan;
         plan->source = answer.source;
@@ -115,7 +117,11 @@ static st_status find_device(const st_context *context, const char *device, cons
     if (caps->backend == ST_BACKEND_CALLER)
         return st_fail(ST_E_ARGUMENT, "caps.backend is ST_BACKEND_CALLER; name a registered backend's device by its id");
     /* A plan for a GPU's caps uses the tuning table and learned rules of the device that is present, if they match. */
-    if (caps->backend != ST_BACKEND_CPU && (status = st_gpus_discover(context)) != ST_OK) return status;
+    if (caps->backend != ST_BACKEND_CPU) {
+        if ((status = st_gpus_discover(context)) != ST_OK) return status;
+        if (caps->backend > context->registry.count)
+            return st_fail(ST_E_UNSUPPORTED, "caps are a GPU's, but a NULL context, and one of the source bundle, plan only for the CPU");
+    }
     target->position = caps->backend - 1;
     target->caps = *caps;
     return ST_OK;
@@ -123,7 +129,6 @@ static st_status find_device(const st_context *context, const char *device, cons
 
 st_status st_target_find(const st_context *context, const st_rank_request *request, const char *device,
                          const st_device_caps *caps, st_target *target) {
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     target->has_lengths = 0;
     st_status status = st_planned_request_check(request, context->resources.threads, &target->request);
     if (status == ST_OK) status = find_device(context, device, caps, target);
@@ -134,7 +139,6 @@ st_status st_request_plan(const st_context *context, const st_rank_request *requ
                           st_plan *plan, int32_t *position, uint64_t *workspace) {
     st_target target;
     target.has_lengths = 0;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     st_status status = st_planned_request_check(request, context->resources.threads, &target.request);
     if (status != ST_OK) return status;
     int is_planned = 0;
@@ -150,7 +154,8 @@ st_status st_request_plan(const st_context *context, const st_rank_request *requ
 }
 
 int st_plan_for_lengths(const st_context *context, int32_t position, const st_plan *plan, st_plan *tuned) {
-    const int has_results = context->tables.table != NULL || context->rules.book.learned.count > 0 || context->learner != NULL;
+    const int has_results = context->tables.table != NULL || st_tuned_count(&context->tables) > 0 ||
+                            context->rules.book.learned.count > 0 || context->learner != NULL;
     if (!has_results || plan->source == ST_SOURCE_CALLER) return 0;
     st_target target = {.request = plan->request, .position = position, .automatic = plan->automatic, .caps = plan->caps};
     if (st_target_plan(context, &target, tuned, NULL) != ST_OK || memcmp(&tuned->choice, &plan->choice, sizeof plan->choice) != 0) return 0;
@@ -164,7 +169,7 @@ st_status st_plan_request(st_context *context, const st_rank_request *request, c
     st_plan made;
     int32_t position;
     if (plan == NULL) return st_fail(ST_E_ARGUMENT, "plan is NULL");
-    const st_status status = st_request_plan(context, request, device, caps, &made, &position, NULL);
+    const st_status status = st_request_plan(st_context_or_default(context), request, device, caps, &made, &position, NULL);
     if (status == ST_OK) *plan = made;
     return status;
 }

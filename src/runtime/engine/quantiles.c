@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/output_strides.h"
 #include "base/request_size.h"
 #include "engine/cpu_context.h"
 #include "engine/quantiles.h"
@@ -178,6 +179,10 @@ static st_status check(const st_context *context, const st_quantile_request *req
         return st_fail(ST_E_ARGUMENT, "value_row_stride or value_stride is negative");
     if (request->rows == 0 || request->count == 0) return ST_OK;
     if (request->cols == 0) return st_fail(ST_E_ARGUMENT, "cols is 0; a row without elements has no quantiles");
+    if (ST_CHECK_OUTPUT_STRIDES("st_quantile_request_init",
+                                {"value_row_stride", request->value_row_stride, request->rows, request->row_stride == 0},
+                                {"value_stride", request->value_stride, request->count, 0}) != ST_OK)
+        return ST_E_ARGUMENT;
     const int64_t size = st_dtype_size(st_formula_dtype(formula, request->dtype, request->method));
     if (!st_multiply_i64(request->rows - 1, request->value_row_stride, &down) ||
         !st_multiply_i64(request->count - 1, request->value_stride, &across) || !st_add_i64(down, across, &down) ||
@@ -196,6 +201,13 @@ static st_status check(const st_context *context, const st_quantile_request *req
 st_status st_quantiles_check(const st_context *context, const st_quantile_request *request, const void *input, const double *q,
                              const void *values) {
     return check(context, request, NULL, input, q, values);
+}
+
+st_status st_group_quantiles_check(const st_context *context, const st_quantile_request *request, const void *input, const double *q,
+                                   const void *values) {
+    st_quantile_request groups = *request;
+    groups.row_stride = 1; /* groups never repeat one input */
+    return check(context, &groups, NULL, input, q, values);
 }
 
 static st_status find_rows(struct quantiles *all, const char *input, int64_t most) {
@@ -245,8 +257,8 @@ st_status st_quantiles_from_ranks(st_context *context, const st_statistic_job *j
 
 static st_status run(st_context *context, const st_quantile_request *request, const st_quantile_formula *formula, const void *input,
                      const double *q, void *values) {
-    st_status checked = st_context_or_default(&context);
-    if (checked == ST_OK) checked = check(context, request, formula, input, q, values);
+    context = st_context_or_default(context);
+    st_status checked = check(context, request, formula, input, q, values);
     if (checked != ST_OK || request->rows == 0 || request->count == 0) return checked;
     checked = st_input_check(input, request->dtype, request->rows, request->cols, request->row_stride, request->col_stride);
     if (checked != ST_OK) return checked;

@@ -10,6 +10,10 @@
 st_status st_quantiles_check(const st_context *context, const st_quantile_request *request, const void *input, const double *q,
                              const void *values);
 
+/* The same for a request whose rows are groups, so that its row_stride is ignored. It must not be NULL, and have a valid struct_size. */
+st_status st_group_quantiles_check(const st_context *context, const st_quantile_request *request, const void *input, const double *q,
+                                   const void *values);
+
 /* Whether the CPU's own kernels compute order statistics and quantiles: the CPU is the named device, or auto may use it. */
 int st_is_for_cpu(const st_context *context, const char *device);
 

@@ -29,8 +29,8 @@ st_status st_rank_axis(st_context *context, const st_rank_request *request, cons
     st_rank_request resolved;
     st_rank_buffers buffers;
     st_row_axes rows;
-    st_status status = st_context_or_default(&context);
-    if (status == ST_OK) status = st_rank_arrays_check(request, arrays, context->resources.threads, &resolved, &buffers, &rows);
+    context = st_context_or_default(context);
+    st_status status = st_rank_arrays_check(request, arrays, context->resources.threads, &resolved, &buffers, &rows);
     if (status != ST_OK || buffers.row_list_count == 0) return status;
     st_plan plan;
     status = st_plan_request(context, &resolved, "cpu", NULL, &plan);

@@ -4,6 +4,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/output_strides.h"
 #include "base/struct_compat.h"
 #include "device/gpu_rules.h"
 #include "engine/gpu_quantiles.h"
@@ -290,6 +291,8 @@ static st_status copy(st_simt_copying copying, const st_memory_place *source, co
             (copying.elements - 1) >> MAX_ELEMENT_BITS > 0)
             return st_fail(ST_E_ARGUMENT, "shape has a negative length, or over 2^%d elements", MAX_ELEMENT_BITS);
     if (copying.elements == 0) return ST_OK;
+    for (int32_t i = 0; i < axes && target_strides != NULL; i++)
+        if (ST_CHECK_OUTPUT_STRIDES(NULL, {"one of target_strides", target_strides[i], shape[i], 0}) != ST_OK) return ST_E_ARGUMENT;
     if (source == NULL || source->memory == NULL) return st_fail(ST_E_ARGUMENT, "source is NULL");
     if (target == NULL || target->memory == source->memory) return st_fail(ST_E_ARGUMENT, "target needs a memory object of its own");
     const st_memory *first = source->memory;

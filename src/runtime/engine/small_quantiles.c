@@ -119,3 +119,24 @@ int st_small_quantiles(st_isa isa, const st_quantile_request *request, const st_
     for (int64_t i = 0; i < count; i++) store_quantile(&row, &points[i], result, (char *)values + i * step);
     return 1;
 }
+
+/* Flattened, so that the steps are compiled for a contiguous row without a formula. Calls would take a quarter of the time. */
+__attribute__((flatten)) double st_small_quantile(st_isa isa, st_dtype dtype, size_t size, const void *input, size_t count, double q) {
+    small_row row;
+    point at;
+    union {
+        float narrow;
+        double wide;
+    } result;
+    ST_INVARIANT(count >= 1 && count <= ST_MAX_PICKED && size >= 4);
+    row.formula = NULL;
+    row.dtype = dtype;
+    row.size = size;
+    row.kernels = st_filter_kernels_of(st_quantile_kernels_for(isa), dtype);
+    st_quantile_place_unchecked(ST_QUANTILE_LINEAR, q, (int64_t)count, &at.below, &at.above, &at.weight);
+    load_numbers(&row, input, count, 1);
+    if (row.count < count) return (double)NAN;
+    find_keys(&row, &at, 1);
+    store_quantile(&row, &at, dtype == ST_F32 ? ST_F32 : ST_F64, &result);
+    return dtype == ST_F32 ? (double)result.narrow : result.wide;
+}

@@ -3,6 +3,8 @@
 #ifndef ST_ENGINE_SMALL_QUANTILES_H
 #define ST_ENGINE_SMALL_QUANTILES_H
 
+#include <stddef.h>
+
 #include "base/processor.h"
 #include "spiraltorch/quantile_formula.h"
 
@@ -21,5 +23,8 @@ enum { ST_MAX_SMALL_RESULTS = 2 };
  */
 int st_small_quantiles(st_isa isa, const st_quantile_request *request, const st_quantile_formula *formula, const void *input,
                        const double *q, const int64_t *ranks, void *values);
+
+/* The same for the linear quantile q of `count` contiguous elements of `size` bytes. Returns it as a double, or NaN if they have one. */
+double st_small_quantile(st_isa isa, st_dtype dtype, size_t size, const void *input, size_t count, double q);
 
 #endif

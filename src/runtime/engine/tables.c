@@ -9,6 +9,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "engine/context_state.h"
+#include "engine/tuned_results.h"
 #include "table/table_report.h"
 
 void st_tables_load(st_tables *tables, const st_host *host, const st_json_parser *parser) {
@@ -28,6 +29,7 @@ st_status st_tables_see(st_tables *tables, const st_registry *registry, int32_t 
 }
 
 void st_tables_close(st_tables *tables) {
+    if (ST_HAS_TUNED_RESULTS) st_tuned_close(tables);
     for (size_t i = 0; i < sizeof tables->views / sizeof tables->views[0]; i++) st_table_view_close(&tables->views[i]);
     st_table_close(tables->table);
     tables->table = NULL;

@@ -3,8 +3,12 @@
 #ifndef ST_ENGINE_TABLES_H
 #define ST_ENGINE_TABLES_H
 
+#include <stdatomic.h>
+
 #include "device/registry.h"
 #include "table/table.h"
+
+typedef struct st_tuned_result st_tuned_result;
 
 /* views[position] is for the device at that position of the registry, and finds nothing where no table is. */
 typedef struct st_tables {
@@ -12,6 +16,7 @@ typedef struct st_tables {
     int32_t has_built_in; /* 0: the context uses no tables, or only the one from st_context_set_table */
     char note[512];  /* why the installed table is not used; "" where it is, or where none is installed */
     st_table_view views[ST_REGISTRY_MOST];
+    _Atomic(st_tuned_result *) tuned; /* the newest; see tuned_results.h */
 } st_tables;
 
 /* Reads the installed table, by a parser; NULL: the build's own. What is wrong with it is said once, by the host's warn, and kept as the note. */

@@ -12,6 +12,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "base/show_text.h"
+#include "io/lock_file.h"
 #include "io/source.h"
 #include "io/state_folder.h"
 #include "rank/kinds.h"
@@ -311,5 +312,36 @@ st_status st_finding_store_save(const st_finding_store *store, const char *path)
         return st_whole_file_commit(&store->host, &file, size);
     }
     st_whole_file_discard(&store->host, &file);
+    return status;
+}
+
+/* ---- single results ------------------------------------------------------------------------------------------------- */
+
+st_status st_find_stored(const st_host *host, const st_survey_device *device, const st_survey_cell *cell, st_survey_finding *finding) {
+    st_finding_store store;
+    const st_status status = st_finding_store_read(host, &store);
+    const int32_t position = status == ST_OK ? st_finding_store_device(&store, device) : -1;
+    finding->n = 0;
+    for (int64_t i = 0; i < store.count; i++) {
+        if (store.items[i].device == position && same_cell(&store.items[i].finding.cell, cell)) {
+            *finding = store.items[i].finding;
+        }
+    }
+    st_finding_store_clear(&store);
+    return status == ST_E_MEMORY ? status : ST_OK;
+}
+
+st_status st_store_finding(const st_host *host, const st_survey_device *device, const st_survey_finding *finding) {
+    char path[ST_STATE_PATH_BYTES];
+    st_finding_store store = {.host = *host};
+    int lock = -1;
+    st_status status = st_state_folder_make();
+    if (status == ST_OK) status = st_state_path(ST_FINDINGS_FILE, path);
+    if (status == ST_OK) status = st_table_lock_installed(&lock);
+    if (status == ST_OK) status = st_finding_store_read(host, &store);
+    if (status == ST_OK) status = st_finding_store_add(&store, device, finding);
+    if (status == ST_OK) status = st_finding_store_save(&store, path);
+    st_finding_store_clear(&store);
+    st_lock_give(lock);
     return status;
 }

@@ -50,4 +50,13 @@ st_status st_finding_store_save(const st_finding_store *store, const char *path)
 
 void st_finding_store_clear(st_finding_store *store);
 
+/*
+ * Finds a grid point's result in the store of the configuration directory. finding->n is 0 if there is none, or the store is unreadable.
+ * Errors: ST_E_MEMORY.
+ */
+st_status st_find_stored(const st_host *host, const st_survey_device *device, const st_survey_cell *cell, st_survey_finding *finding);
+
+/* Adds a result to that store, and leaves the installed table as it is. Errors as st_survey_install. */
+st_status st_store_finding(const st_host *host, const st_survey_device *device, const st_survey_finding *finding);
+
 #endif

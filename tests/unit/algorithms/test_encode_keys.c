@@ -261,8 +261,6 @@ static void test_invalid_arguments(void **state) {
     st_key_codes result;
     make_column(VIEWS, UNIFORM, 40, 0);
     assert_true(st_encode_keys(*state, NULL, 0, NULL, NULL, &count) == ST_OK && count == 0);
-    expect_error(st_encode_keys(NULL, chunks, CHUNKS, codes, first_rows, &count), "context");
-    expect_error(st_encode_pairs(NULL, ids, 1, ids, 1, 1, codes, codes, &count), "context");
     expect_error(st_encode_keys(*state, NULL, 1, codes, first_rows, &count), "chunks is NULL");
     expect_error(st_encode_keys(*state, chunks, -1, codes, first_rows, &count), "chunk_count is -1");
     expect_error(st_encode_keys(*state, chunks, CHUNKS, codes, NULL, &count), "first_rows is NULL");

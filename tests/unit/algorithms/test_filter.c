@@ -456,7 +456,6 @@ static void test_invalid_arguments(void **state) {
     ASSERT_REJECTS(input = NULL, "input is NULL");
     ASSERT_REJECTS(values = (char *)y + 1, "aligned");
     ASSERT_REJECTS(values = x, "overlaps");
-    assert_int_equal(st_quantile_filter(NULL, &valid, x, 0.5, y), ST_E_ARGUMENT);
     assert_memory_equal(y, (float[6]){0}, sizeof y);
     valid.axes[0].extent = 0;
     assert_int_equal(st_quantile_filter(context, &valid, NULL, 0.5, NULL), ST_OK);

@@ -202,7 +202,6 @@ static void test_the_example_and_invalid_arguments(void **state) {
     assert_int_equal(st_keyed_column_quantiles(*state, &other, &valid, 1, invalid_codes, &half), ST_OK);
     other.struct_size = 4;
     expect_error(st_keyed_column_quantiles(*state, &other, NULL, 0, NULL, &half), "struct_size");
-    expect_error(st_keyed_column_quantiles(NULL, &request, &valid, 1, codes, &half), "context is NULL");
     expect_error(st_keyed_column_quantiles(*state, NULL, &valid, 1, codes, &half), "request is NULL");
     expect_error(st_keyed_column_quantiles(*state, &request, NULL, 1, codes, &half), "blocks is NULL");
     expect_error(st_keyed_column_quantiles(*state, &request, &valid, -1, codes, &half), "block_count is -1");

@@ -455,7 +455,6 @@ static void test_invalid_arguments(void **state) {
     REJECTS((void)0, st_moving_mads(context, &request, x, 0, y), "scale");
     REJECTS((void)0, st_moving_mads(context, &request, NULL, 1, y), "input is NULL");
     REJECTS((void)0, st_moving_ranks(context, &request, x, 3, 0, 0, y), "ties");
-    REJECTS((void)0, st_moving_ranks(NULL, &request, x, 0, 0, 0, y), "context");
     REJECTS((request.dtype = ST_I32, request.closed = ST_CLOSED_LEFT),
             st_moving_quantiles(context, &request, x, ST_QUANTILE_LOWER, &(double){0.5}, 1, y), "window 0 has 0 elements");
     valid.dtype = ST_I32;

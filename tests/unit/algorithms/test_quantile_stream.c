@@ -274,7 +274,6 @@ static void test_invalid_arguments(void **state) {
     int excess = 1;
     for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
         assert_int_equal(st_quantile_stream_open(contexts[0], &invalid[i], &stream), ST_E_ARGUMENT);
-    assert_int_equal(st_quantile_stream_open(NULL, invalid, &stream), ST_E_ARGUMENT);
     assert_int_equal(st_quantile_stream_finish(NULL, NULL, NULL, NULL, NULL), ST_E_ARGUMENT);
     stream = open_stream(contexts[0],
                          (st_quantile_stream_options){.dtype = ST_U8, .count = 2, .q = q, .choose_ranks = choose_ranks, .user = &excess});
@@ -306,7 +305,6 @@ static void test_streams_in_parallel_tasks(void **state) {
     for (int i = 0; i < TASKS; i++) assert_true(medians[i] == 500.0 * i);
     assert_int_equal(st_parallel_for(contexts[0], -1, stream_a_median, medians), ST_E_ARGUMENT);
     assert_int_equal(st_parallel_for(contexts[0], 1, NULL, medians), ST_E_ARGUMENT);
-    assert_int_equal(st_parallel_for(NULL, 1, stream_a_median, medians), ST_E_ARGUMENT);
 }
 
 int main(void) {

@@ -453,7 +453,6 @@ static void test_invalid_requests(void **state) {
     ASSERT_REJECTED(q_upper, (double)NAN);
     ASSERT_REJECTED(proportion, 0.5);
     st_robust_request_init(&request, ST_ROBUST_MAD, 2, 3);
-    assert_failed(st_robust_statistic(NULL, &request, input, values), ST_E_ARGUMENT, "context");
     assert_failed(st_robust_statistic(contexts[0], NULL, input, values), ST_E_ARGUMENT, "request");
     assert_failed(st_robust_statistic(contexts[0], &request, NULL, values), ST_E_ARGUMENT, "input");
     assert_failed(st_keyed_robust_statistic(contexts[0], &request, &(st_chunk){input, 1, 1, NULL, 0}, 1, &(int32_t){2}, values),
@@ -476,7 +475,6 @@ static void test_invalid_keyed_and_weighted_calls(void **state) {
     assert_failed(st_keyed_weighted_quantiles(context, &request, &chunk, 1, two_codes, NULL, q, values, NULL), ST_E_ARGUMENT, "weights");
     assert_failed(st_keyed_weighted_quantiles(context, &request, &chunk, 1, NULL, weights, q, values, NULL), ST_E_ARGUMENT, "codes");
     assert_failed(st_keyed_weighted_quantiles(context, &request, &chunk, 1, two_codes, weights, NULL, values, NULL), ST_E_ARGUMENT, "q is");
-    assert_failed(st_keyed_weighted_quantiles(NULL, &request, &chunk, 1, two_codes, weights, q, values, NULL), ST_E_ARGUMENT, "context");
     assert_failed(st_weighted_quantiles(context, NULL, input, weights, 0, 1, q, values, NULL), ST_E_ARGUMENT, "request");
     assert_failed(st_keyed_robust_statistic(context, NULL, &chunk, 1, two_codes, values), ST_E_ARGUMENT, "request");
     float of_empty_group = 0;

@@ -348,7 +348,6 @@ static void test_invalid_arguments(void **state) {
     REJECTS((void)0, y, 0.5, y, "overlaps");
 #undef REJECTS
     assert_true(y[0] == 7);
-    assert_int_equal(st_rolling_quantiles(NULL, &valid, x, &(double){0.5}, y), ST_E_ARGUMENT);
     valid.rows = 0;
     assert_int_equal(st_rolling_quantiles(context, &valid, NULL, NULL, NULL), ST_OK);
 }

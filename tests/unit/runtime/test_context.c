@@ -240,25 +240,7 @@ static void test_every_allocation_may_fail(void **state) {
 /* NULL where a context must be: a message, no crash. */
 static void test_no_context(void **state) {
     (void)state;
-    st_rank_request request;
-    st_rank_request_init(&request, ST_TOPK, 1, 4, 1);
-    st_plan plan = {.struct_size = sizeof plan};
-    const st_rank_buffers buffers = {.struct_size = sizeof buffers};
     st_device_info info = {.struct_size = sizeof info};
-    const st_stream_options streaming = {.struct_size = sizeof streaming, .dtype = ST_F32, .length = -1};
-    st_stream *stream;
-    uint64_t bytes;
-    int32_t count;
-    refused(st_plan_request(NULL, &request, NULL, NULL, &plan), "context is NULL");
-    refused(st_plan_rank(NULL, ST_TOPK, 1, 4, 1, NULL, &plan), "context is NULL");
-    refused(st_plan_with_choice(NULL, &request, NULL, &plan.choice, &plan), "context is NULL");
-    refused(st_rank_candidates(NULL, &request, NULL, NULL, 0, &count), "context is NULL");
-    refused(st_rank_workspace(NULL, &plan, &bytes), "context is NULL");
-    refused(st_execute_rank(NULL, &plan, &buffers), "context is NULL");
-    refused(st_plan_explain(NULL, &request, NULL, NULL, 0, NULL, 0, &bytes), "context is NULL");
-    refused(st_band_compact(NULL, NULL, NULL), "context is NULL");
-    refused(st_stream_open(NULL, &streaming, &stream), "context is NULL");
-    refused(st_rank_merge(NULL, NULL, NULL, NULL), "context is NULL");
     refused(st_register_backend(NULL, NULL), "context is NULL");
     refused(st_device_at(NULL, 0, &info), "context is NULL");
     assert_int_equal(st_device_count(NULL), 0);

@@ -56,8 +56,7 @@ static void test_results_equal_those_of_a_context(void **state) {
 /* The default context is never destroyed, so what it kept would never be freed. */
 static void test_no_scratch_is_kept(void **state) {
     (void)state;
-    st_context *context = NULL;
-    assert_int_equal(st_context_or_default(&context), ST_OK);
+    st_context *context = st_context_or_default(NULL);
     void *scratch = st_scratch_acquire(context, 1 << 20);
     assert_non_null(scratch);
     st_scratch_release(context, scratch);

@@ -191,7 +191,6 @@ static void test_refusals(void **state) {
     st_rank_request_init(&request, ST_TOPK, 3, 0, 2);
     st_quantile_request_init(&quantile, 3, 0, 1);
     st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = elements, .values = values, .indices = indices};
-    refused(st_group_rank(NULL, &request, right, &buffers), ST_E_ARGUMENT, "context");
     refused(st_group_rank(context, NULL, right, &buffers), ST_E_ARGUMENT, "request");
     refused(st_group_rank(context, &request, NULL, &buffers), ST_E_ARGUMENT, "offsets");
     refused(st_group_rank(context, &request, falling, &buffers), ST_E_ARGUMENT, "offsets[2] is 2");

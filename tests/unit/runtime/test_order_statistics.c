@@ -207,7 +207,6 @@ static void test_refused(void **state) {
     ranks[0] = -1;
     REFUSED((void)0, ST_E_ARGUMENT, "ranks[0] is -1");
 #undef REFUSED
-    assert_int_equal(st_order_statistics(NULL, &right, input, ranks, values), ST_E_ARGUMENT);
     assert_int_equal(st_order_statistics(context, NULL, input, ranks, values), ST_E_ARGUMENT);
     assert_int_equal(st_order_statistics(context, &right, input, ranks, input + 2), ST_E_ARGUMENT);
     assert_non_null(strstr(st_last_message(), "values overlaps input"));
