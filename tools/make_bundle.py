@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Write the source bundle: CPU selection and statistics as plain C files, which any build system can compile without flags.
+"""Write the source bundle: CPU selection, statistics, filters and sampling as plain C files, which compile without flags.
 
 The files are the link closure of ROOTS, found by reading the sources, so no compiler is needed. Each file that defines an st_ name which
 a bundled file uses is bundled too. What CMake passes as flags becomes a few lines at the top of each file.
@@ -20,7 +20,7 @@ GROUPS = [ROOT / "src" / name for name in ("core", "backends", "runtime", "algor
 
 # The public headers whose functions the bundle offers.
 ROOTS = ("groups", "keys", "order_statistics", "parallel", "quantile", "rankdata", "robust", "rolling", "sigma_clip", "status", "dtype",
-         "keyed_columns")
+         "keyed_columns", "filter", "median", "sample")
 MORE_ROOTS = ("st_context_create", "st_version", "st_rank", "st_rank_request_init")
 REPLACED = re.compile(r"engine/(context|left_out|fft_stubs|gpu_model_stubs)\.c$|/windows/")
 FORBIDDEN = re.compile(r"src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|runtime/(online|spiralk|table|tuner))/|/gpu_|json")

@@ -21,16 +21,24 @@ static void show_rows(st_context *context, int64_t rows, int64_t cols) {
     st_robust_request robust;
     st_rankdata_request ranks;
     st_rolling_request rolling;
+    st_sampling sampling;
+    st_sample_request sample;
+    st_sampling_init(&sampling);
+    sampling.temperature = 5000;
+    sampling.top_p = 0.9;
+    st_sample_request_init(&sample, rows, cols, &sampling);
     st_robust_request_init(&robust, ST_ROBUST_MAD, rows, cols);
     st_rankdata_request_init(&ranks, rows, cols);
     st_rolling_request_init(&rolling, rows, cols, 9, 1);
-    robust.dtype = ranks.dtype = rolling.dtype = ST_F64;
+    robust.dtype = ranks.dtype = rolling.dtype = sample.dtype = ST_F64;
     rolling.min_count = 1;
     show("quantile without a context", st_quantile(NULL, ST_F64, x, rows, cols, 0.3, results), results, rows);
     show("quantile", st_quantile(context, ST_F64, x, rows, cols, 0.37, results), results, rows);
     show("top-k", st_topk(context, ST_F64, x, rows, cols, 5, NULL, indices), indices, rows * 5);
     show("MAD", st_robust_statistic(context, &robust, x, results), results, rows);
     show("ranks", st_rankdata(context, &ranks, x, results), results, LENGTH);
+    show("filter", st_median_filter(context, ST_F64, x, rows, cols, rows > 1 ? 5 : 31, results), results, LENGTH);
+    show("tokens", st_sample(NULL, &sample, x, indices, results), indices, rows);
     show("rolling", st_rolling_quantiles(context, &rolling, x, &(double){0.3}, results), results, LENGTH);
 }
 
@@ -47,6 +55,7 @@ int main(void) {
         codes[i] = (int32_t)(state >> 8) % GROUPS;
     }
     for (int64_t cols = 24; cols <= LENGTH; cols *= 100) show_rows(context, LENGTH / cols, cols);
+    printf("medians %a %a\n", st_median(ST_DTYPE_OF(x), x, 10), st_median(ST_DTYPE_OF(x), x, LENGTH));
     st_quantile_request_init(&keyed, GROUPS, 0, 1);
     keyed.dtype = ST_F64;
     show("groups", st_keyed_quantiles(context, &keyed, &chunk, 1, codes, &(double){0.3}, results, NULL), results, GROUPS);
