@@ -31,7 +31,7 @@ else()
     message(STATUS "examples/spread_latencies and three_stage_topk are not built: they need MPI")
 endif()
 
-foreach(example IN ITEMS causal_graph own_executor strided_indexer)
+foreach(example IN ITEMS causal_graph own_executor stack_frames strided_indexer tuned_topk)
     add_executable(${example} ${example}.c)
     target_link_libraries(${example} PRIVATE spiraltorch_static st_compile)
 endforeach()

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The C examples of an executor, the ND indexer and the causal graph print what they should. ST_BUILD names the build."""
+"""The C examples of tuning, stacking, an executor, the ND indexer and the causal graph print what they should."""
 import os
 import subprocess
+from pathlib import Path
 
 import pytest
-from project_paths import BUILD
+from project_paths import BUILD, ROOT
 
 EMULATOR = BUILD / "tests/simt/libsimt.so"
 SEGMENTS = [f"segment {column}: elements {8 + column} {4 + column} {column}" for column in range(4)]
@@ -19,6 +20,22 @@ def lines_of(name: str, *arguments: str, **variables: str) -> list[str]:
     done = run(name, *arguments, **variables)
     assert (done.returncode, done.stderr) == (0, "")
     return done.stdout.splitlines()
+
+
+def test_a_top_k_is_tuned_once_and_falls_back_to_the_cpu(tmp_path: Path) -> None:
+    assert (ROOT / "examples/tuned_topk.c").read_text(encoding="utf-8").count("\n") <= 40
+    column = max(range(4096), key=lambda i: i * 7919 % 10007)
+    stored = []
+    for _ in range(2):
+        for_gpu, for_cpu, ran, largest = lines_of("tuned_topk", ST_WGPU_LIBRARY="none", SPIRALTORCH_HOME=str(tmp_path))
+        assert for_gpu.startswith("planned for wgpu:0: ") and for_cpu.startswith("planned for cpu: ") and ran.startswith("ran on cpu: ")
+        assert largest == f"largest: {column * 7919 % 10007} in column {column}"
+        stored.append((tmp_path / "tuner.findings").read_bytes())
+    assert stored[0] == stored[1]
+
+
+def test_stacking_removes_a_hot_pixel() -> None:
+    assert lines_of("stack_frames") == ["first pixel: 4", "last pixel: 204, not 65535"]
 
 
 def test_an_executor_agrees_with_the_cpu_and_rejects_other_requests() -> None:

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from building import link_median_program, run
-from project_paths import BUILD
+from project_paths import BUILD, ROOT
 
 # Of the tuner, a selection needs only the data on which Self-Rewrite checks a winner.
 UNUSED = re.compile(r"/src/(ml|algorithms|core/spectral|core/tensor)/|/src/runtime/tuner/(?!probe_data|unit_data)"
@@ -22,3 +22,12 @@ def test_only_selection_is_linked(tmp_path):
     # An archive names its members without their folders, so a name that a needed file has too says nothing.
     needed = {Path(source).name for source in sources if "/src/" in source and not UNUSED.search(source)}
     assert members & {Path(source).name for source in sources if UNUSED.search(source)} - needed == set()
+
+
+def test_a_filter_and_a_sampler_link_no_other_library(tmp_path):
+    page = (ROOT / "docs/getting-started/c.md").read_text(encoding="utf-8")
+    (tmp_path / "denoise.c").write_text(re.search(r"^```c\n(/\* denoise.*?)^```", page, re.M | re.S)[1], encoding="utf-8")
+    run(["cc", "denoise.c", f"-I{ROOT}/include", "-Wl,-u,st_sample", BUILD / "libspiraltorch.a", "-lm", "-pthread", "-o", "denoise"],
+        tmp_path)
+    assert run([tmp_path / "denoise"]) == "10 10 20 20\n"
+    assert re.findall(r"st_(?:gpu|redis|zip|json|spiralk|table)_\w+", run(["nm", tmp_path / "denoise"])) == []

@@ -64,7 +64,7 @@ def environment(tmp_path_factory):
 
 
 @pytest.mark.parametrize("page, runs, files", [("README.md", 1, 0), ("docs/getting-started/cli.md", 9, 0), ("docs/guide/csv.md", 11, 0),
-                                               ("docs/getting-started/c.md", 6, 3), ("docs/ml/hierarchy-embeddings.md", 3, 0), ("docs/guide/knn.md", 2, 0),
+                                               ("docs/getting-started/c.md", 10, 5), ("docs/ml/hierarchy-embeddings.md", 3, 0), ("docs/guide/knn.md", 2, 0),
                                                ("docs/guide/fft.md", 6, 1), ("docs/guide/signals.md", 4, 0), ("docs/tuning/matmul.md", 1, 1),
                                                ("docs/reference/names.md", 4, 3), ("docs/guide/logs.md", 4, 0),
                                                ("docs/reference/text-input.md", 6, 0)])
