@@ -59,6 +59,13 @@ static void warn(void *user, const char *message) {
     host->warn(host->user, message);
 }
 
+/* The message advises to tune again, but that would find the stored result. */
+static void warn_of_untried(void *user, const char *message) {
+    char text[ST_MESSAGE_BYTES];
+    snprintf(text, sizeof text, "%.400s, after 'spiraltorch table --remove'", message);
+    warn(user, text);
+}
+
 static int32_t is_stopped(void *user) {
     (void)user;
     return st_is_stopped();
@@ -94,7 +101,7 @@ static st_status open_tuner(tuning *job, double seconds) {
                                       .user = job,
                                       .stops = is_stopped,
                                       .wrong = warn,
-                                      .untried = warn};
+                                      .untried = warn_of_untried};
     job->device.struct_size = sizeof job->device;
     st_status status = st_tuner_create(job->context, &options, &job->tuner);
     if (status == ST_OK) status = st_tuner_set_data(job->tuner, request->dtype, request->rows, request->cols, job->buffers.input);
