@@ -75,7 +75,7 @@ def test_no_comment_is_lost(site):
     pages = {header: f"c/{header.stem}_h" for header in HEADERS}
     pages |= {path: f"javascript/{path.name.removesuffix('.d.ts')}" for path in ROOT.glob("web/src/*.d.ts")}
     for source, page in pages.items():
-        comments = re.findall(r"/\*(?! SPDX).*?\*/", source.read_text(encoding="utf-8"), re.S)
+        comments = re.findall(r"/\*(?! SPDX| clang-format).*?\*/", source.read_text(encoding="utf-8"), re.S)
         assert words(" ".join(comments)) - words(text(site / f"reference/{page}.html")) == set(), source
 
 

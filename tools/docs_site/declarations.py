@@ -13,6 +13,7 @@ from prose import ReferencePage, fence, heading, render, summary
 
 COMMENT = re.compile(r"/\*.*?\*/", re.S)
 C_BOILERPLATE = re.compile(r"^(#ifdef __cplusplus\n.*\n#endif|#ifndef \w+_H\n#define \w+_H|#include .*|/\* SPDX.*|#endif\s*\Z)$", re.M)
+FORMATTER_SWITCH = re.compile(r"^/\* clang-format \w+ \*/\n", re.M)
 SECTION = re.compile(r"-{3,} (.*?) -{3,}")
 MEMBER = re.compile(r"(?:static |readonly )*(\w+)")
 
@@ -65,7 +66,7 @@ def c_names(code: str) -> list[str]:
 def c_groups(header: Path) -> list[Declaration]:
     """Adjacent declarations share the comment above the first."""
     groups: list[Declaration] = []
-    for each in split(C_BOILERPLATE.sub("", header.read_text(encoding="utf-8"))):
+    for each in split(C_BOILERPLATE.sub("", FORMATTER_SWITCH.sub("", header.read_text(encoding="utf-8")))):
         if each.adjacent:
             groups[-1].code += "\n" + each.code
         else:
