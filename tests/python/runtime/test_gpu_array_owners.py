@@ -99,3 +99,13 @@ def test_an_array_without_a_device_must_be_within_reach(start):
     driver.call("cuCtxPopCurrent_v2", None)
     with pytest.raises(ValueError, match="a CUDA context that the program made for itself"):
         st.topk(x, 5)
+
+
+def test_a_full_gpu_is_not_mistaken_for_another_ones_array(start):
+    driver = start(ST_SIMT_DEVICES=2)
+    x = OfNumba(driver, X)
+    driver.library.simt_fail(b"cuStreamCreate=2")
+    with pytest.raises(MemoryError):
+        st.topk(x, 5)
+    driver.library.simt_fail(b"")
+    assert st.topk(x, 5).values.device == "cuda:0"

@@ -45,7 +45,7 @@ PyObject *st_py_gpu_owner(PyObject *module, PyObject *address) {
     st_device_info info = {.struct_size = sizeof info};
     st_memory *memory = NULL;
     st_status status = ST_OK;
-    for (int32_t i = 0; memory == NULL && i < st_device_count(engine); i++)
+    for (int32_t i = 0; memory == NULL && status != ST_E_MEMORY && i < st_device_count(engine); i++)
         if (st_device_at(engine, i, &info) == ST_OK && info.available && info.caps.backend == ST_BACKEND_CUDA)
             status = st_gpu_wrap(engine, info.id, pointer, 1, &memory);
     if (status == ST_E_ARGUMENT) (void)st_gpu_wrap(engine, NULL, pointer, 1, &memory); /* words the error for the owner, if there is one */
