@@ -89,12 +89,14 @@ static void explain(st_registry *registry, const st_priorities *order, const st_
     for (int32_t position = 0; position < registry->count; position++) {
         st_device_info *info = &registry->items[position].info;
         if (info->reason[0] != '\0') continue;
-        if (HAS_VERDICTS && st_verdict_of(verdicts, st_verdict_key(info->backend, info->name), info->driver) == ST_VERDICT_FAILED)
-            snprintf(info->reason, sizeof info->reason, "ST_DEVICE_AUTO_PRIORITIES decides on it, although its last check failed");
-        else if (info->software)
-            snprintf(info->reason, sizeof info->reason, "a software adapter, which auto never picks");
+        const int32_t verdict = HAS_VERDICTS ? st_verdict_of(verdicts, st_verdict_key(info->backend, info->name), info->driver) : 0;
+        const char *failure = verdict == ST_VERDICT_FAILED ? "; its last check failed" : ""; /* --accelerate-gpu looks for these words */
+        if (info->software)
+            snprintf(info->reason, sizeof info->reason, "a software adapter, which auto never picks%s", failure);
         else if (priority_of(order, info->caps.backend) < 0)
-            snprintf(info->reason, sizeof info->reason, "not in ST_DEVICE_AUTO_PRIORITIES, so auto skips it");
+            snprintf(info->reason, sizeof info->reason, "not in ST_DEVICE_AUTO_PRIORITIES, so auto skips it%s", failure);
+        else if (verdict == ST_VERDICT_FAILED)
+            snprintf(info->reason, sizeof info->reason, "in ST_DEVICE_AUTO_PRIORITIES, so auto may pick it%s", failure);
     }
 }
 
