@@ -133,6 +133,15 @@ def test_only_a_failed_check_keeps_a_gpu_with_pytorch(x, set_verdict, monkeypatc
     assert ("torch on cuda:0: not accelerated: cuda:0 has failed 'spiraltorch check cuda:0'" in handle.report()) == (verdict == ("failed",))
 
 
+@pytest.mark.parametrize("priorities, words", [("cuda,cpu", "so auto may pick it"), ("cpu", "so auto skips it")])
+def test_the_list_of_devices_tells_of_a_failed_check_that_auto_ignores(set_verdict, monkeypatch, priorities, words):
+    monkeypatch.setenv("ST_DEVICE_AUTO_PRIORITIES", priorities)
+    set_verdict("failed")
+    reason = next(each.reason for each in st.devices() if each.id == "cuda:0")
+    monkeypatch.undo()
+    assert reason.endswith(f"in ST_DEVICE_AUTO_PRIORITIES, {words}; its last check failed")
+
+
 def test_pytorch_answers_if_the_engine_cannot_use_the_gpu(x, monkeypatch):
     monkeypatch.setenv("ST_CUDA_LIBRARY", "none")
     st.reload()
@@ -205,3 +214,13 @@ def test_pytorchs_own_allocator_running_out_counts_too(torch):
             torch.cuda.set_per_process_memory_fraction(1.0)
         assert not is_ours(lambda: x.topk(2000)) and is_ours(lambda: x.topk(5))
     assert "torch.topk (GPU) of shape [65536, 8192]: not accelerated: the GPU was out of memory in the first call" in handle.report()
+
+
+@pytest.mark.parametrize("call", [lambda x: x.topk(5, 0), lambda x: x.median(0), lambda x: x.quantile(0.3, 0)])
+def test_the_first_axis_takes_far_less_memory_than_a_copy(torch, call):
+    x = torch.empty(65536, 1024, device="cuda")
+    torch.cuda.reset_peak_memory_stats()
+    before = torch.cuda.memory_allocated()
+    with st.accelerate(gpu=True):
+        assert is_ours(lambda: call(x))
+    assert torch.cuda.max_memory_allocated() - before < x.nbytes / 4

@@ -96,6 +96,17 @@ def test_a_median_is_the_first_nan_of_its_row(torch, accelerated, keepdim):
         assert_same(torch, x.cuda().median(), expected[1])
 
 
+def test_a_median_along_an_outer_axis_is_the_first_nan_too(torch, accelerated):
+    x = distinct(torch, LENGTH, 3)
+    x[[5, 17, 4000], 1] = torch.tensor([math.inf, -math.nan, math.nan])
+    x[[17, 4000], 2] = torch.tensor([0x7FC00000, 0x7FFFFFFF], dtype=torch.int32).view(torch.float32)
+    expected = {keepdim: x.median(0, keepdim) for keepdim in (False, True)}
+    assert expected[False].indices[1:].tolist() == [17, 17]
+    with accelerated(median=(2, 0)):
+        for keepdim, wanted in expected.items():
+            assert_same(torch, x.cuda().median(0, keepdim), wanted)
+
+
 def test_medians_of_integers(torch, accelerated):
     x = (distinct(torch, 2, LENGTH) * 7).round().int()
     expected = x.median(-1), x.median()

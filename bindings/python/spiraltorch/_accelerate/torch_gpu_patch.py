@@ -39,8 +39,7 @@ def _layout_rule(x: Any, dim: int | None) -> str:
     axes = [axis for axis, size in enumerate(x.shape) if size > 1]
     if dim is not None:
         axes = sorted({0, *axes} - {dim % x.dim()})
-    is_matrix = all(x.stride(outer) == x.shape[inner] * x.stride(inner) for outer, inner in itertools.pairwise(axes))
-    return "" if is_matrix else _NEEDS_COPY
+    return "" if all(x.stride(outer) == x.shape[inner] * x.stride(inner) for outer, inner in itertools.pairwise(axes)) else _NEEDS_COPY
 
 
 def _median_rule(x: Any, dim: int | None = None, keepdim: bool = False) -> str:
@@ -80,9 +79,9 @@ def _obstacle(index: int) -> str:
     return reason
 
 
-def _object(device: str, reason: str) -> None:
-    counts.add_objection(f"torch on {device}", reason)
-    counts.announce(device, f"torch on {device}", reason)
+def _object(device: str, reason: str, calls: str = "") -> None:
+    counts.add_objection(calls or f"torch on {device}", reason)
+    counts.announce(device, calls or f"torch on {device}", reason)
 
 
 # ---- The operators ----
@@ -102,11 +101,11 @@ def _median(x: Any) -> Any:
 
 
 def _median_along(x: Any, dim: int, keepdim: bool = False) -> Any:
-    middle = _kthvalue(x, (x.shape[dim] + 1) // 2, dim, keepdim)
+    value, index = _kthvalue(x, (x.shape[dim] + 1) // 2, dim, keepdim)
     if not x.is_floating_point():
-        return middle
-    # A row with a NaN must give its first one. So does max, which lets the device decide.
-    (top, top_index), (value, index) = x.max(dim, keepdim), middle
+        return value, index
+    # A row with a NaN must give its first one. So do max and top-1, on the device. Along an outer axis, max takes up to 0.5 GiB of scratch.
+    top, top_index = x.max(dim, keepdim) if x.stride(dim) == 1 else (each.view_as(value) for each in _engine.topk(x, 1, dim))
     has_nan = top.isnan()
     return torch.where(has_nan, top, value, out=value), torch.where(has_nan, top_index, index, out=index)
 
@@ -158,9 +157,7 @@ def _within_memory(name: str, kind: tuple[Any, ...], run: Callable[..., Any], ar
     except (MemoryError, torch.OutOfMemoryError) as error:
         if _has_fitted.setdefault(kind, False):
             raise torch.OutOfMemoryError(f"{name} in SpiralTorch: {error}") from error
-        calls = f"{name} of shape {list(args[0].shape)}"
-        counts.add_objection(calls, _NO_MEMORY)
-        counts.announce("GPU memory", calls, _NO_MEMORY)
+        _object("GPU memory", _NO_MEMORY, f"{name} of shape {list(args[0].shape)}")
         raise Declined(_NO_MEMORY) from None
     _has_fitted[kind] = True
     return result
