@@ -11,7 +11,7 @@
                                                   run a script with faster medians, quantiles and top-k in NumPy, pandas, PyTorch and others
        python -m spiraltorch --accelerate [--report] -m MODULE ARGUMENTS
                                                   the same for a module, such as pytest
-       python -m spiraltorch --accelerate-gpu [--report] FILE.py ARGUMENTS
+       python -m spiraltorch --accelerate-gpu [--report] (FILE.py | -m MODULE) ARGUMENTS
                                                   the same, and also for PyTorch's CUDA and ROCm tensors with long rows
        python -m spiraltorch --gpu-report         check and time selections on PyTorch's GPU tensors, and print a report
        python -m spiraltorch COMMAND ARGUMENTS    run the spiraltorch CLI; --help lists its commands"""
@@ -73,11 +73,11 @@ def _run_accelerated() -> None:
     while target and target[0] in _ACCELERATE_OPTIONS and target[0] not in options:
         options.append(target.pop(0))
     reports, gpu = "--report" in options, "--accelerate-gpu" in options
-    is_module = bool(target) and target[0].startswith("-m")
-    if is_module:
+    if is_module := bool(target) and target[0].startswith("-m"):
         target = target[1:] if target[0] == "-m" else [target[0].removeprefix("-m"), *target[1:]]
     if options == ["--report"] or not target or target[0].startswith("-"):
-        sys.exit("spiraltorch: --accelerate needs a script or a module, as in --accelerate --report main.py, or --accelerate -m pytest")
+        flag = "--accelerate-gpu" if gpu else "--accelerate"
+        sys.exit(f"spiraltorch: {flag} needs a script or a module, as in {flag} --report main.py, or {flag} -m pytest")
     if is_module:
         sys.argv[:] = ["-m", *target[1:]]
         accelerate_program(reports, gpu)

@@ -163,8 +163,9 @@ def test_the_command_patches_numpy_when_the_script_imports_it(tmp_path):
     done = subprocess.run([sys.executable, "-m", "spiraltorch", "--accelerate", "--report", tmp_path / "main.py", "-x"],
                           capture_output=True, text=True)
     assert (done.stdout, done.stderr) == ("1.5 ['-x']\n", "spiraltorch: numpy.median: 1 of 1 calls accelerated\n")
-    done = subprocess.run([sys.executable, "-m", "spiraltorch", "--accelerate"], capture_output=True, text=True)
-    assert done.returncode == 1 and "needs a script" in done.stderr
+    for flag in ("--accelerate", "--accelerate-gpu"):
+        done = subprocess.run([sys.executable, "-m", "spiraltorch", flag], capture_output=True, text=True)
+        assert done.returncode == 1 and f"{flag} needs a script" in done.stderr
 
 
 def test_after_as_torch_only_numpy_is_patched():

@@ -53,3 +53,12 @@ def test_pytorchs_own_results_do_not_count_for_the_flag(report, skip_kernels, se
     set_verdict("failed")
     assert report.main() == 0
     assert re.search(r"\| right, but the flag left it to PyTorch \| [\d.]+ \| \d+ / - / \d+ \|", capsys.readouterr().out)
+
+
+def test_it_says_why_a_gpu_cannot_be_used(report, monkeypatch, capsys):
+    with monkeypatch.context() as patch:
+        patch.setenv("ST_NVRTC_LIBRARY", "none")
+        st.reload()
+        status = report.main()
+    st.reload()
+    assert status == 1 and capsys.readouterr().out.count("(ST_NVRTC_LIBRARY) is none") == 2

@@ -95,6 +95,7 @@ def main() -> int:
     print("| call | result | first call, s | eager, us | in a graph, us |\n|---|---|--:|--:|--:|", flush=True)
     for case in cases:
         try:
+            _engine._gpu_state(device)  # says what the GPU lacks, where a call would only ask for a copy on the host
             cells = _cells(*case, repeats)
         except (MemoryError, RuntimeError, ValueError) as error:  # the other rows are still wanted
             cells = ["FAILED: " + " ".join(str(error).split())]
