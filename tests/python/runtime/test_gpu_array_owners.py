@@ -77,6 +77,11 @@ def test_jax_takes_a_result_through_dlpack(start, monkeypatch):
     assert values.__jax_array__() == ("viewed", values)
 
 
+def test_numpy_does_not_take_a_result_for_an_object(start):
+    with pytest.raises(TypeError, match="a CudaArray is on the GPU; convert it first"):
+        numpy.asarray(st.topk(There(start(), X), 5).values)
+
+
 @pytest.mark.parametrize("library", [There, OfNumba])
 def test_an_array_is_ranked_on_its_own_gpu_and_no_other_is_opened(start, library):
     driver = start("cuda", 2, ST_SIMT_DEVICES=3, ST_SIMT_REVERSED=1)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 import math
 import sys
-from typing import Any
+from typing import Any, NoReturn
 
 from .. import _engine
 from .._core.exports import set_module
@@ -27,7 +27,7 @@ class CudaArray:
     """A C-contiguous array that spiraltorch allocated on a CUDA or HIP device.
 
     Convert it without a copy by any from_dlpack function, or jax.numpy.asarray, or on CUDA by cupy.asarray or numba.cuda.as_cuda_array.
-    Its attributes are device (such as "cuda:0"), shape and dtype (such as "float32").
+    Its attributes are device (such as "cuda:0"), shape and dtype (such as "float32"). Neither == nor bool() reads its values.
     """
 
     def __init__(self, device: str, shape: tuple[int, ...], dtype: str, stream: int, data: bytes | None = None) -> None:
@@ -66,6 +66,9 @@ class CudaArray:
     def __jax_array__(self) -> Any:
         """Return it as an array of JAX, which through __cuda_array_interface__ would neither wait for it nor keep its memory."""
         return importlib.import_module("jax.dlpack").from_dlpack(self)
+
+    def __array__(self, dtype: object = None, copy: object = None) -> NoReturn:  # or NumPy would wrap it in an array of objects
+        raise TypeError("a CudaArray is on the GPU; convert it first, with jax.numpy.asarray, numba.cuda.as_cuda_array or from_dlpack")
 
     def __repr__(self) -> str:
         return f"CudaArray(device={self.device!r}, shape={self.shape}, dtype={self.dtype!r})"

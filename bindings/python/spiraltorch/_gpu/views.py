@@ -100,8 +100,7 @@ def _view_foreign(x: Any, name: str) -> _DeviceView:
     if interface.get("mask") is not None:
         raise ValueError(f"{name}: has a mask, which is not supported; fill the masked elements first")
     # JAX's interface names no stream and does not wait. CuPy's describes bfloat16 as two opaque bytes.
-    is_complete = "stream" in interface and interface["typestr"][1] in "biufc"
-    if is_complete or not hasattr(x, "__dlpack__"):
+    if ("stream" in interface and interface["typestr"][1] in "biufc") or not hasattr(x, "__dlpack__"):
         return _view_interface(x, interface, name)
     return _view_dlpack(x, name, is_read_only=interface["data"][1])
 
@@ -128,10 +127,8 @@ def _view_dlpack(x: object, name: str, is_read_only: bool) -> _DeviceView:
 
 
 def _view(x: object, name: str) -> _DeviceView:
-    if isinstance(x, _DeviceView):
-        return x
-    if isinstance(x, _Viewed):
-        return x.seen
+    if isinstance(x, (_DeviceView, _Viewed)):
+        return x.seen if isinstance(x, _Viewed) else x
     if _is_tensor(x):
         seen = _view_tensor(x, name)
     elif isinstance(x, CudaArray):
