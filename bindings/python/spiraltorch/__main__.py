@@ -94,8 +94,8 @@ def _hint_at_exit(script: str) -> None:
 
     def hint() -> None:
         if os.getpid() == _PROCESS and not _engine.has_made_tensor() and sys.stderr is not None and not sys.stderr.closed:
-            print(f"spiraltorch: {script} made no tensor, so nothing ran on SpiralTorch in place of PyTorch; to speed up pandas, NumPy or "
-                  f"SciPy, run python -m spiraltorch --accelerate {script}", file=sys.stderr)
+            print(f"spiraltorch: the main process of {script} made no tensor, and this command only replaces PyTorch; to speed up pandas, "
+                  f"NumPy or SciPy, run python -m spiraltorch --accelerate {script}", file=sys.stderr)
 
     atexit.register(hint)
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """DefaultsWarning: which calls give it, what it names, where it points, and how often it appears."""
+import copy
+import inspect
 import pickle
 import re
 import warnings
@@ -110,6 +112,16 @@ def test_one_warning_names_all_keywords():
     frame = pd.DataFrame({"a": GAPS, "b": WHOLE})
     assert advice(st.median, frame) == "method='linear', dim=0, nan='omit'"
     assert advice(st.top_k, frame, 1) == "axis=0, nan='omit'"
+    with pytest.warns(st.DefaultsWarning, match=r"median used the lower median, pooled all columns and propagated missing values\. For"):
+        st.median(frame)
+
+
+@pytest.mark.parametrize("name", ["median", "nanmedian", "mad", "iqr"])
+def test_a_wrapper_may_copy_the_defaults(name):
+    function, x = getattr(st, name), np.array([WHOLE, WHOLE])
+    default = inspect.signature(function).parameters["dim"].default
+    for copied in (copy.deepcopy(default), pickle.loads(pickle.dumps(default))):
+        assert function(x, copied) == function(x, None)
 
 
 def test_a_stream_of_batches_is_not_read_again():

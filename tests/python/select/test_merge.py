@@ -84,7 +84,7 @@ PLACES = numpy.arange(6).reshape(2, 3)
     ((X, PLACES), 1, TypeError, "^parts: item 0 .* is not a .values, indices. pair"),
     ([(X, PLACES), (X,)], 1, TypeError, "^parts: item 1 .* is not a .values, indices. pair"),
     ([(X, PLACES), (X, X)], 1, TypeError, r"^parts\[1\]\[1\]: has dtype float64; indices are"),
-    ([(X, PLACES), (PLACES, PLACES)], 1, TypeError, r"^parts\[1\]\[0\]: has dtype int64, and the first part has float64"),
+    ([(X, PLACES), (PLACES, PLACES)], 1, TypeError, r"^parts\[1\]\[0\]: has dtype int64, and the first part has float64; cast all"),
     ([(X, PLACES), (X[:1], PLACES[:1])], 1, ValueError, r"^parts\[1\]\[0\]: values and indices must have the same shape"),
     ([(X, PLACES[:, :2])], 1, ValueError, r"^parts\[0\]\[1\]: values and"),
     ([(X, PLACES), (X[0], PLACES[0])], 1, ValueError, r"^parts\[1\]\[0\]: "),

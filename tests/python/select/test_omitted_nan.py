@@ -177,7 +177,7 @@ def test_windows_of_ranks_reject_it():
     for x in (np.array(ROWS[0]), as_times(ROWS[0])):
         for call in (st.midk, lambda x, k, **words: st.rank_window(x, 0, k, **words),
                      lambda x, k, **words: st.rank_window(x, 0, k, by=np.zeros(5), **words)):
-            with pytest.raises(ValueError, match="nan: 'omit' is not one of greatest, least, last, error"):
+            with pytest.raises(ValueError, match="nan: 'omit' is not one of greatest, least, last, error; drop the missing values"):
                 call(x, 2, nan="omit")
 
 

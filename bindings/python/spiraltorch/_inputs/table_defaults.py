@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class DefaultsWarning(UserWarning):
-    """A column or table of pandas, polars, Arrow or xarray has met a default that its own library does not have.
+    """A column or table of pandas, polars, Arrow or xarray has met a default of `method`, `dim` or `nan` that differs from pandas'.
 
     The message names the keywords to pass. Any explicit value silences it, also the default one.
     """
@@ -25,15 +25,11 @@ class DefaultsWarning(UserWarning):
     __module__ = "spiraltorch"
 
 
-class _AllAxes:
-    def __repr__(self) -> str:
-        return "None"
-
-
 # Decoding makes a new string, which equals the caller's but is never the same object.
 LOWER: Any = b"lower".decode()
 PROPAGATE: Any = b"propagate".decode()
-ALL_AXES: Any = _AllAxes()  # replace it by None before passing it on
+# Replace it by None before passing it on. Its copies are itself, and it has no class statement, which stubtest would compare with `int`.
+ALL_AXES: Any = type("AllAxes", (), {"__repr__": lambda self: "None", "__reduce__": lambda self: "ALL_AXES"})()
 
 NO_TABLE, COLUMN, FRAME = range(3)
 
@@ -76,10 +72,10 @@ def _has_missing(result: Any) -> bool:
 def _message(function: str, of_method: bool, of_dim: bool, of_nan: bool) -> str:
     found = []  # what the function did, the keyword for a table's usual result, and the default
     if of_method:
-        found.append(("took the lower of two middle values", "method='linear'", "method='lower'"))
+        found.append(("used the lower median", "method='linear'", "method='lower'"))
     if of_dim and function in _SELECTIONS:
         name = "axis" if function == "top_k" else "dim"
-        found.append(("ranked each row, not each column", f"{name}=0", f"{name}=-1"))
+        found.append(("ranked each row instead of each column", f"{name}=0", f"{name}=-1"))
     elif of_dim:
         found.append(("pooled all columns", "dim=0", "dim=None"))
     if of_nan and function in _SELECTIONS:
@@ -87,7 +83,8 @@ def _message(function: str, of_method: bool, of_dim: bool, of_nan: bool) -> str:
     elif of_nan:
         found.append(("propagated missing values", "nan='omit'", "nan='propagate'"))
     effects, usual, defaults = zip(*found, strict=True)
-    return (f"spiraltorch.{function} {' and '.join(effects)}. For the result of a data frame library, pass {', '.join(usual)}. "
+    listed = " and ".join(filter(None, (", ".join(effects[:-1]), effects[-1])))
+    return (f"spiraltorch.{function} {listed}. For the usual result of a data frame library, pass {', '.join(usual)}. "
             f"To keep this one without a warning, pass {', '.join(defaults)}.")
 
 

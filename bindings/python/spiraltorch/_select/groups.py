@@ -206,7 +206,7 @@ def rank_window(x: Any, lo: Any, hi: Any, dim: Any = ..., descending: Any = Fals
                 axis: Any = ..., offsets: Any = None, by: Any = None, **options: Any) -> Any:
     dim, lo = either(dim, ..., axis, ("dim", "axis")), integer_of(lo, "lo", 0, _RANK_BITS)
     if nan == "omit":
-        raise ValueError("nan: 'omit' is not one of greatest, least, last, error")
+        raise ValueError("nan: 'omit' is not one of greatest, least, last, error; drop the missing values first")
     return _run(Rank(lo, integer_of(hi, "hi", lo, _RANK_BITS), descending, sorted, nan), x, dim, offsets, by, options)
 
 

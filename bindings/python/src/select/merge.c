@@ -57,8 +57,10 @@ static int check_dtype(const merging *made, int which, const char *name, st_dtyp
     if (which == INDICES)
         PyErr_Format(PyExc_TypeError, "%s: has dtype %s; indices are int64 or int32", name, st_py_dtype_name(dtype));
     else
-        PyErr_Format(PyExc_TypeError, "%s: has dtype %s, and the first part has %s", name, st_py_dtype_name(dtype),
-                     st_py_dtype_name(wanted));
+        PyErr_Format(PyExc_TypeError,
+                     "%s: has dtype %s, and the first part has %s; cast all to one dtype (integer columns become floats in parts that "
+                     "have nulls)",
+                     name, st_py_dtype_name(dtype), st_py_dtype_name(wanted));
     return -1;
 }
 

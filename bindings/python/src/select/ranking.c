@@ -74,7 +74,9 @@ static int read_nan(const question *asked, int32_t *rule, int *omits_nan) {
     *omits_nan = 0;
     if (asked->nan == NULL) return 0;
     if (asked->kind == ST_TOPK || asked->kind == ST_BOTTOMK) return st_py_read_nan_choice(asked->nan, rule, omits_nan);
-    return st_py_read_word(asked->nan, "nan", st_py_nan_words, rule);
+    if (strcmp(st_py_word_text(asked->nan), "omit") != 0) return st_py_read_word(asked->nan, "nan", st_py_nan_words, rule);
+    PyErr_SetString(PyExc_ValueError, "nan: 'omit' is not one of greatest, least, last, error; drop the missing values first");
+    return -1;
 }
 
 static int read_options(const question *asked, st_py_selection *selection, int *omits_nan) {
