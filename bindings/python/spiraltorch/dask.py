@@ -21,13 +21,15 @@ from . import _engine
 try:
     import dask.array
     import numpy as np
-    from dask.graph_manipulation import bind
+    from dask.blockwise import optimize_blockwise
 except ImportError as error:
     missing = (error.name or "dask").partition(".")[0]
     raise ImportError(f"spiraltorch.dask needs the package {missing}: pip install 'dask[array]'", name=missing) from error
 
 from ._core import units
-from ._partitioned import dask_groupby as groups, dask_topk as chunks, shards, two_pass_quantile as parts
+from ._inputs.table_defaults import ALL_AXES, LOWER, warn_of_defaults
+from ._partitioned import dask_groupby as groups, dask_rechunk, dask_topk as chunks, shards, two_pass_quantile as parts
+from ._partitioned.dask_passes import TwoPasses, new_keys, new_name, with_layer
 from ._select.rows import axes_of
 
 da: Any = dask.array  # its types do not have all that it has
@@ -36,6 +38,8 @@ TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     from ._core.dtypes import ArrayLike
     from ._engine import TopK, _Method, _NanRule, _NanUse
+
+_FAN_IN = 16  # Dask works through a tree in order, but jumps between the inputs of one wide task, and then holds their neighbors
 
 __all__ = ["median", "nlargest", "nsmallest", "quantile", "topk"]
 
@@ -50,13 +54,6 @@ def _array(x: Any) -> Any:
         shards.check_no_mask(getattr(found, "_meta", None))
         return found
     raise TypeError(f"x: expected a Dask array or series, got {type(x)}; spiraltorch has the same functions for arrays in memory")
-
-
-def _read_again(x: Any, bounds: Any) -> Any:
-    """Return x, recomputed after bounds so that its chunks need not stay in memory. Chunks that are already in memory are reused."""
-    known = [name for name, layer in x.dask.layers.items() if not x.dask.dependencies[name] and layer.is_materialized() and
-             type(next(iter(layer.values()), None)).__name__ in ("ndarray", "Future", "DataNode")]
-    return x if x.name in known else bind(x, bounds, omit=[da.Array(x.dask, name, ((0,),), "u1") for name in known])
 
 
 def _each(function: Any, out: Any, *arguments: Any, dtype: Any = object, **words: Any) -> Any:
@@ -94,6 +91,40 @@ def _probe(x: Any, cells: Any, field: str) -> tuple[Any, Any]:
         return shards.cell(np.zeros(1, x.dtype), 0), None
     every = tuple(range(cells.ndim))
     return _each(shards.common_probe, (), _each(shards.probe_of_cell, every, cells, every, field=field), every), ()
+
+
+def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_table: bool) -> tuple[Any, Any]:
+    """Return the cells with the Counts of each chunk, and those with the Bounds of each block of rows."""
+    def calls_run_once(lineage: Any) -> bool:
+        """Releases up to 0.8.0 repeated delayed calls only for arrays, and only with a version of Dask that has no task objects."""
+        return is_table or any(hasattr(task, "dependencies") for task in lineage.tasks.values())
+
+    def cells(graph: Any, tasks: dict[Any, Any], results: list[Any], *inputs: str) -> Any:
+        """Return an array with one chunk for each block of rows, which has the results of that block's tasks."""
+        name, gather = new_name("cells"), shards.task(shards.cells_of)
+        for at in np.ndindex(*(1 if one in axes else count for one, count in enumerate(x.numblocks))):
+            members = numbers[tuple(slice(None) if one in axes else slice(step, step + 1) for one, step in enumerate(at))]
+            found = [results[number] for number in members.flat]
+            while len(found) > _FAN_IN:
+                batches = [(gather, (-1,), found[start:start + _FAN_IN]) for start in range(0, len(found), _FAN_IN)]
+                found = new_keys("gather", len(batches))
+                tasks.update(zip(found, batches, strict=True))
+            tasks[(name, *at)] = (gather, members.shape, found)
+        graph = with_layer(graph, name, tasks, [*fused.layers, *inputs], passes.annotations)
+        lengths = tuple((1,) if one in axes else x.chunks[one] for one in range(x.ndim))
+        return da.Array(graph, name, lengths, meta=np.empty((0,) * x.ndim, object))
+
+    blocks, numbers = list(np.ndindex(*x.numblocks)), np.arange(x.npartitions).reshape(x.numblocks)
+    keys = [(x.name, *at) for at in blocks]
+    fused = optimize_blockwise(x.dask, keys)
+    passes = TwoPasses(fused.cull(set(keys)), keys, x.nbytes, calls_run_once)
+    sketches, counts = new_keys("sketch_of_chunk", len(keys)), new_keys("counts_of_chunk", len(keys))
+    first = cells(x.dask, passes.first(shards.task(parts.sketch_of_chunk, axes=axes, q=q), sketches), sketches)
+    batch = tuple(one for one in range(x.ndim) if one not in axes)
+    bounds = _each(parts.bounds_of_cells, batch, first, tuple(range(x.ndim)), dims=len(batch), q=q, method=method)
+    own_bounds = [(bounds.name, *(at[one] for one in batch)) for at in blocks]
+    tasks = passes.second(shards.task(parts.counts_of_chunk, axes=axes), counts, own_bounds)
+    return cells(bounds.dask, tasks, counts, first.name, bounds.name), bounds
 
 
 def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
@@ -137,15 +168,17 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
     """Compute exact quantiles along an axis, with the same results as spiraltorch.quantile.
 
     x: as for topk. The other arguments are as for spiraltorch.quantile, except that there are no weights.
-    by: group keys for a Series or DataFrame: a Series of the same table, or a list of them. As with pandas' groupby, the result is indexed
-        by group, and then by q if q is a sequence. Pass nan='omit' to skip NaNs as pandas does. Small groups are shuffled in one pass.
+    by: group keys for a Series or DataFrame: a Series of the same table, the name of a column of x, or a list of these. As with pandas'
+        groupby, named columns are left out of the values, and the result is indexed by group, and then by q if q is a sequence. Pass
+        nan='omit' to skip NaNs as pandas does. Small groups are shuffled in one pass.
 
-    Each chunk is read twice, and is recomputed for the second pass unless it is in memory. The first pass bounds each quantile, and the
-    second gathers the elements between the bounds. A chunk of n elements sends about 4.5 sqrt(n) per quantile and row.
+    The first pass bounds each quantile, and the second gathers the elements between the bounds. Each chunk of n elements sends about
+    4.5 sqrt(n) per quantile and row. An input of up to 1 GB, the Dask setting spiraltorch.kept-bytes, stays in memory between the passes.
+    A larger one is computed twice. Chunks that are short along dim are joined instead, and read once.
 
     Returns a Dask array, with a leading axis for q if q is a sequence. With by, returns a Dask Series or DataFrame.
 
-    Raises the same errors as topk, and Error if the second pass reads different data than the first.
+    Raises the same errors as topk, KeyError for an unknown column, and Error if the second pass reads different data than the first.
 
     >>> import dask.array, spiraltorch
     >>> x = dask.array.arange(1000, chunks=300) ** 2
@@ -156,7 +189,7 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
         if dim is not None or axis is not ... or keepdim or keepdims is not ...:
             raise TypeError("by: groups the rows of a table, so dim and keepdim do not apply; leave them out")
         return groups.quantile(x, q, by, method, nan)
-    x = _array(x)
+    is_table, x = hasattr(x, "to_dask_array"), _array(x)
     probe = np.zeros((1,) * x.ndim, x.dtype)
     dtype = _engine.quantile(probe, q, dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims).dtype
     axes = axes_of(dim, axis, x.ndim)
@@ -166,30 +199,36 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
     keeps = bool(keepdim if keepdims is ... else keepdims)
     every = tuple(range(x.ndim))
     batch = tuple(one for one in every if one not in axes)
-    sketch = _each(parts.sketch_of_chunk, every, x, every, axes=axes, q=wanted.reshape(-1).tolist())
-    bounds = _each(parts.bounds_of_cells, batch, sketch, every, dims=len(batch), q=wanted.reshape(-1).tolist(), method=method)
-    again = _read_again(x, bounds)
-    counts = _each(parts.counts_of_chunk, every, again, every, bounds, batch, axes=axes)
+    points = wanted.reshape(-1).tolist()
+    whole = dask_rechunk.joined(x, axes) if dask_rechunk.has_short_chunks(x, axes, points) else x
+    if all(whole.numblocks[one] == 1 for one in axes):
+        bounds = _each(parts.exact_bounds_of_chunk, every, whole, every, axes=axes, q=points, method=method)
+        inputs: tuple[Any, ...] = (None, None, bounds, every)
+    else:
+        counts, bounds = _two_passes(x, axes, points, method, is_table)
+        inputs = (counts, every, bounds, batch)
     new = {x.ndim: wanted.size} if wanted.ndim else {}
     out = tuple(new) + tuple(one + x.ndim + 1 if one in axes else one for one in every if keeps or one in batch)
     new |= {one + x.ndim + 1: 1 for one in axes if keeps}
-    return _each(parts.quantiles_of_cells, out, counts, every, bounds, batch, *_holes(x, axes, nan), *_probe(x, bounds, "least"), axes=axes,
-                 method=method, nan=nan, keeps=keeps, is_one=wanted.ndim == 0, dtype=dtype, new_axes=new)
+    return _each(parts.quantiles_of_cells, out, *inputs, *_holes(x, axes, nan), *_probe(x, bounds, "least"), axes=axes, method=method,
+                 nan=nan, keeps=keeps, is_one=wanted.ndim == 0, dtype=dtype, new_axes=new)
 
 
-def median(x: object, dim: object = None, *, method: _Method = "lower", keepdim: bool = False, nan: _NanUse = "propagate",
+def median(x: object, dim: object = ALL_AXES, *, method: _Method = LOWER, keepdim: bool = False, nan: _NanUse = "propagate",
            axis: object = ..., keepdims: object = ..., by: object = None) -> Any:
     """Compute the exact median along an axis. For an even count, the default is the lower of the two middle elements.
 
     Arguments are as for spiraltorch.median. For x, by and the errors, see quantile.
 
-    Returns a Dask array.
+    Returns a Dask array. Warns with DefaultsWarning if method is left out, or dim for a DataFrame of several columns without by.
 
     >>> import dask.array, spiraltorch
-    >>> spiraltorch.dask.median(dask.array.from_array([[4, 1, 3, 2], [9, 7, 8, 6]], chunks=2), dim=1).compute().tolist()
+    >>> x = dask.array.from_array([[4, 1, 3, 2], [9, 7, 8, 6]], chunks=2)
+    >>> spiraltorch.dask.median(x, dim=1, method="lower").compute().tolist()
     [2, 7]
     """
-    return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims, by=by)
+    found = quantile(x, 0.5, None if dim is ALL_AXES else dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims, by=by)
+    return warn_of_defaults("dask.median", x, found, method is LOWER, dim is ALL_AXES and axis is ... and by is None, False)
 
 
 def nlargest(frame: object, n: int, column: object, by: object) -> Any:

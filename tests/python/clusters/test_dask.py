@@ -18,20 +18,28 @@ da = pytest.importorskip("dask.array")
 
 from chunkings import case, forget_lengths, same_bits  # noqa: E402 - needs Dask
 
+from spiraltorch._partitioned import dask_rechunk  # noqa: E402
+
 CALLS = {"topk": lambda x, **words: st.dask.topk(x, 3, **words)[1], "median": lambda x, **words: st.dask.median(x, **words),
          "quantile": lambda x, **words: st.dask.quantile(x, [0.1, 0.5], **words)}
 
 
 @pytest.fixture(autouse=True)
 def one_thread():
-    with dask.config.set(scheduler="sync"):
+    with dask.config.set({"scheduler": "sync", "spiraltorch.kept-bytes": 0}):
         yield
 
 
-def test_random_chunkings():
-    for number in range(150):
+@pytest.mark.parametrize("first, is_short, settings", [
+    (0, False, {}), (50, False, {"spiraltorch.kept-bytes": "1 GB"}), (100, True, {"array.chunk-size": "2 kB"})
+], ids=["read twice", "kept", "joined"])
+def test_random_chunkings(first, is_short, settings, monkeypatch):
+    monkeypatch.setattr(dask_rechunk, "_BYTES_PER_SAMPLE", 10**6 * is_short)
+    monkeypatch.setattr(dask_rechunk, "_FAN_IN", 2)
+    for number in range(first, first + 50):
         said, call, expected = case(np.random.default_rng([1, number]))
-        lazy = call()
+        with dask.config.set(settings):
+            lazy = call()
         found, = dask.compute(lazy)
         assert same_bits(found, expected), f"case {number}: {said}"
         for one, answer in zip(lazy, expected, strict=True) if isinstance(lazy, tuple) else [(lazy, expected)]:
@@ -119,13 +127,15 @@ def test_how_often_a_chunk_is_made():
 def test_data_that_changes_between_its_readings():
     random = np.random.default_rng(1)
     x = da.map_blocks(lambda block: block + random.integers(0, 10**9), da.zeros(5000, chunks=1000), dtype="f8", meta=np.empty(0))
-    with pytest.raises(st.Error, match=r"^x: .*second pass.*x\.persist\(\)"):
+    with pytest.raises(st.Error, match=r"^x: .*second pass.*persist\(\)"):
         st.dask.quantile(x, 0.3).compute()
 
 
 def read_twice(first, second):
+    """A chunk that changes, and an empty one. Their lengths are unknown, or they might be joined and read once."""
     versions = iter([first, second])
-    return da.zeros(first.shape, chunks=-1).map_blocks(lambda _: next(versions), dtype=first.dtype, meta=first[:0])
+    return da.map_blocks(lambda block_id=None: first[:0] if block_id[0] else next(versions), dtype=first.dtype, meta=first[:0],
+                         chunks=((math.nan,) * 2, *((length,) for length in first.shape[1:])))
 
 
 @pytest.mark.parametrize("dtype", ["f2", "f4", "f8", "i2", "i8", "u8", "M8[s]", "m8[ps]"])

@@ -25,7 +25,7 @@ METHODS = ["linear", "lower", "nearest", "midpoint", "averaged_inverted_cdf", "w
 @pytest.fixture(autouse=True)
 def in_small_steps(monkeypatch):
     monkeypatch.setattr(dask_groupby, "_FAN_IN", 2)
-    with dask.config.set({"scheduler": "sync", "dataframe.convert-string": False}):
+    with dask.config.set({"scheduler": "sync", "dataframe.convert-string": False, "spiraltorch.kept-bytes": 0}):
         yield
 
 
@@ -130,6 +130,18 @@ def test_the_index_as_the_key_or_the_values():
     frame = frame_of([table.iloc[:2], table.iloc[2:]])
     pd.testing.assert_series_equal(st.dask.quantile(frame.ms, 0.5, by=frame.index).compute(), table.ms.groupby(table.index).median())
     assert st.dask.quantile(frame.index, 0.5, by=frame.ms).compute().to_dict() == {1: 1, 2: 2, 3: 1, 4: 2.5, 5: 1}
+
+
+def test_keys_by_name_leave_the_values():
+    table = skewed_table(np.random.default_rng(0))[["key", "real", "zeros"]].assign(odd=lambda table: table.index % 2)
+    frame = dd.from_pandas(table, npartitions=3)
+    for by, in_pandas in [("key", "key"), (["odd", "key"], ["odd", "key"]), (["key", frame.odd > 0], ["key", table.odd > 0])]:
+        expected = table.groupby(in_pandas).quantile(0.5, interpolation="lower")
+        pd.testing.assert_frame_equal(st.dask.median(frame, by=by, method="lower", nan="omit").compute(), expected, check_dtype=False)
+    with pytest.raises(KeyError, match="by: 'kye' is not one of"):
+        st.dask.quantile(frame, 0.5, by="kye")
+    with pytest.raises(ValueError, match="x: has no columns"):
+        st.dask.quantile(frame[["key"]], 0.5, by="key")
 
 
 def test_top_rows_need_a_key():

@@ -21,7 +21,7 @@ CASES = int(os.environ.get("ST_TEST_DASK_CASES", "30"))  # 300 take some minutes
 def client():
     """By default, the cluster gives up a worker that is absent 15 s after it was killed, even if it was killed again meanwhile."""
     import dask
-    with dask.config.set({"distributed.deploy.lost-worker-timeout": "1h"}):
+    with dask.config.set({"distributed.deploy.lost-worker-timeout": "1h", "spiraltorch.kept-bytes": 0}):
         with distributed.LocalCluster(n_workers=2, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as cluster:
             with distributed.Client(cluster) as found:
                 yield found
@@ -65,6 +65,25 @@ def test_groups_of_a_table_that_was_shuffled_or_persisted(client, tmp_path):
         gc.collect()
         client.run(os.getpid)  # the scheduler has heard by then what this process let go
         assert medians.compute().to_dict() == {"a": 2, "b": 20} and rows.compute().v.tolist() == [4, 40]
+
+
+@pytest.mark.parametrize("kept_bytes", [0, None])
+def test_futures_and_shuffles_are_dependencies_of_the_second_pass(client, kept_bytes):
+    frames = pytest.importorskip("dask.dataframe", reason="pandas is not installed (Debian: python3-pandas)")
+    import dask
+    import pandas
+
+    def read(number):
+        return pandas.DataFrame({"k": np.arange(3000) % 2, "v": np.arange(3000.0) + 3000 * number})
+
+    files, zero = frames.from_map(read, range(3), meta=read(0).iloc[:0]), client.scatter(0.0, hash=False)
+    for make in (lambda: frames.from_delayed(client.map(read, range(3), pure=False), meta=files._meta),
+                 lambda: files.map_partitions(lambda part, more: part.assign(v=part.v + more), zero, meta=files._meta),
+                 lambda: files.persist().repartition(npartitions=6), lambda: files.shuffle("k", npartitions=12)):
+        frame = make()
+        with dask.config.set({"spiraltorch.kept-bytes": kept_bytes}):
+            groups, column = st.dask.quantile(frame.v, 0.5, by=frame.k), st.dask.quantile(frame.v, 0.5)
+        assert groups.compute().tolist() == [4499, 4500] and column.compute() == 4499.5
 
 
 def test_a_killed_worker_changes_nothing(client):

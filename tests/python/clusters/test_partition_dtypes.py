@@ -84,6 +84,15 @@ def test_arrays_from_a_table():
     assert st.xarray.median(xr.DataArray(x), "dim_0").values.tolist() == whole.median().tolist() == [25, 1]
 
 
+@pytest.mark.parametrize("name", [name for name in COLUMNS if name != "empty ones"])
+def test_short_chunks_are_joined_in_their_common_dtype(name):
+    declared, *partitions = COLUMNS[name]
+    parts = [np.array(items, dtype) for dtype, items in partitions]
+    x = da.map_blocks(lambda block_id=None: parts[block_id[0]], chunks=(tuple(map(len, parts)),), dtype=declared,
+                      meta=np.empty(0, declared))
+    assert same_bits(st.dask.quantile(x, [0, 0.3, 1], nan="omit").compute(), st.quantile(np.concatenate(parts), [0, 0.3, 1], nan="omit"))
+
+
 def test_the_blocks_of_a_float_array_stay_independent():
     def block(block_id=None):
         assert block_id == (0, 0)

@@ -12,6 +12,7 @@ from .. import _engine
 from .._inputs.base import NDArray
 
 CHANGED = "the second pass read different elements than the first"
+KEEP_IN_DASK = "call persist() first, or raise the Dask setting spiraltorch.kept-bytes"
 
 _BLOCK = 1 << 16  # elements that are converted at a time, so that the copies stay in the cache
 

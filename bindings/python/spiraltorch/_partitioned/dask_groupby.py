@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import importlib
+import math
 import operator
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
@@ -13,7 +14,9 @@ from .. import _engine
 from .._core import units
 from .._inputs.adapter import read
 from .._inputs.base import Input, NDArray
-from .checksums import CHANGED
+from .checksums import CHANGED, KEEP_IN_DASK
+from .dask_lineage import Key, Lineage
+from .dask_passes import TwoPasses, new_keys, new_name, with_layer
 from .group_messages import KeyColumns, Message, merge, renumber, split
 from .partial_groups import GroupQuantiles, Partition, Result
 from .partial_topk import top_rows
@@ -126,17 +129,8 @@ def _reduce(summaries: list[list[Message]], steps: GroupQuantiles) -> tuple[Resu
     return (None, None) if summary is None else (steps.complete(summary), steps.bound(summary))
 
 
-class _Recipe:
-    """The task graph of one partition, hidden from Dask, which would otherwise keep the partition in memory between the passes."""
-
-    def __init__(self, graph: dict[Any, Any], key: Any) -> None:
-        self.graph, self.key = graph, key
-
-
-def _count(part: Any, bounds: Message | None, key_count: int, steps: GroupQuantiles) -> Message | None:
-    if bounds is None:  # every group was sent whole
-        return None
-    partition = _read(importlib.import_module("dask").get(part.graph, part.key) if isinstance(part, _Recipe) else part, key_count)
+def _count(part: Any, bounds: Message, key_count: int, steps: GroupQuantiles) -> Message | None:
+    partition = _read(part, key_count)
     return None if partition is None else steps.count(partition, bounds)
 
 
@@ -145,7 +139,7 @@ def _finish(bounds: Message | None, counts: list[list[Message]], steps: GroupQua
         return None
     result = steps.finish(bounds, [each for some in counts for each in some])
     if result is None:
-        raise _engine.Error(f"x: {CHANGED}; call persist() on the table first")
+        raise _engine.Error(f"x: {CHANGED}; {KEEP_IN_DASK}")
     return result
 
 
@@ -179,41 +173,64 @@ def _labeled(columns: list[NDArray], index: Any, like: Any) -> Any:
     return pandas.DataFrame(dict(enumerate(columns)), index).set_axis(like.columns, axis=1)
 
 
-def _delayed(function: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
-    """Schedule a task. Dask looks for its dependencies only in the positional arguments."""
-    dask = importlib.import_module("dask")
-    return dask.delayed(task(function, **options), name=function.__name__.strip("_"), pure=False)(*arguments)
+def _add(tasks: dict[Key, Any], name: str, new: list[Any]) -> list[Key]:
+    """Add tasks to a graph, and return their keys. dask.delayed would merge the graphs of its arguments again for every task."""
+    keys = new_keys(name, len(new))
+    tasks.update(zip(keys, new, strict=True))
+    return keys
 
 
-def _exchange(messages: list[Any], buckets: int) -> list[list[Any]]:
+def _items(tasks: dict[Key, Any], sequences: list[Key], position: int, name: str) -> list[Key]:
+    getter = operator.itemgetter(position)
+    return _add(tasks, name, [(getter, key) for key in sequences])
+
+
+def _exchange(tasks: dict[Key, Any], messages: list[Key]) -> list[list[Key]]:
     """Return the inputs of each bucket's reducer, in the order of the partitions. Splitting several at a time keeps the graph small."""
-    batches = [_delayed(_split, messages[start:start + _FAN_IN], buckets=buckets) for start in range(0, len(messages), _FAN_IN)]
-    return [[batch[bucket] for batch in batches] for bucket in range(buckets)]
+    starts = range(0, len(messages), _FAN_IN)
+    buckets = min(len(starts), _MAX_BUCKETS)
+    step = task(_split, buckets=buckets)
+    batches = _add(tasks, "split", [(step, messages[start:start + _FAN_IN]) for start in starts])
+    return [_items(tasks, batches, bucket, "bucket") for bucket in range(buckets)]
 
 
-def _second_reading(parts: list[Any]) -> list[Any]:
-    """Return the inputs of the second pass. Partitions are recomputed, so that they need not all fit in memory.
+def _optimized(table: Any) -> tuple[Any, list[Key]]:
+    """Return the optimized HighLevelGraph of a DataFrame, which reads only the columns that are used, and the keys of its partitions."""
+    if hasattr(type(table), "expr"):
+        parts = table.to_delayed()
+        return parts[0].dask, [each.key for each in parts]
+    # Before it had expressions, Dask would fuse delayed calls into other tasks, unless their keys are asked for.
+    calls = [name for name, layer in table.dask.layers.items() if layer.is_materialized() and name in layer]
+    graph, keys = table.__dask_optimize__(table.dask, table.__dask_keys__() + calls), table.__dask_keys__()
+    return graph if hasattr(graph, "layers") else type(table.dask).from_collections(table._name, graph), keys
 
-    They are reused instead if they are already in memory, or if they share tasks, as after a shuffle.
-    """
-    dask, graph = importlib.import_module("dask"), dict(parts[0].dask)
-    is_kept = len(parts) == 1 or any(type(each).__name__ in ("DataFrame", "Series", "Future", "DataNode") for each in graph.values())
-    recipes: list[_Recipe] = []
-    seen: set[Any] = set()
-    while not is_kept and len(recipes) < len(parts):
-        key = parts[len(recipes)].key
-        own, needs = dask.optimization.cull(graph, [key])
-        is_kept = any(needs[each] for each in own if each in seen)
-        seen.update(own)
-        recipes.append(_Recipe(own, key))
-    return parts if is_kept else recipes
+
+def _calls_run_once(lineage: Lineage) -> bool:
+    """Releases up to 0.8.0 repeated delayed calls, unless the graph had a constant, a future, or a shared task with dependencies."""
+    calls = lineage.delayed_calls()
+    return any(type(task).__name__ in ("DataFrame", "Series", "DataNode") or key in lineage.futures or
+               lineage.owner[key] is None and bool(lineage.needs[key] if key in calls else lineage.needs[key] - calls)
+               for key, task in lineage.tasks.items())
+
+
+def _values_and_keys(x: Any, by: Any) -> tuple[Any, list[Any]]:
+    """Return x without the columns that `by` names, and a Series for each key."""
+    frames, is_name = importlib.import_module("dask.dataframe"), importlib.import_module("pandas").api.types.is_scalar
+    keys = list(by) if isinstance(by, (list, tuple)) else [by]
+    if isinstance(x, frames.DataFrame) and (names := [each for each in keys if is_name(each)]):
+        for name in names:
+            if name not in x.columns:
+                raise KeyError(f"by: {name!r} is not one of {list(x.columns)}")
+        x, keys = x[[name for name in x.columns.unique() if name not in names]], [x[each] if is_name(each) else each for each in keys]
+    if not keys or not isinstance(x, (frames.Series, frames.DataFrame)) or not all(isinstance(each, frames.Series) for each in keys):
+        raise TypeError("by: x and the keys must be columns of a Dask DataFrame, as in quantile(frame.ms, 0.99, by=frame.host) or "
+                        "quantile(frame[['host', 'ms']], 0.99, by='host')")
+    return x, keys
 
 
 def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
-    frames, pandas = (importlib.import_module(name) for name in ("dask.dataframe", "pandas"))
-    keys = list(by) if isinstance(by, (list, tuple)) else [by]
-    if not keys or not isinstance(x, (frames.Series, frames.DataFrame)) or not all(isinstance(each, frames.Series) for each in keys):
-        raise TypeError("by: x and the keys must be columns of a Dask DataFrame, as in quantile(frame.ms, 0.99, by=frame.host)")
+    frames, pandas, delayed = (importlib.import_module(name) for name in ("dask.dataframe", "pandas", "dask.delayed"))
+    x, keys = _values_and_keys(x, by)
     x, *keys = (each.to_series() if isinstance(each, frames.Index) else each for each in (x, *keys))
     dtypes = [_engine.quantile(np.zeros(1, numbers_of(each).dtype), q, method=method, nan=nan).dtype for each in _columns_of(x._meta)]
     if not dtypes:
@@ -222,20 +239,25 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
         raise ValueError("by: is partitioned differently from x; give columns of one table")
     points = np.asarray(units.fractions(q), "f8")
     table = x.map_partitions(_side_by_side, *keys, meta=_side_by_side(*(each._meta for each in (x, *keys))), align_dataframes=False)
-    parts, steps = table.to_delayed(), GroupQuantiles(points.reshape(-1).tolist(), method, nan)
-    buckets = min(-(-len(parts) // _FAN_IN), _MAX_BUCKETS)
+    graph, parts = _optimized(table)
+    steps = GroupQuantiles(points.reshape(-1).tolist(), method, nan)
+    passes = TwoPasses(graph, parts, math.nan, _calls_run_once)
 
-    summaries = [_delayed(_summarize, part, key_count=len(keys), steps=steps) for part in parts]
-    reduced = [_delayed(_reduce, inputs, steps=steps) for inputs in _exchange(summaries, buckets)]
-    bounds = [each[1] for each in reduced]
-    all_bounds = _delayed(_merged, bounds)
-    counts = [_delayed(_count, part, all_bounds, key_count=len(keys), steps=steps) for part in _second_reading(parts)]
-    finished = [_delayed(_finish, *inputs, steps=steps) for inputs in zip(bounds, _exchange(counts, buckets), strict=True)]
+    summaries, counts = new_keys("summarize", len(parts)), new_keys("count", len(parts))
+    tasks = passes.first(task(_summarize, key_count=len(keys), steps=steps), summaries)
+    reduced = _add(tasks, "reduce", [(task(_reduce, steps=steps), inputs) for inputs in _exchange(tasks, summaries)])
+    complete, bounds = _items(tasks, reduced, 0, "complete"), _items(tasks, reduced, 1, "bounds")
+    all_bounds = _add(tasks, "merged", [(task(_merged), bounds)])  # None if every group was sent whole
+    tasks |= passes.second(task(_count, key_count=len(keys), steps=steps), counts, all_bounds * len(parts))
+    buckets = zip(bounds, _exchange(tasks, counts), strict=True)
+    finished = _add(tasks, "finish", [(task(_finish, steps=steps), *inputs) for inputs in buckets])
 
     levels = [each._meta for each in keys] + [pandas.Series(dtype="f8")] * points.ndim
     index = pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else pandas.Index(levels[0])
     like = _labeled([np.empty(0, dtype) for dtype in dtypes], index, x._meta)
-    found = _delayed(_assemble, [each[0] for each in reduced] + finished, q=points.tolist(), like=like, holder=_Holder(table))
+    name = new_name("assemble")
+    tasks[name] = (task(_assemble, q=points.tolist(), like=like, holder=_Holder(table)), complete + finished)
+    found = delayed.Delayed(name, with_layer(graph, name, tasks, graph.layers, passes.annotations))
     return frames.from_delayed([found], meta=like, verify_meta=False)
 
 

@@ -45,6 +45,11 @@ def cell(content: Any, dims: int) -> Any:
     return made
 
 
+def cells_of(shape: tuple[int, ...], parts: list[Any]) -> Any:
+    """Arrange the cells of several arrays in one grid, in C order."""
+    return np.concatenate([each.reshape(-1) for each in parts]).reshape(shape)
+
+
 def check_no_mask(x: Any) -> None:
     if np.ma.isMaskedArray(x):
         raise TypeError("x: is a masked array, whose mask would be ignored; give dask.array.ma.filled(x, ...)")

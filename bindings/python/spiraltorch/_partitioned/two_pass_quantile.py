@@ -21,11 +21,11 @@ from .._core import units
 from .._core.exports import keep_old_module
 from .._core.wrappers import peel
 from .._engine import quantile, topk
-from .checksums import CHANGED, row_checksums
+from .checksums import CHANGED, KEEP_IN_DASK, row_checksums
 from .._select.datetimes import between as between, is_time
 from .shards import cell, check_no_nan, counted, grid_of, in_rows, starts_of, unified, widened
 
-_KEEP_FIXED = "keep the data fixed, in Dask by x.persist()"
+_KEEP_FIXED = f"keep the data fixed. In Dask, {KEEP_IN_DASK}"
 
 # ---- the first pass -------------------------------------------------------------------------------------------
 
@@ -51,12 +51,8 @@ class Sketch:
     checksums: Any = None  # of each row; None in the pickles of 0.5.0 and earlier
 
 
-def sketch_of_chunk(x: Any, axes: tuple[int, ...], q: list[float]) -> Any:
-    rows = in_rows(x, axes)
-    length = rows.shape[-1]
-    is_number = rows == rows
-    is_whole = bool(is_number.all())
-    numbers = np.full(math.prod(rows.shape[:-1]), length) if is_whole else counted(is_number).reshape(-1)
+def sample_shares(length: int, q: list[float]) -> Any:
+    """Return the quantiles at which the first pass samples a row of this length."""
     # The fewer there are, the more elements lie between two of them. Both together are least with 2.8 times as many, and half as many
     # again with these, which take less time.
     count = min(length, math.ceil(math.sqrt(length * len(q)) / 2) + 1)
@@ -65,6 +61,16 @@ def sketch_of_chunk(x: Any, axes: tuple[int, ...], q: list[float]) -> Any:
         # Where chunks are alike, a quantile of all lies within two standard errors of each one's own. Some more there bound it closely.
         near_q = [one + errors * math.sqrt(one * (1 - one) / length) for one in q for errors in (-2, -1, 0, 1, 2)]
         shares = np.unique(np.clip([*shares, *near_q], 0, 1))
+    return shares
+
+
+def sketch_of_chunk(x: Any, axes: tuple[int, ...], q: list[float]) -> Any:
+    rows = in_rows(x, axes)
+    length = rows.shape[-1]
+    is_number = rows == rows
+    is_whole = bool(is_number.all())
+    numbers = np.full(math.prod(rows.shape[:-1]), length) if is_whole else counted(is_number).reshape(-1)
+    shares = sample_shares(length, q)
     values = quantile(rows, shares, -1, method="lower", nan="propagate" if is_whole else "omit") if length > 0 else np.empty(0, rows.dtype)
     ranks = np.floor(shares[:, None] * np.maximum(numbers - 1, 0)).astype("i8")  # as the method defines it
     checksums = row_checksums(rows.reshape(numbers.size, length))
@@ -123,6 +129,23 @@ def bounds_of_cells(cells: Any, dims: int, q: Any, method: str) -> Any:
     last = np.minimum(count_upto(np.cumsum(surely, axis=0), above), len(values) - 1)
     least, most = np.take_along_axis(values, first, 0), np.take_along_axis(values, last, 0)
     return cell(Bounds(below, above, way, least, most, numbers, length, sketches[0].batch, total_checksums(sketches)), dims)
+
+
+def exact_bounds_of_chunk(x: Any, axes: tuple[int, ...], q: list[float], method: str) -> Any:
+    """For a chunk with whole rows, return Bounds that are the very elements around each quantile. They need no second pass."""
+    rows = in_rows(x, axes)
+    batch, length = rows.shape[:-1], rows.shape[-1]
+    rows = rows.reshape(math.prod(batch), length)
+    numbers = counted(rows == rows)
+    below, above, way = places_of(q, method, numbers)
+    ends = np.zeros((2 * len(q), len(rows)), rows.dtype)
+    order = np.argsort(numbers, kind="stable")
+    for alike in np.split(order, np.flatnonzero(np.diff(numbers[order])) + 1) if rows.size > 0 else ():  # rows with equally many NaN
+        count = numbers[alike[0]]
+        shares = np.append(below[:, alike[0]], above[:, alike[0]]) / max(count - 1, 1)
+        some = slice(None) if len(alike) == len(rows) else alike
+        ends[:, some] = quantile(rows[some], shares, -1, method="nearest", nan="propagate" if count == length else "omit")
+    return cell(Bounds(below, above, way, ends[:len(q)], ends[len(q):], numbers, length, batch), x.ndim)
 
 
 # ---- the second pass ------------------------------------------------------------------------------------------
@@ -263,6 +286,13 @@ def at_ranks(ranks: Any, bounds: Bounds, i: int, counts: list[Counts], ordered: 
     return found
 
 
+def _neighbors(bounds: Bounds, i: int, grid: Any) -> list[Any]:
+    """Return the elements below and above quantile i in each row."""
+    counts = list(grid.flat)
+    ordered = gathered(np.stack([one.inside[i] for one in counts]), [one.elements[i] for one in counts])
+    return [at_ranks(ranks[i], bounds, i, counts, ordered, grid) for ranks in (bounds.below, bounds.above)]
+
+
 def result_dtype(dtype: Any, method: Any) -> Any:
     """Return the dtype of the quantiles of such elements."""
     return quantile(np.zeros(1, dtype), 0.5, method=method).dtype
@@ -275,11 +305,11 @@ def check_empty(dtype: Any, method: Any, nan: Any) -> None:
 
 def quantiles_of_cells(cells: Any, bound: Any, holes: Any, probe: Any, axes: tuple[int, ...], method: str, nan: str, keeps: bool,
                        is_one: bool) -> Any:
+    """cells has the Counts of each chunk, or is None if `bound` is from exact_bounds_of_chunk."""
     check_no_nan(holes, len(axes))
     bounds = bound.item()
-    grid = grid_of(cells, axes)
-    counts = list(grid.flat)
-    checksums = total_checksums(counts)
+    grid = None if cells is None else grid_of(cells, axes)
+    checksums = None if grid is None else total_checksums(list(grid.flat))
     if checksums is not None and bounds.checksums is not None and not np.array_equal(checksums, bounds.checksums):
         raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
     result = result_dtype(widened(bounds.least, probe).dtype, method)
@@ -287,9 +317,8 @@ def quantiles_of_cells(cells: Any, bound: Any, holes: Any, probe: Any, axes: tup
         check_empty(result, method, nan)
     found = np.empty(bounds.below.shape, result)
     for i in range(len(found)):
-        ordered = gathered(np.stack([one.inside[i] for one in counts]), [one.elements[i] for one in counts])
-        below, above = (widened(at_ranks(ranks[i], bounds, i, counts, ordered, grid), probe) for ranks in (bounds.below, bounds.above))
-        found[i] = between(below, above, bounds.way[i], result)
+        below, above = (bounds.least[i], bounds.most[i]) if grid is None else _neighbors(bounds, i, grid)
+        found[i] = between(widened(below, probe), widened(above, probe), bounds.way[i], result)
     if found.dtype.kind not in "iu":
         found[:, bounds.numbers == 0 if nan == "omit" else bounds.numbers < bounds.length] = "NaT" if is_time(found) else np.nan
     found = found.reshape(len(found), *bounds.batch)
