@@ -134,6 +134,14 @@ def most_held(lazy):
         return lazy.compute(), max(counts)
 
 
+def test_a_bucket_gets_one_message_from_each_batch_of_partitions():
+    frame = dd.from_map(lambda number: load(number).iloc[:9], range(40), meta=META)
+    sent = []
+    with Callback(posttask=lambda key, result, *_: sent.extend(result) if dask.utils.key_split(key) == "bucket" else None):
+        st.dask.quantile(frame.ms, 0.5, by=frame.host).compute()
+    assert len(sent) == 3 * 3
+
+
 def test_kept_partitions_are_counted():
     with dask.config.set({"spiraltorch.kept-bytes": "1 GB"}):
         assert most_held(call("median", "from_map", 8))[1] >= 8

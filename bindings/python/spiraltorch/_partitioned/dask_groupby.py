@@ -120,8 +120,11 @@ def _merged(messages: Sequence[Message | None]) -> Message | None:
 
 
 def _split(messages: list[Message | None], buckets: int) -> list[list[Message]]:
-    parts = [split(each, buckets) for each in messages if each is not None]
-    return [[part[bucket] for part in parts] for bucket in range(buckets)]
+    """Return what each bucket gets from a batch of partitions. Merging comes first, since every piece costs a pandas Series per key."""
+    filled = [each for each in messages if each is not None]
+    if buckets == 1 or not filled:
+        return [filled] * buckets
+    return [[piece] for piece in split(merge(filled), buckets).values()]
 
 
 def _reduce(summaries: list[list[Message]], steps: GroupQuantiles) -> tuple[Result | None, Message | None]:
