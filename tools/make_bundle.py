@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Write the source bundle: CPU selection, statistics, filters and sampling as plain C files, which compile without flags.
 
-The files are the link closure of ROOTS, found by reading the sources, so no compiler is needed. Each file that defines an st_ name which
-a bundled file uses is bundled too. What CMake passes as flags becomes a few lines at the top of each file.
+The files are the link closure of ROOTS and OPTIONAL_ROOTS, found by reading the sources, so no compiler is needed. Each file that defines
+an st_ name which a bundled file uses is bundled too. What CMake passes as flags becomes a few lines at the top of each file.
 """
 
 from __future__ import annotations
@@ -20,7 +20,8 @@ GROUPS = [ROOT / "src" / name for name in ("core", "backends", "runtime", "algor
 
 # The public headers whose functions the bundle offers.
 ROOTS = ("groups", "keys", "order_statistics", "parallel", "quantile", "rankdata", "robust", "rolling", "sigma_clip", "status", "dtype",
-         "keyed_columns", "filter", "median", "sample")
+         "keyed_columns")
+OPTIONAL_ROOTS = ("filter", "median", "sample")  # the Makefile can leave out the files that only these need
 MORE_ROOTS = ("st_context_create", "st_version", "st_rank", "st_rank_request_init")
 REPLACED = re.compile(r"engine/(context|left_out|fft_stubs|gpu_model_stubs)\.c$|/windows/")
 FORBIDDEN = re.compile(r"src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|runtime/(online|spiralk|table|tuner))/|/gpu_|json")
@@ -60,18 +61,23 @@ def used_names(source: Path) -> set[str]:
     return set(NAME.findall(PROTOTYPE.sub("", code)))
 
 
-def link_closure() -> list[Path]:
-    """Return the bundle's source files. Exit with the chain of calls if it reaches code that the bundle must not have."""
+def find_definers() -> dict[str, list[Path]]:
+    """Return the source files that define each st_ name."""
     definers: dict[str, list[Path]] = {}
     for source in sorted(path for group in GROUPS for path in group.rglob("*.c") if not REPLACED.search(path.as_posix())):
         code = COMMENT_OR_STRING.sub("", read(source))
         for name in DEFINITION.findall(code) + (KERNEL_TABLE.findall(code) if '.inc"' in read(source) else []):
             definers.setdefault(name, []).append(source)
-    public = "".join(read(ROOT / f"include/spiraltorch/{name}.h") for name in ROOTS)
+    return definers
+
+
+def link_closure(roots: tuple[str, ...], definers: dict[str, list[Path]], known: list[Path]) -> list[Path]:
+    """Return the files that the headers `roots` need besides the known ones. Exit with the chain of calls if one must not be bundled."""
+    public = "".join(read(ROOT / f"include/spiraltorch/{name}.h") for name in roots)
     pending = [(name, name) for name in (*PUBLIC_FUNCTION.findall(public), *MORE_ROOTS)]
     sources: set[Path] = set()
     for name, chain in pending:
-        for source in set(definers.get(name, ())) - sources:
+        for source in set(definers.get(name, ())).difference(known, sources):
             if FORBIDDEN.search(source.relative_to(ROOT).as_posix()):
                 raise SystemExit(f"the bundle must not link {source.name}: {chain}; call it through st_extensions (cpu_context.h)")
             sources.add(source)
@@ -108,9 +114,17 @@ def bundled_path(path: Path) -> str:
     return "/".join(parts if parts[0] == "include" else ("src", *parts[2:]))
 
 
+def object_list(sources: list[Path]) -> str:
+    """Return the object files of sources, as the value of a variable in a Makefile."""
+    return " \\\n    ".join(bundled_path(source.with_suffix(".o")) for source in sources)
+
+
 def write_bundle(folder: Path) -> None:
     """Write the bundle into a folder."""
-    sources = link_closure()
+    definers = find_definers()
+    required = link_closure(ROOTS, definers, [])
+    optional = link_closure(OPTIONAL_ROOTS, definers, required)
+    sources = required + optional
     headers: set[Path] = set()
     for source in sources:
         find_includes(source, headers)
@@ -119,12 +133,12 @@ def write_bundle(folder: Path) -> None:
     for header in headers:
         write(folder / bundled_path(header), mark_missing(read(header), defined))
     version = re.findall(r"project\(spiraltorch VERSION (\S+)", read(ROOT / "CMakeLists.txt"))[0]
-    objects = " \\\n    ".join(bundled_path(source.with_suffix(".o")) for source in sources)
     for template in TEMPLATES.iterdir():
         name = template.name.removesuffix(".in")
-        text = read(template).replace("@VERSION@", version).replace("@OBJECTS@", objects)
+        text = read(template).replace("@VERSION@", version)
+        text = text.replace("@OBJECTS@", object_list(required)).replace("@OPTIONAL_OBJECTS@", object_list(optional))
         write(folder / TEMPLATE_FOLDERS.get(name, "src") / name, text)
-    includes = "".join(f'#include "{name}.h"\n' for name in sorted((*ROOTS, "context", "rank")))
+    includes = "".join(f'#include "{name}.h"\n' for name in sorted((*ROOTS, *OPTIONAL_ROOTS, "context", "rank")))
     write(folder / "include/spiraltorch/spiraltorch.h", f"/* spiraltorch.h - the bundle's public headers in one. */\n{includes}")
     shutil.copy(ROOT / "LICENSE", folder)
 

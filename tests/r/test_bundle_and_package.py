@@ -70,6 +70,14 @@ def installed(tarball, tmp_path_factory):
     return install(tarball, tmp_path_factory.mktemp("installed"), run("R", "CMD", "config", "CC").strip())
 
 
+@pytest.fixture(scope="module")
+def bundle(installed, tmp_path_factory):
+    """A copy of the package's bundle, with the optional files compiled too."""
+    whole = shutil.copytree(installed / "spiraltorch/src/bundle", tmp_path_factory.mktemp("whole") / "bundle")
+    run("make", f"CC={CCACHE} cc", cwd=whole)
+    return whole
+
+
 def test_a_median_without_a_context_links_no_other_library(tmp_path):
     page = (ROOT / "docs/getting-started/c.md").read_text(encoding="utf-8")
     (tmp_path / "median.c").write_text(re.search(r"```c\n(.*?)```", page, re.S)[1], encoding="utf-8")
@@ -91,12 +99,16 @@ def test_the_package_is_small_and_has_the_version_of_the_library(tarball):
     assert sum(path.read_text(encoding="utf-8").count("\n") for path in sources) <= 1500
 
 
-def test_the_bundle_gives_the_results_of_the_library(installed, expected):
-    assert_same_results(installed / "spiraltorch/src/bundle", expected, disabled=("", "avx512", "avx512,avx2", "avx512,avx2,sse42,neon"))
+def test_the_package_compiles_no_filter_and_no_sampler(installed):
+    compiled = {path.parent.name for path in installed.glob("spiraltorch/src/bundle/src/*/*.o")}
+    assert "rolling" in compiled and not compiled & {"filters", "sampling"}
 
 
-def test_the_headers_mark_exactly_the_functions_that_the_bundle_lacks(installed):
-    bundle = installed / "spiraltorch/src/bundle"
+def test_the_bundle_gives_the_results_of_the_library(bundle, expected):
+    assert_same_results(bundle, expected, disabled=("", "avx512", "avx512,avx2", "avx512,avx2,sse42,neon"))
+
+
+def test_the_headers_mark_exactly_the_functions_that_the_bundle_lacks(bundle):
     defined = set(re.findall(r" T _?(st_\w+)", run("nm", bundle / "libspiraltorch.a")))
     headers = "".join(path.read_text(encoding="utf-8") for path in bundle.glob("include/*/*.h"))
     declared = re.findall(r"^(ST_NOT_IN_BUNDLE )?ST_API [^(]*?(st_\w+)\(", headers, re.M)
