@@ -74,6 +74,8 @@ static void test_what_is_refused(void **state) {
     refused(st_gpu_copy(ST_I16, 2, shape, PLACE(0, 2), turned, PLACE(1, 1), NULL, NULL), ST_E_ARGUMENT, "target: bytes 0 to 12");
     refused(st_gpu_copy(ST_I16, 2, shape, PLACE(0, 2), turned, PLACE(0, 0), NULL, NULL), ST_E_ARGUMENT, "of its own");
     refused(st_gpu_copy(ST_I16, 1, shape, PLACE(0, 0), (int64_t[]){INT64_MAX}, PLACE(1, 0), NULL, NULL), ST_E_ARGUMENT, "address space");
+    refused(st_gpu_copy(ST_I16, 2, shape, PLACE(0, 0), NULL, PLACE(1, 0), (int64_t[]){1, 0}, NULL), ST_E_ARGUMENT, "target_strides is 0");
+    assert_fine(st_gpu_copy(ST_I16, 2, (int64_t[]){1, 3}, PLACE(0, 0), NULL, PLACE(1, 0), (int64_t[]){0, 1}, streams[0])); /* one row */
     refused(st_gpu_record_fence(context, "cpu", NULL, &fence), ST_E_ARGUMENT, "not an available CUDA");
     refused(st_gpu_await_fence(NULL, NULL), ST_E_ARGUMENT, "fence is not");
     assert_fine(st_gpu_record_fence(context, device, streams[0], &fence));

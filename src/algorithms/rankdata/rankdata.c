@@ -58,7 +58,6 @@ static st_status check_array(const st_rank_request *matrix, const void *data, st
 /* Ranks have different addresses if the longer stride steps over the other axis. */
 static int has_distinct_ranks(const st_rankdata_request *request) {
     const int64_t down = (request->rows - 1) * request->rank_row_stride, across = (request->cols - 1) * request->rank_col_stride;
-    if ((request->rows > 1 && down == 0) || (request->cols > 1 && across == 0)) return 0;
     return down == 0 || across == 0 || request->rank_row_stride > across || request->rank_col_stride > down;
 }
 
@@ -73,10 +72,9 @@ static st_status check_arrays(const st_rankdata_request *request, const st_rank_
     st_status status = check_array(&output, ranks, &pieces[0]);
     if (status == ST_OK) status = check_array(matrix, input, &pieces[1]);
     if (status == ST_OK && request->groups != NULL) status = check_array(&groups, request->groups, &pieces[2]);
-    if (status == ST_OK)
-        status = ST_CHECK_OUTPUT_STRIDES("st_rankdata_request_init",
-                                         {"rank_row_stride", request->rank_row_stride, request->rows, request->row_stride == 0},
-                                         {"rank_col_stride", request->rank_col_stride, request->cols, request->col_stride == 0});
+    if (status == ST_OK) /* ranks never share an element, even if the input repeats */
+        status = ST_CHECK_OUTPUT_STRIDES("st_rankdata_request_init", {"rank_row_stride", request->rank_row_stride, request->rows, 0},
+                                         {"rank_col_stride", request->rank_col_stride, request->cols, 0});
     if (status != ST_OK) return status;
     if (!has_distinct_ranks(request)) return st_fail(ST_E_ARGUMENT, "rank_row_stride and rank_col_stride make the rows of ranks overlap");
     return st_check_apart(pieces, 1, 3);

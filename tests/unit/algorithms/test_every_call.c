@@ -385,8 +385,8 @@ static void test_strides_of_other_statistics(void **state) {
     check_stride(NAMED(keyed_time_statistic), &times.value_stride, "value_stride", "set it", NULL, 0);
     check_stride(NAMED(sigma_clip), &clip.clipped_row_stride, "clipped_row_stride", "st_clip_request_init", &clip.row_stride, 1);
     check_stride(NAMED(sigma_clip), &clip.clipped_col_stride, "clipped_col_stride", "st_clip_request_init", &clip.col_stride, 1);
-    check_stride(NAMED(rankdata), &ranks.rank_row_stride, "rank_row_stride", "st_rankdata_request_init", NULL, 0);
-    check_stride(NAMED(rankdata), &ranks.rank_col_stride, "rank_col_stride", "st_rankdata_request_init", NULL, 0);
+    check_stride(NAMED(rankdata), &ranks.rank_row_stride, "rank_row_stride", "st_rankdata_request_init", &ranks.row_stride, 0);
+    check_stride(NAMED(rankdata), &ranks.rank_col_stride, "rank_col_stride", "st_rankdata_request_init", &ranks.col_stride, 0);
 }
 
 static void test_a_stride_of_0_that_loses_nothing_is_valid(void **state) {
