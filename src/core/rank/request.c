@@ -305,6 +305,8 @@ st_status st_buffers_check(const st_rank_request *resolved, const st_rank_buffer
         if (status != ST_OK) return status;
     }
     if (resolved->outputs & ST_OUT_INDICES) {
+        if (buffers->indices == NULL && (resolved->outputs & ST_OUT_VALUES))
+            return st_fail(ST_E_ARGUMENT, "indices is NULL; for values alone, set request.outputs to ST_OUT_VALUES");
         checked->indices = buffers->indices;
         checked->indices_stride = buffers->indices_stride;
         status = check_output("indices", buffers->indices, rows, width, resolved->index_dtype == ST_I32 ? 4 : 8,

@@ -245,7 +245,7 @@ static void test_buffers_refused(void **state) {
     REFUSES(st_buffers_check(&resolved, &buffers, &checked), "values is not aligned");
     buffers = buffers_of(&memory);
     buffers.indices = NULL;
-    REFUSES(st_buffers_check(&resolved, &buffers, &checked), "indices is NULL");
+    REFUSES(st_buffers_check(&resolved, &buffers, &checked), "indices is NULL; for values alone, set request.outputs");
     buffers.indices = (char *)memory.indices + 4;
     REFUSES(st_buffers_check(&resolved, &buffers, &checked), "indices is not aligned to its 8-byte element");
     buffers = buffers_of(&memory);
