@@ -102,6 +102,7 @@ if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|sele
         "-DST_FETCH_WGPU=$([ -f build/wgpu/VERSION ] && echo ON)" "-DST_TEST_PEERS=$peers" \
         "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON" "-DST_TEST_NEWEST=$newest"
 fi
+[ "$labels" != ci ] || target=ci_tests
 if wanted asan; then run asan -DST_MPI=OFF "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"; fi
 if wanted tsan; then run tsan -DST_MPI=OFF; fi
 if wanted fuzz; then run fuzz $strict; fi

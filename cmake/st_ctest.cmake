@@ -44,6 +44,10 @@ set(not_quick_file "${CMAKE_CURRENT_LIST_DIR}/../tests/not_quick.txt")
 file(STRINGS "${not_quick_file}" not_quick REGEX "^[a-z]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${not_quick_file}")
 
+# The cmocka programs of a size of run, so that test.sh need not build the others.
+add_custom_target(quick_tests)
+add_custom_target(ci_tests)
+
 # Empties the state directories, and compiles a locale with a decimal comma, which must not change how numbers are read or written.
 add_test(NAME setup/state COMMAND sh -c
     "rm -rf \"$0\" && mkdir -p \"$0/locale\" && { localedef -i de_DE -f UTF-8 \"$0/locale/de_DE.UTF-8\" || true; }" "${test_state}")
@@ -126,9 +130,11 @@ function(st_add_cmocka prefix folder)
         st_add_test(${prefix}/${name} COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${folder}_${name}>
             CMOCKA ${arg_UNPARSED_ARGUMENTS})
         get_test_property(${prefix}/${name} LABELS labels)
-        if("quick" IN_LIST labels)
-            add_dependencies(quick_tests ${folder}_${name})
-        endif()
+        foreach(size IN ITEMS quick ci)
+            if(size IN_LIST labels)
+                add_dependencies(${size}_tests ${folder}_${name})
+            endif()
+        endforeach()
     endforeach()
 endfunction()
 

@@ -25,16 +25,19 @@ if(ST_SANITIZE MATCHES "thread")
     return()
 endif()
 
-# Long simulations and sweeps, which `ci` runs without sanitizers. Shorter tests of the same modules run with them.
-set(long "^test_(bilevel|causal_recovery|first_pass|gpu_program|gradients|mesh|mesh_restarts)$")
-foreach(folder IN ITEMS unit property)
-    st_add_cmocka(asan/${folder} ${folder} EXCEPT "${long}" SIZE ci)
-    st_add_cmocka(asan/${folder} ${folder} ONLY "${long}" COST 30)
+# `ci` runs the programs that take under 3 seconds without sanitizers, and all others only without them.
+set(slow batch_kernels buckets columns families filter filter_methods first_pass huge_rows kernels quantile_kernels rank_axis run_rank split
+    statistic_recipes bilevel causal_recovery forks fractal_threads gpu_memory gpu_program gradients images io_fortran keyed_threads mesh
+    mesh_restarts nearest_laws parted_tables ranking_loss stopping unison)
+list(JOIN slow "|" slow)
+foreach(folder IN ITEMS unit kernel property)
+    st_add_cmocka(asan/${folder} ${folder} EXCEPT "^test_(${slow})$" SIZE ci)
+    st_add_cmocka(asan/${folder} ${folder} ONLY "^test_(${slow})$" COST 30)
 endforeach()
-st_add_cmocka(asan/kernel kernel SIZE ci COST 10)
-st_add_rank_check(asan 1000 SHARD 500 SIZE ci COST 30)
-st_add_rank_check(asan 500 FIRST 1000 COST 30)
+st_add_rank_check(asan 500 SIZE ci COST 30)
+st_add_rank_check(asan 1000 FIRST 500 SHARD 500 COST 30)
 st_add_test(asan/chooser_check COMMAND chooser_check --configs 3000 SIZE ci COST 10)
+add_dependencies(ci_tests rank_check chooser_check)
 st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT bench_simd128 PYTHON system)
 
 # Programs that are not built with the sanitizers must load their runtime first.

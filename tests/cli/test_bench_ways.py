@@ -31,6 +31,7 @@ def fill(data, rows, cols, dtype):
 @pytest.mark.parametrize(("peer", "dtypes", "shapes"), [  # JAX compiles each way for each case
     (NumPy, DTYPES, SHAPES), (Torch, DTYPES, SHAPES), (Faiss, DTYPES, SHAPES), (Jax, ["f32"], SHAPES[:1]),
     pytest.param(Jax, DTYPES, SHAPES, marks=pytest.mark.long)])
+@pytest.mark.long
 def test_every_way(tmp_path, peer, dtypes, shapes):
     peer = peer()
     try:

@@ -167,6 +167,7 @@ def test_bottleneck(draw: Draw, name: str, arguments: tuple[int, ...]) -> None:
     compare(f"bottleneck.{name}", (late(bn, name, x, *arguments, axis=draw.axis(x)) for x in draw.arrays()), 0.3)
 
 
+@pytest.mark.long
 def test_numbagg(draw: Draw) -> None:
     numbagg = pytest.importorskip("numbagg")
     inputs = draw.arrays(DTYPES if IS_LONG else ["f8"])  # numbagg compiles for each dtype

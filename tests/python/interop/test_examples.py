@@ -19,6 +19,7 @@ def test_the_jax_example():
     assert "as jax.lax.top_k, also under jit, vmap and grad" in done.stdout
 
 
+@pytest.mark.long
 def test_the_benchmark_runs(tmp_path):
     done = subprocess.run([sys.executable, str(ROOT / "bench/python_compare.py"), "--quick", "--out", str(tmp_path)],
                           capture_output=True, text=True, timeout=900)

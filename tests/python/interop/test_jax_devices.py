@@ -15,6 +15,7 @@ X = np.random.default_rng(0).standard_normal((8, 8, 12), "f4")
 LENGTHS = np.arange(64).reshape(8, 8) % 12
 
 
+@pytest.mark.long
 def test_with_four_devices():
     if os.environ.get("XLA_FLAGS") != FLAG:
         done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", __file__], capture_output=True, text=True,

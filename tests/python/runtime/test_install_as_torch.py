@@ -129,6 +129,7 @@ def test_a_compiled_package_that_is_the_first_to_import_torch_looks_absent(envir
 
 
 @pytest.mark.parametrize("tool", ["pip", "uv"])
+@pytest.mark.long
 def test_installers_keep_it(environment, tool):
     if not (PIP if tool == "pip" else UV):
         pytest.skip(f"{tool} is not installed")
@@ -152,6 +153,7 @@ def test_installers_keep_it(environment, tool):
 
 
 @needs_pip
+@pytest.mark.long
 def test_what_pip_freezes_can_be_installed(environment):
     assert "pip install jinja2" in environment.command("install")
     (environment.folder / "frozen.txt").write_text(environment.run(*environment.pip(), "freeze"), encoding="utf-8")
@@ -161,6 +163,7 @@ def test_what_pip_freezes_can_be_installed(environment):
 
 
 @needs_pip
+@pytest.mark.long
 def test_the_error_after_spiraltorch_is_gone_leads_back_to_pytorch(environment):
     environment.command("install")
     (environment.folder / "links/spiraltorch").unlink()

@@ -98,7 +98,10 @@ def test_torch():
 def test_xarray():
     xr = pytest.importorskip("xarray", reason="xarray is not installed")
     x = xr.DataArray(GAPS.reshape(70, 10), dims=("time", "site"))
-    np.testing.assert_allclose(st.rolling_median(x, 6, 0, min_count=2, center=True), x.rolling(time=6, min_periods=2, center=True).median())
+    # numbagg, if it is installed, would compile its kernels for 20 seconds.
+    with xr.set_options(**{"use_numbagg": False} if "use_numbagg" in xr.get_options() else {}):
+        expected = x.rolling(time=6, min_periods=2, center=True).median()
+    np.testing.assert_allclose(st.rolling_median(x, 6, 0, min_count=2, center=True), expected)
 
 
 @pytest.mark.parametrize(("options", "error", "message"), [
