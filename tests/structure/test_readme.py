@@ -72,7 +72,7 @@ def test_the_examples_print_what_the_page_says(page, runs, files, tmp_path, envi
     text = (ROOT / page).read_text(encoding="utf-8")
     kinds = [step[0] for step in steps(text)]
     assert kinds.count("run") >= runs and kinds.count("file") >= files
-    found = differences(text, tmp_path, environment)
+    found = differences(text, tmp_path, {**environment, "SPIRALTORCH_HOME": str(tmp_path / ".state")})  # a page may tune
     assert not found, "\n\n".join(found)
 
 

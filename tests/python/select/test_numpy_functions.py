@@ -144,7 +144,8 @@ def test_the_script_is_the_main_module_until_exit(tmp_path):
                                       "atexit.register(lambda: print(len(pickle.dumps(Result()))))\n")
     plain, *others = (subprocess.run([sys.executable, *options, "main.py", "-x"], cwd=tmp_path, capture_output=True, text=True)
                       for options in ([], ["-m", "spiraltorch"], ["-m", "spiraltorch", "--accelerate"]))
-    assert [(done.stdout, done.stderr) for done in others] == [(plain.stdout, "")] * 2
+    assert [done.stdout for done in others] == [plain.stdout] * 2
+    assert others[0].stderr.count("\n") == 1 and "--accelerate main.py" in others[0].stderr and others[1].stderr == ""
 
 
 @pytest.mark.parametrize("target", [["-m", "job"], ["-mjob.__main__"], ["-m", "absent"]])

@@ -90,7 +90,7 @@ INVALID: dict[str, tuple[Callable[[], Any], type[Exception], str]] = {
     "floats of 8 bits": (lambda: st.topk(Exporter(X.astype("u1"), True, code=2), 1), TypeError, "code 2 of 8 bits"),
     "integers of 24 bits": (lambda: st.topk(Exporter(X.astype("i4"), True, bits=24), 1), TypeError, "24 bits"),
     "an unknown dtype for a GPU": (lambda: _engine._gpu_dlpack(Exporter(X, False, code=77), 0, "x"), TypeError, "code 77"),
-    "nine axes for a GPU": (lambda: _engine._gpu_dlpack(Exporter(X, False, ndim=9), 0, "x"), ValueError, "9 axes"),
+    "negative axes for a GPU": (lambda: _engine._gpu_dlpack(Exporter(X, False, ndim=-1), 0, "x"), ValueError, "no shape"),
     "an unhashable type": (lambda: st.topk(Unhashed(), 1), ArithmeticError, "failed"),
     "an unhashable type of lengths": (lambda: st.topk(X, 1, lengths=Unhashed()), ArithmeticError, "failed"),
     "an unhashable type, classified": (lambda: _engine.is_plain(Unhashed()), ArithmeticError, "failed"),
