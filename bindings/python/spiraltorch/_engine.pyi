@@ -131,7 +131,7 @@ def topk(
     Equal values come lowest index first, the same on every device and for every number of threads.
 
     ValueError and TypeError name the argument; Error: a NaN under nan='error', or a device that cannot run.
-    Without nan, a table gives a DefaultsWarning if NaN ranks first. Without dim, a frame of several columns does.
+    Without nan, a table gives a DefaultsWarning if NaN ranks first. Without dim, any frame does.
     Thread-safe; other Python threads run meanwhile.
 
     >>> import numpy, spiraltorch

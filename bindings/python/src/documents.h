@@ -27,7 +27,7 @@
     "k in place of the axis.\n"                                                                                                  \
     "Equal values come lowest index first, the same on every device and for every number of threads.\n\n"                        \
     "ValueError and TypeError name the argument; Error: a NaN under nan='error', or a device that cannot run.\n"                 \
-    "Without nan, a table gives a DefaultsWarning if NaN ranks first. Without dim, a frame of several columns does.\n"           \
+    "Without nan, a table gives a DefaultsWarning if NaN ranks first. Without dim, any frame does.\n"                            \
     "Thread-safe; other Python threads run meanwhile.\n\n"                                                                       \
     ">>> import numpy, spiraltorch\n"                                                                                            \
     ">>> x = numpy.array([[3., 1., 4., 1.], [5., 9., 2., 6.]])\n"                                                                \

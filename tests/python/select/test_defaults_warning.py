@@ -67,7 +67,7 @@ def test_the_axis_of_a_frame(name, library):
     function, arguments, words = getattr(st, name), REDUCTIONS.get(name, (1,)), with_method(name)
     frame = FRAMES[library]({"a": WHOLE, "b": WHOLE})
     assert advice(function, frame, *arguments, **words) == "dim=0"
-    assert advice(function, FRAMES[library]({"a": WHOLE}), *arguments, **words) == ""
+    assert advice(function, FRAMES[library]({"a": WHOLE}), *arguments, **words) == ("" if name in REDUCTIONS else "dim=0")
     for explicit in ({"dim": None}, {"dim": 0}, {"axis": None}, {"dim": -1}, *[{"by": KEYS}] * (not name.startswith("nan"))):
         assert advice(function, frame, *arguments, **words, **explicit) == "", explicit
 

@@ -51,9 +51,10 @@ def table_kind(cls: type) -> int:
     return FRAME if hasattr(cls, "columns") or hasattr(cls, "read_next_batch") else COLUMN
 
 
-def _has_several_columns(x: Any) -> bool:
+def _column_count(x: Any) -> int:
+    """Return 0 for what is no frame."""
     names = x.schema if hasattr(type(x), "read_next_batch") else x.columns if hasattr(type(x), "columns") else ()
-    return hasattr(names, "__len__") and len(names) > 1
+    return len(names) if hasattr(names, "__len__") else 0
 
 
 def _has_missing(result: Any) -> bool:
@@ -105,7 +106,9 @@ def warn_of_defaults(function: str, x: object, result: _Result, lacks_method: bo
 
     A call from a module of this package never warns. level is that of the caller's frame: 2 from a public function in Python, 1 from C.
     """
-    of_dim, of_nan = lacks_dim and _has_several_columns(x), lacks_nan and _has_missing(result)
+    # Pooling a single column gives the usual result, but a selection along each row returns all of that column.
+    of_dim = lacks_dim and _column_count(x) >= (1 if function in _SELECTIONS else 2)
+    of_nan = lacks_nan and _has_missing(result)
     if not (lacks_method or of_dim or of_nan):
         return result
     try:
