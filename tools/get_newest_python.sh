@@ -7,7 +7,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 . tools/cache.sh
-version=3.14
+version=3.15
 folder=$ST_CACHE/newest-python
 environment=$folder/environment
 wanted="$version $(cksum <tests/requirements-newest.txt)"

@@ -28,12 +28,12 @@ def compilers(tmp_path_factory):
     return {target: CrossCompiler(program, target, tmp_path_factory.mktemp("cross")) for target in TARGETS}
 
 
-@pytest.mark.parametrize("target", TARGETS)
-def test_sources_compile(compilers, target):
-    sources = list(compilers[target].flags)
-    if target == "x86_64-macos.11.0":
-        # The rest is checked against macOS's headers for ARM, and for this processor on Windows.
-        sources = [source for source in sources if PLATFORM_MACROS.search(source.read_text(encoding="utf-8"))]
+# Two targets are checked whole. The other two combine systems and processors that these and the host's build cover.
+@pytest.mark.parametrize(("target", "is_whole"), [
+    ("x86_64-windows-gnu", True), ("aarch64-macos.11.0", True), ("x86_64-macos.11.0", False), ("aarch64-linux-gnu.2.17", False),
+    pytest.param("aarch64-linux-gnu.2.17", True, marks=pytest.mark.long)])
+def test_sources_compile(compilers, target, is_whole):
+    sources = [source for source in compilers[target].flags if is_whole or PLATFORM_MACROS.search(source.read_text(encoding="utf-8"))]
     assert sources
     unchecked = compilers[target].unchecked(sources)
     diagnostics = compilers[target].diagnostics(unchecked)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # try_wheels.sh - installs the wheels of build/wheels/dist and runs wheel_smoke.py with them: on each interpreter that is named, and the
 # aarch64 wheel on Debian's python3.11 for that machine, unpacked into build/wheels and run by qemu. Needs what build_wheels.sh left.
-#     tests/package/try_wheels.sh [PYTHON...]     without a PYTHON: python3.11 to python3.14 of the PATH
+#     tests/package/try_wheels.sh [PYTHON...]     without a PYTHON: python3.11 to python3.15 of the PATH
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tools/cache.sh
@@ -51,7 +51,7 @@ on_arm() {
         PYTHONHOME=$root/usr PYTHONPATH=$work/package qemu-aarch64-static -L "$root" "$root/usr/bin/python3.11" "$smoke" "wgpu: wgpu-native 29"
 }
 
-[ $# -gt 0 ] || for version in 3.11 3.12 3.13 3.14; do
+[ $# -gt 0 ] || for version in 3.11 3.12 3.13 3.14 3.15; do
     found=$(command -v "python$version") && set -- "$@" "$found"
 done
 for python in "$@"; do count on_interpreter "$python"; done
