@@ -5,7 +5,7 @@ set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
 ci_parts="scaling oldest newest examples mpi dask models package web r docs lint syntax nvrtc asan minimal"
-other_parts="isa swiftshader firefox openmpi spark r-checks windows macos tsan fuzz arm selection avx512 coverage"
+other_parts="compilers isa swiftshader firefox openmpi spark r-checks windows macos tsan fuzz arm selection avx512 coverage"
 
 usage() {
     cat <<EOF

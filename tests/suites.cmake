@@ -296,3 +296,11 @@ set_tests_properties(windows/wine PROPERTIES TIMEOUT 3600)
 foreach(processor IN ITEMS x86_64 aarch64)
     st_add_test(macos/${processor} COMMAND sh tests/macos/run.sh ${processor} NEEDS zig PARALLEL)
 endforeach()
+
+# ---- other compilers: a process for each, to stay within the timeout ----------------------------------------------------
+set(other_compilers tests/compilers/test_other_compilers.py)
+set(whole_build PYTHON bare PARALLEL ENV "CMAKE_C_COMPILER_LAUNCHER=${CMAKE_C_COMPILER_LAUNCHER}")
+foreach(compiler IN ITEMS gcc-11 gcc clang)
+    st_add_pytest(compilers/pip_with_${compiler} ARGS "${other_compilers}::test_pip_install[${compiler}]" ${whole_build})
+endforeach()
+st_add_pytest(compilers/older_gcc ARGS ${other_compilers} -k "not test_pip_install" ${whole_build})

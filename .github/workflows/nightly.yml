@@ -29,6 +29,7 @@ jobs:
           - { name: browsers, parts: web firefox }
           - { name: clusters, parts: mpi openmpi spark }
           - { name: packages, parts: examples models package }
+          - { name: compilers, parts: compilers }
           - { name: r, parts: r r-checks }
           - { name: emulators, parts: arm macos windows }
     runs-on: ubuntu-24.04
@@ -42,6 +43,9 @@ jobs:
         with: { persist-credentials: false }
       - uses: ./.github/actions/debian
         with: { cache: "nightly-${{ matrix.name }}" }
+      - if: matrix.parts == 'compilers'
+        uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
       - run: sh ./test.sh ${{ matrix.parts }}
       - if: failure()
         uses: actions/upload-artifact@v7

@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Whole builds, as users make them, with the oldest compilers and with conda-forge's newest.
+
+conda's compilers have a C library of their own, so they cannot use most libraries of this system, although pkg-config reports them.
+"""
+import datetime
+import os
+import platform
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+from building import run
+from host_compiler import OLDEST_GCC, HostCompiler
+from project_paths import CACHE, ROOT
+
+CONDA = next(filter(None, map(shutil.which, ["micromamba", "mamba", "conda"])), None)
+# The program and the packages of each compiler from conda-forge. RHEL 8 has GCC 8 and glibc 2.28, and Ubuntu 20.04 has GCC 9.
+FROM_CONDA = {
+    "gcc": ("gcc", ["gcc"]),
+    "clang": ("clang", ["clang"]),
+    "gcc-8": ("x86_64-conda-linux-gnu-gcc", ["gcc_linux-64=8", "sysroot_linux-64=2.28"]),
+    "gcc-9": ("x86_64-conda-linux-gnu-gcc", ["gcc_linux-64=9", "sysroot_linux-64=2.28"]),
+}
+PIP_COMMAND = "'pip install .'"
+
+
+def compiler_path(name):
+    """Installs a compiler of conda-forge into the cache directory, and renews it each month."""
+    if name == OLDEST_GCC:
+        return shutil.which(name) or pytest.skip(f"needs {name} (Debian: {name})")
+    if CONDA is None or platform.machine() != "x86_64":
+        pytest.skip("needs micromamba, mamba or conda, on x86-64")
+    program, packages = FROM_CONDA[name]
+    folder = CACHE / "compilers" / name
+    stamp, wanted = folder / "installed", f"{packages} {datetime.date.today():%Y-%m}"
+    if not stamp.is_file() or stamp.read_text(encoding="utf-8") != wanted:
+        shutil.rmtree(folder, ignore_errors=True)
+        run([CONDA, "create", "-q", "-y", "-p", folder, "--override-channels", "-c", "conda-forge", *packages])
+        stamp.write_text(wanted, encoding="utf-8")
+    return folder / "bin" / program
+
+
+@pytest.fixture
+def tree(tmp_path):
+    """A copy of the sources, without what earlier builds downloaded."""
+    return shutil.copytree(ROOT, tmp_path / "tree", ignore=lambda folder, _: {".git", "build", "env"} if folder == str(ROOT) else set())
+
+
+def build(command, tree, compiler):
+    """Paths in the tree are the same in every run, so that ccache, if CMAKE_C_COMPILER_LAUNCHER names it, can reuse the objects."""
+    environment = {**os.environ, "CC": str(compiler), "CCACHE_BASEDIR": str(tree), "PYTHONPATH": ""}
+    done = subprocess.run(command, cwd=tree, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-9000:] + done.stderr[-9000:]
+
+
+@pytest.mark.parametrize("name", [OLDEST_GCC, "gcc", "clang"])
+def test_pip_install(name, tree, tmp_path):
+    compiler = compiler_path(name)
+    run([sys.executable, "-m", "venv", tmp_path / "env"])
+    python = tmp_path / "env/bin/python"
+    is_offline = name == "clang"  # as if the download of wgpu-native had failed
+    build([python, "-m", "pip", "install", ".", "--config-settings=build-dir=build/wheel",
+           f"--config-settings=cmake.define.ST_FETCH_WGPU={not is_offline}"], tree, compiler)
+
+    def output(*arguments, **variables):
+        environment = {**os.environ, "PYTHONPATH": "", "SPIRALTORCH_HOME": str(tmp_path / "state"), **variables}
+        return subprocess.run([python, *arguments], cwd=tmp_path, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, timeout=900, check=False).stdout
+
+    # The one line also shows that neither the import nor a call on the CPU mentions what the build left out.
+    assert re.fullmatch(r"\d+ cases on CPython .*\n", output(ROOT / "tests/package/wheel_smoke.py"))
+    run([tmp_path / "env/bin/spiraltorch", "check", "cpu", "--quick"], SPIRALTORCH_HOME=tmp_path / "state")
+
+    select = "import spiraltorch as st; st.topk(b'abc', 1, device={!r})"
+    features = output("-m", "spiraltorch", "version")
+    assert ("wgpu: no" in features) == is_offline
+    if is_offline:
+        error = output("-c", select.format("wgpu")).splitlines()[-1]
+        assert "wgpu-native" in error and PIP_COMMAND in error and "-DST_FETCH_WGPU=ON" in error
+    if "hiredis: no" in features:  # such a build connects to nothing
+        warning = output("-c", select.format("cpu"), ST_REDIS_URL="redis://127.0.0.1")
+        assert "libhiredis-dev" in warning and PIP_COMMAND in warning
+
+
+@pytest.mark.parametrize("name", ["gcc-8", "gcc-9"])
+def test_selection_with_an_older_gcc(name, tree):
+    compiler = compiler_path(name)
+    build(["cmake", "--preset", "minimal"], tree, compiler)
+    build(["cmake", "--build", "build/minimal", "--target", "spiraltorch"], tree, compiler)
+    run([tree / "build/minimal/spiraltorch", "check", "cpu", "--quick"], SPIRALTORCH_HOME=tree / "state")
+
+
+def test_every_source_passes_the_front_end_of_gcc_8(tmp_path):
+    compiler = HostCompiler(compiler_path("gcc-8"), tmp_path)
+    errors = compiler.check(compiler.flags)
+    assert not errors, errors
