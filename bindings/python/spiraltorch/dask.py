@@ -2,7 +2,7 @@
 """Exact top-k, median and quantiles of Dask arrays and series. Results are bit-identical to a single-machine run, for any chunking.
 
 All functions are lazy. They run on the current scheduler when you call dask.compute or .compute(), and gather only a small fraction of the
-data. Requires the dask package, and spiraltorch must also be installed on the workers.
+data. Requires the dask package, and spiraltorch must also be installed on the scheduler and the workers.
 
 >>> import dask, dask.array as da, spiraltorch as st
 >>> x = da.from_array([3.0, 1.0, 4.0, 1.0, 5.0], chunks=2)
@@ -117,7 +117,11 @@ def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_t
     blocks, numbers = list(np.ndindex(*x.numblocks)), np.arange(x.npartitions).reshape(x.numblocks)
     keys = [(x.name, *at) for at in blocks]
     fused = optimize_blockwise(x.dask, keys)
-    passes = TwoPasses(fused.cull(set(keys)), keys, x.nbytes, calls_run_once)
+    try:
+        needed = fused.cull(set(keys))
+    except KeyError:  # Dask 2022.12 cannot cull a fused join with a single partition of from_delayed
+        fused, needed = x.dask, x.dask.cull(set(keys))
+    passes = TwoPasses(needed, keys, fused.layers, x.nbytes, calls_run_once)
     sketches, counts = new_keys("sketch_of_chunk", len(keys)), new_keys("counts_of_chunk", len(keys))
     first = cells(x.dask, passes.first(shards.task(parts.sketch_of_chunk, axes=axes, q=q), sketches), sketches)
     batch = tuple(one for one in range(x.ndim) if one not in axes)
@@ -173,8 +177,9 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
         nan='omit' to skip NaNs as pandas does. Small groups are shuffled in one pass.
 
     The first pass bounds each quantile, and the second gathers the elements between the bounds. Each chunk of n elements sends about
-    4.5 sqrt(n) per quantile and row. An input of up to 1 GB, the Dask setting spiraltorch.kept-bytes, stays in memory between the passes.
-    A larger one is computed twice. Chunks that are short along dim are joined instead, and read once.
+    4.5 sqrt(n) per quantile and row. An array of up to 1 GB, the Dask setting spiraltorch.kept-bytes, stays in memory between the passes,
+    as does a table's partition within its equal share of that. The rest is computed twice, except for most dask.delayed calls while the
+    setting is unset. Call persist() on an input that must be read only once. Chunks that are short along dim are joined, and read once.
 
     Returns a Dask array, with a leading axis for q if q is a sequence. With by, returns a Dask Series or DataFrame.
 
@@ -220,7 +225,9 @@ def median(x: object, dim: object = ALL_AXES, *, method: _Method = LOWER, keepdi
 
     Arguments are as for spiraltorch.median. For x, by and the errors, see quantile.
 
-    Returns a Dask array. Warns with DefaultsWarning if method is left out, or dim for a DataFrame of several columns without by.
+    Returns a Dask array, or with by a Dask Series or DataFrame.
+
+    Warns with DefaultsWarning if method is left out, or dim for a DataFrame of several columns without by.
 
     >>> import dask.array, spiraltorch
     >>> x = dask.array.from_array([[4, 1, 3, 2], [9, 7, 8, 6]], chunks=2)

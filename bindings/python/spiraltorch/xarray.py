@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Quantiles, median and top-k of an xarray DataArray along named dimensions. Chunked arrays stay lazy, and need no rechunking.
+"""Quantiles, median and top-k of an xarray DataArray along named dimensions. Chunked arrays stay lazy, and may have any chunks.
 
 >>> import xarray, spiraltorch as st
 >>> heat = xarray.DataArray([21.0, 35.5, 28.0], {"time": [10, 11, 12]})

@@ -217,3 +217,13 @@ assert seen == {(3, 3)}, seen
 def test_a_task_has_one_thread_unless_a_number_was_set():
     environment = {name: value for name, value in os.environ.items() if not name.endswith("_NUM_THREADS")}
     subprocess.run([sys.executable, "-c", THREADS], check=True, timeout=900, env=environment)
+
+
+def test_errors_say_how_to_give_the_keys():
+    frame = dd.from_pandas(pd.DataFrame({"host": ["a", "b"], "ms": [1.0, 2.0]}), npartitions=2)
+    with pytest.raises(TypeError, match=r"^x: .* column 'host': .* name it in by"):
+        st.dask.quantile(frame, 0.5, by=frame.host)
+    with pytest.raises(KeyError, match=r"by: a series .* give the name of a column"):
+        st.dask.nlargest(frame, 1, "ms", frame.host)
+    with pytest.raises(KeyError, match=r"by: None .* own nlargest"):
+        st.dask.nlargest(frame, 1, "ms", None)

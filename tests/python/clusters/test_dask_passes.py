@@ -54,16 +54,17 @@ def files():
     return dd.from_map(load, range(PARTS), meta=META)
 
 
-def calls():
-    return dd.from_delayed([dask.delayed(load)(number) for number in range(PARTS)], meta=META)
+def calls(key=lambda number: None):
+    return dd.from_delayed([dask.delayed(load)(number, dask_key_name=key(number)) for number in range(PARTS)], meta=META)
 
 
 def blocks():
     return da.map_blocks(lambda block_id=None: numbers(block_id[0]), chunks=((ROWS,) * PARTS,), dtype="f8", meta=np.empty(0))
 
 
-def delayed_blocks():
-    return da.concatenate([da.from_delayed(dask.delayed(numbers)(number), (ROWS,), "f8") for number in range(PARTS)])
+def delayed_blocks(key=lambda number: None):
+    parts = [dask.delayed(numbers)(number, dask_key_name=key(number)) for number in range(PARTS)]
+    return da.concatenate([da.from_delayed(part, (ROWS,), "f8") for part in parts])
 
 
 def readings(x, is_grouped=False):
@@ -131,6 +132,31 @@ def test_delayed_calls_run_as_often_as_in_earlier_releases():
     assert readings(with_join(files()), True) == readings(files()) == each(2)
 
 
+@pytest.mark.usefixtures("large")
+def test_delayed_calls_with_tuples_as_keys_run_once():
+    def key(number):
+        return "load", number
+
+    assert readings(calls(key)) == readings(with_join(calls(key)), True) == each(1)
+    assert readings(delayed_blocks(key) * 2) == each(1 if HAS_TASK_OBJECTS else 2)
+
+
+@pytest.mark.skipif(not HAS_TASK_OBJECTS, reason="with this version of Dask, the delayed calls of an array are repeated")
+@pytest.mark.usefixtures("large")
+def test_delayed_calls_that_dask_has_fused_run_once():
+    assert readings(dd.from_dask_array(delayed_blocks(), columns="ms").to_frame()) == each(1)
+    assert readings(dask.optimize(delayed_blocks() + 1)[0]) == each(1)
+    assert readings(dask.optimize(blocks() + 1)[0]) == readings(dask.optimize((blocks() + 1)[1:])[0]) == each(2)
+
+
+def test_a_join_with_one_delayed_partition():
+    racks = pd.DataFrame({"host": [0, 1], "rack": [7, 8]})
+    frame = calls().merge(dd.from_delayed([dask.delayed(racks.copy)()], meta=racks.iloc[:0]), on="host")
+    assert readings(frame) == each(1)
+    with kept_bytes(0):
+        assert readings(frame) == each(2)
+
+
 def results_of(prefix, lazy):
     found = []
     with Callback(posttask=lambda key, result, *_: found.append(result) if dask.utils.key_split(key) == prefix else None):
@@ -145,6 +171,14 @@ def test_the_smaller_of_a_call_and_its_chunk_is_kept():
     median = st.dask.median(images / 2, method="lower")
     assert [kept[0].nbytes for kept in results_of("kept", median)] == [ROWS] * 3 and median.compute() == 0.5
     assert [kept.nbytes for kept in results_of("kept", st.dask.median(images[:, :-10], method="lower"))] == [ROWS - 10] * 3
+
+
+@pytest.mark.usefixtures("large")
+def test_only_the_last_of_a_chain_of_calls_is_kept():
+    heads = [dask.delayed(load)(number).head(10).copy() for number in range(PARTS)]
+    frame = dd.from_delayed(heads, meta=META).map_partitions(lambda part: pd.concat([part] * 100), meta=META)
+    kept = results_of("kept", st.dask.median(frame.ms, method="lower"))
+    assert [[len(source) for source in sources] for sources in kept] == [[10]] * PARTS
 
 
 def test_a_kept_column_does_not_hold_its_table():

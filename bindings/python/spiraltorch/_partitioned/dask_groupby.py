@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 import math
 import operator
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 import numpy as np
@@ -197,20 +197,20 @@ def _exchange(tasks: dict[Key, Any], messages: list[Key]) -> list[list[Key]]:
     return [_items(tasks, batches, bucket, "bucket") for bucket in range(buckets)]
 
 
-def _optimized(table: Any) -> tuple[Any, list[Key]]:
-    """Return the optimized HighLevelGraph of a DataFrame, which reads only the columns that are used, and the keys of its partitions."""
+def _optimized(table: Any) -> tuple[Any, list[Key], Collection[Key]]:
+    """Return a DataFrame's optimized HighLevelGraph, which reads only the columns in use, its partitions' keys, and the original layers."""
     if hasattr(type(table), "expr"):
         parts = table.to_delayed()
-        return parts[0].dask, [each.key for each in parts]
+        return parts[0].dask, [each.key for each in parts], ()
     # Before it had expressions, Dask would fuse delayed calls into other tasks, unless their keys are asked for.
     calls = [name for name, layer in table.dask.layers.items() if layer.is_materialized() and name in layer]
     graph, keys = table.__dask_optimize__(table.dask, table.__dask_keys__() + calls), table.__dask_keys__()
-    return graph if hasattr(graph, "layers") else type(table.dask).from_collections(table._name, graph), keys
+    return graph if hasattr(graph, "layers") else type(table.dask).from_collections(table._name, graph), keys, table.dask.layers
 
 
 def _calls_run_once(lineage: Lineage) -> bool:
     """Releases up to 0.8.0 repeated delayed calls, unless the graph had a constant, a future, or a shared task with dependencies."""
-    calls = lineage.delayed_calls()
+    calls = lineage.calls
     return any(type(task).__name__ in ("DataFrame", "Series", "DataNode") or key in lineage.futures or
                lineage.owner[key] is None and bool(lineage.needs[key] if key in calls else lineage.needs[key] - calls)
                for key, task in lineage.tasks.items())
@@ -231,20 +231,35 @@ def _values_and_keys(x: Any, by: Any) -> tuple[Any, list[Any]]:
     return x, keys
 
 
+def _result_dtypes(meta: Any, q: Any, method: Any, nan: Any) -> list[Any]:
+    """Return the dtype of each column's quantiles. For a DataFrame, the TypeError of a column that cannot be ranked names it."""
+    dtypes = []
+    for column in _columns_of(meta):
+        try:
+            probe = np.zeros(1, numbers_of(column).dtype)
+            _engine.quantile(probe, 0.5, method="lower")
+        except TypeError as error:
+            if meta.ndim == 1:
+                raise
+            raise TypeError(f"{error}. That is column {column.name!r}: leave it out of x, or if it is a key, name it in by") from None
+        dtypes.append(_engine.quantile(probe, q, method=method, nan=nan).dtype)
+    return dtypes
+
+
 def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     frames, pandas, delayed = (importlib.import_module(name) for name in ("dask.dataframe", "pandas", "dask.delayed"))
     x, keys = _values_and_keys(x, by)
     x, *keys = (each.to_series() if isinstance(each, frames.Index) else each for each in (x, *keys))
-    dtypes = [_engine.quantile(np.zeros(1, numbers_of(each).dtype), q, method=method, nan=nan).dtype for each in _columns_of(x._meta)]
+    dtypes = _result_dtypes(x._meta, q, method, nan)
     if not dtypes:
         raise ValueError("x: has no columns")
     if any(each.divisions != x.divisions for each in keys):
         raise ValueError("by: is partitioned differently from x; give columns of one table")
     points = np.asarray(units.fractions(q), "f8")
     table = x.map_partitions(_side_by_side, *keys, meta=_side_by_side(*(each._meta for each in (x, *keys))), align_dataframes=False)
-    graph, parts = _optimized(table)
+    graph, parts, layers = _optimized(table)
     steps = GroupQuantiles(points.reshape(-1).tolist(), method, nan)
-    passes = TwoPasses(graph, parts, math.nan, _calls_run_once)
+    passes = TwoPasses(graph, parts, layers, math.nan, _calls_run_once)
 
     summaries, counts = new_keys("summarize", len(parts)), new_keys("count", len(parts))
     tasks = passes.first(task(_summarize, key_count=len(keys), steps=steps), summaries)
@@ -310,7 +325,9 @@ def first_rows(frame: Any, n: Any, column: Any, by: Any, ascending: bool) -> Any
         raise ValueError("by: is empty; name a column, or call the table's own nlargest or nsmallest")
     for argument, name in [*(("column", each) for each in columns), *(("by", each) for each in names)]:
         if hasattr(name, "dask") or name not in frame.columns:
-            raise KeyError(f"{argument}: {'a series' if hasattr(name, 'dask') else repr(name)} is not one of {list(frame.columns)}")
+            given = "a series" if hasattr(name, "dask") else repr(name)
+            advice = ", or call the table's own nlargest or nsmallest" if argument == "by" and name is None else ""
+            raise KeyError(f"{argument}: {given} is not one of {list(frame.columns)}; give the name of a column{advice}")
     while True:
         is_last = frame.npartitions == 1
         step = task(_top_rows, n=operator.index(n), columns=columns, by=names, largest=not ascending, is_last=is_last)

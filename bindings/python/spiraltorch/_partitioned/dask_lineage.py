@@ -20,11 +20,24 @@ from typing import Any
 Key = Any  # a string, or a tuple that starts with one
 
 _SHUFFLE_STEPS = ("group-", "barrier-", "shuffle-barrier-")  # how Dask names keys in shuffles by tasks, on disk and peer-to-peer
+_DELAYED_PARTITION = "delayed-container-"  # how dd.from_delayed names its inputs, in versions of Dask with expressions
 _FEW = 4  # so many shared results may stay in memory, however few the chunks are
 
 
 def _name(key: Key) -> str:
     return str(key[0] if isinstance(key, tuple) else key)
+
+
+def _has_fused_call(task: Any) -> bool:
+    """Return whether Dask has fused a delayed call into a task object, as it does in from_dask_array.
+
+    The first argument then has the original tasks by key. If all of those are strings, they are the names of blockwise layers.
+    """
+    inner = next(iter(getattr(task, "args", ())), None) if hasattr(task, "dependencies") else None
+    if not isinstance(inner, dict) or not all(hasattr(each, "dependencies") for each in inner.values()):
+        return False
+    return any(isinstance(key, tuple) for key in inner) and any(
+        isinstance(key, str) and hasattr(each, "func") or _has_fused_call(each) for key, each in inner.items())
 
 
 class Lineage:
@@ -34,10 +47,13 @@ class Lineage:
     needs:      the direct dependencies of each key
     futures:    for the key of a future, what refers to it in a task
     data:       the keys of constants and futures
+    calls:      the keys of the calls of dask.delayed
     owner:      for each key, the number of the only chunk that it serves, or None if it is shared
+
+    `layers` has the names of the graph's layers.
     """
 
-    def __init__(self, graph: Mapping[Key, Any], chunks: list[Key]) -> None:
+    def __init__(self, graph: Mapping[Key, Any], chunks: list[Key], layers: Collection[Key]) -> None:
         self.chunks = chunks
         self.tasks: dict[Key, Any] = {}
         self.needs: dict[Key, set[Key]] = {}
@@ -45,6 +61,7 @@ class Lineage:
         self._read(graph)
         is_task = importlib.import_module("dask.core").istask
         self.data = {key for key, task in self.tasks.items() if key in self.futures or not (self.needs[key] or is_task(task))}
+        self.calls = self._delayed_calls(layers) - self.data
         self.owner: dict[Key, int | None] = {key: number for number, key in enumerate(chunks)}
         for key in reversed(self.tasks):
             for each in self.needs[key]:
@@ -90,9 +107,15 @@ class Lineage:
                 found += new
         return found
 
-    def delayed_calls(self) -> set[Key]:
-        """Return the keys of the calls of dask.delayed. They are strings, whereas the keys of arrays and tables are tuples."""
-        return {key for key in self.tasks if isinstance(key, str) and key not in self.data}
+    def _delayed_calls(self, layers: Collection[Key]) -> set[Key]:
+        """The key of a call is a string, unlike that of a chunk. With dask_key_name it may be a tuple, but it still names a layer."""
+        calls = set()
+        for key, task in self.tasks.items():
+            if isinstance(key, str) or key in layers or _has_fused_call(task):
+                calls.add(key)
+            elif _name(key).startswith(_DELAYED_PARTITION):  # the call itself, or an alias of it
+                calls |= self.needs[key] if type(task).__name__ == "Alias" else {key}
+        return calls
 
     def not_repeated(self, once: set[Key], readers: set[str]) -> set[Key]:
         """Return the keys whose results the second pass takes from the first.

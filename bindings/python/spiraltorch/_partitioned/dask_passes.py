@@ -14,7 +14,7 @@ import functools
 import importlib
 import math
 import uuid
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
 
 import numpy as np
@@ -128,18 +128,20 @@ class TwoPasses:
     """Writes the tasks of both passes over some chunks.
 
     graph:          a HighLevelGraph with the chunks, whose blockwise layers are already fused
+    layers:         the names of its layers, as they were before Dask optimized it
     size:           the bytes of all chunks, or NaN if that is not known
     calls_run_once: says whether delayed calls must not be repeated while the setting has its default
 
     Raises ValueError if the setting is not a size.
     """
 
-    def __init__(self, graph: Any, chunks: list[Key], size: float, calls_run_once: Callable[[Lineage], bool]) -> None:
+    def __init__(self, graph: Any, chunks: list[Key], layers: Collection[Key], size: float,
+                 calls_run_once: Callable[[Lineage], bool]) -> None:
         setting = _kept_bytes()
         limit = _DEFAULT_KEPT_BYTES if setting is None else setting
         self._name = new_name("kept")
-        self._lineage = lineage = Lineage(importlib.import_module("dask.utils").ensure_dict(graph), chunks)
-        self._once = lineage.delayed_calls() if setting is None and calls_run_once(lineage) else set()
+        self._lineage = lineage = Lineage(importlib.import_module("dask.utils").ensure_dict(graph), chunks, layers)
+        self._once = lineage.calls if setting is None and calls_run_once(lineage) else set()
         readers = {layer.output for layer in graph.layers.values() if getattr(layer, "io_deps", None)}
         self._fixed = lineage.not_repeated(self._once, readers)
         self._share = limit / len(chunks) if math.isnan(size) else 0.0
