@@ -4,7 +4,8 @@
 set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
-ci_parts="scaling oldest newest examples mpi dask models package web r docs lint syntax nvrtc asan minimal"
+ci_parts="scaling lint syntax asan"
+package_parts="oldest newest examples mpi dask models package web r docs nvrtc minimal"
 other_parts="compilers isa swiftshader firefox openmpi spark r-checks windows macos tsan fuzz arm selection avx512 coverage"
 
 usage() {
@@ -13,7 +14,8 @@ usage: sh ./test.sh [quick | medium | ci | all | PART...]
   quick    the default; builds for this machine's CPU, and runs the short tests of: $quick_parts
   medium   also their slower tests, for all instruction sets
   ci       more cases of these, against current NumPy and PyTorch (a 6 GB download), and: $ci_parts
-  all      every case of these, and: $other_parts
+  all      every case of these, and: $package_parts
+           $other_parts
   PART...  every case of the named parts
 The last line is "N passed, N failed, N skipped". ST_TEST_SEED=N repeats a run's random cases. See docs/internals/testing.md.
 EOF
@@ -28,7 +30,7 @@ wanted() { # whether any of the arguments is a part of this run
     return 1
 }
 
-parts="$quick_parts $ci_parts $other_parts"
+parts="$quick_parts $ci_parts $package_parts $other_parts"
 ST_TEST_QUICK=0
 case ${*:-quick} in
 -h | --help) usage 0 ;;

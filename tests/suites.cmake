@@ -154,31 +154,18 @@ if(TARGET spiraltorch_python)
         # Debian's versions are the oldest that are supported; and without optional packages, tests must skip rather than fail.
         st_add_pytest(oldest/${folder} ARGS ${files} PYTHON system COST 20)
         st_add_pytest(oldest/bare/${folder} ARGS ${files} PYTHON bare COST 10)
-        list(APPEND python_files ${files})
+        set(files_of_${folder} ${files})
     endforeach()
     if(ST_TEST_NEWEST)
         add_test(NAME setup/newest_bytecode COMMAND "${ST_TEST_NEWEST}/bin/python" -m compileall -q "${PROJECT_BINARY_DIR}/python")
         set_tests_properties(setup/newest_bytecode PROPERTIES FIXTURES_SETUP newest_bytecode)
-        # `ci` leaves out slow files that mostly exercise the C library, other programs, or what other files cover too.
-        set(slow causal examples index_store indexes install_as_torch interrupts kernel_switching planning search_server selection_benchmark
-            without_jansson archive_limits damaged_models large_checkpoints prefix_cache save_round_trip on_cuda nvrtc_versions
-            random_workloads jax_devices scipy_suite numpy_suite accelerated_versions against_numpy quantiles statistics exact_times
-            input_matrix group_keys grouped_key_types grouped_tables threads_and_memory index_model index_tasks index_workers vector_types
-            sampling as_torch loader_workers tensor_threads checkpoints models model_serving bilevel bilevel_settling)
-        # Of those, it keeps the tests for which the peers' SciPy is too old, or whose start method became the default in Python 3.14.
-        list(APPEND python_files
-            "tests/python/interop/test_accelerated_versions.py::test_the_newest_known_version_passes_as_a_later_one[scipy]"
-            "tests/python/tensor/test_loader_workers.py::test_start_methods[forkserver]")
-        list(JOIN slow "|" slow)
-        set(slow_files ${python_files})
-        list(FILTER slow_files INCLUDE REGEX "/test_(${slow})\\.py$")
-        list(REMOVE_ITEM python_files ${slow_files})
         set(on_newest PYTHON newest NEEDS newest_bytecode ARGS -o filterwarnings=error::DeprecationWarning:spiraltorch)
-        st_add_pytest(newest/python ARGS ${python_files} SIZE ci COST 70 ${on_newest})
-        st_add_pytest(newest/slow ARGS ${slow_files} tests/released/test_python_objects.py COST 100 ${on_newest})
-        st_add_pytest(newest/released ARGS tests/released -k "test_python_interface or test_stored_" ${on_newest})
+        foreach(folder IN LISTS python_test_folders ITEMS interop)
+            st_add_pytest(newest/${folder} ARGS ${files_of_${folder}} COST 30 ${on_newest})
+        endforeach()
+        st_add_pytest(newest/released ARGS tests/released -k "test_python_interface or test_python_objects or test_stored_" ${on_newest})
     else()
-        st_add_skipped(newest/python "needs Python 3.15, which tools/get_newest_python.sh could neither find nor download" SIZE ci)
+        st_add_skipped(newest/python "needs Python 3.15, which tools/get_newest_python.sh could neither find nor download")
     endif()
     st_add_pytest(python/library_suites ARGS tests/python/interop/test_library_suites.py COST 200 ENV ST_TEST_LIBRARY_SUITES=all)
     st_add_pytest(python/opinfo ARGS tests/opinfo SIZE ci COST 140)

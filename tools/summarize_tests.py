@@ -40,7 +40,7 @@ SKIP_CAUSES = (
     ("need optional Python packages ({names}); `sh ./test.sh ci` installs most of them",
      r"No module named '(\w+)|^(\w+)[\w. ]* is not installed$|^spiraltorch\S* needs (\w+)|no folder with (?:the package )?(\w+)"
      r"|can import (\w+)"),
-    ("need other versions of Python, NumPy, PyTorch or another package; `sh ./test.sh ci` tests old and new ones",
+    ("need other versions of Python, NumPy, PyTorch or another package; `sh ./test.sh all` tests old and new ones",
      r"(?:NumPy|PyTorch|SciPy|Python)\b|required is|or later"),
     ("need another CPU or GPU; `sh ./test.sh all` emulates them", r"this CPU|names no GPU|driver|emulator"),
     ("download large models; `sh ./test.sh all` runs them", r"ST_TEST_LARGE_MODELS"),
