@@ -53,6 +53,7 @@ function(st_find_optional prefix modules headers call)
         set(${prefix}_FOUND "" CACHE INTERNAL "") # pkg-config is asked again next time
     endif()
     set(${prefix}_FOUND ${is_usable} PARENT_SCOPE)
+    set(${prefix}_LINK_LIBRARIES "${${prefix}_LINK_LIBRARIES}" PARENT_SCOPE) # pkg-config's other results are in the cache
     set(${prefix}_PROBE_HEADERS "${headers}" PARENT_SCOPE) # for st_link_found
     set(${prefix}_PROBE_CALL "${call}" PARENT_SCOPE)
 endfunction()

@@ -19,6 +19,7 @@ foreach(name IN ITEMS usable foreign_headers unlinkable)
 endforeach()
 st_find_optional(loaded unlinkable answer.h ANSWER HEADERS_ONLY)
 message(STATUS "loaded: ${{loaded_FOUND}}")
+file(WRITE "${{PROJECT_BINARY_DIR}}/libraries.txt" "${{usable_LINK_LIBRARIES}}")
 """
 
 
@@ -40,11 +41,12 @@ def test_a_library_counts_only_if_it_compiles_and_links(tmp_path):
         return {line.split()[1].rstrip(":") for line in lines if line.endswith(": TRUE") and "Threads" not in line}
 
     (tmp_path / "CMakeLists.txt").write_text(PROJECT, encoding="utf-8")
-    install(tmp_path, "usable", "answer")
+    usable = install(tmp_path, "usable", "answer")
     install(tmp_path, "unlinkable", "question")
     foreign = install(tmp_path, "foreign_headers", "answer") / "stdlib.h"
     foreign.write_text("#error another C library\n", encoding="utf-8")
     assert found() == {"usable", "loaded"}
+    assert (tmp_path / "build/libraries.txt").read_text(encoding="utf-8") == str(usable / "libusable.so")
     foreign.unlink()
     assert found() == {"usable", "loaded", "foreign_headers"}
 
