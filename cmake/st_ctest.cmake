@@ -87,14 +87,15 @@ function(st_add_test name)
     list(APPEND arg_NEEDS state)
 
     # CTest records only wall time, and it resolves a target's name only as the first word of a command.
-    list(POP_FRONT arg_COMMAND program)
-    if(TARGET "${program}")
-        set(program ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${program}>)
+    list(GET arg_COMMAND 0 program)
+    if(TARGET "${program}") # only then, because changing a list splits its words at semicolons, such as those of a script
+        list(POP_FRONT arg_COMMAND)
+        list(PREPEND arg_COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${program}>)
     endif()
     st_report_path(${name} cpu_time)
     cmake_path(REPLACE_EXTENSION cpu_time LAST_ONLY cpu)
     add_test(NAME ${name} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
-        COMMAND sh "${count_cpu}" "${cpu_time}" ${test_launcher} ${program} ${arg_COMMAND} ${arg_ARGS})
+        COMMAND sh "${count_cpu}" "${cpu_time}" ${test_launcher} ${arg_COMMAND} ${arg_ARGS})
     set_tests_properties(${name} PROPERTIES
         LABELS "${labels}" TIMEOUT 3600 SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION "${changes}" FIXTURES_REQUIRED "${arg_NEEDS}"
         FIXTURES_SETUP "${arg_SETUP}" ATTACHED_FILES "${arg_REPORT}" RUN_SERIAL ${arg_SERIAL})

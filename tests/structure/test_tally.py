@@ -68,7 +68,7 @@ def test_nothing_ran_is_a_failure(run):
 def test_plain_programs(run):
     good = [shell("echo hello"), shell("echo '3 passed, 0 failed, 1 skipped'", name="probe/two")]
     assert run(*good)[:2] == (0, "4 passed, 0 failed, 1 skipped")
-    status, last, output = run(*good, shell("echo the reason && exit 3", name="probe/three"),
+    status, last, output = run(*good, shell("echo the reason; exit 3", name="probe/three"),
                                shell("echo '5 passed, 0 failed, 0 skipped' && exit 1", name="probe/four"),
                                shell("kill -9 $$", name="probe/five"))
     assert (status, last) == (1, "9 passed, 3 failed, 1 skipped")
