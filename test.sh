@@ -43,7 +43,7 @@ all) labels='.*' ;;
     parts=$* labels=$(echo "$*" | tr ' ' '|')
     ;;
 esac
-if wanted structure released cli python wgpu examples mpi dask spark models web docs lint; then parts="$parts peers"; fi
+if wanted structure released cli python wgpu gpu-sim examples mpi dask spark models web docs lint; then parts="$parts peers"; fi
 
 # The variables that tests do not inherit also affect pip, the build and nproc. The progress display needs TERM.
 # shellcheck disable=SC2046 # a list of words

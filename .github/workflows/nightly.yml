@@ -46,6 +46,9 @@ jobs:
       - if: matrix.parts == 'compilers'
         uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
+      - if: matrix.name == 'webgpu'
+        name: Install MPI, without which data-parallel training on a GPU would be skipped
+        run: sh tools/install_deps.sh mpi
       - run: sh ./test.sh ${{ matrix.parts }}
       - if: failure()
         uses: actions/upload-artifact@v7
