@@ -19,7 +19,7 @@ scope=$*
 case $scope in
 '' | all) ;;
 -h | --help) usage 0 ;;
-*) usage 2 >&2 ;;
+*) { echo "quickstart.sh: unknown argument \"$scope\"" && usage 2; } >&2 ;;
 esac
 
 . tools/packages.sh

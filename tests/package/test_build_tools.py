@@ -21,19 +21,20 @@ MOCKS = {
 }
 
 
-def quickstart(folder, **changes):
+def quickstart(folder, variables=(), **changes):
     """Returns the output, and the calls of sudo and of the build. A tool that is changed to None is missing."""
     (folder / "bin").mkdir()
     (folder / "calls").touch()
     shutil.copy(ROOT / "quickstart.sh", folder)
     (folder / "tools").symlink_to(ROOT / "tools")
-    for name in ("dirname", "mkdir", "mktemp", "rm", "sed", "tee", "tail", "grep", "date"):
+    for name in ("dirname", "mkdir", "mktemp", "rm", "sed", "tee", "tail", "grep", "date", "cmp"):
         (folder / "bin" / name).symlink_to(shutil.which(name))
     for name, text in (MOCKS | changes).items():
         if text is not None:
             (folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n", encoding="utf-8")
             (folder / "bin" / name).chmod(0o755)
-    done = subprocess.run(["/bin/sh", "quickstart.sh"], cwd=folder, env={"HOME": str(folder), "PATH": str(folder / "bin")}, text=True,
+    environment = dict(variables, HOME=str(folder), PATH=str(folder / "bin"))
+    done = subprocess.run(["/bin/sh", "quickstart.sh"], cwd=folder, env=environment, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900, check=False)
     return done.stdout, set((folder / "calls").read_text(encoding="utf-8").splitlines())
 
@@ -48,10 +49,21 @@ def test_it_goes_on_without_optional_packages(tmp_path, changes):
 @pytest.mark.parametrize(("changes", "message"), [
     ({"cc": None}, "A C compiler is required"), ({"cc": "exit 1"}, "A C compiler is required"), ({"ninja": None}, "Ninja is required"),
     ({"cmake": None}, "CMake 3.22 or later is required, but the PATH has none"),
-    ({"cmake": MOCKS["cmake"].replace("3.22.1", "3.21.7")}, "the PATH has 3.21.7. Without root, run: pip install cmake")])
+    ({"cmake": MOCKS["cmake"].replace("3.22.1", "3.21.7")}, "the PATH has 3.21.7. Without root, run: python3 -m venv env")])
 def test_it_names_the_missing_tool(tmp_path, changes, message):
     printed, calls = quickstart(tmp_path, **changes)
     assert message in printed and printed.count("is required") == 1 and "cmake" not in calls
+
+
+@pytest.mark.parametrize(("compiler", "ninja", "message"), [
+    ("cc", "ninja", None), ("clang", "ninja", "although CC is clang"), ("cc", "moved", "moved, which no longer exists")])
+def test_it_names_the_tools_of_an_earlier_build(tmp_path, compiler, ninja, message):
+    (tmp_path / "build/release").mkdir(parents=True)
+    (tmp_path / "build/release/CMakeCache.txt").write_text(
+        f"CMAKE_C_COMPILER:FILEPATH={tmp_path}/bin/cc\nCMAKE_MAKE_PROGRAM:FILEPATH={tmp_path}/bin/{ninja}\n", encoding="utf-8")
+    printed, calls = quickstart(tmp_path, {"CC": compiler}, clang="true")
+    assert "cmake" in calls and printed.count("rm -r build/release") == bool(message)
+    assert message is None or message in printed
 
 
 def test_a_member_of_the_group_sudo_is_asked_for_the_password(tmp_path):

@@ -105,4 +105,4 @@ def test_a_failed_build_shows_its_errors(tree, printed):
 
 def test_an_unknown_argument_prints_the_usage(tree):
     done = run(tree, "sh", "./quickstart.sh", "everything")
-    assert done.returncode == 2 and done.stdout.startswith("usage:")
+    assert done.returncode == 2 and done.stdout.startswith("quickstart.sh: unknown argument") and "\nusage:" in done.stdout
