@@ -25,17 +25,19 @@ if(ST_SANITIZE MATCHES "thread")
     return()
 endif()
 
-# `ci` runs the programs that take under 3 seconds without sanitizers, and all others only without them.
-set(slow batch_kernels buckets columns families filter filter_methods first_pass huge_rows kernels quantile_kernels rank_axis run_rank split
-    statistic_recipes bilevel causal_recovery forks fractal_threads gpu_memory gpu_program gradients images io_fortran keyed_threads mesh
-    mesh_restarts nearest_laws parted_tables ranking_loss stopping unison)
+# These take from 7 seconds to minutes with sanitizers, so `ci` runs them only without.
+set(slow batch_kernels bilevel buckets causal_plans causal_recovery columns delimited_laws families filter filter_methods first_pass forks
+    fractal_threads gpu_cliffs gpu_memory gpu_program gradients huge_rows images io_fortran io_text kernels keyed_columns keyed_threads
+    lane_methods mesh mesh_restarts moving mutation nearest_laws parted_tables quantile_kernels rank_axis ranking_loss regular_windows
+    rolling row_sort run_rank run_statistics shared_rows sharing sized_paths sort_avx2 spiralk_format split statistic_recipes stopping
+    tuner_survey unison)
 list(JOIN slow "|" slow)
 foreach(folder IN ITEMS unit kernel property)
     st_add_cmocka(asan/${folder} ${folder} EXCEPT "^test_(${slow})$" SIZE ci)
     st_add_cmocka(asan/${folder} ${folder} ONLY "^test_(${slow})$" COST 30)
 endforeach()
-st_add_rank_check(asan 500 SIZE ci COST 30)
-st_add_rank_check(asan 1000 FIRST 500 SHARD 500 COST 30)
+st_add_rank_check(asan 300 SIZE ci COST 30)
+st_add_rank_check(asan 1200 FIRST 300 SHARD 600 COST 30)
 st_add_test(asan/chooser_check COMMAND chooser_check --configs 3000 SIZE ci COST 10)
 add_dependencies(ci_tests rank_check chooser_check)
 st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT bench_simd128 PYTHON system)
