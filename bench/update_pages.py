@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Runs the commands in docs/benchmarks and docs/internals, and replaces each block by its command's output. A block looks like this:
+"""Runs the commands in docs/benchmarks, and replaces each block by its command's output. A block looks like this:
 
     <!-- output of: python3 bench/order_statistics/groups.py -->
     ...
@@ -26,7 +26,7 @@ from pathlib import Path
 
 from report import ROOT, describe_processor, progress, project_version
 
-PAGES = {page.stem: page for page in sorted([*ROOT.glob("docs/benchmarks/*.md"), *ROOT.glob("docs/internals/*.md")])}
+PAGES = {page.stem: page for page in sorted(ROOT.glob("docs/benchmarks/*.md"))}
 PAGES_WITH_SUMMARIES = [ROOT / "README.md", ROOT / "docs/index.md", ROOT / "docs/guide/accelerate.md"]
 START, END = "<!-- output of:", "<!-- end of output -->"
 BLOCK = re.compile(rf"^{START} (?P<command>[^\n]+) -->\n(?P<body>(?:(?!{START})[^\n]*\n)*?){END}$", re.M)
@@ -142,7 +142,7 @@ def update_summary(readme: Path) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="sh bench/update_pages.sh", description=__doc__, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("pages", nargs="*", type=find_page, metavar="PAGE", help="a name such as groups, or a path; the default is all")
+    parser.add_argument("pages", nargs="*", type=find_page, metavar="PAGE", help="a name such as statistics, or a path; the default is all")
     parser.add_argument("--match", default="", metavar="TEXT", help="run only the commands that contain this text")
     parser.add_argument("--timeout", type=float, default=900, metavar="SECONDS", help="for each command (default: %(default)s)")
     parser.add_argument("--list", action="store_true", help="print the commands without running them")

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # update_pages.sh [PAGE...] - installs the peers, builds, measures, and rewrites the tables and charts of docs/benchmarks and the README's
-# summary. All pages take about 75 minutes, and need an otherwise idle machine. --help lists the options.
+# summary. It needs an otherwise idle machine. --help lists the options.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . bench/setup.sh

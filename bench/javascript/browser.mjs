@@ -152,7 +152,7 @@ for (const [name, packageName, make] of [['onnxruntime', 'onnxruntime-web', onnx
         console.error(`${name} is left out: ${error.message}`);
     }
 }
-console.log(`Peers: ${versions.join(', ')}.\n\n## Top-k\n`);
+console.log(`Peers: ${versions.join(', ')}.\n\n### Top-k\n`);
 const selections = [];
 for (const [rows, cols, k] of shapes) {
     const x = Float32Array.from({ length: rows * cols }, () => Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(2 * Math.PI * Math.random()));
@@ -168,7 +168,7 @@ report(Object.keys(rivals), selections);
 
 const ROWS = 100000, COLS = 64, K = 10, vectors = Float32Array.from({ length: ROWS * COLS }, Math.random);
 const index = await st.index({ data: vectors, shape: [ROWS, COLS] }), others = Object.values(searchers).map((make) => make(vectors, ROWS, COLS));
-console.log('## Vector search\n');
+console.log('### Vector search\n');
 const searches = [];
 for (const count of [1, 100]) {
     const queries = Float32Array.from({ length: count * COLS }, Math.random), search = () => index.search({ data: queries, shape: [count, COLS] }, K);

@@ -12,9 +12,9 @@ npm install --prefix "$peers" --save-exact --ignore-scripts --no-audit --no-fund
     onnxruntime-web@1.31.1 @tensorflow/tfjs@4.22.0 @tensorflow/tfjs-backend-wasm@4.22.0 d3-array@3.2.4 >&2
 
 node bench/javascript/browser.mjs "$peers"
-printf '## Index\n\n'
+printf '### Index\n\n'
 node bench/javascript/browser_index.mjs
-printf '## Medians\n\n'
+printf '### Medians\n\n'
 node bench/javascript/browser_statistics.mjs "$peers"
-printf '## Download sizes\n\n'
+printf '### Download sizes\n\n'
 node bench/javascript/browser_sizes.mjs

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Times sorted top-k with indices, and prints the Markdown tables of docs/benchmarks/topk.md.
+"""Times sorted top-k with indices, and prints Markdown tables, such as those of docs/benchmarks/topk.md.
 
 `spiraltorch bench` does the timing: it interleaves the implementations, verifies their results, and lets each peer use the fastest of its
 methods. `spiraltorch` must be on the PATH, and $ST_BENCH_WORKER must name the peers' worker. `sh bench/update_pages.sh topk` sets up both.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Measures the 128-bit SIMD kernels, compared with Highway. docs/internals/simd128.md describes the method.
+"""Measures the 128-bit SIMD kernels, compared with Highway. bench/simd128/README.md describes the method.
 
   time    times SSE4.2 and AVX2 on x86-64, or NEON and the portable kernels on ARM
   count   counts executed AArch64 instructions under QEMU

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Measures what self-tuning finds on one thread, and prints the Markdown tables of docs/benchmarks/tuning.md and spiralk-rules.md.
+"""Measures what self-tuning finds on one thread, and prints Markdown tables, such as those of docs/benchmarks/topk.md.
 
     self_tuning.py data [FILE.npy:K ...]    tune on each array, or on Fashion-MNIST and generated arrays
     self_tuning.py online [--rule RULE]     calls until online autotuning replaces a plan that a soft rule has slowed

@@ -3,7 +3,7 @@
 
 var<workgroup> histogram: array<atomic<u32>, 512>;
 var<workgroup> sums: array<u32, 32>;
-var<workgroup> found: array<atomic<u32>, 3>; // atomic, as is all that workgroupUniformLoad reads (docs/internals/gpu-drivers.md)
+var<workgroup> found: array<atomic<u32>, 3>; // atomic, as is all that workgroupUniformLoad reads (docs/internals/gpu-kernels.md)
 
 // In the histogram of the 256 bins from `first` on, the bin with the want-th count (from 1): x the bin, y what stands before it,
 // z what it holds.

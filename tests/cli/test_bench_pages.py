@@ -93,8 +93,15 @@ def test_every_page_with_a_summary_is_updated():
     assert with_summaries == set(update_pages.PAGES_WITH_SUMMARIES)
 
 
+def test_every_summary_names_a_page_with_a_block():
+    for page in update_pages.PAGES_WITH_SUMMARIES:
+        for summary in update_pages.SUMMARY.finditer(page.read_text(encoding="utf-8")):
+            assert update_pages.find_commands(page.parent / summary["page"])
+
+
 def test_the_commands_of_the_pages_name_existing_scripts():
     words = [word for page in update_pages.PAGES.values() for command in update_pages.find_commands(page) for word in command.split()]
+    words += (ROOT / "bench/README.md").read_text(encoding="utf-8").replace("`", " ").split()
     scripts = [word for word in words if word.startswith(("bench/", "tools/")) and word.endswith((".py", ".sh", ".mjs"))]
     assert [script for script in scripts if not (ROOT / script).is_file()] == []
 
