@@ -27,7 +27,7 @@ from pathlib import Path
 from report import ROOT, describe_processor, progress, project_version
 
 PAGES = {page.stem: page for page in sorted(ROOT.glob("docs/benchmarks/*.md"))}
-PAGES_WITH_SUMMARIES = [ROOT / "README.md", ROOT / "docs/index.md", ROOT / "docs/guide/accelerate.md"]
+PAGES_WITH_SUMMARIES = [ROOT / "README.md", ROOT / "docs/guide/accelerate.md"]
 START, END = "<!-- output of:", "<!-- end of output -->"
 BLOCK = re.compile(rf"^{START} (?P<command>[^\n]+) -->\n(?P<body>(?:(?!{START})[^\n]*\n)*?){END}$", re.M)
 SUMMARY = re.compile(r"^(?P<start><!-- summary of: (?P<page>\S+)(?P<rows>[^\n]*) -->\n).*?^(?P<end><!-- end of summary -->)$",

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # st_compiler_check.cmake - refuses a compiler that cannot build the library, and warns of one that is older than those tested.
-# The versions are also in docs/getting-started/install.md.
+# The versions are also in docs/reference/builds.md.
 set(compiler "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}")
 string(REPLACE "GNU" "GCC" compiler "${compiler}")
 

@@ -5,7 +5,7 @@ if(NOT WIN32)
     return()
 endif()
 if(NOT MINGW)
-    message(FATAL_ERROR "A build for Windows needs MinGW's C library; docs/getting-started/windows.md says how zig makes one")
+    message(FATAL_ERROR "A build for Windows needs MinGW's C library; docs/reference/builds.md says how zig makes one")
 endif()
 
 list(FILTER library_sources EXCLUDE REGEX "/src/runtime/online/dns_lookup\\.c$")

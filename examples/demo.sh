@@ -191,7 +191,7 @@ echo
 show_rule
 echo
 show_gpus
-echo "Next: docs/getting-started/cli.md for your own files, c.md or python.md for the"
+echo "Next: docs/guide/cli.md for your own files, c.md or python.md for the"
 echo "library, and docs/benchmarks for comparisons with NumPy, PyTorch and Highway."
 if grep -q '^left out:' version.txt; then
     echo "For FFT, nearest-neighbor search and ML: sh ./quickstart.sh all"

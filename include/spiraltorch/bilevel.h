@@ -18,7 +18,7 @@
  *     st_bilevel_destroy(problem);
  *
  * Only one thread at a time may use a problem and its models. Results are bit-identical for any number of threads. A failed call leaves
- * weights and gradients unchanged. docs/ml/hyperparameter-gradients.md gives the formulas and explains how to choose a method.
+ * weights and gradients unchanged. docs/ml/research.md gives the formulas and explains how to choose a method.
  */
 #ifndef SPIRALTORCH_BILEVEL_H
 #define SPIRALTORCH_BILEVEL_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * rule_fit.h - learns the weights of a SpiralK program's soft rules from the autotuner's results, on a hypergrad tape (hypergrad.h).
- * docs/tuning/fitting-rules.md describes the method. Builds with ST_BUILD_ML=OFF do not have it.
+ * docs/tuning/spiralk.md describes the method. Builds with ST_BUILD_ML=OFF do not have it.
  */
 #ifndef SPIRALTORCH_RULE_FIT_H
 #define SPIRALTORCH_RULE_FIT_H

@@ -71,7 +71,7 @@ typedef struct st_sketch_info {
 ST_API st_status st_sketch_get_info(const st_sketch *sketch, st_sketch_info *info);
 
 /*
- * Serializes a sketch, and sets *size to its length in bytes. To query only the size, pass NULL for bytes. docs/guide/sketches.md
+ * Serializes a sketch, and sets *size to its length in bytes. To query only the size, pass NULL for bytes. docs/reference/file-formats.md
  * describes the format, which later releases can read. Errors: ST_E_ARGUMENT, ST_E_CAPACITY (capacity is below *size; nothing is written).
  */
 ST_API st_status st_sketch_to_bytes(const st_sketch *sketch, void *bytes, int64_t capacity, int64_t *size);

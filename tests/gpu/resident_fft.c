@@ -41,7 +41,7 @@ static st_fft *transform_of(const struct trial *trial, int32_t dtype, int64_t ro
     return fft;
 }
 
-/* Whether some lines from `first` on are as exact as docs/guide/fft.md has it. */
+/* Whether some lines from `first` on are as exact as docs/reference/fft.md has it. */
 static int are_right(const struct trial *trial, int64_t first, int64_t lines) {
     const size_t words = (size_t)(2 * lines * trial->cols);
     float *got = malloc(words * sizeof *got);

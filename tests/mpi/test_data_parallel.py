@@ -58,7 +58,7 @@ def test_the_same_backward_passes_average_as_in_pytorch(environment, tmp_path):
 
 
 def test_the_example_of_the_manual(environment, tmp_path):
-    example, = python_blocks(ROOT / "docs/ml/data-parallel-training.md")
+    example, = python_blocks(ROOT / "docs/ml/pytorch-compatibility.md", "Data-parallel training")
     assert launch(2, as_torch(tmp_path, example.text), **environment) == "weight 3.00, bias 1.00\n"
 
 

@@ -93,7 +93,7 @@ def test_a_median_needs_few_passes_and_little_traffic():
 
 
 def page_blocks(language: str) -> list[str]:
-    page = (ROOT / "docs/guide/distributed.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/clusters.md").read_text(encoding="utf-8")
     return re.findall(rf"^```{language}\n(.*?)^```", page, re.M | re.S)
 
 

@@ -22,8 +22,8 @@ def run(command, folder=None, **environment):
 
 
 def link_median_program(folder, *options):
-    """Links the first program of docs/getting-started/c.md with the build's static library, checks its output, and returns its path."""
-    page = (ROOT / "docs/getting-started/c.md").read_text(encoding="utf-8")
+    """Links the first program of docs/guide/c.md with the build's static library, checks its output, and returns its path."""
+    page = (ROOT / "docs/guide/c.md").read_text(encoding="utf-8")
     (folder / "median.c").write_text(re.search(r"^```c\n(.*?)^```", page, re.M | re.S)[1], encoding="utf-8")
     run(["cc", "-O2", "median.c", f"-I{ROOT}/include", BUILD / "libspiraltorch.a", *options, "-lm", "-pthread", "-o", "median"], folder)
     assert run([folder / "median"]) == "median 4, top 2: 9 5\n"

@@ -130,7 +130,7 @@ def test_install_rules_can_be_left_out(game, tmp_path):
 
 
 def test_the_recipe_for_fetchcontent_compiles_less_than_half(tmp_path):
-    page = (ROOT / "docs/getting-started/c.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/guide/c.md").read_text(encoding="utf-8")
     for name, language in ("CMakeLists.txt", "cmake"), ("median.c", "c"):
         (tmp_path / name).write_text(re.search(rf"^```{language}\n(.*?)^```", page, re.M | re.S)[1], encoding="utf-8")
 

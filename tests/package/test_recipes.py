@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Runs the recipes of docs/ml/replacing-pytorch.md as the page shows them, with packages from PyPI.
+"""Runs the recipes for replacing PyTorch as the manual shows them, with packages from PyPI.
 
 One word differs: the path of the checkout becomes that of a wheel built from it, so that the library is compiled only once.
 No container runtime is used. Each stage of the Dockerfile runs in an empty folder, with this system's Python as the image's.
@@ -19,7 +19,7 @@ from project_paths import CACHE, ROOT
 from test_wheel import build, committed, python, sdist, source, wheel  # noqa: F401 - fixtures
 
 pytestmark = [pytest.mark.slow, pytest.mark.network]
-PAGE = (ROOT / "docs/ml/replacing-pytorch.md").read_text(encoding="utf-8")
+PAGE = "".join((ROOT / page).read_text(encoding="utf-8") for page in ("docs/guide/replacing-pytorch.md", "docs/reference/builds.md"))
 PROGRAM = """
 import importlib.metadata, json
 import torch

@@ -25,7 +25,7 @@ def test_only_selection_is_linked(tmp_path):
 
 
 def test_a_filter_and_a_sampler_link_no_other_library(tmp_path):
-    page = (ROOT / "docs/getting-started/c.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/guide/c.md").read_text(encoding="utf-8")
     (tmp_path / "denoise.c").write_text(re.search(r"^```c\n(/\* denoise.*?)^```", page, re.M | re.S)[1], encoding="utf-8")
     run(["cc", "denoise.c", f"-I{ROOT}/include", "-Wl,-u,st_sample", BUILD / "libspiraltorch.a", "-lm", "-pthread", "-o", "denoise"],
         tmp_path)

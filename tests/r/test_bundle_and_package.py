@@ -79,7 +79,7 @@ def bundle(installed, tmp_path_factory):
 
 
 def test_a_median_without_a_context_links_no_other_library(tmp_path):
-    page = (ROOT / "docs/getting-started/c.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/guide/c.md").read_text(encoding="utf-8")
     (tmp_path / "median.c").write_text(re.search(r"```c\n(.*?)```", page, re.S)[1], encoding="utf-8")
     run("cc", f"-I{ROOT}/include", "median.c", BUILD / "libspiraltorch.a", "-lm", "-pthread", "-o", "median", cwd=tmp_path)
     assert run(tmp_path / "median") == "median 4, top 2: 9 5\n"
@@ -159,7 +159,7 @@ def test_the_thread_limit(installed):
 
 
 def test_the_manual_prints_what_it_says(installed):
-    page = (ROOT / "docs/getting-started/r.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/guide/r.md").read_text(encoding="utf-8")
     code = "".join(re.findall(r"```r\n(.*?)```", page, re.S))
     (installed / "manual.R").write_text(code, encoding="utf-8")
     printed = run("Rscript", installed / "manual.R", R_LIBS=installed / "library")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""A sketch that release 0.2 wrote is read by this build, and means what docs/guide/sketches.md says."""
+"""A sketch that release 0.2 wrote is read by this build, and means what docs/reference/file-formats.md says."""
 import ctypes
 import hashlib
 import math

@@ -20,7 +20,7 @@ HAS_TABLES = "jansson: no" not in subprocess.run([PROGRAM, "version"], capture_o
 def test_the_example_prints_what_the_page_says(tmp_path):
     # The program of the page is the block that names itself; the state folder is where the example runs.
     text = re.sub(r"^```\n# heur\.kdsl\n", "```kdsl\n# heur.kdsl\n", PAGE, flags=re.M)
-    assert "```kdsl" in text and text.count("$ spiraltorch plan") >= 2
+    assert "```kdsl" in text and text.count(" spiraltorch plan ") >= 2
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("ST_", "SPIRAL"))}
     environment |= {"PATH": f"{Path(PROGRAM).resolve().parent}:{os.environ['PATH']}", "SPIRALTORCH_HOME": ".", "LC_ALL": "C.UTF-8",
                     "ST_WGPU_LIBRARY": "none", "ST_CUDA_LIBRARY": "none", "ST_HIP_LIBRARY": "none"}

@@ -63,9 +63,10 @@ def environment(tmp_path_factory):
             "ST_WGPU_LIBRARY": "none", "ST_CUDA_LIBRARY": "none", "ST_HIP_LIBRARY": "none"}
 
 
-@pytest.mark.parametrize("page, runs, files", [("README.md", 1, 0), ("docs/getting-started/cli.md", 9, 0), ("docs/guide/csv.md", 11, 0),
-                                               ("docs/getting-started/c.md", 10, 5), ("docs/ml/hierarchy-embeddings.md", 3, 0), ("docs/guide/knn.md", 2, 0),
-                                               ("docs/guide/fft.md", 6, 1), ("docs/guide/signals.md", 4, 0), ("docs/tuning/matmul.md", 1, 1),
+@pytest.mark.parametrize("page, runs, files", [("README.md", 1, 0), ("docs/guide/cli.md", 20, 0), ("docs/guide/csv.md", 11, 0),
+                                               ("docs/guide/c.md", 8, 4), ("docs/guide/research.md", 3, 0), ("docs/guide/knn.md", 2, 0),
+                                               ("docs/reference/fft.md", 4, 1), ("docs/tuning/kernel-configuration.md", 1, 1),
+                                               ("docs/guide/tuning.md", 2, 1), ("docs/reference/index.md", 2, 1),
                                                ("docs/reference/names.md", 4, 3), ("docs/guide/logs.md", 4, 0),
                                                ("docs/reference/text-input.md", 6, 0)])
 def test_the_examples_print_what_the_page_says(page, runs, files, tmp_path, environment):
@@ -82,6 +83,16 @@ def test_the_two_commands_come_first():
     commands = [line.split("#")[0].strip() for line in first.group(2).splitlines()]
     assert commands == ["sh ./quickstart.sh", "sh ./test.sh"]
     assert all((ROOT / command.split()[1]).is_file() for command in commands)
+
+
+def test_the_c_example_builds_and_prints_as_its_comments_say(tmp_path):
+    (_, name, code), = [step for step in steps((ROOT / "README.md").read_text(encoding="utf-8")) if step[0] == "file"]
+    (tmp_path / name).write_text(code, encoding="utf-8")
+    (tmp_path / "include").symlink_to(ROOT / "include")
+    (tmp_path / "build").mkdir()
+    (tmp_path / "build/release").symlink_to(Path(BUILD).resolve())
+    command, printed = re.search(r": (cc .*?) \*/.*/\* prints (.*?) \*/", code, re.S).groups()
+    assert differences(f"```console\n$ {command} && ./a.out\n{printed}\n```\n", tmp_path, os.environ) == []
 
 
 def test_a_wrong_example_is_found(tmp_path):

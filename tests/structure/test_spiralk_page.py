@@ -31,7 +31,7 @@ def test_the_examples_print_what_the_page_says(tmp_path):
     folder.mkdir()
     # The programs of the page are the blocks that name themselves.
     text = re.sub(r"^```\n# (\w+\.kdsl)\n", r"```kdsl\n# \1\n", PAGE, flags=re.M)
-    assert [step[0] for step in steps(text)].count("run") >= 9 and ("file", "rules.kdsl") in [s[:2] for s in steps(text)]
+    assert [step[0] for step in steps(text)].count("run") >= 6 and ("file", "rules.kdsl") in [s[:2] for s in steps(text)]
     environment = {**os.environ, "PATH": f"{tmp_path / 'bin'}:{os.environ['PATH']}", "LC_ALL": "C.UTF-8"}
     found = differences(text, folder, environment)
     assert not found, "\n\n".join(found)

@@ -111,7 +111,7 @@ def eval(text: str, rows: int, cols: int, k: int, *, kind: Literal["topk", "midk
 
 
 def fit(text: str, findings: str | os.PathLike[str] | None = None, *, device: str | None = "auto") -> Fit:
-    """Learn the weights of a program's soft rules from tuning results; see docs/tuning/fitting-rules.md.
+    """Learn the weights of a program's soft rules from tuning results; see docs/tuning/spiralk.md.
 
     findings: the path of a tuner.findings file, or of the checkpoint that spiraltorch.tune writes beside its table, such as
         "tuner.json.state". None uses the findings of the installed table. device: the device that they were measured on.

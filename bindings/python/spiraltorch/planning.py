@@ -113,7 +113,7 @@ def explain(x: _Exporter | _Buffer | _Viewed, k: int, dim: int | None = -1, larg
             run: bool = False) -> Plan:
     """Why topk takes its time for this very array, and what would be faster; print the answer.
 
-    The arguments are those of topk. Nothing is ranked, but up to 3 MiB of x are read, to time that.
+    The arguments are those of topk, except for by, offsets and out. Nothing is ranked, but up to 3 MiB of x are read, to time that.
     run=True also calls topk once, and reports what it did: which kernel ran, whether it switched to another, and why.
 
     Returns the Plan that topk would run. Its predicted_ns is for all of x: no less than reading it takes, and with the time to copy

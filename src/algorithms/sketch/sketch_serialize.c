@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * sketch_serialize.c - serializes sketches, and parses untrusted bytes. docs/guide/sketches.md specifies the format:
+ * sketch_serialize.c - serializes sketches, and parses untrusted bytes. docs/reference/file-formats.md specifies the format:
  *
  *     header | count of the least element's bin | step to the next bin, its count | ... | XXH64 of all before
  *

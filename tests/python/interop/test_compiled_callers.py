@@ -34,7 +34,7 @@ def test_the_numba_example(capsys):
 @pytest.mark.skipif(not shutil.which("cc"), reason="needs a C compiler")
 def test_the_cython_example_of_the_manual(tmp_path):
     pytest.importorskip("Cython")
-    page = (ROOT / "docs/guide/numba-and-cython.md").read_text()
+    page = (ROOT / "docs/reference/interop.md").read_text()
     (tmp_path / "medians.pyx").write_text(page.partition("```cython\n")[2].partition("```")[0])
     subprocess.run([sys.executable, "-m", "cython", "-3", "medians.pyx"], cwd=tmp_path, check=True)
     subprocess.run(["cc", "-shared", "-fPIC", "-I", st.get_include(), "-I", sysconfig.get_path("include"), "medians.c", "-o", "medians.so",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The examples of docs/getting-started/python.md, in order, as doctests, and its links; those of single topics' pages and of st.torch's docstring."""
+"""The guide's Python examples, in order, as doctests, and the links of its first page; the examples of st.torch's docstring."""
 import doctest
 import importlib
 import pathlib
@@ -11,7 +11,7 @@ from doc_examples import Block, page_examples, run_examples
 import spiraltorch as st
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PAGE = ROOT / "docs/getting-started/python.md"
+PAGE = ROOT / "docs/guide/python.md"
 OPTIONS = doctest.ELLIPSIS | doctest.IGNORE_EXCEPTION_DETAIL
 
 
@@ -25,10 +25,11 @@ def has(module):
 
 def test_the_page_prints_what_it_says(tmp_path, monkeypatch):
     pytest.importorskip("torch")
+    pytest.importorskip("scipy")
     monkeypatch.chdir(tmp_path)
     threads = st.get_num_threads()
     blocks = page_examples("python")
-    assert len(blocks) >= 10
+    assert len(blocks) >= 9
     try:
         assert run_examples(blocks, flags=OPTIONS).failed == 0
     finally:

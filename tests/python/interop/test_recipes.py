@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from project_paths import BUILD, ROOT
 
-PAGE = (ROOT / "docs/guide/duckdb-and-julia.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/reference/interop.md").read_text(encoding="utf-8").partition("\n## DuckDB and Julia\n")[2]
 RECIPES = dict(re.findall(r"```(\w+)\n(.*?)```", PAGE, re.S))
 
 

@@ -11,7 +11,7 @@ import spiraltorch as st
 
 np = pytest.importorskip("numpy")
 
-SECTION = (ROOT / "docs/guide/quantiles.md").read_text("utf-8").partition("\n## Defaults\n")[2].partition("\n## ")[0]
+SECTION = (ROOT / "docs/reference/inputs.md").read_text("utf-8").partition("\n## Defaults\n")[2].partition("\n## ")[0]
 CELLS = [[cell.strip() for cell in line.split("|")[1:-1]] for line in SECTION.splitlines() if line.startswith("| `")]
 ROWS = {name: cells for names, *cells in CELLS for name in re.findall(r"`([\w.]+)`", names)}
 

@@ -101,4 +101,4 @@ def write_wheel(folder: Path) -> str:
     changes.apply({path: distribution.wheel(), **dict.fromkeys(earlier)})
     return (f"Wrote {path}, which stands for SpiralTorch.\n"
             "Pass it to `uv add` or `pip install`, together with SpiralTorch's own wheel.\n"
-            "In SpiralTorch's source tree, docs/ml/replacing-pytorch.md has the recipes.")
+            "In SpiralTorch's source tree, docs/reference/builds.md has the recipes.")
