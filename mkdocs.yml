@@ -29,6 +29,7 @@ theme:
     logo: material/sort-descending
   features:
     - content.code.copy
+    - navigation.footer
     - navigation.indexes
     - navigation.prune
     - navigation.tabs

@@ -48,6 +48,13 @@ def test_every_page_is_published(site):
     assert [page for page in pages if not (site / str(page.with_suffix(".html")).replace("README", "index")).is_file()] == []
 
 
+def test_the_next_links_follow_the_guide(site):
+    listed = re.findall(r"\]\(guide/([\w-]+)\.md\)", (ROOT / "docs/index.md").read_text(encoding="utf-8"))
+    pages = [(site / f"guide/{name}.html").read_text(encoding="utf-8") for name in listed[:-1]]
+    assert len(listed) > 10
+    assert [re.search(r'<link rel="next" href="([^"]+)\.html"', page)[1] for page in pages] == listed[1:]
+
+
 def test_links_and_images_resolve(site):
     """MkDocs checks Markdown links only. This also covers raw HTML, such as the cross-references in C comments."""
     broken = []

@@ -36,6 +36,15 @@ def test_links_lead_somewhere(name):
     assert broken(ROOT / name) == []
 
 
+def test_the_pages_that_messages_and_comments_name_exist():
+    folders = "bindings", "cli", "cmake", "examples", "include", "mpi", "src", "web/src"
+    suffixes = ".c", ".h", ".py", ".js", ".ts", ".sh", ".cmake", ".ipynb", ".Rd"
+    named = {(name.decode(), str(path.relative_to(ROOT))) for folder in folders for path in (ROOT / folder).rglob("*")
+             if path.suffix in suffixes for name in re.findall(rb"docs/[\w/-]+\.md", path.read_bytes())}
+    assert len(named) > 20
+    assert [(name, source) for name, source in sorted(named) if not (ROOT / name).is_file()] == []
+
+
 def test_a_broken_link_is_found(tmp_path):
     page = tmp_path / "page.md"
     page.write_text("# One two, three\n[a](#one-two-three) [b](#four) [c](page.md) [d](none.md) [e](page.md#five)\n", encoding="utf-8")

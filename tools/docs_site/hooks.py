@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""MkDocs hooks: add the generated reference and the pages outside docs/, derive the navigation from folders, and resolve links.
+"""MkDocs hooks: add the generated reference and the pages outside docs/, order the navigation as docs/index.md does, and resolve links.
 
 Pages are written for reading in the repository, so their links are relative paths. On the site, a link to a header or a .d.ts file leads to
 its reference page. A link to any other source file leads to ST_DOCS_REPOSITORY_URL, or becomes plain text if that is not set.
@@ -24,13 +24,11 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("ST_BUILD") or ROOT / "build/release").resolve()
 INTRODUCTIONS = "docs/reference/index.md"
 # Folders in the order of the navigation. Other folders follow them.
-SECTIONS = {"getting-started": "Getting started", "guide": "Guides", "tuning": "Tuning", "ml": "Machine learning", "reference": "Reference",
-            "python": "Python", "c": "C", "javascript": "JavaScript", "cli": "Command line", "benchmarks": "Benchmarks",
-            "internals": "Internals", "project": "Project"}
-# Pages that come first in their folder, in this order. The others follow alphabetically.
-FIRST = """index README overview install python cli c javascript topk quantiles sketches csv knn vector-index autotuner planner
-    online-autotuning spiralk autograd pytorch-compatibility checkpoints architecture life-of-a-call algorithms""".split()
-SEARCH_BOOST = {"getting-started": 2, "guide": 2, "benchmarks": 0.3}
+SECTIONS = {"guide": "Guide", "reference": "Reference", "python": "Python", "c": "C", "javascript": "JavaScript", "cli": "Command line",
+            "tuning": "Planning", "ml": "Tensors", "benchmarks": "Benchmarks", "internals": "Internals", "project": "Project"}
+# Folders that the navigation shows inside another.
+PARENTS = {"tuning": "reference/", "ml": "reference/"}
+SEARCH_BOOST = {"guide": 2, "benchmarks": 0.3}
 # Pages outside docs/, in addition to the *.md files of the root.
 OUTSIDE = {"README.md": "project/overview.md", "bench/README.md": "project/bench.md", "web/README.md": "project/npm.md"}
 # Navigation titles of the pages whose heading is just the project's name.
@@ -69,17 +67,24 @@ def add_reference(folder: str, pages: Iterable[ReferencePage], files: Files, con
     return [f"{base}/index.md", *navigation]
 
 
-def navigation(paths: list[str], generated: dict[str, list[Any]], folder: str = "") -> list[Any]:
-    """The index page of a folder, then its subfolders, then its other pages."""
+def reading_order() -> list[str]:
+    """The site's pages in the order of their links in the table of contents."""
+    links = re.findall(r"\]\(([^)#]+\.md)", (ROOT / "docs/index.md").read_text(encoding="utf-8"))
+    return ["index.md", *(site_paths.get(posixpath.normpath(f"docs/{link}"), link) for link in links)]
+
+
+def navigation(places: dict[str, str], generated: dict[str, list[Any]], folder: str = "") -> list[Any]:
+    """The index page of a folder, then its subfolders, then its other pages. `places` maps a place in the navigation to its page."""
     def position(name: str, order: list[str]) -> tuple[int, str]:
         return order.index(name) if name in order else len(order), name
 
-    names = {path.removeprefix(folder).partition("/")[0] for path in paths if path.startswith(folder)}
-    pages = sorted((name[:-3] for name in names if name.endswith(".md")), key=lambda name: position(name, FIRST))
-    entries: list[Any] = [{TITLES[path]: path} if path in TITLES else path for path in (f"{folder}{name}.md" for name in pages)]
-    sections = [{SECTIONS.get(name, name.capitalize()): generated.get(folder + name) or navigation(paths, generated, f"{folder}{name}/")}
+    order = reading_order()
+    names = {place.removeprefix(folder).partition("/")[0] for place in places if place.startswith(folder)}
+    pages = sorted((places[folder + name] for name in names if name.endswith(".md")), key=lambda path: position(path, order))
+    entries: list[Any] = [{TITLES[path]: path} if path in TITLES else path for path in pages]
+    sections = [{SECTIONS.get(name, name.capitalize()): generated.get(folder + name) or navigation(places, generated, f"{folder}{name}/")}
                 for name in sorted((name for name in names if not name.endswith(".md")), key=lambda name: position(name, list(SECTIONS)))]
-    index = int(pages[:1] in (["index"], ["README"]))
+    index = len(names & {"index.md", "README.md"})
     return entries[:index] + sections + entries[index:]
 
 
@@ -140,7 +145,8 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
     references = {"c": c_pages(ROOT), "javascript": javascript_pages(ROOT), "python": python_pages(BUILD), "cli": cli_pages(BUILD)}
     generated = {f"reference/{folder}": add_reference(folder, pages, files, config) for folder, pages in references.items()}
-    config.nav = navigation([file.src_uri for file in files.documentation_pages()], generated)
+    paths = [file.src_uri for file in files.documentation_pages()]
+    config.nav = navigation({PARENTS.get(path.partition("/")[0], "") + path: path for path in paths}, generated)
     return files
 
 
