@@ -67,7 +67,7 @@ def environment(tmp_path_factory):
                                                ("docs/guide/c.md", 8, 4), ("docs/guide/research.md", 3, 0), ("docs/guide/knn.md", 2, 0),
                                                ("docs/reference/fft.md", 4, 1), ("docs/tuning/kernel-configuration.md", 1, 1),
                                                ("docs/guide/tuning.md", 2, 1), ("docs/reference/index.md", 2, 1),
-                                               ("docs/reference/names.md", 4, 3), ("docs/guide/logs.md", 4, 0),
+                                               ("examples/original_design.md", 4, 3), ("docs/guide/logs.md", 4, 0),
                                                ("docs/reference/text-input.md", 6, 0)])
 def test_the_examples_print_what_the_page_says(page, runs, files, tmp_path, environment):
     text = (ROOT / page).read_text(encoding="utf-8")

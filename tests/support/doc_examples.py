@@ -23,7 +23,7 @@ TOPICS = {
     "filters": ["docs/guide/rolling.md"],
     "groups": ["docs/guide/groups.md", "docs/guide/large-data.md#Parquet files"],
     "inputs": ["docs/guide/python.md", "docs/guide/quantiles.md"],
-    "names": ["docs/reference/names.md"],
+    "names": ["examples/original_design.md"],
     "nearest": ["docs/guide/knn.md", "docs/guide/vector-index.md"],
     "sparse": ["docs/guide/topk.md#Sparse matrices"],
     "planning": ["docs/tuning/planner.md"],

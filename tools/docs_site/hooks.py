@@ -30,7 +30,8 @@ SECTIONS = {"guide": "Guide", "reference": "Reference", "python": "Python", "c":
 PARENTS = {"tuning": "reference/", "ml": "reference/"}
 SEARCH_BOOST = {"guide": 2, "benchmarks": 0.3}
 # Pages outside docs/, in addition to the *.md files of the root.
-OUTSIDE = {"README.md": "project/overview.md", "bench/README.md": "project/bench.md", "web/README.md": "project/npm.md"}
+OUTSIDE = {"README.md": "project/overview.md", "bench/README.md": "project/bench.md", "web/README.md": "project/npm.md",
+           "examples/README.md": "project/examples.md", "examples/original_design.md": "project/original-design.md"}
 # Navigation titles of the pages whose heading is just the project's name.
 TITLES = {"index.md": "Home", "project/overview.md": "Overview", "project/npm.md": "The npm package"}
 CODE_OR_LINK = re.compile(r"^ *(`{3,}).*?^ *\1$|`[^`\n]*`|(?P<image>!?)\[(?P<text>(?:`[^`\n]*`|[^\[\]`])*)\]\((?P<target>[^)\s]+)\)",

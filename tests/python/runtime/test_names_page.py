@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Every C and Python name in docs/reference/names.md exists, and its Python examples run. test_readme.py runs its other examples."""
+"""Every C and Python name in docs/reference/names.md exists, and the Python examples of examples/original_design.md run."""
 import functools
 import re
 import runpy
