@@ -97,10 +97,10 @@ static int read_queries(st_input *input, char **queries, int64_t *rows) {
     return *rows > 0 ? ST_CLI_OK : st_cli_fail(name, "%s has no vectors", input->name);
 }
 
-/* A row whose elements lie in two blocks, or more. */
+/* Rows whose elements lie in several blocks. They are searched when there are `rows` of them. */
 typedef struct split_row {
     char *elements;
-    int64_t count;
+    int64_t count, rows;
 } split_row;
 
 static st_status search_block(st_nearest_search *search, const st_input_block *block, int64_t cols, int64_t size, split_row *split,
@@ -108,19 +108,20 @@ static st_status search_block(st_nearest_search *search, const st_input_block *b
     const char *from = block->elements;
     int64_t left = block->count;
     st_status status = ST_OK;
-    if (split->count > 0) {
-        const int64_t missing = cols - split->count, more = missing < left ? missing : left;
+    if (split->count > 0 || left < split->rows * cols) {
+        const int64_t missing = split->rows * cols - split->count, more = missing < left ? missing : left;
         memcpy(split->elements + split->count * size, from, (size_t)(more * size));
         split->count += more;
         from += more * size;
         left -= more;
-        if (split->count < cols) return ST_OK;
-        status = st_nearest_add(search, (*done)++, 1, split->elements);
-        split->count = 0;
+        if (more < missing) return ST_OK;
+        status = st_nearest_add(search, *done, split->rows, split->elements);
+        *done += split->rows;
     }
-    if (status == ST_OK && left >= cols) status = st_nearest_add(search, *done, left / cols, from);
-    *done += left / cols;
-    split->count = left % cols;
+    const int64_t rows = left / cols < split->rows ? 0 : left / cols;
+    if (status == ST_OK) status = st_nearest_add(search, *done, rows, from);
+    *done += rows;
+    split->count = left - rows * cols;
     memcpy(split->elements, from + (left - split->count) * size, (size_t)(split->count * size));
     return status;
 }
@@ -131,22 +132,28 @@ static int check_rows(const wish *want, const st_input *database, int64_t rows) 
     return st_cli_usage(name, "-k: %lld, but %s has %lld rows", (long long)want->k, database->name, (long long)rows);
 }
 
-static int search_all(const wish *want, st_input *database, st_nearest_search *search) {
+static int search_all(const wish *want, st_input *database, st_nearest_search *search, int64_t queries) {
     const int64_t size = st_dtype_size(database->dtype), cols = cols_of(database);
-    split_row split = {.elements = malloc((size_t)(cols * size))};
+    /* Each query descends the k-d tree of each block, so many queries gain from blocks of as many rows, if vectors are short. */
+    const int64_t rows = want->metric == ST_NEAREST_L2 && cols <= 64 && queries * cols * size > 1 << 20 ? queries : 1;
+    split_row split = {.elements = malloc((size_t)(rows * cols * size)), .rows = rows};
     int64_t done = 0;
     int status = ST_CLI_OK;
     if (split.elements == NULL) return st_cli_fail(name, "out of memory");
-    while (status == ST_CLI_OK) {
+    for (int is_last = 0; status == ST_CLI_OK && !is_last;) {
         st_input_block block;
         status = next_block(database, done + split.count == 0, &block);
-        if (status != ST_CLI_OK || block.count == 0) break;
-        const st_status found = search_block(search, &block, cols, size, &split, &done);
+        if (status != ST_CLI_OK) break;
+        is_last = block.count == 0;
+        st_interrupt_wait_begin(); /* a large block may take long, and nothing needs cleaning up yet */
+        const st_status found = is_last ? st_nearest_add(search, done, split.count / cols, split.elements)
+                                        : search_block(search, &block, cols, size, &split, &done);
+        st_interrupt_wait_end();
         if (found != ST_OK) status = st_input_fail(name, found);
         if (st_cli_interrupted()) status = ST_CLI_INTERRUPTED;
     }
     free(split.elements);
-    return status == ST_CLI_OK ? check_rows(want, database, done) : status;
+    return status == ST_CLI_OK ? check_rows(want, database, done + split.count / cols) : status;
 }
 
 /* cols: rows that were searched. names: an index whose ids are texts, or NULL. */
@@ -204,7 +211,7 @@ static int search_database(const wish *given, const char *queries, st_dtype dtyp
     request.metric = want->metric;
     st_status opened = st_context_create(&options, &context);
     if (opened == ST_OK) opened = st_nearest_open_with(context, &request, &more, queries, &search);
-    int status = opened == ST_OK ? search_all(want, database, search) : st_input_fail(name, opened);
+    int status = opened == ST_OK ? search_all(want, database, search, count) : st_input_fail(name, opened);
     if (status == ST_CLI_OK) status = write_found(want, database, search, count);
     st_nearest_close(search);
     st_context_destroy(context);

@@ -9,7 +9,7 @@
  * Columns are added in ascending order, column c to partial sum c mod 8. The partial sums are combined as
  * ((0 + 4) + (2 + 6)) + ((1 + 5) + (3 + 7)). Ties go to the lowest row, and NaN sorts last. Results are therefore bit-identical on every
  * processor and for any number of threads. Few of these sums are actually computed: an f32 matrix product with an error bound rules out
- * most rows first.
+ * most rows first. ST_NEAREST_L2 with many queries and at most 128 columns skips rows by a k-d tree, if a trial shows that this is faster.
  *
  * ST_NEAREST_HAMMING is the number of bits that differ, smallest first. Its queries and database are both ST_U8 or both ST_I8, with eight
  * bits per element; cols counts elements.
@@ -17,7 +17,8 @@
  * Vectors are not rescaled. The cosine of f64 vectors with a norm above 1e75 or below 1e-75 may overflow or underflow, usually to 0 or
  * NaN.
  *
- * The queries x rows matrix is never stored. Memory use is proportional to the results, plus a few megabytes per thread. If context is
+ * The queries x rows matrix is never stored. Memory use is proportional to the results, plus a few megabytes per thread. A k-d tree
+ * adds at most 256 MB, and at most an eighth of st_process_memory(); if it cannot be allocated, all rows are scanned. If context is
  * NULL, a call uses libc's allocator and only the calling thread.
  */
 #ifndef SPIRALTORCH_NEAREST_H
@@ -114,7 +115,7 @@ ST_API st_status st_nearest_open_with(st_context *context, const st_nearest_requ
 
 /*
  * Searches a block of `rows` database rows, numbered from `first`. block points to its element (0, 0), and may be reused after the call.
- * Blocks may come in any order, but must not repeat a row. Larger blocks are faster, up to a few megabytes.
+ * Blocks may come in any order, but must not repeat a row. Larger blocks are faster, up to a few megabytes or one k-d tree.
  * After ST_E_ARGUMENT, the search is unchanged. After ST_E_MEMORY or cancellation it can only be closed, and further calls return
  * ST_E_STATE.
  */

@@ -40,6 +40,17 @@ def test_files_and_pipes(vectors):
     assert lines[5].split("\t")[:3] == ["1", "0", str(indices[1][0])]
 
 
+@pytest.mark.parametrize("rows", [9, 50_000, 130_001])
+def test_many_queries_get_larger_blocks(tmp_path, rows):
+    """The points lie on a line in random order, so each query's nearest row is known."""
+    random = np.random.default_rng(2)
+    database, wanted = random.permutation(rows)[:, None] * np.ones(3), random.integers(rows, size=50_000)
+    np.save(tmp_path / "database.npy", database)
+    np.save(tmp_path / "queries.npy", database[wanted] + 0.25)
+    run("nearest", "-k", 1, tmp_path / "queries.npy", tmp_path / "database.npy", "-o", tmp_path / "found", check=0)
+    assert np.array_equal(np.load(tmp_path / "found.indices.npy")[:, 0], wanted)
+
+
 # Made by release 0.2, and to be read by all later ones: for cosine, first (1, 0), (0, 1) and (1, 1) as "x", "y" and "both\tof them", and
 # five times (-1, -1); then (2, 0) in place of "x", and without "y".
 INDEX = ROOT / "tests/released/2/notes.index"

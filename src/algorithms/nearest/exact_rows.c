@@ -167,12 +167,10 @@ void st_compare_exactly(st_searcher *searcher, double squares, const uint32_t *n
         if (metric == ST_NEAREST_COSINE && part->squares == NULL)
             exact->sums(ST_SQUARES, search->is_wide, search->cols, NULL, rows, now, others);
         for (size_t i = 0; i < now; i++) {
-            uint64_t bits;
             if (part->squares != NULL) others[i] = part->squares[numbers[done + i]];
             if (metric == ST_NEAREST_COSINE) values[i] = squares == 0 || others[i] == 0 ? 0 : values[i] / sqrt(squares * others[i]);
             if (part->bias != NULL) values[i] += st_bias_at(part, numbers[done + i]);
-            memcpy(&bits, &values[i], sizeof bits);
-            st_keep_row(searcher, (st_wide){st_key_of(&search->order, bits), (uint64_t)(part->first + numbers[done + i])}, best);
+            st_keep_row(searcher, (st_wide){st_key_of_value(search, values[i]), (uint64_t)(part->first + numbers[done + i])}, best);
         }
     }
 }

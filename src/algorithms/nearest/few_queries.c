@@ -161,15 +161,13 @@ static void take_found(st_searcher *searcher, tile *of, size_t slot, const st_fe
     for (uint32_t rows = found->rows[slot]; rows != 0; rows &= rows - 1) {
         const int i = __builtin_ctz(rows);
         const float square = found->squares[slot][i];
-        uint32_t bits;
         if (!(square < few->most) || (few->is_cosine && !(square > few->least))) {
             outliers |= UINT32_C(1) << i;
             continue;
         }
         const double error = of->least_errors[slot] + (few->slacks[slot] == 0 ? 0 : 1.01 * (double)(few->slacks[slot] * sqrtf(square)));
         if (error > searcher->errors[query]) searcher->errors[query] = error;
-        memcpy(&bits, &found->values[slot][i], sizeof bits);
-        list->entries[list->count++] = (st_narrow)st_filter_key(bits) << 32 | searcher->numbers[first + (size_t)i];
+        list->entries[list->count++] = st_filter_entry(found->values[slot][i], searcher->numbers[first + (size_t)i]);
     }
     if (outliers != 0) outlier_masks_of(searcher, query)[first / searcher->part->search->filter->cols] = outliers;
     if (list->count <= list->room) return;

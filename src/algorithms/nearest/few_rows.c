@@ -155,9 +155,7 @@ static uint32_t answer_sole_candidates(const st_searcher *searcher, size_t first
     search->exact->pair_sums(request->metric == ST_NEAREST_L2 ? ST_SQUARED_DIFFERENCES : ST_PRODUCTS, search->cols, queries, rows, count,
                              values);
     for (uint32_t i = 0, lanes = answered; i < count; i++, lanes &= lanes - 1) {
-        uint64_t bits;
-        memcpy(&bits, &values[i], sizeof bits);
-        const st_wide row = {st_key_of(&search->order, bits), (uint64_t)(part->first + numbers[i])};
+        const st_wide row = {st_key_of_value(search, values[i]), (uint64_t)(part->first + numbers[i])};
         st_offer(&search->best[first + (size_t)__builtin_ctz(lanes)], search->k, row);
     }
     return answered;

@@ -8,6 +8,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/processor.h"
 #include "rank/entry.h"
@@ -87,6 +88,8 @@ typedef struct st_few_rows {
     uint32_t *sole_rows; /* also each query's candidate if it has exactly one, and UINT32_MAX otherwise */
 } st_few_rows;
 
+typedef struct st_packet st_packet;
+
 typedef struct st_filter_kernel {
     size_t rows, cols; /* tile size; also the strides between dimensions of the queries and of the columns */
     void (*run)(const st_filter *filter);
@@ -101,6 +104,8 @@ typedef struct st_filter_kernel {
     /* Compares a few queries with `cols` unpacked rows. */
     void (*compare)(const st_few *few, const void *const *rows, st_few_found *found);
     void (*find_candidates)(const st_few_rows *job);
+    /* Adds the candidates in the node of leaves [first, end) to the shortlists of the queries in the mask `active`. See box_tree.h. */
+    void (*traverse)(st_packet *packet, uint32_t first, uint32_t end, uint32_t active);
     int reads_narrow; /* compare also takes f16, bf16, i8 and u8 rows */
 } st_filter_kernel;
 
@@ -111,5 +116,11 @@ extern const st_filter_kernel st_filter_portable, st_filter_neon, st_filter_avx2
 /* Map a float's bits to an order-preserving key, and back. */
 static inline uint32_t st_filter_key(uint32_t bits) { return bits ^ ((0 - (bits >> 31)) | 0x80000000u); }
 static inline uint32_t st_filter_bits(uint32_t key) { return key ^ ((key >> 31) != 0 ? 0x80000000u : UINT32_MAX); }
+
+static inline st_narrow st_filter_entry(float value, uint32_t number) {
+    uint32_t bits;
+    memcpy(&bits, &value, sizeof bits);
+    return (st_narrow)st_filter_key(bits) << 32 | number;
+}
 
 #endif

@@ -68,9 +68,7 @@ static __attribute__((noinline)) void drain(const st_filter *filter, hit_queue *
             const uint32_t others = next.cols & (next.cols - 1);
             const float value = queue->values[next.slot][col];
             st_shortlist *list = &filter->lists[next.query];
-            uint32_t bits;
-            memcpy(&bits, &value, sizeof bits);
-            list->entries[list->count] = (st_narrow)st_filter_key(bits) << 32 | filter->numbers[(size_t)next.panel * COLS + col];
+            list->entries[list->count] = st_filter_entry(value, filter->numbers[(size_t)next.panel * COLS + col]);
             list->count += value < list->limit; /* the limit may have fallen meanwhile */
             queue->hits[kept] = next;
             queue->hits[kept].cols = others;
@@ -228,6 +226,11 @@ static void stretch(size_t depth, const float *factors, float *panel) {
 
 #include "nearest/few_queries.inc"
 #include "nearest/few_rows.inc"
+#ifdef __wasm__
+#define traverse NULL /* browsers search only through the index, which builds no tree */
+#else
+#include "nearest/box_tree.inc"
+#endif
 
 const st_filter_kernel KERNEL = {.rows = ROWS,
                                  .cols = COLS,
@@ -236,4 +239,5 @@ const st_filter_kernel KERNEL = {.rows = ROWS,
                                  .stretch = stretch,
                                  .compare = compare,
                                  .find_candidates = find_candidates,
+                                 .traverse = traverse,
                                  .reads_narrow = READS_NARROW};

@@ -25,7 +25,7 @@ struct st_coded_rows {
 struct st_stored_rows {
     const char *vectors;      /* one row after the other */
     const char *const *table; /* alternatively, the address of each of fewer than 2^31 rows */
-    const double *squares;    /* as for st_nearest_add_measured */
+    const double *squares;    /* their squared norms, or NULL; only cosine uses them */
     st_coded_rows coded;      /* NULL pointers unless st_first_pass_pays */
 };
 

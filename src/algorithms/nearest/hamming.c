@@ -23,12 +23,10 @@ static void compare_rows(st_searcher *searcher, const st_bit_rows *rows, const u
     st_hamming_kernel *const kernel = ST_FOR_ISA(search->resources->isa, st_hamming_portable,
                                                  ST_NEON_OR(st_hamming_neon, st_hamming_portable), st_hamming_avx2, st_hamming_avx2);
     for (size_t i = 0; i < rows->count; i++) {
-        uint64_t distance, bits;
+        uint64_t distance;
         i = kernel(rows, i, limit_of(search, best, part->first + numbers[i]), &distance);
         if (i == rows->count) return;
-        const double value = (double)distance;
-        memcpy(&bits, &value, sizeof bits);
-        st_keep_row(searcher, (st_wide){st_key_of(&search->order, bits), (uint64_t)(part->first + numbers[i])}, best);
+        st_keep_row(searcher, (st_wide){st_key_of_value(search, (double)distance), (uint64_t)(part->first + numbers[i])}, best);
     }
 }
 

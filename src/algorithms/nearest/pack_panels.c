@@ -65,7 +65,7 @@ void st_settle_frame(st_part *part, const st_searcher *searcher) {
         spread += squares[col] / (double)count - mean * mean;
     }
     const int is_small_batch = !part->is_for_few && !part->has_few_rows && search->request.queries <= ST_FEW_QUERIES;
-    const int has_floats = !search->is_wide && !st_is_wide(search->query_dtype);
+    const int has_floats = !st_has_wide_vectors(search);
     if (is_small_batch && has_floats && search->request.metric == ST_NEAREST_L2)
         part->is_for_few = has_tight_clusters(searcher, rows / count, count, spread, squares);
     const int is_moved = search->request.metric == ST_NEAREST_L2 && !part->is_for_few && offset > spread;
@@ -209,7 +209,7 @@ static void settle_offsets(st_searcher *searcher, size_t count) {
         clear_columns(kernel, part->search->cols, searcher->offsets + row, searcher->panels + row * part->search->cols);
 }
 
-static int are_equal(const st_part *part, uint32_t one, uint32_t other) {
+int st_are_equal_rows(const st_part *part, uint32_t one, uint32_t other) {
     const st_nearest_request *request = &part->search->request;
     const int64_t size = part->search->element_size, stride = request->row_stride * size, step = request->col_stride * size;
     const char *a = st_part_row(part, one, stride), *b = st_part_row(part, other, stride);
@@ -237,7 +237,7 @@ static int is_superfluous(st_searcher *searcher, uint32_t number) {
     st_repeated *like = &searcher->repeated[hash >> 26];
     if (like->copies == 0) {
         *like = (st_repeated){number, 1};
-    } else if (!are_equal(part, like->number, number)) {
+    } else if (!st_are_equal_rows(part, like->number, number)) {
         like->copies--;
     } else if (like->copies >= part->search->enough_copies) {
         return 1;
@@ -253,7 +253,7 @@ static int looks_for_duplicates(const st_searcher *searcher, size_t rows) {
     if (searcher->count < ST_FEW_TILE || part->bias != NULL || part->search->request.metric == ST_NEAREST_HAMMING) return 0;
     if (searcher->has_ties || !searcher->has_sampled) return 1;
     /* A run of equal rows, such as padding, may begin anywhere. */
-    return rows >= 2 && are_equal(part, searcher->numbers[rows - 2], searcher->numbers[rows - 1]);
+    return rows >= 2 && st_are_equal_rows(part, searcher->numbers[rows - 2], searcher->numbers[rows - 1]);
 }
 
 size_t st_take_chunk(st_searcher *searcher, int64_t *at, int64_t end) {

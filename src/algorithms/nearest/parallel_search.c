@@ -21,11 +21,6 @@ enum { MIN_SPARE = 48 };
 /* Rows of one part: their numbers have 32 bits. */
 enum { MOST_ROWS = INT32_MAX };
 
-typedef struct gone_through {
-    st_part part;
-    st_searcher *searchers; /* of each worker */
-} gone_through;
-
 static int is_coded(const st_part *part) { return part->coded != NULL; }
 
 /* ---- memory --------------------------------------------------------------------------------------------------------------------- */
@@ -34,7 +29,7 @@ static int is_coded(const st_part *part) { return part->coded != NULL; }
 static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) {
     const st_nearest_search *search = part->search;
     const size_t height = search->filter->rows, padded_group = (part->group + height - 1) / height * height, k = search->k;
-    const size_t own = part->ranges > 1 && !search->is_within ? part->group : 0;
+    const size_t own = part->has_tree || (part->ranges > 1 && !search->is_within) ? part->group : 0;
     size_t used = 0;
     searcher->part = part;
     searcher->queries = st_take_space(memory, &used, padded_group * search->cols, sizeof(float));
@@ -45,6 +40,7 @@ static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) 
     st_narrow *entries = st_take_space(memory, &used, part->group * part->capacity, sizeof *entries);
     st_best *best = st_take_space(memory, &used, own, sizeof *best);
     st_wide *best_rows = st_take_space(memory, &used, own * k, sizeof *best_rows);
+    searcher->sorted = st_take_space(memory, &used, part->has_tree ? 2 * k : 0, sizeof(st_wide));
     searcher->panels = st_take_space(memory, &used, part->chunk * search->cols, sizeof(float));
     searcher->offsets = st_take_space(memory, &used, part->chunk, sizeof(float));
     searcher->numbers = st_take_space(memory, &used, part->chunk, sizeof(uint32_t));
@@ -93,9 +89,15 @@ static void search_range(st_searcher *searcher, int64_t first, int64_t end) {
     }
 }
 
+void st_scan_group(st_searcher *searcher, size_t first, size_t count, int64_t first_row, int64_t end_row) {
+    begin_group(searcher, first, count);
+    search_range(searcher, first_row, end_row);
+    for (size_t query = 0; query < searcher->count && !st_is_stopped(); query++) settle_query(searcher, query, searcher);
+}
+
 /* All rows for a group of queries. */
 static void answer_group(void *argument, int64_t item, int32_t worker) {
-    gone_through *of = argument;
+    st_workspace *of = argument;
     const st_part *part = &of->part;
     st_searcher *searcher = &of->searchers[worker];
     const size_t first = (size_t)item * part->group;
@@ -104,15 +106,13 @@ static void answer_group(void *argument, int64_t item, int32_t worker) {
         st_search_few_rows(searcher, first, count);
         return;
     }
-    begin_group(searcher, first, count);
     if (!part->search->is_within) searcher->best = part->search->best + first;
-    search_range(searcher, part->first, part->end);
-    for (size_t query = 0; query < searcher->count && !st_is_stopped(); query++) settle_query(searcher, query, searcher);
+    st_scan_group(searcher, first, count, part->first, part->end);
 }
 
 /* A range of rows for all queries. */
 static void search_item(void *argument, int64_t item, int32_t worker) {
-    gone_through *of = argument;
+    st_workspace *of = argument;
     const st_part *part = &of->part;
     st_searcher *searcher = &of->searchers[worker];
     const int64_t first = part->first + item * part->range_rows;
@@ -122,13 +122,13 @@ static void search_item(void *argument, int64_t item, int32_t worker) {
 
 /* A query that goes to its own rows alone. */
 static void search_listed(void *argument, int64_t item, int32_t worker) {
-    gone_through *of = argument;
+    st_workspace *of = argument;
     if (st_is_listed(of->part.search, (size_t)item)) st_search_listed(&of->searchers[worker], (size_t)item);
 }
 
 /* Brings together what threads have found for a query. */
 static void merge_query(void *argument, int64_t item, int32_t worker) {
-    gone_through *of = argument;
+    st_workspace *of = argument;
     const st_nearest_search *search = of->part.search;
     const size_t query = (size_t)item;
     for (int32_t other = 0; other < search->request.threads; other++) {
@@ -156,11 +156,11 @@ static void share_out(st_part *part) {
     part->ranges = 1;
     part->group = queries;
     part->is_for_few = search->request.metric == ST_NEAREST_HAMMING || (queries <= st_most_few_queries(search) && part->bias == NULL);
-    part->has_few_rows = !part->is_for_few && !is_coded(part) && st_few_rows_pay(search, rows);
+    part->has_few_rows = !part->is_for_few && !is_coded(part) && !part->has_tree && st_few_rows_pay(search, rows);
     if (part->has_few_rows) {
         part->chunk = st_round_up(rows, width);
         part->capacity = 0;
-    } else if (threads > 1 && queries <= most && queries < threads * ENOUGH_QUERIES) {
+    } else if (threads > 1 && !part->has_tree && queries <= most && queries < threads * ENOUGH_QUERIES) {
         const size_t ranges = st_min(threads * RANGES_FOR_EACH, (rows + part->chunk - 1) / part->chunk);
         part->range_rows = (int64_t)((rows + ranges - 1) / ranges);
         part->ranges = (int64_t)((rows + (size_t)part->range_rows - 1) / (size_t)part->range_rows);
@@ -171,24 +171,17 @@ static void share_out(st_part *part) {
     part->group = (queries + rounds * threads - 1) / (rounds * threads);
 }
 
-static int run(const st_nearest_search *search, int64_t items, void (*work)(void *, int64_t, int32_t), gone_through *of) {
-    return st_pool_run_stoppable(search->resources->pool, search->request.threads, items, work, of);
-}
-
-/* The rows of a part that the search's list includes. */
-static size_t count_searched(const st_part *part) {
+size_t st_count_searched(const st_part *part) {
     const st_searched *searched = &part->search->searched;
     size_t from = 0, to = (size_t)(part->end - part->first);
     if (searched->has_search) st_row_list_between(&searched->search, part->first, part->end, &from, &to);
     return to - from;
 }
 
-/* `rows` says where the rows are; the rest of the part is planned here. */
-static st_status search_part(const st_part *rows) {
-    st_nearest_search *search = rows->search;
+int st_open_workspace(st_workspace *workspace) {
+    st_part *part = &workspace->part;
+    const st_nearest_search *search = part->search;
     const st_host *host = &search->resources->host;
-    gone_through of = {.part = *rows};
-    st_part *part = &of.part;
     st_searcher none;
     size_t frame = 0, bytes = 0, used = 0;
     const size_t threads = (size_t)search->request.threads;
@@ -199,34 +192,52 @@ static st_status search_part(const st_part *rows) {
     const size_t each = furnish(part, NULL, &none);
     char *memory = NULL;
     if (st_multiply_size(each, threads, &bytes) && st_add_size(bytes, frame + CACHE_LINE, &bytes)) memory = st_allocate(host, bytes);
-    if (memory == NULL) {
-        search->broken = 1;
-        return st_fail(ST_E_MEMORY, "no memory for the %zu bytes of a search's workspace", bytes);
-    }
+    *workspace = (st_workspace){.part = *part, .memory = memory, .bytes = bytes};
+    if (memory == NULL) return 0;
     char *const aligned = memory + (CACHE_LINE - (uintptr_t)memory % CACHE_LINE) % CACHE_LINE;
     part->centre = st_take_space(aligned, &used, search->cols, sizeof(double));
     part->kernel_centre = st_take_space(aligned, &used, search->cols, sizeof(float));
-    of.searchers = st_take_space(aligned, &used, threads, sizeof(st_searcher));
+    workspace->searchers = st_take_space(aligned, &used, threads, sizeof(st_searcher));
     for (size_t worker = 0; worker < threads; worker++) {
-        of.searchers[worker] = (st_searcher){0};
-        used += furnish(part, aligned + used, &of.searchers[worker]);
+        workspace->searchers[worker] = (st_searcher){0};
+        used += furnish(part, aligned + used, &workspace->searchers[worker]);
     }
-    st_settle_frame(part, &of.searchers[0]);
+    st_settle_frame(part, &workspace->searchers[0]);
+    return 1;
+}
+
+st_status st_close_workspace(st_workspace *workspace, int is_stopped) {
+    st_nearest_search *search = workspace->part.search;
+    for (int32_t worker = 0; worker < search->request.threads; worker++) {
+        if (search->is_within) st_collect_found(&workspace->searchers[worker]);
+        search->coded_pairs += workspace->searchers[worker].coded_pairs;
+    }
+    st_release(&search->resources->host, workspace->memory, workspace->bytes);
+    if (!is_stopped) return ST_OK;
+    search->broken = 1;
+    return st_stopped();
+}
+
+/* `rows` says where the rows are; the rest of the part is planned here. */
+static st_status search_part(const st_part *rows) {
+    st_nearest_search *search = rows->search;
+    st_workspace of = {.part = *rows};
+    const st_part *part = &of.part;
+    if (!st_open_workspace(&of)) {
+        search->broken = 1;
+        return st_fail(ST_E_MEMORY, "no memory for the %zu bytes of a search's workspace", of.bytes);
+    }
     const int64_t groups = (search->request.queries + (int64_t)part->group - 1) / (int64_t)part->group;
     int64_t listed = 0;
     for (int64_t query = 0; search->own_search != NULL && query < search->request.queries; query++)
         listed += st_is_listed(search, (size_t)query);
-    int is_done = listed == 0 || run(search, search->request.queries, search_listed, &of);
+    int is_done = listed == 0 || st_run_items(search, search->request.queries, search_listed, &of);
     if (is_done && listed < search->request.queries)
-        is_done = part->ranges > 1 ? run(search, part->ranges, search_item, &of) && run(search, search->request.queries, merge_query, &of)
-                                   : run(search, groups, answer_group, &of);
-    for (size_t worker = 0; worker < threads && search->is_within; worker++) st_collect_found(&of.searchers[worker]);
-    for (size_t worker = 0; worker < threads; worker++) search->coded_pairs += of.searchers[worker].coded_pairs;
-    search->rows_seen += count_searched(part);
-    st_release(host, memory, bytes);
-    if (is_done) return ST_OK;
-    search->broken = 1;
-    return st_stopped();
+        is_done = part->ranges > 1 ? st_run_items(search, part->ranges, search_item, &of) &&
+                                         st_run_items(search, search->request.queries, merge_query, &of)
+                                   : st_run_items(search, groups, answer_group, &of);
+    search->rows_seen += st_count_searched(part);
+    return st_close_workspace(&of, !is_done);
 }
 
 st_status st_search_rows(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const void *bias,

@@ -13,7 +13,4 @@
 st_status st_nearest_measure(const st_resources *resources, st_dtype dtype, int64_t rows, int64_t cols, const void *vectors,
                              double *squares);
 
-/* st_nearest_add with precomputed squared norms, or NULL if they are unknown. Only cosine search uses them. */
-st_status st_nearest_add_measured(st_nearest_search *search, int64_t first, int64_t rows, const void *block, const double *squares);
-
 #endif

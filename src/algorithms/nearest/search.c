@@ -9,7 +9,6 @@
 #include "base/memory.h"
 #include "cpu/kernels.h"
 #include "nearest/first_pass.h"
-#include "nearest/row_norms.h"
 #include "nearest/row_search.h"
 #include "nearest/search_state.h"
 #include "spiraltorch/rank.h"
@@ -72,7 +71,8 @@ typedef struct asked {
     const void *queries; /* from number `first` on, as many as the request has */
     int64_t first;
     int32_t copies;
-    const double *radius; /* NULL: the k nearest are wanted */
+    const double *radius;             /* NULL: the k nearest are wanted */
+    const st_nearest_arrays *outputs; /* NULL unless a tree writes there */
 } asked;
 
 static st_status make_search(const st_resources *resources, const asked *by, st_nearest_search **out) {
@@ -96,15 +96,14 @@ static st_status make_search(const st_resources *resources, const asked *by, st_
     search->cols = (size_t)request->cols;
     search->padded = (search->cols + ST_EXACT_LANES - 1) / ST_EXACT_LANES * ST_EXACT_LANES;
     search->queries = by->queries;
+    search->outputs = by->outputs;
     if (by->radius != NULL) {
-        uint64_t bits;
         search->is_within = 1;
         search->radius = *by->radius;
-        memcpy(&bits, by->radius, sizeof bits);
-        search->most_key = st_key_of(&search->order, bits);
+        search->most_key = st_key_of_value(search, *by->radius);
     }
     st_status status = make_lists(search, by->options, by->first);
-    if (status == ST_OK && by->radius == NULL) status = make_best(search);
+    if (status == ST_OK && by->radius == NULL && by->outputs == NULL) status = make_best(search);
     if (status == ST_OK && by->copies) status = copy_queries(search);
     if (status == ST_OK)
         *out = search;
@@ -167,12 +166,14 @@ static st_status check_state(const st_nearest_search *search) {
     return search->broken ? st_fail(ST_E_STATE, "an earlier call had no memory or was stopped; close the search") : ST_OK;
 }
 
-st_status st_nearest_add(st_nearest_search *search, int64_t first, int64_t rows, const void *block) {
-    ST_PLAIN_FLOATS;
-    return st_nearest_add_measured(search, first, rows, block, NULL);
+static st_status search_block(st_nearest_search *search, int64_t first, int64_t rows, const void *data) {
+    st_status status;
+    if (st_search_by_tree(&(st_part){.search = search, .rows = data, .first = first, .end = first + rows}, &status)) return status;
+    return st_search_rows(search, first, rows, data, NULL, NULL);
 }
 
-st_status st_nearest_add_measured(st_nearest_search *search, int64_t first, int64_t rows, const void *block, const double *squares) {
+st_status st_nearest_add(st_nearest_search *search, int64_t first, int64_t rows, const void *block) {
+    ST_PLAIN_FLOATS;
     int64_t end;
     st_status status = check_state(search);
     if (status != ST_OK) return status;
@@ -183,7 +184,7 @@ st_status st_nearest_add_measured(st_nearest_search *search, int64_t first, int6
     if (status != ST_OK) return status;
     st_stoppable call;
     st_stoppable_begin(&call, &search->resources->stops);
-    return st_stoppable_end(&call, st_search_rows(search, first, rows, block, NULL, squares));
+    return st_stoppable_end(&call, search_block(search, first, rows, block));
 }
 
 st_status st_nearest_add_stored(st_nearest_search *search, int64_t first, int64_t rows, const st_stored_rows *stored) {
@@ -198,10 +199,9 @@ st_status st_nearest_add_stored(st_nearest_search *search, int64_t first, int64_
  * Returns a query's rows in order, and leaves its heap intact. The SIMD sort takes 64-bit words, so each row's position replaces the lowest
  * bits of its key. Rows that agree in all other bits are then sorted in full.
  */
-static const st_wide *sort_best(const st_nearest_search *search, const st_best *best) {
+static const st_wide *sort_best(const st_nearest_search *search, const st_best *best, st_wide *sorted) {
     const size_t count = best->count;
     if (count < 2) return best->rows;
-    st_wide *sorted = search->best_rows + (size_t)search->request.queries * search->k;
     st_narrow *words = (st_narrow *)(void *)(sorted + search->k);
     const uint64_t position_mask = UINT64_MAX >> __builtin_clzll(count - 1);
     for (size_t i = 0; i < count; i++) words[i] = (best->rows[i].key & ~position_mask) | i;
@@ -215,23 +215,67 @@ static const st_wide *sort_best(const st_nearest_search *search, const st_best *
     return sorted;
 }
 
-static void write_query(const st_nearest_search *search, const st_best *best, int64_t *indices, double *values) {
-    const st_wide *rows = sort_best(search, best);
-    for (size_t i = 0; i < (size_t)search->request.k; i++) {
+/* space holds 2 k rows. */
+static void write_query(const st_nearest_search *search, size_t query, const st_best *best, st_wide *space, int64_t *indices,
+                        double *values) {
+    const st_wide *rows = sort_best(search, best, space);
+    const size_t width = (size_t)search->request.k;
+    for (size_t i = 0, at = query * width; i < width; i++, at++) {
         const int is_there = i < best->count, is_number = is_there && rows[i].key != search->order.nan_key;
         const uint64_t bits = is_number ? st_bits_of(&search->order, rows[i].key) : 0;
-        if (indices != NULL) indices[i] = is_there ? (int64_t)rows[i].index : -1;
-        if (values != NULL) values[i] = (double)NAN;
-        if (values != NULL && is_number) memcpy(&values[i], &bits, sizeof bits);
+        if (indices != NULL) indices[at] = is_there ? (int64_t)rows[i].index : -1;
+        if (values != NULL) values[at] = (double)NAN;
+        if (values != NULL && is_number) memcpy(&values[at], &bits, sizeof bits);
     }
 }
 
 static void write_answers(const st_nearest_search *search, int64_t *indices, double *values) {
-    const size_t width = (size_t)search->request.k;
+    const size_t queries = (size_t)search->request.queries;
     const st_best none = {.count = 0};
-    for (size_t query = 0; query < (size_t)search->request.queries; query++)
-        write_query(search, search->best == NULL ? &none : &search->best[query], indices == NULL ? NULL : indices + query * width,
-                    values == NULL ? NULL : values + query * width);
+    st_wide *space = search->best == NULL ? NULL : search->best_rows + queries * search->k;
+    for (size_t query = 0; query < queries; query++)
+        write_query(search, query, search->best == NULL ? &none : &search->best[query], space, indices, values);
+}
+
+/* Reads back what write_query wrote. Missing values are computed again. Without indices, the order of ties cannot show. */
+static void read_query(st_searcher *searcher, size_t query, st_best *best) {
+    const st_nearest_search *search = searcher->part->search;
+    const st_nearest_arrays *outputs = search->outputs;
+    (void)st_take_query(searcher, query);
+    for (size_t i = 0, at = query * (size_t)search->request.k; i < search->k; i++, at++) {
+        const uint64_t row = outputs->indices != NULL ? (uint64_t)outputs->indices[at] : i;
+        if (row >= (uint64_t)search->request.rows) return; /* padding */
+        if (outputs->values == NULL)
+            st_compare_exactly(searcher, 0, &(uint32_t){(uint32_t)row}, 1, best);
+        else
+            st_offer(best, search->k, (st_wide){st_key_of_value(search, outputs->values[at]), row});
+    }
+}
+
+static void copy_best(const st_best *from, st_best *to) {
+    memcpy(to->rows, from->rows, from->count * sizeof *from->rows);
+    to->count = from->count;
+}
+
+void st_load_best(st_searcher *searcher, size_t count, int is_first_block) {
+    const st_nearest_search *search = searcher->part->search;
+    for (size_t query = 0; query < count; query++) {
+        const size_t number = st_query_number(searcher, query);
+        __builtin_prefetch(search->queries + (int64_t)number * search->request.query_stride * search->query_element_size);
+        searcher->best[query].count = 0;
+        if (search->best != NULL) copy_best(&search->best[number], &searcher->best[query]);
+        if (search->outputs != NULL && !is_first_block) read_query(searcher, number, &searcher->best[query]);
+    }
+}
+
+void st_save_best(const st_searcher *searcher) {
+    const st_nearest_search *search = searcher->part->search;
+    for (size_t query = 0; query < searcher->count; query++) {
+        const size_t number = st_query_number(searcher, query);
+        const st_best *best = &searcher->best[query];
+        if (search->best != NULL) copy_best(best, &search->best[number]);
+        if (search->outputs != NULL) write_query(search, number, best, searcher->sorted, search->outputs->indices, search->outputs->values);
+    }
 }
 
 st_status st_nearest_finish(st_nearest_search *search, int64_t *indices, double *values) {
@@ -266,6 +310,19 @@ static st_status search_groups(const st_resources *resources, st_nearest_request
     return status;
 }
 
+/* A tree takes all queries at once, since it is built once and orders them itself. */
+static st_status search_whole(const st_resources *resources, const st_nearest_request *request, const st_nearest_options *options,
+                              const st_nearest_arrays *arrays) {
+    st_nearest_search *search = NULL;
+    st_status status = ST_OK;
+    const asked by = {.request = request, .options = options, .queries = arrays->queries, .outputs = arrays};
+    if (options->search_ends == NULL && st_may_use_tree(request, request->rows)) (void)make_search(resources, &by, &search);
+    const int is_done =
+        search != NULL && st_search_by_tree(&(st_part){.search = search, .rows = arrays->database, .end = request->rows}, &status);
+    st_nearest_close(search);
+    return is_done ? status : search_groups(resources, *request, options, arrays);
+}
+
 static st_status search_all(const st_resources *resources, const st_nearest_request *given, const st_nearest_options *options,
                             st_nearest_use use, st_nearest_arrays *arrays) {
     const int is_product = use == ST_NEAREST_PRODUCT;
@@ -279,7 +336,7 @@ static st_status search_all(const st_resources *resources, const st_nearest_requ
     if (status == ST_OK) status = st_nearest_check_apart(&request, use, arrays);
     if (status != ST_OK || request.k == 0) return status;
     st_stoppable_begin(&call, &resources->stops);
-    return st_stoppable_end(&call, search_groups(resources, request, &own, arrays));
+    return st_stoppable_end(&call, search_whole(resources, &request, &own, arrays));
 }
 
 st_status st_search_within(const st_resources *resources, const st_nearest_request *given, const st_nearest_options *options,
@@ -293,7 +350,7 @@ st_status st_search_within(const st_resources *resources, const st_nearest_reque
     if (status == ST_OK) status = make_search(resources, &by, search);
     if (status != ST_OK) return status;
     st_stoppable_begin(&call, &resources->stops);
-    return st_stoppable_end(&call, st_search_rows(*search, 0, request.rows, database, NULL, NULL));
+    return st_stoppable_end(&call, search_block(*search, 0, request.rows, database));
 }
 
 st_status st_nearest(st_context *context, const st_nearest_request *request, const void *queries, const void *database, int64_t *indices,

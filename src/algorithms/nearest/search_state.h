@@ -12,7 +12,7 @@
  * few queries, c is computed from unpacked rows, and for l2 from differences. Then s = scale^2 v / 2, and e grows with s.
  *
  * Rows of an index also have int8 codes, which give a cheaper bound of the same kind: see first_pass.h. Many queries against few rows
- * need no shortlists: see few_rows.c.
+ * need no shortlists: see few_rows.c. Many queries in few dimensions skip most rows: see tree_search.c.
  */
 #ifndef ST_NEAREST_SEARCH_STATE_H
 #define ST_NEAREST_SEARCH_STATE_H
@@ -64,8 +64,9 @@ struct st_nearest_search {
     st_dtype query_dtype;
     const char *queries; /* the caller's, or the copy */
     void *copy;
-    st_best *best;      /* of each query */
-    st_wide *best_rows; /* k for each query, followed by space for 2 k to sort in */
+    st_best *best;                    /* of each query */
+    st_wide *best_rows;               /* k for each query, followed by space for 2 k to sort in */
+    const st_nearest_arrays *outputs; /* if set, a tree keeps the best rows there, and the two above are NULL */
     size_t copy_bytes, best_bytes, rows_bytes;
     size_t rows_seen;     /* about how many rows of earlier parts were searched */
     uint64_t coded_pairs; /* the pairs of a query and a row that the int8 first pass has decided */
@@ -76,6 +77,20 @@ struct st_nearest_search {
     st_found_list found;
     atomic_int lacks_memory; /* a thread could not store its matches */
 };
+
+/* The key by which a value v ranks. */
+static inline uint64_t st_key_of_value(const st_nearest_search *search, double value) {
+    uint64_t bits;
+    memcpy(&bits, &value, sizeof bits);
+    return st_key_of(&search->order, bits);
+}
+
+static inline int st_has_wide_vectors(const st_nearest_search *search) { return search->is_wide || st_is_wide(search->query_dtype); }
+
+/* Runs work on the search's threads. Returns 0 if the call was stopped. */
+static inline int st_run_items(const st_nearest_search *search, int64_t items, void (*work)(void *, int64_t, int32_t), void *argument) {
+    return st_pool_run_stoppable(search->resources->pool, search->request.threads, items, work, argument);
+}
 
 /* Rows [first, end) of a database, and the plan for scanning them. */
 typedef struct st_part {
@@ -96,6 +111,7 @@ typedef struct st_part {
     int64_t range_rows; /* rows per range */
     int is_for_few;     /* few queries: rows are compared in place, without centering */
     int has_few_rows;   /* few_rows.c searches the part */
+    int has_tree;       /* tree_search.c does */
 } st_part;
 
 /* The address of row `number` of a part. stride is that of the request, in bytes. */
@@ -123,15 +139,18 @@ typedef enum st_query_form {
 /* One thread's workspace: a group of queries, and a chunk of rows. */
 typedef struct st_searcher {
     const st_part *part;
-    size_t first, count; /* its queries; count is 0 until it has some */
-    float *queries;      /* -q' in tiles, with the values of one dimension contiguous */
-    float query_scale;   /* for dot */
-    double *lengths;     /* |q'| */
-    double *bounds;      /* B */
-    double *errors;      /* the absolute part of each query's error bound */
-    double relative;     /* the relative part of the bound */
+    size_t first, count;    /* its queries; count is 0 until it has some */
+    const st_narrow *order; /* NULL if they are consecutive; otherwise the low halves have their offsets from `first` */
+    double tree_scale;      /* while it traverses a tree, whose values and error bounds differ, that tree's scale; otherwise 0 */
+    float *queries;         /* -q' in tiles, with the values of one dimension contiguous */
+    float query_scale;      /* for dot */
+    double *lengths;        /* |q'| */
+    double *bounds;         /* B */
+    double *errors;         /* the absolute part of each query's error bound */
+    double relative;        /* the relative part of the bound */
     st_shortlist *lists;
-    st_best *best; /* shared with the search, or private if several threads answer one query */
+    st_best *best;   /* shared with the search, or private in a tree and if several threads answer one query */
+    st_wide *sorted; /* in a tree, space for 2 k rows */
     float *panels, *offsets;
     uint32_t *numbers; /* the chunk's rows, counted from the part's first */
     int64_t *rows;
@@ -155,6 +174,19 @@ typedef struct st_searcher {
     int has_sampled;               /* it has taken its first chunk, which is a sample for duplicates */
     int has_ties;                  /* it has met duplicate rows, or a shortlist has overflowed */
 } st_searcher;
+
+/* The number in the search of a query of the searcher's group. */
+static inline size_t st_query_number(const st_searcher *searcher, size_t query) {
+    return searcher->first + (searcher->order != NULL ? (uint32_t)searcher->order[query] : query);
+}
+
+/* A part, and one searcher for each thread. */
+typedef struct st_workspace {
+    st_part part;
+    st_searcher *searchers;
+    char *memory;
+    size_t bytes;
+} st_workspace;
 
 /* Reserves `count` elements of `size` bytes at offset *used of a workspace, up to a whole cache line. memory may be NULL to measure it. */
 static inline void *st_take_space(char *memory, size_t *used, size_t count, size_t size) {
@@ -212,11 +244,23 @@ void st_keep_found(st_searcher *searcher, st_wide row);
 /* Moves what a searcher has found to the search. */
 void st_collect_found(st_searcher *searcher);
 
+/* tree_search.c ----------------------------------------------------------------------------------------------------------------- */
+
+/* Whether the shape of a request allows a tree over so many rows. */
+int st_may_use_tree(const st_nearest_request *request, int64_t rows);
+
+/* Searches a part and sets *status. Returns 0 instead, with the search unchanged, if a tree would not pay or has no memory. */
+int st_search_by_tree(const st_part *rows, st_status *status);
+
 /* search.c ------------------------------------------------------------------------------------------------------------------ */
 
 /* Finds all rows within a radius. Call st_nearest_close even on failure. */
 st_status st_search_within(const st_resources *resources, const st_nearest_request *request, const st_nearest_options *options,
                            const void *queries, const void *database, double radius, st_nearest_search **search);
+
+/* Copies the best rows of a searcher's next `count` queries into its private lists, and those of its group back. */
+void st_load_best(st_searcher *searcher, size_t count, int is_first_block);
+void st_save_best(const st_searcher *searcher);
 
 /* parallel_search.c -------------------------------------------------------------------------------------------------------------------- */
 
@@ -229,6 +273,18 @@ st_status st_search_rows(st_nearest_search *search, int64_t first, int64_t rows,
 /* The same without a bias, for rows of an index. */
 st_status st_search_stored_rows(st_nearest_search *search, int64_t first, int64_t rows, const st_stored_rows *stored);
 
+/* Plans workspace->part, whose rows are set, and allocates its searchers. Returns 0 without memory. */
+int st_open_workspace(st_workspace *workspace);
+
+/* Collects what the searchers found, and frees them. If the call was stopped, marks the search as broken and returns ST_E_STATE. */
+st_status st_close_workspace(st_workspace *workspace, int is_stopped);
+
+/* Scans rows [first_row, end_row) for a group of queries, into searcher->best. */
+void st_scan_group(st_searcher *searcher, size_t first, size_t count, int64_t first_row, int64_t end_row);
+
+/* The rows of a part that the search's list includes. */
+size_t st_count_searched(const st_part *part);
+
 /* pack_panels.c ------------------------------------------------------------------------------------------------------------------- */
 
 /* Estimates the part's center and scale from a sample of its rows, using a searcher's workspace. May also set is_for_few. */
@@ -239,6 +295,9 @@ void st_settle_frame(st_part *part, const st_searcher *searcher);
  * cannot be in any result.
  */
 size_t st_take_chunk(st_searcher *searcher, int64_t *at, int64_t end);
+
+/* Whether two rows of a part have the same bits. */
+int st_are_equal_rows(const st_part *part, uint32_t one, uint32_t other);
 
 /* What to prefetch while these rows are packed into a panel. */
 uintptr_t st_address_ahead(const st_nearest_search *search, const float *const *rows);

@@ -50,6 +50,10 @@ float st_limit_above(double value) {
 
 /* The greatest s that a value can stand for, and the greatest value that s can have. */
 static double farthest(const st_searcher *searcher, size_t query, double value) {
+    if (searcher->tree_scale != 0) {
+        const double distance = (sqrt(fabs(value)) + searcher->errors[query]) * (1 + searcher->relative);
+        return distance * distance;
+    }
     return value + searcher->errors[query] + searcher->relative * fabs(value);
 }
 
@@ -61,10 +65,12 @@ void st_settle_limit(st_searcher *searcher, size_t query) {
 static void learn_bound(st_searcher *searcher, size_t query, double v) {
     const st_part *part = searcher->part;
     const st_nearest_search *search = part->search;
-    const double scale = (double)part->scale, length = searcher->lengths[query];
+    const double scale = (double)part->scale;
     double s;
-    if (search->request.metric == ST_NEAREST_L2)
-        s = (scale * scale * v - length * length) / 2;
+    if (searcher->tree_scale != 0)
+        s = searcher->tree_scale * searcher->tree_scale * v;
+    else if (search->request.metric == ST_NEAREST_L2)
+        s = (scale * scale * v - searcher->lengths[query] * searcher->lengths[query]) / 2;
     else if (search->request.metric == ST_NEAREST_DOT)
         s = -scale * (double)searcher->query_scale * v;
     else
@@ -82,6 +88,16 @@ static void learn_from_best(st_searcher *searcher, size_t query, const st_best *
     learn_bound(searcher, query, v);
 }
 
+void st_start_bound(st_searcher *searcher, size_t query) {
+    const st_nearest_search *search = searcher->part->search;
+    searcher->bounds[query] = (double)INFINITY;
+    if (!searcher->lists[query].is_open) return;
+    if (search->is_within)
+        learn_bound(searcher, query, search->radius);
+    else
+        learn_from_best(searcher, query, searcher->part->has_tree ? &searcher->best[query] : &search->best[searcher->first + query]);
+}
+
 /* ---- a group of queries ----------------------------------------------------------------------------------------------------- */
 
 float st_scale_of_group(st_searcher *searcher) {
@@ -89,7 +105,7 @@ float st_scale_of_group(st_searcher *searcher) {
     double greatest = 0;
     int exponent;
     for (size_t query = 0; query < searcher->count; query++) {
-        (void)st_take_query(searcher, searcher->first + query);
+        (void)st_take_query(searcher, st_query_number(searcher, query));
         for (size_t col = 0; col < searcher->part->search->cols; col++) {
             const double size = fabs(searcher->query[col]);
             if (size > greatest && isfinite(size)) greatest = size;
@@ -111,7 +127,7 @@ double st_query_factor(const st_searcher *searcher, double squares) {
 static double place_query(st_searcher *searcher, size_t query, float *to) {
     const st_part *part = searcher->part;
     const st_nearest_search *search = part->search;
-    const double squares = st_take_query(searcher, searcher->first + query);
+    const double squares = st_take_query(searcher, st_query_number(searcher, query));
     const size_t apart = part->is_for_few ? 1 : search->filter->rows;
     double factor = st_query_factor(searcher, squares), sum = 0;
     if (part->is_for_few) {
@@ -139,7 +155,7 @@ void st_take_group(st_searcher *searcher, size_t first, size_t count) {
     const size_t height = part->is_for_few ? 1 : search->filter->rows, tiles = (count + height - 1) / height;
     searcher->first = first;
     searcher->count = count;
-    searcher->relative = 0;
+    searcher->relative = searcher->tree_scale = 0;
     if (search->request.metric == ST_NEAREST_HAMMING) return; /* its shortlists stay empty */
     searcher->query_scale = st_scale_of_group(searcher);
     for (size_t tile = 0; tile < tiles; tile++) {
@@ -151,11 +167,9 @@ void st_take_group(st_searcher *searcher, size_t first, size_t count) {
             list->room = part->capacity - ST_FILTER_COLS;
             list->is_open = !isnan(length);
             searcher->lengths[query] = part->is_for_few && search->request.metric == ST_NEAREST_L2 ? 0 : length;
-            searcher->bounds[query] = (double)INFINITY;
             searcher->errors[query] = 0;
-            if (st_is_listed(search, first + query)) list->is_open = 0;
-            if (list->is_open && search->is_within) learn_bound(searcher, query, search->radius);
-            if (list->is_open && !search->is_within) learn_from_best(searcher, query, &search->best[first + query]);
+            if (st_is_listed(search, st_query_number(searcher, query))) list->is_open = 0;
+            st_start_bound(searcher, query);
         }
     }
 }
@@ -176,7 +190,7 @@ static void drop_others(const st_searcher *searcher, size_t query, st_shortlist 
     if (part->search->own_search == NULL && part->search->own_leave_out == NULL) return;
     for (size_t i = 0; i < list->count; i++) {
         list->entries[kept] = list->entries[i];
-        kept += st_is_own_row(part->search, searcher->first + query, part->first + (uint32_t)list->entries[i]) ? 1 : 0;
+        kept += st_is_own_row(part->search, st_query_number(searcher, query), part->first + (uint32_t)list->entries[i]) ? 1 : 0;
     }
     list->count = kept;
 }
@@ -191,9 +205,7 @@ static void drop_far(st_searcher *searcher, size_t query) {
     const double bound = farthest(searcher, query, value_of(list->entries[k - 1]));
     if (bound < searcher->bounds[query]) searcher->bounds[query] = bound;
     st_settle_limit(searcher, query);
-    uint32_t limit_bits;
-    memcpy(&limit_bits, &list->limit, sizeof limit_bits);
-    const st_narrow end = (st_narrow)st_filter_key(limit_bits) << 32;
+    const st_narrow end = st_filter_entry(list->limit, 0);
     st_narrow *entries = list->entries;
     size_t kept = entries[k - 1] < end ? k : 0; /* the first k stay, unless the bound comes from other rows */
     for (size_t i = kept, count = list->count; i < count; i++)
@@ -211,7 +223,7 @@ void st_settle_list(st_searcher *searcher, size_t query, st_searcher *with) {
         const uint32_t number = (uint32_t)list->entries[i];
         memcpy(numbers + i, &number, sizeof number);
     }
-    const double squares = st_take_query(with, searcher->first + query);
+    const double squares = st_take_query(with, st_query_number(searcher, query));
     st_compare_exactly(with, squares, numbers, list->count, &searcher->best[query]);
     list->count = 0;
 }
@@ -229,10 +241,10 @@ void st_tighten(void *user, st_shortlist *list) {
 
 void st_search_exactly(st_searcher *searcher, size_t query, size_t rows) {
     const int is_open = searcher->lists[query].is_open != 0;
-    if (st_is_listed(searcher->part->search, searcher->first + query)) return;
+    if (st_is_listed(searcher->part->search, st_query_number(searcher, query))) return;
     const size_t count = is_open ? searcher->outlier_count : rows;
     if (count == 0) return;
-    const double squares = st_take_query(searcher, searcher->first + query);
+    const double squares = st_take_query(searcher, st_query_number(searcher, query));
     st_compare_exactly(searcher, squares, is_open ? searcher->outliers : searcher->numbers, count, &searcher->best[query]);
     if (is_open) learn_from_best(searcher, query, &searcher->best[query]);
 }

@@ -29,6 +29,9 @@ double st_query_factor(const st_searcher *searcher, double squares);
 /* The smallest float above a value, so that anything equal to the value is below the limit. */
 float st_limit_above(double value);
 
+/* Sets a query's bound from the radius, or from the rows that it already has. */
+void st_start_bound(st_searcher *searcher, size_t query);
+
 /* Sets the limit of a query's shortlist from its bound and its error. */
 void st_settle_limit(st_searcher *searcher, size_t query);
 

@@ -16,6 +16,7 @@ POINTS = ROW.reshape(-1, 16)
 
 CALLS = {
     "nearest": lambda: st.nearest(numpy.broadcast_to(POINTS, (16, *POINTS.shape)).reshape(-1, 16), POINTS, 10),
+    "nearest by a tree": lambda: st.nearest(*[numpy.lib.stride_tricks.sliding_window_view(ROW, 9)] * 2, 10),
     "topk": lambda: st.topk(MANY, 5),
     "median": lambda: st.median(MANY, 1),
     "fft.dfrft": lambda: st.fft.dfrft(numpy.zeros((8000, 2048), numpy.complex64), 0.5),

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Which searches get a k-d tree. Each must have the bits of the scan."""
+import numpy as np
+import pytest
+
+import spiraltorch as st
+from spiraltorch import _engine
+
+TREE, REJECTED = ["tree_trial", "tree"], ["tree_trial"]
+
+
+def noise(*shape):
+    return np.random.default_rng(shape[0]).standard_normal(shape, "f4")
+
+
+def with_rows(x, rows, value):
+    x[rows] = value
+    return x
+
+
+def widest_last(cols):
+    return noise(6000, cols) * np.where(np.arange(cols) >= cols - 3, 100, 1)
+
+
+@pytest.fixture(name="paths_of")
+def fixture_paths_of(monkeypatch):
+    def paths_of(call):
+        results = []
+        paths = _engine.trace(lambda: results.append(call()))["paths"]
+        monkeypatch.setenv("ST_METHODS", "-nearest/tree")
+        assert "nearest/" not in _engine.trace(lambda: results.append(call()))["paths"]
+        assert [part.tobytes() for part in results[0]] == [part.tobytes() for part in results[1]]
+        return [path.removeprefix("nearest/") for path in paths.split() if path.startswith("nearest/")]
+
+    threads = st.get_num_threads()
+    st.set_num_threads(2)
+    yield paths_of
+    st.set_num_threads(threads)
+
+
+@pytest.mark.parametrize(("make", "paths"), [
+    pytest.param(lambda: noise(20_000, 3), TREE, id="points"),
+    pytest.param(lambda: noise(8000, 3).astype("f8") + 1e12, TREE, id="offset"),
+    pytest.param(lambda: noise(8000, 3) * 1e-22, TREE, id="tiny"),
+    pytest.param(lambda: with_rows(noise(8000, 3), slice(0, None, 2), 0), TREE, id="duplicates"),
+    pytest.param(lambda: with_rows(noise(8000, 3), slice(0, None, 99), np.nan), TREE, id="NaN"),
+    pytest.param(lambda: widest_last(128), TREE, id="widest columns last"),
+    pytest.param(lambda: widest_last(129), [], id="too many columns"),
+    pytest.param(lambda: noise(4096, 3), [], id="few rows"),
+    pytest.param(lambda: noise(8000, 64), REJECTED, id="noise"),
+    pytest.param(lambda: with_rows(noise(12_000, 64), np.s_[:7200, 3:], 0), [*TREE, "handover"], id="partly noise")])
+def test_all_rows_against_all(paths_of, make, paths):
+    x = make()
+    assert paths_of(lambda: st.nearest(x, x, 5)) == paths
+
+
+@pytest.mark.parametrize(("call", "paths"), [
+    pytest.param(lambda x: st.nearest(x[:255], x, 5), [], id="few queries"),
+    pytest.param(lambda x: st.nearest(x, x, 5, "cosine"), [], id="cosine"),
+    pytest.param(lambda x: st.Index(x).search(x, 5), [], id="index"),
+    pytest.param(lambda x: st.within(x, x, 0.01), TREE, id="radius"),
+    pytest.param(lambda x: st.nearest(x, x, 5, search=x[:, 0] > 0), TREE, id="search"),
+    pytest.param(lambda x: st.nearest(x, x, 5, search=[]), REJECTED, id="no rows"),
+    pytest.param(lambda x: st.nearest(x, x, 5, leave_out=np.arange(len(x))), REJECTED, id="all left out"),
+    pytest.param(lambda x: st.nearest(x, x, 5, leave_out=np.arange(len(x))[:, None]), TREE, id="leave out each query"),
+    pytest.param(lambda x: st.within(x, x, 1, search=np.arange(len(x))[:, None]), [], id="one list for each query")])
+def test_other_calls(paths_of, call, paths):
+    x = noise(12_000, 3)
+    assert paths_of(lambda: call(x)) == paths
+
+
+def test_rows_with_equal_hashes_are_not_duplicates():
+    """Among so many rows, about 20 pairs have the same 31-bit hash."""
+    x = noise(300_000, 3)
+    assert np.array_equal(st.nearest(x, x, 1).indices[:, 0], np.arange(len(x)))
+
+
+def test_queries_go_in_batches(paths_of, monkeypatch):
+    monkeypatch.setenv("ST_METHODS", "+nearest/tree +nearest/blocks -nearest/handover")
+    x = noise(3000, 2)
+    assert paths_of(lambda: st.nearest(x, x, 3, leave_out=np.arange(3000)[:, None])) == ["tree", "blocks"]
