@@ -14,7 +14,7 @@ done
 python3 bench/update_pages.py --list "$@" >/dev/null || exit
 
 libraries="libjansson-dev libfftw3-dev libopenblas0 libpng-dev libfreetype-dev zlib1g-dev libvulkan1 mesa-vulkan-drivers"
-data="dataset-fashion-mnist wordnet-base shared-mime-info tzdata fonts-dejavu-core"
+data="dataset-fashion-mnist ferret-datasets wordnet-base shared-mime-info tzdata fonts-dejavu-core"
 programs="datamash miller g++-aarch64-linux-gnu qemu-user llvm-22 chromium"
 command -v java >/dev/null || programs="$programs default-jre-headless"
 command -v npm >/dev/null || programs="$programs nodejs npm"

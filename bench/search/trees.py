@@ -57,7 +57,8 @@ def words() -> Array:
     """The first 100 columns of MiniLM's token embeddings."""
     from huggingface_hub import hf_hub_download
     from safetensors.numpy import load_file
-    return load_file(hf_hub_download("sentence-transformers/all-MiniLM-L6-v2", "model.safetensors"))["embeddings.word_embeddings.weight"][:, :100]
+    path = hf_hub_download("sentence-transformers/all-MiniLM-L6-v2", "model.safetensors")
+    return load_file(path)["embeddings.word_embeddings.weight"][:, :100]
 
 
 def noise(rows: int, cols: int, duplicates: float = 0) -> Array:
