@@ -12,6 +12,7 @@ to tools/lint_exempt.txt afterward. Until the release is tagged, run this again 
     symbols.txt       the exported functions with their symbol versions
     interface.abi.gz  abidw's description of the library
     options.txt       the commands and their options
+    text_jobs.ndjson  tables, and what the commands select from them (see text_jobs.py)
     python.txt        modules, names and signatures (see signatures.py)
     objects.json      the attributes and the behavior of an instance of each public class (see samples.py)
     pickles/          those instances that can be pickled
@@ -42,6 +43,7 @@ import samples_0_5
 import samples_0_6
 import samples_0_7
 import spiraltorch
+import text_jobs
 from library import LIBRARY, RECORDED, RELEASED, described, exported, options_of, restore, said
 from signatures import method_signature, signature_of
 
@@ -220,6 +222,7 @@ def main(source, release):
         text = re.sub(r"path='/[^']*/src/", "path='src/", description.read_text(encoding="utf-8")).replace(f"{source}/", "")
         (release / "interface.abi.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
         write("options.txt", option_lines(Path(folder) / "state"))
+        write("text_jobs.ndjson", text_jobs.record_lines(Path(folder) / "state"))
     public = public_objects()
     write("python.txt", python_lines(public))
     record_objects(release, public)
