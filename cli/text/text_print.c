@@ -115,7 +115,9 @@ static void print_names(st_text_out *out) {
     const int last = line.count;
     if (about->show_count == 0) names[line.count++] = "index";
     const int has_unit = out->form == ST_TEXT_AS_TABLE && about->cells == ST_CELLS_NUMBERS && !out->options.is_count;
-    names[line.count++] = st_terminal_heading(heading, "value", has_unit ? about->column_unit : NULL);
+    const int is_named =
+        out->form == ST_TEXT_AS_TABLE && !out->options.is_count && about->column[strspn(about->column, "-0123456789")] != '\0';
+    names[line.count++] = st_terminal_heading(heading, is_named ? about->column : "value", has_unit ? about->column_unit : NULL);
     if (out->options.has_group_counts) names[line.count++] = "count";
     for (int i = 0; i < line.count; i++) {
         const int is_text = i >= texts_from && i != position && i < last;

@@ -214,7 +214,7 @@ def test_rows_with_a_word_for_each_name_are_split_into_words_if_these_lie_below_
 
 def test_a_position_that_was_a_word_in_all_rows_gets_a_note():
     found, notes = ranked("name     age  size\nAnn Lee   31     5\nBo Chen   27     8\n", 3, 1)
-    assert found == [(8, "Bo Chen"), (5, "Ann Lee")] and 'position 3 was taken as the aligned column "size"' in notes
+    assert found == [(8, "Bo Chen"), (5, "Ann Lee")] and 'taken as "size", not as "age"' in notes
 
 
 def test_a_number_that_is_a_name_and_another_position_gets_a_note():

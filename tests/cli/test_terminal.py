@@ -50,7 +50,7 @@ def table(tmp_path):
 
 def test_a_table_has_units_and_no_column_of_zeros(table):
     assert on_a_terminal("topk", "-k", 2, "-c", "mass", "--show", "name", table).splitlines() == [
-        "position  name          value (kg)",
+        "position  name           mass (kg)",
         "       0  ?[31mred  2854.353123456",
         "       1  plain                0.2"]
     for shape, header in (((3,), "position"), ((1, 3), "position"), ((2, 3), "row")):

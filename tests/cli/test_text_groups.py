@@ -122,7 +122,7 @@ def test_a_percentile_is_followed_by_the_count(tmp_path):
     ask = ["topk", "-k", 2, "-c", "price", "--by", "city", "--each", "median", tmp_path / "s.csv"]
     assert run(*ask, "--names", check=0).out == "row\tposition\tcity\tvalue\tcount\n0\t0\tOslo\t617.25\t2\n0\t1\tBern\t7\t1\n"
     assert on_a_terminal(*ask).splitlines() == [
-        "position  city   value  count",
+        "position  city   price  count",
         "       0  Oslo  617.25      2",
         "       1  Bern       7      1"]
 

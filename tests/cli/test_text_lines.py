@@ -80,8 +80,8 @@ def test_a_terminal_is_not_steered(tmp_path):
     lines = on_a_terminal("topk", "-k", 3, "--column", "n", "--lines", path)
     assert lines == "name,n\n?[2Jred??,2\ncaf\u00e9,1\n?,0\n"
     table = on_a_terminal("topk", "-k", 3, "--column", "n", "--show", "name", path)
-    assert table.splitlines() == ["position  name       value", "       0  ?[2Jred??      2",
-                                  "       1  caf\u00e9           1", "       2  ?              0"]
+    assert table.splitlines() == ["position  name       n", "       0  ?[2Jred??  2",
+                                  "       1  caf\u00e9       1", "       2  ?          0"]
 
 
 @pytest.mark.parametrize("more, words", [

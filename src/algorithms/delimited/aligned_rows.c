@@ -35,6 +35,12 @@ uint32_t st_aligned_step(int padding, const char *text, size_t length, size_t *a
     return padding == ST_PAD_WIDTHS ? terminal_width(code) : 1;
 }
 
+uint32_t st_count_characters(const char *text, size_t length) {
+    uint32_t count = 0;
+    for (size_t at = 0; at < length;) count += st_aligned_step(ST_PAD_CHARACTERS, text, length, &at);
+    return count;
+}
+
 int st_is_ascii(const char *text, size_t length) {
     uint64_t all = 0, word;
     size_t at = 0;
@@ -98,6 +104,7 @@ static int find_cut(cursor *row, const st_aligned_column *column, size_t *cut) {
 static int cut_cell(const st_alignment *alignment, int64_t wanted, cursor row, const char **text, size_t *length) {
     int is_in_line = 1;
     size_t cut = 0;
+    if (alignment->has_margin) is_in_line = find_cut(&row, alignment->columns, &cut);
     for (int64_t at = 0; at < alignment->count && at <= wanted + 1; at++) {
         const st_aligned_column *const column = &alignment->columns[at];
         const size_t from = cut, start = seek(&row, column->start), end = seek(&row, column->end);
@@ -164,8 +171,23 @@ static int cut_left_aligned(const st_alignment *alignment, int64_t wanted, const
     return 1;
 }
 
+static int cut_at_box_bars(const st_alignment *alignment, int64_t wanted, const char **text, size_t *length) {
+    const char *const end = *text + *length, *start = wanted == 0 ? *text : end, *stop = end;
+    int64_t bars = 0;
+    for (const char *at = *text; end - at >= 3; at++) {
+        if (!st_is_box_bar(at)) continue;
+        if (bars == wanted) stop = at;
+        if (++bars == wanted) start = at + 3;
+    }
+    *text = start;
+    *length = (size_t)(stop - start);
+    st_trim_blanks(text, length);
+    return bars + 1 == alignment->count;
+}
+
 int st_aligned_field(const st_alignment *alignment, int64_t column, const char **text, size_t *length) {
     const char *at = *text, *const end = at + *length;
+    if (alignment->is_boxed) return cut_at_box_bars(alignment, column, text, length);
     if (cut_left_aligned(alignment, column, text, length) || st_aligned_cell(alignment, column, text, length)) return 1;
     if (st_count_words(at, (size_t)(end - at)) != alignment->count) return 0;
     for (int64_t i = 0; i <= column; i++) {

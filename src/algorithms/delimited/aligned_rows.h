@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 enum { ST_ALIGNED_COLUMNS = 128 };
 
@@ -24,13 +25,22 @@ typedef struct st_aligned_column {
 } st_aligned_column;
 
 typedef struct st_alignment {
-    int32_t count;   /* 0 if the table is not aligned */
-    int32_t padding; /* ST_PAD_* */
+    int32_t count;      /* 0 if the table is not aligned */
+    int32_t padding;    /* ST_PAD_* */
+    uint8_t is_boxed;   /* st_aligned_field splits at box lines, and `columns` is unused */
+    uint8_t has_margin; /* row numbers stand before the first column's gutter */
     st_aligned_column columns[ST_ALIGNED_COLUMNS];
 } st_alignment;
 
 /* Advances *at past one character, and returns how many places that takes. A byte that is not UTF-8 takes one. */
 uint32_t st_aligned_step(int padding, const char *text, size_t length, size_t *at);
+
+uint32_t st_count_characters(const char *text, size_t length);
+
+/* Whether text begins with one of the vertical lines │ ┃ ┆ ║, which have three bytes each. */
+static inline int st_is_box_bar(const char *text) {
+    return *text == '\xe2' && (!memcmp(text, "│", 3) || !memcmp(text, "┃", 3) || !memcmp(text, "┆", 3) || !memcmp(text, "║", 3));
+}
 
 int st_is_ascii(const char *text, size_t length);
 

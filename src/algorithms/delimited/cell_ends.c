@@ -47,11 +47,11 @@ static int has_timestamp(const st_first_lines *lines, const st_dialect *dialect,
  */
 static int64_t count_fields(const st_first_lines *lines, st_dialect *dialect, int is_counted) {
     const int64_t most = dialect->fields;
-    int64_t least = 0, filled;
+    int64_t least = 0;
     dialect->fields = 0; /* so that none takes the rest */
     const int is_log = is_counted && has_timestamp(lines, dialect, 0);
     for (int at = 0; at < lines->count; at++) {
-        const int64_t count = st_first_lines_count(dialect, lines, at, &filled);
+        const int64_t count = st_first_lines_width(dialect, lines, at);
         int is_whole = count > dialect->column;
         for (int i = 0; i < dialect->show_count + dialect->by_count; i++) is_whole = is_whole && count > dialect->columns[i];
         if (is_whole && (least == 0 || count < least) && (!is_log || has_timestamp(lines, dialect, at))) least = count;
@@ -184,10 +184,8 @@ static void note_signs(const st_first_lines *lines, st_dialect *dialect) {
 /* Whether the words at a position are numbers or missing, in all lines that have one. */
 static int has_only_numbers(const st_first_lines *lines, const st_dialect *dialect, int64_t position) {
     for (int at = 0; at < lines->count; at++) {
-        st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
-        st_plain_field field;
-        while (fields.count <= position && st_plain_fields_next(&fields, &field))
-            if (fields.count > position && st_cell_classify(&dialect->cells, &field) > ST_LOOKS_NUMBER) return 0;
+        const st_plain_field field = st_field_at(dialect, lines, at, position);
+        if (st_cell_classify(&dialect->cells, &field) > ST_LOOKS_NUMBER) return 0;
     }
     return 1;
 }

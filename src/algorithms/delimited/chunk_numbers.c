@@ -312,6 +312,8 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
     if (is_empty_line(rules, record, length)) return piece->column.record_count += dialect->counts_empty_lines, 1;
     if (st_is_comment(rules, record, length))
         return !changes_fields(rules, record, length) || (st_text_chunk_stop(piece, ST_TROUBLE_DIRECTIVE, at, 0), 0);
+    if (dialect->has_rules && st_is_drawing(dialect, (st_plain_field){.text = record, .length = length}))
+        return piece->column.record_count += !rules->is_series, 1; /* in a series, a gap in the indices would be a lost sample */
     const uint32_t width = piece->scan.ends[row + 1] - piece->scan.ends[row];
     if (!rules->takes_wide && width > dialect->fields) {
         const int64_t fields = count_fields(piece, rules, row);

@@ -97,9 +97,11 @@ static const char *list_line_1(const table *in, char *list, size_t size) {
     while (st_first_lines_next_name(in->lines, &fields, &field)) {
         char shown[48];
         st_trim_blanks(&field.text, &field.length);
+        if (in->dialect->outer_bars && (fields.count == 1 || !fields.has_more)) continue;
         st_show_name(shown, sizeof shown, field.text, field.length);
         const char *const quote = field.is_quoted && strchr(shown, ',') != NULL ? "\"" : "";
-        used += (size_t)snprintf(list + used, size - used, "%s%s%s%s", fields.count > 1 ? ", " : "", quote, shown, quote);
+        used += (size_t)snprintf(list + used, size - used, "%s%s%s%s", fields.count > 1 + in->dialect->outer_bars ? ", " : "", quote, shown,
+                                 quote);
         if (used < size) continue;
         memcpy(list + size - 4, "...", 4);
         break;
@@ -140,17 +142,17 @@ static int is_between_blanks(const table *in, int64_t position) {
 
 static st_status find_position(const table *in, const wanted *name, int64_t *position) {
     char list[160];
-    int64_t filled;
     *position = read_position(name->text, name->length);
     if (*position < 1 || *position > INT32_MAX)
         return st_fail(ST_E_ARGUMENT, "options.%s: positions count from 1 to %d; use 1 for the first field", name->option, INT32_MAX);
-    if (*position > in->dialect->fields)
+    const int outer = in->dialect->outer_bars;
+    if (*position > in->dialect->fields - 2 * outer)
         return st_fail(ST_E_ARGUMENT, "options.%s: there is no field %lld, line %lld of %s has %lld: %s%s", name->option,
                        (long long)*position, (long long)in->lines->records[0].line, in->file,
-                       (long long)st_first_lines_count(in->dialect, in->lines, 0, &filled) + in->dialect->has_row_names,
+                       (long long)st_first_lines_width(in->dialect, in->lines, 0) + in->dialect->has_row_names - 2 * outer,
                        list_line_1(in, list, sizeof list),
                        is_between_blanks(in, *position) ? "; options.delimiter blanks splits it at whitespace" : "");
-    --*position;
+    *position += outer - 1;
     return ST_OK;
 }
 
@@ -158,7 +160,7 @@ static st_status find_position(const table *in, const wanted *name, int64_t *pos
 static void call(const table *in, int64_t position, char name[ST_DIALECT_NAME_BYTES]) {
     st_plain_fields fields = st_first_lines_fields(in->dialect, in->lines, 0);
     st_plain_field field;
-    snprintf(name, ST_DIALECT_NAME_BYTES, "%lld", (long long)position + 1);
+    snprintf(name, ST_DIALECT_NAME_BYTES, "%lld", (long long)position + 1 - in->dialect->outer_bars);
     if (!in->dialect->has_header) return;
     while (st_first_lines_next_name(in->lines, &fields, &field)) {
         if (fields.count - 1 + in->dialect->has_row_names != position) continue;
@@ -171,6 +173,18 @@ static void call(const table *in, int64_t position, char name[ST_DIALECT_NAME_BY
     }
 }
 
+void st_position_note(const char *option, const st_first_lines *lines, const st_dialect *cut, int64_t taken, int64_t other,
+                      st_dialect *dialect) {
+    st_column_name names[] = {"|", ""};
+    const int64_t columns[] = {taken, other};
+    for (int i = 0; i < 2; i++)
+        if (columns[i] >= cut->outer_bars && columns[i] < cut->fields - cut->outer_bars)
+            call(&(table){"", lines, cut}, columns[i], names[i]);
+    if (strcmp(option, "column") == 0) memcpy(dialect->column_name, names[0], sizeof names[0]);
+    st_dialect_note(dialect, "the position in options.%s was taken as \"%s%s%s\"; options.%s NAME is unambiguous", option, names[0],
+                    *names[1] != '\0' ? "\", not as \"" : "", names[1], option);
+}
+
 static st_status find_from_end(const table *in, const wanted *name, int64_t *position, char called[ST_DIALECT_NAME_BYTES]) {
     char list[160];
     const st_dialect *dialect = in->dialect;
@@ -179,11 +193,12 @@ static st_status find_from_end(const table *in, const wanted *name, int64_t *pos
     if (back < 1 || back > INT32_MAX)
         return st_fail(ST_E_ARGUMENT, "options.%s: positions from the end count from -1 to -%d; use -1 for the last field", name->option,
                        INT32_MAX);
-    if (back > dialect->fields)
+    const int64_t end = dialect->fields - dialect->outer_bars, count = end - dialect->outer_bars;
+    if (back > count)
         return st_fail(ST_E_ARGUMENT, "options.%s: there is no field -%lld, %s has %lld: %s", name->option, (long long)back, in->file,
-                       (long long)dialect->fields, list_line_1(in, list, sizeof list));
-    call(in, dialect->fields - back, called);
-    *position = has_words ? -back : dialect->fields - back;
+                       (long long)count, list_line_1(in, list, sizeof list));
+    call(in, end - back, called);
+    *position = has_words ? -back : end - back;
     if (has_words && !dialect->has_header) snprintf(called, ST_DIALECT_NAME_BYTES, "-%lld", (long long)back);
     return ST_OK;
 }
@@ -196,10 +211,10 @@ static st_status find_column(const table *in, const wanted *name, int64_t *posit
         return st_fail(ST_E_ARGUMENT, "options.%s: is empty; give a name of the header, or a position from 1", name->option);
     const int count = in->dialect->has_header ? find_name(in, name->text, name->length, found) : 0;
     *position = found[0];
+    const long long first = !(in->dialect->alignment.is_boxed && in->dialect->outer_bars); /* the position of field 0 */
     if (count > 1)
         return st_fail(ST_E_ARGUMENT, "options.%s: %s has two columns named \"%s\", %lld and %lld; give the position", name->option,
-                       in->file, st_show_text(shown, sizeof shown, name->text, name->length), (long long)found[0] + 1,
-                       (long long)found[1] + 1);
+                       in->file, st_show_text(shown, sizeof shown, name->text, name->length), found[0] + first, found[1] + first);
     if (count == 0 && strcmp(name->option, "column") != 0 && is_file(name->text, name->length)) {
         *position = ST_COLUMN_FILE;
         *takes = ST_TAKES_FIELD;
@@ -249,17 +264,12 @@ static st_status find_list(const table *in, const char *option, const char *text
     return ST_OK;
 }
 
-/* Where a field of a record stands, from the record's begin on; 0 where the record has fewer. */
+/* Where a field of a record stands, from the record's begin on; 0 if it is absent or empty. */
 static int find_place(const table *in, int at, int64_t position, size_t *start, size_t *end) {
-    st_plain_fields fields = st_first_lines_fields(in->dialect, in->lines, at);
-    st_plain_field field;
-    while (st_plain_fields_next(&fields, &field)) {
-        if (fields.count - 1 != position) continue;
-        *start = (size_t)(field.text - in->lines->text) - in->lines->records[at].start;
-        *end = *start + field.length;
-        return 1;
-    }
-    return 0;
+    const st_plain_field field = st_field_at(in->dialect, in->lines, at, position);
+    *start = (size_t)(field.text - st_line_at(in->lines, at).text);
+    *end = *start + field.length;
+    return field.length > 0;
 }
 
 /*
@@ -303,9 +313,9 @@ static st_status find_only_column(const table *in, st_dialect *dialect) {
 
 /* Whether text names a column of line 1. Digits do only if they cannot be a position, as a year cannot in a narrow table. */
 static int is_name(const table *in, const char *text, size_t length) {
-    int64_t found[2], filled;
+    int64_t found[2];
     const int may_be_position =
-        is_digits(text, length) && (length < 4 || read_position(text, length) <= st_first_lines_count(in->dialect, in->lines, 0, &filled));
+        is_digits(text, length) && (length < 4 || read_position(text, length) <= st_first_lines_width(in->dialect, in->lines, 0));
     if (in->dialect->delimiter == ' ' && length == 2 && memcmp(text, "-1", 2) == 0) return 0; /* logs write -1 for what they do not know */
     return !may_be_position && find_name(in, text, length, found) > 0;
 }
@@ -372,11 +382,11 @@ int st_columns_stand_below(const st_delimited_options *options, const st_first_l
 
 /* Whether line 1 has the column, by name or position. */
 static int is_there(const table *in, const char *text, size_t length) {
-    int64_t found[2], filled;
+    int64_t found[2];
     if (find_name(in, text, length, found) > 0) return 1;
     if (st_is_negative_position(text, length)) text++, length--;
     if (!is_digits(text, length) && !is_range(text, length)) return 0;
-    return read_position(text, length) <= st_first_lines_count(in->dialect, in->lines, 0, &filled);
+    return read_position(text, length) <= st_first_lines_width(in->dialect, in->lines, 0);
 }
 
 int st_columns_are_there(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
@@ -396,12 +406,12 @@ int st_columns_are_there(const st_delimited_options *options, const st_first_lin
 int64_t st_columns_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect, int *is_word) {
     const table in = {"", lines, dialect};
     const char *text = options->column;
-    int64_t found[2], filled;
+    int64_t found[2];
     *is_word = 0;
     if (!st_cells_are_numbers(options->cells)) return -1;
     if (text == NULL) return 0;
     const size_t length = strlen(text);
-    const int64_t count = st_first_lines_count(dialect, lines, 0, &filled);
+    const int64_t count = st_first_lines_width(dialect, lines, 0);
     if (st_is_negative_position(text, length)) {
         const int64_t back = read_position(text + 1, length - 1);
         if (back < 1 || back > count) return -1;

@@ -156,6 +156,7 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
     }
     reader->first_place = reader->pieces.place = (int64_t)piece->next;
     reader->first_line = reader->line = dialect->first_line;
+    reader->first_record = reader->records = options->first_record + dialect->first_index;
     reader->line_end = find_line_end(dialect, (const char *)piece->text, piece->length);
     reader->rules.watched = dialect->watched | (options->bucket != NULL ? ST_DOUBTS_OF_KEYS : 0);
     if (dialect->format != ST_TEXT_FORMAT_TABLE) reader->rules.log = &reader->log;
@@ -196,7 +197,6 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
     if (status == ST_OK) status = st_source_open_cuttable(&reader->host, path, ST_DATA_TEXT, options->is_cut, &reader->source);
     if (status != ST_OK) return status;
     reader->is_part = options->is_part != 0;
-    reader->first_record = reader->records = options->first_record;
     if (options->comment != NULL) {
         status = copy_text(reader, &reader->comment, &reader->comment_room, options->comment, reader->rules.comment_length);
         if (status != ST_OK) return status;

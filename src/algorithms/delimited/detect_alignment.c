@@ -228,6 +228,21 @@ static int name_sides(const strip *of) {
 
 static int sides_of(const strip *of) { return name_sides(of) != 0 ? name_sides(of) : of->sides; }
 
+/* Splits two columns of numbers if the second reaches below the name of the first, as in macOS's df. Returns 1 if it adds a strip. */
+static int split_strip(const sheet *in, strip *own) {
+    uint16_t gutter = own->cell, space = own->name;
+    while (in->filled[gutter] != 0) gutter++;
+    while (in->header[space] != 0) space++;
+    if (own->gapped == 0 || gutter >= space || space >= own->name_end) return 0;
+    strip left = read_strip(in, own->start, gutter), right = read_strip(in, gutter, own->end);
+    if (!has_name(&left) || !has_numbers(&left) || !has_numbers(&right)) return 0;
+    left.name_end = space;
+    right.start = right.name = (uint16_t)(space + 1); /* so that the gutter has a space in the header too */
+    own[0] = left;
+    own[1] = right;
+    return 1;
+}
+
 /* Everything from the last name on is one strip. Returns their number, or 0 if they are too many. */
 static int cut_strips(const sheet *in, strip *strips) {
     int count = 0;
@@ -237,6 +252,7 @@ static int cut_strips(const sheet *in, strip *strips) {
         if (place == start) continue;
         if (count == MAX_STRIPS) return 0;
         strips[count++] = read_strip(in, start, place >= in->header_end ? MAX_PLACES : place);
+        if (count < MAX_STRIPS) count += split_strip(in, &strips[count - 1]);
     }
     return count;
 }
@@ -384,6 +400,16 @@ static st_aligned_column to_column(const strip *left, const strip *own) {
     return column;
 }
 
+/* Takes data.table's row numbers, such as "1:", off a first column that an option names. They get no column, so positions stay. */
+static void split_off_row_numbers(const sheet *in, const strip *first, st_alignment *alignment) {
+    const char *const row = st_line_at(in->lines, 1).text;
+    const size_t colon = strspn(row, " 0123456789");
+    if (colon >= first->name || (in->header[first->name] & IN_OPTION) == 0 || row[colon] != ':' || in->filled[colon + 1] != 0) return;
+    const strip numbers = read_strip(in, 0, (uint32_t)colon + 1), cells = read_strip(in, (uint32_t)colon + 2, first->end);
+    alignment->columns[0] = to_column(&numbers, &cells);
+    alignment->has_margin = 1;
+}
+
 /* Returns a score that is higher the more lines up, or 0 if there are no columns. */
 static int find_columns(sheet *in, const st_delimited_options *options, st_alignment *alignment, st_alignment_evidence *evidence) {
     strip strips[MAX_STRIPS];
@@ -409,6 +435,7 @@ static int find_columns(sheet *in, const st_delimited_options *options, st_align
         evidence->is_full &= own->cells == in->rows;
         score += ST_FIRST_RECORDS * (name_sides(own) != 0);
     }
+    split_off_row_numbers(in, strips, alignment);
     return score;
 }
 

@@ -46,7 +46,6 @@ void st_directive_read(const st_delimited_options *options, const st_comments *c
     const st_plain_record *const directive = &comments->directive;
     const char *const line = comments->after.text + directive->start;
     size_t prefix = ST_DIRECTIVE_BYTES;
-    int64_t filled;
     while (prefix < directive->length && (line[prefix] == ' ' || line[prefix] == '\t')) prefix++;
     dialect->delimiter = options->delimiter != ST_DELIMITER_AUTO
                              ? (char)options->delimiter
@@ -62,5 +61,5 @@ void st_directive_read(const st_delimited_options *options, const st_comments *c
     lines->after_first = comments->after.next;
     lines->line_after_first = comments->after.line;
     dialect->fields = 0; /* so that no name takes the rest of the line */
-    dialect->fields = st_first_lines_count(dialect, lines, 0, &filled);
+    dialect->fields = st_first_lines_width(dialect, lines, 0);
 }

@@ -150,8 +150,7 @@ OWN_FRAME int has_blanks_within(st_dialect *dialect, const st_plain_text *text) 
     dialect->quotes = ST_QUOTES_NONE;
     st_first_lines_read(dialect, text, &lines);
     for (int i = 0; i < lines.count; i++) {
-        int64_t filled;
-        if (st_first_lines_count(dialect, &lines, i, &filled) < 2) return 0;
+        if (st_first_lines_width(dialect, &lines, i) < 2) return 0;
     }
     return lines.count > 0;
 }

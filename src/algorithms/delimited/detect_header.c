@@ -52,11 +52,11 @@ static int is_word(const st_plain_field *field) {
 
 /* How many columns can be compared. Between blanks lines of text end with as many words as they like, which are no columns. */
 static int64_t count_columns(const st_dialect *dialect, const st_first_lines *lines) {
-    int64_t filled, least = st_first_lines_count(dialect, lines, 0, &filled);
+    int64_t least = st_first_lines_width(dialect, lines, 0);
     int is_even = 1;
     if (dialect->delimiter != ' ') return least;
     for (int at = 1; at < lines->count; at++) {
-        const int64_t count = st_first_lines_count(dialect, lines, at, &filled);
+        const int64_t count = st_first_lines_width(dialect, lines, at);
         is_even = is_even && count == least;
         if (count < least) least = count;
     }
@@ -66,8 +66,7 @@ static int64_t count_columns(const st_dialect *dialect, const st_first_lines *li
 static void read_line_1(const st_dialect *dialect, const st_first_lines *lines, line_1 *line) {
     st_plain_fields fields = st_first_lines_fields(dialect, lines, 0);
     st_plain_field field;
-    int64_t filled;
-    line->count = st_first_lines_count(dialect, lines, 0, &filled);
+    line->count = st_first_lines_width(dialect, lines, 0);
     for (int i = 0; i < ST_FIRST_COLUMNS && st_plain_fields_next(&fields, &field); i++) {
         line->kinds[i] = (uint8_t)st_cell_classify(&dialect->cells, &field);
         line->words[i] = is_name(line->kinds[i]) && is_word(&field);
@@ -167,23 +166,16 @@ static int is_ranked_span(const line_1 *line, const column_looks *columns, int64
 
 /* The text of key column `key` in record `at`, without surrounding whitespace; empty if the record has no such field. */
 static st_plain_field key_of(const st_dialect *dialect, const st_first_lines *lines, int at, int key) {
-    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
-    st_plain_field field;
-    const int64_t position = st_first_lines_position(dialect, lines, at, dialect->columns[key]);
-    while (st_plain_fields_next(&fields, &field)) {
-        if (fields.count - 1 != position) continue;
-        if (dialect->takes[key] != ST_TAKES_FIELD && !field.is_quoted) field.length = (size_t)(fields.record + fields.length - field.text);
-        st_trim_blanks(&field.text, &field.length);
-        return field;
-    }
-    return (st_plain_field){.text = ""};
+    st_plain_field line = st_line_at(lines, at), field = st_field_at(dialect, lines, at, dialect->columns[key]);
+    if (dialect->takes[key] != ST_TAKES_FIELD && !field.is_quoted) field.length = (size_t)(line.text + line.length - field.text);
+    st_trim_blanks(&field.text, &field.length);
+    return field;
 }
 
 /* Whether another of the first records has the same text as line 1 in all columns of options.by. */
 OWN_FRAME int key_recurs(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from) {
     st_dialect dialect = *from;
-    int64_t filled;
-    dialect.fields = st_first_lines_count(from, lines, 0, &filled);
+    dialect.fields = st_first_lines_width(from, lines, 0);
     if (st_columns_find(options, "", lines, &dialect) != ST_OK) return 0;
     dialect.fields = from->fields;
     for (int at = 1; at < lines->count; at++) {
@@ -241,13 +233,7 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
 
 /* Whether the last two fields of a record could be one number, as in 1,234. */
 static int ends_in_thousands(const st_dialect *dialect, const st_first_lines *lines, int at) {
-    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
-    st_plain_field field = {0}, before = {0};
-    st_plain_field next;
-    while (st_plain_fields_next(&fields, &next)) {
-        before = field;
-        field = next;
-    }
+    const st_plain_field field = st_field_at(dialect, lines, at, -1), before = st_field_at(dialect, lines, at, -2);
     char groups;
     return field.length == 3 && !field.is_quoted && !before.is_quoted && st_number_marks(&field, &groups) == ST_MARKS_NONE &&
            st_number_marks(&before, &groups) == ST_MARKS_NONE;
@@ -326,24 +312,33 @@ static int has_row_names(const st_dialect *dialect, const st_first_lines *lines)
     return dialect->delimiter != ' ' || looks_like_row_names(dialect, lines);
 }
 
+/* Whether every cell lies below its name, so that the row names are beyond doubt. */
+static int are_below_names(const st_alignment *alignment, const st_first_lines *lines) {
+    int are_below = alignment->count + alignment->has_margin == 1 + st_count_words(st_line_at(lines, 0).text, lines->records[0].length);
+    for (int at = 1; at < lines->count && are_below; at++) {
+        st_plain_field row = st_line_at(lines, at);
+        are_below = st_aligned_cell(alignment, alignment->count - 1, &row.text, &row.length);
+    }
+    return are_below;
+}
+
 void st_header_find(const st_delimited_options *options, const st_first_lines *lines, int is_named, st_dialect *dialect) {
-    int64_t filled;
     dialect->has_row_names = options->header != ST_HEADER_NO && has_row_names(dialect, lines);
     dialect->has_header = options->header == ST_HEADER_YES || is_named || dialect->has_row_names;
     if (options->header == ST_HEADER_NO) dialect->has_header = 0;
     if (options->header == ST_HEADER_AUTO && !dialect->has_header) dialect->has_header = decide(options, lines, dialect);
-    if (dialect->has_row_names)
+    if (dialect->has_row_names && !are_below_names(&dialect->alignment, lines))
         st_dialect_note(
             dialect,
             "the names of line %lld were taken to begin with field 2, as the lines below have one field more; options.header no "
             "takes it as a record",
             (long long)lines->records[0].line);
-    dialect->fields = st_first_lines_count(dialect, lines, 0, &filled) + dialect->has_row_names;
+    dialect->fields = st_first_lines_width(dialect, lines, 0) + dialect->has_row_names;
     if (dialect->delimiter != ' ' || dialect->has_header) return;
     int64_t most = 0;
     dialect->fields = 0; /* so that none takes the rest */
     for (int at = 0; at < lines->count; at++) {
-        const int64_t count = st_first_lines_count(dialect, lines, at, &filled);
+        const int64_t count = st_first_lines_width(dialect, lines, at);
         if (count > most) most = count;
     }
     dialect->fields = most;

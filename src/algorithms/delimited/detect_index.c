@@ -18,18 +18,12 @@ static st_plain_field trimmed_line(const st_first_lines *lines, int at) {
     return line;
 }
 
-static uint32_t count_characters(const char *text, size_t length) {
-    uint32_t count = 0;
-    for (size_t at = 0; at < length;) count += st_aligned_step(ST_PAD_CHARACTERS, text, length, &at);
-    return count;
-}
-
 /* Whether line 2 is a name that ends left of all names of line 1. */
 static int may_be_frame(const st_first_lines *lines, const st_cell_rules *rules) {
     const st_plain_field header = trimmed_line(lines, 0), names = trimmed_line(lines, 1);
     size_t indent = 0;
     while (indent < header.length && header.text[indent] == ' ') indent++;
-    return lines->count > 2 && indent > 0 && count_characters(names.text, names.length) < indent &&
+    return lines->count > 2 && indent > 0 && st_count_characters(names.text, names.length) < indent &&
            st_cell_classify(rules, &names) == ST_LOOKS_NAME;
 }
 
@@ -37,7 +31,7 @@ int st_may_be_pivot_table(const st_first_lines *lines, const st_cell_rules *rule
     if (lines->count < 3) return 0;
     const st_plain_field header = trimmed_line(lines, 0), name = trimmed_line(lines, 1);
     return name.length < lines->records[1].length && !st_has_padding(name.text, name.length) &&
-           count_characters(name.text, lines->records[1].length) == count_characters(header.text, header.length) &&
+           st_count_characters(name.text, lines->records[1].length) == st_count_characters(header.text, header.length) &&
            st_cell_classify(rules, &name) == ST_LOOKS_NAME;
 }
 
@@ -117,7 +111,7 @@ static int is_footer(const st_first_lines *lines, int at) {
 /* Each row must be a label and a number, and all must be equally wide. */
 static int align_series(const st_first_lines *lines, const st_cell_rules *rules, st_alignment *alignment) {
     const st_plain_field first = trimmed_line(lines, 1);
-    const uint32_t width = count_characters(first.text, first.length);
+    const uint32_t width = st_count_characters(first.text, first.length);
     uint32_t labels_end = 0, values_start = width;
     for (int at = 1; at < lines->count && !is_footer(lines, at); at++) {
         const st_plain_field row = trimmed_line(lines, at);
@@ -126,10 +120,10 @@ static int align_series(const st_first_lines *lines, const st_cell_rules *rules,
         size_t label = value;
         while (label > 0 && row.text[label - 1] == ' ') label--;
         const st_plain_field number = {.text = row.text + value, .length = row.length - value};
-        if (count_characters(row.text, row.length) != width || st_has_padding(row.text, label)) return 0;
+        if (st_count_characters(row.text, row.length) != width || st_has_padding(row.text, label)) return 0;
         if (st_cell_classify(rules, &number) > ST_LOOKS_NUMBER) return 0;
-        labels_end = (uint32_t)st_max(labels_end, count_characters(row.text, label));
-        values_start = (uint32_t)st_min(values_start, count_characters(row.text, value));
+        labels_end = (uint32_t)st_max(labels_end, st_count_characters(row.text, label));
+        values_start = (uint32_t)st_min(values_start, st_count_characters(row.text, value));
     }
     if (labels_end == 0 || labels_end + 3 > values_start || width > UINT16_MAX) return 0;
     *alignment = (st_alignment){.count = 2, .padding = ST_PAD_CHARACTERS};

@@ -63,7 +63,7 @@ OWN_FRAME comparison compare(const st_first_lines *lines, const st_dialect *from
     words.column = wanted.word;
     words.takes[ST_DIALECT_COLUMNS] = ST_TAKES_FIELD;
     for (int at = 1; at < lines->count; at++) {
-        st_plain_field word, cell = {.text = lines->text + lines->records[at].start, .length = lines->records[at].length};
+        st_plain_field word, cell = st_line_at(lines, at);
         if (!st_aligned_cell(alignment, wanted.column, &cell.text, &cell.length)) continue;
         int is_same = cell.length == 0, has_remark = 0;
         if (st_first_lines_ranked(&words, lines, at, &word)) {
@@ -91,7 +91,7 @@ OWN_FRAME int strays_from_name(const st_first_lines *lines, const st_dialect *fr
     int64_t column = 0;
     words.column = position;
     for (int at = 0; at < lines->count && column < alignment->count;) {
-        st_plain_field word, cell = {.text = lines->text + lines->records[at].start, .length = lines->records[at].length};
+        st_plain_field word, cell = st_line_at(lines, at);
         const int is_in_line = st_aligned_cell(alignment, column, &cell.text, &cell.length);
         const int is_within =
             st_first_lines_ranked(&words, lines, at, &word) && word.text >= cell.text && word.text < cell.text + cell.length;
@@ -115,8 +115,7 @@ static int list_requests(const st_delimited_options *options, const st_dialect *
 
 /* Whether every row has as many words as the header. */
 static int are_even(const st_first_lines *lines, const st_dialect *words) {
-    int64_t filled;
-    const int64_t names = st_first_lines_count(words, lines, 0, &filled);
+    const int64_t names = st_first_lines_width(words, lines, 0);
     for (int at = 1; at < lines->count; at++)
         if (st_count_words(lines->text + lines->records[at].start, lines->records[at].length) != names) return 0;
     return 1;
@@ -124,8 +123,7 @@ static int are_even(const st_first_lines *lines, const st_dialect *words) {
 
 /* Whether each name has numbers or text in all rows when words are counted, and the ranked one numbers. The last may have free text. */
 static int do_words_fit(const st_first_lines *lines, const st_dialect *words) {
-    int64_t filled;
-    const int64_t names = st_first_lines_count(words, lines, 0, &filled);
+    const int64_t names = st_first_lines_width(words, lines, 0);
     uint64_t all = UINT64_MAX, any = 0;
     if (!words->has_header || !st_cells_are_numbers(words->cells.cells) || names < 1 || names > 64) return 0;
     for (int at = 1; at < lines->count; at++) {
@@ -159,7 +157,7 @@ static int do_places_spoil_numbers(const st_first_lines *lines, const st_dialect
     for (int column = 0; column < placed->alignment.count; column++) {
         int has_numbers = 0, runs_on = 0;
         for (int at = 1; at < lines->count; at++) {
-            st_plain_field cell = {.text = lines->text + lines->records[at].start, .length = lines->records[at].length};
+            st_plain_field cell = st_line_at(lines, at);
             st_aligned_field(&placed->alignment, column, &cell.text, &cell.length);
             has_numbers |= st_cell_classify(&placed->cells, &cell) == ST_LOOKS_NUMBER;
             if (!is_phrase(&placed->cells, &cell)) continue;
@@ -185,8 +183,7 @@ static int is_aligned_by_chance(const st_first_lines *lines, const st_dialect *w
  * the header, the better it must line up.
  */
 static int is_convincing(const st_first_lines *lines, const st_dialect *words, const st_alignment_evidence *evidence, int spoiled) {
-    int64_t filled;
-    const int64_t names = st_first_lines_count(words, lines, 0, &filled);
+    const int64_t names = st_first_lines_width(words, lines, 0);
     int is_refuted = 0;
     for (int at = 1; at < lines->count; at++) {
         const char *const row = lines->text + lines->records[at].start;
@@ -223,8 +220,7 @@ static int may_have_names(const st_first_lines *lines, const st_dialect *words) 
     return 1;
 }
 
-/* Whether a list of columns has one that is given by its position. */
-static int has_position(const char *text) {
+int st_has_position(const char *text) {
     for (; text != NULL; text = strchr(text, ',')) {
         text += *text == ',';
         if (strspn(text, "-0123456789") == strcspn(text, ",")) return 1;
@@ -236,7 +232,7 @@ void st_split_column_note(const st_delimited_options *options, const st_first_li
                           const st_alignment_evidence *evidence, st_dialect *dialect) {
     request requests[ST_DIALECT_COLUMNS + 2];
     const int split = evidence->split_column, count = list_requests(options, resolved, resolved, requests);
-    const int is_counted = has_position(options->column) || has_position(options->show) || has_position(options->by);
+    const int is_counted = st_has_position(options->column) || st_has_position(options->show) || st_has_position(options->by);
     const int is_index = split == 0 && evidence->has_index;
     int matters = 0;
     for (int i = 0; i < count; i++) matters |= is_counted ? requests[i].column >= split : is_index && requests[i].column == 1;
@@ -261,7 +257,7 @@ static int has_names_above_numbers(const st_first_lines *lines, const st_dialect
         int numbers = 0, others = 0;
         if (looks == ST_LOOKS_NUMBER || looks == ST_LOOKS_SIZE) return 0;
         for (int at = 1; at < lines->count && name.length > 0; at++) {
-            st_plain_field cell = {.text = lines->text + lines->records[at].start, .length = lines->records[at].length};
+            st_plain_field cell = st_line_at(lines, at);
             st_aligned_field(&placed->alignment, names.count - 1, &cell.text, &cell.length);
             const int below = st_cell_classify(&placed->cells, &cell);
             numbers += below == ST_LOOKS_NUMBER || below == ST_LOOKS_SIZE;
@@ -301,7 +297,7 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
             note_record(lines, dialect);
     }
     if (seems_record && !(evidence.has_index && evidence.is_exact)) return;
-    int differs = !has_words || !words.has_header, counts_others = 0, spoiled = 0, strays = 0;
+    int differs = !has_words || !words.has_header, spoiled = 0, strays = 0;
     for (int i = 0; i < count; i++) {
         if (requests[i].column >= evidence.clear_columns) return;
         if (!has_words || requests[i].word == -1) continue; /* -1 is always the last word */
@@ -311,8 +307,6 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
         /* A position from the end that never meets the column was meant to count words. */
         if (requests[i].word < 0 && (found.same == 0 || evidence.clear_columns < placed.fields)) return;
         if (found.filled == 0 && words.fields <= st_count_words(lines->text + lines->records[1].start, lines->records[1].length)) return;
-        counts_others |=
-            requests[i].is_ranked && found.same == 0 && st_is_position(options->column) && requests[i].word == requests[i].column;
         spoiled += found.spoiled;
         strays |= strays_from_name(lines, &words, &placed.alignment, requests[i].word);
         for (int64_t word = 0; word < requests[i].word && !strays; word++)
@@ -326,9 +320,6 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
         if (evidence.is_tidy) watch_words(requests, count, &placed.alignment, dialect);
     } else if (!has_words || (!is_chance && is_convincing(lines, &words, &evidence, spoiled))) {
         *dialect = placed;
-        if (counts_others && words.has_header)
-            st_dialect_note(dialect, "position %s was taken as the aligned column \"%s\", not as word %s of each line", options->column,
-                            resolved.column_name, options->column);
     } else if (!are_even(lines, &words) && words.note[0] == '\0' && (is_chance || lines->count > 3)) {
         st_dialect_note(dialect, "fields were counted as words, but some lie below other names; separate the cells with tabs or commas");
     }
@@ -360,8 +351,7 @@ int st_may_be_indexed_column(const st_delimited_options *options, const st_first
     uint32_t rest;
     if (dialect->fields != 1 || lines->count < 2 || lines->text[lines->records[0].start] != ' ') return 0;
     if (!st_cells_are_numbers(options->cells) || !st_columns_stand_in(options, lines, dialect)) return 0;
-    const st_plain_field row = {.text = lines->text + lines->records[lines->count - 1].start,
-                                .length = lines->records[lines->count - 1].length};
+    const st_plain_field row = st_line_at(lines, lines->count - 1);
     const int looks = st_cell_classify(&dialect->cells, &row);
     return (looks == ST_LOOKS_NAME || looks == ST_LOOKS_DATE) &&
            st_cell_read(&dialect->cells, row.text, row.length, &value, &rest) == ST_CELL_TEXT;

@@ -50,8 +50,7 @@ static const char *find_group(const st_plain_field *cell, char mark) {
     return digits == 3 && (left == 3 || at[4] == 'Z') ? at : NULL;
 }
 
-/* Whether a cell is read as a number, or an error tells how it can be. */
-static int is_number(const st_cell_rules *rules, const st_plain_field *cell) {
+int st_cell_is_number(const st_cell_rules *rules, const st_plain_field *cell) {
     double value;
     uint32_t rest;
     const int kind = st_cell_read(rules, cell->text, cell->length, &value, &rest);
@@ -66,13 +65,11 @@ static int is_value(const st_dialect *dialect, const st_plain_field *text) {
     return kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
 }
 
-/* Whether line 1 has several fields, and none that is a value. */
-static int has_names(const st_dialect *dialect, const st_first_lines *lines) {
-    st_plain_fields fields = st_first_lines_fields(dialect, lines, 0);
-    st_plain_field field;
-    while (st_plain_fields_next(&fields, &field))
-        if (is_value(dialect, &field)) return 0;
-    return fields.count > 1;
+int st_line_has_value(const st_dialect *dialect, const st_first_lines *lines, int at) {
+    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
+    for (st_plain_field field; st_plain_fields_next(&fields, &field);)
+        if (is_value(dialect, &field)) return 1;
+    return 0;
 }
 
 static int is_position(const char *column) { return st_is_negative_position(column, strlen(column)) || st_is_position(column); }
@@ -125,9 +122,8 @@ OWN_FRAME ranked_cells look_at_ranked(const st_delimited_options *options, const
     st_header_find(options, lines, st_columns_stand_in(options, lines, &dialect), &dialect);
     if (st_columns_find(options, "", lines, &dialect) != ST_OK) return (ranked_cells){0};
     st_number_marks_find(options, lines, &dialect);
-    ranked_cells found = {
-        .is_there = 1, .have_mark = 1, .have_names = dialect.has_header && has_names(&dialect, lines), .fields = dialect.fields};
-    found.column = dialect.column;
+    ranked_cells found = {.is_there = 1, .have_mark = 1, .fields = dialect.fields, .column = dialect.column};
+    found.have_names = dialect.has_header && dialect.fields - dialect.has_row_names > 1 && !st_line_has_value(&dialect, lines, 0);
     const int64_t most = is_marked ? dialect.fields : INT64_MAX;
     if (!is_marked && (!dialect.has_header || dialect.column < 0)) dialect.fields = 0; /* text may follow the number */
     int too_short = 0, numbers_at_any_width = 0;
@@ -141,7 +137,7 @@ OWN_FRAME ranked_cells look_at_ranked(const st_delimited_options *options, const
         if (!is_there) continue;
         st_first_lines_count(&dialect, lines, at, &filled);
         const char *group = find_group(&cell, mark);
-        const int has_number = (group != NULL || !has_character(&cell, mark)) && is_number(&dialect.cells, &cell);
+        const int has_number = (group != NULL || !has_character(&cell, mark)) && st_cell_is_number(&dialect.cells, &cell);
         numbers_at_any_width += has_number;
         found.numbers += has_number && filled <= most;
         found.are_moved |= !begins_field(lines->text + lines->records[at].start, &cell, mark, dialect.column);
@@ -167,11 +163,11 @@ static int has_some_numbers(const ranked_cells *found) { return found->numbers >
 
 /* Whether the mark parts all lines alike, and has a blank beside it everywhere: as in a, b, c. */
 static int is_beside_blanks(const st_dialect *dialect, const st_first_lines *lines) {
-    int64_t fields = 0, filled;
+    int64_t fields = 0;
     for (int i = 0; i < lines->count; i++) {
         const char *line = lines->text + lines->records[i].start;
         const size_t length = lines->records[i].length;
-        const int64_t count = st_first_lines_count(dialect, lines, i, &filled);
+        const int64_t count = st_first_lines_width(dialect, lines, i);
         if (count < 2 || (i > 0 && count != fields)) return 0;
         fields = count;
         for (size_t at = 1; at + 1 < length; at++)
@@ -206,8 +202,7 @@ OWN_FRAME value_counts count_values(const st_dialect *dialect, const st_first_li
 /* Whether the mark parts most of the first lines. */
 static int is_common(const st_dialect *dialect, const st_first_lines *lines) {
     int several = 0;
-    int64_t filled;
-    for (int i = 0; i < lines->count; i++) several += st_first_lines_count(dialect, lines, i, &filled) > 1;
+    for (int i = 0; i < lines->count; i++) several += st_first_lines_width(dialect, lines, i) > 1;
     return 2 * several > lines->count;
 }
 
@@ -250,8 +245,8 @@ static int may_be_within_numbers(const st_dialect *dialect, const st_first_lines
     if (dialect->delimiter != ',') return 0;
     for (int i = 0; i < lines->count; i++) {
         const char *const line = lines->text + lines->records[i].start, *const end = line + lines->records[i].length;
-        int64_t filled, between_digits = 0;
-        if (st_first_lines_count(dialect, lines, i, &filled) != fields) continue;
+        int64_t between_digits = 0;
+        if (st_first_lines_width(dialect, lines, i) != fields) continue;
         for (const char *at = line + 1; at + 1 < end; at++) {
             if (*at != ',' || !is_digit(at[-1]) || at[1] == ' ') continue;
             if (!is_digit(at[1])) return 0;
@@ -288,12 +283,11 @@ static int have_one_format(const st_first_lines *lines) {
 /* Whether line 1 names the columns that the mark gives. Without numbers below it, it must not fit the words of the rows as well. */
 OWN_FRAME int has_own_header(const ranked_cells *marked, const st_dialect *blanks, const st_first_lines *words) {
     st_dialect unlimited = *blanks;
-    int64_t filled;
     int frequency;
     unlimited.fields = 0;
-    const int64_t count = st_first_lines_count(&unlimited, words, 0, &filled);
+    const int64_t count = st_first_lines_width(&unlimited, words, 0);
     const int fits_rows = count == st_first_lines_usual_count(&unlimited, words, 1, &frequency);
-    return marked->have_names && (count == 1 || (has_names(&unlimited, words) && (marked->numbers > 0 || !fits_rows)));
+    return marked->have_names && (count == 1 || (!st_line_has_value(&unlimited, words, 0) && (marked->numbers > 0 || !fits_rows)));
 }
 
 /* A bad quote hides the lines after it, so the two readings cannot be compared. If those before it fit, the reader reports it. */
@@ -311,9 +305,8 @@ OWN_FRAME ranked_cells look_below_titles(const st_delimited_options *options, st
     st_dialect dialect = *from;
     st_first_lines table;
     int frequency, titles = 0;
-    int64_t filled;
     const int64_t usual = st_first_lines_usual_count(&dialect, lines, 0, &frequency);
-    while (titles < frequency && st_first_lines_count(&dialect, lines, titles, &filled) < usual) titles++;
+    while (titles < frequency && st_first_lines_width(&dialect, lines, titles) < usual) titles++;
     if (titles == 0 || titles == frequency) return none;
     text.next = lines->records[titles].start;
     text.line = lines->records[titles].line;

@@ -13,9 +13,6 @@
 /* A TSV whose line 1 opens a quote that does not close within this much is taken to have quotes as characters. */
 enum { MOST_OF_A_HEADER = 1 << 20 };
 
-/* Lines above a table that are looked through for where it begins. */
-enum { MOST_OF_A_TITLE = 10 };
-
 static int is_mark(int32_t c) { return c > ' ' && c < 127 && c != '"' && c != '-' && c != '+' && !(c >= '0' && c <= '9'); }
 
 static st_status check_options(const st_delimited_options *options) {
@@ -153,10 +150,9 @@ static int is_total(const st_dialect *dialect, const st_first_lines *lines) {
     enum { LONG = 6 };
     st_plain_fields fields = st_first_lines_fields(dialect, lines, 0);
     st_plain_field word, number;
-    int64_t filled;
-    if (dialect->delimiter != ' ' || st_first_lines_count(dialect, lines, 0, &filled) != 2) return 0;
+    if (dialect->delimiter != ' ' || st_first_lines_width(dialect, lines, 0) != 2) return 0;
     for (int at = 1; at < lines->count; at++)
-        if (st_first_lines_count(dialect, lines, at, &filled) < LONG) return 0;
+        if (st_first_lines_width(dialect, lines, at) < LONG) return 0;
     return lines->count > 1 && st_plain_fields_next(&fields, &word) && st_plain_fields_next(&fields, &number) &&
            st_cell_classify(&dialect->cells, &word) == ST_LOOKS_NAME && st_cell_classify(&dialect->cells, &number) <= ST_LOOKS_SIZE;
 }
@@ -171,7 +167,7 @@ OWN_FRAME int skip_title(const st_delimited_options *options, const char *file, 
     st_plain_text text = *from;
     const size_t start = lines->records[0].start;
     const int needs_names = st_columns_are_there(options, lines, dialect) && !is_total(dialect, lines);
-    for (int i = 0; i < MOST_OF_A_TITLE; i++) {
+    for (int i = 0; i < ST_MAX_TITLE_LINES; i++) {
         st_first_lines later = {0};
         st_dialect other = *dialect;
         other.note[0] = '\0';
@@ -247,10 +243,9 @@ static int skip_comments(const st_delimited_options *options, const char *file, 
 
 /* Whether the first record has the shape that a #Fields line declares. Another file may have a comment that begins alike. */
 OWN_FRAME int fits_directive(const st_first_lines *lines, const st_dialect *dialect) {
-    int64_t filled;
     st_dialect unlimited = *dialect;
     unlimited.fields = 0; /* so that no field takes the rest of the line */
-    const int64_t count = lines->count > 1 ? st_first_lines_count(&unlimited, lines, 1, &filled) : dialect->fields;
+    const int64_t count = lines->count > 1 ? st_first_lines_width(&unlimited, lines, 1) : dialect->fields;
     return count > 1 && count <= dialect->fields;
 }
 
@@ -259,8 +254,7 @@ static int skip_to_table(const st_delimited_options *options, const char *file, 
                          st_first_lines *lines, st_dialect *dialect) {
     const int may_be_pivot_table = options->header == ST_HEADER_AUTO && st_may_be_pivot_table(lines, &dialect->cells);
     if (!find_table(options, file, text, lines, dialect) && !skip_comments(options, file, comments, lines, dialect)) return 0;
-    st_dialect_note(dialect, "the table was taken to begin at line %lld; options.skip_lines overrides this",
-                    (long long)lines->records[0].line);
+    st_dialect_note(dialect, ST_TABLE_START_NOTE, (long long)lines->records[0].line);
     return may_be_pivot_table && dialect->delimiter == ' ' && !st_columns_stand_in(options, lines, dialect);
 }
 
@@ -331,9 +325,8 @@ static int is_padded(const char *content, const st_first_lines *lines) {
     return 1;
 }
 
-/* Sets where the header and the records are. */
-static void locate_records(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
-    int64_t filled;
+st_status st_dialect_finish(const st_delimited_options *options, const char *file, const st_first_lines *lines,
+                            const st_plain_record *units, st_dialect *dialect) {
     dialect->first = dialect->header = lines->records[0].start;
     dialect->first_line = dialect->table_line = lines->records[0].line;
     if (dialect->has_header) {
@@ -341,11 +334,15 @@ static void locate_records(const st_delimited_options *options, const st_first_l
         dialect->first = lines->after_first;
         dialect->first_line = lines->line_after_first;
     }
-    if (lines->count > dialect->has_header) dialect->record_fields = st_first_lines_count(dialect, lines, dialect->has_header, &filled);
+    if (lines->count > dialect->has_header) dialect->record_fields = st_first_lines_width(dialect, lines, dialect->has_header);
     /* Where empty lines are frequent, they are spacing. */
     const int64_t span = lines->records[lines->count - 1].line - dialect->first_line + 1, records = lines->count - dialect->has_header;
     dialect->counts_empty_lines =
         options->is_series && options->missing != ST_MISSING_REFUSED && dialect->fields == 1 && 5 * (span - records) <= records;
+    const st_status status = st_columns_find(options, file, lines, dialect);
+    if (status == ST_OK) st_column_unit_find(lines, units, dialect);
+    if (status == ST_OK) st_number_marks_find(options, lines, dialect);
+    return status;
 }
 
 /* Whether the first lines would end early, at a field like "27\"", and leave too little evidence for the detection. */
@@ -410,12 +407,12 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
         st_dialect_note(dialect, "line %lld was taken as the header; if it is a pivot table's first row, add options.header yes",
                         (long long)lines.records[0].line);
     dialect->is_padded = dialect->delimiter == '|' && is_padded(content, &lines);
-    locate_records(options, &lines, dialect);
-    status = st_columns_find(options, file, &lines, dialect);
+    status = st_dialect_finish(options, file, &lines, has_units ? &units : NULL, dialect);
+    if (!is_declared) status = st_drawing_try(options, file, text, status, &lines, dialect);
     if (status == ST_E_ARGUMENT && !st_columns_are_there(options, &lines, dialect))
         return suggest_later_header(options, file, text, dialect);
-    if (status == ST_OK) st_column_unit_find(&lines, has_units ? &units : NULL, dialect);
-    if (status == ST_OK) st_number_marks_find(options, &lines, dialect);
+    if (status == ST_OK) st_position_check(options, &lines, dialect);
+    if (status == ST_OK) status = st_edges_check(options, file, &lines, dialect);
     if (!st_cells_are_numbers(options->cells)) dialect->cells.cells = options->cells;
     return status;
 }

@@ -77,6 +77,9 @@ typedef struct st_dialect {
     size_t directive_length;  /* of the "#Fields: " before the header's names; 0 if there is none */
     int32_t has_spaced_names; /* whitespace separates those names, although the records have another delimiter */
     int32_t is_padded;        /* '|'-delimited fields are padded with spaces, as in database output and Markdown */
+    int32_t has_rules;        /* lines are drawn between the records; see detect_drawing.c */
+    int32_t bars, outer_bars; /* in the header of a drawn table. The latter is 1 if positions skip the empty field at each end */
+    int32_t first_index;      /* of the first record; rules above it take the others */
     int32_t has_row_names;    /* R's tables: the header names all fields but the first */
     int64_t doubtful_header;  /* as in st_delimited_info */
     st_cell_rules cells;

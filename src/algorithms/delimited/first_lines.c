@@ -8,6 +8,8 @@
 
 #include "delimited/unit_words.h"
 
+const st_dialect st_words = {.delimiter = ' ', .line_end = '\n'};
+
 static void read_records(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines) {
     st_plain_text text = *from;
     lines->text = text.text;
@@ -21,8 +23,7 @@ static void read_records(st_dialect *dialect, const st_plain_text *from, st_firs
         if (lines->count > 1) continue;
         lines->after_first = text.next;
         lines->line_after_first = text.line;
-        int64_t filled;
-        if (dialect->delimiter != ' ') dialect->fields = st_first_lines_count(dialect, lines, 0, &filled);
+        if (dialect->delimiter != ' ') dialect->fields = st_first_lines_width(dialect, lines, 0);
     }
 }
 
@@ -37,8 +38,8 @@ void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_firs
 
 st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_lines *lines, int at) {
     const char *record = lines->text + lines->records[at].start;
-    static const st_dialect words = {.delimiter = ' ', .line_end = '\n'};
-    st_plain_fields fields = st_plain_fields_of(at == 0 && dialect->has_spaced_names ? &words : dialect, record, lines->records[at].length);
+    st_plain_fields fields =
+        st_plain_fields_of(at == 0 && dialect->has_spaced_names ? &st_words : dialect, record, lines->records[at].length);
     if (at == 0) fields.at = dialect->directive_length < fields.length ? dialect->directive_length : fields.length;
     /* numpy.savetxt puts "# " before names between blanks. */
     if (at == 0 && dialect->delimiter == ' ' && fields.length > 2 && record[0] == '#' && record[1] == ' ') fields.at = 2;
@@ -83,9 +84,9 @@ int64_t st_first_lines_count(const st_dialect *dialect, const st_first_lines *li
 }
 
 int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lines *lines, int first, int *frequency) {
-    int64_t counts[ST_FIRST_RECORDS], filled, usual = dialect->fields;
+    int64_t counts[ST_FIRST_RECORDS], usual = dialect->fields;
     *frequency = 0;
-    for (int at = 0; at < lines->count; at++) counts[at] = st_first_lines_count(dialect, lines, at, &filled);
+    for (int at = 0; at < lines->count; at++) counts[at] = st_first_lines_width(dialect, lines, at);
     for (int at = 0; at < lines->count && 2 * *frequency <= lines->count; at++) {
         int equal = 0;
         for (int other = first; other < lines->count; other++) equal += counts[other] == counts[at];
@@ -97,8 +98,15 @@ int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lin
 }
 
 int64_t st_first_lines_position(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position) {
-    int64_t filled;
-    return position < 0 ? st_first_lines_count(dialect, lines, at, &filled) + position : position;
+    return position < 0 ? st_first_lines_width(dialect, lines, at) + position : position;
+}
+
+st_plain_field st_field_at(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position) {
+    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
+    position = st_first_lines_position(dialect, lines, at, position);
+    for (st_plain_field field; st_plain_fields_next(&fields, &field);)
+        if (fields.count - 1 == position) return field;
+    return (st_plain_field){.text = fields.record + fields.length};
 }
 
 int st_first_lines_ranked(const st_dialect *dialect, const st_first_lines *lines, int at, st_plain_field *cell) {

@@ -9,7 +9,7 @@
 #include "delimited/dialect.h"
 #include "delimited/scalar_records.h"
 
-enum { ST_FIRST_RECORDS = 100, ST_FIRST_COLUMNS = 256 };
+enum { ST_FIRST_RECORDS = 100, ST_FIRST_COLUMNS = 256, ST_MAX_TITLE_LINES = 10 };
 _Static_assert(ST_FIRST_RECORDS <= UINT8_MAX, "the first records are counted in bytes");
 
 /*
@@ -30,6 +30,8 @@ typedef struct st_first_lines {
     st_plain_record index_names; /* see detect_index.c; its length is 0 if there are none */
 } st_first_lines;
 
+extern const st_dialect st_words; /* splits at all whitespace */
+
 /* Also sets dialect->has_escapes, and dialect->fields to the field count of record 0, or to 0 for whitespace-delimited text. */
 void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines);
 
@@ -37,6 +39,16 @@ void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_firs
 static inline int st_first_lines_need_more(const st_first_lines *lines) {
     return lines->stopped == ST_PLAIN_CUT && lines->mistake.has_escapes;
 }
+
+static inline st_plain_field st_line_at(const st_first_lines *lines, int at) {
+    return (st_plain_field){.text = lines->text + lines->records[at].start, .length = lines->records[at].length};
+}
+
+/* The field at a position of record `at`. Beyond the record, it is empty and lies at its end. */
+st_plain_field st_field_at(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position);
+
+/* Whether record `at` has a number or a date as a field. */
+int st_line_has_value(const st_dialect *dialect, const st_first_lines *lines, int at);
 
 /* The fields of record `at`. */
 st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_lines *lines, int at);
@@ -49,6 +61,10 @@ void st_first_lines_extend_header(const st_dialect *dialect, const st_plain_text
 
 /* Returns their count. *filled is the count without trailing empty fields. */
 int64_t st_first_lines_count(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t *filled);
+
+static inline int64_t st_first_lines_width(const st_dialect *dialect, const st_first_lines *lines, int at) {
+    return st_first_lines_count(dialect, lines, at, &(int64_t){0});
+}
 
 /* Returns the most frequent field count of the records from `first` on, and how many have it. Of equally frequent ones, line 1's wins. */
 int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lines *lines, int first, int *frequency);
@@ -80,6 +96,9 @@ enum {
 
 int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell);
 
+/* Whether a cell is read as a number, or an error tells how it can be. */
+int st_cell_is_number(const st_cell_rules *rules, const st_plain_field *cell);
+
 /* Whether a cell is a complex number such as 1+2j, which the reader does not support. */
 int st_is_complex(const char *text, size_t length);
 
@@ -108,6 +127,8 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
 
 /* Appends to the note, with printf formatting. */
 void st_dialect_note(st_dialect *dialect, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+#define ST_TABLE_START_NOTE "the table was taken to begin at line %lld; options.skip_lines overrides this"
 
 /* Declares that a doubt applies. Adds its note if `example` is a cell, and has the reader watch for one if it is "". */
 void st_dialect_doubt(st_dialect *dialect, st_doubt doubt, const char *example);
@@ -233,5 +254,35 @@ int32_t st_timestamp_words_find(const st_delimited_options *options, const st_fi
 
 /* Returns the end of such a timestamp, given the ends of its first word and of its line. `takes` is its column's ST_TAKES_*. */
 const char *st_timestamp_end(const st_dialect *dialect, int takes, const char *text, const char *word_end, const char *end);
+
+/* Once the header is known: locates the records, resolves the columns and detects the number format. `units` may be NULL. */
+st_status st_dialect_finish(const st_delimited_options *options, const char *file, const st_first_lines *lines,
+                            const st_plain_record *units, st_dialect *dialect);
+
+/* Whether a line is a rule, or the count below a table with bars, such as "(8 rows)". */
+int st_is_drawing(const st_dialect *dialect, st_plain_field line);
+
+/* If `text` is a drawn table, corrects the guess and its lines. Returns the status that replaces `guessed`. */
+st_status st_drawing_try(const st_delimited_options *options, const char *file, st_plain_text text, st_status guessed,
+                         st_first_lines *guessed_lines, st_dialect *guess);
+
+/* Whether a list of columns has one that is given by its position. */
+int st_has_position(const char *text);
+
+/* Whether the ranked column has numbers below line 1, or needs none. *texts: its cells that are neither numbers nor missing. */
+int st_finds_numbers(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *reading, int *texts);
+
+/* Returns the column of `table` in which another reading has a position: `expected` if it does in any row, and -1 if there is none. */
+int64_t st_locate(const st_first_lines *lines, const st_dialect *reading, int64_t position, const st_dialect *table, int64_t expected);
+
+/* Adds the note that a position in an option means the column `taken` of `cut`, and not `other`. */
+void st_position_note(const char *option, const st_first_lines *lines, const st_dialect *cut, int64_t taken, int64_t other,
+                      st_dialect *dialect);
+
+/* Adds that note if counting words and counting aligned columns give the ranked position different columns of numbers. */
+void st_position_check(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
+
+/* Adds a note if a number lines up with ranked cells, but is not ranked. That is an error in a table too wide to be read by place. */
+st_status st_edges_check(const st_delimited_options *options, const char *file, const st_first_lines *lines, st_dialect *dialect);
 
 #endif

@@ -136,11 +136,10 @@ static void watch_address_lists(const st_first_lines *lines, const st_dialect *w
 /* Has the reader watch for records with an unusual number of fields. */
 static void watch_widths(const st_first_lines *lines, st_dialect *dialect) {
     int frequency, short_records = 0;
-    int64_t filled;
     const int64_t usual = st_first_lines_usual_count(dialect, lines, dialect->has_header, &frequency);
     const int records = lines->count - dialect->has_header;
     for (int at = dialect->has_header; frequency < records && at < lines->count; at++)
-        short_records += st_first_lines_count(dialect, lines, at, &filled) < dialect->fields;
+        short_records += st_first_lines_width(dialect, lines, at) < dialect->fields;
     /* Some writers leave out empty fields at the end of a record. Then there are many short records, and no clear majority. */
     const int is_ragged = short_records > 2 && records - frequency > 2 && 4 * (records - frequency) > records;
     const int may_be_full = is_ragged || dialect->has_header;
@@ -151,9 +150,7 @@ static void watch_widths(const st_first_lines *lines, st_dialect *dialect) {
 
 /* Returns ST_LOOKS_*. */
 static int classify_last_word(const st_first_lines *lines, const st_dialect *words, int at) {
-    st_plain_fields fields = st_first_lines_fields(words, lines, at);
-    st_plain_field last = {.text = ""};
-    while (st_plain_fields_next(&fields, &last)) continue;
+    const st_plain_field last = st_field_at(words, lines, at, -1);
     return st_cell_classify(&words->cells, &last);
 }
 
@@ -167,8 +164,7 @@ static int note_word_counts(const st_first_lines *lines, const st_dialect *words
     if (4 * frequency < 3 * (lines->count - dialect->has_header)) return 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
         char example[96];
-        int64_t filled;
-        const int64_t count = st_first_lines_count(words, lines, at, &filled);
+        const int64_t count = st_first_lines_width(words, lines, at);
         if (count == usual || count <= dialect->last_position) continue;
         snprintf(example, sizeof example, "line %lld: has %lld fields instead of %lld", (long long)lines->records[at].line,
                  (long long)count, (long long)usual);
@@ -181,8 +177,7 @@ static int note_word_counts(const st_first_lines *lines, const st_dialect *words
 /* ---- cells of several words ---- */
 
 uint64_t st_find_number_words(const st_cell_rules *rules, const char *record, size_t length) {
-    static const st_dialect words = {.delimiter = ' ', .line_end = '\n'};
-    st_plain_fields fields = st_plain_fields_of(&words, record, length);
+    st_plain_fields fields = st_plain_fields_of(&st_words, record, length);
     st_plain_field word;
     uint64_t found = 0;
     while (fields.count < 64 && st_plain_fields_next(&fields, &word))
@@ -251,7 +246,7 @@ static int ranked_aligned_column(const st_dialect *dialect) {
 int st_is_row_misplaced(const st_dialect *dialect, const char *record, size_t length) {
     const int column = ranked_aligned_column(dialect);
     st_plain_field cell = {.text = record, .length = length};
-    if (column < 0) return 0;
+    if (column < 0) return st_count_words(record, length) != dialect->usual_words;
     if (dialect->is_placed) return !st_aligned_field(&dialect->alignment, column, &cell.text, &cell.length);
     return !st_aligned_cell(&dialect->alignment, column, &cell.text, &cell.length) && seems_shifted(dialect, record, length);
 }
@@ -302,6 +297,12 @@ void st_shifted_fields_note(const st_delimited_options *options, const st_first_
     if (has_names && dialect->alignment.count > 0) {
         watch_places(dialect);
         return;
+    }
+    if (has_names && dialect->fields > ST_ALIGNED_COLUMNS && st_first_lines_are_aligned(lines)) { /* too wide to have an alignment */
+        const st_plain_field cell = st_field_at(&words, lines, 1, dialect->column);
+        dialect->ranked_start = (size_t)(cell.text - st_line_at(lines, 1).text);
+        dialect->ranked_end = dialect->ranked_start + cell.length;
+        st_dialect_doubt(dialect, ST_DOUBT_PLACE, "");
     }
     if (dialect->quotes == ST_QUOTES_NONE) {
         if (note_quoted_texts(options, lines, dialect) || note_address_lists(lines, &words, dialect->last_position, dialect)) return;

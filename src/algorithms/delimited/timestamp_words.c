@@ -76,11 +76,10 @@ static evidence gather_evidence(const st_first_lines *lines, const st_dialect *d
     st_dialect words = *dialect;
     words.fields = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
-        int64_t filled;
         const int64_t ranked = has_ranked ? st_first_lines_position(&words, lines, at, dialect->column) : -1;
         const int64_t first = st_first_lines_position(&words, lines, at, position);
         inspect_line(&words, st_first_lines_fields(&words, lines, at), first, ranked, &found);
-        if (dialect->has_header && st_first_lines_count(&words, lines, at, &filled) <= dialect->fields) found.has_name = 1;
+        if (dialect->has_header && st_first_lines_width(&words, lines, at) <= dialect->fields) found.has_name = 1;
     }
     return found;
 }

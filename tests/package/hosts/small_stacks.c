@@ -187,6 +187,7 @@ static void detect_tables(void) {
         {"Sales\nof last year\ncity,stores,sales\nNew York,4,5200\nSan Jose,1,400\nEl Paso,2,70\nSan Diego,3,90\n", "3", ST_OK},
         {"a,b,c\n1,2,3\ncity,stores,sales\nNew York, 4, 5200\n", "sales", ST_E_ARGUMENT},
         {"          qty\ncity         \nNew York   31\nOslo       47\n", "qty", ST_OK},
+        {"| city | qty | ms |\n|---|---|---|\n| Oslo | 47 | 2 |\n", "3", ST_OK},
         {"level=info took=12\nlevel=warn took=70\n", "took", ST_OK},
     };
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {

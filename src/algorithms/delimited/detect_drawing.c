@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * detect_drawing.c - reads a table that states its columns, with bars or with the gaps of a rule:
+ *
+ *     | host | ms |      host | ms      host  ms      +------+----+
+ *     |:-----|---:|     ------+----     ----  --      | host | ms |     or the same with box-drawing characters
+ *
+ * That overrides the guessed dialect. But releases up to 0.8.0 had only the guess, which counts an outer bar as a field, a box line as a
+ * word, and a rule as a record. So rules keep their record indices, and positions for which the guess finds numbers keep their columns.
+ */
+#include "delimited/first_lines.h"
+
+static int count_bars(st_plain_field line) {
+    int count = 0;
+    for (size_t at = 0; at < line.length; at++) count += line.text[at] == '|' || st_is_box_bar(line.text + at);
+    return count;
+}
+
+static int is_rule_line(st_plain_field line, int allows_gaps) {
+    int run = 0, is_long = 0;
+    st_trim_blanks(&line.text, &line.length);
+    for (const char *at = line.text; at < line.text + line.length; at++) {
+        const int is_box = at[0] == '\xe2' && (at[1] == '\x94' || at[1] == '\x95'); /* U+2500 to U+257F */
+        if (!is_box && strchr(allows_gaps ? "-=:+| " : "-=:+|", *at) == NULL) return 0;
+        run = *at == ' ' || *at == '|' ? 0 : run + 1;
+        is_long |= run >= (*line.text == '|' ? 2 : 3); /* shorter dashes are missing values */
+        if (is_box) at += 2;
+    }
+    return is_long;
+}
+
+int st_is_drawing(const st_dialect *dialect, st_plain_field line) {
+    const char *const word = line.text + strspn(line.text, "(│ 0123456789");
+    return is_rule_line(line, dialect->bars == 0) || (strncmp(word, "row", 3) == 0 && count_bars(line) < dialect->bars);
+}
+
+static int is_rule(const st_first_lines *lines, int at, int allows_gaps) {
+    return at < lines->count && is_rule_line(st_line_at(lines, at), allows_gaps);
+}
+
+/* Makes a column of each stroke of an ASCII rule. Returns 0 if a line has text in a gap, as the rule then only underlines the names. */
+static int split_at_gaps(const st_first_lines *lines, st_plain_field rule, int padding, st_alignment *alignment) {
+    *alignment = (st_alignment){.padding = padding};
+    if (rule.length > UINT16_MAX || st_count_words(rule.text, rule.length) > ST_ALIGNED_COLUMNS) return 0;
+    for (uint16_t place = 0, end = 0; place < (uint16_t)rule.length; place++) {
+        if (rule.text[place] == ' ') continue;
+        if (place == 0 || place > end) alignment->columns[alignment->count++] = (st_aligned_column){.gutter = end, .gutter_end = place};
+        end = (uint16_t)(place + 1);
+    }
+    for (int at = 0; at < lines->count; at++) {
+        const st_plain_field row = st_line_at(lines, at);
+        for (size_t i = 0, place = 0; i < row.length && place < rule.length; place += st_aligned_step(padding, row.text, row.length, &i))
+            if (rule.text[place] == ' ' && row.text[i] != ' ') return 0;
+    }
+    return alignment->count > 1;
+}
+
+/* Sets the dialect that line 1 and a rule state. Returns 0 unless most rows fit it. */
+static int split_columns(const st_first_lines *lines, st_plain_field rule, st_dialect *drawn) {
+    st_plain_field names = st_line_at(lines, 0);
+    int votes = 0, padding = 0;
+    st_trim_blanks(&names.text, &names.length);
+    drawn->bars = count_bars(names);
+    if (drawn->bars == 0) {
+        while (padding < ST_PAD_KINDS && !split_at_gaps(lines, rule, padding, &drawn->alignment)) padding++;
+        return padding < ST_PAD_KINDS && st_is_ascii(rule.text, rule.length);
+    }
+    drawn->outer_bars = (*names.text == '|' && names.text[names.length - 1] == '|') || st_is_box_bar(names.text);
+    if (memchr(names.text, '|', names.length) != NULL && st_is_ascii(rule.text, rule.length))
+        drawn->delimiter = '|', drawn->quotes = ST_QUOTES_CSV, drawn->is_placed = 0;
+    else
+        drawn->alignment = (st_alignment){.count = drawn->bars + 1, .is_boxed = 1};
+    for (int at = 0; at < lines->count; at++)
+        if (!st_is_drawing(drawn, st_line_at(lines, at))) votes += count_bars(st_line_at(lines, at)) > 0 ? 1 : -1;
+    return votes > 0 && drawn->alignment.count <= ST_ALIGNED_COLUMNS;
+}
+
+/* Decides whether line 1 is a header, and removes the rules from `lines`. In a box, the types below the names belong to the header. */
+static void find_rows(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *drawn) {
+    enum { MAX_HEADER_LINES = 5 };
+    int end = 1, kept = 1;
+    while (end < MAX_HEADER_LINES && end < lines->count && !is_rule(lines, end, 0) && !st_line_has_value(drawn, lines, end)) end++;
+    if (!drawn->alignment.is_boxed || !is_rule(lines, end, 0) || end + 1 == lines->count) end = is_rule(lines, 1, 1);
+    /* A grid has a rule below every row, so there it does not show that numbers are names. */
+    const int is_stated =
+        end > 0 && (!st_line_has_value(drawn, lines, 0) || (drawn->bars > 0 && lines->count > 2 && !is_rule(lines, 3, 0)));
+    st_header_find(options, lines, is_stated || st_columns_stand_in(options, lines, drawn), drawn);
+    if (drawn->has_header) st_first_lines_extend_header(drawn, text, end, lines);
+    for (int at = 1; at < lines->count; at++)
+        if (!st_is_drawing(drawn, st_line_at(lines, at))) lines->records[kept++] = lines->records[at];
+    lines->count = kept;
+}
+
+/* Finds the first rule, and the table's first line, which is next to it. `guess` is NULL if there is none. */
+static int find_drawing(st_plain_text text, const st_dialect *guess, st_first_lines *lines, st_dialect *drawn) {
+    st_first_lines_read(drawn, &text, lines);
+    int at = 0;
+    while (at < ST_MAX_TITLE_LINES && !is_rule(lines, at, 1)) at++;
+    if (at == ST_MAX_TITLE_LINES || at + 1 == lines->count) return 0;
+    const st_plain_field rule = st_line_at(lines, at);
+    const int is_border = at == 0 || (count_bars(st_line_at(lines, at - 1)) == 0 && count_bars(st_line_at(lines, at + 1)) > 0);
+    const int titles = at - !is_border, first = titles + is_border;
+    if (titles > 0 && guess != NULL && guess->header < lines->records[titles].start) return 0; /* the rule may be above a total */
+    text.next = lines->records[first].start;
+    text.line = lines->records[first].line;
+    if (titles > 0) st_dialect_note(drawn, ST_TABLE_START_NOTE, (long long)text.line);
+    st_first_lines_read(drawn, &text, lines);
+    drawn->is_placed = 1;
+    return split_columns(lines, rule, drawn) && (titles == 0 || !st_line_has_value(drawn, lines, 0));
+}
+
+/* Returns whether the guess gives a position another column than the drawing does. Its notes then say that, instead of its layout. */
+static int moves_positions(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *drawn, int is_resolved,
+                           st_dialect *guess) {
+    static const char *const names[] = {"column", "show", "by"};
+    const char *const lists[] = {options->column, options->show, options->by};
+    int noted = -1;
+    for (int i = -1; i < guess->show_count + guess->by_count; i++) { /* -1 is the ranked column */
+        const int option = (i >= 0) + (i >= guess->show_count);
+        const int64_t stated = i < 0 ? drawn->column : drawn->columns[i];
+        const int64_t taken = st_locate(lines, guess, i < 0 ? guess->column : guess->columns[i], drawn, stated);
+        if ((is_resolved && taken == stated) || option == noted || !st_has_position(lists[option])) continue;
+        if (noted < 0) guess->note[0] = '\0', guess->cells = st_cell_rules_of(options);
+        st_position_note(names[option], lines, drawn, taken, is_resolved ? stated : -1, guess);
+        noted = option;
+    }
+    if (noted >= 0) st_number_marks_find(options, lines, guess); /* to restore its notes */
+    return noted >= 0;
+}
+
+/* Whether the guess gives numbers, on which a script may rely. *texts is as for st_finds_numbers. */
+static int answers(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *drawn, const st_dialect *guess,
+                   int *texts) {
+    const int rejects_text = st_cells_are_numbers(options->cells) && options->missing != ST_MISSING_ANY && options->null == NULL;
+    const st_plain_field name = st_field_at(guess, lines, 0, guess->column);
+    const int ranks_name = guess->first <= lines->records[0].start && st_cell_classify(&guess->cells, &name) == ST_LOOKS_NAME;
+    if (st_finds_numbers(options, lines, guess, texts)) return !(ranks_name && rejects_text);
+    return *texts == 0 && guess->delimiter == '|' && guess->column > 0 && guess->column < drawn->bars; /* numbers may come later */
+}
+
+st_status st_drawing_try(const st_delimited_options *options, const char *file, st_plain_text text, st_status guessed,
+                         st_first_lines *guessed_lines, st_dialect *guess) {
+    st_first_lines lines;
+    st_column_name names[ST_DIALECT_COLUMNS] = {""};
+    const st_dialect words = {.delimiter = ' ', .line_end = guess->line_end, .comment = guess->comment, .names = names};
+    st_dialect drawn = words;
+    drawn.cells = st_cell_rules_of(options);
+    /* A rule that only underlines the header states no columns, but is no record either. In a list, "---" is a missing value. */
+    const int is_underlined = guess->has_header && is_rule(guessed_lines, 1, 1) && guessed_lines->records[1].length > 3;
+    guess->has_rules = is_underlined && (guess->delimiter == ' ' || guess->fields == 1);
+    const int has_shape = strncmp(text.text + text.next, "shape: (", strlen("shape: (")) == 0; /* polars' first line */
+    if (has_shape) st_plain_skip_line(&words, &text);
+    const int is_csv = guessed == ST_OK && guess->delimiter != ' ' && guess->delimiter != '|' && guess->fields > 1 && !has_shape;
+    if (is_csv || !find_drawing(text, guessed == ST_OK ? guess : NULL, &lines, &drawn)) return guessed;
+    if (options->delimiter != ST_DELIMITER_AUTO && options->delimiter != drawn.delimiter) return guessed;
+    const size_t after_names = lines.after_first;
+    find_rows(options, &text, &lines, &drawn);
+    const st_status status = st_dialect_finish(options, file, &lines, NULL, &drawn);
+    int guessed_texts = 0, texts = 0;
+    const int had_numbers = guessed == ST_OK && answers(options, &lines, &drawn, guess, &guessed_texts);
+    text.next = had_numbers && guess->first <= drawn.first ? guess->first : after_names;
+    /* The guess also stays if only it can answer, as for "12 new", which it cuts after the number. */
+    if (status == ST_OK) st_finds_numbers(options, &lines, &drawn, &texts);
+    if (!had_numbers || !(moves_positions(options, &lines, &drawn, status == ST_OK, guess) || status != ST_OK || texts > guessed_texts)) {
+        drawn.names = memcpy(guess->names, names, sizeof names);
+        *guess = drawn;
+        guessed = status;
+    }
+    for (st_plain_record line; st_plain_next(&words, &text, &line) == ST_PLAIN_RECORD && line.start < drawn.first;)
+        guess->first_index += !options->is_series;
+    if (guess->first > drawn.first) { /* it took rows for a title or a header */
+        guess->header = drawn.header;
+        guess->header_length = drawn.header_length;
+        guess->has_header = drawn.has_header;
+    }
+    guess->first = drawn.first;
+    guess->first_line = drawn.first_line;
+    guess->bars = drawn.bars;
+    guess->has_rules = guess->is_padded = 1;
+    *guessed_lines = lines;
+    return guessed;
+}

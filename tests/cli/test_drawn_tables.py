@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Tables that state their columns, with bars or with the gaps of a rule."""
+
+import pytest
+from cli_program import answer, error, run
+
+ROWS = [("New York", 2021, 87), ("Rome", "", 19), ("Rome", 2024, 41)]
+BORDER, GAPS = "+-----------+------+----+\n", "=========  ====  ==\n"
+TOP, MIDDLE, BOTTOM = "┌───────────┬──────┬────┐\n", "├───────────┼──────┼────┤\n", "└───────────┴──────┴────┘\n"
+BARS, BOX, SPACES = "| {:9} | {:4} | {:2} |\n", "│ {:9} │ {:4} │ {:2} │\n", "{:9}  {:4}  {:2}\n"
+# The format of a line, and what stands above the names, below them, and below the rows.
+FORMS = {
+    "markdown": (BARS, "", "|:----------|-----:|---:|\n", ""),
+    "typed markdown": ("|{}|{}|{}|\n", "", "| -- | -- | -- |\n", ""),
+    "psql": (" {:9} | {:4} | {:2}\n", "", "-----------+------+----\n", "(3 rows)\n"),
+    "mysql": (BARS, BORDER, BORDER, BORDER + "3 rows in set (0.00 sec)\n"),
+    "grid": (BARS + BORDER, BORDER, "", ""),
+    "sacct": ("{:>9} {:4} {:2}\n", "", "--------- ---- --\n", ""),
+    "rst": (SPACES, GAPS, GAPS, GAPS),
+    "sqlite3": (BOX, TOP, MIDDLE, BOTTOM),
+    "duckdb": (BOX, TOP, BOX.format("varchar", "int", "i8") + MIDDLE, MIDDLE + "│ 3 rows      3 columns │\n" + BOTTOM),
+    "polars": (
+        "│ {:9} ┆ {:4} ┆ {:2} │\n",
+        "shape: (3, 3)\n" + TOP,
+        "│ --- ┆ --- ┆ --- │\n│ str ┆ i64 ┆ i64 │\n╞═════╪═════╪═════╡\n",
+        BOTTOM,
+    ),
+}
+
+
+def draw(form, rows=ROWS, names=("home town", "year", "ms")):
+    line, above, below, footer = FORMS[form]
+    return above + line.format(*names) + below + "".join(line.format(*row) for row in rows) + footer
+
+
+def ranked(text, *options):
+    found = answer("topk", "-k", 3, *options, input=text)
+    return list(zip(found["labels"][0], found["values"][0], strict=True))
+
+
+@pytest.mark.parametrize("line_end", ["\n", "\r\n"])
+@pytest.mark.parametrize("form", FORMS)
+def test_names_give_their_cells_without_a_note(form, line_end):
+    text = draw(form).replace("\n", line_end)
+    assert ranked(text, "-c", "ms", "--show", "home town", "--missing", "error") == [("New York", 87), ("Rome", 41), ("Rome", 19)]
+    assert ranked(text, "--by", "home town", "--each", "count") == [("Rome", 2), ("New York", 1)]
+    assert error("topk", "-c", "cpu", input=text, status=2).endswith("it has: home town, year, ms")
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_rows_beyond_the_first_lines(form):
+    text = draw(form, [("Rome", 2020, 1)] * 300 + [("São Paulo", "", 99)])
+    assert ranked(text, "-c", "ms", "--show", "home town")[0] == ("São Paulo", 99)
+    assert answer("quantile", "-p", 50, "-c", "ms", input=text)["counts"] == [301]
+
+
+@pytest.mark.parametrize("form", ["markdown", "grid", "sacct", "sqlite3"])
+def test_a_rule_is_no_lost_sample(form):
+    rows = [("Rome", at % 3, at % 4) for at in range(16)]
+    plain = "year,ms\n" + "".join(f"{year},{ms}\n" for _, year, ms in rows)
+    assert run("fft", "-c", "ms", "-", input=draw(form, rows), check=0).out == run("fft", "-c", "ms", "-", input=plain, check=0).out
+
+
+@pytest.mark.parametrize("form", ["markdown", "psql", "mysql", "sacct", "sqlite3"])
+def test_dashes_and_counts_within_a_row_are_data(form):
+    text = draw(form, [("3 rows", 1, 2), ("--", "--", "--"), ("3 rows", 1, 2)])
+    assert ranked(text, "--by", "home town", "--each", "count") == [("3 rows", 2), ("--", 1)]
+
+
+def test_positions_that_count_the_outer_bar_stay_and_get_a_note():
+    done = run("topk", "-k", 1, "-c", 3, "--show", 2, input=draw("markdown"), check=0)
+    assert done.out == "0\t0\tRome\t2024\n"
+    assert '--column was taken as "year", not as "ms"; --column NAME' in done.err
+    assert '--show was taken as "home town", not as "year"' in done.err
+    assert '--column was taken as "ms";' in run("topk", "-k", 1, "-c", 4, input=draw("markdown"), check=0).err
+
+
+@pytest.mark.parametrize("form", ["markdown", "psql", "mysql", "rst", "sqlite3"])
+def test_other_positions_count_the_visible_columns(form):
+    text = draw(form, [("Oslo", 2021, 87), ("Rome", 2024, 19)], ("city", "year", "ms"))
+    assert ranked(text, "-c", 2, "--show", 1) == [("Rome", 2024), ("Oslo", 2021)]
+    assert ranked(text, "-c", -1, "--show", -3)[0] == ("Oslo", 87)
+
+
+def test_a_position_stays_if_its_first_cells_are_empty():
+    text = draw("markdown", [("Rome", "", 1)] * 120 + [("Oslo", 2024, 2)])
+    assert run("quantile", "-p", "max", "-c", 3, input=text, check=0).out == "2024\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "column", "values"),
+    [
+        ("city  ms\nOslo   5\nRome  NA\n----  --\nBern   7\n", 2, [7, 5]),
+        ("city ms\n---- --\nAmsterdam 5\nRome 7\n", "ms", [7, 5]),
+        ("n      id city\n------ -- ----\n12 new  1 Oslo\n7       2 Rome\n", "n", [12, 7]),
+        ("----  --\nOslo   5\nRome   7\n----  --\n", 2, [7, 5]),
+        ("+---+---+\n| 5 | a |\n+---+---+\n| 7 | b |\n+---+---+\n", 1, [7, 5]),
+        ('ms,text\n5,"see\n| ms | b |\n|---|---|\n| 1 | 2 |\n| 3 | 4 |"\n7,x\n', "ms", [7, 5]),
+        ("# Results\n\n" + draw("markdown"), "ms", [87, 41, 19]),
+    ],
+    ids=["late rule", "underlined names", "remark", "no header", "grid without header", "within CSV", "title"],
+)
+def test_a_rule_hides_no_record(text, column, values):
+    assert answer("topk", "-k", 9, "-c", column, "-q", input=text)["values"] == [values]
+
+
+def test_a_rule_without_gaps_is_no_group():
+    assert ranked("  State\n-------\nRUNNING\nRUNNING\n", "--by", "State", "--each", "count") == [("RUNNING", 2)]
+    assert "line 2" in error("topk", "-c", "ms", "--missing", "error", input="ms\n---\n5\n", status=1)
+
+
+@pytest.mark.parametrize(("form", "bar"), [("markdown", "|"), ("sqlite3", "│")])
+def test_a_bar_within_a_cell_is_reported(form, bar):
+    text = draw(form, [*ROWS, (f"a {bar} b", 2020, 5)])
+    assert "wrong columns" in run("topk", "-c", "ms", input=text).err
+
+
+def test_a_rule_that_only_underlines_the_names_does_not_cut_the_cells():
+    text = "ms Name  City\n-- ----  ----\n 5 Christopher New York\n 7 Alexandra La Paz\n"
+    assert ranked(text, "-c", "ms", "--show", "Name", "-q") == [("Alexandra", 7), ("Christopher", 5)]
+
+
+def test_the_inner_bars_of_psql_are_no_columns():
+    text = draw("psql", [("Rome", 2020 + at, at) for at in range(10)], ("city", "year", "ms"))
+    assert ranked(text, "-c", 3, "--show", 1)[0] == ("Rome", 9)
+
+
+def test_a_position_that_only_a_later_row_has_as_a_word_keeps_the_header():
+    text = draw("mysql", [("Rome", 2020, 5), ("New York", 2021, 7)], ("city", "year", "ms")).partition("3 rows")[0]
+    done = run("topk", "-k", 3, "-c", -2, "--by", 8, "--lines", input=text, check=0)
+    assert [line.split()[1] for line in done.out.splitlines()] == ["city", "Rome", "New"]
