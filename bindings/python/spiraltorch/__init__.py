@@ -108,6 +108,7 @@ if TYPE_CHECKING:
     from ._hyperbolic.embedding import Embedding, embed, load_embedding
     from ._io.serialization import load as load, save as save
     from ._search.index import Index, IndexFilter, Matches, Neighbours
+    from ._search.transactions import TransactionWarning
     from ._partitioned.partial_quantile import PartialQuantile
     from ._select.robust import Clipped
     from ._select.sketch import QuantileSketch
@@ -189,6 +190,7 @@ _thread_limits.install_hook()
 # Names that need no other package, but that most programs do without, and where they are.
 _SELDOM = {"Acceleration": "_accelerate.switch", "accelerate": "_accelerate.switch", "sparse_topk": "_select.sparse",
            **dict.fromkeys(("Index", "IndexFilter", "Matches", "Neighbours"), "_search.index"),
+           "TransactionWarning": "_search.transactions",
            **dict.fromkeys(("load_ipython_extension", "unload_ipython_extension"), "_accelerate.notebook"),
            "PartialQuantile": "_partitioned.partial_quantile", "rankdata": "_select.rankdata",
            **dict.fromkeys(("Clipped", "iqr", "mad", "sigma_clip"), "_select.robust"),
@@ -300,6 +302,7 @@ __all__ = [
     "QuantileSketch",
     "Sample",
     "TopK",
+    "TransactionWarning",
     "Tuning",
     "__version__",
     "accelerate",

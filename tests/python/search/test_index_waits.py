@@ -11,6 +11,8 @@ import subprocess
 import sys
 import threading
 import time
+import types
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -45,6 +47,75 @@ def test_a_loop_that_the_block_runs_joins(path, fails):
             raise KeyError
     loop.close()
     assert list(index) == list(st.Index.load(path)) == ([] if fails else ["runner", "callback", "earlier task"])
+
+
+def test_a_loop_joins_below_a_coroutine_that_is_stepped_as_in_ipython(path):
+    async def add():
+        index.add([1.0], "row")
+
+    async def cell():
+        with asyncio.Runner() as runner, index.transaction():
+            runner.run(add())
+
+    index = st.Index.open(path)
+    with pytest.raises(StopIteration):
+        cell().send(None)
+    assert list(st.Index.load(path)) == ["row"]
+
+
+@pytest.fixture(name="advance")
+def manual_clock(monkeypatch):
+    """Return a function that advances the clock, and returns when a waiting thread has acted on the new time."""
+    now, polled, acquire = [0.0], threading.Event(), transactions._acquire_soon
+    monkeypatch.setattr(transactions, "time", types.SimpleNamespace(monotonic=lambda: now[0]))
+    monkeypatch.setattr(transactions, "POLL_SECONDS", 0.001)
+    monkeypatch.setattr(transactions, "_acquire_soon", lambda lock: polled.set() or acquire(lock))
+
+    def advance(seconds):
+        now[0] += seconds
+        for _ in range(2):
+            polled.clear()
+            assert polled.wait(PATIENCE)
+
+    return advance
+
+
+def test_a_wait_warns_once_when_the_transaction_has_been_idle_for_a_minute(path, advance):
+    index = st.Index.open(path)
+    with warnings.catch_warnings(record=True, action="always") as caught, ThreadPoolExecutor(1) as pool, index.transaction():
+        line = sys._getframe().f_lineno - 1
+        pool.submit(contextvars.Context().run, lambda: index.add([1.0], "theirs"))
+        advance(0)
+        advance(59)
+        index.add([1.0], "ours")
+        advance(59)
+        assert not caught
+        advance(2)
+        assert len(caught) == 1
+        advance(1000)
+    assert [(each.category, each.filename) for each in caught] == [(st.TransactionWarning, __file__)]
+    assert f"began at {__file__}:{line}," in str(caught[0].message) and "`with` statement yields" in str(caught[0].message)
+    assert list(index) == ["ours", "theirs"]
+
+
+def test_a_long_change_or_commit_is_not_idleness(path, advance, monkeypatch):
+    index, commit = st.Index.open(path), st._engine.index_commit
+    monkeypatch.setattr(st._engine, "index_commit", lambda handle: advance(100) or commit(handle))
+    with warnings.catch_warnings(record=True, action="always") as caught, ThreadPoolExecutor(1) as pool, index.transaction():
+        pool.submit(contextvars.Context().run, index.add, [1.0], "theirs")
+        advance(0)
+        transactions.writers_of(index).change(index, advance, 100)
+        advance(59)
+    assert not caught and list(index) == ["theirs"]
+
+
+def test_the_warning_as_an_error_ends_the_deadlock_of_a_pool(path, monkeypatch):
+    index = st.Index.open(path)
+    monkeypatch.setattr(transactions, "TIMEOUT_SECONDS", 0)
+    with warnings.catch_warnings(action="error"), ThreadPoolExecutor(2) as pool, index.transaction():
+        for future in [pool.submit(contextvars.Context().run, index.add, [1.0], name) for name in "ab"]:
+            assert isinstance(future.exception(PATIENCE), st.TransactionWarning)
+    assert not list(index)
 
 
 def test_a_thread_that_the_block_s_loop_awaits_does_not_wait_forever(path, monkeypatch):

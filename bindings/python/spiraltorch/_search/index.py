@@ -161,6 +161,7 @@ class Index:
 
         Other changes and refreshes wait for its end, but raise Error if that would block an event loop that must end it, or after a minute
         if it may need their thread. Other processes' saves wait for up to a minute. Searches of this index see each change at once.
+        A wait without a limit gives one TransactionWarning after the transaction has been idle for a minute.
         A process that is forked meanwhile can only search the index, and has the block's changes only if the block started it or its pool.
         If its parent is killed there, it keeps the lock until it exits.
 
