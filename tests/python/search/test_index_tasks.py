@@ -165,6 +165,7 @@ def test_a_pool_thread_waits_for_the_transaction_of_its_last_job(path):
     assert list(index) == ["theirs"]
 
 
+@pytest.mark.filterwarnings("ignore::spiraltorch.TransactionWarning")  # of the wait without a limit
 def test_a_wait_that_may_be_a_deadlock_times_out(path, monkeypatch):
     async def add():
         index.add([2.0], "theirs")

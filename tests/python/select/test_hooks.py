@@ -6,6 +6,7 @@ import functools
 import importlib.util
 import inspect
 import io
+import json
 import pickle
 import subprocess
 import sys
@@ -20,9 +21,9 @@ import numpy as np
 import pytest
 
 import spiraltorch as st
-from spiraltorch._accelerate import counts, trials
-from spiraltorch._accelerate.hooks import Library, bypass, ignoring_cost, require_gain
-from spiraltorch._accelerate.trials import Costs, Private
+from spiraltorch._accelerate import counts, hooks, trials, verdicts
+from spiraltorch._accelerate.hooks import bypass, ignoring_cost, require_gain
+from spiraltorch._accelerate.trials import Private
 from spiraltorch._core.declined import require
 
 SOURCE = '''
@@ -60,15 +61,17 @@ def toy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
     (tmp_path / "toy/late.py").write_text(SOURCE, encoding="utf-8")
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(counts, "_announced", set())
+    monkeypatch.setenv("SPIRALTORCH_HOME", str(tmp_path))
     yield importlib.import_module("toy")
+    verdicts.verdict_on.cache_clear()
     for name in ("toy", "toy.late"):
         sys.modules.pop(name, None)
 
 
 def install(function: Callable[..., Any], module: str = "toy", attribute: str = "total", **options: Any) -> Callable[[], None]:
-    library = Library("toy")
-    library.hook(module, attribute, min_size=5, **options)(function)
-    return library.install()
+    with mock.patch.object(hooks, "declared", []):
+        hooks.hook(module, attribute, min_size=5, **options)(function)
+        return hooks.install_hooks("toy")
 
 
 def test_calls_are_answered_passed_on_and_counted(toy: Any) -> None:
@@ -164,8 +167,17 @@ def test_a_hook_that_runs_during_another_import_makes_it_skip_no_finder(toy: Any
 
 
 def private(oldest: tuple[int, int] = (1, 0), newest: tuple[int, int] = (2, 10), parameters: str = "values, scale=1",
-            quick: Any = (TEN,), full: Any = (TEN, 2), trial_ms: float = 0) -> Private:
-    return Private(oldest, newest, parameters, lambda: [quick], lambda: [full], Costs(trial_ms, element_ns=1e6))
+            sample: Any = (TEN, 2)) -> Private:
+    return Private(oldest, newest, parameters, lambda: [sample])
+
+
+def verdict_file(toy: Any) -> Path:
+    return Path(toy.__file__).parents[1] / f"trial-{st.__version__}-toy-2.10.1rc1.json"
+
+
+def store_verdict(toy: Any, function: Callable[..., Any], conditions: Private) -> None:
+    """Do the child's work in this process. test_verdicts.py has real children."""
+    verdict_file(toy).write_text(json.dumps({"total": trials.objection_from_trial(conditions, "toy", "total", function)}), encoding="ascii")
 
 
 def scaled(values: Any, scale: int = 1) -> Any:
@@ -176,20 +188,24 @@ def unscaled(values: Any, scale: int = 1) -> Any:
     return values.sum()
 
 
+LATER = private(newest=(2, 9), sample=(TEN,))
+
+
 @pytest.mark.parametrize(("function", "attribute", "conditions", "reason"), [
     (scaled, "total", private(newest=(1, 99)), "toy 2.10.1rc1 is not among the supported versions, 1.0 to 1.x"),
     (scaled, "total", private((2, 11), (3, 0)), "toy 2.10.1rc1 is not among the supported versions, 2.11 to 3.x"),
     (scaled, "total", private(newest=(2, 9), parameters="values, scale=2"), "total has other parameters in toy 2.10.1rc1"),
     (scaled, "total", private(newest=(2, 9), parameters="values, *, scale=1"), "total has other parameters in toy 2.10.1rc1"),
     (unscaled, "total", private(newest=(2, 9)), "a trial call of total gave another result than the original"),
-    (scaled, "total", private(newest=(2, 9), full=(TEN, -1)), "a trial call of total gave other warnings than the original"),
-    (lambda values: values.sum() + 1, "total", private(), "a trial call of total gave another result than the original"),
-    (lambda values: values.sum(dtype="f4"), "total", private(), "a trial call of total gave another result than the original"),
-    (lambda values: {}["key"], "total", private(), "a trial call of total raised KeyError: 'key'"),
-    (lambda values: require(False, "never"), "total", private(), "a trial call of total was declined"),
+    (scaled, "total", private(newest=(2, 9), sample=(TEN, -1)), "a trial call of total gave other warnings than the original"),
+    (lambda values: values.sum() + 1, "total", LATER, "a trial call of total gave another result than the original"),
+    (lambda values: values.sum(dtype="f4"), "total", LATER, "a trial call of total gave another result than the original"),
+    (lambda values: {}["key"], "total", LATER, "a trial call of total raised KeyError: 'key'"),
+    (lambda values: require(False, "never"), "total", LATER, "a trial call of total was declined"),
     (scaled, "gone", private(), "toy has no gone")])
 def test_a_private_hook_stays_out(toy: Any, capsys: pytest.CaptureFixture[str], function: Callable[..., Any], attribute: str,
                                   conditions: Private, reason: str) -> None:
+    store_verdict(toy, function, conditions)
     for _ in range(2):
         with st.accelerate() as handle, warnings.catch_warnings():
             warnings.simplefilter("error")
@@ -206,48 +222,42 @@ def test_a_private_hook_stays_out(toy: Any, capsys: pytest.CaptureFixture[str], 
 @pytest.mark.parametrize(("function", "conditions"), [(scaled, private(newest=(2, 9))), (unscaled, private(parameters="other"))])
 def test_a_later_minor_version_needs_more_than_a_known_one(toy: Any, capsys: pytest.CaptureFixture[str], function: Callable[..., Any],
                                                            conditions: Private) -> None:
+    store_verdict(toy, function, conditions)
     with st.accelerate() as handle:
         install(function, private=conditions)
         assert toy.total(TEN) == 45
     assert handle.calls == {"toy.total": (1, 0)} and "toy" not in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("newest", "lengths", "expected"), [
-    ((2, 9), [10] * 5, (2, 3)),  # 3 x 32 ms, and the next call's 10 ms, reach the trial's 100
-    ((2, 9), [99], (0, 1)), ((2, 9), [101, 10], (2, 0)), ((2, 10), [10], (1, 0))])
-def test_a_full_trial_waits_until_it_can_pay(toy: Any, monkeypatch: pytest.MonkeyPatch, newest: tuple[int, int], lengths: list[int],
-                                             expected: tuple[int, int]) -> None:
-    ticks, scales = iter(range(100)), []
-    monkeypatch.setattr(trials, "time", types.SimpleNamespace(perf_counter=lambda: 0.032 * next(ticks)))
-
-    def total(values: Any, scale: int = 1) -> Any:
-        scales.append(scale)
-        return scaled(values, scale)
-
+def test_the_original_answers_until_the_verdict_is_complete(toy: Any) -> None:
+    verdict_file(toy).touch()  # as the process that starts the child does
     with st.accelerate(report=True) as handle:
-        install(total, private=private(newest=newest, trial_ms=100))
-        assert [toy.total(values=np.ones(length)) for length in lengths] == lengths
-    assert handle.calls == {"toy.total": expected}
-    assert scales.count(2) == (newest == (2, 9) and expected[0] > 0)  # the full trial's call
-    assert ("this toy is new, and its trial would not pay yet" in handle.report()) == (expected[1] > 0)
+        install(lambda values: -1, private=LATER)
+        for text, expected in (b"", 45), (b"\xff", 45), (b'{"total": nu', 45), (b'{"total": null}', -1):
+            verdict_file(toy).write_bytes(text)
+            assert toy.total(TEN) == expected
+    assert "3 calls of toy.total: this toy is new, and its trial is still running" in handle.report()
 
 
-def test_a_deferred_trial_that_fails_lets_no_call_through(toy: Any) -> None:
-    lengths = [10, 100_001, 10, 100_001]
+@pytest.mark.parametrize(("text", "reason"), [("", "the trial of toy 2.10.1rc1 did not finish"), ("{}", "total has had no trial")])
+def test_a_missing_verdict_lets_no_call_through(toy: Any, text: str, reason: str) -> None:
+    verdict_file(toy).write_text(text, encoding="ascii")
     with st.accelerate() as handle:
-        install(unscaled, private=private(newest=(2, 9), trial_ms=100_000))
-        assert [toy.total(np.ones(length), 3) for length in lengths] == [3 * length for length in lengths]
-    assert handle.calls == {"toy.total": (0, 1)} and "gave another result than the original" in handle.report()
-
-
-def test_a_trial_does_not_wait_if_costs_are_ignored(toy: Any) -> None:
-    with st.accelerate() as handle, ignoring_cost():
-        install(scaled, private=private(newest=(2, 9), trial_ms=100_000))
+        install(lambda values: -1, private=LATER)
+        verdicts.verdict_on("toy")._deadline -= verdicts.TRIAL_SECONDS + 1
         assert toy.total(TEN) == 45
-    assert handle.calls == {"toy.total": (1, 0)}
+    assert reason in handle.report()
+
+
+def test_looking_for_the_verdict_swallows_no_timeout(toy: Any) -> None:
+    verdict_file(toy).touch()
+    install(scaled, private=LATER)
+    with mock.patch("json.load", side_effect=TimeoutError("from a signal handler")), pytest.raises(TimeoutError):
+        toy.total(TEN)
 
 
 def test_internals_that_a_trial_has_missed_do_not_break_a_later_version(toy: Any) -> None:
+    store_verdict(toy, scaled, LATER)
     with st.accelerate(report=True) as handle:
         install(lambda values, scale=1: values.gone if scale == 3 else scaled(values, scale), private=private(newest=(2, 9)))
         assert toy.total(TEN, 3) == 135
@@ -281,28 +291,14 @@ def test_the_notice_needs_no_standard_error(toy: Any, monkeypatch: pytest.Monkey
 
 def test_a_trial_call_compares_labels(toy: Any) -> None:
     pd = pytest.importorskip("pandas")
-    table = pd.DataFrame({"a": TEN})
-    with st.accelerate() as handle:
-        install(lambda values: values.sum().rename({"a": "b"}), private=private(quick=(table,)))
-        assert toy.total(table).to_dict() == {"a": 45}
-    assert "gave another result" in handle.report()
+    conditions = private(sample=(pd.DataFrame({"a": TEN}),))
+    assert "another result" in str(trials.objection_from_trial(conditions, "toy", "total", lambda values: values.sum().rename({"a": "b"})))
 
 
-def test_a_private_hook_is_compared_once_at_its_first_use(toy: Any) -> None:
-    sizes = []
-    library = Library("toy")
-
-    @library.hook("toy", "total", min_size=5, private=private(quick=(TEN[:2],)))
-    def total(values: Any) -> Any:
-        sizes.append(values.size)
-        return values.sum()
-
-    for earlier in ([], [2, 10]):
-        remove = library.install()
-        assert toy.total(TEN[:3]) == 3 and sizes == earlier
-        assert toy.total(TEN) == 45
-        remove()
-    assert sizes == [2, 10, 10]
+def test_a_known_version_has_no_trial(toy: Any) -> None:
+    hook = mock.Mock(return_value=-1)
+    install(hook, private=private())
+    assert toy.total(TEN) == -1 and hook.call_count == 1 and not verdict_file(toy).exists()
 
 
 def test_no_library_is_imported() -> None:

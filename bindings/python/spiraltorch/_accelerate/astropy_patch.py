@@ -2,6 +2,7 @@
 """Hooks for astropy's sigma clipping and medians of quantities."""
 from __future__ import annotations
 
+import contextlib
 import itertools
 import math
 import operator
@@ -17,10 +18,8 @@ from .._select.accepted_arrays import keeping_subclass, wrappers
 from .._select.clipping import Outcome, Rule, clip
 from .._select.rows import axes_of
 from . import layout
-from .hooks import Library, require_gain
-from .trials import Costs, Private, Samples, columns, crossed
-
-library = Library("astropy")
+from .hooks import hook, install_hooks, require_gain
+from .trials import Private, Samples, columns, crossed
 
 _MIN_CLIPPED = 16384
 
@@ -67,14 +66,6 @@ def _as_a_whole(data: Any, found: Outcome, masked: bool, copy: bool, rule: Rule)
     return result, type(one * rule.sigma_lower)(found.lower), type(one * rule.sigma_upper)(found.upper)
 
 
-def _samples() -> Samples:
-    """Cases whose results have changed between versions, or could. The MAD is free of rounding errors."""
-    clipper = sys.modules["astropy.stats"].SigmaClip(1.5, maxiters=3, stdfunc="mad_std")
-    values = np.array([[3, 1, 4, 1, 5, 9, 2, 6, 50], [-40, 3, 5, 8, 9, 7, 9, 3, 2]])
-    for data in (values, values.astype("f8"), np.ma.masked_equal(values / 2, 3)):
-        yield from ((clipper, data, axis, masked, True) for axis in (None, 1) for masked in (True, False))
-
-
 def _clipped_inputs() -> Iterator[Any]:
     for column in columns(size=32):
         if column.dtype.kind == "f" or column.max() < 100:
@@ -82,19 +73,20 @@ def _clipped_inputs() -> Iterator[Any]:
             yield from (values, np.ma.masked_where(values == values[0, 5], values), values << sys.modules["astropy.units"].m)
 
 
-def _all_samples() -> Samples:
-    """The bounds are not compared, because their rounding differs. No value lies that close to one."""
+def _samples() -> Samples:
+    """Only bounds that are free of rounding errors are compared. No value lies within such an error of another bound."""
     rules = itertools.product(("median", "mean"), ("std", "mad_std"), (((1.37, 1.37), 1), ((2.11, 1.63), None)))
     sigma_clip = sys.modules["astropy.stats"].SigmaClip
     clippers = [sigma_clip(3, *sigmas, maxiters, center, spread) for center, spread, (sigmas, maxiters) in rules]
     for data, clipper, axis, masked, copy in crossed(_clipped_inputs(), clippers, (None, 1, (0, 1)), (True, False), (True, False)):
         yield clipper, data, axis, masked, False, copy
+    exact, values = sigma_clip(1.5, maxiters=3, stdfunc="mad_std"), np.array([[3, 1, 4, 1, 5, 9, 2, 6, 50], [-40, 3, 5, 8, 9, 7, 9, 3, 2]])
+    yield from itertools.product([exact], (values, values / 1, np.ma.masked_equal(values / 2, 3)), (None, 1), (True, False), [True])
 
 
 # The method is public, and sigma_clip and sigma_clipped_stats call it. But the hook also has to keep the object's private state.
-@library.hook("astropy.stats", "SigmaClip.__call__", name="astropy.stats.sigma_clip", min_size=0,
-              private=Private((7, 0), (8, 0), "self, data, axis=None, masked=True, return_bounds=False, copy=True", _samples, _all_samples,
-                              Costs(150, 50)))
+@hook("astropy.stats", "SigmaClip.__call__", name="astropy.stats.sigma_clip", min_size=0,
+      private=Private((7, 0), (8, 0), "self, data, axis=None, masked=True, return_bounds=False, copy=True", _samples))
 def _sigma_clip(self: Any, data: Any, axis: Any = None, masked: Any = True, return_bounds: Any = False, copy: Any = True) -> Any:
     require_gain(getattr(data, "size", 0) >= _MIN_CLIPPED, TOO_SMALL)
     is_quantity, has_mask = type(data) is sys.modules["astropy.units"].Quantity, type(data) is np.ma.MaskedArray
@@ -125,10 +117,7 @@ def _add_quantities() -> None:
 
 def install() -> Callable[[], None]:
     """Install the hooks, and return the function that removes them."""
-    remove_hooks, waiting = library.install(), AfterImport("astropy.units", _add_quantities)
-
-    def remove() -> None:
-        waiting.cancel()
-        remove_hooks()
-
-    return remove
+    undo = contextlib.ExitStack()
+    undo.callback(install_hooks("astropy"))
+    undo.callback(AfterImport("astropy.units", _add_quantities).cancel)
+    return undo.close

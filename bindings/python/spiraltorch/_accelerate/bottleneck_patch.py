@@ -18,9 +18,7 @@ from .._inputs.base import native
 from .._select.accepted_arrays import dropping_subclass
 from .._select.quantile_rules import medians_of, middle_quantiles
 from . import layout
-from .hooks import Library, require_gain
-
-library = Library("bottleneck")
+from .hooks import hook, install_hooks, require_gain
 
 # Where libraries keep the functions of Bottleneck that they have looked up at their import: a module, and a path of attributes in it.
 _HOLDERS = (("pandas.core.nanops", "nanmedian"), ("astropy.stats.nanfunctions", "bn_funcs"),
@@ -56,8 +54,8 @@ def _median(nan: str, a: Any, axis: Any = None) -> Any:
     return result if result.ndim else float(result)
 
 
-library.hook("bottleneck", "median", min_size=16384)(functools.partial(_median, "propagate"))
-library.hook("bottleneck", "nanmedian", min_size=16384)(functools.partial(_median, "omit"))
+hook("bottleneck", "median", min_size=16384)(functools.partial(_median, "propagate"))
+hook("bottleneck", "nanmedian", min_size=16384)(functools.partial(_median, "omit"))
 
 
 def _moving_medians(a: Any, size: int, min_count: Any, axis: Any) -> Any:
@@ -71,7 +69,7 @@ def _moving_medians(a: Any, size: int, min_count: Any, axis: Any) -> Any:
     return result
 
 
-@library.hook("bottleneck", "move_median", min_size=4096)
+@hook("bottleneck", "move_median", min_size=4096)
 def _move_median(a: Any, window: Any, min_count: Any = None, axis: Any = -1) -> Any:
     values = dropping_subclass(a)
     require(window <= values.shape[axis] and (min_count is None or min_count >= 1), "this window= or min_count= is not supported")
@@ -114,6 +112,6 @@ def install() -> Callable[[], None]:
     """Install the hooks, also in libraries that were imported earlier, and return the function that removes them."""
     undo = contextlib.ExitStack()
     undo.callback(_rebind_holders)  # which runs last
-    undo.callback(library.install())
+    undo.callback(install_hooks("bottleneck"))
     _rebind_holders()
     return undo.close

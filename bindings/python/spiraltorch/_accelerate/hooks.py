@@ -3,7 +3,7 @@
 
 A Python function stays the same object, and gets another body from `prologue.py`. A compiled one is replaced by a wrapper.
 
-A library's file declares its hooks with `Library.hook`. A hook has the original's parameters, or some of them, and raises Declined, with
+A library's file declares its hooks with `hook`. A hook has the original's parameters, or some of them, and raises Declined, with
 the reason, for a call that it leaves to the original. `_select/accepted_arrays.py` decides which inputs it takes.
 """
 from __future__ import annotations
@@ -24,7 +24,7 @@ import numpy as np
 from .. import _engine
 from .._core.declined import DECLINING_ERRORS, TOO_SMALL, Declined, bypass, reason_of
 from .._core.import_hooks import AfterImport
-from . import counts, trials
+from . import counts, trials, verdicts
 from .prologue import Attempt, code_with_prologue
 from .trials import Private, Version
 
@@ -32,6 +32,7 @@ _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 _GREATEST = {char: float(np.finfo(char).max) for char in "efd"}
 
+declared: list[_Hook] = []  # of all libraries whose files have been imported
 _ignores_cost = False
 _wrappers: dict[int, _Wrapper] = {}  # those that are installed, by the id of their original
 
@@ -129,10 +130,9 @@ class _Hook:
         self._function, self._module, self._attribute, self._name = function, module, attribute, name
         self._min_size, self._size, self._private, self._name_of = min_size, size, private, name_of
         self._library, self._versions = module.partition(".")[0], versions
-        self._is_installed = self._is_checked = self._is_later_version = False
+        self._is_installed = self._is_later_version = False
         self._objection: str | None = None
-        self._trial: Callable[[], str | None] | None = None
-        self._deferral: trials.Deferral | None = None
+        self._awaited: verdicts.Verdict | None = None
         self._new_code = functools.cache(lambda function, code: code_with_prologue(function, self._attempt))
 
     @functools.cached_property
@@ -151,9 +151,13 @@ class _Hook:
                 name = purpose
             if self._min_size and not _ignores_cost and self._size(args[0] if args else kwargs.get(self._first_parameter)) < self._min_size:
                 return counts.pass_on(name, TOO_SMALL)
-            if (deferral := self._deferral) is not None and not (_ignores_cost or deferral.is_due(args, kwargs)):
-                return deferral.timing(counts.pass_on(name, f"this {self._library} is new, and its trial would not pay yet"))
-            if not self._agrees():
+            if (verdict := self._awaited) is not None:
+                if not verdict.is_ready():
+                    return counts.pass_on(name, f"this {self._library} is new, and its trial is still running")
+                self._objection, self._awaited = verdict.objection_to(self._attribute), None
+                if self._objection is not None:
+                    self._stay_off(self._objection)
+            if self._objection is not None:
                 return None
             result = self._function(*args, **kwargs)
         except DECLINING_ERRORS as error:
@@ -165,28 +169,23 @@ class _Hook:
         counts.add(name)
         return (result,)
 
-    def _agrees(self) -> bool:
-        """Return whether the hook passes its trial calls. They wait for the first use, so that they do not slow down every import."""
-        if (trial := self._trial) is not None:  # threads may both run it
-            self._objection, self._trial, self._deferral = trial(), None, None
-            if self._objection is not None:
-                self._stay_off(self._objection)
-        return self._objection is None
-
     def _stay_off(self, reason: str) -> None:
         counts.add_objection(self._name, reason)
         counts.announce(self._library, self._name, reason)
 
     def _check(self, private: Private, original: Callable[..., Any]) -> None:
-        self._is_checked, self._is_later_version = True, trials.version_of(self._library) > private.newest
+        self._is_later_version = trials.version_of(self._library) > private.newest
         self._objection = trials.objection_to_version(private, self._library, self._attribute, original)
-        self._deferral = trials.Deferral(private.costs) if self._is_later_version else None
-        self._trial = functools.partial(trials.objection_from_trial, private, self._is_later_version, self._attribute, self._function,
-                                        original)
+        if self._is_later_version and self._objection is None:
+            self._awaited = verdicts.verdict_on(self._library)
+
+    def exists(self) -> bool:
+        """Return whether the hook is meant for the installed version."""
+        version, (since, before) = trials.version_of(self._library), self._versions
+        return since <= version and (before is None or version < before)
 
     def _replace(self, undo: contextlib.ExitStack) -> None:
-        version, (since, before) = trials.version_of(self._library), self._versions
-        if version < since or (before is not None and version >= before):
+        if not self.exists():
             return
         *owners, name = self._attribute.split(".")
         try:
@@ -198,7 +197,7 @@ class _Hook:
         if _is_substitute(original, self._module, name):
             counts.add_objection(self._name, f"the program has replaced {self._attribute}")
             return
-        if self._private is not None and not self._is_checked:
+        if self._private is not None and self._objection is None:
             self._check(self._private, original)
         if self._objection is not None:
             self._stay_off(self._objection)
@@ -239,50 +238,30 @@ class _Hook:
             else:
                 setattr(owner, name, original)
 
-    def install(self, undo: contextlib.ExitStack) -> None:
-        """Replace the function as soon as its module is loaded."""
-        undo.callback(AfterImport(self._module, lambda: self._replace(undo)).cancel)
+
+def hook(module: str, attribute: str, *, min_size: int, name: str | None = None, size: Callable[[Any], int] = size_of,
+         private: Private | None = None, name_of: Callable[..., str | None] | None = None, since: Version = (),
+         before: Version | None = None) -> Callable[[_Function], _Function]:
+    """Return a decorator that declares a hook for `attribute` of `module`, such as "Series.median" of "pandas".
+
+    min_size: calls go straight to the original if size(first argument) is less.
+    name: what the report calls the function; by default, its full name.
+    private: required for a function that is not public.
+    name_of: for a function with several purposes, gets the arguments, and returns the name to count under, or None to ignore the call.
+    since, before: the hook does not exist for other versions of the library, which lack the function or have another hook for it.
+    """
+    def declare(function: _Function) -> _Function:
+        declared.append(_Hook(function, module, attribute, name or f"{module}.{attribute}", min_size, size, private, name_of,
+                              (since, before)))
+        return function
+
+    return declare
 
 
-class Library:
-    """The hooks for one package, which has been imported. Its submodules need not be."""
-
-    def __init__(self, package: str) -> None:
-        self._package = package
-        self._hooks: list[_Hook] = []
-
-    def hook(self, module: str, attribute: str, *, min_size: int, name: str | None = None, size: Callable[[Any], int] = size_of,
-             private: Private | None = None, name_of: Callable[..., str | None] | None = None, since: Version = (),
-             before: Version | None = None) -> Callable[[_Function], _Function]:
-        """Return a decorator that declares a hook for `attribute` of `module`, such as "Series.median" of "pandas".
-
-        min_size: calls go straight to the original if size(first argument) is less.
-        name: what the report calls the function; by default, its full name.
-        private: required for a function that is not public.
-        name_of: for a function with several purposes, gets the arguments, and returns the name to count under, or None to ignore the call.
-        since, before: the hook does not exist for other versions of the library, which lack the function or have another hook for it.
-        """
-        if module.partition(".")[0] != self._package:
-            raise ValueError(f"module: {module} is not part of {self._package}")
-
-        def declare(function: _Function) -> _Function:
-            self._hooks.append(_Hook(function, module, attribute, name or f"{module}.{attribute}", min_size, size, private, name_of,
-                                     (since, before)))
-            return function
-
-        return declare
-
-    def install(self) -> Callable[[], None]:
-        """Install the hooks, and return the function that removes them."""
-        undo = contextlib.ExitStack()
-        for hook in self._hooks:
-            hook.install(undo)
-        return undo.close
-
-
-def install_all(*parts: Library) -> Callable[[], None]:
-    """Install the hooks of a library that has several files, and return the function that removes them."""
+def install_hooks(library: str) -> Callable[[], None]:
+    """Install each hook of an imported package as soon as its module is loaded, and return the function that removes them."""
     undo = contextlib.ExitStack()
-    for part in parts:
-        undo.callback(part.install())
+    for each in declared:
+        if each._library == library:
+            undo.callback(AfterImport(each._module, functools.partial(each._replace, undo)).cancel)
     return undo.close

@@ -2,6 +2,7 @@
 """Hooks for numbagg's medians and quantiles, which xarray prefers to NumPy's. They take small arrays too, and so save the compilation."""
 from __future__ import annotations
 
+import functools
 from typing import Any
 
 import numpy as np
@@ -12,10 +13,9 @@ from .._select.numpy_functions import plain_axis
 from .._select.quantile_rules import Arithmetic, Rule, quantiles_by
 from .._select.rows import axes_of
 from . import layout
-from .hooks import Library
+from .hooks import hook, install_hooks
 
-library = Library("numbagg")
-install = library.install
+install = functools.partial(install_hooks, "numbagg")
 
 _RULE = Rule(Arithmetic.FROM_LOWER, "linear", omits_nan=True)
 
@@ -37,13 +37,13 @@ def _in_original_order(result: NDArray, x: NDArray, axis: Any, has_quantile_axis
     return layout.like_original(result, _model, x, axis=tuple(axis) if type(axis) is list else axis, has_quantile_axis=has_quantile_axis)
 
 
-@library.hook("numbagg", "nanmedian", min_size=1)
+@hook("numbagg", "nanmedian", min_size=1)
 def _nanmedian(a: Any, *, axis: Any = None) -> Any:
     x, axes = _values_and_axes(a, axis)
     return _in_original_order(quantiles_by(_RULE, x, [0.5], axes)[0, ...], x, axis, False)
 
 
-@library.hook("numbagg", "nanquantile", min_size=1)
+@hook("numbagg", "nanquantile", min_size=1)
 def _nanquantile(a: Any, quantiles: Any, axis: Any = None) -> Any:
     points = np.asarray(quantiles)
     require(points.dtype.kind in "fiu" and points.ndim <= 1 and 0 <= points.min() <= points.max() <= 1, "this quantiles= is not supported")

@@ -15,12 +15,11 @@ from .._select import numpy_top_k
 from .._select.accepted_arrays import NUMBERS_AND_FLOAT16, PLAIN_TYPES, keeping_subclass, wrappers
 from .._select.presorted import PRESORTED, looks_presorted
 from . import layout
-from .hooks import Library, require_gain
+from .hooks import hook, install_hooks, require_gain
 
 _MIN_SORTED = 4096
 
-library = Library("numpy")
-install = library.install
+install = functools.partial(install_hooks, "numpy")
 
 
 @functools.cache
@@ -35,12 +34,12 @@ def _name_if_masked(a: Any = None, *args: Any, **kwargs: Any) -> str | None:
     return "numpy.ma.median" if hasattr(a, "mask") else None  # otherwise it calls numpy.median
 
 
-@library.hook("numpy.ma", "median", min_size=1, name_of=_name_if_masked)
+@hook("numpy.ma", "median", min_size=1, name_of=_name_if_masked)
 def _masked_median(a: Any, *args: Any, **kwargs: Any) -> Any:
     return _functions().masked_median(a, *args, **kwargs)
 
 
-@library.hook("numpy", "argsort", min_size=_MIN_SORTED)
+@hook("numpy", "argsort", min_size=_MIN_SORTED)
 def _argsort(a: Any, axis: Any = -1, kind: Any = None, order: Any = None, **options: Any) -> Any:
     """A stable order is unique. That of an unstable sort is not, so it stays with NumPy."""
     require(type(a) in (*PLAIN_TYPES, list, tuple), f"the input's type is {type(a).__name__}")  # others have their own method
@@ -72,7 +71,7 @@ def _top_k(a: Any, k: Any, /, *, axis: Any = -1, mode: Any = "largest", sorted: 
 
 
 if hasattr(np, "top_k"):
-    library.hook("numpy", "top_k", min_size=0)(_top_k)
+    hook("numpy", "top_k", min_size=0)(_top_k)
 
 
 def _reduce(kind: str, name: str, a: Any, /, *args: Any, **kwargs: Any) -> Any:
@@ -86,4 +85,4 @@ def _reduce(kind: str, name: str, a: Any, /, *args: Any, **kwargs: Any) -> Any:
 
 
 for _name in originals_of(np):
-    library.hook("numpy", _name, min_size=0)(functools.partial(_reduce, "median" if _name.endswith("median") else "quantile", _name))
+    hook("numpy", _name, min_size=0)(functools.partial(_reduce, "median" if _name.endswith("median") else "quantile", _name))

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._core.declined import bypass, require
+from .._core.declined import require
 from .._select.accepted_arrays import NUMBERS, NDArray, keeping_subclass
 from .trials import Private, version_of
 
@@ -35,8 +35,7 @@ def require_plain(table: Any) -> None:
     """Decline a subclass of Series or DataFrame, and every table if infinities count as missing."""
     pandas = sys.modules["pandas"]
     require(type(table) is pandas.Series or type(table) is pandas.DataFrame, "the input is a subclass")
-    # Reading the option would warn or fail. A declined trial call would keep the hook off after the program has reset it.
-    require(not pandas.isna(np.inf) or bypass.depth, "the option use_inf_as_na is set")
+    require(not pandas.isna(np.inf), "the option use_inf_as_na is set")  # reading the option would warn or fail
 
 
 # ---- Columns ----

@@ -18,7 +18,7 @@ from .._select.accepted_arrays import NDArray
 from .._select.presorted import PRESORTED, looks_presorted
 from .._select.quantile_rules import middle_quantiles
 from . import pandas_samples as samples
-from .hooks import Library, require_gain
+from .hooks import hook, require_gain
 from .pandas_conventions import (
     Groups,
     array_like,
@@ -31,9 +31,6 @@ from .pandas_conventions import (
     rank_options,
     sizes_of,
 )
-from .trials import Costs
-
-library = Library("pandas")
 
 _MIN_QUANTILE_ROWS = 65536
 _FEW_ROWS = "there are few rows for each group"
@@ -63,9 +60,8 @@ def _middle_two(values: NDArray, labels: NDArray, total: int, nan: Any) -> NDArr
 
 
 # The first argument is not the input, so these hooks check the size themselves.
-@library.hook(_KERNELS, "group_median_float64", name="pandas.GroupBy.median", min_size=0, private=private(
-    "out, counts, values, labels, min_count=-1, mask=None, result_mask=None, is_datetimelike=False, skipna=True", samples.group_medians,
-    samples.all_group_medians, Costs(5, 20)))
+@hook(_KERNELS, "group_median_float64", name="pandas.GroupBy.median", min_size=0, private=private(
+    "out, counts, values, labels, min_count=-1, mask=None, result_mask=None, is_datetimelike=False, skipna=True", samples.group_medians))
 def _group_median(out: NDArray, counts: NDArray, values: NDArray, labels: NDArray, min_count: int = -1, mask: Any = None,
                   result_mask: Any = None, is_datetimelike: bool = False, skipna: bool = True) -> None:
     require_gain(values.size >= 131072, TOO_SMALL)
@@ -80,9 +76,9 @@ def _group_median(out: NDArray, counts: NDArray, values: NDArray, labels: NDArra
     counts[...] = sizes_of(labels, len(counts))
 
 
-@library.hook(_KERNELS, "group_rank", name="pandas.GroupBy.rank", min_size=0, private=private(
+@hook(_KERNELS, "group_rank", name="pandas.GroupBy.rank", min_size=0, private=private(
     "out, values, labels, ngroups, is_datetimelike, ties_method='average', ascending=True, pct=False, na_option='keep', mask=None",
-    samples.group_ranks, samples.all_group_ranks, Costs(100, 300)))
+    samples.group_ranks))
 def _group_rank(out: NDArray, values: NDArray, labels: NDArray, ngroups: int, is_datetimelike: bool, ties_method: str = "average",
                 ascending: bool = True, pct: bool = False, na_option: str = "keep", mask: Any = None) -> None:
     require_gain(len(values) >= 2048, TOO_SMALL)
@@ -129,9 +125,8 @@ def _rows(groupby: Any) -> int:
     return len(groupby.obj)
 
 
-@library.hook("pandas.core.groupby.groupby", "GroupBy.quantile", name="pandas.GroupBy.quantile", min_size=_MIN_QUANTILE_ROWS, size=_rows,
-              private=private("self, q=0.5, interpolation='linear', numeric_only=False", samples.group_quantiles,
-                              samples.all_group_quantiles, Costs(800, 45)))
+@hook("pandas.core.groupby.groupby", "GroupBy.quantile", name="pandas.GroupBy.quantile", min_size=_MIN_QUANTILE_ROWS, size=_rows,
+      private=private("self, q=0.5, interpolation='linear', numeric_only=False", samples.group_quantiles))
 def _group_quantile(self: Any, q: Any = 0.5, interpolation: Any = "linear", numeric_only: Any = False) -> Any:
     is_known = interpolation in ("linear", "lower", "higher", "midpoint") or (interpolation == "nearest" and not is_before(3, 0))
     require(is_known, "this interpolation= is not supported")  # earlier versions do not round halves to even

@@ -18,11 +18,8 @@ from .._inputs.columns import Column
 from .._select.accepted_arrays import NDArray
 from .._select.group_operations import Groups as EngineGroups, Rank
 from . import pandas_samples as samples
-from .hooks import Library
+from .hooks import hook
 from .pandas_conventions import Groups, groups_of, is_before, nullable_topk, numbers_of, private, require_plain, sizes_of
-from .trials import Costs
-
-library = Library("pandas")
 
 _MAX_PADDING = 16  # the engine's result has n places for each group: at most this many for each row
 _UNSTABLE = "pandas before 3.0 orders these rows differently"
@@ -109,20 +106,15 @@ def _of_groups(is_largest: bool, self: Any, n: Any = 5, keep: Any = "first") -> 
     return result
 
 
-def _rows(frame: Any, *options: Any) -> int:
-    return len(frame)  # only one column is ranked
-
-
 def _declare(method: str) -> None:
     """The methods are public, but the order of their rows and the type of their index have changed between versions."""
-    for module, owner, name, hook, parameters, inputs, costs in (
-            ("pandas", "Series", "Series", _of_series, "n=5", samples.largest_of_series, Costs(300, 30)),
-            ("pandas", "DataFrame", "DataFrame", _of_frame, "n, columns", samples.largest_of_frames, Costs(700, 30, _rows)),
-            ("pandas.core.groupby.generic", "SeriesGroupBy", "GroupBy", _of_groups, "n=5", samples.largest_of_groups,
-             Costs(700, 400))):
-        conditions = private(f"self, {parameters}, keep='first'", functools.partial(inputs, False), functools.partial(inputs, True), costs)
-        library.hook(module, f"{owner}.{method}", name=f"pandas.{name}.{method}", min_size=0,
-                     private=conditions)(functools.partial(hook, method == "nlargest"))
+    for module, owner, name, function, parameters, inputs in (
+            ("pandas", "Series", "Series", _of_series, "n=5", samples.largest_of_series),
+            ("pandas", "DataFrame", "DataFrame", _of_frame, "n, columns", samples.largest_of_frames),
+            ("pandas.core.groupby.generic", "SeriesGroupBy", "GroupBy", _of_groups, "n=5", samples.largest_of_groups)):
+        conditions = private(f"self, {parameters}, keep='first'", inputs)
+        hook(module, f"{owner}.{method}", name=f"pandas.{name}.{method}", min_size=0,
+             private=conditions)(functools.partial(function, method == "nlargest"))
 
 
 _declare("nlargest")

@@ -14,12 +14,9 @@ from .._core.declined import TOO_SMALL, bypass, require
 from .._select.accepted_arrays import NDArray, keeping_subclass
 from .._select.quantile_rules import middle_quantiles
 from .._select.rankdata import rankdata
-from . import pandas_groups, pandas_largest, pandas_samples as samples, pandas_windows
-from .hooks import Library, install_all, require_finite_sums, require_gain
+from . import pandas_groups, pandas_largest, pandas_samples as samples, pandas_windows  # noqa: F401 - they declare their hooks
+from .hooks import hook, install_hooks, require_finite_sums, require_gain
 from .pandas_conventions import array_like, is_before, nullable_quantiles, numbers_of, private, rank_options, require_plain
-from .trials import Costs
-
-library = Library("pandas")
 
 _MIN_NULLABLE_ROWS = 32768  # their median needs a Series of the middle two
 _SAFE_TO_DOUBLE = 2**14  # in every floating-point dtype
@@ -39,7 +36,7 @@ def _scalar_option() -> Callable[[], object]:
     return functools.partial(pandas.get_option, "future.python_scalars")
 
 
-@library.hook("pandas", "Series.median", min_size=10000, size=len)
+@hook("pandas", "Series.median", min_size=10000, size=len)
 def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
     require_plain(self)
     require(type(skipna) is bool and axis == 0, "this skipna= or axis= is not supported")
@@ -66,8 +63,8 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
 _RANK_OPTIONS = "axis=0, method='average', na_option='keep', ascending=True, pct=False"
 
 
-@library.hook("pandas.core.algorithms", "rank", name="pandas.rank", min_size=512,
-              private=private(f"values, {_RANK_OPTIONS}, mask=None", samples.ranks, samples.all_ranks, Costs(80, 150)))
+@hook("pandas.core.algorithms", "rank", name="pandas.rank", min_size=512,
+      private=private(f"values, {_RANK_OPTIONS}, mask=None", samples.ranks))
 def _rank(values: Any, axis: int = 0, method: str = "average", na_option: str = "keep", ascending: bool = True, pct: bool = False,
           mask: Any = None) -> NDArray:
     """Series.rank and DataFrame.rank call this."""
@@ -86,9 +83,8 @@ def _nullable_ranks(array: Any, float_dtype: Any, integer_dtype: Any, *, axis: i
 
 
 def _nullable_rank_hook(module: str, owner: str, storage: str, since: tuple[int, int]) -> Callable[[Callable[..., Any]], object]:
-    quick, full = (functools.partial(samples.nullable_ranks, storage, is_full) for is_full in (False, True))
-    return library.hook(f"pandas.core.arrays.{module}", f"{owner}._rank", name="pandas.rank", min_size=512, size=len, since=since,
-                        private=private(f"self, *, {_RANK_OPTIONS}", quick, full, Costs(50, 160)))
+    return hook(f"pandas.core.arrays.{module}", f"{owner}._rank", name="pandas.rank", min_size=512, size=len, since=since,
+                private=private(f"self, *, {_RANK_OPTIONS}", functools.partial(samples.nullable_ranks, storage)))
 
 
 @_nullable_rank_hook("masked", "BaseMaskedArray", "masked", (3, 0))  # earlier versions call the function above
@@ -103,8 +99,8 @@ def _arrow_rank(self: Any, **options: Any) -> Any:
     return _nullable_ranks(self, dtype(arrow.float64()), dtype(arrow.uint64()), **options)
 
 
-@library.hook("pandas._libs.algos", "nancorr_spearman", name="pandas.DataFrame.corr", min_size=2048,
-              private=private("mat, minp=1", samples.correlations, samples.all_correlations, Costs(40, 150)))
+@hook("pandas._libs.algos", "nancorr_spearman", name="pandas.DataFrame.corr", min_size=2048,
+      private=private("mat, minp=1", samples.correlations))
 def _spearman(mat: NDArray, minp: int = 1) -> NDArray:
     """Centered ranks are multiples of 1/2. So up to 300,000 rows, their products add up exactly, in any order."""
     require(mat.dtype == np.float64 and len(mat) >= minp, "there are fewer rows than min_periods")
@@ -120,4 +116,4 @@ def _spearman(mat: NDArray, minp: int = 1) -> NDArray:
 def install() -> Callable[[], None]:
     """Install the hooks, and return the function that removes them."""
     pandas_groups.forget_kernels()
-    return install_all(library, pandas_groups.library, pandas_largest.library, pandas_windows.library)
+    return install_hooks("pandas")

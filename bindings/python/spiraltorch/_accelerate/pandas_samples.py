@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The arguments of the trial calls of pandas' hooks. See trials.py.
-
-The quick ones must work in every known version. The full ones, whose names start with "all" or which get `is_full`, only in the newest.
-"""
+"""The arguments of the trial calls of pandas' hooks. They need to work only from the newest known version on. See trials.py."""
 from __future__ import annotations
 
 import functools
@@ -20,12 +17,6 @@ _BOOLEANS = True, False
 _INTERPOLATIONS = "linear", "lower", "higher", "nearest", "midpoint"
 # method, na_option, ascending and pct
 _RANK_OPTIONS = ("average", "min", "max", "dense", "first"), ("keep", "top", "bottom"), _BOOLEANS, _BOOLEANS
-_FEW_RANK_OPTIONS = (("average", "keep", True, True), ("first", "top", False, False), ("dense", "bottom", True, True),
-                     ("max", "bottom", False, True))
-
-_VALUES = np.array([[3, np.nan, -np.inf, 3, 1, 8, np.inf, np.nan, 0.5], [2, 7, 1, 8, 2, 8, 1, 8, 2]]).T
-_LABELS = np.array([0, 2, 0, 0, -1, 0, 3, 3, 3], np.intp)
-_SERIES = np.array([3, 1, np.nan, 4, 1, 5, 5, np.nan, 2, 6, 5, 3.5])
 
 # Group 1 has no rows, group 5 has one, and group 6 has two, which are masked. Some rows have no group.
 _GROUP_COUNT = 7
@@ -70,41 +61,24 @@ def _groups(ndim: int = 1) -> Iterator[Any]:
     arrays = itertools.chain([first] * len(groupings), _arrays())
     for array, index, grouping in zip(arrays, itertools.cycle(_indexes()), itertools.cycle(groupings), strict=False):
         table = pandas.Series(array, index, name="x") if ndim == 1 else pandas.DataFrame({"x": array, "y": first}, index)
-        yield table.groupby(**grouping)
-
-
-def _few_groups() -> Any:
-    series = sys.modules["pandas"].Series(_SERIES, name="x").set_flags(allows_duplicate_labels=False)
-    series.attrs["unit"] = "ms"
-    return series.groupby(np.array([7, 2, 7, 7, 2, 2, 7, 2, 7, 2, 2, 7]))
+        table.attrs["unit"] = "ms"
+        yield table.set_flags(allows_duplicate_labels=not isinstance(index, pandas.RangeIndex)).groupby(**grouping)
 
 
 # ---- Ranks and correlations ----
 
 
 def ranks() -> Samples:
-    values = np.array([[3, np.nan, -np.inf, 3, 1], [np.inf, np.nan, 0, 5, np.nan]])
-    return ((each, axis, *options) for options in _FEW_RANK_OPTIONS for each, axis in ((values.ravel(), 0), (values, 1)))
-
-
-def all_ranks() -> Samples:
     for values, *options in crossed(columns(), *_RANK_OPTIONS, in_full=4):
         yield from ((each, axis, *options) for each, axis in ((values, 0), (values.reshape(8, -1), 0), (values.reshape(8, -1), 1)))
 
 
-def nullable_ranks(storage: str, is_full: bool) -> Samples:
-    if is_full:
-        cases = crossed(_nullable(storage), *_RANK_OPTIONS)
-    else:
-        cases = ((next(_nullable(storage)), *options) for options in _FEW_RANK_OPTIONS)
+def nullable_ranks(storage: str) -> Samples:
+    cases = crossed(_nullable(storage), *_RANK_OPTIONS)
     return ((array, dict(zip(("method", "na_option", "ascending", "pct"), options, strict=True))) for array, *options in cases)
 
 
 def correlations() -> Samples:
-    yield (np.array([[3, 1, 4, 1, 5, 9, 2], [2, 7, 1, 8, 2, 8, 1], [5] * 7, [-3, -1, -4, -1, -5, -9, -2]], "f8").T,)
-
-
-def all_correlations() -> Samples:
     tables = [values.reshape(rows, -1).astype("f8") for values in columns() for rows in (2, 12)]
     return itertools.product([*tables, *map(np.asfortranarray, tables)], (0, 1, 12))
 
@@ -121,10 +95,6 @@ def _kernel_inputs(dtypes: tuple[str, ...]) -> Iterator[tuple[NDArray, NDArray |
 
 
 def group_medians() -> Samples:
-    yield np.full((4, 2), np.nan), np.zeros(4, np.int64), np.clip(_VALUES, -9, 9), _LABELS
-
-
-def all_group_medians() -> Samples:
     for (values, mask), skipna in itertools.product(_kernel_inputs(("f8",)), _BOOLEANS):
         shape = _GROUP_COUNT, values.shape[1]
         result_mask = None if mask is None else np.zeros(shape, bool)
@@ -132,20 +102,11 @@ def all_group_medians() -> Samples:
 
 
 def group_ranks() -> Samples:
-    return ((np.full(_VALUES.shape, np.nan), _VALUES, _LABELS, 4, False, method, ascending, pct, na_option)
-            for method, na_option, ascending, pct in _FEW_RANK_OPTIONS)
-
-
-def all_group_ranks() -> Samples:
     return ((np.full(values.shape, np.nan), values, _ALL_LABELS, _GROUP_COUNT, False, method, ascending, pct, na_option, mask)
             for (values, mask), method, na_option, ascending, pct in crossed(_kernel_inputs(DTYPES), *_RANK_OPTIONS, in_full=6))
 
 
 def group_quantiles() -> Samples:
-    yield _few_groups(), [0.25, 0.5]
-
-
-def all_group_quantiles() -> Samples:
     points = 0.5, [0, 0.125, 0.25, 0.75, 1]
     yield from crossed(_groups(), points, _INTERPOLATIONS)
     yield from crossed(itertools.islice(_groups(2), 0, None, 9), points, ("linear", "higher"), _BOOLEANS, in_full=1)
@@ -163,18 +124,16 @@ def _labeled() -> Iterator[Any]:
     return map(sys.modules["pandas"].Series, itertools.chain(_arrays(), times), itertools.cycle(_indexes()))
 
 
-def largest_of_series(is_full: bool) -> Samples:
-    return crossed(_labeled(), _COUNTS[1:]) if is_full else iter([(sys.modules["pandas"].Series(_SERIES, name="x"), 3)])
+def largest_of_series() -> Samples:
+    return crossed(_labeled(), _COUNTS[1:])
 
 
-def largest_of_frames(is_full: bool) -> Samples:
-    for position, (series, n) in enumerate(largest_of_series(is_full)):
+def largest_of_frames() -> Samples:
+    for position, (series, n) in enumerate(largest_of_series()):
         yield series.to_frame("x").assign(text="a"), n, ["x"] if position % 2 else "x"
 
 
-def largest_of_groups(is_full: bool) -> Samples:
-    if not is_full:
-        return iter([(_few_groups(), 2)])
+def largest_of_groups() -> Samples:
     timed = (series.groupby(_ALL_LABELS) for series in _labeled() if series.dtype.kind in "mM")
     return zip(itertools.chain(_groups(), timed), itertools.cycle(_COUNTS), strict=False)
 
@@ -184,8 +143,7 @@ def largest_of_groups(is_full: bool) -> Samples:
 _ROLLING_OPTIONS: dict[str, list[tuple[Any, ...]]] = {
     "median": [()],
     "quantile": [(q, name) for q in (0.25, 0.5, 0.875) for name in _INTERPOLATIONS],
-    "rank": [(False, "average", True), (True, "min", False), (False, "max", True),
-             *itertools.product(_BOOLEANS, ("average", "min", "max"), _BOOLEANS)],
+    "rank": list(itertools.product(_BOOLEANS, ("average", "min", "max"), _BOOLEANS)),
 }
 
 
@@ -195,11 +153,7 @@ def _windows() -> list[dict[str, Any]]:
             *({"window": 5, "closed": closed, "min_periods": 0} for closed in ("left", "both", "neither"))]
 
 
-def rolled_columns(method: str, is_full: bool) -> Samples:
-    if not is_full:
-        end = np.arange(1, len(_SERIES) + 1, dtype=np.int64)
-        return ((_SERIES, np.maximum(end - size, 0), end, minp, *options) for size, minp in ((1, 0), (4, 3), (20, 1))
-                for options in _ROLLING_OPTIONS[method][:5])
+def rolled_columns(method: str) -> Samples:
     rows = np.arange(ROWS, dtype=np.int64)
     reaches = (0, 1), (5, 1), (3, 0), (2, 3), (ROWS, 1)
     bounds = [(np.clip(rows - behind, 0, ROWS), np.clip(rows + ahead, 0, ROWS)) for behind, ahead in reaches]
@@ -209,13 +163,10 @@ def rolled_columns(method: str, is_full: bool) -> Samples:
             for values, (start, end), minp, options in itertools.product(finite, bounds, (0, 1, 3), _ROLLING_OPTIONS[method]))
 
 
-def rolled_frames(method: str, is_full: bool) -> Samples:
+def rolled_frames(method: str) -> Samples:
     pandas, options = sys.modules["pandas"], _ROLLING_OPTIONS[method]
     if method == "rank":
         options = [(name, ascending, pct) for pct, name, ascending in options]
-    if not is_full:
-        yield pandas.DataFrame(np.append(_SERIES, (np.inf, 0)).reshape(7, 2)).rolling(3, min_periods=2), *options[1 % len(options)]
-        return
     table = pandas.DataFrame(dict(enumerate([*columns(), _MASK])), _indexes()[2])
     windows = [table.rolling(**each) for each in _windows()]
     windows += [table.expanding(), table.rolling(3, step=2), table.reset_index().rolling("4s", on="index")]
@@ -224,10 +175,6 @@ def rolled_frames(method: str, is_full: bool) -> Samples:
 
 
 def rolled_groups() -> Samples:
-    yield _few_groups().rolling(3, min_periods=2), sys.modules["pandas._libs.window.aggregations"].roll_median_c, "median"
-
-
-def all_rolled_groups() -> Samples:
     pandas, kernels = sys.modules["pandas"], sys.modules["pandas._libs.window.aggregations"]
     statistics = itertools.cycle([
         (kernels.roll_median_c, "median"), (functools.partial(kernels.roll_quantile, quantile=0.25, interpolation="higher"), "quantile"),

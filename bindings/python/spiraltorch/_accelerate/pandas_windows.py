@@ -18,11 +18,8 @@ from .. import _engine
 from .._core.declined import TOO_SMALL, require
 from .._select.accepted_arrays import NUMBERS, NDArray
 from . import pandas_samples as samples
-from .hooks import Library, require_gain
+from .hooks import hook, require_gain
 from .pandas_conventions import is_before, private, require_plain
-from .trials import Costs
-
-library = Library("pandas")
 
 _MIN_ROLLED = 2000
 _WINDOWS = "pandas.core.window.rolling"
@@ -95,12 +92,11 @@ def _declare(method: str, kernel: str, for_column: Callable[..., NDArray], colum
         is_ungrouped = type(self).__name__ in ("Rolling", "Expanding")
         return name if is_ungrouped and self.method == "single" and not vars(self).get("axis") and self._selected_obj.ndim == 2 else None
 
-    columns, frames = ([functools.partial(each, method, is_full) for is_full in (False, True)]
-                       for each in (samples.rolled_columns, samples.rolled_frames))
-    library.hook(_KERNELS, kernel, name=name, min_size=_MIN_ROLLED,
-                 private=private(f"values, start, end, minp{column_parameters}", columns[0], columns[1], Costs(80, 250)))(for_column)
-    library.hook(_WINDOWS, f"RollingAndExpandingMixin.{method}", name=name, min_size=0, name_of=name_if_frame,
-                 private=private(f"self, {frame_parameters}", frames[0], frames[1], Costs(35, 250)))(for_frame)
+    columns, frames = functools.partial(samples.rolled_columns, method), functools.partial(samples.rolled_frames, method)
+    hook(_KERNELS, kernel, name=name, min_size=_MIN_ROLLED,
+         private=private(f"values, start, end, minp{column_parameters}", columns))(for_column)
+    hook(_WINDOWS, f"RollingAndExpandingMixin.{method}", name=name, min_size=0, name_of=name_if_frame,
+         private=private(f"self, {frame_parameters}", frames))(for_frame)
 
 
 _declare("median", "roll_median_c", _roll_median, "", _frame_median, "numeric_only=False, engine=None, engine_kwargs=None")
@@ -169,8 +165,7 @@ def _name_if_selection(self: Any, func: Any, name: str, *args: Any, **kwargs: An
 
 
 _group_hook = functools.partial(
-    library.hook, _WINDOWS, name="pandas.GroupBy.rolling", min_size=0, name_of=_name_if_selection,
-    private=private("self, func, name, numeric_only=False, numba_args=(), **kwargs", samples.rolled_groups, samples.all_rolled_groups,
-                    Costs(200, 400)))
+    hook, _WINDOWS, name="pandas.GroupBy.rolling", min_size=0, name_of=_name_if_selection,
+    private=private("self, func, name, numeric_only=False, numba_args=(), **kwargs", samples.rolled_groups))
 _group_hook("BaseWindowGroupby._apply", since=(2, 0), before=(3, 1))(_roll_groups)
 _group_hook("BaseWindowGroupBy._apply", since=(3, 1))(_roll_groups)

@@ -15,10 +15,8 @@ from .._select.filter_windows import Window, constant_of, window_of
 from .._select.numpy_functions import visible_repeats
 from .._select.quantile_rules import ORIGINALS
 from . import nan_warnings
-from .hooks import Library, require_gain
+from .hooks import hook, require_gain
 from .scipy_inputs import array_of
-
-library = Library("scipy")
 
 _MIN_FILTERED = 1000
 
@@ -58,7 +56,7 @@ def _filtered(x: NDArray, rank: int, window: Window, cval: object, output: NDArr
     return _written(window.apply(x, (rank + 0.5) / window.elements, constant, "error"), output)
 
 
-@library.hook("scipy.ndimage", "rank_filter", min_size=_MIN_FILTERED)
+@hook("scipy.ndimage", "rank_filter", min_size=_MIN_FILTERED)
 def _rank_filter(input: Any, rank: int, size: object = None, footprint: object = None, output: NDArray | None = None,
                  mode: object = "reflect", cval: object = 0.0, origin: object = 0, *, axes: object = None) -> NDArray:
     x, rank = array_of(input), operator.index(rank)
@@ -66,7 +64,7 @@ def _rank_filter(input: Any, rank: int, size: object = None, footprint: object =
     return _filtered(x, rank + window.elements * (rank < 0), window, cval, output)
 
 
-@library.hook("scipy.ndimage", "percentile_filter", min_size=_MIN_FILTERED)
+@hook("scipy.ndimage", "percentile_filter", min_size=_MIN_FILTERED)
 def _percentile_filter(input: Any, percentile: float, size: object = None, footprint: object = None, output: NDArray | None = None,
                        mode: object = "reflect", cval: object = 0.0, origin: object = 0, *, axes: object = None) -> NDArray:
     require(isinstance(percentile, (int, float)) and abs(percentile) <= 100, "this percentile= is not supported")
@@ -76,7 +74,7 @@ def _percentile_filter(input: Any, percentile: float, size: object = None, footp
     return _filtered(x, min(rank, window.elements - 1), window, cval, output)
 
 
-@library.hook("scipy.ndimage", "median_filter", min_size=_MIN_FILTERED)
+@hook("scipy.ndimage", "median_filter", min_size=_MIN_FILTERED)
 def _median_filter(input: Any, size: object = None, footprint: object = None, output: NDArray | None = None, mode: object = "reflect",
                    cval: object = 0.0, origin: object = 0, *, axes: object = None) -> NDArray:
     return _percentile_filter(input, 50, size, footprint, output, mode, cval, origin, axes=axes)
@@ -93,7 +91,7 @@ def _numpy_medians(values: NDArray, window: Window, constant: NDArray, nan: str)
     return result
 
 
-@library.hook("scipy.ndimage", "generic_filter", min_size=64)
+@hook("scipy.ndimage", "generic_filter", min_size=64)
 def _generic_filter(input: Any, function: Any, size: object = None, footprint: object = None, output: NDArray | None = None,
                     mode: object = "reflect", cval: object = 0.0, origin: object = 0, extra_arguments: Any = (), extra_keywords: Any = None,
                     *, axes: object = None) -> NDArray:
@@ -126,12 +124,12 @@ def _zero_padded_medians(name: str, x: NDArray, kernel_size: object) -> NDArray:
     return _filtered(x, window.elements // 2, window, 0, None).astype(dtype, copy=False)
 
 
-@library.hook("scipy.signal", "medfilt", min_size=_MIN_FILTERED)
+@hook("scipy.signal", "medfilt", min_size=_MIN_FILTERED)
 def _medfilt(volume: Any, kernel_size: object = None) -> NDArray:
     return _zero_padded_medians("medfilt", array_of(volume), kernel_size)
 
 
-@library.hook("scipy.signal", "medfilt2d", min_size=_MIN_FILTERED)
+@hook("scipy.signal", "medfilt2d", min_size=_MIN_FILTERED)
 def _medfilt2d(input: Any, kernel_size: object = 3) -> NDArray:
     x = array_of(input)
     require(x.ndim == 2, "the input does not have two axes")

@@ -13,10 +13,8 @@ from .._inputs.base import native
 from .._select.accepted_arrays import NDArray, dropping_subclass
 from .._select.presorted import PRESORTED, looks_presorted
 from .._select.quantile_rules import ORIGINALS, middle_quantiles
-from .hooks import Library, require_gain, size_of
+from .hooks import hook, require_gain, size_of
 from .scipy_inputs import array_of
-
-library = Library("scipy")
 
 _MIN_GROUPED = 4096
 
@@ -27,7 +25,7 @@ def _select(values: NDArray, q: tuple[float, ...], keys: NDArray, nan: Any) -> t
     return found.keys, found.values
 
 
-@library.hook("scipy.ndimage", "median", min_size=_MIN_GROUPED)
+@hook("scipy.ndimage", "median", min_size=_MIN_GROUPED)
 def _median_by_labels(input: Any, labels: Any = None, index: Any = None) -> Any:
     """Reduce each label to its extremes and its middle two. SciPy gets the same results from those, even for labels that are absent."""
     require(labels is not None and index is not None and not np.isscalar(index), "one median is asked for, which SciPy leaves to NumPy")
@@ -70,12 +68,12 @@ def _binned(name: str, samples: tuple[Any, ...], values: Any, statistic: Any, ar
     return counted._replace(statistic=medians[(slice(None), *[slice(1, -1)] * len(inner))].reshape(counted.statistic.shape))
 
 
-@library.hook("scipy.stats", "binned_statistic", min_size=_MIN_GROUPED)
+@hook("scipy.stats", "binned_statistic", min_size=_MIN_GROUPED)
 def _binned_statistic(x: Any, values: Any, statistic: Any = "mean", *args: Any, **kwargs: Any) -> Any:
     return _binned("binned_statistic", (x,), values, statistic, args, kwargs)
 
 
-@library.hook("scipy.stats", "binned_statistic_2d", min_size=_MIN_GROUPED)
+@hook("scipy.stats", "binned_statistic_2d", min_size=_MIN_GROUPED)
 def _binned_statistic_2d(x: Any, y: Any, values: Any, statistic: Any = "mean", *args: Any, **kwargs: Any) -> Any:
     return _binned("binned_statistic_2d", (x, y), values, statistic, args, kwargs)
 
@@ -85,6 +83,6 @@ def _sample_size(sample: Any) -> int:
     return size_of(sample) * (size_of(sample[0]) or 1) if type(sample) in (list, tuple) else size_of(sample)
 
 
-@library.hook("scipy.stats", "binned_statistic_dd", min_size=_MIN_GROUPED, size=_sample_size)
+@hook("scipy.stats", "binned_statistic_dd", min_size=_MIN_GROUPED, size=_sample_size)
 def _binned_statistic_dd(sample: Any, values: Any, statistic: Any = "mean", *args: Any, **kwargs: Any) -> Any:
     return _binned("binned_statistic_dd", (sample,), values, statistic, args, kwargs)

@@ -2,12 +2,9 @@
 """Hooks for SciPy, which has one file for each kind of function."""
 from __future__ import annotations
 
-from collections.abc import Callable
+import functools
 
-from . import scipy_filters, scipy_groups, scipy_sample_quantiles, scipy_stats
-from .hooks import install_all
+from . import scipy_filters, scipy_groups, scipy_sample_quantiles, scipy_stats  # noqa: F401 - they declare their hooks
+from .hooks import install_hooks
 
-
-def install() -> Callable[[], None]:
-    """Install the hooks, and return the function that removes them."""
-    return install_all(scipy_filters.library, scipy_groups.library, scipy_sample_quantiles.library, scipy_stats.library)
+install = functools.partial(install_hooks, "scipy")

@@ -10,12 +10,10 @@ import numpy as np
 from .._core.declined import require
 from .._select.accepted_arrays import NDArray
 from . import layout
-from .hooks import Library, require_gain
+from .hooks import hook, require_gain
 from .scipy_inputs import NAN_USES, array_of
 from .scipy_quantiles import by_weighted_mean
-from .trials import Costs, Private, Samples, columns, crossed
-
-library = Library("scipy")
+from .trials import Private, Samples, columns, crossed
 
 _MAX_QUANTILES = 256
 _METHODS = ("linear", "inverted_cdf", "averaged_inverted_cdf", "closest_observation", "interpolated_inverted_cdf", "hazen", "weibull",
@@ -40,22 +38,15 @@ def _original(x: NDArray, p_shape: tuple[int, ...], has_nan: bool, **options: An
 
 
 def _samples() -> Samples:
-    values = next(columns(["f4"])).reshape(4, -1)
-    yield values, [0.1, 0.77], {"axis": 1, "nan_policy": "omit"}
-    yield values, 0.3, {"method": "median_unbiased"}
-
-
-def _all_samples() -> Samples:
     shapes = [(0.3, 0, None), (np.array([[0.0], [0.25], [0.77], [1.0]]), 0, None), (np.array([0.5, 0.01], "f4"), -1, True),
-              (0.5, None, True)]
+              (0.5, None, True), ([0.1, 0.77], 1, None)]
     for x, method, (p, axis, keepdims), policy in crossed(columns(), _METHODS, shapes, ("omit", "propagate"), in_full=1):
         yield x.reshape(8, -1), p, {"method": method, "axis": axis, "nan_policy": policy, "keepdims": keepdims}
 
 
 # The function is public, but its rounding has changed between versions.
-@library.hook("scipy.stats", "quantile", min_size=1, since=(1, 17), private=Private(
-    (1, 17), (1, 18), "x, p, *, method='linear', axis=0, nan_policy='propagate', keepdims=None, weights=None", _samples, _all_samples,
-    Costs(200, 8)))
+@hook("scipy.stats", "quantile", min_size=1, since=(1, 17), private=Private(
+    (1, 17), (1, 18), "x, p, *, method='linear', axis=0, nan_policy='propagate', keepdims=None, weights=None", _samples))
 def _quantile(x: Any, p: Any, *, method: Any = "linear", axis: Any = 0, nan_policy: Any = "propagate", keepdims: Any = None) -> Any:
     require(method in _METHODS and nan_policy in NAN_USES, "this method= or nan_policy= is not supported")
     require(axis is None or type(axis) is int, "this axis= is not supported")

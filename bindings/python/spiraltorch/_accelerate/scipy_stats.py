@@ -18,12 +18,10 @@ from .._select.robust import NORMAL_MAD
 from .._select.rows import axes_of, reduced_shape
 from .._select.spreads import Statistic, of_array
 from . import layout
-from .hooks import Library, require_finite_sums
+from .hooks import hook, require_finite_sums
 from .scipy_inputs import NAN_USES, array_of
 from .scipy_quantiles import installed_formula
-from .trials import Costs, Private, Samples, columns
-
-library = Library("scipy")
+from .trials import Private, Samples, columns
 
 _HUGE_SPREAD = 1e30  # around a median whose sum overflows, floats lie further apart
 
@@ -56,7 +54,7 @@ def _scaled(spread: Any, dtype: Any, scale: Any, normal: float) -> Any:
     return (spread.astype(dtype, copy=False) / (normal if scale == "normal" else scale)).astype(dtype, copy=False)
 
 
-@library.hook("scipy.stats", "median_abs_deviation", min_size=256)
+@hook("scipy.stats", "median_abs_deviation", min_size=256)
 def _median_abs_deviation(x: Any, axis: Any = 0, center: Any = None, scale: Any = 1.0, nan_policy: Any = "propagate", **keep: Any) -> Any:
     keepdims = keep.get("keepdims", False)  # older versions reject it
     require(center is None or center == ORIGINALS["median"], "center is not numpy.median")
@@ -78,7 +76,7 @@ def _normal_iqr() -> Any:
     return scales["normal"]
 
 
-@library.hook("scipy.stats", "iqr", min_size=256)
+@hook("scipy.stats", "iqr", min_size=256)
 def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_policy: Any = "propagate", interpolation: Any = "linear",
          keepdims: Any = False) -> Any:
     x = _checked(x, axis, keepdims, scale, nan_policy)
@@ -99,7 +97,7 @@ def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_po
     return _in_original_order(result, "iqr", x, axis=axis, nan_policy=nan_policy, interpolation=interpolation, keepdims=keepdims)
 
 
-@library.hook("scipy.stats", "trim_mean", min_size=256)
+@hook("scipy.stats", "trim_mean", min_size=256)
 def _trim_mean(a: Any, proportiontocut: Any, axis: Any = 0, **options: Any) -> Any:
     """Later versions have the options nan_policy and keepdims."""
     check_options(axis, options.get("keepdims", False))
@@ -124,7 +122,7 @@ def _rank_dtype(dtype: Any, method: str, has_nan: bool, nan_policy: str) -> Any:
         return sys.modules["scipy.stats"].rankdata(sample, method, nan_policy=nan_policy).dtype
 
 
-@library.hook("scipy.stats", "rankdata", min_size=32)
+@hook("scipy.stats", "rankdata", min_size=32)
 def _rankdata(a: Any, method: Any = "average", *, axis: Any = None, nan_policy: Any = "propagate") -> Any:
     require(nan_policy in NAN_USES and (axis is None or type(axis) is int), "this axis= or nan_policy= is not supported")
     x = array_of(a)
@@ -152,12 +150,6 @@ def _ranks_and_ties(x: Any, method: Any, return_ties: bool) -> tuple[NDArray, ND
 
 
 def _rank_samples() -> Samples:
-    values = np.array([[3, 1, 3, 3, 0], [2, 2, 7, -1, 7]])
-    yield from ((each, "average", {"return_ties": has_ties}) for each in (values, values[0].astype("f4")) for has_ties in (False, True))
-    yield values / 2, "min"
-
-
-def _all_rank_samples() -> Samples:
     for column in columns():
         values = np.where(column == column, column, column.dtype.type(1))  # the hook takes no NaN
         for x in (values, values.reshape(2, 3, -1)):
@@ -167,9 +159,8 @@ def _all_rank_samples() -> Samples:
 
 # spearmanr, mannwhitneyu and other tests get their ranks here.
 _rank_hook = functools.partial(
-    library.hook, "scipy.stats._stats_py", "_rankdata", name="scipy.stats rank tests", min_size=32,
-    private=Private((1, 13), (1, 18), "x, method, return_sorted=False, return_ties=False, xp=None", _rank_samples, _all_rank_samples,
-                    Costs(50, 100)))
+    hook, "scipy.stats._stats_py", "_rankdata", name="scipy.stats rank tests", min_size=32,
+    private=Private((1, 13), (1, 18), "x, method, return_sorted=False, return_ties=False, xp=None", _rank_samples))
 
 
 @_rank_hook(since=(1, 13), before=(1, 18))

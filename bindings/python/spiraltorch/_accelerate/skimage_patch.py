@@ -16,11 +16,10 @@ import numpy as np
 from .._core.declined import require
 from .._select.accepted_arrays import NDArray
 from .._select.filter_windows import window_of
-from .hooks import Library
-from .trials import Costs, Private, Samples, scattered
+from .hooks import hook, install_hooks
+from .trials import Private, Samples, scattered
 
-library = Library("skimage")
-install = library.install
+install = functools.partial(install_hooks, "skimage")
 
 
 def _filter(image: NDArray, footprint: NDArray, mask: NDArray | None, out: NDArray, shifts: tuple[Any, ...], q: float) -> None:
@@ -35,20 +34,11 @@ def _filter(image: NDArray, footprint: NDArray, mask: NDArray | None, out: NDArr
 
 
 def _samples(ndim: int, *quantiles: float) -> Samples:
-    shape = (5, 6, 4)[:ndim]
-    image = (np.arange(np.prod(shape)) * 37 % 101).astype("u1").reshape(shape)
-    footprint = (np.arange(3 ** (ndim - 1) * 4) % 5 > 0).astype("u1").reshape((3,) * (ndim - 1) + (4,))
-    for mask, shifts in (((image > 70).astype("u1"), (0,) * ndim), (np.ones_like(image), (1, -1) if ndim == 2 else (0, 0, 0))):
-        arguments = image, footprint, mask, np.zeros((*shape, 1), "u1"), *shifts
-        yield from ([(*arguments, q, 0.0, 256) for q in quantiles] or [(*arguments, 256)])
-
-
-def _all_samples(ndim: int, *quantiles: float) -> Samples:
     """The sparse mask leaves some windows empty."""
     shape = (9, 8, 3)[:ndim]
     noise = scattered(int(np.prod(shape)), 4096).reshape(shape)
     images = (noise % 256).astype("u1"), (noise % 3 * 127).astype("u1"), noise.astype("u2"), (noise % 5).astype("u2")
-    footprints = [np.ones((size,) * ndim, "u1") for size in (1, 2, 3)] + [(scattered(5 ** ndim, 3) > 0).astype("u1").reshape((5,) * ndim)]
+    footprints = [np.ones((size,) * ndim, "u1") for size in (1, 2, 3)] + [(noise[:5, :4] % 3 > 0).astype("u1")]
     masks = None, (noise % 7 > 1).astype("u1"), (noise % 7 == 0).astype("u1")
     for image, footprint, mask in itertools.product(images, footprints, masks):
         for shifts in ((0, 0), (1, 0), (-1, 1)) if ndim == 2 and len(footprint) > 2 else ((0,) * ndim,):
@@ -57,9 +47,9 @@ def _all_samples(ndim: int, *quantiles: float) -> Samples:
 
 
 def _hook(module: str, attribute: str, name: str, last_parameters: str, *sample_options: Any) -> Callable[[Callable[..., None]], object]:
-    quick, full = (functools.partial(samples, *sample_options) for samples in (_samples, _all_samples))
-    private = Private((0, 19), (0, 26), f"image, footprint, mask, out, shift_x, shift_y, {last_parameters}", quick, full, Costs(50, 200))
-    return library.hook(f"skimage.filters.rank.{module}", attribute, name=f"skimage.filters.rank.{name}", min_size=1000, private=private)
+    samples = functools.partial(_samples, *sample_options)
+    private = Private((0, 19), (0, 26), f"image, footprint, mask, out, shift_x, shift_y, {last_parameters}", samples)
+    return hook(f"skimage.filters.rank.{module}", attribute, name=f"skimage.filters.rank.{name}", min_size=1000, private=private)
 
 
 @_hook("generic_cy", "_median", "median", "n_bins", 2)

@@ -112,8 +112,8 @@ def accelerate(*, report: bool = False, gpu: bool = False) -> Acceleration:
     exactly PyTorch's results: unless stable=True, it keeps the rows that have ties. After as_torch(), PyTorch is not patched.
 
     pandas, SciPy, scikit-image, astropy, Bottleneck and numbagg: medians, quantiles, ranks, nlargest, rolling statistics, rank filters and
-    sigma clipping. The guide lists them. A private function is accelerated only in known major versions, and if trial calls agree with
-    it. Otherwise one line on standard error says so, and the report has the reasons.
+    sigma clipping. The guide lists them. A private function is accelerated in known versions, and in a later minor version once a
+    background process has compared the two. If it stays off, one line on standard error says so, and the report has the reasons.
 
     No library is imported: each is patched when the program imports it.
 

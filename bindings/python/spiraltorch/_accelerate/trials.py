@@ -1,20 +1,18 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Decides whether a hook that relies on a library's internals may be used with the installed version.
 
-A known version needs a few trial calls, which notice a patched copy. A later minor version needs the parameters and defaults of the newest
-known one, and the full trial: every option, dtype and mask that the hook accepts, with ties, NaN, infinities and empty groups.
-That takes up to a second, so it waits until the original has taken as long, or until a single call would.
+A known version needs no trial. A later minor version needs the parameters and defaults of the newest known one, and trial calls with
+every option, dtype and mask that the hook accepts, with ties, NaN, infinities and empty groups. verdicts.py says where those run.
 """
 from __future__ import annotations
 
 import functools
 import inspect
 import itertools
+import pkgutil
 import platform
 import re
 import sys
-import threading
-import time
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
@@ -30,23 +28,6 @@ Samples = Iterator[tuple[Any, ...]]  # the positional arguments of calls; a dict
 DTYPES = ("f8", "f4", "i8", "i4", "i2", "i1", "u8", "u4", "u2", "u1")
 ROWS = 48
 
-_lock = threading.RLock()  # the filters of warnings belong to the whole process
-
-
-def largest_input(*arguments: Any) -> int:
-    """Return the number of elements of the largest array or table. Objects of groupby and rolling count as their table."""
-    sizes = (getattr(getattr(each, "__dict__", {}).get("obj", each), "size", 0) for each in arguments)
-    return max((int(size) for size in sizes if isinstance(size, (int, np.integer))), default=0)
-
-
-class Costs(NamedTuple):
-    """Rough times, which only decide when a full trial runs. They come from bench/acceleration/accelerated_libraries.py, and from timing
-    `objection_from_trial` on an AMD EPYC."""
-
-    trial_ms: float
-    element_ns: float  # in the original
-    elements: Callable[..., int] = largest_input  # gets the values of a call's arguments
-
 
 class Private(NamedTuple):
     """The conditions for replacing a function that its library may change without notice."""
@@ -54,32 +35,7 @@ class Private(NamedTuple):
     oldest: Version
     newest: Version  # inclusive
     parameters: str  # of the newest version, as parameters_of gives them
-    quick: Callable[[], Iterable[tuple[Any, ...]]]  # arguments for which the hook must return, and write, what the original does
-    full: Callable[[], Iterable[tuple[Any, ...]]]  # more of them, for later versions
-    costs: Costs
-
-
-class Deferral:
-    """Keeps a full trial waiting until it can pay. A program then spends at most about twice what the better choice would have cost."""
-
-    def __init__(self, costs: Costs) -> None:
-        self._costs = costs
-        self._seconds_left = costs.trial_ms / 1e3
-
-    def is_due(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
-        """Return whether the original would use up the trial's cost with this call."""
-        return self._costs.elements(*args, *kwargs.values()) * self._costs.element_ns / 1e9 >= self._seconds_left
-
-    def timing(self, finish: Callable[[], None] | None) -> Callable[[], None]:
-        """Return what to call after the original, which counts its time, and then calls `finish`."""
-        start = time.perf_counter()
-
-        def stop() -> None:
-            self._seconds_left -= time.perf_counter() - start
-            if finish is not None:
-                finish()
-
-        return stop
+    samples: Callable[[], Iterable[tuple[Any, ...]]]  # arguments for which the hook must return, and write, what the original does
 
 
 @functools.cache
@@ -87,13 +43,14 @@ def _parse_version(text: str) -> Version:
     return tuple(map(int, re.findall(r"\d+", text)[:2]))
 
 
-def _version_text(library: str) -> str:
+def version_text(library: str) -> str:
+    """Return the whole version of an imported package."""
     return str(getattr(sys.modules[library], "__version__", "unknown"))
 
 
 def version_of(library: str) -> Version:
     """Return the version of an imported package, or () if it has none."""
-    return _parse_version(_version_text(library))
+    return _parse_version(version_text(library))
 
 
 def parameters_of(function: Callable[..., Any]) -> str:
@@ -107,7 +64,7 @@ def parameters_of(function: Callable[..., Any]) -> str:
 
 def objection_to_version(private: Private, library: str, attribute: str, original: Callable[..., Any]) -> str | None:
     """Return why the installed version's function must not be replaced, whatever its trial calls give, or None."""
-    version, installed = version_of(library), f"{library} {_version_text(library)}"
+    version, installed = version_of(library), f"{library} {version_text(library)}"
     if version < private.oldest or version[0] > private.newest[0]:
         return f"{installed} is not among the supported versions, {'.'.join(map(str, private.oldest))} to {private.newest[0]}.x"
     if version > private.newest and parameters_of(original) != private.parameters:
@@ -146,7 +103,7 @@ def _outcome(function: Callable[..., Any], sample: tuple[Any, ...]) -> tuple[Any
 
 
 def _difference(hook: Callable[..., Any], original: Callable[..., Any], samples: Iterable[tuple[Any, ...]],
-                caught: list[warnings.WarningMessage], compares_warnings: bool) -> str | None:
+                caught: list[warnings.WarningMessage]) -> str | None:
     is_answered = False
     for sample in samples:
         caught.clear()
@@ -158,25 +115,25 @@ def _difference(hook: Callable[..., Any], original: Callable[..., Any], samples:
         if not _is_same(ours, _outcome(original, sample)):
             return "gave another result than the original"
         kinds = [each.category for each in caught]
-        if compares_warnings and set(kinds[:our_count]) != set(kinds[our_count:]):
+        if set(kinds[:our_count]) != set(kinds[our_count:]):
             return "gave other warnings than the original"
     return None if is_answered else "was declined"
 
 
-def objection_from_trial(private: Private, is_full: bool, attribute: str, hook: Callable[..., Any],
-                         original: Callable[..., Any]) -> str | None:
-    """Return how the hook differs from the original in trial calls, or None. The program sees none of their errors and warnings."""
+def objection_from_trial(private: Private, module: str, attribute: str, hook: Callable[..., Any]) -> str | None:
+    """Return how the hook differs from the original in trial calls, or None."""
     try:
-        with _lock, bypass, warnings.catch_warnings(record=True) as caught, np.errstate(all="warn", under="ignore"):
-            warnings.simplefilter("always")
-            samples = itertools.chain(private.quick(), private.full() if is_full else ())
-            difference = _difference(hook, original, samples, caught, is_full)
-    except Exception as error:  # whatever has changed must not break the program
+        original = pkgutil.resolve_name(f"{module}:{attribute}")
+        with bypass, warnings.catch_warnings(record=True, action="always") as caught, np.errstate(all="warn", under="ignore"):
+            difference = _difference(hook, original, private.samples(), caught)
+    except MemoryError:  # which says nothing about the version
+        raise
+    except Exception as error:
         difference = f"raised {type(error).__name__}: {error}"
     return None if difference is None else f"a trial call of {attribute} {difference}"
 
 
-# ---- Inputs of full trials ----
+# ---- Inputs of trials ----
 
 
 def scattered(size: int, below: int) -> NDArray:
