@@ -134,3 +134,20 @@ def test_small_tensors_are_passed_on_and_stop_restores_the_kernels():
         assert torch.zeros(999).topk(3).indices.tolist() == [0, 1, 2] and torch.arange(9).topk(1).indices.tolist() == [8]
     assert handle.calls == {"torch.topk": (1, 1)}
     assert (torch._C._dispatch_dump("aten::quantile"), torch._C._dispatch_dump("aten::topk")) == before
+
+
+@pytest.mark.parametrize("length", [500, 150_000])
+def test_arguments_and_results_stay_resizable(length):
+    x, q = torch.arange(2.0 * length).reshape(2, -1), torch.tensor([0.1, 0.5])
+
+    def results():
+        return [x.quantile(q), *x.topk(3), *x.T.topk(3, 0), *x.topk(0), *x.kthvalue(2), *x.median(0, True), *x.ravel().median(0)]
+
+    expected = results()
+    with st.accelerate() as handle:
+        found = results()
+        assert not any(calls.passed_on for calls in handle.calls.values())
+        with pytest.raises(RuntimeError, match="out of range"):
+            x.topk(-1)
+    assert all(map(torch.equal, found, expected))
+    assert all(each.untyped_storage().resizable() for each in (x, q, *found))

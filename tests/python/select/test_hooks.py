@@ -332,3 +332,10 @@ def test_the_clock_is_read_only_for_a_report(toy: Any, monkeypatch: pytest.Monke
     remove()
     assert handle.report().splitlines()[1] == "passed on: 2.500 s in 1 call of toy.total: this scale= is not supported"
     assert caught[0].filename == __file__
+
+
+def test_the_original_answers_after_a_memory_error(toy: Any) -> None:
+    with st.accelerate(report=True) as handle:
+        install(mock.Mock(side_effect=MemoryError))
+        assert toy.total(TEN) == 45
+    assert "toy.total: there was not enough memory" in handle.report()

@@ -17,6 +17,7 @@ from .._core.import_hooks import AfterImport
 from .._select.accepted_arrays import keeping_subclass, wrappers
 from .._select.clipping import Outcome, Rule, clip
 from .._select.rows import axes_of
+from .._select.slabs import require_memory
 from . import layout
 from .hooks import hook, install_hooks, require_gain
 from .trials import Private, Samples, columns, crossed
@@ -33,6 +34,14 @@ def _rule(clipper: Any, is_cumulative: bool) -> Rule:
     is_positive = clipper.maxiters > 0 and all(isinstance(each, (int, float)) and 0 < each < math.inf for each in sigmas)
     require(is_positive, "sigma or maxiters is not a positive number")
     return Rule(*sigmas, iterations, clipper.cenfunc == "mean", clipper.stdfunc == "mad_std", is_cumulative)
+
+
+def _excess_bytes(x: Any, rule: Rule, hidden: int) -> int:
+    """Without an axis, the engine keeps one or two float64 copies. astropy keeps about two in the dtype of floats, and more of integers."""
+    is_copied = bool(hidden) or not (x.dtype.isnative and x.flags.forc)
+    our_bytes = 8 * (1 + rule.uses_mad) + is_copied * x.itemsize
+    their_copies = 1.5 if rule.is_cumulative and not is_copied else 2
+    return int(x.size * our_bytes - x.nbytes * (their_copies + rule.uses_mad)) if x.dtype.kind == "f" else 0
 
 
 def _original_part(x: Any, axis: Any, part: str) -> Any:
@@ -61,7 +70,7 @@ def _as_a_whole(data: Any, found: Outcome, masked: bool, copy: bool, rule: Rule)
         result = np.ma.masked_invalid(data, copy=copy)
         result.mask |= found.mask
     else:
-        result = np.ma.getdata(data)[~found.mask]
+        result = np.ma.getdata(data)[np.logical_not(found.mask, out=found.mask)]
     one = data.dtype.type(1) if data.dtype.kind == "f" else np.float64(1)  # here, astropy computes in the dtype of the data
     return result, type(one * rule.sigma_lower)(found.lower), type(one * rule.sigma_upper)(found.upper)
 
@@ -96,6 +105,7 @@ def _sigma_clip(self: Any, data: Any, axis: Any = None, masked: Any = True, retu
     require(type(copy) is bool and (masked or copy or data.dtype.kind == "f"), "this copy= is not supported")
     hidden = np.count_nonzero(data.mask) if has_mask else 0
     require(hidden < data.size, "all elements are masked")
+    require_memory(_excess_bytes(values, rule, hidden) if axis is None else 0, values)
     found = clip(np.where(data.mask, np.nan, values) if hidden else values, axes_of(axis, ..., data.ndim), rule)
     require(axis is not None or np.isfinite((found.lower, found.upper)).all(), "a bound is not finite")
     if found.non_finite > hidden:

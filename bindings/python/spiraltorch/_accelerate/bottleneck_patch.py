@@ -16,7 +16,8 @@ from .. import _engine
 from .._core.declined import require
 from .._inputs.base import native
 from .._select.accepted_arrays import dropping_subclass
-from .._select.quantile_rules import medians_of, middle_quantiles
+from .._select.quantile_rules import medians_of
+from .._select.slabs import require_memory
 from . import layout
 from .hooks import hook, install_hooks, require_gain
 
@@ -59,20 +60,19 @@ hook("bottleneck", "nanmedian", min_size=16384)(functools.partial(_median, "omit
 
 
 def _moving_medians(a: Any, size: int, min_count: Any, axis: Any) -> Any:
-    if a.itemsize < 8 or (size % 2 == 1 and min_count in (None, size)):  # the midpoint is exact in float64, or there is none
+    has_one_middle = size % 2 == 1 and min_count in (None, size)
+    if has_one_middle or a.itemsize < 8 or (a.dtype.kind != "f" and max(int(a.max()), -int(a.min())) < 2**52):  # the midpoint is exact
         return _engine.rolling_quantile(a, 0.5, size, axis, min_count=min_count)
-    values = a.astype("f8", copy=False)
-    lower, upper = _engine.rolling_quantile(values, middle_quantiles(size), size, axis, min_count=min_count, method="nearest")
-    with np.errstate(all="ignore", over="raise"):  # Bottleneck does not double a single middle element
-        result = lower + upper
-        result /= 2
-    return result
+    require_gain(size > 2, "the window has two elements")
+    require_memory(0 if a.dtype.kind == "f" else a.nbytes, a)
+    # Bottleneck rounds and overflows as pandas does.
+    return _engine.moving(a.astype("f8", copy=False), axis, ("quantiles", 0.5, "midpoint", True), min_count or size, window=size)
 
 
 @hook("bottleneck", "move_median", min_size=4096)
 def _move_median(a: Any, window: Any, min_count: Any = None, axis: Any = -1) -> Any:
     values = dropping_subclass(a)
-    require(window <= values.shape[axis] and (min_count is None or min_count >= 1), "this window= or min_count= is not supported")
+    require(window <= values.shape[axis] and (min_count is None or 1 <= min_count <= window), "this window= or min_count= is not supported")
     require_gain(window > 1, "the window has one element")
     result = _moving_medians(native(values), operator.index(window), min_count, axis)
     result = layout.like_original(result, sys.modules["bottleneck"].move_median, values, window=min(window, 2), axis=axis)

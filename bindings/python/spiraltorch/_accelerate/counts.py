@@ -57,8 +57,9 @@ def add_objection(name: str, reason: str) -> None:
         on_change((name, reason), [0, 0.0])
 
 
-def announce(library: str, name: str, reason: str) -> None:
-    """Say that a hook is off, once for each library. It is not a warning, because test suites turn those into errors."""
+def stay_off(library: str, name: str, reason: str) -> None:
+    """Record that a hook is off, and say so once for each library. It is not a warning, because test suites turn those into errors."""
+    add_objection(name, reason)
     if library in _announced or is_worker or sys.stderr is None:
         return
     _announced.add(library)

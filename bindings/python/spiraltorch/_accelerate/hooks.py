@@ -24,7 +24,7 @@ import numpy as np
 from .. import _engine
 from .._core.declined import DECLINING_ERRORS, TOO_SMALL, Declined, bypass, reason_of
 from .._core.import_hooks import AfterImport
-from . import counts, trials, verdicts
+from . import counts, trials
 from .prologue import Attempt, code_with_prologue
 from .trials import Private, Version
 
@@ -63,7 +63,7 @@ def rebind_imported_names() -> None:
 
 @contextlib.contextmanager
 def ignoring_cost() -> Iterator[None]:
-    """Make hooks take calls even if the original is faster, so that tests with small arrays reach them."""
+    """Make hooks take calls even if the original is faster or a trial is running, so that tests with small arrays reach them."""
     global _ignores_cost
     previous, _ignores_cost = _ignores_cost, True
     try:
@@ -132,7 +132,7 @@ class _Hook:
         self._library, self._versions = module.partition(".")[0], versions
         self._is_installed = self._is_later_version = False
         self._objection: str | None = None
-        self._awaited: verdicts.Verdict | None = None
+        self._awaited: Any = None  # the Verdict, until a call has read it
         self._new_code = functools.cache(lambda function, code: code_with_prologue(function, self._attempt))
 
     @functools.cached_property
@@ -151,12 +151,12 @@ class _Hook:
                 name = purpose
             if self._min_size and not _ignores_cost and self._size(args[0] if args else kwargs.get(self._first_parameter)) < self._min_size:
                 return counts.pass_on(name, TOO_SMALL)
-            if (verdict := self._awaited) is not None:
+            if (verdict := self._awaited) is not None and not _ignores_cost:
                 if not verdict.is_ready():
                     return counts.pass_on(name, f"this {self._library} is new, and its trial is still running")
                 self._objection, self._awaited = verdict.objection_to(self._attribute), None
                 if self._objection is not None:
-                    self._stay_off(self._objection)
+                    counts.stay_off(self._library, self._name, self._objection)
             if self._objection is not None:
                 return None
             result = self._function(*args, **kwargs)
@@ -169,15 +169,13 @@ class _Hook:
         counts.add(name)
         return (result,)
 
-    def _stay_off(self, reason: str) -> None:
-        counts.add_objection(self._name, reason)
-        counts.announce(self._library, self._name, reason)
-
     def _check(self, private: Private, original: Callable[..., Any]) -> None:
         self._is_later_version = trials.version_of(self._library) > private.newest
         self._objection = trials.objection_to_version(private, self._library, self._attribute, original)
         if self._is_later_version and self._objection is None:
-            self._awaited = verdicts.verdict_on(self._library)
+            from .verdicts import verdict_on  # its imports would slow down every start
+
+            self._awaited = verdict_on(self._library)
 
     def exists(self) -> bool:
         """Return whether the hook is meant for the installed version."""
@@ -192,7 +190,7 @@ class _Hook:
             owner = functools.reduce(getattr, owners, sys.modules[self._module])
             original = getattr(owner, name)
         except AttributeError:
-            self._stay_off(f"{self._module} has no {self._attribute}")
+            counts.stay_off(self._library, self._name, f"{self._module} has no {self._attribute}")
             return
         if _is_substitute(original, self._module, name):
             counts.add_objection(self._name, f"the program has replaced {self._attribute}")
@@ -200,7 +198,7 @@ class _Hook:
         if self._private is not None and self._objection is None:
             self._check(self._private, original)
         if self._objection is not None:
-            self._stay_off(self._objection)
+            counts.stay_off(self._library, self._name, self._objection)
             return
         is_inherited = isinstance(owner, type) and name not in vars(owner)
         if is_inherited or not self._exchange_body(original, undo):  # other classes share an inherited body

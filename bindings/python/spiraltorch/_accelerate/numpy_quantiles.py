@@ -37,7 +37,7 @@ def _has_long_slices(a: NDArray, axes: tuple[int, ...]) -> bool:
 
 def median(name: str, a: Any, axis: Any = None, out: Any = None, overwrite_input: Any = False, keepdims: Any = False) -> Any:
     """Return the result of numpy.median or numpy.nanmedian."""
-    result = FUNCTIONS[name].answer(a, 0.5, axis, out, "midpoint", keepdims)
+    result = FUNCTIONS[name].answer(a, 0.5, axis, out, "midpoint", keepdims, overwrite_input)
     if axis is None or out is not None or not layout.has_order(result):
         return result
     axis = plain_axis(axis, keepdims)
@@ -55,7 +55,7 @@ def _original_quantiles(x: NDArray, name: str, q_shape: tuple[int, ...], is_inte
 def quantile(name: str, a: Any, q: Any, axis: Any = None, out: Any = None, overwrite_input: Any = False, method: Any = "linear",
              keepdims: Any = False, *, weights: Any = None) -> Any:
     """Return the result of numpy.quantile, numpy.percentile, or a variant that omits NaN."""
-    result = FUNCTIONS[name].answer(a, q, axis, out, method, keepdims, weights=weights)
+    result = FUNCTIONS[name].answer(a, q, axis, out, method, keepdims, overwrite_input, weights=weights)
     if axis is None or out is not None or not layout.has_order(result):
         return result
     axis, points = plain_axis(axis, keepdims), np.asarray(q)

@@ -17,6 +17,7 @@ from .._core.declined import TOO_SMALL, bypass, require
 from .._select.accepted_arrays import NDArray
 from .._select.presorted import PRESORTED, looks_presorted
 from .._select.quantile_rules import middle_quantiles
+from .._select.slabs import require_memory
 from . import pandas_samples as samples
 from .hooks import hook, require_gain
 from .pandas_conventions import (
@@ -43,18 +44,23 @@ def forget_kernels() -> None:
     getattr(getattr(operation, "_get_cython_function", None), "cache_clear", lambda: None)()
 
 
-def _numbers(values: NDArray, mask: Any, is_datetimelike: bool) -> NDArray:
-    require(not is_datetimelike, "the dtype is a time")
-    return masked_as_nan(numbers_of(values), None if mask is None else mask.view(bool))
+def _inputs(values: NDArray, mask: Any, labels: NDArray, total: int, omits_masked: bool) -> tuple[NDArray, NDArray]:
+    """Return the numbers and the group of each row. The masked rows of a single column leave their groups, which saves a copy."""
+    codes, mask = codes_of(labels, total), None if mask is None else mask.view(bool)
+    if mask is not None and mask.shape[1] == 1 and omits_masked:
+        np.copyto(codes, -1, where=mask[:, 0])
+        require(values.dtype.kind != "f" or not (np.isnan(values) > mask).any(), "a nullable column has NaN")
+        mask = None
+    return masked_as_nan(numbers_of(values), mask), codes
 
 
-def _middle_two(values: NDArray, labels: NDArray, total: int, nan: Any) -> NDArray:
+def _middle_two(values: NDArray, codes: NDArray, total: int, nan: Any) -> NDArray:
     """Return an array of the shape (2, columns, groups), with NaN for an empty group."""
     q, middle = middle_quantiles(len(values)), np.full((2, values.shape[1], total + 1), np.nan)
     if values.shape[1] == 1:
-        middle[:, 0, 1:] = _engine.group_elements(values[:, 0], codes_of(labels, total), total, q, ("nearest",), nan)[0]
+        middle[:, 0, 1:] = _engine.group_elements(values[:, 0], codes, total, q, ("nearest",), nan)[0]
     else:
-        found = _engine.quantile(values, q, 0, by=labels, method="nearest", nan=nan)
+        found = _engine.quantile(values, q, 0, by=codes, method="nearest", nan=nan)
         middle[:, :, found.keys + 1] = found.values.transpose(0, 2, 1)
     return middle[..., 1:]  # without the group of label -1
 
@@ -68,12 +74,15 @@ def _group_median(out: NDArray, counts: NDArray, values: NDArray, labels: NDArra
     require_gain(len(values) >= 64 * len(counts), _FEW_ROWS)
     require_gain(not looks_presorted(values), PRESORTED)
     require(min_count == -1 and (mask is None) == (result_mask is None), "these arguments are not supported")
-    lower, upper = _middle_two(_numbers(values, mask, is_datetimelike), labels, len(counts), "omit" if skipna else "propagate")
+    require(not is_datetimelike, "the dtype is a time")
+    require_memory(0 if skipna or mask is None or not mask.any() else values.nbytes, values)
+    sizes = sizes_of(labels, len(counts))
+    lower, upper = _middle_two(*_inputs(values, mask, labels, len(counts), skipna), len(counts), "omit" if skipna else "propagate")
     with np.errstate(all="ignore", over="raise"):
         out[...] = ((lower + upper) / 2).T
     if result_mask is not None:
         result_mask[...] = np.isnan(lower).T
-    counts[...] = sizes_of(labels, len(counts))
+    counts[...] = sizes
 
 
 @hook(_KERNELS, "group_rank", name="pandas.GroupBy.rank", min_size=0, private=private(
@@ -83,14 +92,10 @@ def _group_rank(out: NDArray, values: NDArray, labels: NDArray, ngroups: int, is
                 ascending: bool = True, pct: bool = False, na_option: str = "keep", mask: Any = None) -> None:
     require_gain(len(values) >= 2048, TOO_SMALL)
     require_gain(not (looks_presorted(values) and looks_presorted(labels)), PRESORTED)
-    rule, codes = rank_options(ties_method, na_option, ascending, pct), codes_of(labels, ngroups)
-    has_group = (codes >= 0)[:, None] if codes.min() < 0 else True
-    if mask is not None and mask.shape[1] == 1 and na_option == "keep":  # rows without a group get NaN too, and need no copy of the values
-        np.copyto(codes, -1, where=mask[:, 0].view(bool))
-        require(values.dtype.kind != "f" or not (np.isnan(values) > mask.view(bool)).any(), "a nullable column has NaN")
-        mask = None
-    columns = _numbers(values, mask, is_datetimelike).T
-    ranks = _engine.rank_elements(columns, -1, "axis", rule["method"], not ascending, rule["pct"], rule["nan"], codes, ngroups)
+    require(not is_datetimelike, "the dtype is a time")
+    rule, has_group = rank_options(ties_method, na_option, ascending, pct), (labels >= 0)[:, None] if labels.min() < 0 else True
+    numbers, codes = _inputs(values, mask, labels, ngroups, na_option == "keep")  # rows without a group get NaN
+    ranks = _engine.rank_elements(numbers.T, -1, "axis", rule["method"], not ascending, rule["pct"], rule["nan"], codes, ngroups)
     np.copyto(out, ranks.T, where=has_group)
 
 
@@ -121,11 +126,8 @@ def _quantiles(values: NDArray, groups: Groups, sizes: NDArray, q: NDArray, inte
     return result
 
 
-def _rows(groupby: Any) -> int:
-    return len(groupby.obj)
-
-
-@hook("pandas.core.groupby.groupby", "GroupBy.quantile", name="pandas.GroupBy.quantile", min_size=_MIN_QUANTILE_ROWS, size=_rows,
+@hook("pandas.core.groupby.groupby", "GroupBy.quantile", name="pandas.GroupBy.quantile", min_size=_MIN_QUANTILE_ROWS,
+      size=lambda groupby: len(groupby.obj),
       private=private("self, q=0.5, interpolation='linear', numeric_only=False", samples.group_quantiles))
 def _group_quantile(self: Any, q: Any = 0.5, interpolation: Any = "linear", numeric_only: Any = False) -> Any:
     is_known = interpolation in ("linear", "lower", "higher", "midpoint") or (interpolation == "nearest" and not is_before(3, 0))

@@ -59,8 +59,8 @@ def _roll_frame(self: Any, numeric_only: bool, roll: Callable[..., NDArray], *op
     require_plain(frame)
     require(all(isinstance(each, np.dtype) and each.char in NUMBERS + "?" for each in set(frame.dtypes)), "a column is not plain numbers")
     values = frame.to_numpy("f8")
-    if (is_infinite := np.isinf(values)).any():
-        values = np.where(is_infinite, np.nan, values)
+    if np.isinf(values).any():
+        values = np.where(np.isinf(values), np.nan, values)
     indexer = self._get_window_indexer()
     minp = indexer.window_size if self.min_periods is None else self.min_periods
     start, end = indexer.get_window_bounds(num_values=len(frame), min_periods=minp, center=self.center, closed=self.closed, step=self.step)

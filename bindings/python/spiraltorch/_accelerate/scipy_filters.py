@@ -2,6 +2,7 @@
 """The hooks of scipy_patch.py for the filters of scipy.ndimage and scipy.signal."""
 from __future__ import annotations
 
+import functools
 import operator
 import sys
 from typing import Any
@@ -14,6 +15,7 @@ from .._select.accepted_arrays import PLAIN_TYPES, NDArray
 from .._select.filter_windows import Window, constant_of, window_of
 from .._select.numpy_functions import visible_repeats
 from .._select.quantile_rules import ORIGINALS
+from .._select.slabs import filter_in_slabs, filter_into
 from . import nan_warnings
 from .hooks import hook, require_gain
 from .scipy_inputs import array_of
@@ -35,13 +37,6 @@ def _check_output(output: Any, x: NDArray) -> None:
     require(output is None or is_like_input, "output= is not an array of the input's shape and dtype")
 
 
-def _written(found: NDArray, output: NDArray | None) -> NDArray:
-    if output is None:
-        return found
-    output[...] = found
-    return np.asarray(output)
-
-
 def _filtered(x: NDArray, rank: int, window: Window, cval: object, output: NDArray | None) -> NDArray:
     """Return SciPy's result for a 0-based rank. SciPy's own handling of unusual input is left to it."""
     _check_output(output, x)
@@ -53,7 +48,7 @@ def _filtered(x: NDArray, rank: int, window: Window, cval: object, output: NDArr
     require(not np.isinf(constant) or constant.item() == cval, "this cval= is not supported")
     if x.dtype.kind in "iu" and x.itemsize == 8:  # SciPy may round them, or read them as signed
         require(max(int(x.max()), -int(x.min()), abs(constant.item())) <= 2**53, "integers exceed 2**53")
-    return _written(window.apply(x, (rank + 0.5) / window.elements, constant, "error"), output)
+    return filter_into(output, window, x, (rank + 0.5) / window.elements, constant, "error")
 
 
 @hook("scipy.ndimage", "rank_filter", min_size=_MIN_FILTERED)
@@ -80,15 +75,22 @@ def _median_filter(input: Any, size: object = None, footprint: object = None, ou
     return _percentile_filter(input, 50, size, footprint, output, mode, cval, origin, axes=axes)
 
 
-def _numpy_medians(values: NDArray, window: Window, constant: NDArray, nan: str) -> NDArray:
-    """Return the mean of the middle two elements of each window."""
-    upper = window.apply(values, 0.5, constant, nan)
-    is_complete = nan == "propagate" or not (np.isnan(values).any() or (window.uses_constant and np.isnan(constant)))
-    if is_complete and window.elements % 2 == 1:
-        return upper
-    with np.errstate(all="ignore", over="raise", invalid="raise"):
-        result: NDArray = (window.apply(values, 0.5 - 0.25 / window.elements, constant, nan) + upper) / 2
-    return result
+def _has_one_middle(x: NDArray, window: Window, constant: NDArray, nan: str) -> bool:
+    return window.elements % 2 == 1 and (nan == "propagate" or not (np.isnan(x.min()) or (window.uses_constant and np.isnan(constant))))
+
+
+def _numpy_medians(constant: NDArray, nan: str, window: Window, x: NDArray) -> NDArray:
+    """Return the mean of the middle two elements of each window, as float64."""
+    values = x.astype("f8", copy=False)
+    found = window.apply(values, 0.5, constant, nan)
+    if not _has_one_middle(values, window, constant, nan):
+        with np.errstate(over="raise", invalid="raise"):
+            found += window.apply(values, 0.5 - 0.25 / window.elements, constant, nan)
+            found /= 2
+    if x.dtype.kind != "f":
+        limits = np.iinfo(x.dtype)
+        require(max(limits.min, -2**53) <= found.min() and found.max() <= min(limits.max, 2**53), "a result does not fit the dtype")
+    return found
 
 
 @hook("scipy.ndimage", "generic_filter", min_size=64)
@@ -103,15 +105,16 @@ def _generic_filter(input: Any, function: Any, size: object = None, footprint: o
     window, constant = _window(x, size, footprint, mode, origin, axes), constant_of(cval, np.dtype("f8"))
     _check_output(output, x)
     require(output is None or not np.may_share_memory(x, output), "output= overlaps the input")  # SciPy would read its own results
-    found = _numpy_medians(x.astype("f8", copy=False), window, constant, "omit" if omits_nan else "propagate")
-    if x.dtype.kind != "f":
-        limits = np.iinfo(x.dtype)
-        require(max(limits.min, -2**53) <= found.min() and found.max() <= min(limits.max, 2**53), "a result does not fit the dtype")
+    nan = "omit" if omits_nan else "propagate"
+    if x.dtype == "f8" and _has_one_middle(x, window, constant, nan):
+        return filter_into(output, window, x, 0.5, constant, nan)
+    result = np.empty(x.shape, x.dtype.char) if output is None else np.asarray(output)
     with np.errstate(all="ignore"):
-        result = found.astype(x.dtype.name, copy=False)
-    for _ in range(visible_repeats(int(np.count_nonzero(np.isnan(found)))) if omits_nan else 0):
+        filter_in_slabs(functools.partial(_numpy_medians, constant, nan), window, (x,), result, element_bytes=24)
+    has_empty_windows = omits_nan and np.isnan(result.min())
+    for _ in range(visible_repeats(int(np.count_nonzero(np.isnan(result)))) if has_empty_windows else 0):
         nan_warnings.warn(nan_warnings.hooked_frame(), function, (1,))
-    return _written(result, output)
+    return result
 
 
 def _zero_padded_medians(name: str, x: NDArray, kernel_size: object) -> NDArray:

@@ -15,22 +15,29 @@ import numpy as np
 
 from .._core.declined import require
 from .._select.accepted_arrays import NDArray
-from .._select.filter_windows import window_of
+from .._select.filter_windows import Window, window_of
+from .._select.slabs import filter_in_slabs
 from .hooks import hook, install_hooks
 from .trials import Private, Samples, scattered
 
 install = functools.partial(install_hooks, "skimage")
 
 
+def _quantiles(q: float, window: Window, image: NDArray, mask: NDArray | None = None) -> Any:
+    if not window.uses_constant and (mask is None or mask.all()):  # an inner slab, whose windows are all complete
+        return window.apply(image, q, None, "omit")
+    values = image.astype("f4") if mask is None else np.where(mask, image, np.float32(np.nan))
+    found = window.apply(values, q, np.array(np.nan, "f4"), "omit")
+    return np.fmax(found, 0, out=found)
+
+
 def _filter(image: NDArray, footprint: NDArray, mask: NDArray | None, out: NDArray, shifts: tuple[Any, ...], q: float) -> None:
     require(image.dtype in (np.uint8, np.uint16) and out.dtype == image.dtype, "out= has another dtype")
     require(out.shape == (*image.shape, 1) and out.flags.c_contiguous and not np.may_share_memory(image, out), "this out= is not supported")
-    require(mask is None or mask.shape == image.shape, "this mask= is not supported")
+    require(mask is None or (mask.shape == image.shape and not np.may_share_memory(mask, out)), "this mask= is not supported")
     require(all(type(shift) in (int, bool) and abs(shift) < 128 for shift in shifts), "this shift is not supported")
     window = window_of(image.ndim, None, footprint, "constant", shifts, None)
-    values = image.astype("f4") if mask is None else np.where(mask, image, np.float32(np.nan))
-    found = window.apply(values, q, np.array(np.nan, "f4"), "omit")
-    out[..., 0] = np.fmax(found, 0, out=found)
+    filter_in_slabs(functools.partial(_quantiles, q), window, (image,) if mask is None else (image, mask), out[..., 0], element_bytes=8)
 
 
 def _samples(ndim: int, *quantiles: float) -> Samples:

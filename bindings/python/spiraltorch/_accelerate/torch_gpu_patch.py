@@ -80,8 +80,7 @@ def _obstacle(index: int) -> str:
 
 
 def _object(device: str, reason: str, calls: str = "") -> None:
-    counts.add_objection(calls or f"torch on {device}", reason)
-    counts.announce(device, calls or f"torch on {device}", reason)
+    counts.stay_off(device, calls or f"torch on {device}", reason)
 
 
 # ---- The operators ----

@@ -20,16 +20,27 @@ torch: Any = importlib.import_module("torch")  # the types of older versions lac
 
 # Up to this many elements, the engine saves nothing.
 MAX_SMALL = 256
+_MAX_COPIED = 1 << 18  # elements of an input whose results take at most 4 MiB
 _INTERPOLATIONS = ("linear", "lower", "higher", "midpoint", "nearest")
+
+
+def _outputs(x: Any, k: int, dim: int) -> Any:
+    """Return tensors for the results, or None if copying the engine's own is cheaper. See `kernel`."""
+    if x.numel() <= _MAX_COPIED:
+        return None
+    shape = list(x.shape)
+    require(0 <= k <= shape[dim], "this k= is not supported")
+    shape[dim] = k
+    return x.new_empty(shape), x.new_empty(shape, dtype=torch.int64)
 
 
 def _topk(x: Any, k: int, dim: int = -1, largest: bool = True, sorted: bool = True) -> Any:
     # Always sorted: even with sorted=False, PyTorch puts the k-th value last, and programs read it as a threshold.
-    return _engine.topk(x.detach() if x.requires_grad else x, k, dim, largest, True, device="cpu")
+    return _engine.topk(x.detach() if x.requires_grad else x, k, dim, largest, True, device="cpu", out=_outputs(x, k, dim))
 
 
 def _kthvalue(x: Any, k: int, dim: int = -1, keepdim: bool = False, *, nan: Any = "greatest") -> Any:
-    values, indices = _engine.rank_window(x.detach(), k - 1, k, dim, nan=nan, device="cpu")
+    values, indices = _engine.rank_window(x.detach(), k - 1, k, dim, nan=nan, device="cpu", out=_outputs(x, 1, dim))
     return (values, indices) if keepdim else (values.squeeze_(dim), indices.squeeze_(dim))
 
 
@@ -70,7 +81,7 @@ def _quantile(x: Any, q: Any, dim: int | None = None, keepdim: bool = False, *, 
         q = torch.tensor(q, dtype=x.dtype, device="cpu")
     require(type(q) is torch.Tensor and q.dtype == x.dtype and q.dim() <= 1 and not q.requires_grad, "this q= is not supported")
     require(interpolation in _INTERPOLATIONS, "this interpolation= is not supported")
-    points: Any = _engine.as_numpy(q)  # unlike tolist, this rejects a q that is being traced
+    points: Any = _engine.as_numpy(q.clone())  # unlike tolist, this rejects a traced q. A tensor that NumPy has seen cannot be resized.
     rank_dtype = float32_rank_dtype() if x.dtype is torch.float32 else x.dtype
     require(rank_dtype is not None, "this version of PyTorch rounds its ranks in an unknown way")
     return _at_rounded_ranks(x, points.astype("f8") if rank_dtype is torch.float64 else points, dim, keepdim, interpolation)
@@ -103,7 +114,9 @@ def _kernel(name: str) -> Callable[..., Any]:
             else:
                 counts.add(public_name)
                 # PyTorch cannot resize memory that it did not allocate, as resize_ and out= need.
-                return (result[0].clone(), result[1].clone()) if isinstance(result, tuple) else result.clone()
+                if isinstance(result, tuple):
+                    return result if size > _MAX_COPIED else (result[0].clone(), result[1].clone())
+                return result.clone()
         finish = counts.pass_on(public_name, reason)
         try:
             return original(x, *args, **kwargs)

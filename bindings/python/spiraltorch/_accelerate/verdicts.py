@@ -8,10 +8,13 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import json
 import mmap
 import os
 import re
+import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Iterator
 from typing import IO
@@ -41,15 +44,11 @@ def _system_errors() -> Iterator[list[OSError]]:
 
 
 def _unnamed_file() -> IO[bytes]:
-    import tempfile
-
     return open(os.memfd_create(_MARK), "r+b") if hasattr(os, "memfd_create") else tempfile.TemporaryFile()
 
 
 def _launch(library: str, file: IO[bytes]) -> str | None:
     """Start the child, or return why that failed. The file is its standard input, because Windows passes no other descriptors."""
-    import subprocess
-
     python = [sys.executable, "-I" if sys.flags.ignore_environment else "-P", "-B", "-Wignore", f"-X{_MARK}"]
     paths = *map(str, sys.path), os.path.dirname(os.path.dirname(_engine.__file__))
     with _system_errors() as errors:
@@ -75,8 +74,6 @@ class Verdict:
             self._outcome = self._start()
 
     def _read(self) -> object:
-        import json
-
         with _system_errors(), contextlib.suppress(json.JSONDecodeError):  # the child has not finished
             if self._memory is not None:
                 return json.loads(self._memory[:self._memory.find(b"\0")])

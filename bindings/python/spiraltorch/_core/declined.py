@@ -14,8 +14,9 @@ class Declined(Exception):
     """The original has to answer this call. The message is the reason for the report, so it must not vary with the data."""
 
 
-# After these, the original takes the call, and raises its own error if the arguments are invalid.
-DECLINING_ERRORS = (Declined, TypeError, ValueError, IndexError, ArithmeticError, _engine.Error)
+# After these, the original takes the call, and raises its own error if the arguments are invalid. So a substitute changes its input
+# only after its last large allocation. It may leave a separate output half written, since the original fills all of that.
+DECLINING_ERRORS = (Declined, TypeError, ValueError, IndexError, ArithmeticError, MemoryError, _engine.Error)
 
 
 class _Bypass(threading.local):
@@ -44,6 +45,8 @@ def reason_of(error: BaseException) -> str:
     message = str(error)
     if isinstance(error, Declined):
         return message
+    if isinstance(error, MemoryError):
+        return "there was not enough memory"
     if isinstance(error, ArithmeticError):
         return "the arithmetic overflows, or has infinities"
     if isinstance(error, _engine.Error) and error.status == "ST_E_NAN":

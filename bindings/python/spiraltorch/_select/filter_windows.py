@@ -24,9 +24,10 @@ class Window(NamedTuple):
     elements: int
     uses_constant: bool
 
-    def apply(self, x: NDArray, q: float, constant: NDArray | None, nan: str) -> NDArray:
+    def apply(self, x: NDArray, q: float, constant: NDArray | None, nan: str, out: NDArray | None = None) -> NDArray:
         """Filter an array of numbers in native byte order. `constant` is one element of its dtype."""
-        return np.asarray(_engine.filter_windows(x, q, self.axes, self.footprint, None if constant is None else constant.tobytes(), nan))
+        fill = None if constant is None else constant.tobytes()
+        return np.asarray(_engine.filter_windows(x, q, self.axes, self.footprint, fill, nan, out))
 
 
 def _listed(value: object) -> list[Any] | None:

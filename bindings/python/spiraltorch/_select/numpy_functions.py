@@ -16,6 +16,7 @@ from .._core.declined import DECLINING_ERRORS, Declined, bypass, require
 from .accepted_arrays import NUMBERS_AND_FLOAT16, PLAIN_TYPES, NDArray, keeping_subclass
 from .quantile_rules import ORIGINALS, Form, Rules, model, native, rank_dtype
 from .rows import axes_of
+from .slabs import quantiles_in_slabs
 
 DEFAULT: Any = inspect.signature(ORIGINALS["nanmedian"]).parameters["keepdims"].default
 
@@ -80,8 +81,8 @@ class Function:
         """Return the result, from the engine where possible."""
         try:
             if not options:  # unpacking them would take a tenth of a small call
-                return self.answer(a, q, axis, out, method, keepdims)
-            return self.answer(a, q, axis, out, method, keepdims, **options)
+                return self.answer(a, q, axis, out, method, keepdims, overwrite_input)
+            return self.answer(a, q, axis, out, method, keepdims, overwrite_input, **options)
         except DECLINING_ERRORS:
             pass  # so that NumPy's own error does not chain this one
         return self._original(a, q, axis, out, method, overwrite_input=overwrite_input, keepdims=keepdims, **options)
@@ -100,7 +101,8 @@ class Function:
         for _ in range(visible_repeats(slices)):
             warnings.warn("All-NaN slice encountered", RuntimeWarning, stacklevel=_CALLER)
 
-    def answer(self, a: Any, q: Any, axis: Any, out: Any, method: Any, keepdims: Any, *, weights: Any = None) -> Any:
+    def answer(self, a: Any, q: Any, axis: Any, out: Any, method: Any, keepdims: Any, overwrite_input: Any = False, *,
+               weights: Any = None) -> Any:
         """Return the result. If NumPy has to compute it, or to reject the call, raise one of DECLINING_ERRORS."""
         found = None
         if out is None and weights is None:
@@ -115,6 +117,8 @@ class Function:
             require(not np.may_share_memory(a, out), "out= overlaps the input")
         if weights is not None:
             return self._weighted(kind, a, np.asarray(q), form, axis, method, keepdims, keeping_subclass(weights))
+        if not a.dtype.isnative and (overwrite_input or self.omits_nan):  # otherwise NumPy copies the input too
+            found = quantiles_in_slabs(self.rules, a, q, axis, method, keepdims)
         return self._complete(found, kind, a, q, form, axis, out, method, keepdims)
 
     def _complete(self, found: Any, kind: type, a: NDArray, q: Any, form: Form, axis: Any, out: Any, method: Any, keepdims: bool) -> Any:

@@ -45,22 +45,32 @@ static int run(st_py_state *state, const st_filter_request *request, const st_py
     return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
 }
 
+/* The library rejects an `out` that overlaps x, or has a negative stride. */
+static int open_output(st_py_state *state, const st_py_array *x, PyObject *out, st_py_outcome *outcome) {
+    if (out == Py_None) return st_py_outcome_make(state, x, x->dtype, x->dims, x->shape, outcome);
+    if (st_py_outcome_take(state, x, out, "out", x->dtype, x->dims, x->shape, outcome) < 0) return -1;
+    if (outcome->array.dtype == x->dtype) return 0;
+    PyErr_SetString(PyExc_TypeError, "out: must have the dtype of x"); /* int32 may stand for int64 only in indices */
+    return -1;
+}
+
 PyObject *st_py_filter_windows(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
-    PyObject *given, *windows, *nan_word, *result = NULL;
+    PyObject *given, *windows, *nan_word, *out, *result = NULL;
     byte_string footprint, constant;
     st_py_outcome outcome = {.object = NULL};
     st_filter_request request;
     st_py_array x;
     double q;
     int32_t nan;
-    if (!PyArg_ParseTuple(arguments, "OdO!z#z#O:filter_windows", &given, &q, &PyTuple_Type, &windows, &footprint.bytes, &footprint.length,
-                          &constant.bytes, &constant.length, &nan_word) ||
+    if (!PyArg_ParseTuple(arguments, "OdO!z#z#OO:filter_windows", &given, &q, &PyTuple_Type, &windows, &footprint.bytes, &footprint.length,
+                          &constant.bytes, &constant.length, &nan_word, &out) ||
         st_py_read_nan_use(nan_word, &nan) < 0 || st_py_array_import(state, given, "x", 0, &x) < 0)
         return NULL;
-    if (read_request(&x, windows, footprint, constant, &request) == 0 &&
-        st_py_outcome_make(state, &x, x.dtype, x.dims, x.shape, &outcome) == 0 && st_py_array_check_same(state, &x, "x") == 0) {
+    if (read_request(&x, windows, footprint, constant, &request) == 0 && open_output(state, &x, out, &outcome) == 0 &&
+        st_py_array_check_same(state, &x, "x") == 0) {
         request.nan = nan;
+        for (int32_t i = 0; i < x.dims && outcome.is_callers; i++) request.axes[i].value_stride = outcome.array.strides[i];
         if (run(state, &request, &x, q, outcome.array.data) == 0) result = st_py_outcome_finish(state, &x, &outcome);
     }
     st_py_outcome_drop(&outcome);
