@@ -103,7 +103,7 @@ def _sigma_clip(self: Any, data: Any, axis: Any = None, masked: Any = True, retu
     values = keeping_subclass(data.view(np.ndarray) if is_quantity else np.ma.getdata(data) if has_mask else data)
     rule = _rule(self, axis is None and not masked)
     require(type(copy) is bool and (masked or copy or data.dtype.kind == "f"), "this copy= is not supported")
-    hidden = np.count_nonzero(data.mask) if has_mask else 0
+    hidden = int(np.count_nonzero(data.mask)) if has_mask else 0
     require(hidden < data.size, "all elements are masked")
     require_memory(_excess_bytes(values, rule, hidden) if axis is None else 0, values)
     found = clip(np.where(data.mask, np.nan, values) if hidden else values, axes_of(axis, ..., data.ndim), rule)

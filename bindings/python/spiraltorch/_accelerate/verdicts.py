@@ -25,6 +25,7 @@ from .trials import version_text
 
 TRIAL_SECONDS = 300
 _MAX_BYTES = 1 << 16
+_CREATE_NO_WINDOW = 0x08000000  # subprocess has it only on Windows
 _MARK = "spiraltorch_trial"  # keeps the child from starting another, if sitecustomize calls accelerate()
 # This one exits at once. It leaves the child an orphan, which the program's os.wait() cannot return.
 _LAUNCHER = "import subprocess, sys; subprocess.Popen(sys.argv[1:], stdin=0, stdout=1, stderr=2)"
@@ -54,7 +55,7 @@ def _launch(library: str, file: IO[bytes]) -> str | None:
     with _system_errors() as errors:
         status = subprocess.call([*python, "-S", "-c", _LAUNCHER, *python, "-c", _CHILD, library, version_text(library), *paths],
                                  stdin=file, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True,
-                                 creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0))
+                                 creationflags=_CREATE_NO_WINDOW if sys.platform == "win32" else 0)
         return f"could not start: {sys.executable} exited with status {status}" if status else None
     return f"could not start: {errors[0]}"
 
