@@ -106,23 +106,18 @@ typedef struct split_row {
 static st_status search_block(st_nearest_search *search, const st_input_block *block, int64_t cols, int64_t size, split_row *split,
                               int64_t *done) {
     const char *from = block->elements;
-    int64_t left = block->count;
     st_status status = ST_OK;
-    if (split->count > 0 || left < split->rows * cols) {
-        const int64_t missing = split->rows * cols - split->count, more = missing < left ? missing : left;
-        memcpy(split->elements + split->count * size, from, (size_t)(more * size));
-        split->count += more;
-        from += more * size;
-        left -= more;
-        if (more < missing) return ST_OK;
-        status = st_nearest_add(search, *done, split->rows, split->elements);
-        *done += split->rows;
+    for (int64_t left = block->count, taken; left > 0 && status == ST_OK; left -= taken, from += taken * size) {
+        const int64_t missing = split->rows * cols - split->count, fitting = missing < left ? missing : left;
+        const int is_in_place = split->count == 0 && left >= missing;
+        taken = is_in_place ? left / cols * cols : fitting;
+        if (!is_in_place) memcpy(split->elements + split->count * size, from, (size_t)(taken * size));
+        split->count += taken;
+        if (taken < missing) break;
+        status = st_nearest_add(search, *done, split->count / cols, is_in_place ? from : split->elements);
+        *done += split->count / cols;
+        split->count = 0;
     }
-    const int64_t rows = left / cols < split->rows ? 0 : left / cols;
-    if (status == ST_OK) status = st_nearest_add(search, *done, rows, from);
-    *done += rows;
-    split->count = left - rows * cols;
-    memcpy(split->elements, from + (left - split->count) * size, (size_t)(split->count * size));
     return status;
 }
 
@@ -135,7 +130,8 @@ static int check_rows(const wish *want, const st_input *database, int64_t rows) 
 static int search_all(const wish *want, st_input *database, st_nearest_search *search, int64_t queries) {
     const int64_t size = st_dtype_size(database->dtype), cols = cols_of(database);
     /* Each query descends the k-d tree of each block, so many queries gain from blocks of as many rows, if vectors are short. */
-    const int64_t rows = want->metric == ST_NEAREST_L2 && cols <= 64 && queries * cols * size > 1 << 20 ? queries : 1;
+    const int64_t max_rows = (256 << 20) / (cols * size), large = queries < max_rows ? queries : max_rows; /* about one full tree */
+    const int64_t rows = want->metric == ST_NEAREST_L2 && cols <= 64 && large * cols * size > 1 << 20 ? large : 1;
     split_row split = {.elements = malloc((size_t)(rows * cols * size)), .rows = rows};
     int64_t done = 0;
     int status = ST_CLI_OK;

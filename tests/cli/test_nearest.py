@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """nearest: the answer of the library for a database that comes in blocks, of files and pipes, and what is refused."""
+import signal
+import subprocess
+import time
+
 import numpy as np
 import pytest
 
-from cli_program import answer, error, run
+from cli_program import PROGRAM, answer, error, run
 from project_paths import ROOT
 
 
@@ -49,6 +53,21 @@ def test_many_queries_get_larger_blocks(tmp_path, rows):
     np.save(tmp_path / "queries.npy", database[wanted] + 0.25)
     run("nearest", "-k", 1, tmp_path / "queries.npy", tmp_path / "database.npy", "-o", tmp_path / "found", check=0)
     assert np.array_equal(np.load(tmp_path / "found.indices.npy")[:, 0], wanted)
+
+
+@pytest.mark.long
+def test_an_interrupt_does_not_wait_for_a_large_block(tmp_path):
+    """The one block would take a quarter of an hour. A signal that comes before it must end the command too."""
+    path = tmp_path / "noise.npy"
+    np.save(path, np.random.default_rng(3).integers(256, size=(1_000_000, 32), dtype="u1"))
+    with subprocess.Popen([PROGRAM, "nearest", "-k", "2", "--threads", "1", path, path, "-o", tmp_path / "found"]) as process:
+        try:
+            time.sleep(1)
+            process.terminate()
+            assert process.wait(timeout=120) == -signal.SIGTERM
+        finally:
+            process.kill()
+    assert list(tmp_path.iterdir()) == [path]
 
 
 # Made by release 0.2, and to be read by all later ones: for cosine, first (1, 0), (0, 1) and (1, 1) as "x", "y" and "both\tof them", and
