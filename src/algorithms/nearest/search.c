@@ -168,8 +168,10 @@ static st_status check_state(const st_nearest_search *search) {
 
 static st_status search_block(st_nearest_search *search, int64_t first, int64_t rows, const void *data) {
     st_status status;
-    if (st_search_by_tree(&(st_part){.search = search, .rows = data, .first = first, .end = first + rows}, &status)) return status;
-    return st_search_rows(search, first, rows, data, NULL, NULL);
+    st_stoppable call;
+    st_stoppable_begin(&call, &search->resources->stops);
+    const int is_done = st_search_by_tree(&(st_part){.search = search, .rows = data, .first = first, .end = first + rows}, &status);
+    return st_stoppable_end(&call, is_done ? status : st_search_rows(search, first, rows, data, NULL, NULL));
 }
 
 st_status st_nearest_add(st_nearest_search *search, int64_t first, int64_t rows, const void *block) {
@@ -181,10 +183,7 @@ st_status st_nearest_add(st_nearest_search *search, int64_t first, int64_t rows,
     if (rows < 0 || !st_add_i64(first, rows, &end))
         return st_fail(ST_E_ARGUMENT, "rows is %lld; it must be at least 0, and below 2^63 with first", (long long)rows);
     status = st_nearest_check_rows(&search->request, rows, block, "block");
-    if (status != ST_OK) return status;
-    st_stoppable call;
-    st_stoppable_begin(&call, &search->resources->stops);
-    return st_stoppable_end(&call, search_block(search, first, rows, block));
+    return status == ST_OK ? search_block(search, first, rows, block) : status;
 }
 
 st_status st_nearest_add_stored(st_nearest_search *search, int64_t first, int64_t rows, const st_stored_rows *stored) {
@@ -343,14 +342,11 @@ st_status st_search_within(const st_resources *resources, const st_nearest_reque
                            const void *queries, const void *database, double radius, st_nearest_search **search) {
     st_nearest_request request;
     st_nearest_options own;
-    st_stoppable call;
     st_status status = st_nearest_check_with(given, options, ST_NEAREST_WHOLE, queries, "queries", resources->threads, &request, &own);
     if (status == ST_OK) status = st_nearest_check_rows(&request, request.rows, database, "database");
     const asked by = {.request = &request, .options = &own, .queries = queries, .radius = &radius};
     if (status == ST_OK) status = make_search(resources, &by, search);
-    if (status != ST_OK) return status;
-    st_stoppable_begin(&call, &resources->stops);
-    return st_stoppable_end(&call, search_block(*search, 0, request.rows, database));
+    return status == ST_OK ? search_block(*search, 0, request.rows, database) : status;
 }
 
 st_status st_nearest(st_context *context, const st_nearest_request *request, const void *queries, const void *database, int64_t *indices,

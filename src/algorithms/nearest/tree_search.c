@@ -14,8 +14,7 @@
  * - Floats become coordinates exactly. Other vectors are rounded by u = 2^-24, which changes their distance by at most
  *   u (|q'| + |x'|) <= 2 u |q'| + u |q' - x'|.
  * So with r = (cols + 8) u, and a = 2^-70 plus 3 u |q'| for rounded vectors, neither of sqrt(c) and sqrt(s) exceeds (1 + r) (a + the
- * other). The shortlists widen the k-th lowest c by this bound twice: to the highest s of those k rows, and back to the highest c with that
- * s.
+ * other). The shortlists widen the k-th lowest c by this bound twice: to the highest s of those k rows, and back to its highest c.
  *
  * A tree can lose to the scan, as on noise in 64 dimensions. So its work is counted, first for a sample of the rows and queries, and then
  * for each group of queries. A group that falls behind the scan hands its remaining queries over to it.
@@ -33,6 +32,8 @@
 /* The memory limit of a tree, and the limit with which +nearest/blocks makes tests go in blocks. */
 enum { MAX_TREE_BYTES = 256000000, FORCED_TREE_BYTES = 1 << 15 };
 enum { MIN_SAMPLE_ROWS = 512, CACHE_LINE = 64 };
+/* The home of a query that is too large for the tree. It sorts last and always takes the scan, whose scale may suit it. */
+enum { NO_HOME = INT32_MAX };
 
 typedef struct tree_job {
     st_workspace workspace;
@@ -124,15 +125,16 @@ static void traverse_packet(st_packet *packet, size_t count) {
     for (size_t query = 0; query < count; query++) active |= place_query(packet, query) << query;
     if (!search->is_within) visit_homes(packet, active);
     search->filter->traverse(packet, 0, packet->tree->root.end, active);
+    for (size_t query = 0; query < count; query++) /* settle_query will compare these with all outliers */
+        if (packet->lists[query].is_open && packet->limits[query] >= ST_TREE_OUTLIER_DISTANCE)
+            packet->work += (double)packet->tree->outliers * exact_cost(search);
 }
 
-/* Compares a query that has no coordinates exactly with the block. With a NaN it ties with all rows, so the lowest k are its result. */
-static void compare_with_block(const tree_job *job, st_searcher *searcher, st_best *best) {
+/* A query with a NaN ties with all rows, so the lowest k are its result. */
+static void settle_nan_query(const tree_job *job, st_searcher *searcher, st_best *best) {
     const st_nearest_search *search = searcher->part->search;
-    int has_nan = 0;
-    for (size_t col = 0; col < search->cols; col++) has_nan |= isnan(searcher->query[col]);
     for (int64_t at = job->first_row; at < job->end_row && !st_is_stopped();) {
-        if (has_nan && (search->is_within || (best->count == search->k && (int64_t)best->rows[0].index < at))) return;
+        if (search->is_within || (best->count == search->k && (int64_t)best->rows[0].index < at)) return;
         const size_t count = st_searched_rows(&search->searched, &at, job->end_row, search->filter->cols, searcher->rows);
         for (size_t i = 0; i < count; i++) searcher->numbers[i] = (uint32_t)(searcher->rows[i] - searcher->part->first);
         st_compare_exactly(searcher, 0, searcher->numbers, count, best);
@@ -147,10 +149,15 @@ static void settle_query(const tree_job *job, st_searcher *searcher, size_t quer
     if (list->is_open)
         st_compare_exactly(searcher, 0, job->tree.numbers + job->tree.rows, job->tree.outliers, &searcher->best[query]);
     else
-        compare_with_block(job, searcher, &searcher->best[query]);
+        settle_nan_query(job, searcher, &searcher->best[query]);
 }
 
 /* ---- Groups, batches and blocks ---- */
+
+static size_t count_with_home(const st_narrow *sorted, size_t count) {
+    while (count > 0 && sorted[count - 1] >> 32 == NO_HOME) count--;
+    return count;
+}
 
 static void answer_group(void *argument, int64_t item, int32_t worker) {
     const tree_job *job = argument;
@@ -158,15 +165,15 @@ static void answer_group(void *argument, int64_t item, int32_t worker) {
     st_searcher *searcher = &job->workspace.searchers[worker];
     const size_t first = (size_t)item * part->group, total = st_min(job->queries - first, part->group);
     const double scan = st_is_allowed("nearest/handover") ? scan_cost(part->search, job->tree.given) : (double)INFINITY;
-    const int is_first_block = job->first_row == part->first;
+    const size_t with_home = count_with_home(job->tree.entries + first, total);
     st_packet packet = new_packet(job, searcher);
     searcher->first = job->first_query;
     for (size_t done = 0; done < total && !st_is_stopped();) {
         /* The allowance of half a packet is about what the scan needs to pack the rows for this group. */
-        const int is_ahead = packet.work <= scan * ((double)done + 0.5 * ST_LEAF);
-        const size_t count = is_ahead ? st_min(total - done, ST_LEAF) : total - done, found = searcher->found.count;
+        const int is_ahead = done < with_home && packet.work <= scan * ((double)done + 0.5 * ST_LEAF);
+        const size_t count = is_ahead ? st_min(with_home - done, ST_LEAF) : total - done, found = searcher->found.count;
         searcher->order = job->tree.entries + first + done;
-        st_load_best(searcher, count, is_first_block);
+        st_load_best(searcher, count, job->first_row == part->first);
         if (is_ahead) {
             packet.max_work = scan * (double)(done + count + ST_LEAF);
             traverse_packet(&packet, count);
@@ -191,7 +198,9 @@ static st_narrow locate_query(const tree_job *job, st_searcher *searcher, size_t
     float point[ST_TREE_MAX_COLS];
     st_tree_node node = tree->root;
     (void)st_take_query(searcher, job->first_query + position);
-    if (!st_tree_coordinates(tree, searcher->query, ST_TREE_MAX_QUERY, 1, point)) return position;
+    for (size_t col = 0; col < tree->cols; col++)
+        if (isnan(searcher->query[col])) return position; /* it visits no leaf, so any home will do */
+    if (!st_tree_coordinates(tree, searcher->query, ST_TREE_MAX_QUERY, 1, point)) return (st_narrow)NO_HOME << 32 | position;
     while (!st_is_leaf(node)) {
         const st_narrow split = tree->splits[st_middle_leaf(node)];
         const uint32_t col = (uint32_t)split;
@@ -244,7 +253,8 @@ static double try_queries(tree_job *job, size_t k) {
     packet.max_work = (double)count * 8 * scan_cost(search, job->tree.given);
     searcher->order = order;
     search->k = k;
-    traverse_packet(&packet, count);
+    traverse_packet(&packet, count_with_home(order, count));
+    packet.visits += (count - searcher->count) * job->tree.given / ST_LEAF; /* the others would meet all rows */
     search->k = full_k;
     searcher->found.count = 0;
     return packet.work > packet.max_work ? 1 : (double)packet.visits * ST_LEAF / (double)count / (double)job->tree.given;
@@ -310,7 +320,7 @@ int st_search_by_tree(const st_part *rows, st_status *status) {
     /* A visited row costs about two scanned ones. The trial runs mostly on one thread, and may take 2 % of the scan's time. */
     const double max_share = (1 - (build + (double)queries * TREE_QUERY_NS) / scan) / 2;
     const double sample_rows = 0.02 * scan / search->request.threads / build_cost(search, 1);
-    if (!st_uses("nearest/tree", max_share > 0.1 && sample_rows >= MIN_SAMPLE_ROWS)) return 0;
+    if (search->filter->traverse == NULL || !st_uses("nearest/tree", max_share > 0.1 && sample_rows >= MIN_SAMPLE_ROWS)) return 0;
     tree_job job = {.workspace.part = *rows};
     job.workspace.part.has_tree = 1;
     if (!st_open_workspace(&job.workspace)) return 0;

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Which searches get a k-d tree. Each must have the bits of the scan."""
+import threading
+
 import numpy as np
 import pytest
 
@@ -44,6 +46,7 @@ def fixture_paths_of(monkeypatch):
     pytest.param(lambda: noise(8000, 3) * 1e-22, TREE, id="tiny"),
     pytest.param(lambda: with_rows(noise(8000, 3), slice(0, None, 2), 0), TREE, id="duplicates"),
     pytest.param(lambda: with_rows(noise(8000, 3), slice(0, None, 99), np.nan), TREE, id="NaN"),
+    pytest.param(lambda: with_rows(noise(8000, 3), slice(0, None, 999), np.inf), [*TREE, "handover"], id="infinite"),
     pytest.param(lambda: widest_last(128), TREE, id="widest columns last"),
     pytest.param(lambda: widest_last(129), [], id="too many columns"),
     pytest.param(lambda: noise(4096, 3), [], id="few rows"),
@@ -67,6 +70,43 @@ def test_all_rows_against_all(paths_of, make, paths):
 def test_other_calls(paths_of, call, paths):
     x = noise(12_000, 3)
     assert paths_of(lambda: call(x)) == paths
+
+
+@pytest.mark.parametrize(("call", "paths"), [
+    pytest.param(lambda x, large: st.nearest(large + 5, x, 5), REJECTED, id="large queries"),
+    pytest.param(lambda x, large: st.within(large + 5, x, 0.01), REJECTED, id="radius"),
+    pytest.param(lambda x, large: st.nearest(large * 1e-19, x, 5, leave_out=np.arange(6000)), [*TREE, "handover"], id="large rows")])
+def test_vectors_beyond_the_scale_of_the_tree_take_the_scan(paths_of, call, paths):
+    """Most rows are rounding residue, which sets the tree's scale. It could compare the other vectors only in double precision."""
+    x = np.vstack([noise(6000, 3) * 1e-19, noise(4000, 3)])
+    assert paths_of(lambda: call(x, noise(10_000, 3))) == paths
+
+
+@pytest.mark.parametrize("queries", [25, 3000])
+def test_many_threads(paths_of, monkeypatch, queries):
+    monkeypatch.setenv("ST_METHODS", "+nearest/tree")
+    st.set_num_threads(64)
+    x = noise(20_000, 3)
+    assert "tree" in paths_of(lambda: st.nearest(x[:queries], x, 5))
+
+
+def test_vectors_that_change_meanwhile_give_valid_indices(monkeypatch):
+    monkeypatch.setenv("ST_METHODS", "+nearest/tree +nearest/blocks")
+    x, is_done, results = noise(2000, 3), threading.Event(), []
+
+    def change():
+        while not is_done.is_set():
+            for value in (np.nan, 0, np.inf, 1):
+                x[::9] = value
+
+    writer = threading.Thread(target=change)
+    writer.start()
+    try:
+        _engine.trace(lambda: results.extend(st.nearest(x, x, 5).indices for _ in range(5)))
+    finally:
+        is_done.set()
+        writer.join()
+    assert -1 <= np.min(results) <= np.max(results) < len(x)
 
 
 def test_rows_with_equal_hashes_are_not_duplicates():
