@@ -226,9 +226,7 @@ static void stretch(size_t depth, const float *factors, float *panel) {
 
 #include "nearest/few_queries.inc"
 #include "nearest/few_rows.inc"
-#ifdef __wasm__
-#define traverse NULL /* browsers search only through the index, which builds no tree */
-#else
+#ifndef __wasm__ /* browsers search only through the index, which builds no tree */
 #include "nearest/box_tree.inc"
 #endif
 
@@ -239,5 +237,7 @@ const st_filter_kernel KERNEL = {.rows = ROWS,
                                  .stretch = stretch,
                                  .compare = compare,
                                  .find_candidates = find_candidates,
+#ifndef __wasm__
                                  .traverse = traverse,
+#endif
                                  .reads_narrow = READS_NARROW};
