@@ -24,7 +24,7 @@ TOPICS = {
     "groups": ["docs/guide/groups.md", "docs/guide/large-data.md#Parquet files"],
     "inputs": ["docs/guide/python.md", "docs/guide/quantiles.md"],
     "names": ["examples/original_design.md"],
-    "nearest": ["docs/guide/knn.md", "docs/guide/vector-index.md"],
+    "nearest": ["docs/guide/knn.md"],
     "sparse": ["docs/guide/topk.md#Sparse matrices"],
     "planning": ["docs/tuning/planner.md"],
     "python": ["docs/guide/topk.md", "docs/guide/tuning.md", "docs/reference/interop.md#PyTorch"],

@@ -81,7 +81,7 @@ async def change_in_the_event_loop(app, index, changing):
 
 def serve(scenario):
     names = {}
-    for block in python_blocks(ROOT / "docs/guide/vector-index.md", "In a web server"):
+    for block in python_blocks(ROOT / "docs/reference/vector-index.md", "In a web server"):
         exec(block.text, names)
 
     @names["app"].get("/count")
