@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Grouped convolutions on a GPU equal the CPU's, and their dispatches do not grow with the groups."""
+"""Convolutions on a GPU equal the CPU's, and take no dispatch for each group or tap."""
 import pytest
 
 numpy = pytest.importorskip("numpy")
@@ -40,3 +40,38 @@ def test_dispatches_of_a_unit_in_eval_mode(device, groups, convolution):
         found = unit(x)
     assert (st.accelerator.counts(device) - before).dispatches == convolution + 2
     numpy.testing.assert_allclose(found.cpu().numpy(), expected.numpy(), 0, 1e-5)
+
+
+@pytest.mark.parametrize(
+    ("window", "stride", "padding"),
+    [
+        ((7, 7), 2, 3),
+        ((1, 9), 2, 1),
+        ((9, 1), 2, 0),
+        ((3, 4), 2, 5),
+        ((2, 2), 1, 3),
+        ((4, 4), 4, 0),
+        ((5, 7), 3, 2),
+        ((1, 2), 3, 1),
+        ((25, 25), 5, 8),
+    ],
+)
+@pytest.mark.parametrize("is_transposed", [False, True])
+def test_windows_that_overlap_touch_or_leave_gaps(device, window, stride, padding, is_transposed):
+    inputs = st.randn(2, 4, 11, 12), st.randn(4, 2, *window), st.randn(4)
+    options = {"groups": 2, "stride": stride, "padding": padding, **({"output_padding": stride - 1} if is_transposed else {})}
+    function = F.conv_transpose2d if is_transposed else F.conv2d
+    for ours, theirs in zip(*(results(each, function, inputs, options) for each in (device, "cpu")), strict=True):
+        numpy.testing.assert_allclose(ours, theirs, 0, 1e-5 * numpy.abs(theirs).max())
+
+
+@pytest.mark.parametrize(
+    ("size", "window", "stride", "limit"),
+    [((4096,), (512,), 128, 6), ((1024,), (512,), 2, 8), ((1024,), (512,), 23, 30), ((64, 64), (16, 16), 16, 3)],
+)
+def test_dispatches_of_a_strided_input_gradient(device, size, window, stride, limit):
+    x = st.randn(1, 1, *size).to(device).requires_grad_()
+    y = (F.conv1d if len(size) == 1 else F.conv2d)(x, st.randn(8, 1, *window).to(device), stride=stride)
+    loss, before = y.sum(), st.accelerator.counts(device)
+    loss.backward()
+    assert (st.accelerator.counts(device) - before).dispatches <= limit + 3  # for the sum and the views

@@ -3,14 +3,15 @@
  * images.c - convolutions, max pooling and batch norm on a device.
  *
  * The windows of an image are overlapping strides of a padded copy, so a convolution is one product, with its groups as the batch, and
- * pooling is one reduction. Only depthwise convolutions have a kernel of their own. Input gradients add overlapping windows, which takes
- * one dispatch for each position in the window.
+ * pooling is one reduction. Only depthwise convolutions have a kernel of their own. Input gradients add overlapping windows. For pooling,
+ * that takes a dispatch for each position in the window, and for a convolution at most about the square root of that number.
  */
 #include <math.h>
 #include <string.h>
 
 #include "autograd/device/task.h"
 #include "autograd/primitive_support.h"
+#include "primitives/cursor.h"
 
 /* How windows slide over the last two axes. */
 typedef struct windows {
@@ -139,29 +140,76 @@ static void convolve_for_weight(st_task *task, convolution c, int add) {
     st_task_product(task, &(st_accel_product_call){.a = &t.out, .b = &t.image, .out = &t.weight, .add = add});
 }
 
+/* How many of the positions 0, stride, 2 stride... are below `size`. */
+static int64_t strides_in(const windows *w, int64_t size) { return (size + w->stride - 1) / w->stride; }
+
+static void fill_with_bias(st_task *task, const st_value *bias, const st_accel_array *image) {
+    const st_accel_array start = bias_for(task, bias, image);
+    ST_TASK_RUN(task, st_accel_copy, &start, image);
+}
+
 /*
- * image (+)= the transpose of the convolution, applied to `out`, + bias. With a stride of 1, that is a convolution with the flipped
- * weights. A bias excludes `add`.
+ * The polyphase decomposition: pixels that are a stride apart meet the same taps, which are a stride apart too. So each such phase of the
+ * image is a convolution of `out` with its taps, flipped. With a stride of 2 and 4 taps, image[2 m + 1] = out[m - 1] w[3] + out[m] w[1].
  */
+static void back_by_phases(st_task *task, convolution c, const int64_t phases[2], const st_value *bias, int add) {
+    const windows *w = &c.windows;
+    windows border = {.stride = 1};
+    for (int32_t i = 0; i < 2; i++) {
+        const int64_t before = strides_in(w, w->size[i]) - 1 - w->padding[i] / w->stride;
+        const int64_t after = strides_in(w, c.image.shape[3 + i] + w->padding[i]) - c.out.shape[3 + i];
+        const int64_t reach = before > after ? before : after;
+        border.padding[i] = reach > 0 ? reach : 0;
+    }
+    const st_accel_array source = padded(task, c.out, &border, 0);
+    for (int64_t phase = 0; phase < phases[0] * phases[1]; phase++) {
+        const int64_t first[] = {phase / phases[1], phase % phases[1]};
+        convolution part = {.image = source, .weight = st_swap_axes(c.weight, 1, 2), .out = c.image, .windows.stride = 1};
+        for (int32_t i = 0, axis = 3; i < 2; i++, axis++) {
+            const int64_t first_tap = (first[i] + w->padding[i]) % w->stride, last_window = (first[i] + w->padding[i]) / w->stride;
+            const int64_t taps = strides_in(w, w->size[i] - first_tap), pixels = strides_in(w, c.image.shape[axis] - first[i]);
+            part.windows.size[i] = taps;
+            part.weight = st_narrow_axis(part.weight, axis, first_tap + (taps - 1) * w->stride, taps, -w->stride);
+            part.image = st_narrow_axis(part.image, axis, border.padding[i] + last_window - (taps - 1), pixels + taps - 1, 1);
+            part.out = st_narrow_axis(part.out, axis, first[i], pixels, w->stride);
+        }
+        if (part.windows.size[0] > 0 && part.windows.size[1] > 0)
+            multiply_windows(task, part, bias, add);
+        else if (!add) /* these pixels lie between the windows */
+            fill_with_bias(task, bias, &part.out);
+    }
+}
+
+/* Cuts the window into blocks of stride x stride taps. One block of all windows covers no pixel twice, so one product can add it. */
+static void back_by_blocks(st_task *task, convolution c, const int64_t blocks[2], const st_value *bias, int add) {
+    const windows *w = &c.windows;
+    if (!add) fill_with_bias(task, bias, &c.image);
+    st_accel_array sums = padded(task, c.image, w, 0);
+    for (int64_t block = 0; block < blocks[0] * blocks[1]; block++) {
+        const int64_t first[] = {block / blocks[1] * w->stride, block % blocks[1] * w->stride};
+        convolution part = {.image = sums, .weight = c.weight, .out = c.out, .windows.stride = w->stride};
+        for (int32_t i = 0, axis = 3; i < 2; i++, axis++) {
+            part.windows.size[i] = st_least(w->stride, w->size[i] - first[i]);
+            part.weight = st_narrow_axis(part.weight, axis, first[i], part.windows.size[i], 1);
+            part.image = st_narrow_axis(part.image, axis, first[i], sums.shape[axis] - first[i], 1);
+        }
+        const convolution t = terms_of(task, part);
+        st_task_product(task, &(st_accel_product_call){.a = &t.weight, .b = &t.out, .out = &t.image, .add = 1});
+    }
+    for (int32_t i = 0; i < 2; i++) sums = st_narrow_axis(sums, 3 + i, w->padding[i], c.image.shape[3 + i], 1);
+    if (sums.buffer != c.image.buffer) ST_TASK_RUN(task, st_accel_copy, &sums, &c.image);
+}
+
+/* image (+)= the transpose of the convolution, applied to `out`, + bias, by the method with fewer products. A bias excludes `add`. */
 static void convolve_back(st_task *task, convolution c, const st_value *bias, int add) {
     if (convolve_planes(task, &c, bias, 1, add)) return;
     const windows *w = &c.windows;
-    const windows full = {{w->size[0], w->size[1]}, {w->size[0] - 1 - w->padding[0], w->size[1] - 1 - w->padding[1]}, 1};
-    if (w->stride == 1 && full.padding[0] >= 0 && full.padding[1] >= 0) {
-        for (int32_t i = 0; i < 2; i++) c.weight = st_narrow_axis(c.weight, 3 + i, w->size[i] - 1, w->size[i], -1);
-        multiply_windows(task, (convolution){c.out, st_swap_axes(c.weight, 1, 2), c.image, full}, bias, add);
-        return;
-    }
-    const st_accel_array start = bias_for(task, bias, &c.image);
-    if (!add) ST_TASK_RUN(task, st_accel_copy, &start, &c.image);
-    for (int64_t position = 0; position < w->size[0] * w->size[1]; position++) {
-        st_accel_array to = c.image, from = c.out;
-        if (!at_position(w, position, &to, 1, &from)) continue;
-        const st_accel_array by = st_narrow_axis(st_narrow_axis(c.weight, 3, position / w->size[1], 1, 1), 4, position % w->size[1], 1, 1);
-        from = st_task_unsqueeze(task, from, 2);
-        to = st_task_unsqueeze(task, to, 3);
-        st_task_product(task, &(st_accel_product_call){.a = &by, .b = &from, .out = &to, .add = 1});
-    }
+    const int64_t phases[] = {st_least(w->stride, c.image.shape[3]), st_least(w->stride, c.image.shape[4])};
+    const int64_t blocks[] = {strides_in(w, w->size[0]), strides_in(w, w->size[1])};
+    if (phases[0] * phases[1] <= blocks[0] * blocks[1])
+        back_by_phases(task, c, phases, bias, add);
+    else
+        back_by_blocks(task, c, blocks, bias, add);
 }
 
 static void back_to_bias(st_task *task, st_value *y, const st_accel_array *dy) {
