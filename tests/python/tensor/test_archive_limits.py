@@ -138,6 +138,38 @@ def test_a_compressed_pickle_is_limited():
     assert peak_of_rejecting(zipped(DEFLATE, {"a/data.pkl": b"(" + b"]" * 4_000_000 + b"t."}), "pickle would expand") < 1e6
 
 
+@pytest.mark.parametrize(
+    "start, repeated",
+    [
+        pytest.param(b"", b"\x8f", id="sets"),
+        pytest.param(b"", b"(", id="marks"),
+        pytest.param(b"N", b"\x94", id="memo"),
+        pytest.param(b"N", b"\x85", id="nested tuples"),
+        pytest.param(b"", b"\x8f(" + b"".join(b"K%c" % each for each in range(20)) + b"\x90", id="filled sets"),
+        pytest.param(
+            b"ctorch._utils\n_rebuild_tensor\nq\0((Vstorage\nctorch\nByteStorage\nV0\nVcpu\nK\1tQK\0))tq\1", b"h\0h\1R", id="tensors"
+        ),
+    ],
+)
+def test_the_objects_of_a_pickle_are_limited(monkeypatch, start, repeated):
+    monkeypatch.setattr(expansion, "ALLOWANCE", 1 << 17)
+    program = b"\x80\4" + start + repeated * min(20_000, 40_000 // len(repeated)) + b"."
+    assert peak_of_rejecting(zipped(DEFLATE, {"a/data.pkl": program, "a/data/0": b"\0"}), "objects would take") < 1.2e6
+
+
+@pytest.mark.parametrize("method, protocol", [(zipfile.ZIP_STORED, 2), (zipfile.ZIP_STORED, 4), (DEFLATE, 2), (DEFLATE, 4)])
+def test_ordinary_objects_need_no_allowance(monkeypatch, method, protocol):
+    monkeypatch.setattr(expansion, "ALLOWANCE", 0)
+    history = [{"step": step, "lr": 0.1, "tags": set(), "scores": [], "is_best": False} for step in range(1000)]
+    assert st.load(io.BytesIO(zipped(method, {"a/data.pkl": pickle.dumps(history, protocol)}))) == history
+
+
+def test_a_compressed_npz_array_may_be_widened():
+    file = io.BytesIO()
+    numpy.savez_compressed(file, a=numpy.zeros(1 << 20, "uint16"))
+    assert st.load(io.BytesIO(file.getvalue()))["a"].nbytes == 4 * (2 << 20)
+
+
 def overlapping(count):
     """An archive in which the extra field of each local header covers the later headers, so that all members have the same bytes."""
     content = zeros(1_000_000)

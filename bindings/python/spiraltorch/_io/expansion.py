@@ -4,6 +4,8 @@ from __future__ import annotations
 
 MAX_PER_BYTE = 64
 ALLOWANCE = 1 << 24
+# Python's objects take about 16 times the bytes of an ordinary pickle, which may itself be compressed.
+_OBJECT_BYTES_PER_BYTE = 16 * MAX_PER_BYTE
 
 
 def max_expansion(size: int) -> int:
@@ -17,11 +19,13 @@ class Budget:
     def __init__(self, is_trusted: bool) -> None:
         self.is_trusted = is_trusted
         self._bytes = self._elements = self._spare_copies = ALLOWANCE
+        self._object_bytes = 2 * ALLOWANCE
 
     def add_file(self, size: int) -> None:
         """Raise the limits for a file of `size` bytes."""
         self._bytes += MAX_PER_BYTE * size
         self._elements += MAX_PER_BYTE * size
+        self._object_bytes += _OBJECT_BYTES_PER_BYTE * size
 
     def take_bytes(self, count: int) -> None:
         """Account for decompressed bytes. Raises ValueError if they exceed the limit."""
@@ -35,6 +39,13 @@ class Budget:
         self._elements -= count
         if self._elements < 0 and not self.is_trusted:
             raise ValueError(f"it would give more than {MAX_PER_BYTE} elements for each of its bytes")
+
+    def take_objects(self, size: int) -> None:
+        """Account for `size` bytes of Python objects. Raises ValueError if they exceed the limit."""
+        self._object_bytes -= size
+        if self._object_bytes < 0 and not self.is_trusted:
+            raise ValueError(f"its objects would take more than {_OBJECT_BYTES_PER_BYTE} times its size; if you trust it, pass "
+                             "weights_only=False")
 
     def try_copy(self, count: int, excess: int = 0) -> bool:
         """Account for an optional copy of `count` elements, of which `excess` are out of proportion to their source, if it fits."""

@@ -17,6 +17,7 @@ import typing
 from _compat_pickle import IMPORT_MAPPING, NAME_MAPPING
 
 from .. import _moved
+from .expansion import Budget
 
 _VALUES = frozenset("INT BININT BININT1 BININT2 LONG LONG1 LONG4 FLOAT BINFLOAT STRING BINSTRING SHORT_BINSTRING UNICODE BINUNICODE "
                     "BINUNICODE8 SHORT_BINUNICODE BINBYTES BINBYTES8 SHORT_BINBYTES BYTEARRAY8".split())
@@ -26,6 +27,8 @@ _NEW: dict[str, typing.Callable[[], object]] = {
 _SIZED = (str, bytes, bytearray, list, tuple, dict, set, frozenset)
 _MAX_OF_A_KEY = 64  # parts per key: hashing shared nested tuples takes exponential time, and deep ones overflow the stack
 _MAX_GIVEN_A_BYTE = 16  # items passed to makers per input byte: two bytes suffice to pass a whole list again
+_REFERENCES = frozenset("BINGET LONG_BINGET GET NONE NEWTRUE NEWFALSE BININT1 EMPTY_TUPLE".split())  # these push an existing object
+_ENTRY_BYTES = 80  # for a mark, an entry of the memo, or a container's entry in reject_parts
 SAFE_GLOBALS: dict[str, object] = {}  # by name; see spiraltorch.serialization
 _HINT = ". If you trust the file, weights_only=False loads it, and runs its code, unless TORCH_FORCE_WEIGHTS_ONLY_LOAD is set"
 
@@ -144,10 +147,10 @@ class _Bounded:
 
 
 class _Machine:
-    def __init__(self, names: typing.Mapping[str, object], outside: typing.Callable[[object], object]) -> None:
+    def __init__(self, names: typing.Mapping[str, object], outside: typing.Callable[[object], object], budget: Budget) -> None:
         self.names = {**{name: Maker(name, make) for name, make in _STANDARD.items()}, **names, **SAFE_GLOBALS}
         self.safe = {id(value) for value in SAFE_GLOBALS.values()}
-        self.outside = outside
+        self.outside, self.charge = outside, budget.take_objects
         self.stack: list[typing.Any] = []
         self.below: list[list[typing.Any]] = []  # the stacks that marks have covered
         self.memo: dict[int, typing.Any] = {}
@@ -155,6 +158,7 @@ class _Machine:
 
     def marked(self) -> list[typing.Any]:
         items, self.stack = self.stack, self.below.pop()
+        self.charge(-_ENTRY_BYTES)
         return items
 
     def last(self, count: int) -> list[typing.Any]:
@@ -193,6 +197,7 @@ class _Machine:
             return
         if not isinstance(to, kind):
             raise ValueError(f"fills a {type(to).__name__} as a {kind.__name__}")
+        size_before = sys.getsizeof(to)
         if isinstance(to, dict):
             for key, each in zip(items[::2], items[1::2], strict=True):
                 to[_key(key)] = each
@@ -200,6 +205,7 @@ class _Machine:
             to.update(_key(each) for each in items)
         else:
             typing.cast(list[typing.Any], to).extend(items)
+        self.charge(sys.getsizeof(to) - size_before)
 
     def set_state(self, state: object) -> None:
         """Run BUILD. Attributes of a dict are dropped, except for the module versions of a state_dict."""
@@ -210,17 +216,21 @@ class _Machine:
             reject_parts(state)
             with running(type(to)):
                 _restore(to, state)
+            self.charge(sys.getsizeof(getattr(to, "__dict__", None)))
         elif not isinstance(to, dict):
             raise ValueError(f"changes a {type(to).__name__}")
         elif isinstance(to, collections.OrderedDict) and isinstance(state, dict) and isinstance(state.get("_metadata"), dict):
             vars(to)["_metadata"] = state["_metadata"]
+            self.charge(sys.getsizeof(vars(to)))
 
     def step(self, step: str, argument: typing.Any) -> None:
         match step:
             case "MARK":
+                self.charge(_ENTRY_BYTES)
                 self.below.append(self.stack)
                 self.stack = []
             case "BINPUT" | "LONG_BINPUT" | "PUT" | "MEMOIZE":
+                self.charge(_ENTRY_BYTES)
                 self.memo[len(self.memo) if argument is None else _key(argument)] = self.stack[-1]
             case "APPEND" | "APPENDS":
                 self.put(self.last(1) if step == "APPEND" else self.marked(), list)
@@ -235,6 +245,8 @@ class _Machine:
             case _:
                 made = self.value(step, argument)  # which may uncover another stack
                 self.stack.append(made)
+                if step not in _REFERENCES:
+                    self.charge(sys.getsizeof(made) + (0 if step in _VALUES else _ENTRY_BYTES))
 
     def value(self, step: str, argument: typing.Any) -> typing.Any:
         """Return the value for an opcode that pushes one."""
@@ -273,13 +285,14 @@ def reject_parts(result: object) -> None:
                 waiting.append(vars(each).get("_metadata"))  # the __getattr__ of a subclass may raise anything
 
 
-def read(file: typing.IO[bytes], end: int, names: typing.Mapping[str, object], outside: typing.Callable[[object], object]) -> typing.Any:
+def read(file: typing.IO[bytes], end: int, names: typing.Mapping[str, object], outside: typing.Callable[[object], object],
+         budget: Budget) -> typing.Any:
     """Return the object in the next pickle of a file. Raises ValueError if the pickle is invalid or not allowed.
 
     `end` is the offset of the end of the file. `names` maps "module.name" to a Maker or to a value. `outside` returns the object for a
-    persistent ID.
+    persistent ID. The objects that are made count against `budget`.
     """
-    machine, first = _Machine(names, outside), file.tell()
+    machine, first = _Machine(names, outside, budget), file.tell()
     try:
         for code, argument, place in pickletools.genops(typing.cast(typing.BinaryIO, _Bounded(file, end))):
             machine.step(code.name, argument)

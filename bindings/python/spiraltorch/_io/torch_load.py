@@ -34,6 +34,7 @@ _LATER_DTYPES = {  # in storages of bytes
     "uint16": "U16", "uint32": "U32", "uint64": "U64", "complex32": "C32", "float8_e4m3fn": "F8_E4M3", "float8_e4m3fnuz": "F8_E4M3FNUZ",
     "float8_e5m2": "F8_E5M2", "float8_e5m2fnuz": "F8_E5M2FNUZ", "float8_e8m0fnu": "F8_E8M0"}
 _MAGIC = 0x1950A86A20F9469CFC6C
+_TENSOR_BYTES = 1024  # the engine's record of a tensor and its View, which sys.getsizeof does not see
 _PICKLE_ALLOWANCE = 1 << 20  # bytes; far less than for tensors, as each byte of a pickle can create an object
 
 
@@ -150,6 +151,7 @@ class _Checkpoint:
         view = View(kind or storage.kind, stored_dtypes.counts("offset", [offset])[0], stored_dtypes.counts("shape", shape),
                     stored_dtypes.counts("stride", strides),
                     *(isinstance(marks, dict) and marks.get(each) is True for each in ("neg", "conj")))
+        self.options.budget.take_objects(_TENSOR_BYTES)
         made = storage.tensor(view, self.options.budget)
         if storage.unfilled:
             self.fill(storage)
@@ -201,7 +203,7 @@ class _Checkpoint:
                  "torch.Tensor": _Kind("torch.Tensor", ""),
                  **{f"torch.{each.name}": each for each in (*DTYPES.values(), *NAME_ONLY.values())}}
         if not self.options.budget.is_trusted:
-            return restricted_pickle.read(file, end, names, self.storage)
+            return restricted_pickle.read(file, end, names, self.storage, self.options.budget)
         try:
             result = _TrustedUnpickler(file, names, self).load()
         except (pickle.UnpicklingError, EOFError) as error:
