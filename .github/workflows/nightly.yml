@@ -58,6 +58,26 @@ jobs:
             build/*/junit
             build/fuzz/*-*
 
+  # Users install the latest transformers, which often imports more of PyTorch than the one in tests/requirements.txt.
+  latest-transformers:
+    runs-on: ubuntu-24.04
+    container: buildpack-deps:bookworm-scm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with: { persist-credentials: false }
+      - uses: ./.github/actions/debian
+        with: { cache: nightly-transformers }
+      - name: Compare it with PyTorch, without the lock
+        run: |
+          . tools/packages.sh
+          need_packages python3-dev python3-pip python3-venv
+          python=$(sh tools/get_python_peers.sh)/bin/python
+          "$(sh tools/get_uv.sh)" pip install --python "$python" --upgrade-package transformers transformers
+          cmake --preset release -DST_BUILD_PYTHON=ON -DPython_EXECUTABLE=/usr/bin/python3
+          cmake --build --preset release --target spiraltorch_python
+          "$python" -m pytest -rs "tests/libraries/test_examples.py::test_transformers[newest]"
+
   metal:
     runs-on: macos-15
     timeout-minutes: 45

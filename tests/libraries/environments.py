@@ -25,8 +25,9 @@ PINS = Path(__file__).with_name("requirements")
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "spiraltorch")
 # Every fourth minor release, and 4.51 and 4.57, which many projects pin. The reference environment has the newest.
 OLDER_TRANSFORMERS = "4.44.2 4.48.3 4.51.3 4.52.4 4.56.2 4.57.6 5.0.0 5.4.0 5.8.1 5.12.1 5.16.1 5.20.2 5.24.1".split()
-EXTRA = ["easyocr==1.7.2", "flair==0.15.1", "gliner==0.2.29", "keybert==0.9.0", "open-clip-torch==4.3.0", "openai-whisper==20250625",
-         "peft==0.22.0", "stanza==1.15.1", "ultralytics==8.4.190", *(f"transformers=={version}" for version in OLDER_TRANSFORMERS)]
+EXTRA = ["easyocr==1.7.2", "flair==0.15.1", "geoopt==0.5.1", "gliner==0.2.29", "keybert==0.9.0", "open-clip-torch==4.3.0",
+         "openai-whisper==20250625", "peft==0.22.0", "stanza==1.15.1", "ultralytics==8.4.190",
+         *(f"transformers=={version}" for version in OLDER_TRANSFORMERS)]
 SUBSTITUTES = {"opencv-python": "opencv-python-headless"}  # the same module, without a need for libGL
 GPU_ONLY = ("triton",)  # openai-whisper requires it
 

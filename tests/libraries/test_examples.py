@@ -7,8 +7,9 @@ environments = pytest.importorskip("environments")
 
 PINNED = {requirement.partition("==")[0]: requirement for requirement in environments.EXTRA}
 # For each package: its program, and what PyTorch needs besides to write the checkpoints.
-PROGRAMS = {"easyocr": ["run_easyocr"], "flair": ["run_flair"], "gliner": ["run_gliner"], "keybert": ["run_keybert"],
-            "open-clip-torch": ["run_open_clip"], "openai-whisper": ["run_whisper", "huggingface-hub", "safetensors"], "peft": ["run_peft"],
+PROGRAMS = {"easyocr": ["run_easyocr"], "flair": ["run_flair"], "geoopt": ["run_geoopt"], "gliner": ["run_gliner"],
+            "keybert": ["run_keybert"], "open-clip-torch": ["run_open_clip"],
+            "openai-whisper": ["run_whisper", "huggingface-hub", "safetensors"], "peft": ["run_peft"],
             "sentence-transformers": ["run_sentence_transformers"], "stanza": ["run_stanza"], "ultralytics": ["run_ultralytics"]}
 
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The manual lists exactly the packages and versions that tests/libraries compares with PyTorch."""
 import re
+import runpy
 
 import pytest
 from project_paths import ROOT
@@ -24,6 +25,8 @@ def test_the_list_has_the_tested_packages():
     assert listed.keys() == {*examples, *programs, "transformers", "accelerate"}  # the program for diffusers uses accelerate
     versions = pinned_versions()
     assert [name for name, version in listed.items() if not f"{versions[name]}.".startswith(f"{version}.")] == []
+    in_errors = runpy.run_path(ROOT / "bindings/python/spiraltorch/_core/supported_packages.py")["TESTED"]
+    assert in_errors == {name: versions[name] for name in listed}
 
 
 def test_the_page_of_transformers_has_the_tested_versions():

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import sys
 
-SUPPORTED = "in SpiralTorch's source tree, docs/ml/libraries.md lists the supported packages"
-SUPPORTED_OPERATORS = f"{SUPPORTED}, and docs/ml/operators.md the operators"
+from .supported_packages import package_advice
 
 # Selections and statistics that other libraries have under these names, and what to call instead.
 _ALTERNATIVES = {name: advice for names, advice in {
@@ -49,7 +48,7 @@ def not_implemented(module: object, name: str) -> AttributeError:
     if module_name == "spiraltorch" and name in _ALTERNATIVES:
         advice = f"use {_ALTERNATIVES[name]}"
     else:
-        advice = f"if PyTorch has it, SpiralTorch does not implement it ({SUPPORTED_OPERATORS})"
+        advice = f"if PyTorch has it, SpiralTorch does not implement it ({package_advice()})"
     return AttributeError(f"module {module_name!r} has no attribute {name!r}; {advice}", name=name, obj=module)
 
 

@@ -13,7 +13,7 @@ import typing
 from .._core import devices
 from .._core.dtypes import dtype, int64, numpy
 from .._core.errors import ArgumentError, BoundsError
-from .._core.exports import SUPPORTED, set_module
+from .._core.exports import set_module
 from . import ops
 from .creation import as_tensor_
 from .operators.joining import cat, stack
@@ -77,7 +77,7 @@ class SparseTensor:
     def __getitem__(self, index: object) -> typing.NoReturn:
         # Rows alone would not do for SparseEncoder: it silently returns an empty result unless its embeddings are a Tensor.
         raise TypeError("SpiralTorch cannot index or iterate over a sparse tensor; call to_dense() first, or pass "
-                        f"convert_to_sparse_tensor=False to SparseEncoder.encode ({SUPPORTED})")
+                        "convert_to_sparse_tensor=False to SparseEncoder.encode")
 
     @property
     def shape(self) -> _Shape:

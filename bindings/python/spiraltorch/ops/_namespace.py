@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import typing
 
-from .._core.exports import SUPPORTED
+from .._core.supported_packages import package_advice
 
 
 class AbsentOperator:
@@ -14,7 +14,7 @@ class AbsentOperator:
         self._name = name
 
     def __call__(self, *args: object, **keywords: object) -> typing.NoReturn:
-        raise NotImplementedError(f"{self._name}: SpiralTorch does not implement this compiled operator ({SUPPORTED})")
+        raise NotImplementedError(f"{self._name}: SpiralTorch does not implement this compiled operator ({package_advice()})")
 
     def __getattr__(self, overload: str) -> AbsentOperator:
         if overload.startswith("_"):

@@ -2,16 +2,22 @@
 """Errors for what PyTorch has and SpiralTorch lacks name both SpiralTorch and the supported packages. Probes still find nothing."""
 import importlib.machinery
 import importlib.util
+import pathlib
 import sys
+import tempfile
+
+import pytest
 
 import torch
+
+from spiraltorch._core.supported_packages import TESTED
 
 
 def error_of(statement):
     try:
         exec(statement, {"torch": torch, "importlib": importlib})
     except (ImportError, AttributeError) as error:
-        assert "SpiralTorch's source tree, docs/ml/libraries.md lists the supported packages" in str(error), (statement, error)
+        assert "SpiralTorch" in str(error) and "the supported packages are accelerate, " in str(error), (statement, error)
         return error
     raise AssertionError(f"{statement} succeeded")
 
@@ -64,3 +70,20 @@ sys.modules["torch.jit.entered"] = sys  # as during a circular import
 from torch.jit import entered  # noqa: E402
 
 assert entered is sys
+
+# An error names the package whose code asked, with the version in its metadata.
+for package, requirement, advice in (
+    ("transformers", "transformers==99.0", f"pip install transformers=={TESTED['transformers']}"),
+    ("whisper", "openai-whisper==1", f"pip install openai-whisper=={TESTED['openai-whisper']}"),
+    ("peft", f"peft=={TESTED['peft']}", "that is the tested version"),
+    ("unheard_of", "unheard_of==1.2", "the supported packages are"),
+):
+    name, version = requirement.split("==")
+    with tempfile.TemporaryDirectory() as folder:
+        metadata = pathlib.Path(folder, f"{name.replace('-', '_')}-{version}.dist-info/METADATA")
+        metadata.parent.mkdir()
+        metadata.write_text(f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n")
+        sys.path.insert(0, folder)
+        for statement in ("from torch.nn import lacking", "import torch.lacking", "torch.lacking", "torch.ones(1).i0", "torch.jit.trace()"):
+            with pytest.raises((ImportError, AttributeError, NotImplementedError), match=f"{name} {version} asked for it.*{advice}"):
+                exec(statement, {"torch": torch, "__name__": f"{package}.inner"})

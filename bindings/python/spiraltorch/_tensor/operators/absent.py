@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import typing
 
-from ..._core.exports import SUPPORTED_OPERATORS
+from ..._core.supported_packages import package_advice
 
 NAMES = """
     ccol_indices chalf coalesce col_indices const_data_ptr crow_indices dense_dim dequantize dim_order geqrf grad_dtype hash_tensor i0 i0_
@@ -25,4 +25,4 @@ class Absent:
         self.name = name
 
     def __get__(self, instance: object, owner: type) -> typing.NoReturn:
-        raise AttributeError(f"Tensor has no attribute {self.name!r}; SpiralTorch does not implement it ({SUPPORTED_OPERATORS})")
+        raise AttributeError(f"Tensor has no attribute {self.name!r}; SpiralTorch does not implement it ({package_advice()})")
