@@ -24,7 +24,7 @@ def fit(manifold, optimizer_class):
     start, target = (manifold.projx(0.3 * torch.randn(6, 3)) for _ in range(2))
     points = geoopt.ManifoldParameter(start, manifold=manifold)
     distance = torch.sub if isinstance(manifold, geoopt.Stiefel) else manifold.dist  # which has no closed form there
-    return train(optimizer_class([points], lr=0.03), lambda: distance(points, target).square().mean()), points
+    return train(optimizer_class([points], lr=0.08), lambda: distance(points, target).square().mean()), points
 
 
 torch.manual_seed(0)

@@ -36,6 +36,7 @@ import sys as _sys
 
 from . import _engine, _moved, kdsl
 from ._core import dynamo as _dynamo_hook, thread_limits as _thread_limits
+from ._core.untracked import GradientWarning
 from ._engine import (
     Array,
     Band,
@@ -293,6 +294,7 @@ __all__ = [
     "Embedding",
     "Error",
     "Grouped",
+    "GradientWarning",
     "Index",
     "IndexFilter",
     "Matches",

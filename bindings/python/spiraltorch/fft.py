@@ -44,6 +44,7 @@ from ._core.downloads import warn_of_download
 from ._core.dtypes import numpy
 from ._core.grad_mode import tracks_grad
 from ._core.masks import unmasked_array
+from ._core.untracked import untracked_array, untracked_number
 
 __all__ = [
     "dct", "dctn", "dfrft", "differint", "dst", "dstn", "fft", "fft2", "fftfreq", "fftn", "fftshift", "fht", "fhtoffset", "frft",
@@ -421,13 +422,13 @@ def fftfreq(n: int, d: float = 1.0, **options: object) -> _Array:
 
     The result is a NumPy array, or a tensor after use_torch_semantics() or if `options` has any of dtype, device and requires_grad.
     """
-    count = _check_count(n)
+    count, d = _check_count(n), untracked_number(d, "d")
     return _frequencies(numpy.concatenate([numpy.arange((count + 1) // 2), numpy.arange(-(count // 2), 0)]) * (1.0 / (count * d)), options)
 
 
 def rfftfreq(n: int, d: float = 1.0, **options: object) -> _Array:
     """Return the n // 2 + 1 frequencies of an rfft result. The arguments are those of fftfreq."""
-    return _frequencies(numpy.arange(_check_count(n) // 2 + 1) * (1.0 / (n * d)), options)
+    return _frequencies(numpy.arange(_check_count(n) // 2 + 1) * (1.0 / (n * untracked_number(d, "d"))), options)
 
 
 def _shift(x: _Array, axes: _Integers, sign: int) -> _Array:
@@ -486,6 +487,8 @@ def _of_scipy(name: str) -> typing.Callable[..., typing.Any]:
         except AttributeError as error:
             raise ImportError(f"spiraltorch.fft.{name} needs a newer SciPy; pip install -U scipy") from error
         warn_of_download(args[0] if args else kwargs.get("x"), "x", "an FFT")
+        for argument, each in [("x", each) for each in args] + list(kwargs.items()):
+            untracked_array(each, argument)  # SciPy gets the original, and rejects it if it is PyTorch's
         return function(*args, **kwargs)
 
     call.__name__ = call.__qualname__ = name

@@ -3,7 +3,7 @@
 
 Inputs are arrays of any library with shape (..., dim), and broadcast against each other. A result has the library of the first input, and
 is float64 if any input is. Points on or outside the boundary are treated as points just inside it. add, exp, log, distance and linear are
-differentiable for spiraltorch tensors.
+differentiable for spiraltorch tensors. PyTorch's tensors and the curvature get no gradient, and give a GradientWarning if they need one.
 
 An invalid curvature raises ValueError, and a NaN or infinite element raises spiraltorch.Error. The formulas are from Ganea, Becigneul and
 Hofmann, Hyperbolic Neural Networks, 2018.
@@ -21,7 +21,7 @@ import typing
 
 from . import _engine
 from ._core.dtypes import ArrayLike, numpy
-from ._hyperbolic.arguments import alike, elements, run
+from ._hyperbolic.arguments import alike, curvature_of, elements, run
 from ._tensor.ops import _POINCARE_LINEAR, _run
 from ._tensor.tensor import Tensor
 
@@ -59,7 +59,7 @@ def linear(x: Tensor, weight: Tensor, bias: Tensor | None = None, curvature: flo
     x is a tensor of shape (..., inputs), and weight has shape (outputs, inputs). bias is a point of shape (outputs,), or None. Returns a
     tensor of shape (..., outputs).
     """
-    return _run(_POINCARE_LINEAR, x, weight, bias, numbers=(curvature,))
+    return _run(_POINCARE_LINEAR, x, weight, bias, numbers=(curvature_of(curvature),))
 
 
 def conformal_factor(x: ArrayLike, curvature: float = -1.0) -> typing.Any:
@@ -87,5 +87,5 @@ def midpoint(x: ArrayLike, weights: ArrayLike | None = None, curvature: float = 
         raise ValueError(f"x: has {points.ndim} axes; a midpoint is of rows of coordinates")
     shares = None if weights is None else elements(weights, "weights", "float64")
     made = numpy.empty(points.shape[1])
-    _engine.midpoint(points.shape[0], points.shape[1], curvature, points, shares, made)
+    _engine.midpoint(points.shape[0], points.shape[1], curvature_of(curvature), points, shares, made)
     return alike(x, made.astype(elements(x).dtype))

@@ -13,7 +13,8 @@ import typing
 from . import _engine
 from ._core.dtypes import ArrayLike, numpy
 from ._core.masks import unmasked_array
-from ._hyperbolic.arguments import alike, elements
+from ._core.untracked import untracked_number
+from ._hyperbolic.arguments import alike, curvature_of, elements
 from ._tensor.ops import _wrap
 from ._tensor.tensor import Tensor
 
@@ -44,7 +45,7 @@ class Topos:
                  max_volume: int = 2**40) -> None:
         self.curvature, self.saturation, self.tolerance = curvature, saturation, tolerance
         self.max_depth, self.max_volume = max_depth, max_volume
-        self._held = _engine.topos(curvature, tolerance, saturation, max_depth, max_volume)
+        self._held = _engine.topos(curvature_of(curvature), tolerance, untracked_number(saturation, "saturation"), max_depth, max_volume)
 
     def guard(self, x: typing.Any, label: str = "x") -> None:
         """Raise spiraltorch.Error if x has too many elements, or one that is not finite or exceeds saturation. label names x in it."""
@@ -76,7 +77,7 @@ class WaveEncoder:
 
     def __init__(self, curvature: float = -1.0, temperature: float = 1.0) -> None:
         self.curvature, self.temperature = curvature, temperature
-        self._held = _engine.wave_encoder(curvature, temperature)
+        self._held = _engine.wave_encoder(curvature_of(curvature), untracked_number(temperature, "temperature"))
 
     def _encode(self, text: str, what: int) -> typing.Any:
         return numpy.asarray(memoryview(_engine.wave_encode(self._held, text, what)))
@@ -127,12 +128,14 @@ class Hypergrad:
         if step not in steps:
             raise ValueError(f"step: {step!r}; there are {' and '.join(steps)}")
         self.shape = (rows, cols)
+        curvature, lr = curvature_of(curvature), untracked_number(lr, "lr")
+        momentum, memory = untracked_number(momentum, "momentum"), untracked_number(memory, "memory")
         self._held = _engine.hypergrad(rows, cols, curvature, lr, kinds.index(optimiser), steps.index(step), momentum, memory,
                                        None if topos is None else topos._held)
 
     def set_lr(self, lr: float) -> None:
         """Set the learning rate for the following steps."""
-        _engine.hypergrad_set(self._held, lr)
+        _engine.hypergrad_set(self._held, untracked_number(lr, "lr"))
 
     def reset(self) -> None:
         """Clear the accumulated gradient. The optimizer state is kept."""
@@ -267,7 +270,7 @@ def flattened(lists: Lists) -> tuple[typing.Any, typing.Any, typing.Any]:
 
 
 def _rank(points: ArrayLike, lists: Lists, curvature: float, differentiates: bool) -> typing.Any:
-    array = elements(points, "points", "float32")
+    array, curvature = elements(points, "points", "float32"), curvature_of(curvature)
     if array.ndim != 2:
         raise ValueError(f"points: has {array.ndim} axes; expected rows of coordinates")
     starts, positives, numbers = flattened(lists)
@@ -345,6 +348,7 @@ class FractalScheduler:
         """Copy a patch into the buffer. relation has shape (rows, cols). Raises ValueError unless 0 <= depth < 2**32."""
         if not 0 <= depth < 2**32:
             raise ValueError(f"depth: {depth}; it is at least 0, and has 32 bits")
+        coherence, tension = untracked_number(coherence, "coherence"), untracked_number(tension, "tension")
         _engine.fractal_push(self._held, elements(relation, "relation", "float32"), coherence, tension, depth)
 
     async def push_async(self, relation: ArrayLike, coherence: float = 1.0, tension: float = 0.0, depth: int = 0, *,

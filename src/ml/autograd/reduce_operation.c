@@ -81,7 +81,9 @@ static st_value *product_of_others(const st_value *y, st_value *x) {
 static st_value *product_rule(st_value *y, st_value *dy, int32_t input) {
     st_value *x = st_input_of(y, input);
     double has_no_zero = 0;
-    if (st_count_of(x) == 0 || st_value_number(st_value_reduce(y, ST_REDUCE_ALL, 0, NULL, 0), &has_no_zero) != ST_OK) return NULL;
+    if (st_count_of(x) == 0) return NULL;
+    /* Looking for a zero on a GPU would wait for it. */
+    if (x->device == NULL && st_value_number(st_value_reduce(y, ST_REDUCE_ALL, 0, NULL, 0), &has_no_zero) != ST_OK) return NULL;
     st_value *others = has_no_zero != 0 ? st_map2(ST_MAP_DIV, with_kept_axes(y, y), x) : product_of_others(y, x);
     return st_map2(ST_MAP_MUL, st_conjugate(others), with_kept_axes(y, dy));
 }

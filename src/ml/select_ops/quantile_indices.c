@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* quantile_indices.c - locates the quantiles of a value on a GPU, whose kernels count each row's NaNs while they select. */
+/* quantile_indices.c - locates quantiles on a GPU, whose kernels count each row's NaNs while they select, and interpolates. */
 #include <math.h>
 #include <string.h>
 
@@ -7,6 +7,7 @@
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 #include "spiraltorch/quantile.h"
+#include "spiraltorch/value_quantiles.h"
 
 enum { MAX_QUANTILES = 8 };
 
@@ -72,4 +73,48 @@ st_value *st_value_quantile_indices(st_value *x, int32_t axis, int64_t count, co
     locate(tape, x, axis, &call, indices, shares);
     *weights = shares;
     return indices;
+}
+
+/* ---- interpolation between the neighbors a and b, with the weights c and d, in a row whose maximum is e ---- */
+
+/* Steps from the nearer neighbor are monotone in the weight. The weighted sum serves where the span overflows. */
+#define BETWEEN_NUMBERS "pick(is_inf(b - a), a * c + b * d, pick(d < K(0.5), a + (b - a) * d, b - (b - a) * c))"
+#define BETWEEN_INFINITIES "pick(!is_inf(a), b, pick(!is_inf(b) | (d < c), a, pick(c < d, b, FMOD(a, b))))" /* FMOD gives NaN */
+#define BETWEEN "pick(is_inf(a) | is_inf(b), " BETWEEN_INFINITIES ", " BETWEEN_NUMBERS ")"
+
+static const char between_formula[] = "pick(is_nan(e), e, pick((a == b) | (d == K(0)), a, pick(c == K(0), b, " BETWEEN ")))";
+static const st_operation between_operation = {.name = "quantile_between"};
+
+/* Whether x is untracked f32 on a GPU, and has the shape of `like` but for `columns` on its last axis. */
+static int has_rows_of(const st_value *x, const st_value *like, int64_t columns) {
+    const int32_t last = like->tensor.axes - 1;
+    if (x->device == NULL || x->tensor.dtype != ST_F32 || st_value_wants_gradient(x) || last < 0 || x->tensor.axes != last + 1) return 0;
+    return x->tensor.shape[last] == columns && memcmp(x->tensor.shape, like->tensor.shape, (size_t)last * sizeof(int64_t)) == 0;
+}
+
+st_value *st_value_quantile_between(st_value *neighbors, st_value *weights, st_value *maxima) {
+    ST_PLAIN_FLOATS;
+    const char *name = between_operation.name;
+    st_tape *tape;
+    st_value *result, *const inputs[] = {neighbors, weights, maxima};
+    int64_t shape[ST_TENSOR_AXES];
+    if (!st_inputs_placed(name, 2, 3, inputs, &tape, &result)) return result;
+    const int32_t last = neighbors->tensor.axes - 1;
+    const int64_t count = last < 0 ? 0 : neighbors->tensor.shape[last] / 2;
+    if (!has_rows_of(neighbors, neighbors, 2 * count) || !has_rows_of(weights, neighbors, 2 * count) ||
+        (maxima != NULL && !has_rows_of(maxima, neighbors, 1)))
+        return st_tape_set_error(tape, name, ST_E_ARGUMENT,
+                                 "give untracked f32 on a GPU: neighbors and weights (..., 2 n), maxima (..., 1)");
+    memcpy(shape, neighbors->tensor.shape, sizeof shape);
+    shape[last] = count;
+    result = st_record(tape, &between_operation, 1, inputs, ST_F32, last + 1, shape);
+    if (st_is_error_value(result)) return result;
+    st_task task = st_task_open(tape->resources, neighbors->device);
+    const st_accel_array pairs = st_task_input(&task, neighbors), shares = st_task_input(&task, weights);
+    const st_accel_array low = st_narrow_axis(pairs, last, 0, count, 2), low_weight = st_narrow_axis(shares, last, 0, count, 2);
+    const st_accel_array high = st_narrow_axis(pairs, last, 1, count, 2), high_weight = st_narrow_axis(shares, last, 1, count, 2);
+    const st_accel_array maximum = maxima != NULL ? st_task_input(&task, maxima) : high, out = st_task_result(&task, result);
+    st_task_map(&task, between_formula, ST_OPERANDS(&low, &high, &low_weight, &high_weight, &maximum), &out, 0);
+    if (!st_task_finish(&task, tape, name)) st_tape_set_error(tape, name, ST_E_UNSUPPORTED, "the GPU cannot run it");
+    return st_tape_failed(tape) ? st_abandon_result(result) : result;
 }

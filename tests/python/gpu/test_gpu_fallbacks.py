@@ -58,8 +58,25 @@ FALLBACKS = {
         lambda x: F.soft_topk(x, 2),
         lambda x: F.embedding_bag(x.argmax(0)[None], x, max_norm=1.0),
     ],
-    "`st.poincare`, `Hypergrad` and `SparseAdam`": [
+    "`mad`, `iqr`, `rankdata`, `sigma_clip`, the filters, and statistics by group": [
+        st.mad,
+        st.iqr,
+        st.rankdata,
+        lambda x: st.sigma_clip(x)[0],
+        lambda x: st.median_filter(x, 3),
+        lambda x: st.median(x[0], by=[0, 1] * 4).values,
+    ],
+    "`apply_`, `map_`, torchvision's `nms` and RoI pooling, `Gamma.cdf`, and samples of `Gamma`, `Beta`, `VonMises` and the like": [
+        lambda x: x.apply_(abs),
+        lambda x: st.ops.torchvision.nms(x[:, :4], x[:, 4], 0.5),
+        lambda x: st.ops.torchvision.roi_align(x[None, None], x[:, :5] / 2, 1.0, 2, 2, 2, False),
+        lambda x: st.distributions.Gamma(x, x).cdf(x),
+        lambda x: st.distributions.Beta(x, x).sample(),
+        lambda x: st.distributions.VonMises(x, x).sample(),
+    ],
+    "`st.poincare`, `st.lorentz`, `Hypergrad` and `SparseAdam`": [
         lambda x: st.poincare.exp(x),
+        lambda x: st.lorentz.exp(x),
         lambda x: step(st.optim.Hypergrad, x),
         lambda x: step(st.optim.SparseAdam, x),
     ],

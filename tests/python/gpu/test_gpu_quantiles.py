@@ -182,3 +182,42 @@ def test_a_long_sort_is_stable(device):
 def test_invalid_arguments_are_named(device, words, name):
     with pytest.raises(ValueError, match=name), st.accelerator.allow_fallback(name == "nan"):
         st.quantile(data(5).to(device), **words)
+
+
+@pytest.mark.parametrize(
+    "shape, dim, nan",
+    [((4, 512), 1, "propagate"), ((4, 512), 1, "omit"), ((512, 4), 0, "propagate"), ((9, 50), 0, "omit"), ((4, 512), None, "propagate")],
+)
+@pytest.mark.parametrize("is_tracked", [False, True])
+def test_a_linear_quantile_takes_few_dispatches(device, both_semantics, shape, dim, nan, is_tracked):
+    x, before = data(*shape).to(device).requires_grad_(is_tracked), counts()
+    st.quantile(x, 0.3, dim, nan=nan)
+    assert (counts() - before).dispatches <= 6
+
+
+@pytest.mark.parametrize("length", [9, 70])
+@pytest.mark.parametrize("nan", ["propagate", "omit"])
+@pytest.mark.parametrize("method", ["linear", "lower", "averaged_inverted_cdf"])
+def test_values_and_gradients_of_rows_with_nan(device, length, nan, method):
+    def results(x):
+        x, q = x.detach().requires_grad_(), st.tensor([0.3, 0.95], requires_grad=method == "linear")
+        found = st.quantile(x, q, 0, method=method, nan=nan)
+        found.backward(st.ones_like(found))
+        return st.cat([found.detach().flatten(), x.grad.flatten(), (q.grad if q.requires_grad else q).to(x.device)])
+
+    numpy.testing.assert_allclose(*on_both(device, results, ragged(5, length).T, waits=method == "linear"), 1e-5, 1e-6)
+
+
+def test_the_interpolation_checks_its_operands(device):
+    pairs = st.ones(3, 4).to(device)
+    for operands in [
+        (pairs[:, :3], pairs[:, :3], None),
+        (pairs, pairs[:2], None),
+        (pairs, pairs, pairs),
+        (pairs, pairs.half(), None),
+        (pairs.cpu(), pairs.cpu(), None),
+        (pairs[0, 0], pairs[0, 0], None),
+        (pairs.clone().requires_grad_(), pairs, None),
+    ]:
+        with pytest.raises(ValueError, match="neighbors and weights"):
+            st._engine.quantile_between(*operands)

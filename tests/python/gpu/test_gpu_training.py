@@ -167,3 +167,49 @@ def test_training_continues_after_a_move_and_a_checkpoint(device, tmp_path):
         return model.weight.tolist()
 
     numpy.testing.assert_allclose(trained(["cpu", device, device, "cpu"]), trained(["cpu"] * 4), 1e-5, 1e-6)
+
+
+@pytest.mark.parametrize(
+    "dtype, norm_type, checks",
+    [
+        ("bfloat16", 2, False),
+        ("float32", 2, False),
+        ("float32", 2, True),
+        ("float32", "inf", False),
+        ("float32", 1, False),
+        ("float32", 0, False),
+    ],
+)
+def test_clipping_downloads_only_the_norm(device, both_semantics, dtype, norm_type, checks):
+    gradients = [st.randn(size).to(dtype) for size in (300, 7, 40)]
+    there, here = ([st.zeros_like(each).to(place).requires_grad_() for each in gradients] for place in (device, "cpu"))
+    for parameter, gradient in zip(there + here, gradients * 2, strict=True):
+        parameter.grad = gradient.to(parameter.device) * 1
+    before = st.accelerator.counts()
+    found, expected = (st.nn.utils.clip_grad_norm_(each, 0.5, norm_type, checks) for each in (there, here))
+    cost = st.accelerator.counts() - before
+    assert cost.waits == 1 and cost.downloaded_bytes <= 12 and found.device == (device if both_semantics else "cpu")
+    assert found.item() == pytest.approx(expected.item(), 1e-5)
+    assert there[0].grad.tolist() == pytest.approx(here[0].grad.tolist(), 1e-2 if dtype == "bfloat16" else 1e-5)
+
+
+@pytest.mark.parametrize("bad", [float("nan"), float("inf"), -float("inf")])
+def test_errors_for_values_out_of_range(device, bad):
+    valid, invalid = (st.tensor([0.5, each]).to(device) for each in (1.0, bad))
+    for name, arguments in ("x", (invalid, valid)), ("target", (valid, invalid)):
+        with pytest.raises(ValueError, match=f"{name}: has NaN or numbers outside"):
+            st.nn.functional.binary_cross_entropy(*arguments)
+    valid.requires_grad_().grad = invalid
+    for norm_type in 2, 3, "inf":
+        with pytest.raises(RuntimeError, match=f"gradients is {abs(bad)}; nothing was changed"):
+            st.nn.utils.clip_grad_norm_(valid, 0.1, norm_type, error_if_nonfinite=True)
+    assert valid.grad[0].item() == 0.5
+
+
+def test_a_backward_pass_from_a_given_gradient_does_not_wait(device, both_semantics):
+    x = st.tensor([[2.0, 3, 4], [5, 0, 6]], device=device, requires_grad=True)
+    y, before = x.prod(1), st.accelerator.counts()
+    y.backward(x.detach()[:, 0])
+    assert (st.accelerator.counts() - before).waits == 0 and x.grad.tolist() == [[24, 16, 12], [0, 150, 0]]
+    with pytest.raises(RuntimeError, match="freed"):
+        y.backward(y.detach())

@@ -68,9 +68,10 @@ def test_rows_with_nan():
     x = torch.tensor(data, requires_grad=True)
     for found in (torch.median(x, 1), torch.trimmed_mean(x, 0.1, 1)):
         numpy.testing.assert_array_equal(found.detach().numpy(), [2, numpy.nan])
+        assert torch.autograd.grad(found.sum(), x)[0][1].tolist() == [0, 0, 0]
     with pytest.raises(ValueError, match="not differentiable for rows with NaN"):
-        torch.median(x, 1, nan="omit")
-    assert torch.median(x.detach(), 1, nan="omit").tolist() == [2, 1]
+        torch.trimmed_mean(x, 0.1, 1, nan="omit")
+    assert torch.median(x, 1, nan="omit").tolist() == [2, 1]
 
 
 def test_what_does_not_fit_is_refused():

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from . import wrappers
+from .untracked import untracked_array
 
 
 def masked_message(name: str, filled: str) -> str:
@@ -45,12 +46,17 @@ def _has_masked(contents: wrappers.Contents) -> bool:
 
 
 def _filling_of_parts(nested: Sequence[Any], name: str) -> str | None:
-    """Return the expression that fills the masked parts at any depth of lists and tuples, or None if no element is masked."""
+    """Return the expression that fills the masked parts at any depth of lists and tuples, or None if no element is masked.
+
+    The same walk warns of parts that require a gradient.
+    """
     import numpy
 
     types = set(map(type, nested))
     if types <= {int, float, bool}:
         return None
+    if any(hasattr(cls, "requires_grad") for cls in types):
+        untracked_array(nested, name)
     suspects = {cls for cls in types if issubclass(cls, (list, tuple)) or wrappers.may_hide_something(cls)}
     for part in nested if suspects else ():
         if isinstance(part, (list, tuple)):

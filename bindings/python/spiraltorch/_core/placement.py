@@ -110,4 +110,13 @@ def count_fallback(operation: str) -> None:
     warn_of_fallback(operation)
 
 
+def on_host(operation: str, x: typing.Any) -> typing.Any:
+    """Download a GPU tensor for an operation that computes on the CPU, and count that fallback. Anything else is returned as it is."""
+    if not isinstance(x, _engine.Value) or x._device is None:
+        return x
+    copy = x._to("cpu")
+    count_fallback(operation)  # after the download, which raises the real error if the GPU is unusable
+    return copy
+
+
 set_module("spiraltorch.accelerator", FallbackWarning)

@@ -10,6 +10,7 @@ from .._core.downloads import warn_of_download
 from .._core.dtypes import ArrayLike, float32, float64, numpy
 from .._core.grad_mode import tracks_grad
 from .._core.masks import unmasked_array
+from .._core.untracked import untracked_array, untracked_number
 from .._tensor.creation import ones
 from .._tensor.fallback import on_host
 from .._tensor.ops import _POINCARE_ADD, _POINCARE_DISTANCE, _POINCARE_EXP, _POINCARE_LOG, _cast, _run, _wrap
@@ -17,6 +18,7 @@ from .._tensor.tensor import Tensor
 
 _WITH_GRADIENTS = {"poincare_add": _POINCARE_ADD, "poincare_exp": _POINCARE_EXP, "poincare_log": _POINCARE_LOG,
                    "poincare_distance": _POINCARE_DISTANCE}
+_LEARN_POINTS = "to learn it, use geoopt, or give SpiralTorch's tensors to add, exp, log, distance or linear of spiraltorch.poincare"
 
 
 def elements(x: typing.Any, name: str = "x", kind: str = "") -> typing.Any:
@@ -27,11 +29,16 @@ def elements(x: typing.Any, name: str = "x", kind: str = "") -> typing.Any:
             raise TypeError(f"{name}: has a gradient, which would be lost here; give {name}.detach()")
         x = on_host("hyperbolic geometry", x)._elements()
     elif type(x).__module__.partition(".")[0] == "torch":
-        x = x.detach().cpu()
+        x = untracked_array(x, name, _LEARN_POINTS).detach().cpu()
     array = unmasked_array(x, name)
     if array.dtype.kind not in "fiub":
         raise TypeError(f"{name}: elements of {array.dtype}; expected numbers")
     return numpy.ascontiguousarray(array, dtype=kind or ("float64" if array.dtype.itemsize == 8 else "float32")).reshape(array.shape)
+
+
+def curvature_of(given: typing.Any) -> typing.Any:
+    """Return a curvature as the engine takes it, which cannot learn one."""
+    return untracked_number(given, "curvature", "to learn it, use geoopt.PoincareBall(learnable=True)")
 
 
 def alike(x: ArrayLike, made: typing.Any) -> typing.Any:
@@ -56,7 +63,7 @@ def _run_tracked(operation: int, curvature: float, inputs: typing.Sequence[typin
 
 def run(name: str, curvature: float, *inputs: typing.Any, per_row: bool = False) -> typing.Any:
     """Run one of the engine's maps on broadcast inputs, with coordinates along the last axis. An input of None is the origin."""
-    given = [x for x in inputs if x is not None]
+    given, curvature = [x for x in inputs if x is not None], curvature_of(curvature)
     if name in _WITH_GRADIENTS and tracks_grad(*given):
         return _run_tracked(_WITH_GRADIENTS[name], curvature, inputs)
     arrays = [elements(x) for x in given]

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from .._core import masks, wrappers
+from .._core.untracked import untracked_array
 from . import kinds, times
 from .adapter import read as read_item
 from .base import Input, NDArray, ResultKind
@@ -71,7 +72,7 @@ class _Scalars(Input):
         are_numbers = all(issubclass(cls, (int, float, np.number, np.bool_)) for cls in types)
         if not (are_numbers or all(isinstance(item, (int, float)) or getattr(item, "ndim", 1) == 0 for item in items)):
             return objects_of(items)
-        values = np.array(items)
+        values = np.array(items if are_numbers else untracked_array(items, self.name))
         if values.dtype.kind == "f" and values.itemsize >= 8 and types != {float} and (np.abs(values) >= 2.0**53).any():
             integers = [int(item) for item in items if isinstance(item, (int, np.integer))]
             if len(integers) == len(items) and min(integers) >= 0:

@@ -7,6 +7,8 @@ import math
 import operator
 import warnings
 
+from .._core.untracked import untracked_array
+
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
     from typing import Any
@@ -105,7 +107,7 @@ def _narrow(doubles: array.array[float], name: str, cols: int) -> array.array[fl
 def read_list(given: Any, name: str, dtype: str) -> memoryview:
     """Convert a list of numbers, or a list of such lists or of arrays, to a buffer of float32, float64, uint8 or int8."""
     is_matrix = len(given) > 0 and (isinstance(given[0], (list, tuple)) or getattr(given[0], "ndim", 0) > 0)
-    rows = given if is_matrix else [given]
+    rows = untracked_array(given if is_matrix else [given], name)
     flat = _flatten(rows, name, "d" if dtype == "float32" else _TYPECODES[dtype])
     if not flat:
         raise ValueError(f"{name}: is empty; a vector has at least one number")

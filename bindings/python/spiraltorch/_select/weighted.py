@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._core import placement
+from .._core.placement import on_host
 from .._inputs.adapter import as_vector, read
 from .._inputs.base import Input
 from .._inputs.columns import Column
@@ -16,19 +16,10 @@ from .._inputs.plain import tensor_library
 from .group_operations import Groups, Quantiles, Results
 
 
-def _downloaded(x: Any) -> Any:
-    """Return a CPU copy of a SpiralTorch tensor that is on a GPU, which counts as a fallback. Anything else is returned as it is."""
-    if not isinstance(x, _engine.Value) or x._device is None:
-        return x
-    copy = x._to("cpu")
-    placement.count_fallback("quantile")
-    return copy
-
-
 def read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) -> Any:
     """Return the weights as an array, after comparing their labels with those of the axes that they run along."""
     if hasattr(weights, "detach") and tensor_library(weights) is not None:  # the quantile is a step function of the weights
-        weights = _downloaded(weights.detach())
+        weights = on_host("quantile", weights.detach())
     given = read(weights, "weights")
     given = as_vector(given) if len(axes) == 1 and given.shape != data.shape else given
     along = named if isinstance(named, (tuple, list)) else axes
@@ -55,7 +46,7 @@ def quantiles(rows: Any, q: list[float], weights: Any, nan: Any, device: Any) ->
     if rows.shape[1] == 0:  # and so no weights
         return _engine.quantile(rows, q, 1, method="inverted_cdf", nan=nan, device=device)
     is_own, has_gradient = isinstance(rows, _engine.Value), getattr(rows, "requires_grad", False)
-    numbers = read(_downloaded(rows.detach()) if is_own else rows).values
+    numbers = read(on_host("quantile", rows.detach()) if is_own else rows).values
     if numbers.dtype.kind in "Mm":  # NaT is the least int64. It gets no weight, or all of it if it is the result
         is_nat = np.isnat(rows)
         gives_nat = (is_nat.all if nan == "omit" else is_nat.any)(axis=1, keepdims=True)

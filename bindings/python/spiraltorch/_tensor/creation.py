@@ -13,6 +13,7 @@ from .._core import devices, dtypes, placement as places
 from .._core.devices import DeviceLike
 from .._core.dtypes import OF_ARRAYS, DTypeLike, bool_, dtype, dtype_of, float64, imported_dtype, int64, numpy, real_array
 from .._core.errors import ArgumentError, DtypeError
+from .._core.untracked import untracked_array, untracked_number
 from .base import DLPACK_CODES, DLPACK_UNSIGNED, Size
 from .fallback import to_device
 from .operators.primitives import NARROW_RANGES, Number, Operand, as_tensor, check_range, positions
@@ -63,10 +64,10 @@ def _dtype_of_number(number: complex) -> dtype:
     return bool_ if isinstance(number, bool) else int64 if isinstance(number, int) else dtypes.default_float
 
 
-def _number(given: typing.Any) -> typing.Any:
+def _number(given: typing.Any, name: str) -> typing.Any:
     if type(given) in (int, float, bool, complex):
         return given
-    return given.item() if isinstance(given, Tensor) else real_array(given, True).item()
+    return untracked_array(given, name).item() if isinstance(given, Tensor) else real_array(given, True).item()
 
 
 # ---- from data ----------------------------------------------------------------------------------------------------------
@@ -90,7 +91,7 @@ def tensor(data: typing.Any, *, dtype: DTypeLike = None, requires_grad: bool = F
         found: list[typing.Any] = []
         data = _unwrap_scalars(data, found)
         scalars = [each for each in found if isinstance(each, Tensor)]
-        kinds = {each.dtype for each in scalars}
+        kinds = {each.dtype for each in untracked_array(scalars, "data")}
         has_own_dtype = len(scalars) < len(found) or float64 in kinds or dtypes.complex128 in kinds  # double precision is never rounded
         if kind is None and len(kinds) == 1 and len(scalars) == numpy.size(data):
             kind = kinds.pop()
@@ -221,7 +222,7 @@ def full(size: Sizes, fill_value: Operand, *, dtype: DTypeLike = None, requires_
     shape = tuple(size) if isinstance(size, (tuple, list)) else (size,)
     if not isinstance(fill_value, (int, float, complex, Tensor)) and numpy.size(fill_value) != 1:  # NumPy's full broadcasts an array
         return finish(_wrap(fill_value, dtype_of(dtype) or dtypes.default_float).expand(shape).contiguous(), requires_grad, gpu)
-    number = _number(fill_value)
+    number = _number(fill_value, "fill_value")
     kind = dtype_of(dtype) or _dtype_of_number(number)
     return finish(filled(shape, kind._code, float(number) if kind._category == 2 else number, gpu), requires_grad)
 
@@ -362,7 +363,7 @@ def arange(start: Operand = 0, end: Operand | None = None, step: Operand = 1, *,
     The default dtype is int64 if all arguments are integers, and float32 otherwise. An integer `dtype` truncates `start` and `step`.
     """
     gpu = check_placement(device, placement)
-    first, last, stride = (_number(each) + 0 for each in ((0, start, step) if end is None else (start, end, step)))
+    first, last, stride = (_number(each, "start, end or step") + 0 for each in ((0, start, step) if end is None else (start, end, step)))
     if stride == 0 or not math.isfinite(last - first):
         raise ArgumentError(f"arange: needs finite bounds and a step other than 0, but got {first}, {last} and {stride}")
     is_integral = type(first) is type(last) is type(stride) is int
@@ -375,7 +376,7 @@ def arange(start: Operand = 0, end: Operand | None = None, step: Operand = 1, *,
 
 def _evenly_spaced(start: Operand, end: Operand, steps: int, given_dtype: DTypeLike) -> tuple[Tensor, dtype]:
     """Return the numbers in double precision, and the dtype that they are to get. Each half is counted from its own end."""
-    first, last, count = _number(start), _number(end), operator.index(steps)
+    first, last, count = _number(start, "start"), _number(end, "end"), operator.index(steps)
     if count < 0:
         raise ArgumentError(f"steps: {steps}; it must not be negative")
     kind = dtype_of(given_dtype) or _dtype_of_number(first + last + 0.0)
@@ -401,4 +402,4 @@ def logspace(start: Operand, end: Operand, steps: int, base: Number = 10.0, *, d
     """Return ``base ** linspace(start, end, steps)``."""
     gpu = check_placement(device, placement)
     exponents, kind = _evenly_spaced(start, end, steps, dtype)
-    return finish((float(base)**exponents).to(kind), requires_grad, gpu)
+    return finish((float(untracked_number(base, "base")) ** exponents).to(kind), requires_grad, gpu)

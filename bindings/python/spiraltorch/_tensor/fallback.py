@@ -12,6 +12,7 @@ import typing
 
 from .. import _engine
 from .._core import placement
+from .._core.placement import on_host as on_host
 from .._engine import Value
 
 _Function = typing.Callable[..., typing.Any]
@@ -37,15 +38,6 @@ def map_tensors(function: _Function, nested: typing.Any) -> typing.Any:
 def to_device(x: typing.Any, device: str | None) -> typing.Any:
     """Return a tensor on the device with this id, or on the CPU for None. It is not copied if it is already there."""
     return x if x._device == device else x._to_meta() if device == "meta" else x._to(device or "cpu")
-
-
-def on_host(operation: str, x: typing.Any) -> typing.Any:
-    """Return a tensor on the CPU, and count a fallback if it was not there."""
-    if x._device is None:
-        return x
-    copy = x._to("cpu")
-    placement.count_fallback(operation)  # after the download, which raises the real error if the GPU is unusable
-    return copy
 
 
 def is_in_place(name: str) -> bool:

@@ -6,10 +6,11 @@ from __future__ import annotations
 import typing
 import weakref
 
+from .._core import placement
 from .._core.errors import ArgumentError
 from .._engine import Value
 from . import hooks
-from .backward import backward
+from .backward import backward, joined
 from .copying import layout_of
 from .methods import TensorMethods
 
@@ -27,6 +28,11 @@ class Node:
 
     def __repr__(self) -> str:
         return "<Backward>"
+
+
+def _is_resident_seed(gradient: Tensor, x: Tensor) -> bool:
+    """Whether an argument of ``x.backward`` is a valid gradient on a GPU."""
+    return getattr(gradient, "_device", None) in placement.opened and (gradient._kind, gradient.numel()) == (x._kind, x.numel())
 
 
 class GradMethods(TensorMethods):
@@ -128,6 +134,9 @@ class GradMethods(TensorMethods):
         elif create_graph:
             GradMethods._has_grad_graphs = True
             hooks.run_pass(self._backward_recorded, gradient)
+        elif gradient is not None and _is_resident_seed(gradient, self):
+            root = joined((self,), (gradient.data.reshape(self._shape),))  # _backward would download its argument
+            hooks.run_pass(root._backward, None, bool(retain_graph))
         else:
             hooks.run_pass(self._backward, gradient, bool(retain_graph))
 

@@ -12,14 +12,14 @@ from .._core import units
 from .._core.dtypes import dtype, float32, float64, numpy
 from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
+from .._core.untracked import untracked_array
 from .fallback import map_tensors, on_host, to_device, with_retry
-from .operators.gpu_quantiles import gpu_quantiles, stays_on_gpu
-from .operators.joining import stack
 from .operators.primitives import real_only
 from .operators.scatter import gather_or_zero
-from .operators.sorting import quantiles, rankable
+from .operators.sorting import as_torch_quantile_input, rankable
 from .operators.table import write_out
 from .ops import _LINEAR_TOPK, _ROWS, _cast, _run, _wrap
+from .quantile import quantile_of, rows_of
 from .tensor import Tensor
 
 _Result = typing.TypeVar("_Result")
@@ -133,26 +133,6 @@ def _explain(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any
     return found, facts | dict.fromkeys(("copy_ns", "read_ns", "half_ns", "whole_ns", "unbatched_ns"), 0.0)
 
 
-def _rows(x: Tensor, dim: int | None) -> Tensor:
-    """Move axis `dim` to the end, or flatten x if `dim` is None."""
-    if dim is None:
-        return x.reshape(-1)
-    place = dim % x.ndim
-    return x if place == x.ndim - 1 else x.permute(*[axis for axis in range(x.ndim) if axis != place], place)
-
-
-def _mean_of(rows: Tensor, lo: int, hi: int, nan: str, weights: typing.Sequence[float] | None = None) -> Tensor:
-    """Return the mean, or the weighted sum, of the elements with ranks in [lo, hi). Rows with NaN give NaN."""
-    found = _select(rows, "window", False, 0, lo=lo, hi=hi, sorted=weights is not None).values
-    result = found.mean(-1) if weights is None else (found * rows.new_tensor(weights)).sum(-1)
-    holes = rows.isnan().any(-1).numpy(force=True)
-    if not holes.any():
-        return result
-    if nan == "omit":
-        raise ArgumentError('nan: "omit" is not differentiable for rows with NaN; remove these rows, or pass x.detach()')
-    return result + rows.new_tensor(numpy.where(holes, numpy.nan, 0))
-
-
 def _are_plain(x: Tensor, words: typing.Mapping[str, typing.Any]) -> bool:
     """Whether the other options of a quantile name no other device, and at most ask to keep the axis."""
     keepdim, keepdims = words.get("keepdim", False), words.get("keepdims", ...)
@@ -163,23 +143,31 @@ def _are_plain(x: Tensor, words: typing.Mapping[str, typing.Any]) -> bool:
 
 def _quantile(x: Tensor, q: typing.Any, dim: int | None = None, *, method: typing.Any = "linear", nan: typing.Any = "propagate",
               axis: typing.Any = ..., **words: typing.Any) -> Tensor:
-    """Return the engine's result. If a gradient is needed, interpolate between the two neighboring order statistics instead."""
+    """Check the arguments of every quantile of a tensor, and choose its device. The engine's call for arrays explains invalid ones."""
+    numbers = q.tolist() if isinstance(q, Tensor) else untracked_array(q, "q")
+    if x.is_meta:
+        options = {"method": method, "nan": nan, "axis": axis, **words}
+        return typing.cast(Tensor, typing.cast(typing.Any, x)._infer("quantile", _quantile, (x, numbers, dim), options))
     if tracks_grad(q) or (not x._shape and dim is not None):
-        return quantiles(x, q, dim, words.get("keepdim", False), method, nan == "omit")
-    if x._device is not None and nan in ("propagate", "omit") and (axis is ... or dim is None) and _are_plain(x, words):
-        along = dim if axis is ... else axis
-        if stays_on_gpu(x, q, along):
-            return gpu_quantiles(x, q, along, words.get("keepdim") is True or words.get("keepdims") is True, method, nan == "omit")
-    q = q.tolist() if isinstance(q, Tensor) else q
-    found = numpy.asarray(_on_array(_engine.quantile, x, q, dim, method=method, nan=nan, axis=axis, **words))
-    if not tracks_grad(x):
-        return _statistic(found, x)
-    rows, parts = _rows(x, dim if axis is ... else axis), []
-    if not rows.shape[-1]:
-        return _statistic(found, x) + x.sum()  # NaN, with an empty gradient
-    for below, above, way in _engine.quantile_places(q, method, rows.shape[-1]):
-        parts.append(_mean_of(rows, below, above + 1, nan, [1 - way, way] if above > below else [1]))
-    return stack(parts).reshape(*found.shape)
+        x = as_torch_quantile_input(x, dim, method)
+        dim = dim if x._shape else None
+    along = dim if axis is ... else axis
+    has_axis = (axis is ... or dim is None) and (along is None or (type(along) is int and -x.ndim <= along < x.ndim))
+    if not x.is_cpu and x.dtype is float32 and x.numel() and has_axis and nan in ("propagate", "omit") and _are_plain(x, words):
+        _engine.quantile_places(numbers, method, 1)  # validates both
+        keeps, reduced = True in (words.get("keepdim"), words.get("keepdims")), range(x.ndim) if along is None else (along % x.ndim,)
+        sizes = [1 if each in reduced else size for each, size in enumerate(x._shape) if keeps or each not in reduced]
+        source, values, shape = x, None, (*numpy.shape(numbers), *sizes)
+    else:
+        source = _download(x)
+        values = _statistic(_on_array(_engine.quantile, source, numbers, dim, method=method, nan=nan, axis=axis, **words), source)
+        if not tracks_grad(x, q):
+            return typing.cast(Tensor, to_device(values, x._device))
+        shape = values._shape
+    if not (x.numel() and all(shape)):
+        return x.new_full(shape, math.nan) + sum(each.sum().to(x) for each in (x, q) if tracks_grad(each))  # it stays in the graph
+    along = None if along is None else x._axis(operator.index(along))
+    return quantile_of(source, q, numpy.asarray(units.fractions(numbers), "f8"), along, method, nan == "omit", values, shape).to(x.device)
 
 
 def _torch_quantile(x: Tensor, q: typing.Any, dim: int | None = None, keepdim: bool = False, *, interpolation: str = "linear",
@@ -194,15 +182,19 @@ def _trimmed_mean(x: Tensor, proportiontocut: float, dim: int | None = None, *, 
     found = numpy.asarray(_engine.trimmed_mean(_array(x), proportiontocut, dim, nan=nan, axis=axis, **words))
     if not tracks_grad(x):
         return _statistic(found, x)
-    rows = _rows(x, dim if axis is ... else axis)
+    rows = rows_of(x, dim if axis is ... else axis)
     cut = int(float(units.fractions(proportiontocut)) * rows.shape[-1])
-    return _mean_of(rows, cut, rows.shape[-1] - cut, nan).reshape(*found.shape)
+    has_nan = rows.isnan().any(-1)
+    if nan == "omit" and has_nan.any():
+        raise ArgumentError('nan: "omit" is not differentiable for rows with NaN; remove these rows, or pass x.detach()')
+    kept = _select(rows, "window", False, 0, lo=cut, hi=rows.shape[-1] - cut, sorted=False).values
+    return kept.mean(-1).masked_fill(has_nan, math.nan).reshape(*found.shape)
 
 
 def _band_compact(x: Tensor, lower: typing.Any, upper: typing.Any, dim: int | None = -1, *, axis: typing.Any = ...,
                   **words: typing.Any) -> _engine.Band[Tensor]:
     found = _engine.band_compact(_array(x), lower, upper, dim, axis=axis, **words)
-    rows = _rows(x, dim if axis is ... else axis)
+    rows = rows_of(x, dim if axis is ... else axis)
     starts = numpy.repeat(numpy.arange(numpy.size(found.counts)) * rows.shape[-1], numpy.reshape(found.counts, -1))
     indices, counts = (_wrap(numpy.asarray(each)).to(x.device) for each in (found.indices, found.counts))
     return _engine.Band(rows.take(_wrap(starts + found.indices)), indices, counts)

@@ -10,6 +10,7 @@ from .._core import dtypes
 from .._core.devices import DeviceLike
 from .._core.dtypes import DTypeLike
 from .._core.grad_mode import enable_grad
+from .._core.untracked import untracked_number
 from .._tensor.fallback import on_host
 from .._tensor.functions import broadcast_tensors, randn, stack, tensor
 from .._tensor.ops import _wrap
@@ -33,7 +34,8 @@ def broadcast_all(*values: Operand) -> tuple[Tensor, ...]:
     like = next((value for value in values if isinstance(value, Tensor)), None)
     kind = like.dtype if like is not None and like.is_floating_point() else dtypes.default_float
     try:
-        tensors = [x if isinstance(x, Tensor) else tensor(float(x), dtype=kind, device=getattr(like, "device", None)) for x in values]
+        new = functools.partial(tensor, dtype=kind, device=getattr(like, "device", None))
+        tensors = [x if isinstance(x, Tensor) else new(float(untracked_number(x, "a parameter"))) for x in values]
     except TypeError:
         raise ValueError(f"expected tensors or numbers, but got {[type(x).__name__ for x in values]}; use tensor(...)") from None
     return tuple(tensors if len({x._shape for x in tensors}) == 1 else broadcast_tensors(*tensors))
@@ -96,7 +98,7 @@ def standard_gamma(concentration: Tensor) -> Tensor:
     This is implicit reparameterization (Figurnov and others, 2018): a sample x keeps its quantile P(a, x) when the concentration a changes,
     so dx/da is -(dP/da) / pdf(x). dP/da is a central difference.
     """
-    tracked = concentration.cpu().double()
+    tracked: Tensor = on_host("standard_gamma", concentration).double()
     a = tracked.data
     x = draw("standard_gamma", a, a).clamp(min=dtypes.finfo(a.dtype).tiny)
     if not tracked.requires_grad:

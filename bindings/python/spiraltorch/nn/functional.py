@@ -8,6 +8,8 @@ from __future__ import annotations
 import typing
 
 from .._core import errors as _errors
+from .._core.untracked import untracked_number
+from .._hyperbolic.arguments import curvature_of
 from .._tensor import ops as _ops
 from .._tensor.functions import cat as _cat, hardshrink, log, prelu, sigmoid, tanh
 from .._tensor.operators.table import absent as _absent
@@ -120,7 +122,7 @@ def soft_topk(x: Tensor, k: int, temperature: float = 1.0, dim: int = -1) -> Ten
     """
     if dim not in (-1, x.ndim - 1):
         return soft_topk(x.transpose(dim, -1), k, temperature).transpose(dim, -1)
-    return _run(_ops._SOFT_TOPK, x, integers=(k,), numbers=(temperature,))
+    return _run(_ops._SOFT_TOPK, x, integers=(k,), numbers=(untracked_number(temperature, "temperature", "to learn it, divide x by it"),))
 
 
 def ranking_loss(points: Tensor, lists: typing.Iterable[tuple[int, typing.Sequence[int], typing.Sequence[int]]],
@@ -134,4 +136,4 @@ def ranking_loss(points: Tensor, lists: typing.Iterable[tuple[int, typing.Sequen
 
     starts, positives, rows = flattened(lists)
     return _run(_ops._RANKING_LOSS, points, *(_ops._wrap(each) for each in (starts, positives, rows)), integers=(len(positives),),
-                numbers=(curvature,))
+                numbers=(curvature_of(curvature),))

@@ -96,7 +96,7 @@ class Hypergrad(Optimizer):
             if param.dtype is float32 and param.is_cpu:
                 tape.apply(param)
             else:
-                param._write(rows, tape.apply(param.data.cpu().float().contiguous()).numpy()[rows])
+                param._write(rows, tape.apply(on_host("Hypergrad", param.data).float().contiguous()).numpy()[rows])
         return loss
 
     def _st_copy_state(self) -> State:

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/callbacks.h"
+#include "common/untracked.h"
 
 const char *const st_py_nan_words[] = {"greatest", "least", "last", "error", NULL};
 
@@ -90,7 +91,9 @@ int st_py_read_integer(PyObject *value, const char *name, int64_t *number) {
 }
 
 int st_py_read_number(PyObject *value, const char *name, double *number) {
-    *number = PyFloat_AsDouble(value); /* PyNumber_Float would read text */
+    PyObject *untracked = st_py_untracked(value, name);
+    *number = untracked != NULL ? PyFloat_AsDouble(untracked) : -1; /* PyNumber_Float would read text */
+    Py_XDECREF(untracked);
     if (*number != -1 || !PyErr_Occurred()) return 0;
     if (PyErr_ExceptionMatches(PyExc_TypeError)) {
         PyErr_Clear();

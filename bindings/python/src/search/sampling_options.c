@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/arguments.h"
+#include "common/untracked.h"
 
 /* Writes one of the numbers of an option. */
 typedef int (*put)(PyObject *number, const char *name, void *to);
@@ -22,9 +23,10 @@ typedef struct field {
 static int is_sequence(PyObject *object) { return PyList_Check(object) || PyTuple_Check(object); }
 
 /* By their tolist(); all else as it is. A new reference. */
-static PyObject *plain(PyObject *given) {
+static PyObject *plain(PyObject *given, const char *name) {
     if (PyFloat_Check(given) || PyLong_Check(given) || is_sequence(given)) return Py_NewRef(given);
-    PyObject *numbers = PyObject_CallMethod(given, "tolist", NULL);
+    PyObject *array = st_py_untracked(given, name), *numbers = array == NULL ? NULL : PyObject_CallMethod(array, "tolist", NULL);
+    Py_XDECREF(array);
     if (numbers != NULL || !PyErr_ExceptionMatches(PyExc_AttributeError)) return numbers;
     PyErr_Clear();
     return Py_NewRef(given);
@@ -52,7 +54,7 @@ static int put_each(PyObject *numbers, const field *to, int64_t rows, int64_t *r
 static int read_option(PyObject *given, field to, int64_t rows, int *is_for_each) {
     *is_for_each = 0;
     if (given == NULL) return 0;
-    PyObject *numbers = plain(given);
+    PyObject *numbers = plain(given, to.name);
     if (numbers == NULL) return -1;
     int failed = 0;
     if (is_sequence(numbers)) {

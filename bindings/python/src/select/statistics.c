@@ -12,6 +12,7 @@
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/narrow.h"
+#include "common/untracked.h"
 #include "select/column_calls.h"
 #include "select/gpu_call.h"
 #include "select/grouped_labels.h"
@@ -61,7 +62,8 @@ static PyObject *without_unit(PyObject *q, const char *name) {
 /* Arrays of any library as Python's own numbers, by their tolist(); all else as it is. A new reference. */
 static PyObject *plain(PyObject *given) {
     if (PyFloat_Check(given) || PyLong_Check(given) || PyList_Check(given) || PyTuple_Check(given)) return Py_NewRef(given);
-    PyObject *numbers = PyObject_CallMethod(given, "tolist", NULL);
+    PyObject *array = st_py_untracked(given, "q"), *numbers = array == NULL ? NULL : PyObject_CallMethod(array, "tolist", NULL);
+    Py_XDECREF(array);
     if (numbers == NULL && PyErr_ExceptionMatches(PyExc_NotImplementedError)) { /* a quantity of astropy, such as 50 percent */
         PyErr_Clear();
         return PyObject_CallMethod(given, "to_value", "s", "");

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* tensor_devices.c - tensors on GPUs: opening devices, copies between them, counters, and reports of host fallbacks. */
+#include "spiraltorch/value_quantiles.h"
 #include "tensor/value_object.h"
 #include "tensor/values.h"
 
@@ -75,6 +76,19 @@ static PyObject *device_counts(PyObject *module, PyObject *device) {
     return numbers;
 }
 
+static PyObject *quantile_between(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *given[3];
+    st_value *values[3] = {NULL};
+    st_py_call call;
+    if (!PyArg_ParseTuple(arguments, "OOO:quantile_between", &given[0], &given[1], &given[2])) return NULL;
+    const int32_t count = given[2] == Py_None ? 2 : 3;
+    for (int32_t i = 0; i < count; i++)
+        if ((values[i] = st_py_value_argument(state, given[i], "quantile_between")) == NULL) return NULL;
+    if (st_py_begin(&call, state, count, values, INT64_MAX) < 0) return NULL;
+    return st_py_finish(&call, st_value_quantile_between(values[0], values[1], values[2]));
+}
+
 int st_py_add_device_functions(PyObject *module) {
     static PyMethodDef functions[] = {
         {"use_gpus", use_gpus, METH_O, "Let tensors use GPUs. The argument is called with the name of an operation that fell back."},
@@ -82,6 +96,7 @@ int st_py_add_device_functions(PyObject *module) {
         {"finish_device", finish_device, METH_O, "Wait for the work that is queued on a device."},
         {"trim_device", trim_device, METH_O, "Return a device's unused buffers to its driver."},
         {"device_counts", device_counts, METH_O, "Open a device, and return the members of st_device_counts."},
+        {"quantile_between", quantile_between, METH_VARARGS, "Interpolate between pairs of elements on a GPU."},
         {"fingerprint", st_py_fingerprint, METH_VARARGS, "Return a hash that changes whenever a tensor of a list does, on any device."},
         {NULL, NULL, 0, NULL}};
     return PyModule_AddFunctions(module, functions);

@@ -7,6 +7,7 @@ import typing
 
 from ..._core.dtypes import complex128, float64, numpy
 from ..._core.errors import ArgumentError
+from ..._core.untracked import untracked_array
 from ..ops import Tensor
 from .primitives import NARROW_RANGES, Number, Operand, as_tensor, binary, divided, elementwise, in_floats, in_place, promoted
 from .table import op
@@ -51,7 +52,7 @@ def _leading_factor(factor: typing.Any, keyword: Number) -> typing.Any:
     """Return the factor of PyTorch's deprecated calls ``x.add_(alpha, other)`` and ``x.addcmul_(value, tensor1, tensor2)``."""
     if keyword != 1 or getattr(factor, "shape", ()) != ():
         raise TypeError("too many positional arguments; pass the factor once, by keyword, as in x.add(other, alpha=2)")
-    return factor.item() if hasattr(factor, "item") else factor
+    return untracked_array(factor, "alpha").item() if hasattr(factor, "item") else factor
 
 
 def _add_in_place(x: Tensor, other: Operand, _last: Operand | None = None, *, alpha: Number = 1) -> Tensor:

@@ -16,6 +16,7 @@ from ... import _engine
 from ..._core.dtypes import DTypeLike, dtype, finfo, float32, float64, numpy
 from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
+from ..._core.untracked import untracked_number
 from ..ops import Tensor, _wrap as _from_numpy_result
 from .primitives import COMPLEX, HALVES, MAX, MEAN, MIN, SUM, Dims, Number, axes_of, computing_dtype, float_dtype, real_only
 from .reductions import reduced_count
@@ -200,7 +201,8 @@ def norm(x: Tensor, p: typing.Any = "fro", dim: Dims = None, keepdim: bool = Fal
         raise ArgumentError(f'p: {p!r}; expected a number, inf, "fro" or "nuc"')
     x = x.abs() if x._kind in COMPLEX else x
     kind = x.dtype if x._kind in _LIMITS else float_dtype(x)
-    return _vector_norm(x.to(computing_dtype(kind)), 2 if p is None or isinstance(p, str) else float(p), axes_of(x, dim), keepdim).to(kind)
+    order = 2 if p is None or isinstance(p, str) else float(untracked_number(p, "p"))
+    return _vector_norm(x.to(computing_dtype(kind)), order, axes_of(x, dim), keepdim).to(kind)
 
 
 @op()

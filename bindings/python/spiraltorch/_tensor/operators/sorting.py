@@ -10,17 +10,18 @@ from ..._core.dtypes import dtype, float64, int32, int64, numpy
 from ..._core.errors import ArgumentError, BoundsError, warn_caller
 from ..._core.grad_mode import tracks_grad
 from ..._core.keywords import check_keywords
+from ..._core.untracked import untracked_array
 from ..._inputs.table_defaults import ALL_AXES, LOWER, warn_of_defaults
 from ..._engine import TopK
 from .. import ops, views
 from ..ops import Tensor
-from .gpu_quantiles import gpu_quantiles, median_indices, stays_on_gpu
 from .primitives import MAX, Number, Operand, along, as_tensor, elementwise, operands, positions, promoted
 from .reductions import with_values
 from .table import op, result_type, wrap_operand
 
 _Histogram = result_type("histogram", "hist bin_edges")
-INTERPOLATIONS = ("linear", "lower", "higher", "midpoint", "nearest")
+INTERPOLATIONS = ("linear", "lower", "higher", "midpoint", "nearest")  # in the order of ST_QUANTILE_*
+OMIT_NAN, _FIRST_EQUAL = 1, 2  # ST_INDICES_*
 _KERNEL_DTYPES = frozenset("float16 bfloat16 float32 float64 int8 int16 int32 int64 uint8 uint16 uint32 uint64".split())
 _MIN_KERNEL_ELEMENTS = 1024  # for fewer, the conversions to and from NumPy take longer than the kernels save
 
@@ -90,13 +91,9 @@ def _located(x: Tensor, values: Tensor, dim: int | None, keepdim: bool, has_nan:
     return x[matches].amax()  # equal elements share the gradient
 
 
-def _kernel_quantile(rows: Tensor, q: typing.Any, axis: int, method: typing.Any, nan: typing.Any = "propagate") -> typing.Any:
-    """Return elements of a CPU tensor as a NumPy array, by the quantile kernels. The axis stays, with size 1."""
-    return _engine.quantile(rows._elements(), q, axis, keepdim=True, method=method, nan=nan, device="cpu")
-
-
 def _middle_on_cpu(x: Tensor, rows: Tensor, axis: int, dim: int | None, keepdim: bool, omits_nan: bool) -> typing.Any:
-    found = _kernel_quantile(rows, 0.5, axis, "lower", "omit" if omits_nan else "propagate")
+    nan: typing.Any = "omit" if omits_nan else "propagate"
+    found = _engine.quantile(rows._elements(), 0.5, axis, keepdim=True, method="lower", nan=nan, device="cpu")
     values = ops._wrap(found, x.dtype)
     if dim is None and x.is_floating_point() and found[0] == 0:  # its sign is that of the zero that a stable sort puts in the middle
         middle = (int(numpy.count_nonzero(~numpy.isnan(rows._elements()))) - 1) // 2
@@ -118,7 +115,8 @@ def _middle(x: Tensor, dim: int | None, keepdim: bool, omits_nan: bool) -> typin
     if x._device is None and x.numel() >= _MIN_KERNEL_ELEMENTS and x._kind in _KERNEL_DTYPES:
         return _middle_on_cpu(x, rows, rows._axis(axis), dim, keepdim, omits_nan)
     if x._device is not None and has_nan and x._shape and x._kind in ("float32", "float16", "bfloat16"):
-        indices = median_indices(rows, rows._axis(axis), omits_nan, takes_first_equal=dim is not None)
+        flags = OMIT_NAN * omits_nan | _FIRST_EQUAL * (dim is not None)
+        indices = _engine.quantile_indices(rows, rows._axis(axis), INTERPOLATIONS.index("lower"), flags, 0.5)[0]
         return _located(x, _engine.take_along(rows, 0, indices), None, keepdim) if dim is None else with_values(x, dim, indices, keepdim)
     if omits_nan and has_nan and x.numel() > 1:
         lower_half = _ranks(rows, axis, False, 0, (length + 1) // 2).values
@@ -199,39 +197,12 @@ def nanmedian(x: typing.Any, dim: int | None = ALL_AXES, keepdim: bool = False, 
     return _middle(tensor, dim, keepdim, True)
 
 
-def _at_ranks(rows: Tensor, ranks: Tensor, is_shared: bool) -> Tensor:
-    """Return ``rows.sort().values.gather(-1, ranks)``. `is_shared`: the rows have integers, and so they all have the same ranks."""
-    if rows._device is not None or not ranks.numel():
-        return rows.sort().values.gather(-1, ranks)
-    if is_shared:
-        shares = ranks._elements().reshape(-1, ranks._shape[-1])[0] / max(rows._shape[-1] - 1, 1)
-        return ops._wrap(numpy.moveaxis(_kernel_quantile(rows, shares.tolist(), -1, "nearest")[..., 0], 0, -1), rows.dtype)
-    first = int(ranks.min())
-    return _ranks(rows, -1, False, first, int(ranks.max()) + 1).values.gather(-1, ranks - first)
-
-
-def quantiles(x: Tensor, q: typing.Any, dim: int | None, keepdim: bool, interpolation: str, omits_nan: bool) -> Tensor:
-    """Interpolate between sorted elements. The result is differentiable with respect to `x` and `q`."""
-    levels = as_tensor(q, float64)
+def as_torch_quantile_input(x: Tensor, dim: int | None, interpolation: str) -> Tensor:
+    """Return x in a floating-point dtype, for a call that only PyTorch has. It takes only its methods, and no empty axis."""
     if interpolation not in INTERPOLATIONS:
         raise ArgumentError(f"interpolation: {interpolation!r}; expected one of {', '.join(INTERPOLATIONS)}")
-    if levels.ndim > 1 or not ((levels >= 0) & (levels <= 1)).all():
-        raise ArgumentError("q: expected a number or a vector of numbers from 0 to 1")
-    has_integers = not x.is_floating_point()
-    x = x.double() if has_integers else x
-    reduced = range(x.ndim) if dim is None else (x._axis(dim),)
-    shape = [1 if axis in reduced else size for axis, size in enumerate(x._shape) if keepdim or axis not in reduced]
-    rows = x.flatten() if dim is None or not x._shape else x.movedim(dim, -1)
-    last, holes = _length("quantile", rows, -1) - 1, rows.isnan().sum(-1, True)
-    ranks = levels.flatten().to(x.device) * (last - holes).clamp(min=0)
-    ranks = ranks if omits_nan else ranks.masked_fill(holes > 0, last)
-    below = (ranks.round() if interpolation == "nearest" else ranks.ceil() if interpolation == "higher" else ranks.floor()).long()
-    if interpolation in ("linear", "midpoint"):
-        both, count = _at_ranks(rows, _engine.concatenate((below, ranks.ceil().long()), below.ndim - 1), has_integers), below._shape[-1]
-        result = both[..., :count].lerp(both[..., count:], (ranks - below).to(x.dtype) if interpolation == "linear" else 0.5)
-    else:
-        result = _at_ranks(rows, below, has_integers)
-    return result.movedim(-1, 0).reshape(*levels._shape, *shape)
+    _length("quantile", x.flatten() if dim is None and not x.numel() else x, x._axis(dim or 0))
+    return x if x.is_floating_point() else x.double()
 
 
 @op(function=False)
@@ -260,14 +231,9 @@ def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = ALL_AXES, keepdi
         found = engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
         return warn_of_defaults("nanquantile", x, found, False, lacks_dim, False) if _engine.is_table(x) else found
     x = tensor
-    if method is not None and method not in INTERPOLATIONS:
-        return engine.quantile(x, q, dim, keepdim=keepdim, method=method, nan="omit")
-    if interpolation in INTERPOLATIONS and stays_on_gpu(x, q, dim):
-        return gpu_quantiles(x, q, dim, keepdim, interpolation, True)
-    has_axis = x.numel() > 0 and (dim is None or (type(dim) is int and -x.ndim <= dim < x.ndim))
-    if interpolation in INTERPOLATIONS and has_axis and x.is_floating_point() and not (x.is_meta or tracks_grad(x) or tracks_grad(q)):
-        return engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
-    return quantiles(x, q, dim, keepdim, interpolation, True)
+    if method is None or method in INTERPOLATIONS:
+        x = as_torch_quantile_input(x, dim, interpolation)
+    return engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
 
 
 def _starts(ordered: Tensor, axis: int) -> Tensor:
@@ -292,6 +258,7 @@ def mode(x: Tensor, dim: int = -1, keepdim: bool = False) -> TopK[Tensor]:
 
 def _distinct(x: Tensor, dim: int | None, sorts: bool, return_inverse: bool, return_counts: bool) -> typing.Any:
     """Return the first of each run of equal elements, or of equal subtensors along `dim`, after sorting them if asked."""
+    x = untracked_array(x, "x", "to learn it, index it, as with the indices of sort")
     items, order = x.data.flatten() if dim is None else x.data.movedim(dim, 0), None
     count = len(items)
     if dim is None:
@@ -382,7 +349,7 @@ def bincount(x: Tensor, weights: Tensor | None = None, minlength: int = 0) -> Te
         raise ArgumentError(f"weights: has shape {weights._shape}, but the integers have {x._shape}")
     kind = int64 if weights is None or not len(x) else weights.dtype if weights._kind == "float32" else float64
     counts = x.new_zeros(max(int(x.max()) + 1 if len(x) else 0, minlength), dtype=kind)
-    return counts.index_add_(0, x, x.new_ones(()) if weights is None else weights.data)
+    return counts.index_add_(0, x, x.new_ones(()) if weights is None else untracked_array(weights, "weights", "to learn it, use index_add"))
 
 
 def _bin_range(x: Tensor, low: Number, high: Number, margin: float) -> tuple[float, float]:

@@ -8,6 +8,7 @@ from ... import _engine
 from ..._core.dtypes import bool_
 from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
+from ..._core.untracked import untracked_number
 from ..._tensor import ops
 from ..._tensor.operators.primitives import positions
 from ..._tensor.random import next_dropout_seed, source_of
@@ -67,7 +68,8 @@ def fused_attention(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTen
         mask = mask if mask.ndim == 4 else mask[(None,) * (4 - mask.ndim)]
         mask = mask if mask._kind in ("bool", query._kind) else mask.to(query.dtype)
     integers = diagonal is not None, diagonal or 0, next_dropout_seed() if dropout_p else 0
-    numbers = _scale_of(query, scale), dropout_p
+    scale = untracked_number(_scale_of(query, scale), "scale", "to learn it, multiply the query by it and pass scale=1")
+    numbers = scale, untracked_number(dropout_p, "dropout_p")
     return _engine.operate(ops._SCALED_ATTENTION, (query, key, value, mask, length), integers, numbers, False)  # type: ignore[return-value]
 
 

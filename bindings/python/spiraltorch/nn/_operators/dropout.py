@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ..._core.errors import ArgumentError
+from ..._core.untracked import untracked_number
 from ..._tensor import ops
 from ..._tensor.operators.primitives import COMPLEX
 from ..._tensor.random import next_dropout_seed, source_of
@@ -18,6 +19,7 @@ def _is_active(p: float, training: bool) -> bool:
 
 
 def _dropped(x: Tensor, p: float) -> Tensor:
+    p = untracked_number(p, "p")
     if (factors := source_of().dropout_factors(x, p)) is not None:
         return x * factors
     return ops._run(ops._DROPOUT, x, integers=(next_dropout_seed(),), numbers=(p,), training=True)

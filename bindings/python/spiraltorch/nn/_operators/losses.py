@@ -10,7 +10,9 @@ import warnings
 from itertools import zip_longest
 
 from ..._core.errors import ArgumentError
+from ..._core.untracked import untracked_number
 from ..._tensor import ops
+from ..._tensor.operators.joining import stack
 from ..._tensor.operators.primitives import elementwise, operands
 from ..._tensor.tensor import Tensor
 from .activations import logsigmoid
@@ -62,6 +64,16 @@ def _check_broadcasts(x: Tensor, **factors: OptionalTensor) -> None:
         if isinstance(factor, Tensor) and any(size not in (1, own) for size, own in zip_longest(factor._shape[::-1], x._shape[::-1],
                                                                                                 fillvalue=1)):
             raise ArgumentError(f"{name}: has shape {factor._shape}, which cannot be broadcast to the shape of x, {x._shape}")
+
+
+def _check_probabilities(x: Tensor, target: Tensor) -> None:
+    """Raise ValueError unless all elements are from 0 to 1. A GPU is waited for once."""
+    extremes = [x.amin(), x.amax(), target.amin(), target.amax()]
+    numbers = [each.item() for each in extremes] if x.is_cpu else stack([each.to(x.device) for each in extremes]).tolist()
+    for name, (least, largest) in (("x", numbers[:2]), ("target", numbers[2:])):
+        if not (least >= 0 and largest <= 1):
+            raise ArgumentError(f"{name}: has NaN or numbers outside of 0 to 1; give probabilities" +
+                                ", or use binary_cross_entropy_with_logits" * (name == "x"))
 
 
 def _errors(x: Tensor, target: Tensor) -> Tensor:
@@ -129,10 +141,8 @@ def binary_cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = Non
     reduction = reduction_of(reduction, size_average, reduce)
     check_target(x, target)
     _check_broadcasts(x, weight=weight)
-    for name, given in (("x", x.detach()), ("target", target.detach())):
-        if given.numel() and not (given.amin().item() >= 0 and given.amax().item() <= 1):
-            raise ArgumentError(f"{name}: has NaN or numbers outside of 0 to 1; give probabilities" +
-                                ", or use binary_cross_entropy_with_logits" * (name == "x"))
+    if x.numel():
+        _check_probabilities(x.data, target.data)
     if weight is None and reduction != "none" and x.numel():
         mean = ops._run(ops._PROBABILITY_CROSS_ENTROPY, x, target)
         return mean if reduction == "mean" else mean * x.numel()
@@ -215,6 +225,7 @@ def gaussian_nll_loss(x: Tensor, target: Tensor, var: Tensor | float, full: bool
     `var` broadcasts to `x`, or lacks its last axis. Variances below `eps` count as `eps`. `full` adds the constant ``log(2 pi) / 2``.
     """
     variance = var if isinstance(var, Tensor) else x.new_full((), var)
+    eps = untracked_number(eps, "eps")
     if (variance < 0).any():
         raise ArgumentError("var: has a negative element; give variances")
     if variance._shape == x._shape[:-1] != x._shape:

@@ -8,7 +8,8 @@ import operator
 from ..._core import torch_mode
 from ..._core.dtypes import finfo
 from ..._core.errors import ArgumentError
-from ..._core.grad_mode import no_grad
+from ..._core.grad_mode import no_grad, tracks_grad
+from ..._core.untracked import untracked_array, untracked_number
 from ..._tensor import ops
 from ..._tensor.operators.primitives import COMPLEX, Dims, computing_dtype, elementwise
 from ..._tensor.tensor import Tensor
@@ -41,7 +42,7 @@ def _channel_affine(x: Tensor, weight: OptionalTensor, bias: OptionalTensor) -> 
 def _normalized_rows(operation: int, x: Tensor, eps: float, *weights: OptionalTensor) -> Tensor:
     """Apply a layer norm or an RMS norm over the last axis. The kernels reject a negative `eps`, which PyTorch accepts."""
     if x._kind not in COMPLEX and eps >= 0:
-        return ops._run(operation, x, *weights, numbers=(eps,))
+        return ops._run(operation, x, *weights, numbers=(untracked_number(eps, "eps"),))
     x = x - x.mean(-1, True) if operation == ops._LAYER_NORM else x
     return _affine(x * (x.square().mean(-1, True) + eps).rsqrt(), *(*weights, None, None)[:2])
 
@@ -124,7 +125,10 @@ def batch_norm(x: Tensor, running_mean: OptionalTensor, running_var: OptionalTen
         if training:
             _update(running_mean, running_var, x.transpose(0, 1).reshape(1, x._shape[1], -1), momentum)
         momentum = 0
-    return ops._run(ops._BATCH_NORM, x, weight, bias, running_mean, running_var, numbers=(momentum, eps), training=training)
+    if not training and tracks_grad(running_mean, running_var):
+        running_mean, running_var = untracked_array(running_mean, "running_mean"), untracked_array(running_var, "running_var")
+    numbers = momentum, untracked_number(eps, "eps")
+    return ops._run(ops._BATCH_NORM, x, weight, bias, running_mean, running_var, numbers=numbers, training=training)
 
 
 def _update(running_mean: Tensor, running_var: Tensor, rows: Tensor, momentum: float) -> None:

@@ -7,6 +7,7 @@ import typing
 
 from ... import _engine
 from ..._core.errors import ArgumentError
+from ..._core.untracked import untracked_number
 from ..._tensor import ops
 from ..._tensor.function import Function
 from ..._tensor.operators.primitives import positions
@@ -104,7 +105,7 @@ def pad(x: Tensor, pad: typing.Sequence[int], mode: str = "constant", value: flo
         raise ArgumentError(f"pad: {tuple(amounts)}; expected two integers per padded axis, and x has {x.ndim} axes")
     margins = list(zip(amounts[::2], amounts[1::2], strict=True))[::-1]
     if mode == "constant":
-        result = padded(x, margins, 0 if value is None else value)
+        result = padded(x, margins, 0 if value is None else untracked_number(value, "value"))
         return result if max(amounts, default=0) > 0 else result.clone()
     if value:
         raise ArgumentError(f"value: {value}; only the mode 'constant' takes one")

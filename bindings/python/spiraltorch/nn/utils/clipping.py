@@ -7,6 +7,8 @@ import typing
 
 from ... import _engine
 from ..._core.dtypes import float32, float64
+from ..._tensor.operators.joining import stack
+from ..._tensor.operators.primitives import computing_dtype
 from ..._tensor.ops import _wrap
 from ..._tensor.tensor import Tensor
 
@@ -20,10 +22,15 @@ def _tuple_of(tensors: _Tensors) -> tuple[Tensor, ...]:
 
 
 def _fit_kernel(params: tuple[Tensor, ...]) -> bool:
-    """The kernel takes no halves, and does not see a gradient whose shape differs from its parameter's."""
+    """The kernel takes no halves, nor float64 on a GPU, and does not see a gradient whose shape differs from its parameter's."""
     if Tensor._has_reshaped_grads and any(isinstance(each, Tensor) and each._st_has_reshaped_grad() for each in params):
         return False
-    return all(getattr(each, "itemsize", 4) > 2 for each in params)
+    return all(getattr(each, "itemsize", 4) == 4 or (each.itemsize > 4 and each.is_cpu) for each in params)
+
+
+def _returned_norm(norm: float, tensors: tuple[Tensor, ...]) -> Tensor:
+    """Return a norm on the device of the first tensor. ``_legacy`` leaves it on the CPU."""
+    return _wrap(norm, float32).to(tensors[0].device if tensors else None)
 
 
 def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.0, error_if_nonfinite: bool = False,
@@ -36,14 +43,18 @@ def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.
     params = _tuple_of(parameters)
     max_norm, norm_type = float(max_norm), float(norm_type)
     if norm_type == 2 and not error_if_nonfinite and _fit_kernel(params):
-        return _wrap(_engine.limit_gradients(params, max_norm), float32)
+        return _returned_norm(_engine.limit_gradients(params, max_norm), params)
     norm = _total_norm([gradient for parameter in params if (gradient := parameter.grad) is not None], norm_type, error_if_nonfinite)
     clip_grads_with_norm_(params, max_norm, norm)
-    return _wrap(norm, float32)
+    return _returned_norm(norm, params)
 
 
 def _total_norm(tensors: typing.Sequence[Tensor], norm_type: float, error_if_nonfinite: bool) -> float:
-    norms = [_wrap(tensor.numpy(force=True), float64).norm(norm_type).item() for tensor in tensors]
+    norms = [_wrap(tensor.numpy(), float64).norm(norm_type).item() for tensor in tensors if tensor.is_cpu]
+    for device in dict.fromkeys(tensor.device for tensor in tensors if not tensor.is_cpu):  # each GPU is waited for once
+        resident = (tensor.data.to(computing_dtype(tensor.dtype)) for tensor in tensors if tensor.device == device)
+        each = stack([tensor.norm(norm_type) for tensor in resident])
+        norms += each.tolist() if norm_type == 0 else [each.norm(norm_type).item()]  # a count of counts cannot be nested
     norm = _wrap(norms, float64).norm(norm_type).item() if norms else 0.0
     if error_if_nonfinite and not math.isfinite(norm):
         raise RuntimeError(f"parameters: the norm of their gradients is {norm}; nothing was changed")
@@ -52,7 +63,8 @@ def _total_norm(tensors: typing.Sequence[Tensor], norm_type: float, error_if_non
 
 def get_total_norm(tensors: _Tensors, norm_type: float = 2.0, error_if_nonfinite: bool = False, foreach: bool | None = None) -> Tensor:
     """Return the norm of all tensors concatenated into one vector. See ``clip_grad_norm_``."""
-    return _wrap(_total_norm(_tuple_of(tensors), float(norm_type), error_if_nonfinite), float32)
+    given = _tuple_of(tensors)
+    return _returned_norm(_total_norm(given, float(norm_type), error_if_nonfinite), given)
 
 
 def clip_grads_with_norm_(parameters: _Tensors, max_norm: float, total_norm: Tensor | float, foreach: bool | None = None) -> None:
@@ -65,6 +77,7 @@ def clip_grads_with_norm_(parameters: _Tensors, max_norm: float, total_norm: Ten
 
 def clip_grad_value_(parameters: _Tensors, clip_value: float, foreach: bool | None = None) -> None:
     """Clamp each element of the gradients to within `clip_value` of 0. `foreach` is ignored."""
+    limit = float(clip_value)
     for parameter in _tuple_of(parameters):
         if (gradient := parameter._st_own_grad()) is not None:
-            gradient.clamp_(-float(clip_value), float(clip_value))
+            gradient.clamp_(-limit, limit)

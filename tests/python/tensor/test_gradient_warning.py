@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""What GradientWarning says, and when it stays away. tests/python/gpu/test_nothing_is_silent.py checks that it is never missing."""
+
+import pytest
+
+import spiraltorch as st
+
+pytestmark = pytest.mark.filterwarnings("error")
+POINTS = st.tensor([[0.3, 0.1], [-0.2, 0.4]])
+
+
+@pytest.mark.parametrize(
+    "words, call",
+    [
+        ("curvature: .*geoopt", lambda c: st.poincare.exp(POINTS, curvature=-c)),
+        ("order: .*tensor operators", lambda order: st.fft.differint(POINTS, order)),
+        ("scale: .*multiply the query", lambda scale: st.nn.functional.scaled_dot_product_attention(POINTS, POINTS, POINTS, scale=scale)),
+        ("q: ", lambda q: st.quantile(POINTS, q, (0, 1))),
+        ("stack", lambda each: POINTS + [each, each]),
+    ],
+)
+def test_it_names_the_argument_the_way_to_learn_and_the_calling_line(words, call):
+    number, expected = st.tensor(0.5, requires_grad=True), call(0.5).tolist()
+    with pytest.warns(st.GradientWarning, match=words) as caught:
+        assert call(number).tolist() == expected
+    assert {each.filename for each in caught} == {__file__}
+    assert call(number.detach()).tolist() == expected
+    with st.no_grad():
+        assert call(number).tolist() == expected
+
+
+def test_reading_a_loss_does_not_warn():
+    loss = st.tensor(0.5, requires_grad=True)
+    scheduler = st.optim.lr_scheduler.ReduceLROnPlateau(st.optim.SGD([loss], 0.1))
+    scheduler.step(loss)
+    assert float(loss) == loss.item() == loss.tolist() == scheduler.best == 0.5
+
+
+def test_what_raised_still_raises():
+    with pytest.raises(TypeError, match="has a gradient"):
+        st.lorentz.exp(POINTS.clone().requires_grad_())
