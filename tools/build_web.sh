@@ -25,7 +25,7 @@ mkdir -p "$work/texts"
 for text in kernels/wgsl/*.wgsl; do
     name=$(basename "$text" .wgsl)
     case $name in
-    band* | merge | transform* | butterflies | exchange_* | factors | unfold) echo ;; # the package runs none of these
+    band* | merge) echo ;; # the package runs none of these
     *) sed -E -e 's, *//.*,,; s/^ *//; /^$/d' -e "$spaces" "$text" ;;
     esac >"$work/texts/new"
     cmp -s "$work/texts/new" "$work/texts/$name.wgsl" || cp "$work/texts/new" "$work/texts/$name.wgsl"

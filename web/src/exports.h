@@ -15,6 +15,8 @@
 
 /* Bits of `how`; keep them in sync with spiraltorch.js. */
 enum { WEB_DESCENDING = 1, WEB_UNSORTED = 2, WEB_WIDE_INDICES = 4, WEB_NAN_SHIFT = 3, WEB_NAN_MASK = 3 };
+/* Those of an FFT on the GPU, as in gpu_prepared.js. */
+enum { WEB_INVERSE = 1, WEB_NORM_SHIFT = 1 };
 
 /* Builds a request for ranks [lo, hi) of contiguous rows. For TopK, MidK and BottomK, hi is k. */
 void web_request(int32_t kind, int32_t how, st_dtype dtype, int32_t rows, int32_t cols, int32_t lo, int32_t hi, st_rank_request *request);
@@ -29,7 +31,7 @@ extern const st_host web_host;
 typedef struct web_gpu web_gpu;
 typedef struct web_gpu_plan web_gpu_plan;
 const st_device_caps *web_gpu_caps(const web_gpu *gpu);
-const st_plan *web_gpu_plan_of(const web_gpu_plan *plan);
+st_plan *web_gpu_plan_of(web_gpu_plan *plan);
 int32_t web_gpu_candidates(web_gpu_plan *plan);
 void web_gpu_try(web_gpu_plan *plan, int32_t candidate);
 

@@ -5,7 +5,7 @@ import { closed, compile, Instance } from './module.js';
 
 /** Forms and norms of include/spiraltorch/fft.h. */
 const COMPLEX = 0, REAL = 1;
-const norms = ['backward', 'ortho', 'forward'];
+export const norms = ['backward', 'ortho', 'forward'];
 const shared = ['axes', 'norm'];
 const MOST_AXES = 8;
 /** Transforms that are kept for the next call of their kind, with their tables; the one that was longest unused goes first. */

@@ -21,6 +21,7 @@ struct web_gpu_plan {
     st_choice *candidates;
     int32_t candidate_count;
     st_dispatch_layout layout;
+    st_fft_request transform;
     st_view view; /* of the ND indexer, which has no st_plan */
     int32_t view_outputs;
     int64_t segment_length;
@@ -31,7 +32,18 @@ struct web_gpu_plan {
 
 const st_device_caps *web_gpu_caps(const web_gpu *gpu) { return &gpu->caps; }
 
-const st_plan *web_gpu_plan_of(const web_gpu_plan *plan) { return &plan->plan; }
+st_plan *web_gpu_plan_of(web_gpu_plan *plan) { return &plan->plan; }
+
+/* A context that plans by SpiralK rules, unless they have no bytes. NULL where they are refused, or there is no memory. */
+WEB_EXPORT(gpu_context) st_context *web_gpu_context(const char *rules, uint32_t bytes) {
+    /* With ST_HEURISTICS_ALL, the environment would switch soft rules on, and a browser has none. */
+    const st_context_options options = {.struct_size = sizeof options, .threads = 1, .heuristics = ST_HEURISTICS_TABLE};
+    st_context *context = NULL;
+    if (st_context_create(&options, &context) != ST_OK) return NULL;
+    if (bytes == 0 || st_context_set_rules(context, "gpu.rules", rules, bytes) == ST_OK) return context;
+    st_context_destroy(context);
+    return NULL;
+}
 
 WEB_EXPORT(gpu_create)
 web_gpu *web_gpu_create(int32_t invocations, int32_t shared_bytes, int32_t groups, int32_t offset_alignment, int32_t lanes,
@@ -72,7 +84,7 @@ static void fit_to_software(st_choice *choice) {
     if (choice->ctile > HELD * choice->wg) choice->ctile = HELD * choice->wg;
 }
 
-/* Arguments as for select, and ST_OUT_* bits; NULL where it is refused. */
+/* Arguments as for select, and ST_OUT_* bits. ST_FFT transforms complex rows. NULL where it is refused. */
 WEB_EXPORT(gpu_plan)
 web_gpu_plan *web_gpu_plan_make(st_context *context, const web_gpu *gpu, int32_t kind, int32_t how, st_dtype dtype, int32_t rows,
                                 int32_t cols, int32_t lo, int32_t hi, int32_t outputs) {
@@ -81,13 +93,20 @@ web_gpu_plan *web_gpu_plan_make(st_context *context, const web_gpu *gpu, int32_t
     if (made == NULL) return NULL;
     made->gpu = gpu;
     made->layout.struct_size = sizeof made->layout;
-    web_request(kind, how, dtype, rows, cols, lo, hi, &request);
-    request.outputs = outputs;
+    if (kind == ST_FFT) {
+        st_rank_request_init(&request, ST_FFT, rows, cols, 0);
+        st_fft_request_init(&made->transform, ST_FFT_COMPLEX, dtype, 2, (const int64_t[]){rows, cols});
+        made->transform.inverse = how & WEB_INVERSE;
+        made->transform.norm = how >> WEB_NORM_SHIFT;
+    } else {
+        web_request(kind, how, dtype, rows, cols, lo, hi, &request);
+        request.outputs = outputs;
+    }
     if (st_plan_request(context, &request, NULL, &gpu->caps, &made->plan) != ST_OK) {
         web_gpu_plan_free(made);
         return NULL;
     }
-    if (gpu->is_software && made->plan.source == ST_SOURCE_FALLBACK) fit_to_software(&made->plan.choice);
+    if (gpu->is_software && kind != ST_FFT && made->plan.source == ST_SOURCE_FALLBACK) fit_to_software(&made->plan.choice);
     made->planned = made->plan;
     return made;
 }
@@ -140,7 +159,16 @@ WEB_EXPORT(gpu_compose) st_status web_gpu_compose(web_gpu_plan *plan, uint32_t f
     st_dispatches_destroy(plan->dispatches);
     if (plan->view_outputs != 0)
         return st_dispatches_view(NULL, &plan->view, plan->segment_length, plan->view_outputs, limits, first, &plan->dispatches);
+    if (plan->plan.request.kind == ST_FFT)
+        return st_dispatches_transform(NULL, &plan->transform, &plan->plan.choice, limits, &plan->dispatches);
     return st_dispatches_rank(NULL, &plan->plan, &plan->layout, limits, first, &plan->dispatches);
+}
+
+/* Writes an FFT's twiddle factors, unless `twiddles` is NULL. Returns their bytes, which are 0 for other plans, or a status. */
+WEB_EXPORT(gpu_twiddles) double web_gpu_twiddles(const web_gpu_plan *plan, void *twiddles, uint32_t capacity) {
+    uint64_t bytes = 0;
+    const st_status status = st_dispatches_tables(plan->dispatches, twiddles, capacity, &bytes);
+    return status == ST_OK ? (double)bytes : status;
 }
 
 WEB_EXPORT(gpu_rows) int32_t web_gpu_rows(const web_gpu_plan *plan) { return (int32_t)st_dispatches_rows(plan->dispatches); }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// gpu.js - selection on WebGPU: opens the device, plans each request, and finds a program that this driver runs correctly. The first call
-// fetches the module that contains the kernel sources.
+// gpu.js - selections and FFTs on WebGPU: opens the device, plans each request, and finds a program that this driver runs correctly. The
+// first call fetches the module that contains the kernel sources.
 import { atMost31Bits, declaredShape, dtypeOf, howOf, indexTypeOf, kinds, optionsFor, ranksOf, rowsOf, shapeOf, whole } from './arrays.js';
 import { BufferPool, Device, isBuffer, words } from './gpu_device.js';
 import { bindingsOf, Prepared, requestOf } from './gpu_prepared.js';
@@ -34,6 +34,7 @@ export class Gpu {
     #opening;
     #wasm;
     #table;
+    #rules;
     #instance;
     #context;
     #isClosed = false;
@@ -44,11 +45,12 @@ export class Gpu {
     /** For measuring and tests: called with the instance and each plan, whose Choice it may change. */
     onPlan;
 
-    constructor(adapter, { device, wasm, table } = {}) {
+    constructor(adapter, { device, wasm, table, rules = '' } = {}) {
         this.#adapter = adapter;
         this.#given = this.#device = device;
         this.#wasm = wasm;
         this.#table = table;
+        this.#rules = rules;
     }
 
     /** The GPUDevice that runs it: buffers must be its own. */
@@ -74,7 +76,7 @@ export class Gpu {
 
     async prepare(kind, options) {
         const request = requestOf(kind, options), compiled = await this.#compile(request), { ready } = compiled;
-        return new Prepared(compiled, (flags) => avoid(ready, flags), request.hi - request.lo);
+        return new Prepared(compiled, (flags) => avoid(ready, flags), request);
     }
 
     async viewIndex(view, outputs) {
@@ -88,15 +90,16 @@ export class Gpu {
         if (!found && !this.#given) throw new Error('gpu: the device was lost, and the browser offers no other');
         const device = await Device.open(found, this.#given), instance = await (this.#instance ??= compile(this.#wasm).then(Instance.create));
         const { limits } = device.device;
-        if (this.#context === undefined) {
-            this.#context = instance.exports.open(1);
+        if (!this.#context) {
+            this.#context = instance.exports.gpu_context(...instance.putText(this.#rules));
+            if (this.#context === 0) throw instance.failure();
             if (this.#table !== undefined) instance.useTable(this.#context, this.#table);
         }
         const context = this.#context;
         const handle = instance.exports.gpu_create(limits.maxComputeInvocationsPerWorkgroup, limits.maxComputeWorkgroupStorageSize,
             limits.maxComputeWorkgroupsPerDimension, limits.minStorageBufferOffsetAlignment, device.lanes,
             Math.min(limits.maxStorageBufferBindingSize, limits.maxBufferSize), isSoftware(device.device.adapterInfo, found));
-        if (context === 0 || handle === 0) throw instance.failure(-2);
+        if (handle === 0) throw instance.failure(-2);
         this.#device = device.device;
         return { device, instance, context, handle };
     }

@@ -2,7 +2,7 @@
 // gpu_device.js - a WebGPU device with its compiled kernels, and the buffers that this package creates on it.
 import { show } from './arrays.js';
 
-/** ST_BINDING_* of include/spiraltorch/dispatch.h. A selection's LISTS are its lengths. */
+/** ST_BINDING_* of include/spiraltorch/dispatch.h. A selection's LISTS are its lengths, and an FFT's are its twiddle factors. */
 export const BINDINGS = { input: 0, numbers: 1, lengths: 2, values: 3, indices: 4, scratch: 5, state: 6 };
 const READ_TYPES = { input: 'read-only-storage', numbers: 'uniform', lengths: 'read-only-storage' };
 /** What stands in for a buffer that a dispatch does not use: a part for each that is written, since no two may overlap. */

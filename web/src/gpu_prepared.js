@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// gpu_prepared.js - a selection that is compiled once, and then recorded into the caller's encoders, on the caller's buffers.
+// gpu_prepared.js - a selection or FFT that is compiled once, and then recorded into the caller's encoders, on the caller's buffers.
 import { atMost31Bits, dtypeOf, flag, howOf, indexTypeOf, kinds, optionsOf, ranksOf, selectOptions, shapeOf, show, whole, windowOptions, word } from './arrays.js';
+import { norms } from './fft.js';
 import { checkStorage, guarded, words } from './gpu_device.js';
 import { checkNan, FRESH_STATE } from './gpu_program.js';
 
 const ARRAYS = ['input', 'lengths', 'values', 'indices'];
+/** ST_FFT of include/spiraltorch/rank.h, and the bits of its `how` in exports.h. */
+const FFT = 5, INVERSE = 1, NORM_SHIFT = 1;
 
 /** The offset and the bytes of each array that is used. sizes: for each, the bytes of an element and the count of elements, or false. */
 function placesOf(given, sizes) {
@@ -23,14 +26,27 @@ function placesOf(given, sizes) {
     return places;
 }
 
-/** Validates the arguments of prepare(), and returns what Gpu plans. */
-export function requestOf(name, given) {
-    word(name, Object.keys(kinds), 'kind');
-    const kind = kinds[name], isWindow = kind === kinds.window;
-    const options = optionsOf(given, ['shape', 'dtype', 'offsets', 'lengths', 'values', ...(isWindow ? ['lo', 'hi', ...windowOptions] : ['k', ...selectOptions])]);
-    const { shape, lengths = false, values = true } = options, dtype = dtypeOf(options.dtype ?? 'f32');
+function sizesOf(shape) {
     if (!Array.isArray(shape)) throw new TypeError(`options.shape: expected sizes, such as [rows, cols], got ${show(shape)}`);
-    const { rows, cols } = shapeOf(shape, undefined, 'options');
+    return shapeOf(shape, undefined, 'options');
+}
+
+function transformOf({ shape, dtype = 'f32', inverse = false, norm = 'backward' }) {
+    word(dtype, ['f32'], 'dtype');
+    const { rows, cols } = sizesOf(shape), place = { offset: 0, bytes: 8 * rows * cols };
+    const how = (flag(inverse, 'inverse') ? INVERSE : 0) | (word(norm, norms, 'norm') << NORM_SHIFT);
+    return { kind: FFT, how, dtype: dtypeOf(dtype), rows, cols, lo: 0, hi: cols, places: { input: place, values: place } };
+}
+
+/** Validates the arguments of prepare(), and returns what Gpu plans. more: the names of options that the caller reads itself. */
+export function requestOf(name, given, more = []) {
+    word(name, [...Object.keys(kinds), 'fft'], 'kind');
+    if (name === 'fft') return transformOf(optionsOf(given, ['shape', 'dtype', 'inverse', 'norm', ...more]));
+    const kind = kinds[name], isWindow = kind === kinds.window;
+    const options = optionsOf(given, ['shape', 'dtype', 'offsets', 'lengths', 'values',
+        ...(isWindow ? ['lo', 'hi', ...windowOptions] : ['k', ...selectOptions]), ...more]);
+    const { shape, lengths = false, values = true } = options, dtype = dtypeOf(options.dtype ?? 'f32');
+    const { rows, cols } = sizesOf(shape);
     const [lo, hi] = isWindow ? ranksOf(kind, whole(options.lo, 'lo'), whole(atMost31Bits(options.hi), 'hi'), cols) : [0, whole(options.k, 'k')];
     const hasIndices = options.indices !== false, IndexType = indexTypeOf(typeof options.indices === 'boolean' ? undefined : options.indices);
     if (!flag(values, 'values') && !hasIndices) throw new TypeError('values, indices: both are false, which leaves nothing to compute');
@@ -61,13 +77,15 @@ export class Prepared {
     #bindings;
     #avoid;
     #width;
+    #isFft;
     #isFreed = false;
     /** Bind groups, under one WeakMap for each of the buffers, so that they go when any of those does. */
     #groups = new WeakMap();
 
-    /** pool: has the program's buffers. avoid: makes later plans avoid what a state's flags name. width: results in each row. */
-    constructor({ program, pool, bindings }, avoid, width) {
-        this.#width = width;
+    /** pool: has the program's buffers. avoid: makes later plans avoid what a state's flags name. The last argument is the request. */
+    constructor({ program, pool, bindings }, avoid, { kind, lo, hi }) {
+        this.#width = hi - lo;
+        this.#isFft = kind === FFT;
         this.#program = program;
         this.#pool = pool;
         this.#bindings = bindings;
@@ -87,7 +105,7 @@ export class Prepared {
         if (!(encoder instanceof GPUCommandEncoder || encoder instanceof GPUComputePassEncoder)) {
             throw new TypeError(`encoder: expected a GPUCommandEncoder or GPUComputePassEncoder, got ${show(encoder)}`);
         }
-        const unprepared = ARRAYS.find((name) => buffers?.[name] !== undefined && !this.#bindings[name]);
+        const unprepared = !this.#isFft && ARRAYS.find((name) => buffers?.[name] !== undefined && !this.#bindings[name]);
         if (unprepared) throw new TypeError(`buffers.${unprepared}: this selection has no ${unprepared}; prepare it with ${unprepared}: true`);
         this.#program.record(encoder, this.#groupsFor(optionsOf(buffers, Object.keys(this.#bindings), 'buffers')));
     }
@@ -108,7 +126,7 @@ export class Prepared {
             if (flags !== 0) {
                 this.#avoid(flags);
                 throw Object.assign(new Error('gpu: the driver did not run the kernels correctly; discard the results since the last status(), ' +
-                    'and prepare the selection again'), { code: 'ST_E_UNSUPPORTED' });
+                    'and prepare it again'), { code: 'ST_E_UNSUPPORTED' });
             }
             checkNan(found);
         } finally {
@@ -122,7 +140,7 @@ export class Prepared {
     }
 
     #checkUsable() {
-        if (this.#isFreed) throw new Error('selection: it has been freed; prepare another');
+        if (this.#isFreed) throw new Error(`${this.#isFft ? 'fft' : 'selection'}: it has been freed; prepare another`);
         if (this.#program.device.lost) throw this.#program.device.lostError();
     }
 

@@ -20,13 +20,7 @@ function readDispatches(instance, plan, device) {
     for (let position = 0; position < exports.gpu_count(plan); position++) {
         const [x, y, inputAt, input, valuesAt, values, indicesAt, indices, numbers, numbersBytes, key, keyBytes] =
             instance.view(Uint32Array, exports.gpu_dispatch(plan, position), 12).slice();
-        const text = () => {
-            const address = exports.gpu_text(plan, position);
-            if (address === 0) throw instance.failure(-2);
-            const copied = instance.text(address);
-            exports.release(address);
-            return copied;
-        };
+        const text = () => instance.takeText(exports.gpu_text(plan, position), -2);
         const kernel = instance.text(exports.gpu_kernel(plan));
         parts.push({ x, y, kernel, numbers: instance.view(Uint8Array, numbers, numbersBytes).slice(),
             slices: { input: [inputAt, input], values: [valuesAt, values], indices: [indicesAt, indices] },
@@ -35,7 +29,14 @@ function readDispatches(instance, plan, device) {
     return parts;
 }
 
+/** A copy of an FFT's twiddle factors. Other plans have none. */
+function readTwiddles(instance, plan) {
+    const { gpu_twiddles: write } = instance.exports, bytes = write(plan, 0, 0), [address] = instance.lay([bytes]);
+    return instance.within(() => instance.view(Uint8Array, address, instance.result(write(plan, address, bytes))).slice());
+}
+
 export class Program {
+    #twiddles;
     #stride = 0; // between the numbers of two dispatches
     #numbersBytes = 0;
 
@@ -52,16 +53,17 @@ export class Program {
             scratchBytes = Math.max(scratchBytes, exports.gpu_scratch(plan));
             first += exports.gpu_rows(plan);
         } while (first < rows);
+        const twiddles = readTwiddles(instance, plan);
         const pipelines = await Promise.all(parts.map((part) => part.pipeline)).catch((error) => {
             throw device.lost ? device.lostError() : new Error(`gpu: a kernel was refused: ${error.message}`);
         });
         parts.forEach((part, position) => (part.pipeline = pipelines[position]));
         const made = Object.assign(new Program(), { device, gpu: device.device, parts });
-        await guarded(made.gpu, () => made.#createBuffers(pool, scratchBytes));
+        await guarded(made.gpu, () => made.#createBuffers(pool, scratchBytes, twiddles));
         return made;
     }
 
-    #createBuffers(pool, scratchBytes) {
+    #createBuffers(pool, scratchBytes, twiddles) {
         const { gpu, parts } = this, { STORAGE, UNIFORM, COPY_SRC, COPY_DST } = GPUBufferUsage;
         const alignment = gpu.limits.minUniformBufferOffsetAlignment;
         this.#numbersBytes = Math.ceil((parts[0]?.numbers.length ?? 0) / 16) * 16;
@@ -73,6 +75,9 @@ export class Program {
         this.state = pool.create(FRESH_STATE.byteLength, STORAGE | COPY_SRC | COPY_DST);
         gpu.queue.writeBuffer(this.numbers, 0, numbers);
         gpu.queue.writeBuffer(this.state, 0, FRESH_STATE);
+        if (twiddles.length === 0) return;
+        this.#twiddles = pool.create(twiddles.length, STORAGE | COPY_DST);
+        gpu.queue.writeBuffer(this.#twiddles, 0, twiddles);
     }
 
     /**
@@ -81,7 +86,7 @@ export class Program {
      */
     bind(arrays) {
         const { readAside, writeAside, bindings: layout } = this.device;
-        const own = { numbers: { buffer: this.numbers, size: this.#numbersBytes }, lengths: arrays.lengths ?? { buffer: readAside },
+        const own = { numbers: { buffer: this.numbers, size: this.#numbersBytes }, lengths: arrays.lengths ?? { buffer: this.#twiddles ?? readAside },
             scratch: { buffer: this.scratch }, state: { buffer: this.state } };
         const resourceOf = (name, [start, size]) => {
             if (size > 0) return { buffer: arrays[name].buffer, offset: (arrays[name].offset ?? 0) + start, size };

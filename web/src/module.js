@@ -203,10 +203,23 @@ export class Instance {
         return error;
     }
 
+    /** Copies a string, until the next call of lay, and returns its address and its length in bytes. */
+    putText(text) {
+        const bytes = bytesOf(text);
+        return [this.put(bytes, this.lay([bytes.length])[0]), bytes.length];
+    }
+
+    /** Returns the string that an export has allocated, and releases it. The address 0 throws the export's failure. */
+    takeText(address, status) {
+        if (address === 0) throw this.failure(status);
+        const text = this.text(address);
+        this.exports.release(address);
+        return text;
+    }
+
     /** Has a context go by a measured table, the text of a tuner.json. */
     useTable(context, table) {
-        const bytes = bytesOf(table);
-        this.check(this.exports.use_table(context, this.put(bytes, this.lay([bytes.length])[0]), bytes.length));
+        this.check(this.exports.use_table(context, ...this.putText(table)));
     }
 
     /** Memory that stays until it is released. */

@@ -290,6 +290,18 @@ export interface PreparedSelection {
     free(): void;
 }
 
+/** An FFT along the last axis. The arrays hold interleaved (real, imaginary) pairs of f32, and shape counts pairs. */
+export interface PrepareFftOptions extends Pick<TransformOptions, 'norm'> {
+    shape: readonly number[];
+    dtype?: 'f32';
+    inverse?: boolean;
+}
+
+/** A compiled FFT, which is used like a prepared selection. Its width is the length of a row, and values receives the transform. */
+export interface PreparedFft extends Omit<PreparedSelection, 'record'> {
+    record(encoder: GpuEncoder, buffers: { input: GpuBuffer; values: GpuBuffer }): void;
+}
+
 /** Position p of a view, in row-major order, refers to the element at base plus the sum of p's coordinates times the strides. */
 export interface StridedView {
     /** Up to eight axes. */
@@ -327,9 +339,10 @@ export interface Gpu {
     window<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, lo: number, hi: number, options?: WindowOptions<I>): Promise<Selection<T, Indices<I>>>;
     window<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, lo: number, hi: number, options?: WindowOptions<I>): Promise<Selection<Float64Array, Indices<I>>>;
     window<I extends IndexType = Int32ArrayConstructor>(x: GpuBuffer | GpuRows, lo: number, hi: number, options?: WindowOptions<I>): Promise<Selection<Elements, Indices<I>>>;
-    /** Compiles a selection for use in your own command encoders, and runs it once on a temporary input to test the driver. */
+    /** Compiles a selection or an FFT for use in your own command encoders, and runs it once on a temporary input to test the driver. */
     prepare(kind: 'topk' | 'midk' | 'bottomk', options: PrepareOptions & { k: number }): Promise<PreparedSelection>;
     prepare(kind: 'window', options: PrepareOptions & { lo: number; hi: number; descending?: boolean }): Promise<PreparedSelection>;
+    prepare(kind: 'fft', options: PrepareFftOptions): Promise<PreparedFft>;
     /** The ND indexer: writes the element and the segment of each position of a view. Resolves when its kernel has been submitted. */
     viewIndex(view: StridedView, outputs: ViewOutputs): Promise<void>;
 }
@@ -401,8 +414,11 @@ export interface LoadOptions {
     wasm?: string | { readonly href: string } | ArrayBuffer | ArrayBufferView | object;
     /** A tuning table exported by the tuner page, as the text of tuner.json or the parsed array. It applies to both CPU and GPU. */
     table?: string | readonly object[];
-    /** false disables WebGPU. Pass a device to share buffers with it. wasm locates the second module: WebGPU, FFTs, indexes and rolling windows. */
-    gpu?: boolean | GpuDevice | { device?: GpuDevice; wasm?: LoadOptions['wasm'] };
+    /**
+     * false disables WebGPU. Pass a device to share buffers with it. wasm locates the second module: WebGPU, FFTs, indexes and rolling windows.
+     * rules is a SpiralK program for the GPU's plans, such as 'radix: 2'. If it has an error, GPU calls reject with its position.
+     */
+    gpu?: boolean | GpuDevice | { device?: GpuDevice; wasm?: LoadOptions['wasm']; rules?: string };
 }
 
 /** Loads the engine. Each call creates an independent instance with its own memory. */

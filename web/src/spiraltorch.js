@@ -290,7 +290,8 @@ class Engine {
 function deviceOf(asked) {
     const isDevice = (x) => typeof GPUDevice === 'function' && x instanceof GPUDevice;
     if (isDevice(asked)) return asked;
-    const device = typeof asked === 'boolean' ? undefined : optionsOf(asked, ['device', 'wasm'], 'gpu').device;
+    const { device, rules = '' } = typeof asked === 'boolean' ? {} : optionsOf(asked, ['device', 'wasm', 'rules'], 'gpu');
+    if (typeof rules !== 'string') throw new TypeError(`gpu.rules: expected a string, got ${show(rules)}`);
     if (device === undefined || isDevice(device)) return device;
     throw new TypeError(`gpu.device: expected a GPUDevice, got ${show(device)}`);
 }
@@ -299,7 +300,7 @@ function deviceOf(asked) {
 async function openGpu(asked, device, wasm, table) {
     if (asked === false) return { gpu: null, reason: 'gpu: false was given' };
     const { adapter, reason } = device ? { reason: '' } : await findAdapter();
-    return { gpu: reason ? null : new Gpu(adapter, { device, wasm: asked.wasm ?? wasm, table }), reason };
+    return { gpu: reason ? null : new Gpu(adapter, { device, wasm: asked.wasm ?? wasm, table, rules: asked.rules }), reason };
 }
 
 /** A measured table as text; it may come as the text, or as what JSON.parse made of it. */
@@ -312,8 +313,8 @@ function tableText(table) {
 /**
  * Loads the engine.
  * @param {object} [options] threads: how many, the caller's among them; wasm: the module's address, its bytes, or a
- *   WebAssembly.Module, where the package's own files are not beside it; gpu: false for none, or { device, wasm }: a GPUDevice to share
- *   buffers with, and the GPU's module; table: a tuner.json to go by
+ *   WebAssembly.Module, where the package's own files are not beside it; gpu: false for none, or { device, wasm, rules }: a GPUDevice to share
+ *   buffers with, the GPU's module, and SpiralK rules for its plans; table: a tuner.json to go by
  */
 export async function load(options) {
     const { threads = 1, wasm, gpu: asked = true, table: given } = optionsOf(options, ['threads', 'wasm', 'gpu', 'table']);
