@@ -145,11 +145,15 @@ function commandsOf(child) {
     });
 }
 
-async function openTab(send, url, deadline) {
-    const { targetId } = await send('Target.createTarget', { url }), { sessionId } = await send('Target.attachToTarget', { targetId, flatten: true });
+async function openTab(send, url, deadline, source = '') {
+    const { targetId } = await send('Target.createTarget', { url: 'about:blank' });
+    const { sessionId } = await send('Target.attachToTarget', { targetId, flatten: true });
+    await send('Page.enable', {}, sessionId);
+    await send('Page.addScriptToEvaluateOnNewDocument', { source }, sessionId);
+    await send('Page.navigate', { url }, sessionId);
     const tab = {
         async evaluate(expression) {
-            const { result, exceptionDetails } = await send('Runtime.evaluate', { expression, returnByValue: true }, sessionId);
+            const { result, exceptionDetails } = await send('Runtime.evaluate', { expression, returnByValue: true, awaitPromise: true }, sessionId);
             if (exceptionDetails) throw new Error(`${expression}: ${result.description}`);
             return result.value;
         },
@@ -159,8 +163,8 @@ async function openTab(send, url, deadline) {
                 await new Promise((resolve) => setTimeout(resolve, 100));
             }
         },
-        async screenshot() {
-            await send('Emulation.setDeviceMetricsOverride', { width: 960, height: 900, deviceScaleFactor: 1, mobile: false }, sessionId);
+        async screenshot(width = 960) {
+            await send('Emulation.setDeviceMetricsOverride', { width, height: 900, deviceScaleFactor: 1, mobile: false }, sessionId);
             return Buffer.from((await send('Page.captureScreenshot', {}, sessionId)).data, 'base64');
         },
         close: () => send('Target.closeTarget', { targetId }),
@@ -169,16 +173,21 @@ async function openTab(send, url, deadline) {
     return tab;
 }
 
-/** Runs `use` with a headless Chromium, as { origin, open(path) }. open resolves to a tab, with evaluate, until, screenshot and close. */
-export async function withTabs(use, seconds = 900) {
+/**
+ * Runs `use` with a headless Chromium, as { origin, open(path, script), cpuSeconds() }. open runs the script before the page's own, and
+ * resolves to a tab, with evaluate, until, screenshot and close. webgpu: composites on SwiftShader, which a WebGPU canvas needs.
+ */
+export async function withTabs(use, { seconds = 900, webgpu = false } = {}) {
     const profile = mkdtempSync(path.join(tmpdir(), 'spiraltorch-profile-')), server = serverOf(undefined, () => '', () => {});
     await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address(), origin = `http://127.0.0.1:${port}`, [program, words] = browsers.chromium(profile, port);
-    const child = spawn(program, [...words, '--disable-gpu', '--remote-debugging-pipe', 'about:blank'],
+    const graphics = webgpu ? ['--use-vulkan=swiftshader', '--use-angle=swiftshader'] : ['--disable-gpu'];
+    const child = spawn(program, [...words, ...graphics, '--remote-debugging-pipe', 'about:blank'],
         { detached: true, stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'], env: { ...process.env, HOME: profile } });
     const ended = new Promise((resolve) => child.once('exit', resolve)), send = commandsOf(child), deadline = Date.now() + 1000 * seconds;
     try {
-        await use({ origin, open: (page) => openTab(send, origin + page, deadline) });
+        const cpuSeconds = async () => (await send('SystemInfo.getProcessInfo')).processInfo.reduce((sum, { cpuTime }) => sum + cpuTime, 0);
+        await use({ origin, cpuSeconds, open: (page, script) => openTab(send, origin + page, deadline, script) });
     } finally {
         server.closeAllConnections?.();
         server.close();

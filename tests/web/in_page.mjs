@@ -11,20 +11,20 @@ export async function done(result) {
 export const before = (prepare) => void preparations.push(prepare);
 export const test = (name, options, run = options) => void tests.push({ name, run, skip: typeof options === 'object' && options.skip });
 
-/** Runs what was given to test(): names of what passed, and reasons of what failed. */
+/** Runs what was given to test(): names of what passed, what those returned, and reasons of what failed. */
 export async function runAll() {
-    const passed = [], failed = [];
+    const passed = [], returned = [], failed = [];
     for (const prepare of preparations) await prepare();
     for (const { name, run, skip } of tests) {
         if (skip) continue;
         try {
-            await run();
+            returned.push(await run());
             passed.push(name);
         } catch (error) {
             failed.push(`${name}: ${error}\n${error.stack}`);
         }
     }
-    return { passed, failed };
+    return { passed, returned, failed };
 }
 
 function isEqual(a, b) {

@@ -86,6 +86,9 @@ declare const encoder: { beginComputePass(): object }, buffer: { size: number; d
 const prepared = await st.gpu!.prepare('window', { shape: [2, 5], lo: 1, hi: 3, descending: true, values: false, offsets: { input: 4 } });
 prepared.record(encoder, { input: buffer, indices: buffer });
 await Promise.all([prepared.status(), st.gpu!.viewIndex({ shape: [2, 5], strides: [1, 2] }, { elements: buffer })]);
+(await st.gpu!.prepare('fft', { shape: [2, 5], inverse: true, norm: 'ortho' })).record(encoder, { input: buffer, values: buffer });
+const { speedup } = await st.gpu!.tune('topk', { shape: [9], k: 2, budget: 1, signal: AbortSignal.abort(), onProgress: ({ plans }) => plans[0].ns });
+if (speedup > 1) await load({ table: st.gpu!.table, gpu: { rules: 'radix: 2' } });
 await load({ wasm: new URL('https://example.org/a.wasm') });
 st.close();
 `);
@@ -99,9 +102,10 @@ st.topk(new Float32Array(3), 1, { nan: 'first' });
 st.array('f8', 3);
 st.median([1, 2], { nan: 'last' });
 st.gpu?.prepare('topk', { shape: [3], lo: 0, hi: 1 });
+st.gpu?.tune('fft', { shape: [3], k: 1 });
 `);
     assert.throws(() => run(tsc, ...words, 'bad.ts'), ({ stdout }) => {
-        assert.deepEqual([...new Set(Array.from(stdout.matchAll(/^bad\.ts\((\d+)/gm), (match) => match[1]))], ['3', '4', '5', '6', '7'], stdout);
+        assert.deepEqual([...new Set(Array.from(stdout.matchAll(/^bad\.ts\((\d+)/gm), (match) => match[1]))], ['3', '4', '5', '6', '7', '8'], stdout);
         return true;
     });
 });

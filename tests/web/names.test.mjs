@@ -51,4 +51,4 @@ test('the page searches, adds and removes, and keeps that across a reload', { sk
     await click('#reset');
     await status('1,180 names, as Python saved them.');
     assert.equal((await search('poodle'))[0][0], 'poodle');
-}, 120));
+}, { seconds: 120 }));

@@ -34,6 +34,8 @@ const st_device_caps *web_gpu_caps(const web_gpu *gpu) { return &gpu->caps; }
 
 st_plan *web_gpu_plan_of(web_gpu_plan *plan) { return &plan->plan; }
 
+const st_fft_request *web_gpu_transform_of(const web_gpu_plan *plan) { return &plan->transform; }
+
 /* A context that plans by SpiralK rules, unless they have no bytes. NULL where they are refused, or there is no memory. */
 WEB_EXPORT(gpu_context) st_context *web_gpu_context(const char *rules, uint32_t bytes) {
     /* With ST_HEURISTICS_ALL, the environment would switch soft rules on, and a browser has none. */

@@ -4,9 +4,10 @@
 import { atMost31Bits, declaredShape, dtypeOf, howOf, indexTypeOf, kinds, optionsFor, ranksOf, rowsOf, shapeOf, whole } from './arrays.js';
 import { BufferPool, Device, isBuffer, words } from './gpu_device.js';
 import { bindingsOf, Prepared, requestOf } from './gpu_prepared.js';
-import { checkNan, outputsOf, Program } from './gpu_program.js';
+import { checkNan, planOf, Program } from './gpu_program.js';
 import { Run } from './gpu_run.js';
 import { snapshot } from './gpu_snapshot.js';
+import { tuneCall, tuneRequestOf } from './gpu_tune.js';
 import { submitView, viewRequestOf } from './gpu_view.js';
 import { closed, compile, Instance } from './module.js';
 
@@ -38,6 +39,7 @@ export class Gpu {
     #instance;
     #context;
     #isClosed = false;
+    #isTuning = false;
     /** How many dispatches the last call made. */
     dispatches = 0;
     /** For the report page: the names of the kernels that the last call ran. */
@@ -56,6 +58,10 @@ export class Gpu {
     /** The GPUDevice that runs it: buffers must be its own. */
     get device() {
         return this.#ready().then(({ device }) => device.device);
+    }
+
+    get table() {
+        return this.#table ?? '[]';
     }
 
     topk(x, k, options) {
@@ -77,6 +83,19 @@ export class Gpu {
     async prepare(kind, options) {
         const request = requestOf(kind, options), compiled = await this.#compile(request), { ready } = compiled;
         return new Prepared(compiled, (flags) => avoid(ready, flags), request);
+    }
+
+    async tune(kind, options) {
+        const request = tuneRequestOf(kind, options);
+        if (this.#isTuning) throw new Error('tune: a measurement is in progress; await it first');
+        this.#isTuning = true;
+        try {
+            const { ready, pool, bindings } = await this.#compile(request); // so that all plans avoid this driver's faults
+            pool.destroy();
+            return await tuneCall(ready, request, bindings, (race) => ready.instance.useTable(ready.context, (this.#table = race.table(this.table))));
+        } finally {
+            this.#isTuning = false;
+        }
     }
 
     async viewIndex(view, outputs) {
@@ -181,9 +200,7 @@ export class Gpu {
             let isKept = false;
             try {
                 const program = await this.#programOf(ready, request, bindings, pool);
-                const bytes = { input: bindings.input?.size, values: bindings.values?.size ?? 0, indices: bindings.indices?.size ?? 0 };
-                const lengths = bindings.lengths && new Int32Array(bindings.lengths.size / 4).fill(request.cols);
-                const answer = program.parts.length > 0 && await (await Run.open(program, trialPool, bytes, input, lengths)).answer();
+                const answer = program.parts.length > 0 && await (await Run.open(program, trialPool, bindings, request.cols, input)).answer();
                 isKept = !answer || answer.state[0] === 0;
                 if (isKept) return { ready, program, pool, bindings, answer };
                 avoid(ready, answer.state[0]);
@@ -195,20 +212,17 @@ export class Gpu {
         throw new Error("gpu: this device's driver does not run the kernels correctly; use the CPU");
     }
 
-    async #programOf(ready, { kind, how, dtype, rows, cols, lo, hi }, bindings, pool) {
-        const { instance, context, handle } = ready, { exports } = instance, { input, lengths, values, indices } = bindings;
-        const plan = exports.gpu_plan(context, handle, kind, how, dtype.number, rows, cols, lo, hi, outputsOf(bindings));
-        if (plan === 0) throw instance.failure();
-        exports.gpu_place(plan, lengths !== undefined, ...[input, lengths, values, indices].map((binding) => binding?.skipped ?? 0));
+    async #programOf(ready, request, bindings, pool) {
+        const plan = planOf(ready, request, bindings);
         this.onPlan?.(ready, plan);
-        const opening = Program.open(ready, plan, rows, pool);
-        exports.gpu_plan_free(plan);
+        const opening = Program.open(ready, plan, request.rows, pool);
+        ready.instance.exports.gpu_plan_free(plan);
         return this.#note(await opening);
     }
 
     #note(program) {
         this.dispatches = program.parts.length;
-        this.kernels = [...new Set(program.parts.map((part) => part.kernel))];
+        this.kernels = program.kernels;
         return program;
     }
 }

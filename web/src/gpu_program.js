@@ -14,6 +14,15 @@ export function checkNan([, row, column]) {
     throw Object.assign(new RangeError(`row ${row}, column ${column} is NaN, and the NaN policy is error`), { code: 'ST_E_NAN' });
 }
 
+/** Plans a request. ready: from Gpu.ready(). bindings: from bindingsOf. The caller frees the plan with gpu_plan_free. */
+export function planOf({ instance, context, handle }, { kind, how, dtype, rows, cols, lo, hi }, bindings) {
+    const { exports } = instance, { input, lengths, values, indices } = bindings;
+    const plan = exports.gpu_plan(context, handle, kind, how, dtype.number, rows, cols, lo, hi, outputsOf(bindings));
+    if (plan === 0) throw instance.failure();
+    exports.gpu_place(plan, lengths !== undefined, ...[input, lengths, values, indices].map((binding) => binding?.skipped ?? 0));
+    return plan;
+}
+
 /** The dispatches of a plan, copied out of the module's memory: other calls may come between this one and its answer. */
 function readDispatches(instance, plan, device) {
     const { exports } = instance, parts = [];
@@ -58,7 +67,7 @@ export class Program {
             throw device.lost ? device.lostError() : new Error(`gpu: a kernel was refused: ${error.message}`);
         });
         parts.forEach((part, position) => (part.pipeline = pipelines[position]));
-        const made = Object.assign(new Program(), { device, gpu: device.device, parts });
+        const made = Object.assign(new Program(), { device, gpu: device.device, parts, kernels: [...new Set(parts.map((part) => part.kernel))] });
         await guarded(made.gpu, () => made.#createBuffers(pool, scratchBytes, twiddles));
         return made;
     }

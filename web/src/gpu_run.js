@@ -15,14 +15,11 @@ export class Run {
     #indicesAt;
     #stateAt;
 
-    /**
-     * bytes: the sizes of values and indices, and of the input if none is given. input: a buffer, or bytes of whole words; zeros by default.
-     * lengths: an Int32Array, if the program has any.
-     */
-    static async open(program, pool, bytes, input, lengths) {
-        const made = new Run();
+    /** bindings: from bindingsOf. cols: every row's length, if the program takes lengths. input: a buffer, or whole words; zeros by default. */
+    static async open(program, pool, bindings, cols, input) {
+        const made = new Run(), lengths = bindings.lengths && new Int32Array(bindings.lengths.size / 4).fill(cols);
         made.#program = program;
-        made.#bytes = bytes;
+        made.#bytes = { input: bindings.input?.size, values: bindings.values?.size ?? 0, indices: bindings.indices?.size ?? 0 };
         await guarded(program.gpu, () => made.#createBuffers(pool, input, lengths));
         return made;
     }
@@ -51,9 +48,10 @@ export class Run {
 
     /** Runs it so often, and waits for the last: milliseconds of all. */
     async time(runs) {
-        const { queue } = this.#program.gpu, commands = this.#encode(runs).finish(), start = performance.now();
+        const { device, gpu: { queue } } = this.#program, commands = this.#encode(runs).finish(), start = performance.now();
         queue.submit([commands]);
         await queue.onSubmittedWorkDone();
+        if (device.lost) throw device.lostError(); // it ran nothing, which would pass for a fast plan
         return performance.now() - start;
     }
 

@@ -302,6 +302,29 @@ export interface PreparedFft extends Omit<PreparedSelection, 'record'> {
     record(encoder: GpuEncoder, buffers: { input: GpuBuffer; values: GpuBuffer }): void;
 }
 
+export interface TuneOptions {
+    /** Seconds, including compiling; 10 by default, and Infinity tries every plan. The first plan is timed even if that takes longer. */
+    budget?: number;
+    /** An AbortSignal that ends the budget early. The promise still resolves, to the result so far. */
+    signal?: { readonly aborted: boolean };
+    /** Called after each plan with the result so far, which gpu.table already includes. */
+    onProgress?: (tuning: Tuning) => void;
+}
+
+export interface Tuning {
+    /**
+     * The plans that were tried, starting with the one that prepare used before. choice is a plan's kernel configuration, and ns its best time
+     * per call in nanoseconds. ns is 0 if it has a problem: it gave a wrong answer, or the device refused it.
+     */
+    plans: { kernels: string[]; choice: string; ns: number; problem?: 'wrong' | 'refused' }[];
+    /** The number of plans that an unlimited budget would try. */
+    candidates: number;
+    /** The winner's position in plans. It is 0 unless another plan was significantly faster. */
+    winner: number;
+    /** How many times as fast as the first plan the winner was, in interleaved runs. */
+    speedup: number;
+}
+
 /** Position p of a view, in row-major order, refers to the element at base plus the sum of p's coordinates times the strides. */
 export interface StridedView {
     /** Up to eight axes. */
@@ -343,6 +366,14 @@ export interface Gpu {
     prepare(kind: 'topk' | 'midk' | 'bottomk', options: PrepareOptions & { k: number }): Promise<PreparedSelection>;
     prepare(kind: 'window', options: PrepareOptions & { lo: number; hi: number; descending?: boolean }): Promise<PreparedSelection>;
     prepare(kind: 'fft', options: PrepareFftOptions): Promise<PreparedFft>;
+    /**
+     * Times the plans for one call of prepare, with arrays of up to 256 MiB, on normally distributed data in full rows. A winner joins table,
+     * and later calls use it, at any offsets. Await each call before the next.
+     */
+    tune(kind: 'topk' | 'midk' | 'bottomk', options: PrepareOptions & TuneOptions & { k: number }): Promise<Tuning>;
+    tune(kind: 'fft', options: PrepareFftOptions & TuneOptions): Promise<Tuning>;
+    /** The loaded table and the winners of tune, as the text of a tuner.json for load({ table }). */
+    readonly table: string;
     /** The ND indexer: writes the element and the segment of each position of a view. Resolves when its kernel has been submitted. */
     viewIndex(view: StridedView, outputs: ViewOutputs): Promise<void>;
 }

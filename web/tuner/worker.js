@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// worker.js - measures for the tuner page, which stays free meanwhile.
+// worker.js - measures the grid for the tuner page, which stays free meanwhile.
+import { deviceName } from '../spiraltorch/gpu_tune.js';
 import { load } from '../spiraltorch/spiraltorch.js';
 import { Tuner } from '../spiraltorch/tuner.js';
 
@@ -9,8 +10,7 @@ async function open(device) {
     if (device === 'cpu') return Tuner.open();
     const { gpu, features } = await load();
     if (!gpu) throw new Error(features.gpu.reason);
-    const { vendor, architecture } = (await gpu.device).adapterInfo ?? {};
-    return Tuner.open({ gpu, name: [vendor, architecture].filter(Boolean).join(' ') || 'GPU of a browser' });
+    return Tuner.open({ gpu, name: deviceName(await gpu.device) });
 }
 
 /** One cell after the other, until the page says pause. */

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// call.js - the part of the tuner page that tunes one call with gpu.tune.
+import { dtypes } from '../spiraltorch/arrays.js';
+import { load } from '../spiraltorch/spiraltorch.js';
+
+const element = (id) => document.getElementById(id), create = (tag, properties) => Object.assign(document.createElement(tag), properties);
+const say = (text) => (element('outcome').textContent = text);
+const PROBLEMS = { wrong: 'Wrong answer, excluded', refused: 'Refused by the device' };
+let engine, controller;
+
+function showPlans({ plans, winner }) {
+    const slowest = Math.max(...plans.map(({ ns }) => ns));
+    element('plans').replaceChildren(...plans.map(({ kernels, choice, ns, problem }, at) => {
+        const item = create('li'), time = PROBLEMS[problem] ?? `${(ns / 1e6).toLocaleString('en', { maximumSignificantDigits: 3 })} ms at best`;
+        item.append(create(at === winner ? 'strong' : 'span', { textContent: `${time}: ${kernels.join(', ')}` }), at === 0 ? ' (the default)' : '',
+            create('meter', { max: slowest, value: ns }), create('small', { textContent: choice }));
+        return item;
+    }));
+}
+
+function verdictOf({ plans, candidates, winner, speedup }) {
+    const tried = `Tried ${plans.length} of ${candidates} plans`;
+    if (winner > 0) return `${tried}: plan ${winner + 1} won, and was ${speedup.toFixed(2)} times as fast as the default in interleaved runs.`;
+    return `${tried}: ${plans.length > 1 ? 'none was clearly faster' : 'no other finished in time'}, so the default stays.`;
+}
+
+async function tune(onTable) {
+    const [k, cols, rows, budget] = ['k', 'cols', 'rows', 'budget'].map((id) => element(id).valueAsNumber), { signal } = controller;
+    say('Waiting for the GPU…');
+    const { gpu, features } = (engine ??= await load());
+    if (!gpu) return `There is no GPU to measure: ${features.gpu.reason}. The CPU's grid can be tuned.`;
+    say('Compiling the default plan…');
+    const onProgress = (tuning) => {
+        showPlans(tuning);
+        onTable(gpu.table);
+        say(`Compiling and timing plan ${tuning.plans.length + 1} of ${tuning.candidates}…`);
+    };
+    const start = performance.now(), timer = setInterval(() => (element('spent').value = (performance.now() - start) / 1000 / budget), 500);
+    const options = { shape: [rows, cols], k, dtype: element('dtype').value, budget, signal, onProgress };
+    return gpu.tune(element('kind').value, options).then(verdictOf).finally(() => clearInterval(timer));
+}
+
+function setRunning(isRunning) {
+    controller = isRunning ? new AbortController() : undefined;
+    Object.assign(element('tune'), { textContent: isRunning ? 'Stop' : 'Start', formNoValidate: isRunning, disabled: false });
+    Object.assign(element('spent'), { hidden: !isRunning, value: 0 });
+    element('start').disabled = isRunning; // the grid would disturb the timings
+}
+
+/** Makes the form work. onTable receives the text of the table after each plan. */
+export function offerCall(onTable) {
+    element('dtype').append(...Object.keys(dtypes).map((name) => new Option(name)));
+    setRunning(false);
+    element('call').onsubmit = async (event) => {
+        event.preventDefault();
+        if (controller) return controller.abort();
+        setRunning(true);
+        element('plans').replaceChildren();
+        say(await tune(onTable).catch((error) => error.message));
+        setRunning(false);
+    };
+}
