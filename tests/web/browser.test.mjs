@@ -32,12 +32,11 @@ function checkTable(table) {
     }
 }
 
-function checkPages({ failures, answer, features, rate, moving, still, name, alike, note, table, report, fitsPhone, verdict, wrongPlans }, gpu) {
+function checkPages({ failures, answer, features, caption, name, alike, note, table, report, fitsPhone, verdict, wrongPlans }, gpu) {
     assert.deepEqual(failures, []);
     assert.match(answer, /^(0\.99\d*|1\.0+) to 0\.99\d*, in [\d.]+ ms$/); // the largest of a million can round to 1
     assert.match(features, new RegExp(`simd: on .*gpu: ${gpu}`));
-    assert.match(rate, /^\d+ frames a second$/);
-    assert.deepEqual([moving, still], [true, true]);
+    assert.match(caption, /^This is a spectrogram of your text/);
     assert.match(name, /^dog, a kind of canine, a kind of carnivore: 189 kinds$/);
     assert.match(alike, /^(trousers,){9}trousers$|built without the images/);
     assert.match(note, gpu === 'on' ? /^$/ : /^There is no GPU to measure: /);

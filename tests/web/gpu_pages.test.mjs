@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// gpu_pages.test.mjs - the canvas page and the tuner's form, as a visitor uses them in Chromium, with WebGPU and without.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { missing, withTabs } from './browser.mjs';
+
+const options = { skip: missing('chromium') }, NO_WEBGPU = 'delete Navigator.prototype.gpu', WIDTH = 512, HEIGHT = 256;
+const at = (id) => `document.getElementById('${id}')`;
+const says = (tab, id, pattern) => tab.until(`${pattern}.test(${at(id)}.textContent)`);
+
+/** The RGBA bytes of the canvas that is shown. In Chromium, drawImage of a WebGPU canvas is blank once it has been presented. */
+const pixelsOf = async (tab) => Buffer.from(await tab.evaluate(`(async () => {
+    const context = new OffscreenCanvas(${WIDTH}, ${HEIGHT}).getContext('2d');
+    const png = await fetch(document.querySelector('canvas:not([hidden])').toDataURL());
+    context.drawImage(await createImageBitmap(await png.blob()), 0, 0);
+    return btoa(Array.from(context.getImageData(0, 0, ${WIDTH}, ${HEIGHT}).data, (byte) => String.fromCharCode(byte)).join(''));
+})()`), 'base64');
+
+/** The frequency of a column's brightest pixel. */
+function pitchAt(pixels, x) {
+    const brightness = Array.from({ length: HEIGHT }, (_, y) => pixels.subarray(4 * (y * WIDTH + x)).subarray(0, 3).reduce((a, b) => a + b));
+    return ((HEIGHT - 1 - brightness.indexOf(Math.max(...brightness))) * 4000) / HEIGHT;
+}
+
+/** One second of a sine, as a WAV file with 8-bit samples. */
+function toneFile(hertz) {
+    const RATE = 16000, words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
+    const samples = Uint8Array.from({ length: RATE }, (_, i) => 128.5 + 40 * Math.sin((2 * Math.PI * hertz * i) / RATE));
+    return Buffer.concat([Buffer.from('RIFF'), words(36 + RATE), Buffer.from('WAVEfmt '), words(16, 0x10001, RATE, RATE, 0x80001),
+        Buffer.from('data'), words(RATE), samples]);
+}
+
+const choose = (tab, name, bytes) => tab.evaluate(`{
+    const transfer = new DataTransfer();
+    transfer.items.add(new File([new Uint8Array([${[...bytes]}])], '${name}'));
+    Object.assign(${at('sound')}, { files: transfer.files }).dispatchEvent(new Event('change'));
+}`);
+
+/** The images of the first text, of a typed one and of a sound file. */
+async function visitCanvas(tab, device) {
+    await says(tab, 'caption', /computed/);
+    const first = await pixelsOf(tab);
+    await tab.evaluate(`Object.assign(${at('text')}, { value: 'my<b>' }).dispatchEvent(new Event('input'))`);
+    await says(tab, 'axis', /^my<b>$/);
+    const typed = await pixelsOf(tab);
+    await choose(tab, 'notes.txt', Buffer.from('no sound'));
+    await says(tab, 'problem', /cannot decode notes.txt/);
+    await choose(tab, 'tone.wav', toneFile(1000));
+    await says(tab, 'caption', /1.0 seconds of tone.wav/);
+    const sound = await pixelsOf(tab);
+    assert.match(await tab.evaluate('document.body.innerText'), device);
+    for (const [pixels, x, hertz] of [[typed, 50, 440], [typed, 150, 880], [sound, 256, 1000]]) {
+        assert.ok(Math.abs(pitchAt(pixels, x) - hertz) < 16, `${device}: ${pitchAt(pixels, x)} Hz instead of ${hertz}`);
+    }
+    return Buffer.concat([first, typed, sound]);
+}
+
+test('the canvas shows the same spectrogram with WebGPU and without', options, (context) => withTabs(async ({ open }) => {
+    const tab = await open('/site/canvas/'), onGpu = await visitCanvas(tab, /The GPU \(swiftshader\) computed/);
+    await tab.evaluate(`${at('gpu')}.getContext('webgpu').getConfiguration().device.destroy()`);
+    await says(tab, 'caption', /The CPU computed/);
+    const onCpu = await visitCanvas(await open('/site/canvas/', NO_WEBGPU), /The CPU computed[^]*has no WebGPU/);
+    const difference = onGpu.reduce((largest, byte, i) => Math.max(largest, Math.abs(byte - onCpu[i])), 0);
+    context.diagnostic(`the largest difference is ${difference} of 255`);
+    assert.ok(difference <= 2);
+}, { webgpu: true }));
+
+test('the tuner starts before the adapter has answered, and stops with a verdict', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/tuner/', `const answered = new Promise((resolve) => (window.answer = resolve)), { requestAdapter } = GPU.prototype;
+        GPU.prototype.requestAdapter = () => answered.then(() => requestAdapter.call(navigator.gpu));`);
+    assert.deepEqual(await tab.evaluate(`[${['kind', 'k', 'rows', 'cols'].map(at)}].map(({ value }) => value)`), ['topk', '50', '1', '151936']);
+    await tab.evaluate(`${at('cols')}.value = 40; ${at('budget')}.value = 9999; ${at('tune')}.click()`);
+    await says(tab, 'outcome', /^Waiting for the GPU/);
+    await tab.evaluate('answer()');
+    await says(tab, 'outcome', /^k is 50/);
+    await tab.evaluate(`${at('k')}.value = 2; ${at('tune')}.click()`);
+    await says(tab, 'plans', /^[\d.,]+ ms at best: .*\(the default\).* ms at best/);
+    await tab.evaluate(`${at('tune')}.textContent === 'Stop' && ${at('tune')}.click()`);
+    await says(tab, 'outcome', /^Tried \d+ of \d+ plans: (plan \d+ won, and was [\d.]+ times|none .* the default stays)/);
+
+    const without = await open('/site/tuner/', NO_WEBGPU);
+    await without.evaluate(`${at('tune')}.click()`);
+    await says(without, 'outcome', /^There is no GPU to measure: this runtime has no WebGPU/);
+    assert.ok(await without.evaluate(`${at('grid')}.open`));
+}, { webgpu: true }));
