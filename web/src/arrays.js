@@ -50,9 +50,19 @@ export function show(value) {
     return `${/^[aeiou]/i.test(value.constructor?.name ?? '') ? 'an' : 'a'} ${value.constructor?.name ?? 'object'}`;
 }
 
+export const wrongType = (argument, expected, value) => new TypeError(`${argument}: expected ${expected}, got ${show(value)}`);
+
+/** Any safe integer from `least` on. */
+export function integer(value, argument, least = -Infinity) {
+    if (typeof value !== 'number') throw wrongType(argument, 'a number', value);
+    if (!Number.isSafeInteger(value)) throw new RangeError(`${argument}: ${value} is not an integer`);
+    if (value < least) throw new RangeError(`${argument}: is ${value}, and must be at least ${least}`);
+    return value;
+}
+
 /** A whole number that the module's 32-bit arguments can carry; the library says whether it is a good one. */
 export function whole(value, argument) {
-    if (typeof value !== 'number') throw new TypeError(`${argument}: expected a number, got ${show(value)}`);
+    if (typeof value !== 'number') throw wrongType(argument, 'a number', value);
     if (!Number.isInteger(value) || Math.abs(value) >= 2 ** 31) {
         throw new RangeError(`${argument}: ${value} is ${Number.isInteger(value) ? 'out of the 32-bit range' : 'not an integer'}`);
     }
@@ -73,7 +83,7 @@ export function word(value, words, argument) {
 export function optionsOf(options, names, argument = 'options') {
     if (options === undefined) return {};
     if (typeof options !== 'object' || options === null || Symbol.iterator in options) {
-        throw new TypeError(`${argument}: expected { ${names.join(', ')} }, got ${show(options)}`);
+        throw wrongType(argument, `{ ${names.join(', ')} }`, options);
     }
     for (const name of Object.keys(options)) if (options[name] !== undefined) word(name, names, argument);
     return options;
@@ -91,7 +101,7 @@ export function ranksOf(kind, lo, hi, cols) {
 
 /** An option that is on or off. */
 export function flag(value, argument) {
-    if (typeof value !== 'boolean') throw new TypeError(`${argument}: expected true or false, got ${show(value)}`);
+    if (typeof value !== 'boolean') throw wrongType(argument, 'true or false', value);
     return value;
 }
 
@@ -156,7 +166,7 @@ export function arrayOf(x, argument = 'x') {
     const isBare = isList(x), given = isBare ? x : x?.data;
     const flat = Array.isArray(given) ? flatten(given, argument) : undefined, data = flat?.data ?? given;
     const own = ArrayBuffer.isView(data) ? natural.get(data[Symbol.toStringTag]) : undefined;
-    if (!own) throw new TypeError(`${argument}: expected an array, or { data, shape, dtype } with one, got ${show(data ?? x)}`);
+    if (!own) throw wrongType(argument, 'an array, or { data, shape, dtype } with one', data ?? x);
     if (isDetached(data)) throw new TypeError(`${argument}: its memory is detached; it was transferred, or belongs to an older view of an array of this package`);
     const shape = (isBare ? undefined : declaredShape(x, argument)) ?? flat?.shape;
     const dtype = isBare ? own.dtype : x.dtype !== undefined ? dtypeOf(x.dtype, `${argument}.dtype`) : x.type === 'float16' ? dtypes.f16 : own.dtype;
@@ -189,7 +199,7 @@ function halfOf(value, fraction, bias) {
 /** Converts two bounds to an array of the dtype. For integers, they are rounded inward. */
 export function boundsOf(lower, upper, { name, number, size, Type }) {
     for (const [argument, bound] of [['lower', lower], ['upper', upper]]) {
-        if (typeof bound !== 'number' && typeof bound !== 'bigint') throw new TypeError(`${argument}: expected a number, got ${show(bound)}`);
+        if (typeof bound !== 'number' && typeof bound !== 'bigint') throw wrongType(argument, 'a number', bound);
         if (Number.isNaN(bound))
             throw new RangeError(`${argument}: is NaN, which is not a valid bound; use -Infinity or Infinity for an open end`);
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // fft.js - FFTs of typed arrays. Complex numbers are interleaved, real part first. The first call fetches the WebAssembly module.
-import { arrayOf, flag, optionsOf, shapeOf, show, whole } from './arrays.js';
+import { arrayOf, flag, optionsOf, shapeOf, show, whole, word, wrongType } from './arrays.js';
 import { closed, compile, Instance } from './module.js';
 
 /** Forms and norms of include/spiraltorch/fft.h. */
@@ -14,7 +14,7 @@ const MOST_KEPT = 8;
 /** An array of real or complex numbers, with its shape and the axes that are transformed. */
 function signalOf(x, isComplex, { axes = -1, norm = 'backward' }) {
     const { data, dtype, shape: given } = arrayOf(x), declared = Array.isArray(x) && given.length === 1 ? undefined : given;
-    if (dtype.name !== 'f32' && dtype.name !== 'f64') throw new TypeError(`x: expected a Float32Array or a Float64Array, got ${show(data)}`);
+    if (dtype.name !== 'f32' && dtype.name !== 'f64') throw wrongType('x', 'a Float32Array or a Float64Array', data);
     if (isComplex && data.length % 2) throw new RangeError(`x: has ${data.length} elements, and complex numbers are pairs; rfft takes real ones`);
     const length = isComplex ? data.length / 2 : data.length;
     shapeOf(declared, length, 'x');
@@ -26,8 +26,7 @@ function signalOf(x, isComplex, { axes = -1, norm = 'backward' }) {
         throw new RangeError(
             `axes: expected distinct axes among the ${shape.length} that x has, got ${along.length ? show(String(axes)) : 'none'}`);
     }
-    if (!norms.includes(norm)) throw new TypeError(`norm: ${show(norm)} is not one of ${norms.join(', ')}`);
-    return { data, dtype, shape, axes: along, norm: norms.indexOf(norm), inverse: false };
+    return { data, dtype, shape, axes: along, norm: word(norm, norms, 'norm'), inverse: false };
 }
 
 const withSize = (shape, axis, size) => shape.map((own, at) => (at === axis ? size : own));

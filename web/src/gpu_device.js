@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu_device.js - a WebGPU device with its compiled kernels, and the buffers that this package creates on it.
-import { show } from './arrays.js';
+import { wrongType } from './arrays.js';
 
 /** ST_BINDING_* of include/spiraltorch/dispatch.h. A selection's LISTS are its lengths, and an FFT's are its twiddle factors. */
 export const BINDINGS = { input: 0, numbers: 1, lengths: 2, values: 3, indices: 4, scratch: 5, state: 6 };
@@ -19,7 +19,7 @@ export const isBuffer = (x) => typeof GPUBuffer === 'function' && x instanceof G
 
 /** Returns a caller's buffer if kernels can bind its first `bytes`, and throws otherwise. */
 export function checkStorage(buffer, bytes, argument) {
-    if (!isBuffer(buffer)) throw new TypeError(`${argument}: expected a GPUBuffer, got ${show(buffer)}`);
+    if (!isBuffer(buffer)) throw wrongType(argument, 'a GPUBuffer', buffer);
     if (!(buffer.usage & GPUBufferUsage.STORAGE)) throw new TypeError(`${argument}: its usage must include GPUBufferUsage.STORAGE`);
     if (buffer.size < bytes) throw new RangeError(`${argument}: has ${buffer.size} bytes, and needs ${bytes}`);
     return buffer;

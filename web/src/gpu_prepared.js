@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu_prepared.js - a selection or FFT that is compiled once, and then recorded into the caller's encoders, on the caller's buffers.
-import { atMost31Bits, dtypeOf, flag, howOf, indexTypeOf, kinds, optionsOf, ranksOf, selectOptions, shapeOf, show, whole, windowOptions, word } from './arrays.js';
+import { atMost31Bits, dtypeOf, flag, howOf, indexTypeOf, kinds, optionsOf, ranksOf, selectOptions, shapeOf, whole, windowOptions, word, wrongType } from './arrays.js';
 import { norms } from './fft.js';
 import { checkStorage, guarded, words } from './gpu_device.js';
 import { checkNan, FRESH_STATE } from './gpu_program.js';
@@ -17,7 +17,7 @@ function placesOf(given, sizes) {
         if (!sizes[name] && offsets[name] !== undefined) throw new TypeError(`${argument}: this selection has no ${name}; pass ${name}: true`);
         if (!sizes[name]) continue;
         const [size, count] = sizes[name];
-        if (typeof offset !== 'number') throw new TypeError(`${argument}: expected a number of bytes, got ${show(offset)}`);
+        if (typeof offset !== 'number') throw wrongType(argument, 'a number of bytes', offset);
         if (!Number.isSafeInteger(offset) || offset < 0 || offset % size !== 0) {
             throw new RangeError(`${argument}: ${offset} must be 0 or a positive multiple of ${size}, the bytes of an element`);
         }
@@ -27,7 +27,7 @@ function placesOf(given, sizes) {
 }
 
 function sizesOf(shape) {
-    if (!Array.isArray(shape)) throw new TypeError(`options.shape: expected sizes, such as [rows, cols], got ${show(shape)}`);
+    if (!Array.isArray(shape)) throw wrongType('options.shape', 'sizes, such as [rows, cols]', shape);
     return shapeOf(shape, undefined, 'options');
 }
 
@@ -103,7 +103,7 @@ export class Prepared {
     record(encoder, buffers) {
         this.#checkUsable();
         if (!(encoder instanceof GPUCommandEncoder || encoder instanceof GPUComputePassEncoder)) {
-            throw new TypeError(`encoder: expected a GPUCommandEncoder or GPUComputePassEncoder, got ${show(encoder)}`);
+            throw wrongType('encoder', 'a GPUCommandEncoder or GPUComputePassEncoder', encoder);
         }
         const unprepared = !this.#isFft && ARRAYS.find((name) => buffers?.[name] !== undefined && !this.#bindings[name]);
         if (unprepared) throw new TypeError(`buffers.${unprepared}: this selection has no ${unprepared}; prepare it with ${unprepared}: true`);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu_tune.js - checks and times the plans of one call on WebGPU, for gpu.tune and for each of Tuner's grid points.
-import { show, word } from './arrays.js';
+import { show, word, wrongType } from './arrays.js';
 import { BufferPool } from './gpu_device.js';
 import { requestOf } from './gpu_prepared.js';
 import { planOf, Program } from './gpu_program.js';
@@ -83,8 +83,8 @@ export function tuneRequestOf(kind, options) {
     word(kind, ['topk', 'midk', 'bottomk', 'fft'], 'kind');
     const request = requestOf(kind, options, ['budget', 'signal', 'onProgress']), { budget = 10, signal, onProgress = () => {} } = options;
     if (typeof budget !== 'number' || !(budget > 0)) throw new RangeError(`budget: expected seconds above 0, got ${show(budget)}`);
-    if (signal !== undefined && typeof signal?.aborted !== 'boolean') throw new TypeError(`signal: expected an AbortSignal, got ${show(signal)}`);
-    if (typeof onProgress !== 'function') throw new TypeError(`onProgress: expected a function, got ${show(onProgress)}`);
+    if (signal !== undefined && typeof signal?.aborted !== 'boolean') throw wrongType('signal', 'an AbortSignal', signal);
+    if (typeof onProgress !== 'function') throw wrongType('onProgress', 'a function', onProgress);
     for (const [name, place] of Object.entries(request.places)) {
         if (place.bytes === 0 || place.bytes > MAX_BYTES) throw new RangeError(`shape, k: ${place.bytes} bytes of ${name}; tune takes 1 to ${MAX_BYTES}`);
         place.offset = 0; // offsets do not affect the plan

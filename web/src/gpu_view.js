@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu_view.js - the ND indexer on WebGPU: writes the element and the segment of each position of a strided view (include/spiraltorch/view.h).
-import { optionsOf, show } from './arrays.js';
+import { integer, optionsOf, wrongType } from './arrays.js';
 import { BufferPool, checkStorage, guarded } from './gpu_device.js';
 import { outputsOf, Program } from './gpu_program.js';
 
-function integer(value, argument, least = -Infinity) {
-    if (typeof value !== 'number') throw new TypeError(`${argument}: expected a number, got ${show(value)}`);
-    if (!Number.isSafeInteger(value)) throw new RangeError(`${argument}: ${value} is not an integer`);
-    if (value < least) throw new RangeError(`${argument}: is ${value}, and must be at least ${least}`);
-    return value;
-}
-
 function integers(list, argument, least) {
-    if (!Array.isArray(list)) throw new TypeError(`${argument}: expected an array with a number for each axis, got ${show(list)}`);
+    if (!Array.isArray(list)) throw wrongType(argument, 'an array with a number for each axis', list);
     return Array.from(list, (value, axis) => integer(value, `${argument}[${axis}]`, least));
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // search.js - the vector index of include/spiraltorch/index.h, in WebAssembly memory.
-import { arrayOf, atMost31Bits, dtypeByNumber, dtypes, flag, optionsOf, rowsOf, show, whole, word } from './arrays.js';
+import { arrayOf, atMost31Bits, dtypeByNumber, dtypes, flag, optionsOf, rowsOf, whole, word, wrongType } from './arrays.js';
 import { bytesOf, released } from './module.js';
 import { bring, partOf } from './pieces.js';
 
@@ -29,7 +29,7 @@ function idsOf(given, argument) {
     const list = typeof given === 'object' && given?.[Symbol.iterator] ? Array.from(given) : [given], isText = typeof list[0] === 'string';
     for (const id of list) {
         if (isText ? typeof id === 'string' && !/[\0\p{Cs}]/u.test(id) : Number.isSafeInteger(id) || (typeof id === 'bigint' && BigInt.asIntN(64, id) === id)) continue;
-        throw new TypeError(`${argument}: expected ${isText ? 'only strings, without NUL or lone surrogates' : 'only integers, or only strings'}, got ${show(id)}`);
+        throw wrongType(argument, isText ? 'only strings, without NUL or lone surrogates' : 'only integers, or only strings', id);
     }
     const count = list.length, data = isText ? bytesOf(`${list.join('\0')}\0`) : BigInt64Array.from(list, BigInt);
     return { count, isText, data, bytes: 8 * count + (isText ? data.length : 0) };
@@ -83,7 +83,7 @@ class Index {
         const isFile = ArrayBuffer.isView(bytes) && arrayOf(bytes).dtype === dtypes.u8;
         const input = isFile ? arrayOf(bytes) : x && vectorsOf(x, 'x', metric === 'hamming' ? dtypes.u8 : dtypes.f32);
         if (!isFile && !(input?.shape?.length >= 2) && input?.rows !== 0) {
-            throw new TypeError(`x: expected { data, shape: [rows, cols] }, an array of vectors, or the bytes of a saved index, got ${show(x)}`);
+            throw wrongType('x', '{ data, shape: [rows, cols] }, an array of vectors, or the bytes of a saved index', x);
         }
         if (input.shape?.length >= 2 && input.cols === 0) throw new RangeError('x.shape: vectors have at least 1 column');
         if (isFile && ids !== undefined) throw new TypeError('ids: a saved index has its own; leave them out');
@@ -150,7 +150,7 @@ class Index {
 
     get(id) {
         const { dtype, cols, hasNames } = this.#info;
-        if (typeof id === 'object') throw new TypeError(`id: expected one integer or string, got ${show(id)}`);
+        if (typeof id === 'object') throw wrongType('id', 'one integer or string', id);
         if (this.#open && (!dtype || (typeof id === 'string') !== hasNames)) return undefined;
         return this.#withIds(id, 'id', cols * dtype.size, (exports, handle, [ids, names], elements) => {
             const found = this.#instance.result(exports.index_get(handle, ids, names, elements));
@@ -279,7 +279,7 @@ class Index {
     }
 
     #maskOf(keep) {
-        if (typeof keep !== 'function') throw new TypeError(`keep: expected a function of a row's number, got ${show(keep)}`);
+        if (typeof keep !== 'function') throw wrongType('keep', "a function of a row's number", keep);
         const info = this.#info, mask = new Uint8Array(info.rows);
         for (let row = 0; row < mask.length; row++) {
             const isKept = keep(row);

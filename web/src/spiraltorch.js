@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // spiraltorch.js - exact top-k and related selections on typed arrays. load() returns an engine. See spiraltorch.d.ts for the API, and
 // docs/getting-started/javascript.md for examples.
-import { atMost31Bits, boundsOf, dtypeOf, dtypes, howOf, indexTypeOf, kinds, optionsFor, optionsOf, ranksOf, rowsOf, show, whole, windowOptions } from './arrays.js';
+import { atMost31Bits, boundsOf, dtypeOf, dtypes, howOf, indexTypeOf, integer, kinds, optionsFor, optionsOf, ranksOf, rowsOf, whole, windowOptions, wrongType } from './arrays.js';
 import { Extension } from './extension.js';
 import { Transforms } from './fft.js';
 import { findAdapter, Gpu } from './gpu.js';
@@ -75,10 +75,7 @@ class Stream {
         this.#dtype = dtypeOf(dtype);
         this.#IndexType = indexTypeOf(rest.indices);
         const how = howOf(rest);
-        for (const [name, value] of Object.entries({ lo, hi, length })) {
-            if (typeof value !== 'number') throw new TypeError(`${name}: expected a number, got ${show(value)}`);
-            if (!Number.isSafeInteger(value)) throw new RangeError(`${name}: ${value} is not an integer`);
-        }
+        for (const [name, value] of Object.entries({ lo, hi, length })) integer(value, name);
         this.#instance = instance;
         const { stream_open: open, stream_close: close } = instance.exports;
         this.#context = context;
@@ -291,9 +288,9 @@ function deviceOf(asked) {
     const isDevice = (x) => typeof GPUDevice === 'function' && x instanceof GPUDevice;
     if (isDevice(asked)) return asked;
     const { device, rules = '' } = typeof asked === 'boolean' ? {} : optionsOf(asked, ['device', 'wasm', 'rules'], 'gpu');
-    if (typeof rules !== 'string') throw new TypeError(`gpu.rules: expected a string, got ${show(rules)}`);
+    if (typeof rules !== 'string') throw wrongType('gpu.rules', 'a string', rules);
     if (device === undefined || isDevice(device)) return device;
-    throw new TypeError(`gpu.device: expected a GPUDevice, got ${show(device)}`);
+    throw wrongType('gpu.device', 'a GPUDevice', device);
 }
 
 /** The GPU, where the caller wants it and there is one; and why not. */
@@ -307,7 +304,7 @@ async function openGpu(asked, device, wasm, table) {
 function tableText(table) {
     if (table === undefined || typeof table === 'string') return table;
     if (Array.isArray(table)) return JSON.stringify(table);
-    throw new TypeError(`table: expected the text of a tuner.json, or its array, got ${show(table)}`);
+    throw wrongType('table', 'the text of a tuner.json, or its array', table);
 }
 
 /**

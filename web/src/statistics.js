@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // statistics.js - quantiles of rows, and statistics of moving windows.
-import { dtypeByNumber, dtypes, flag, isList, optionsOf, rowsOf, show, whole, word } from './arrays.js';
+import { dtypeByNumber, dtypes, flag, isList, optionsOf, rowsOf, whole, word, wrongType } from './arrays.js';
 import { bring } from './pieces.js';
 
 /** In the order of include/spiraltorch/quantile.h, rolling.h and web/src/rolling.c. */
@@ -16,7 +16,7 @@ const NORMAL_MAD = 0.6744897501960817;
 /** One quantile or a list of them, as a list. */
 function pointsOf(q) {
     return Array.from(isList(q) ? q : [q], (point) => {
-        if (typeof point !== 'number') throw new TypeError(`q: expected a number or a list of numbers, got ${show(point)}`);
+        if (typeof point !== 'number') throw wrongType('q', 'a number or a list of numbers', point);
         if (!(point >= 0 && point <= 1)) throw new RangeError(`q: ${point} is not from 0 to 1`);
         return point;
     });
@@ -51,20 +51,20 @@ export function quantile(instance, context, x, q, options) {
 /** Converts an option that has a value for each column. Dates become milliseconds. */
 function columnOf(list, cols, argument, Type, convert) {
     if (list === undefined) return undefined;
-    if (!isList(list)) throw new TypeError(`${argument}: expected an array, got ${show(list)}`);
+    if (!isList(list)) throw wrongType(argument, 'an array', list);
     if (list.length !== cols) throw new RangeError(`${argument}: has ${list.length} elements, and a row of x has ${cols}`);
     return Type.from(list, (value) => convert(value?.getTime?.() ?? value));
 }
 
 function timeOf(time) {
     if (Number.isSafeInteger(time) || (typeof time === 'bigint' && BigInt.asIntN(64, time) === time)) return BigInt(time);
-    throw new TypeError(`times: expected integers or Dates, got ${show(time)}`);
+    throw wrongType('times', 'integers or Dates', time);
 }
 
 /** Computes `count` results for each window. The statistic, its method and its parameters are those of web/src/rolling.c. */
 async function roll(extension, x, window, options, statistic, method, parameters, count = 1) {
     const input = rowsOf(x), { dtype, rows, cols } = input, codes = new Map();
-    if (typeof window !== 'number') throw new TypeError(`window: expected a number, got ${show(window)}`);
+    if (typeof window !== 'number') throw wrongType('window', 'a number', window);
     if (!(window >= 1 && Math.floor(window) === window)) throw new RangeError(`window: ${window} is not a positive integer or Infinity`);
     const { center = false, closed = 'right', minCount = options.times || window === Infinity ? 1 : Math.min(window, 2 ** 31 - 1) } = options;
     if (whole(minCount, 'minCount') < 0) throw new RangeError(`minCount: ${minCount} is negative`);
@@ -90,7 +90,7 @@ export async function rollingQuantile(extension, x, q, window, given) {
 
 export async function rollingMad(extension, x, window, given) {
     const options = optionsOf(given, [...rollingOptions, 'scale']), { scale = 1 } = options;
-    if (typeof scale !== 'number' && scale !== 'normal') throw new TypeError(`scale: expected a number or "normal", got ${show(scale)}`);
+    if (typeof scale !== 'number' && scale !== 'normal') throw wrongType('scale', 'a number or "normal"', scale);
     return (await roll(extension, x, window, options, MAD, 0, [scale === 'normal' ? NORMAL_MAD : scale]))[0];
 }
 
