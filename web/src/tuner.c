@@ -172,7 +172,7 @@ static st_status plan_on_cpu(web_tuner *tuner, const st_rank_request *request) {
     return status;
 }
 
-/* A budget may admit only a few plans, so each kernel's best comes first, in the order of the cost model. */
+/* A budget may admit only a few plans, so the best of each other kernel comes first, in the order of the cost model. */
 static st_status plan_on_gpu(web_tuner *tuner) {
     st_plan *plan = web_gpu_plan_of(tuner->gpu_plan);
     const st_plan_place place = {.struct_size = sizeof place, .caps = &plan->caps};
@@ -184,7 +184,7 @@ static st_status plan_on_gpu(web_tuner *tuner) {
     plan->source = ST_SOURCE_CALLER; /* so that a heap does not hand over to the filter */
     for (int32_t i = 0; i < count; i++) {
         plan->choice = families[i].choice;
-        add_plan(tuner, plan);
+        if (strcmp(families[i].kernel, plan->kernel) != 0) add_plan(tuner, plan);
     }
     for (int32_t i = 0; i < web_gpu_candidates(tuner->gpu_plan); i++) {
         web_gpu_try(tuner->gpu_plan, i);

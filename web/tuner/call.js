@@ -8,20 +8,20 @@ const say = (text) => (element('outcome').textContent = text);
 const PROBLEMS = { wrong: 'Wrong answer, excluded', refused: 'Refused by the device' };
 let engine, controller;
 
-function showPlans({ plans, winner }) {
+function showPlans({ plans, winner }, baseline) {
     const slowest = Math.max(...plans.map(({ ns }) => ns));
     element('plans').replaceChildren(...plans.map(({ kernels, choice, ns, problem }, at) => {
         const item = create('li'), time = PROBLEMS[problem] ?? `${(ns / 1e6).toLocaleString('en', { maximumSignificantDigits: 3 })} ms at best`;
-        item.append(create(at === winner ? 'strong' : 'span', { textContent: `${time}: ${kernels.join(', ')}` }), at === 0 ? ' (the default)' : '',
+        item.append(create(at === winner ? 'strong' : 'span', { textContent: `${time}: ${kernels.join(', ')}` }), at === 0 ? ` (${baseline})` : '',
             create('meter', { max: slowest, value: ns }), create('small', { textContent: choice }));
         return item;
     }));
 }
 
-function verdictOf({ plans, candidates, winner, speedup }) {
+function verdictOf({ plans, candidates, winner, speedup }, baseline) {
     const tried = `Tried ${plans.length} of ${candidates} plans`;
-    if (winner > 0) return `${tried}: plan ${winner + 1} won, and was ${speedup.toFixed(2)} times as fast as the default in interleaved runs.`;
-    return `${tried}: ${plans.length > 1 ? 'none was clearly faster' : 'no other finished in time'}, so the default stays.`;
+    if (winner > 0) return `${tried}: plan ${winner + 1} won, and was ${speedup.toFixed(2)} times as fast as ${baseline} in interleaved runs.`;
+    return `${tried}: ${plans.length > 1 ? 'none was clearly faster' : 'no other finished in time'}, so ${baseline} stays.`;
 }
 
 async function tune(onTable) {
@@ -29,15 +29,16 @@ async function tune(onTable) {
     say('Waiting for the GPU…');
     const { gpu, features } = (engine ??= await load());
     if (!gpu) return `There is no GPU to measure: ${features.gpu.reason}. The CPU's grid can be tuned.`;
-    say('Compiling the default plan…');
+    const baseline = gpu.table === '[]' ? 'the default' : 'the plan in use'; // which may be an earlier winner
+    say(`Compiling ${baseline}…`);
     const onProgress = (tuning) => {
-        showPlans(tuning);
+        showPlans(tuning, baseline);
         onTable(gpu.table);
         say(`Compiling and timing plan ${tuning.plans.length + 1} of ${tuning.candidates}…`);
     };
     const start = performance.now(), timer = setInterval(() => (element('spent').value = (performance.now() - start) / 1000 / budget), 500);
     const options = { shape: [rows, cols], k, dtype: element('dtype').value, budget, signal, onProgress };
-    return gpu.tune(element('kind').value, options).then(verdictOf).finally(() => clearInterval(timer));
+    return verdictOf(await gpu.tune(element('kind').value, options).finally(() => clearInterval(timer)), baseline);
 }
 
 function setRunning(isRunning) {
