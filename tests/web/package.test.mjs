@@ -115,7 +115,7 @@ test('wrong arguments are named, and the next call works', () => {
 
 test('load() names an option that it does not have', async () => {
     for (const [options, message] of [[{ thread: 2 }, 'options: "thread" is not one of threads, wasm, gpu, table'], [null, /^options: .* got null$/],
-        [{ gpu: { adapter: 1 } }, 'gpu: "adapter" is not one of device, wasm, rules'], [{ gpu: null }, 'gpu: expected { device, wasm }, got null']]) {
+        [{ gpu: { adapter: 1 } }, 'gpu: "adapter" is not one of device, wasm, rules'], [{ gpu: null }, 'gpu: expected { device, wasm, rules }, got null']]) {
         await assert.rejects(load(options), { name: 'TypeError', message });
     }
     await load({ threads: undefined, gpu: false, more: undefined }); // as if they were not there

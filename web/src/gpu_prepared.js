@@ -77,7 +77,7 @@ export class Prepared {
     #bindings;
     #avoid;
     #width;
-    #isFft;
+    #noun;
     #isFreed = false;
     /** Bind groups, under one WeakMap for each of the buffers, so that they go when any of those does. */
     #groups = new WeakMap();
@@ -85,7 +85,7 @@ export class Prepared {
     /** pool: has the program's buffers. avoid: makes later plans avoid what a state's flags name. The last argument is the request. */
     constructor({ program, pool, bindings }, avoid, { kind, lo, hi }) {
         this.#width = hi - lo;
-        this.#isFft = kind === FFT;
+        this.#noun = kind === FFT ? 'fft' : 'selection';
         this.#program = program;
         this.#pool = pool;
         this.#bindings = bindings;
@@ -105,7 +105,7 @@ export class Prepared {
         if (!(encoder instanceof GPUCommandEncoder || encoder instanceof GPUComputePassEncoder)) {
             throw wrongType('encoder', 'a GPUCommandEncoder or GPUComputePassEncoder', encoder);
         }
-        const unprepared = !this.#isFft && ARRAYS.find((name) => buffers?.[name] !== undefined && !this.#bindings[name]);
+        const unprepared = this.#noun === 'selection' && ARRAYS.find((name) => buffers?.[name] !== undefined && !this.#bindings[name]);
         if (unprepared) throw new TypeError(`buffers.${unprepared}: this selection has no ${unprepared}; prepare it with ${unprepared}: true`);
         this.#program.record(encoder, this.#groupsFor(optionsOf(buffers, Object.keys(this.#bindings), 'buffers')));
     }
@@ -126,7 +126,7 @@ export class Prepared {
             if (flags !== 0) {
                 this.#avoid(flags);
                 throw Object.assign(new Error('gpu: the driver did not run the kernels correctly; discard the results since the last status(), ' +
-                    'and prepare it again'), { code: 'ST_E_UNSUPPORTED' });
+                    `and prepare the ${this.#noun} again`), { code: 'ST_E_UNSUPPORTED' });
             }
             checkNan(found);
         } finally {
@@ -140,7 +140,7 @@ export class Prepared {
     }
 
     #checkUsable() {
-        if (this.#isFreed) throw new Error(`${this.#isFft ? 'fft' : 'selection'}: it has been freed; prepare another`);
+        if (this.#isFreed) throw new Error(`${this.#noun}: it has been freed; prepare another`);
         if (this.#program.device.lost) throw this.#program.device.lostError();
     }
 
