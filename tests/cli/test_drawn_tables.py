@@ -129,3 +129,26 @@ def test_a_position_that_only_a_later_row_has_as_a_word_keeps_the_header():
     text = draw("mysql", [("Rome", 2020, 5), ("New York", 2021, 7)], ("city", "year", "ms")).partition("3 rows")[0]
     done = run("topk", "-k", 3, "-c", -2, "--by", 8, "--lines", input=text, check=0)
     assert [line.split()[1] for line in done.out.splitlines()] == ["city", "Rome", "New"]
+
+
+def test_tabs_after_a_rule_are_no_columns():
+    assert ranked("a    b\n---  ---" + " \t" * 3000 + "\nx y  2\nz    4\n", "-c", "b", "--show", "a") == [("z", 4), ("x y", 2)]
+
+
+@pytest.mark.parametrize("name", ["rowan", "3 rowers"])
+def test_a_short_row_is_not_taken_for_the_count_of_rows(name):
+    text = f"who | ms | note\n---|---|---\nann | 1 | x\n{name} | 9\nbob | 2 | y\n"
+    assert ranked(text, "-c", "ms", "--show", "who", "-q")[0] == (name, 9)
+
+
+def test_the_count_below_a_single_column_is_no_record():
+    assert answer("topk", "-k", 2, "-c", "ms", input=" ms\n----\n  5\n  7\n(2 rows)\n")["values"] == [[7, 5]]
+
+
+@pytest.mark.parametrize("text", ["a\n++++\n+++\n+++\n", "a|b\n+++|---\n+++|+\n+|+\n", "a    b\n---  -\n+++\n+    2\n+++  4\n"])
+def test_grades_of_plus_signs_are_no_rule(text):
+    assert ranked(text, "--by", "a", "--each", "count", "-q")[0] == ("+++", 2)
+
+
+def test_the_last_word_stays_a_word_below_a_rule():
+    assert ranked("ms cmd\n-- ---\n 5 a b c\n 6 d e f\n", "-c", 1, "--show", -1) == [("f", 6), ("c", 5)]

@@ -22,6 +22,7 @@ static int is_rule_line(st_plain_field line, int allows_gaps) {
     for (const char *at = line.text; at < line.text + line.length; at++) {
         const int is_box = at[0] == '\xe2' && (at[1] == '\x94' || at[1] == '\x95'); /* U+2500 to U+257F */
         if (!is_box && strchr(allows_gaps ? "-=:+| " : "-=:+|", *at) == NULL) return 0;
+        if (run > 0 && at[0] == '+' && at[-1] == '+') return 0; /* a junction stands alone, so this is a grade such as "+++" */
         run = *at == ' ' || *at == '|' ? 0 : run + 1;
         is_long |= run >= (*line.text == '|' ? 2 : 3); /* shorter dashes are missing values */
         if (is_box) at += 2;
@@ -30,8 +31,11 @@ static int is_rule_line(st_plain_field line, int allows_gaps) {
 }
 
 int st_is_drawing(const st_dialect *dialect, st_plain_field line) {
-    const char *const word = line.text + strspn(line.text, "(│ 0123456789");
-    return is_rule_line(line, dialect->bars == 0) || (strncmp(word, "row", 3) == 0 && count_bars(line) < dialect->bars);
+    if (is_rule_line(line, dialect->bars == 0)) return 1;
+    size_t at = 0;
+    while (at < line.length && strchr("(│ 0123456789", line.text[at]) != NULL) at++;
+    if (at < 2 || at + 3 > line.length || memcmp(line.text + at - 1, " row", 4) != 0 || memchr(line.text, '|', line.length) != NULL) return 0;
+    return count_bars(line) < dialect->bars || (line.text[0] == '(' && line.text[line.length - 1] == ')');
 }
 
 static int is_rule(const st_first_lines *lines, int at, int allows_gaps) {
@@ -43,7 +47,7 @@ static int split_at_gaps(const st_first_lines *lines, st_plain_field rule, int p
     *alignment = (st_alignment){.padding = padding};
     if (rule.length > UINT16_MAX || st_count_words(rule.text, rule.length) > ST_ALIGNED_COLUMNS) return 0;
     for (uint16_t place = 0, end = 0; place < (uint16_t)rule.length; place++) {
-        if (rule.text[place] == ' ') continue;
+        if (st_is_blank(rule.text[place])) continue;
         if (place == 0 || place > end) alignment->columns[alignment->count++] = (st_aligned_column){.gutter = end, .gutter_end = place};
         end = (uint16_t)(place + 1);
     }
@@ -114,18 +118,19 @@ static int moves_positions(const st_delimited_options *options, const st_first_l
                            st_dialect *guess) {
     static const char *const names[] = {"column", "show", "by"};
     const char *const lists[] = {options->column, options->show, options->by};
-    int noted = -1;
+    int noted = -1, has_last_word = 0;
     for (int i = -1; i < guess->show_count + guess->by_count; i++) { /* -1 is the ranked column */
         const int option = (i >= 0) + (i >= guess->show_count);
         const int64_t stated = i < 0 ? drawn->column : drawn->columns[i];
         const int64_t taken = st_locate(lines, guess, i < 0 ? guess->column : guess->columns[i], drawn, stated);
+        has_last_word |= i >= 0 && guess->columns[i] == -1; /* which may be only a part of the last cell */
         if ((is_resolved && taken == stated) || option == noted || !st_has_position(lists[option])) continue;
         if (noted < 0) guess->note[0] = '\0', guess->cells = st_cell_rules_of(options);
         st_position_note(names[option], lines, drawn, taken, is_resolved ? stated : -1, guess);
         noted = option;
     }
     if (noted >= 0) st_number_marks_find(options, lines, guess); /* to restore its notes */
-    return noted >= 0;
+    return noted >= 0 || has_last_word;
 }
 
 /* Whether the guess gives numbers, on which a script may rely. *texts is as for st_finds_numbers. */

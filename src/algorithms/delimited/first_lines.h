@@ -259,7 +259,7 @@ const char *st_timestamp_end(const st_dialect *dialect, int takes, const char *t
 st_status st_dialect_finish(const st_delimited_options *options, const char *file, const st_first_lines *lines,
                             const st_plain_record *units, st_dialect *dialect);
 
-/* Whether a line is a rule, or the count below a table with bars, such as "(8 rows)". */
+/* Whether a line is a rule, or the count below a table, such as "(8 rows)". */
 int st_is_drawing(const st_dialect *dialect, st_plain_field line);
 
 /* If `text` is a drawn table, corrects the guess and its lines. Returns the status that replaces `guessed`. */
