@@ -6,8 +6,6 @@
 #include "delimited/first_lines.h"
 #include "delimited/unit_affixes.h"
 
-static int is_digit(char c) { return c >= '0' && c <= '9'; }
-
 static int is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || (unsigned char)c >= 0x80; }
 
 static int is_blank(char c) { return c == ' ' || c == '\t' || c == '\r'; }
@@ -45,9 +43,9 @@ int st_number_marks(const st_plain_field *field, char *groups) {
     if (length > 0 && (text[0] == '-' || text[0] == '+')) text++, length--;
     for (size_t i = 0; i < length;) {
         char mark;
-        const size_t bytes = is_digit(text[i]) ? 0 : read_mark(text + i, length - i, &mark);
+        const size_t bytes = st_is_digit(text[i]) ? 0 : read_mark(text + i, length - i, &mark);
         if (bytes == 0) {
-            if (!is_digit(text[i++])) return ST_MARKS_NO_NUMBER;
+            if (!st_is_digit(text[i++])) return ST_MARKS_NO_NUMBER;
             digits++;
             continue;
         }
@@ -85,15 +83,15 @@ static int is_size(const char *text, size_t length) {
         if (length - start > size && memcmp(text + start, currencies[i], size) == 0) start += size;
     }
     size_t end = start;
-    while (end < length && (is_digit(text[end]) || text[end] == '.' || text[end] == ',')) end++;
-    return end > start && is_digit(text[start]) && is_unit(text + end, length - end);
+    while (end < length && (st_is_digit(text[end]) || text[end] == '.' || text[end] == ',')) end++;
+    return end > start && st_is_digit(text[start]) && is_unit(text + end, length - end);
 }
 
 int st_is_complex(const char *text, size_t length) {
     size_t at = 0;
     trim(&text, &length);
-    while (at < length && (is_digit(text[at]) || is_one_of(text[at], "+-.eE"))) at++;
-    return at > 0 && at + 1 == length && is_one_of(text[at], "ijIJ") && is_digit(text[at - 1]);
+    while (at < length && (st_is_digit(text[at]) || is_one_of(text[at], "+-.eE"))) at++;
+    return at > 0 && at + 1 == length && is_one_of(text[at], "ijIJ") && st_is_digit(text[at - 1]);
 }
 
 int st_has_apostrophe_groups(const char *text, size_t length) {
@@ -141,9 +139,9 @@ int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell) {
     if (measured >= 0) return measured;
     if (memchr(text, ':', length) == NULL && st_duration_read(text, length, rules->decimal, 0, &value)) return ST_LOOKS_MEASURED;
     for (size_t i = 0; i < length; i++) {
-        const int is_of_time = i > 0 && is_digit(text[i - 1]) && (text[i] == 'T' || text[i] == 'Z');
+        const int is_of_time = i > 0 && st_is_digit(text[i - 1]) && (text[i] == 'T' || text[i] == 'Z');
         letters += is_letter(text[i]) && !is_of_time;
-        digits += is_digit(text[i]);
+        digits += st_is_digit(text[i]);
     }
     st_date time;
     if (letters > 0 && digits > 0 && (st_is_date(text, length) || st_time_of_day_read(text, length, &time))) return ST_LOOKS_DATE;

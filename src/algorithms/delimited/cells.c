@@ -22,7 +22,6 @@ static const uint64_t all_exact = (uint64_t)1 << 53;
 enum { GROUPED_BYTES = 512 }; /* longest number with separators in it */
 
 static int is_blank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
-static int is_digit(char c) { return c >= '0' && c <= '9'; }
 
 int st_cell_split(int is_negative, uint64_t size, double *value, uint32_t *rest) {
     if (is_negative && size > (uint64_t)1 << 63) return 0;
@@ -47,13 +46,13 @@ static int read_large(const char *text, size_t length, char point, double *value
     const int is_negative = length > 0 && *at == '-';
     at += is_negative || (length > 0 && *at == '+');
     uint64_t size = 0;
-    for (; at < end && is_digit(*at); at++)
+    for (; at < end && st_is_digit(*at); at++)
         if (__builtin_mul_overflow(size, (uint64_t)10, &size) || __builtin_add_overflow(size, (uint64_t)(*at - '0'), &size)) return 0;
     if (size < all_exact) return 0;
     if (at < end && *at == point) {
         const char *const first = ++at;
         int beyond = 0; /* something after the first place */
-        for (; at < end && is_digit(*at); at++) beyond |= at > first && *at != '0';
+        for (; at < end && st_is_digit(*at); at++) beyond |= at > first && *at != '0';
         const char tenths = at > first ? *first : '0';
         const int is_up = tenths > '5' || (tenths == '5' && (beyond || (size & 1) != 0));
         if (__builtin_add_overflow(size, (uint64_t)is_up, &size)) return 0;
@@ -105,7 +104,7 @@ static size_t join_groups(const char *text, size_t length, char thousands, char 
     if (length > 0 && (text[0] == '-' || text[0] == '+')) joined[used++] = text[at++];
     if (at < length && text[at] == '0') return 0;
     for (;;) {
-        for (group = 0; at < length && is_digit(text[at]); group++) joined[used++] = text[at++];
+        for (group = 0; at < length && st_is_digit(text[at]); group++) joined[used++] = text[at++];
         if (group == 0 || group > 3 || (groups > 0 && group != 3)) return 0;
         const size_t bytes = separator_length(text + at, length - at, thousands);
         if (bytes == 0) break;
@@ -153,7 +152,7 @@ static int read_grouped(const st_cell_rules *rules, const char *text, size_t len
 
 int st_cell_is_missing(const char *text, size_t length) {
     size_t dashes = 0;
-    if (length > 0 && is_digit(text[length - 1])) return 0;
+    if (length > 0 && st_is_digit(text[length - 1])) return 0;
     while (dashes < length && text[dashes] == '-') dashes++;
     if (dashes == length) return 1;
     for (size_t i = 0; i < sizeof missing_words / sizeof missing_words[0]; i++)
@@ -197,7 +196,7 @@ static int read_with_suffix(const st_cell_rules *rules, const char *text, size_t
     for (uint64_t suffix = rules->measure; suffix != 0; suffix >>= 8)
         if (length == 0 || (unsigned char)text[--length] != (suffix & 0xff)) return 0;
     length -= length > 0 && text[length - 1] == ' ';
-    return length > 0 && is_digit(text[length - 1]) && read_bare(text, length, rules->decimal, 1, value, rest);
+    return length > 0 && st_is_digit(text[length - 1]) && read_bare(text, length, rules->decimal, 1, value, rest);
 }
 
 /* Neither the plain number that nearly every cell is, nor one with blanks around it. */

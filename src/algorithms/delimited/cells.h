@@ -31,6 +31,8 @@ enum { ST_CELL_NUMBER = 0, ST_CELL_MISSING, ST_CELL_TEXT, ST_CELL_AMBIGUOUS };
 /* This many bytes after a cell must be readable, so that the parser can load whole words. Their contents do not matter. */
 enum { ST_CELL_SLACK = 32 };
 
+static inline int st_is_digit(char c) { return c >= '0' && c <= '9'; }
+
 /*
  * Parses text[0, length), an unquoted field, ignoring surrounding whitespace. *value and *rest are as in st_delimited_block, and are
  * written only for ST_CELL_NUMBER.

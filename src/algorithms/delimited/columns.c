@@ -264,12 +264,10 @@ static st_status find_list(const table *in, const char *option, const char *text
     return ST_OK;
 }
 
-/* Where a field of a record stands, from the record's begin on; 0 if it is absent or empty. */
-static int find_place(const table *in, int at, int64_t position, size_t *start, size_t *end) {
-    const st_plain_field field = st_field_at(in->dialect, in->lines, at, position);
-    *start = (size_t)(field.text - st_line_at(in->lines, at).text);
-    *end = *start + field.length;
-    return field.length > 0;
+/* Whether a cell of record `at` overlaps a name of line 1. */
+static int is_below(const table *in, st_plain_field name, int at, st_plain_field cell) {
+    const size_t above = (size_t)(name.text - st_line_at(in->lines, 0).text), below = (size_t)(cell.text - st_line_at(in->lines, at).text);
+    return cell.length > 0 && below < above + name.length && above < below + cell.length;
 }
 
 /*
@@ -277,31 +275,25 @@ static int find_place(const table *in, int at, int64_t position, size_t *start, 
  * the name that was given.
  */
 static void check_alignment(const table *in, const char *option, st_dialect *dialect) {
-    size_t name, name_end, cell, cell_end;
-    int below = 0, aside = 0;
+    int below = 0;
     if (dialect->delimiter != ' ' || dialect->alignment.count > 0 || !dialect->has_header || !st_first_lines_are_aligned(in->lines) ||
-        option == NULL || dialect->column < 0)
+        option == NULL || dialect->column < dialect->has_row_names)
         return;
-    if (is_digits(option, strlen(option)) || !find_place(in, 0, dialect->column - dialect->has_row_names, &name, &name_end)) return;
-    for (int at = 1; at < in->lines->count; at++) {
-        const int meets = find_place(in, at, dialect->column, &cell, &cell_end) && cell < name_end && name < cell_end;
-        below += meets;
-        aside += !meets;
-    }
-    if (aside > below)
+    const st_plain_field name = st_field_at(dialect, in->lines, 0, dialect->column - dialect->has_row_names);
+    if (st_is_position(option) || name.length == 0) return;
+    for (int at = 1; at < in->lines->count; at++) below += is_below(in, name, at, st_field_at(dialect, in->lines, at, dialect->column));
+    if (2 * below < in->lines->count - 1)
         st_dialect_note(dialect, "\"%s\" is not aligned with field %lld, which was ranked; give the position if names contain spaces",
                         dialect->column_name, (long long)dialect->column + 1);
 }
 
 static st_status find_only_column(const table *in, st_dialect *dialect) {
     char list[160];
-    int64_t filled;
-    st_first_lines_count(dialect, in->lines, 0, &filled);
-    const st_plain_field line = {.text = in->lines->text + in->lines->records[0].start, .length = in->lines->records[0].length};
+    const st_plain_field line = st_line_at(in->lines, 0);
     char groups;
     const int marks = st_number_marks(&line, &groups);
     const int is_number = marks == ST_MARKS_EITHER || marks == ST_MARKS_DECIMAL_COMMA || marks == ST_MARKS_THOUSANDS_COMMA;
-    if (filled > 1)
+    if (st_first_lines_filled(dialect, in->lines, 0) > 1)
         return st_fail(ST_E_ARGUMENT,
                        "options.column: %s has several fields per line: %s; say which has the numbers, by name or position%s", in->file,
                        list_line_1(in, list, sizeof list),
@@ -356,13 +348,14 @@ void st_columns_note_negative_name(const st_delimited_options *options, const st
 /* Whether the cells of a column called so overlap its name, in all lines, and none but those of the last have words behind them. */
 static int stands_below(const table *in, const table *placed, const char *text, size_t length) {
     int64_t found[2], place[2];
-    size_t name, name_end, cell, cell_end, start, end;
-    if (is_digits(text, length) || find_name(in, text, length, found) == 0 || !find_place(in, 0, found[0], &name, &name_end)) return 1;
-    for (int at = 1; at < in->lines->count; at++)
-        if (!find_place(in, at, found[0], &cell, &cell_end) || cell >= name_end || name >= cell_end) return 0;
-    if (find_name(placed, text, length, place) == 0 || place[0] + 1 == placed->dialect->fields) return 1;
-    for (int at = 1; at < in->lines->count; at++)
-        if (find_place(in, at, found[0], &cell, &cell_end) && find_place(placed, at, place[0], &start, &end) && end > cell_end) return 0;
+    if (is_digits(text, length) || find_name(in, text, length, found) == 0) return 1;
+    const st_plain_field name = st_field_at(in->dialect, in->lines, 0, found[0]);
+    const int is_inner = find_name(placed, text, length, place) > 0 && place[0] + 1 != placed->dialect->fields;
+    for (int at = 1; at < in->lines->count && name.length > 0; at++) {
+        const st_plain_field word = st_field_at(in->dialect, in->lines, at, found[0]);
+        const st_plain_field cell = is_inner ? st_field_at(placed->dialect, in->lines, at, place[0]) : word;
+        if (!is_below(in, name, at, word) || (cell.length > 0 && cell.text + cell.length > word.text + word.length)) return 0;
+    }
     return 1;
 }
 

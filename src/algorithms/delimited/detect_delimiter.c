@@ -112,13 +112,12 @@ OWN_FRAME parting part(st_dialect *dialect, const st_plain_text *text, char deli
         st_first_lines_read(dialect, text, &lines);
     }
     for (int i = 0; i < lines.count; i++) {
-        int64_t filled;
-        const int64_t count = st_first_lines_count(dialect, &lines, i, &filled);
+        const int64_t count = st_first_lines_width(dialect, &lines, i);
         if (i == 0) found.fields = count;
         several += count > 1;
         is_even = is_even && count == found.fields;
-        is_loose = is_loose && filled <= found.fields;
-        is_short = is_short && (i == 0 || filled == found.fields + 1);
+        is_loose = is_loose && (count <= found.fields || st_first_lines_filled(dialect, &lines, i) <= found.fields);
+        is_short = is_short && (i == 0 || st_first_lines_filled(dialect, &lines, i) == found.fields + 1);
         count_numbers(dialect, &lines, i, &found);
     }
     found.is_present = several > 0;

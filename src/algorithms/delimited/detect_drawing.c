@@ -34,7 +34,8 @@ int st_is_drawing(const st_dialect *dialect, st_plain_field line) {
     if (is_rule_line(line, dialect->bars == 0)) return 1;
     size_t at = 0;
     while (at < line.length && strchr("(│ 0123456789", line.text[at]) != NULL) at++;
-    if (at < 2 || at + 3 > line.length || memcmp(line.text + at - 1, " row", 4) != 0 || memchr(line.text, '|', line.length) != NULL) return 0;
+    if (at < 2 || at + 3 > line.length || memcmp(line.text + at - 1, " row", 4) != 0 || memchr(line.text, '|', line.length) != NULL)
+        return 0;
     return count_bars(line) < dialect->bars || (line.text[0] == '(' && line.text[line.length - 1] == ')');
 }
 

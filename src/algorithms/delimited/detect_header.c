@@ -241,10 +241,8 @@ static int ends_in_thousands(const st_dialect *dialect, const st_first_lines *li
 
 /* Whether a record could be one number with a comma, as 12,5 and 1.234,50: R's first fields count the lines, where they are numbers. */
 static int could_be_fraction(const st_dialect *dialect, const st_first_lines *lines, int at) {
-    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
-    st_plain_field whole, fraction;
+    const st_plain_field whole = st_field_at(dialect, lines, at, 0), fraction = st_field_at(dialect, lines, at, 1);
     char groups;
-    if (!st_plain_fields_next(&fields, &whole) || !st_plain_fields_next(&fields, &fraction)) return 0;
     if (whole.is_quoted || fraction.is_quoted || read_number(dialect, &whole) == at) return 0;
     const st_plain_field both = {.text = whole.text, .length = (size_t)(fraction.text + fraction.length - whole.text)};
     return st_number_marks(&both, &groups) == ST_MARKS_DECIMAL_COMMA;
@@ -259,11 +257,9 @@ static int looks_like_row_names(const st_dialect *dialect, const st_first_lines 
     if (dialect->quotes == ST_QUOTES_LINE) return 1;
     if (st_first_lines_are_aligned(lines)) return 0;
     for (int at = 1; at < lines->count; at++) {
-        st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
-        st_plain_field field;
-        while (st_plain_fields_next(&fields, &field))
-            if (fields.count == 1) is_counted = is_counted && read_number(dialect, &field) == at;
-        ends_in_number = ends_in_number && st_cell_classify(&dialect->cells, &field) <= ST_LOOKS_NUMBER;
+        const st_plain_field first = st_field_at(dialect, lines, at, 0), last = st_field_at(dialect, lines, at, -1);
+        is_counted = is_counted && read_number(dialect, &first) == at;
+        ends_in_number = ends_in_number && st_cell_classify(&dialect->cells, &last) <= ST_LOOKS_NUMBER;
     }
     return ends_in_number || is_counted;
 }
@@ -274,36 +270,29 @@ static int looks_like_row_names(const st_dialect *dialect, const st_first_lines 
  *           total     used
  *     Mem:     42        7
  */
-static int leaves_first_unnamed(const st_dialect *dialect, const st_first_lines *lines) {
-    const char *text = lines->text;
-    st_plain_fields fields = st_first_lines_fields(dialect, lines, 0);
-    st_plain_field field;
-    if (dialect->delimiter != ' ' || !st_plain_fields_next(&fields, &field)) return 0;
-    const size_t names = (size_t)(field.text - text) - lines->records[0].start;
-    int64_t count, most = 0;
+static int leaves_first_unnamed(const st_dialect *dialect, const st_first_lines *lines, int64_t names) {
+    if (dialect->delimiter != ' ') return 0;
+    const size_t indent = (size_t)(st_field_at(dialect, lines, 0, 0).text - st_line_at(lines, 0).text);
+    int is_wider = 0;
     for (int at = 1; at < lines->count; at++) {
-        fields = st_first_lines_fields(dialect, lines, at);
-        if (!st_plain_fields_next(&fields, &field)) return 0;
-        if ((size_t)(field.text - text) - lines->records[at].start + field.length > names) return 0;
-        st_first_lines_count(dialect, lines, at, &count);
-        if (count > most) most = count;
+        const st_plain_field label = st_field_at(dialect, lines, at, 0);
+        if ((size_t)(label.text - st_line_at(lines, at).text) + label.length > indent) return 0;
+        is_wider |= st_first_lines_filled(dialect, lines, at) > names;
     }
-    return most > st_first_lines_count(dialect, lines, 0, &count);
+    return is_wider;
 }
 
 static int has_row_names(const st_dialect *dialect, const st_first_lines *lines) {
     int thousands = 0, fractions = 0;
-    int64_t filled;
-    const int64_t names = st_first_lines_count(dialect, lines, 0, &filled);
+    const int64_t names = st_first_lines_width(dialect, lines, 0);
     st_plain_fields fields = st_first_lines_fields(dialect, lines, 0);
     st_plain_field field;
     if (lines->count < 2) return 0;
     while (st_plain_fields_next(&fields, &field))
         if (!field.is_quoted && !is_name(st_cell_classify(&dialect->cells, &field))) return 0;
-    if (leaves_first_unnamed(dialect, lines)) return 1;
+    if (leaves_first_unnamed(dialect, lines, names)) return 1;
     for (int at = 1; at < lines->count; at++) {
-        st_first_lines_count(dialect, lines, at, &filled);
-        if (filled != names + 1) return 0;
+        if (st_first_lines_filled(dialect, lines, at) != names + 1) return 0;
         thousands += dialect->delimiter == ',' && ends_in_thousands(dialect, lines, at);
         fractions += dialect->delimiter == ',' && names == 1 && could_be_fraction(dialect, lines, at);
     }

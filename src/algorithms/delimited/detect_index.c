@@ -13,7 +13,7 @@
 #include "delimited/first_lines.h"
 
 static st_plain_field trimmed_line(const st_first_lines *lines, int at) {
-    st_plain_field line = {.text = lines->text + lines->records[at].start, .length = lines->records[at].length};
+    st_plain_field line = st_line_at(lines, at);
     while (line.length > 0 && line.text[line.length - 1] == ' ') line.length--;
     return line;
 }

@@ -72,11 +72,10 @@ static int is_unit(st_plain_field field) {
 /* Whether record 1 has units: most of its cells above values are units, none is a value, and it has no other text. */
 static int has_units_row(const st_dialect *dialect, const st_first_lines *lines) {
     enum { ROWS = 8 };
-    int64_t names, columns;
     int units = 0, others = 0;
     if (lines->count < 3 || is_value(looks_at(dialect, lines, 0, 0))) return 0;
-    st_first_lines_count(dialect, lines, 0, &names);
-    st_first_lines_count(dialect, lines, 2, &columns);
+    const int64_t names = st_first_lines_filled(dialect, lines, 0);
+    const int64_t columns = st_first_lines_filled(dialect, lines, 2);
     for (int64_t column = 0; column < columns && column < ST_FIRST_COLUMNS; column++) {
         const st_plain_field cell = field_at(dialect, lines->text, &lines->records[1], column);
         const int looks = st_cell_classify(&dialect->cells, &cell);
@@ -97,8 +96,7 @@ static int has_units_row(const st_dialect *dialect, const st_first_lines *lines)
 /* Rigol's Start and Increment have a value in the row of units, and none below it. Returns the increment, or 0. */
 static double find_increment(const st_dialect *dialect, const st_first_lines *lines) {
     const st_cell_rules rules = {.cells = ST_CELLS_NUMBERS, .decimal = '.'};
-    int64_t names;
-    st_first_lines_count(dialect, lines, 0, &names);
+    const int64_t names = st_first_lines_filled(dialect, lines, 0);
     const st_plain_field name = field_at(dialect, lines->text, &lines->records[0], names - 1);
     const st_plain_field cell = field_at(dialect, lines->text, &lines->records[1], names - 1);
     double interval;
@@ -156,11 +154,11 @@ static int begins_with_digits(const char *text, size_t length) {
 
 /* Returns the number of columns if the records are data: nearly all begin with digits, and most of their cells are values. Otherwise 0. */
 static int64_t count_data_columns(const st_dialect *dialect, const st_first_lines *body) {
-    int64_t columns, values = 0;
+    int64_t values = 0;
     int begun = 0;
     if (body->count < 2) return 0;
     for (int at = 0; at < body->count; at++) begun += begins_with_digits(body->text + body->records[at].start, body->records[at].length);
-    st_first_lines_count(dialect, body, 0, &columns);
+    const int64_t columns = st_first_lines_filled(dialect, body, 0);
     for (int64_t column = 0; column < columns && column < ST_FIRST_COLUMNS; column++)
         values += is_value(looks_at(dialect, body, 0, column));
     return columns > 1 && 2 * values > columns && 10 * begun >= 9 * body->count ? columns : 0;

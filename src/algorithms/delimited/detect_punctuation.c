@@ -24,8 +24,6 @@ typedef enum mark_role { ABSENT, SEPARATES, ENCLOSED, BESIDE_COLUMNS, ROLES } ma
 
 static const char opening[] = "\"([{";
 
-static int is_digit(char c) { return c >= '0' && c <= '9'; }
-
 static int is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
 
 static int looks_like_date(const st_dialect *dialect, const char *text, const char *end) {
@@ -69,10 +67,10 @@ static int is_within_value(const char *line, const char *mark, const char *end) 
     double seconds;
     while (start > line && is_one_of(start[-1], "0123456789:")) start--;
     while (start < mark && (*start == ':' || mark - start > (ptrdiff_t)strlen("hh:mm:ss"))) start++;
-    while (stop < end && is_digit(*stop)) stop++;
+    while (stop < end && st_is_digit(*stop)) stop++;
     if (mark - start < (ptrdiff_t)strlen("h:mm:ss") || stop == mark + 1 || (stop - mark - 1) % 3 != 0 || stop == end) return 0;
     const int has_offset = end - stop > 3 && (*stop == '+' || (*stop == '-' && stop[3] == ':')); /* unlike 555-1234 */
-    const int ends_value = has_offset || is_one_of(*stop, " ])Z;|") || (is_one_of(*stop, ":-") && stop + 1 < end && !is_digit(stop[1]));
+    const int ends_value = has_offset || is_one_of(*stop, " ])Z;|") || (is_one_of(*stop, ":-") && stop + 1 < end && !st_is_digit(stop[1]));
     return ends_value && memchr(start, ':', 3) != NULL && st_duration_read(start, (size_t)(stop - start), ',', 0, &seconds);
 }
 

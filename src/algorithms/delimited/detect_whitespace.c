@@ -31,8 +31,6 @@ typedef struct ranked_cells {
     int64_t column;
 } ranked_cells;
 
-static int is_digit(char c) { return c >= '0' && c <= '9'; }
-
 static int has_character(const st_plain_field *field, char wanted) { return memchr(field->text, wanted, field->length) != NULL; }
 
 static int is_one_word(st_plain_field field) {
@@ -43,10 +41,10 @@ static int is_one_word(st_plain_field field) {
 /* Where a cell has the mark before three digits that are its last; NULL: it has not. */
 static const char *find_group(const st_plain_field *cell, char mark) {
     const char *at = memchr(cell->text, mark, cell->length);
-    if (at == NULL || at == cell->text || !is_digit(at[-1])) return NULL;
+    if (at == NULL || at == cell->text || !st_is_digit(at[-1])) return NULL;
     const size_t left = cell->length - (size_t)(at + 1 - cell->text);
     size_t digits = 0;
-    while (digits < left && is_digit(at[1 + digits])) digits++;
+    while (digits < left && st_is_digit(at[1 + digits])) digits++;
     return digits == 3 && (left == 3 || at[4] == 'Z') ? at : NULL;
 }
 
@@ -129,17 +127,15 @@ OWN_FRAME ranked_cells look_at_ranked(const st_delimited_options *options, const
     int too_short = 0, numbers_at_any_width = 0;
     for (int at = dialect.has_header; at < lines->count; at++) {
         st_plain_field cell;
-        int64_t filled;
         const int is_there = st_first_lines_ranked(&dialect, lines, at, &cell);
         too_short += !is_there;
         if (is_there ? st_cell_classify(&dialect.cells, &cell) == ST_LOOKS_MISSING : !is_marked) continue;
         found.count++;
         if (!is_there) continue;
-        st_first_lines_count(&dialect, lines, at, &filled);
         const char *group = find_group(&cell, mark);
         const int has_number = (group != NULL || !has_character(&cell, mark)) && st_cell_is_number(&dialect.cells, &cell);
         numbers_at_any_width += has_number;
-        found.numbers += has_number && filled <= most;
+        found.numbers += has_number && st_first_lines_filled(&dialect, lines, at) <= most;
         found.are_moved |= !begins_field(lines->text + lines->records[at].start, &cell, mark, dialect.column);
         found.follow_sign |= follows_sign(lines->text + lines->records[at].start, &cell, mark);
         found.has_bare |= has_number && is_one_word(cell);
@@ -248,8 +244,8 @@ static int may_be_within_numbers(const st_dialect *dialect, const st_first_lines
         int64_t between_digits = 0;
         if (st_first_lines_width(dialect, lines, i) != fields) continue;
         for (const char *at = line + 1; at + 1 < end; at++) {
-            if (*at != ',' || !is_digit(at[-1]) || at[1] == ' ') continue;
-            if (!is_digit(at[1])) return 0;
+            if (*at != ',' || !st_is_digit(at[-1]) || at[1] == ' ') continue;
+            if (!st_is_digit(at[1])) return 0;
             between_digits++;
         }
         within += between_digits == fields - 1;
@@ -268,8 +264,8 @@ static int have_one_format(const st_first_lines *lines) {
         for (const char *at = line; at < end; at++) {
             if (*at != ',') continue;
             const char *first = at, *stop = at + 1;
-            while (first > line && is_digit(first[-1])) first--;
-            while (stop < end && is_digit(*stop)) stop++;
+            while (first > line && st_is_digit(first[-1])) first--;
+            while (stop < end && st_is_digit(*stop)) stop++;
             const ptrdiff_t before = at - first, after = stop - at - 1;
             if (before == 0 || after == 0) continue;
             const int follows_seconds = before == 2 && first > line && first[-1] == ':';

@@ -72,15 +72,20 @@ void st_first_lines_extend_header(const st_dialect *dialect, const st_plain_text
     memmove(lines->records + 1, lines->records + 1 + rows, (size_t)(lines->count - 1) * sizeof lines->records[0]);
 }
 
-int64_t st_first_lines_count(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t *filled) {
+int64_t st_first_lines_width(const st_dialect *dialect, const st_first_lines *lines, int at) {
     st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
-    st_plain_field field;
-    *filled = 0;
-    while (st_plain_fields_next(&fields, &field)) {
-        st_trim_blanks(&field.text, &field.length);
-        if (field.length > 0) *filled = fields.count;
-    }
+    for (st_plain_field field; st_plain_fields_next(&fields, &field);) continue;
     return fields.count;
+}
+
+int64_t st_first_lines_filled(const st_dialect *dialect, const st_first_lines *lines, int at) {
+    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
+    int64_t filled = 0;
+    for (st_plain_field field; st_plain_fields_next(&fields, &field);) {
+        st_trim_blanks(&field.text, &field.length);
+        if (field.length > 0) filled = fields.count;
+    }
+    return filled;
 }
 
 int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lines *lines, int first, int *frequency) {
@@ -126,13 +131,9 @@ int st_first_lines_ranked(const st_dialect *dialect, const st_first_lines *lines
 }
 
 int st_first_lines_are_aligned(const st_first_lines *lines) {
-    const char *text = lines->text + lines->records[0].start;
-    size_t length = lines->records[0].length, start = 0;
-    while (length > 0 && text[length - 1] == ' ') length--;
-    while (start < length && text[start] == ' ') start++;
-    for (size_t i = start + 1; i < length; i++)
-        if (text[i] == ' ' && text[i - 1] == ' ') return 1;
-    return 0;
+    st_plain_field names = st_line_at(lines, 0);
+    st_trim_blanks(&names.text, &names.length);
+    return st_has_padding(names.text, names.length);
 }
 
 void st_dialect_note(st_dialect *dialect, const char *format, ...) {

@@ -59,12 +59,9 @@ int st_first_lines_next_name(const st_first_lines *lines, st_plain_fields *field
 /* Removes `rows` records after record 0, which then count as part of the header. */
 void st_first_lines_extend_header(const st_dialect *dialect, const st_plain_text *text, int rows, st_first_lines *lines);
 
-/* Returns their count. *filled is the count without trailing empty fields. */
-int64_t st_first_lines_count(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t *filled);
-
-static inline int64_t st_first_lines_width(const st_dialect *dialect, const st_first_lines *lines, int at) {
-    return st_first_lines_count(dialect, lines, at, &(int64_t){0});
-}
+/* The number of fields of record `at`, with and without the empty ones at its end. */
+int64_t st_first_lines_width(const st_dialect *dialect, const st_first_lines *lines, int at);
+int64_t st_first_lines_filled(const st_dialect *dialect, const st_first_lines *lines, int at);
 
 /* Returns the most frequent field count of the records from `first` on, and how many have it. Of equally frequent ones, line 1's wins. */
 int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lines *lines, int first, int *frequency);

@@ -28,12 +28,10 @@ typedef struct shifts {
 static shifts find_shifts(const st_first_lines *lines, const st_dialect *dialect, int64_t position) {
     shifts found = {.blanks = -1};
     for (int at = dialect->has_header; at < lines->count; at++) {
-        st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
-        st_plain_field field = {0};
+        const st_plain_field field = st_field_at(dialect, lines, at, position);
         int32_t quotes;
-        while (fields.count <= position && st_plain_fields_next(&fields, &field)) continue;
-        if (fields.count <= position) continue;
-        const int32_t blanks = st_count_quoted_blanks(fields.record, field.text, &quotes);
+        if (field.length == 0) continue;
+        const int32_t blanks = st_count_quoted_blanks(st_line_at(lines, at).text, field.text, &quotes);
         if (quotes == 0) continue;
         if (found.blanks < 0) found.blanks = blanks;
         found.vary |= blanks != found.blanks;

@@ -43,8 +43,6 @@ st_status st_bucket_rules_read(const st_delimited_options *options, st_bucket_ru
     return read_length(options->bucket, &rules->seconds);
 }
 
-static int is_digit(char c) { return c >= '0' && c <= '9'; }
-
 static int64_t divide_down(int64_t number, int64_t divisor) { return number / divisor - (number % divisor < 0); }
 
 /* Without a unit, only the years 2001 to 2286 are read. They have 10, 13, 16 or 19 digits, so no number fits two units. */
@@ -79,10 +77,10 @@ static int read_date(const st_bucket_rules *rules, const char *text, size_t leng
 /* Returns the length of a plain decimal number without its fraction, or the whole length of any other text. */
 static size_t without_fraction(const char *text, size_t length) {
     size_t point = 0;
-    while (point < length && is_digit(text[point])) point++;
+    while (point < length && st_is_digit(text[point])) point++;
     if (point == 0 || point == length || text[point] != '.') return length;
     for (size_t at = point + 1; at < length; at++)
-        if (!is_digit(text[at])) return length;
+        if (!st_is_digit(text[at])) return length;
     return point;
 }
 
@@ -111,7 +109,7 @@ static int is_in_same_minute(const st_bucket *last, const char *text, size_t len
         return 0;
     size_t at = SECONDS;
     for (; at + 1 < length; at++)
-        if (at == SECONDS + 2 ? text[at] != '.' || last->timestamp[at] != '.' : !is_digit(text[at]) || !is_digit(last->timestamp[at]))
+        if (at == SECONDS + 2 ? text[at] != '.' || last->timestamp[at] != '.' : !st_is_digit(text[at]) || !st_is_digit(last->timestamp[at]))
             break;
     return memcmp(text + at, last->timestamp + at, length - at) == 0;
 }

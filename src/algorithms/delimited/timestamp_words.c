@@ -24,8 +24,6 @@ typedef struct evidence {
     int has_name;          /* the header has a name for every word of some line */
 } evidence;
 
-static int is_digit(char c) { return c >= '0' && c <= '9'; }
-
 static int has_sign(const st_plain_field *word) { return word->length > 1 && (*word->text == '+' || *word->text == '-'); }
 
 static word_kind classify_word(const st_plain_field *word) {
@@ -35,7 +33,7 @@ static word_kind classify_word(const st_plain_field *word) {
     if (!has_sign(word) || (word->length != strlen("+hh") && !has_minutes)) return NUMBER;
     int value = 0;
     for (size_t i = 1; i < word->length; i++) {
-        if (!is_digit(word->text[i])) return NUMBER;
+        if (!st_is_digit(word->text[i])) return NUMBER;
         value = 10 * value + (word->text[i] - '0');
     }
     const int hhmm = has_minutes ? value : 100 * value, hours = hhmm / 100, minutes = hhmm % 100;
@@ -46,8 +44,8 @@ static word_kind classify_word(const st_plain_field *word) {
 static void count_word(const st_plain_field *word, const char *timestamp_end, int32_t words_before, evidence *found) {
     const char *const after = word->text + word->length;
     word_kind kind = classify_word(word);
-    if (kind == OTHER_WORD && word->text < timestamp_end) kind = OFFSET;                            /* +01:00 */
-    if (kind == NUMBER_OR_OFFSET && after + 1 < timestamp_end && is_digit(after[1])) kind = OFFSET; /* `date` prints the year last */
+    if (kind == OTHER_WORD && word->text < timestamp_end) kind = OFFSET;                               /* +01:00 */
+    if (kind == NUMBER_OR_OFFSET && after + 1 < timestamp_end && st_is_digit(after[1])) kind = OFFSET; /* `date` prints the year last */
     found->counts[kind]++;
     if (words_before > found->words) found->words = words_before;
     if (kind != NUMBER_OR_OFFSET) return;

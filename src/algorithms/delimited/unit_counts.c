@@ -9,8 +9,6 @@
 #include "delimited/unit_affixes.h"
 #include "delimited/unit_words.h"
 
-static int is_digit(char c) { return c >= '0' && c <= '9'; }
-
 /* Whether numbers measure seconds or a part of one: s, ms, us or ns, or microseconds with a micro sign or a mu. */
 static int has_spans(const st_cell_rules *rules) {
     if (rules->cells != ST_CELLS_NUMBERS || (rules->measure & 0xff) != 's') return rules->cells == ST_CELLS_DURATIONS;
@@ -29,7 +27,7 @@ static int has_measure(const char *cell, size_t length, uint64_t wanted) {
     char bare[ST_MEASURED_BYTES];
     uint64_t measure = 0;
     size_t at = 0;
-    while (at < length && (is_digit(cell[at]) || cell[at] == '.')) at++;
+    while (at < length && (st_is_digit(cell[at]) || cell[at] == '.')) at++;
     for (size_t i = at; i < length && length - at < ST_MEASURE_BYTES; i++) measure = measure << 8 | (unsigned char)cell[i];
     if (measure == wanted) return 1; /* nearly always */
     const size_t used = st_measure_take(cell, length, bare, &measure);
@@ -47,7 +45,7 @@ void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, 
     while (length > 0 && (unsigned char)cell[length - 1] <= ' ') length--;
     if (length == 0) return;
     const char last = cell[length - 1];
-    if ((is_digit(last) || last == rules->decimal) && memchr(cell, ':', length) == NULL) {
+    if ((st_is_digit(last) || last == rules->decimal) && memchr(cell, ':', length) == NULL) {
         counts->bare++;
     } else if (is_size) {
         ++*(last == 'm' ? &counts->millis : &counts->converted);
@@ -59,7 +57,7 @@ void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, 
 
 void st_unit_counts_add_word(st_unit_counts *counts, const st_dialect *dialect, const char *stop, const char *end) {
     const int is_time = has_zones(dialect);
-    if (!is_time && (dialect->next_unit == 0 || !is_digit(stop[-1]))) return;
+    if (!is_time && (dialect->next_unit == 0 || !st_is_digit(stop[-1]))) return;
     const st_plain_field word = st_next_word(stop, end);
     const double factor = is_time ? 0 : st_unit_factor(dialect->cells.cells, &word);
     counts->words += is_time ? st_is_zone(&word) : factor != 0 && factor != dialect->next_unit;
