@@ -152,3 +152,34 @@ def test_grades_of_plus_signs_are_no_rule(text):
 
 def test_the_last_word_stays_a_word_below_a_rule():
     assert ranked("ms cmd\n-- ---\n 5 a b c\n 6 d e f\n", "-c", 1, "--show", -1) == [("f", 6), ("c", 5)]
+
+
+def test_a_rule_beyond_the_limits_leaves_the_words():
+    rows = [[f"c{n}" for n in range(2000)], ["------"] * 2000, range(2000)]
+    text = "".join(" ".join(f"{cell:<6}" for cell in row) + "\n" for row in rows)
+    assert ranked(text, "-c", "c0", "--show", "c1") == [("1", 0)]
+
+
+def test_a_box_beyond_the_limits_is_refused_if_cells_have_spaces():
+    rows = [["city    ", *(f"c{n:<4}" for n in range(200))], ["New York", *(f"{n:<5}" for n in range(200))]]
+    names, row = ("│ " + " │ ".join(cells) + " │\n" for cells in rows)
+    assert run("topk", "-c", "c199", input=names + MIDDLE + row * 20, check=2).out == ""
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "wanted"),
+    [
+        ("name in|out\n---- ------\na 1\na 2\n", ["--by", 1, "--header", "yes"], ("a", 2)),
+        (TOP + "│ a │ x │\n│ b │ x │\n│ c │ y │\n" + BOTTOM, ["--by", "x"], ("x", 1)),
+        ("a    b\n---  -\nx    1\nx    1\n", ["--by", 1, "-d", ","], ("x    1", 2)),
+        ("a|b,c,d\n---\n" + "x|y,z,1\n" * 24, ["--by", 1], ("x|y", 24)),
+    ],
+    ids=["bar in a name", "only a border", "given delimiter", "CSV"],
+)
+def test_a_rule_that_states_nothing(text, options, wanted):
+    assert ranked(text, *options, "--each", "count", "-q")[0] == wanted
+
+
+def test_a_rule_without_a_table():
+    assert run("topk", input="---\n", check=0).out == ""
+    assert "it has: city, ms" in error("topk", "-c", "cpu", input="city  ms\nOslo   5\n----  --\nall    5\n", status=2)

@@ -79,3 +79,21 @@ def test_spaces_in_cells_are_supported_up_to_128_columns(cities):
 def test_a_late_space_in_a_wide_table_gets_a_note():
     assert maximum(wide(["Oslo"] * 120, 130), "c2") == ("2", "")
     assert "line 122: has 131 words" in maximum(wide(["Oslo"] * 120 + ["New York"], 130), "c2")[1]
+
+
+def test_a_number_that_is_a_name_gets_no_note_on_positions():
+    text = "time                 latency  bytes    3\n" + "".join(
+        f"2026-03-01 08:15:1{n}     {n}0.0   841{n}   8{n}\n" for n in range(1, 6)
+    )
+    found, note = maximum(text, 3, "--header", "yes")
+    assert found == "85" and "the position in" not in note
+
+
+def test_a_row_that_is_pushed_out_of_line_gets_no_note():
+    text = "host  ms  kb  city\n" + "web   11  22  New York\n" * 12 + "database  33  44  Oslo\n"
+    assert maximum(text, "kb") == ("44", "")
+
+
+def test_only_row_numbers_of_a_named_column_are_split_off():
+    text = "          day ms\n" + "".join(f"{n}: 2024-05-06 4{n}\n" for n in range(1, 6))
+    assert maximum(text, "ms", "--by", 1)[0].startswith("1: 2024-05-06\t41\n")
