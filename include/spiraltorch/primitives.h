@@ -169,6 +169,14 @@ ST_API st_value *st_value_quantile_indices(st_value *x, int32_t axis, int64_t co
                                            st_value **weights);
 
 /*
+ * st_quantile_between (quantile.h) for f32 values on a GPU, in one dispatch, and within 2^-22 of the larger neighbor's magnitude. The last
+ * axis of `neighbors` has the lower and the upper neighbor of each quantile in turn, and that of the result is half as long. `weights` has
+ * the shape of `neighbors`. `maxima` is NULL, or has that shape with a last axis of 1; where it is NaN, so are the row's results.
+ * Other arguments, and those that require a gradient, give ST_E_ARGUMENT.
+ */
+ST_API st_value *st_value_quantile_between(st_value *neighbors, st_value *weights, st_value *maxima);
+
+/*
  * For each element of x, the first i64 position at which inserting it keeps the last axis of `sorted` ascending, or with right = 1 the last
  * such position. NaN is largest. `sorted` has one axis, or the same leading axes as x.
  */

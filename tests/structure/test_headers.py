@@ -95,7 +95,7 @@ def test_dtypes_follow_from_types_in_the_oldest_standards(compiler):
 
 def test_the_sum_of_headers_is_whole():
     text = (ROOT / "include/spiraltorch/spiraltorch.h").read_text(encoding="utf-8")
-    others = {path.name for path in HEADERS} - {"spiraltorch.h", "export.h", "value_quantiles.h"}
+    others = {path.name for path in HEADERS} - {"spiraltorch.h", "export.h"}
     assert set(re.findall(r'#include "(\w+\.h)"', text)) == others
 
 

@@ -7,7 +7,6 @@
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 #include "spiraltorch/quantile.h"
-#include "spiraltorch/value_quantiles.h"
 
 enum { MAX_QUANTILES = 8 };
 

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/callbacks.h"
-#include "common/untracked.h"
 
 const char *const st_py_nan_words[] = {"greatest", "least", "last", "error", NULL};
 

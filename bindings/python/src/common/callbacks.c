@@ -76,3 +76,11 @@ int st_py_is_gpu_tensor(const st_py_state *state, PyObject *object) {
 PyObject *st_py_call_for_tensors(const char *function, PyObject *arguments, PyObject *words) {
     return st_py_call_in(ST_PY_TENSOR_SELECTION, function, arguments, words);
 }
+
+PyObject *st_py_untracked(PyObject *given, const char *name) {
+    if (!(PyType_GetFlags(Py_TYPE(given)) & Py_TPFLAGS_HEAPTYPE)) return Py_NewRef(given); /* Python's and NumPy's own types */
+    PyObject *arguments = Py_BuildValue("Os", given, name);
+    PyObject *detached = arguments == NULL ? NULL : st_py_call_in("spiraltorch._core.untracked", "untracked_array", arguments, NULL);
+    Py_XDECREF(arguments);
+    return detached;
+}

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/arguments.h"
-#include "common/untracked.h"
+#include "common/callbacks.h"
 
 /* Writes one of the numbers of an option. */
 typedef int (*put)(PyObject *number, const char *name, void *to);

@@ -12,7 +12,6 @@
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/narrow.h"
-#include "common/untracked.h"
 #include "select/column_calls.h"
 #include "select/gpu_call.h"
 #include "select/grouped_labels.h"

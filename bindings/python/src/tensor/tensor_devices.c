@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* tensor_devices.c - tensors on GPUs: opening devices, copies between them, counters, and reports of host fallbacks. */
-#include "spiraltorch/value_quantiles.h"
 #include "tensor/value_object.h"
 #include "tensor/values.h"
 
