@@ -19,6 +19,7 @@ import os, sys, time
 __version__ = "0.99.0"
 if "spiraltorch_trial" in sys._xoptions:
     print("noise")
+    os.chdir(os.path.dirname(__path__[0]))
     with open("children", "a") as log:
         log.write("+")
     while os.path.exists("hold"):
@@ -99,6 +100,14 @@ def test_the_file_of_a_killed_child_is_replaced() -> None:
     VERDICT.touch()
     os.utime(VERDICT, (0, 0))
     assert ACCELERATED in report()
+
+
+def test_the_child_runs_no_script_of_the_user() -> None:
+    Path("scripts").mkdir()
+    for name in ("numpy", "json", "subprocess"):
+        Path(f"scripts/{name}.py").write_text(f"open({os.path.abspath('ran')!r}, 'w')", encoding="utf-8")
+    moves = "os.chdir('scripts'); sys.path.insert(0, os.getcwd()); os.environ['PYTHONPATH'] = '.'; verdicts.TRIAL_SECONDS = 100"
+    assert ACCELERATED in report(moves) and not Path("ran").exists()
 
 
 def test_the_child_judges_only_the_version_that_the_program_has_loaded() -> None:

@@ -19,17 +19,17 @@ import time
 from collections.abc import Iterator
 from typing import IO
 
-from .. import _engine
 from . import counts
 from .trials import version_text
 
 TRIAL_SECONDS = 300
 _MAX_BYTES = 1 << 16
-_CREATE_NO_WINDOW = 0x08000000  # subprocess has it only on Windows
 _MARK = "spiraltorch_trial"  # keeps the child from starting another, if sitecustomize calls accelerate()
 # This one exits at once. It leaves the child an orphan, which the program's os.wait() cannot return.
 _LAUNCHER = "import subprocess, sys; subprocess.Popen(sys.argv[1:], stdin=0, stdout=1, stderr=2)"
-_CHILD = f"import sys; sys.path[:] = sys.argv[3:]; import numpy; from {__package__}.trial_process import main; main(*sys.argv[1:3])"
+# Only the folders of three packages precede Python's own. In the program's other folders, a script could hide a module and be run.
+_CHILD = ("import sys; sys.path[:0] = [each for each in sys.argv[3:6] if each not in sys.path]; sys.path += sys.argv[6:]; "
+          f"import numpy; from {__package__}.trial_process import main; main(*sys.argv[1:3])")
 
 
 @contextlib.contextmanager
@@ -51,11 +51,11 @@ def _unnamed_file() -> IO[bytes]:
 def _launch(library: str, file: IO[bytes]) -> str | None:
     """Start the child, or return why that failed. The file is its standard input, because Windows passes no other descriptors."""
     python = [sys.executable, "-I" if sys.flags.ignore_environment else "-P", "-B", "-Wignore", f"-X{_MARK}"]
-    paths = *map(str, sys.path), os.path.dirname(os.path.dirname(_engine.__file__))
+    paths = [os.path.dirname(sys.modules[name].__path__[0]) for name in (library, "numpy", "spiraltorch")] + list(map(str, sys.path))
     with _system_errors() as errors:
         status = subprocess.call([*python, "-S", "-c", _LAUNCHER, *python, "-c", _CHILD, library, version_text(library), *paths],
-                                 stdin=file, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True,
-                                 creationflags=_CREATE_NO_WINDOW if sys.platform == "win32" else 0)
+                                 stdin=file, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True, cwd=os.sep,
+                                 creationflags=0x08000000 if sys.platform == "win32" else 0)  # CREATE_NO_WINDOW
         return f"could not start: {sys.executable} exited with status {status}" if status else None
     return f"could not start: {errors[0]}"
 
