@@ -40,7 +40,7 @@ CALLS = {
         """ + "np.top_k(x, 10)" * hasattr(np, "top_k"),
     "bottleneck": """
         lib.median(x); lib.median(stack, 0); lib.nanmedian(image, 1); lib.move_median(x, 11); lib.move_median(x, 10)
-        lib.move_median(stack, 4, 1, 0); lib.move_median(image, 50, 1)""",
+        lib.move_median(stack, 4, 1, 0); lib.move_median(image, 50, 1); lib.move_median(x, 2)""",
     "numbagg": "lib.nanmedian(stack, axis=0); lib.nanquantile(image, [0.1, 0.9], 1)",
     "scipy.ndimage": """
         lib.median_filter(image, 3); lib.median_filter(stack, (1, 1, 3), output=out); lib.median_filter(stack, (3, 1, 1), output=stack)

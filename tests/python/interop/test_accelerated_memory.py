@@ -9,6 +9,7 @@ import platform
 import re
 import subprocess
 import sys
+from pathlib import Path
 from typing import Any
 from unittest import mock
 
@@ -106,12 +107,39 @@ def test_every_layout_of_output(has_nan: bool) -> None:
     compare("scipy.ndimage.median_filter", [filtered], 0 if has_nan else 7)
 
 
-@pytest.mark.parametrize("shape", [(40, 50), (16, 17, 22)])
+@pytest.mark.parametrize("shape", [(40, 50), (100, 130), (16, 17, 22)])
 def test_rank_filters_in_slabs(shape: tuple[int, ...]) -> None:
     rank = pytest.importorskip("skimage.filters.rank")
     image, footprint = np.random.default_rng(0).integers(0, 256, shape, "u1"), np.ones((3, 4, 3)[:len(shape)], bool)
     compare("skimage.filters.rank.median", [late(rank, "median", image, footprint, mask=mask, shift_x=int(len(shape) == 2))
                                             for mask in (None, image > 1, image > 220)], 1)
+
+
+def test_two_maps_of_one_file_overlap(tmp_path: Path) -> None:
+    ndimage = pytest.importorskip("scipy.ndimage")
+    x = np.random.default_rng(0).random((300, 400), "f4")
+    for name in ("one", "other"):
+        np.stack([x, x]).tofile(tmp_path / name)
+    source, same, later, other = (np.memmap(tmp_path / name, "f4", "r+", offset, x.shape)
+                                  for name, offset in (("one", 0), ("one", 0), ("one", x.nbytes), ("other", 0)))
+    with st.accelerate():
+        ndimage.median_filter(source, 3, output=same)
+    np.testing.assert_array_equal(same, ndimage.median_filter(x, 3))
+    assert not any(slabs.overlaps(source[:9], out) for out in (later, other, source[9:], x))
+
+
+def test_a_few_swapped_columns_in_slabs() -> None:
+    x = np.random.default_rng(0).random((9001, 16)).astype(">f4")
+    cases = (x, 0), (x.T, 1), (x[:, ::-1], 0), (x[1:].reshape(90, 100, 16), (0, 1))
+    compare("numpy.nanmedian", [late(np, "nanmedian", *arguments) for arguments in cases], 1)
+
+
+def test_moving_medians_in_slabs() -> None:
+    bottleneck = pytest.importorskip("bottleneck")
+    x = np.random.default_rng(0).normal(size=(30, 200))
+    x[x > 1] = np.nan
+    cases = (x.ravel(), 2), (x, 2, 1), (x, 3, 1, 0), (x, 4, 2, -2), (x.T, 30, 1), (x.view("i8"), 2)
+    compare("bottleneck.move_median", [late(bottleneck, "move_median", *arguments) for arguments in cases], 1)
 
 
 def test_a_large_input_is_declined_only_if_it_needs_a_copy() -> None:

@@ -105,8 +105,8 @@ def test_bottleneck_keeps_its_results_and_errors():
     integers = RANDOM.integers(-99, 99, ROWS)
     cases = [(X, 101, 3), (X.astype("f4"), 4), (integers, 30), (integers.astype("i4").reshape(100, 50), 7, None, 0), (X, ROWS, 1)]
     cases += [(INEXACT, 4), (INEXACT, 9, 1), (INEXACT, 101), (INEXACT.reshape(50, 100), 30, 2, 0), (integers * (2**54 + 1), 6)]
-    cases += [(np.full(ROWS, 1e308), 3, 1)]
-    passed_on = [(X, 2), (X.astype("f2")[:4200], 3), (X[:100], 9), (X, 1)]
+    cases += [(np.full(ROWS, 1e308), 3, 1), (X, 2), (INEXACT, 2, 1)]
+    passed_on = [(np.full(ROWS, 1e308), 2, 1), (X.astype("f2")[:4200], 3), (X[:100], 9), (X, 1)]
     for arguments in cases + passed_on:
         found, calls = accelerated(lambda arguments=arguments: bn.move_median(*arguments), "bottleneck.move_median")
         np.testing.assert_array_equal(found, bn.move_median(*arguments), strict=True)

@@ -17,7 +17,7 @@ from .._core.declined import require
 from .._inputs.base import native
 from .._select.accepted_arrays import dropping_subclass
 from .._select.quantile_rules import medians_of
-from .._select.slabs import require_memory
+from .._select.slabs import moving_medians_in_slabs, require_memory
 from . import layout
 from .hooks import hook, install_hooks, require_gain
 
@@ -63,7 +63,8 @@ def _moving_medians(a: Any, size: int, min_count: Any, axis: Any) -> Any:
     has_one_middle = size % 2 == 1 and min_count in (None, size)
     if has_one_middle or a.itemsize < 8 or (a.dtype.kind != "f" and max(int(a.max()), -int(a.min())) < 2**52):  # the midpoint is exact
         return _engine.rolling_quantile(a, 0.5, size, axis, min_count=min_count)
-    require_gain(size > 2, "the window has two elements")
+    if size == 2 or a.shape[axis] < 32:  # sorting networks are the fastest here, and they lack the rounding below
+        return moving_medians_in_slabs(a, size, min_count, axis)
     require_memory(0 if a.dtype.kind == "f" else a.nbytes, a)
     # Bottleneck rounds and overflows as pandas does.
     return _engine.moving(a.astype("f8", copy=False), axis, ("quantiles", 0.5, "midpoint", True), min_count or size, window=size)

@@ -15,7 +15,7 @@ from .._select.accepted_arrays import PLAIN_TYPES, NDArray
 from .._select.filter_windows import Window, constant_of, window_of
 from .._select.numpy_functions import visible_repeats
 from .._select.quantile_rules import ORIGINALS
-from .._select.slabs import filter_in_slabs, filter_into
+from .._select.slabs import filter_in_slabs, filter_into, overlaps
 from . import nan_warnings
 from .hooks import hook, require_gain
 from .scipy_inputs import array_of
@@ -104,7 +104,7 @@ def _generic_filter(input: Any, function: Any, size: object = None, footprint: o
     x = array_of(input)
     window, constant = _window(x, size, footprint, mode, origin, axes), constant_of(cval, np.dtype("f8"))
     _check_output(output, x)
-    require(output is None or not np.may_share_memory(x, output), "output= overlaps the input")  # SciPy would read its own results
+    require(output is None or not overlaps(x, output), "output= overlaps the input")  # SciPy would read its own results
     nan = "omit" if omits_nan else "propagate"
     if x.dtype == "f8" and _has_one_middle(x, window, constant, nan):
         return filter_into(output, window, x, 0.5, constant, nan)

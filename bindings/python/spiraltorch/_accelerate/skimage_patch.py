@@ -16,7 +16,7 @@ import numpy as np
 from .._core.declined import require
 from .._select.accepted_arrays import NDArray
 from .._select.filter_windows import Window, window_of
-from .._select.slabs import filter_in_slabs
+from .._select.slabs import filter_in_slabs, overlaps
 from .hooks import hook, install_hooks
 from .trials import Private, Samples, scattered
 
@@ -33,11 +33,11 @@ def _quantiles(q: float, window: Window, image: NDArray, mask: NDArray | None = 
 
 def _filter(image: NDArray, footprint: NDArray, mask: NDArray | None, out: NDArray, shifts: tuple[Any, ...], q: float) -> None:
     require(image.dtype in (np.uint8, np.uint16) and out.dtype == image.dtype, "out= has another dtype")
-    require(out.shape == (*image.shape, 1) and out.flags.c_contiguous and not np.may_share_memory(image, out), "this out= is not supported")
-    require(mask is None or (mask.shape == image.shape and not np.may_share_memory(mask, out)), "this mask= is not supported")
+    require(out.shape == (*image.shape, 1) and out.flags.c_contiguous and not overlaps(image, out), "this out= is not supported")
+    require(mask is None or (mask.shape == image.shape and not overlaps(mask, out)), "this mask= is not supported")
     require(all(type(shift) in (int, bool) and abs(shift) < 128 for shift in shifts), "this shift is not supported")
     window = window_of(image.ndim, None, footprint, "constant", shifts, None)
-    filter_in_slabs(functools.partial(_quantiles, q), window, (image,) if mask is None else (image, mask), out[..., 0], element_bytes=8)
+    filter_in_slabs(functools.partial(_quantiles, q), window, (image,) if mask is None else (image, mask), out[..., 0], 8, mask is None)
 
 
 def _samples(ndim: int, *quantiles: float) -> Samples:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import math
+import os
 from collections.abc import Callable
 from typing import Any
 
@@ -11,8 +12,8 @@ import numpy as np
 
 from .. import _engine
 from .._core.declined import require
-from .filter_windows import MODES, NDArray, Window
-from .quantile_rules import native
+from .filter_windows import MODES, NDArray, Window, window_of
+from .quantile_rules import middle_quantiles, native
 from .rows import axes_of, reduced_shape
 
 SPARE_BYTES = 1 << 22  # what a call may always take, since smaller slabs would be slow
@@ -20,6 +21,9 @@ MAX_EXCESS_BYTES = 1 << 26  # of a call that cannot be divided. It keeps float32
 _INPUT_SHARE = 5  # a slab takes a fifth of the input, which leaves room for the engine within a quarter
 _LINE_COST = 32  # starting a line takes about as long as this many more elements would
 _MIN_WINDOWS = 2  # along a divided axis of a slab, so that its margins at most add half
+_MIN_WINDOWS_FOR_RIMS = 32  # along each axis. With fewer, the rims are too large a part of the input.
+_SHORT_RUN_BYTES = 32
+_BLOCK_ELEMENTS = 1 << 13  # of a copy that transposes, so that what it reads stays in the cache
 
 
 def _budget_for(x: NDArray) -> int:
@@ -32,10 +36,33 @@ def require_memory(extra_bytes: int, x: NDArray) -> None:
     require(extra_bytes <= max(MAX_EXCESS_BYTES, x.nbytes // 4), "the original needs less memory for so large an input")
 
 
+def _mapped_file(x: Any) -> tuple[Any, str | None]:
+    """Return the array that owns the memory of x, and its file if it is a memory map."""
+    while isinstance(x.base, np.ndarray):
+        x = x.base
+    return x, x.filename if isinstance(x, np.memmap) else None
+
+
+def overlaps(x: NDArray, out: NDArray) -> bool:
+    """Return whether writing to `out` may change x. Two maps of one file have different addresses, so NumPy cannot tell."""
+    (source, source_file), (target, target_file) = _mapped_file(x), _mapped_file(out)
+    if source is target or not (source_file and target_file):
+        return np.may_share_memory(x, out)
+    shares_offsets = source.offset < target.offset + target.nbytes and target.offset < source.offset + source.nbytes
+    return bool(shares_offsets) and os.path.realpath(source_file) == os.path.realpath(target_file)
+
+
 def _even_slices(length: int, count: int) -> list[slice]:
     """Divide an axis into at most `count` parts, none of which is empty."""
     count = min(count, length)
     return [slice(length * part // count, length * (part + 1) // count) for part in range(count)]
+
+
+def _with_rims(parts: list[slice], size: int, origin: int) -> list[slice]:
+    """Divide an axis further, so that the elements whose windows reach beyond its ends are parts of their own."""
+    before, length = size // 2 + origin, parts[-1].stop
+    cuts = sorted({0, before, length - (size - 1 - before), *(part.stop for part in parts)})
+    return [slice(*pair) for pair in itertools.pairwise(cuts)]
 
 
 def _slab_counts(shape: tuple[int, ...], sizes: list[int], max_elements: int) -> list[int]:
@@ -70,14 +97,21 @@ def _with_margins(part: slice, length: int, size: int, origin: int, mode: int) -
     return slice(start, stop), slice(part.start - start, part.stop - start), (size, origin, mode)
 
 
-def filter_in_slabs(compute: Callable[..., Any], window: Window, inputs: tuple[NDArray, ...], out: NDArray, element_bytes: int) -> None:
-    """Set `out` to compute(window, *inputs), a filter that takes `element_bytes` for each element. `out` must overlap no input."""
+def filter_in_slabs(compute: Callable[..., Any], window: Window, inputs: tuple[NDArray, ...], out: NDArray, element_bytes: int,
+                    has_slow_rims: bool = False) -> None:
+    """Set `out` to compute(window, *inputs), a filter that takes `element_bytes` for each element. `out` must overlap no input.
+
+    has_slow_rims: the border is constant, and `compute` is much faster for a slab whose windows do not reach it.
+    """
     max_elements = _budget_for(inputs[0]) // element_bytes
     if out.size <= max_elements:
         out[...] = compute(window, *inputs)
         return
     counts = _slab_counts(out.shape, [size for size, _, _ in window.axes], max_elements)
-    for slab in itertools.product(*map(_even_slices, out.shape, counts)):
+    parts = list(map(_even_slices, out.shape, counts))
+    if has_slow_rims and all(length >= _MIN_WINDOWS_FOR_RIMS * axis[0] for length, axis in zip(out.shape, window.axes, strict=True)):
+        parts = [_with_rims(each, size, origin) for each, (size, origin, _) in zip(parts, window.axes, strict=True)]
+    for slab in itertools.product(*parts):
         margins = (_with_margins(part, length, *axis) for part, length, axis in zip(slab, out.shape, window.axes, strict=True))
         source, inner, axes = zip(*margins, strict=True)
         own_window = window._replace(axes=axes, uses_constant=any(mode == MODES["constant"] for _, _, mode in axes))
@@ -89,13 +123,42 @@ def filter_into(out: NDArray | None, window: Window, x: NDArray, q: float, const
     if out is None:
         return window.apply(x, q, constant, nan)
     out = np.asarray(out)
-    if not (out.dtype.isnative and out.flags.aligned) or np.may_share_memory(x, out):
+    if not (out.dtype.isnative and out.flags.aligned) or overlaps(x, out):
         out[...] = window.apply(x, q, constant, nan)
     elif min(out.strides) < 0:  # which the engine does not write
         filter_in_slabs(lambda own_window, slab: own_window.apply(slab, q, constant, nan), window, (x,), out, 2 * x.itemsize)
     else:
         window.apply(x, q, constant, nan, out)
     return out
+
+
+def moving_medians_in_slabs(a: NDArray, size: int, min_count: int | None, axis: int) -> NDArray:
+    """Return half the float64 sum of the middle two elements of each trailing window. Raise FloatingPointError if a sum overflows."""
+    def compute(_: Window | None, slab: NDArray) -> NDArray:
+        values = slab.astype("f8", copy=False)
+        lower, upper = _engine.rolling_quantile(values, middle_quantiles(size), size, axis, min_count=min_count, method="nearest")
+        with np.errstate(all="ignore", over="raise"):
+            lower += upper
+            return np.asarray(lower * 0.5)
+
+    element_bytes = 32
+    if a.size * element_bytes <= SPARE_BYTES:  # describing the window would slow a small call down
+        return compute(None, a)
+    result = np.empty(a.shape)
+    filter_in_slabs(compute, window_of(a.ndim, size, None, "constant", (size - 1) // 2, axis), (a,), result, element_bytes)
+    return result
+
+
+def _native_slab(slab: NDArray, divided: int) -> Any:
+    """Return a copy in native byte order. A few columns of a table become contiguous, because NumPy copies short runs slowly."""
+    if slab.shape[divided] == 1 or slab.shape[divided] * abs(slab.strides[divided]) > _SHORT_RUN_BYTES:
+        return native(slab)
+    order = sorted(range(slab.ndim), key=lambda axis: (axis != divided, slab.shape[axis] == 1, -abs(slab.strides[axis])))
+    columns = slab.transpose(order)
+    copy = np.empty(columns.shape, slab.dtype.newbyteorder("="))
+    for rows in _even_slices(columns.shape[1], math.ceil(slab.size / _BLOCK_ELEMENTS)):
+        copy[:, rows] = columns[:, rows]
+    return copy.transpose([order.index(axis) for axis in range(slab.ndim)])
 
 
 def quantiles_in_slabs(rules: Any, a: Any, q: Any, axis: Any, method: str, keepdims: bool) -> Any:
@@ -109,7 +172,7 @@ def quantiles_in_slabs(rules: Any, a: Any, q: Any, axis: Any, method: str, keepd
     marks = []
     for part in _even_slices(a.shape[divided], count):
         slab = ..., part, *[slice(None)] * (a.ndim - divided - 1)
-        found = _engine.library_quantile(rules, native(a[slab]), q, axis, method, True)
+        found = _engine.library_quantile(rules, _native_slab(a[slab], divided), q, axis, method, True)
         if found is None:
             return None
         if type(found) is tuple:
