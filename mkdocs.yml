@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# The documentation site. docs/reference/index.md says how to build it. tools/docs_site/hooks.py adds the navigation and the API reference.
+# The documentation site. CONTRIBUTING.md says how to build it. tools/docs_site/hooks.py adds the navigation and the API reference.
 site_name: SpiralTorch
 site_description: Exact top-k, median and quantile selection on CPUs and GPUs
 site_url: !ENV [ST_DOCS_SITE_URL, null]

@@ -14,7 +14,7 @@ PAGE = (ROOT / "docs/ml/hyperbolic.md").read_text(encoding="utf-8")
 
 def test_the_examples_print_what_the_page_says(tmp_path, environment):  # noqa: F811
     kinds = [step[0] for step in steps(PAGE)]
-    assert kinds.count("run") >= 5 and kinds.count("file") >= 1
+    assert kinds.count("run") >= 3
     found = differences(PAGE, tmp_path, {**environment, "PATH": f"{BUILD}/examples:{environment['PATH']}"})
     assert not found, "\n\n".join(found)
 

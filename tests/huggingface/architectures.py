@@ -33,7 +33,7 @@ import numpy
 import shrink
 
 HERE = Path(__file__).resolve().parent
-PAGE = HERE.parents[1] / "docs/ml/transformers-architectures.md"
+PAGE = HERE.parents[1] / "tests/huggingface/README.md"
 TOLERANCE, MOST_PARAMETERS, CPU_SECONDS, MEMORY = 1e-4, 10e6, 20, 6 << 30
 LISTED_CPU_SECONDS = 300  # the manual's architectures must get a verdict on a slow machine too
 MATCHES, ENDED = "matches", "the process ended"

@@ -48,7 +48,7 @@ from tolerances import Tolerances
 HERE = Path(__file__).resolve().parent
 PASSING = HERE / "passing.txt"
 PASSING_ON_GPUS = HERE / "passing_on_gpus.txt"
-PAGE = HERE.parents[1] / "docs/ml/operators.md"
+PAGE = HERE.parents[1] / "tests/opinfo/README.md"
 GPU_PAGE = HERE.parents[1] / "docs/ml/gpu.md"
 TABLE_HEADER = "| Namespace | Complete | Reject some samples | Missing |\n|---|---|---|---|\n"
 VERDICTS = ("whole", "host", "partial", "wrong", "missing", "untested")

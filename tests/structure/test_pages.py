@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 from project_paths import ROOT
 
-PAGES = sorted(str(path.relative_to(ROOT)) for pattern in ("*.md", "docs/**/*.md", "bench/**/*.md", "examples/*.md")
+PAGES = sorted(str(path.relative_to(ROOT)) for pattern in ("*.md", "docs/**/*.md", "bench/**/*.md", "examples/*.md",
+                                                          "web/*.md", "tests/*/README.md")
                for path in ROOT.glob(pattern))
 FENCED = re.compile(r"^```.*?^```$", re.M | re.S)
 
@@ -43,6 +44,11 @@ def test_the_pages_that_messages_and_comments_name_exist():
              if path.suffix in suffixes for name in re.findall(rb"docs/[\w/-]+\.md", path.read_bytes())}
     assert len(named) > 20
     assert [(name, source) for name, source in sorted(named) if not (ROOT / name).is_file()] == []
+
+
+def test_the_table_of_contents_lists_every_page():
+    listed = set(re.findall(r"\]\(([\w/-]+\.md)\)", (ROOT / "docs/index.md").read_text(encoding="utf-8")))
+    assert listed == {page.relative_to(ROOT / "docs").as_posix() for page in ROOT.glob("docs/*/*.md")}
 
 
 def test_a_broken_link_is_found(tmp_path):

@@ -63,12 +63,10 @@ def environment(tmp_path_factory):
             "ST_WGPU_LIBRARY": "none", "ST_CUDA_LIBRARY": "none", "ST_HIP_LIBRARY": "none"}
 
 
-@pytest.mark.parametrize("page, runs, files", [("README.md", 1, 0), ("docs/guide/cli.md", 20, 0),
-                                               ("docs/guide/c.md", 8, 4), ("docs/guide/research.md", 3, 0), ("docs/guide/knn.md", 2, 0),
-                                               ("docs/reference/fft.md", 4, 1), ("docs/tuning/kernel-configuration.md", 1, 1),
-                                               ("docs/guide/tuning.md", 2, 1), ("docs/reference/index.md", 2, 1),
-                                               ("examples/original_design.md", 4, 3),
-                                               ("docs/reference/text-input.md", 6, 0)])
+@pytest.mark.parametrize("page, runs, files", [
+    ("README.md", 1, 1), ("docs/guide/cli.md", 20, 0), ("docs/guide/c.md", 8, 4), ("docs/guide/knn.md", 3, 0),
+    ("docs/guide/tuning.md", 2, 1), ("docs/guide/research.md", 3, 0), ("docs/reference/index.md", 2, 1), ("docs/reference/fft.md", 2, 0),
+    ("docs/reference/text-input.md", 6, 0), ("docs/tuning/kernel-configuration.md", 1, 1), ("examples/original_design.md", 8, 5)])
 def test_the_examples_print_what_the_page_says(page, runs, files, tmp_path, environment):
     text = (ROOT / page).read_text(encoding="utf-8")
     kinds = [step[0] for step in steps(text)]

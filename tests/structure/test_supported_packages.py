@@ -30,7 +30,7 @@ def test_the_list_has_the_tested_packages():
 
 
 def test_the_page_of_transformers_has_the_tested_versions():
-    listed = re.findall(r"\b\d+\.\d+\.\d+\b", text("docs/ml/transformers.md"))
+    listed = re.findall(r"\b\d+\.\d+\.\d+\b", text("docs/ml/libraries.md").partition("\n## transformers\n")[2])
     assert listed == [*environments.OLDER_TRANSFORMERS, pinned_versions()["transformers"]]
 
 

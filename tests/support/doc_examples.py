@@ -18,7 +18,7 @@ TOPICS = {
     "bilevel": ["docs/guide/research.md#Hyperparameter gradients", "docs/ml/research.md#Hyperparameter gradients"],
     "causal": ["docs/guide/research.md#Deadline-aware pipelines", "docs/ml/research.md#Deadline-aware pipelines"],
     "dask": ["docs/guide/large-data.md#Dask"],
-    "embedding": ["docs/guide/research.md#Hierarchy embeddings", "docs/ml/hierarchy-embeddings.md"],
+    "embedding": ["docs/guide/research.md#Hierarchy embeddings"],
     "fft": ["docs/reference/fft.md"],
     "filters": ["docs/guide/rolling.md"],
     "groups": ["docs/guide/groups.md", "docs/guide/large-data.md#Parquet files"],
@@ -32,7 +32,7 @@ TOPICS = {
     "sampling": ["docs/guide/topk.md#Sampling tokens"],
     "sketch": ["docs/guide/large-data.md#Streams", "docs/guide/large-data.md#Sketches"],
     "spark": ["docs/guide/large-data.md#Spark"],
-    "training": ["docs/guide/tensors.md", "docs/ml/checkpoints.md", "docs/ml/legacy-behavior.md"],
+    "training": ["docs/guide/tensors.md", "docs/ml/legacy-behavior.md"],
     "xarray": ["docs/reference/clusters.md#xarray"],
     "zspace": ["docs/ml/hyperbolic.md"],
 }

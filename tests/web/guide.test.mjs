@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// guide.test.mjs - the JavaScript guide's WebGPU examples, as they are written there, in Chromium with the real ONNX Runtime Web and
+// guide.test.mjs - the manual's examples, as they are written. Those of web/README.md run in Chromium with the real ONNX Runtime Web and
 // TensorFlow.js. ST_TEST_WEB_PEERS is the folder with the node_modules of tests/web/peers.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ test("the guide's examples select from a model's logits, and read back only the 
     const weights = Float32Array.from({ length: 4 * VOCABULARY }, () => random.below(201) - 100);
     const routes = { '/tests/model.onnx': () => linearModel(weights, 4), '/tests/weights.bin': () => new Uint8Array(weights.buffer),
         '/tests/states.json': () => JSON.stringify(states) };
-    const guide = readFileSync(new URL('../../docs/getting-started/javascript.md', import.meta.url), 'utf8');
+    const guide = readFileSync(new URL('../../web/README.md', import.meta.url), 'utf8');
     for (const [, code, name] of guide.matchAll(/^```js\n(\/\/ (\w+\.js)\n[^]*?)^```/gm)) routes[`/tests/${name}`] = () => code;
 
     const expected = states.map((hidden) => {
@@ -27,4 +27,16 @@ test("the guide's examples select from a model's logits, and read back only the 
         return { ids: indices, readbacks: 1, bytesRead: 4 * K };
     });
     assert.deepEqual(await open('chromium', ['guide.html'], { project: `${peers}/node_modules/`, routes }), [{ onnx: expected, tensorflow: expected }]);
+});
+
+test("the guide's examples for the CPU give the results in their comments", async () => {
+    const page = readFileSync(new URL('../../docs/guide/javascript.md', import.meta.url), 'utf8').split('\n## ')[0];
+    const code = [...page.matchAll(/^```js\n([^]*?)^```/gm)].map((block) => block[1]).join('');
+    const shown = [...code.matchAll(/^const (.*?) = .*\/\/ (.*)$/gm)];
+    const program = code.replace("'spiraltorch'", JSON.stringify(new URL('../../build/web/package/spiraltorch.js', import.meta.url)))
+        + `export const found = [${shown.flatMap((line) => line[1].match(/\w+/g))}];`
+        + `export const expected = [${shown.flatMap((line) => line[2].split(' and '))}];`;
+    const { found, expected } = await import(`data:text/javascript,${encodeURIComponent(program)}`);
+    assert.ok(expected.length >= 7);
+    assert.deepEqual(found.map(String), expected.map(String));
 });

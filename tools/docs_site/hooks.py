@@ -31,7 +31,8 @@ PARENTS = {"tuning": "reference/", "ml": "reference/"}
 SEARCH_BOOST = {"guide": 2, "benchmarks": 0.3}
 # Pages outside docs/, in addition to the *.md files of the root.
 OUTSIDE = {"README.md": "project/overview.md", "bench/README.md": "project/bench.md", "web/README.md": "project/npm.md",
-           "examples/README.md": "project/examples.md", "examples/original_design.md": "project/original-design.md"}
+           "examples/README.md": "project/examples.md", "examples/original_design.md": "project/original-design.md",
+           "tests/opinfo/README.md": "ml/operators.md", "tests/huggingface/README.md": "ml/transformers-architectures.md"}
 # Navigation titles of the pages whose heading is just the project's name.
 TITLES = {"index.md": "Home", "project/overview.md": "Overview", "project/npm.md": "The npm package"}
 CODE_OR_LINK = re.compile(r"^ *(`{3,}).*?^ *\1$|`[^`\n]*`|(?P<image>!?)\[(?P<text>(?:`[^`\n]*`|[^\[\]`])*)\]\((?P<target>[^)\s]+)\)",
@@ -135,7 +136,7 @@ def from_github_markdown(markdown: str) -> str:
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
     if not (BUILD / "spiraltorch").is_file() or not (BUILD / "python/spiraltorch").is_dir():
-        raise PluginError(f"{BUILD} must contain the CLI and the Python package. See {INTRODUCTIONS}.")
+        raise PluginError(f"{BUILD} must contain the CLI and the Python package. See CONTRIBUTING.md.")
     site_paths.update({f"docs/{file.src_uri}": file.src_uri for file in files
                        if file.src_dir == config.docs_dir and file.inclusion.is_included()})
     for source, path in ({page.name: f"project/{page.name.lower()}" for page in ROOT.glob("*.md")} | OUTSIDE).items():

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // spiraltorch.js - exact top-k and related selections on typed arrays. load() returns an engine. See spiraltorch.d.ts for the API, and
-// docs/getting-started/javascript.md for examples.
+// docs/guide/javascript.md for examples.
 import { atMost31Bits, boundsOf, dtypeOf, dtypes, howOf, indexTypeOf, integer, kinds, optionsFor, optionsOf, ranksOf, rowsOf, whole, windowOptions, wrongType } from './arrays.js';
 import { Extension } from './extension.js';
 import { Transforms } from './fft.js';

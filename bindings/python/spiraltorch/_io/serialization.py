@@ -281,7 +281,7 @@ def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, pickle_
     place is not called. After ``as_torch``, PyTorch's format records devices, and tensors return to their GPU if it is available.
     `map_location` then overrides that as in PyTorch, except that a function gets an empty tensor in place of the storage.
 
-    Raises ValueError if the file is invalid or expands too far (see docs/ml/checkpoints.md), or if `map_location` names an unknown device.
+    Raises ValueError if the file is invalid or expands too far (see docs/reference/file-formats.md), or for an unknown `map_location`.
     The error for a class that is not allowed is also a ``pickle.UnpicklingError``.
     """
     _check_pickle_module(pickle_module)

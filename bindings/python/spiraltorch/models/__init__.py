@@ -5,7 +5,7 @@
     vectors = model.embed(["A cat sleeps.", "Prices rose."])
 
 Loading by name requires the huggingface_hub package, text input requires tokenizers, chat requires jinja2, and image input requires
-Pillow. See docs/ml/pretrained-models.md.
+Pillow. See docs/ml/libraries.md.
 """
 from __future__ import annotations
 
