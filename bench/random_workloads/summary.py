@@ -115,8 +115,9 @@ def print_cold_and_long(outcomes: Sequence[Outcome]) -> None:
 
 def print_report(outcomes: Sequence[Outcome], worst: int) -> None:
     # The README and the manual's home page quote this paragraph, so it must make sense by itself.
-    print(f"On {len(outcomes):,} calls drawn at random, the geometric mean speedup is **{number(mean_speedup(outcomes))}**. "
-          f"**A peer is faster on {share_below(outcomes, 1):.1%}** of them, and {share_below(outcomes, 2):.1%} have a speedup under 2.\n")
+    print(f"On {len(outcomes):,} calls drawn at random, the geometric mean speedup is **{number(mean_speedup(outcomes))}**.\n\n"
+          f"**A peer is faster on {share_below(outcomes, 1):.1%}** of them. "
+          f"Including those, {share_below(outcomes, 2):.1%} have a speedup under 2.\n")
     print_cold_and_long(outcomes)
     print_histogram(outcomes)
     print_losing_kinds(outcomes)

@@ -296,12 +296,12 @@ static int report(const survey_run *run, const summary *found) {
     }
     if (run->is_installed) {
         const long long entries = run->installed.entries, cells = run->installed.findings;
-        printf("installed: new contexts use %lld %s, built from the %lld %s of all runs on this machine\n", entries,
+        printf("installed: programs that start now use %lld %s, built from the %lld %s of all runs on this machine\n", entries,
                entries == 1 ? "entry" : "entries", cells, cells == 1 ? "grid point" : "grid points");
     }
     if (file->path) {
-        printf("%s applies to all data of this shape with this dtype and contiguous rows, not only to %s; a faster plan also to "
-               "nearby shapes\n",
+        printf("%s applies to all data of this shape with this dtype and contiguous rows, not only to %s; a faster plan also "
+               "applies to nearby shapes\n",
                run->is_installed ? "an installed entry" : "--install makes calls use the winner; an installed entry", file->path);
     }
     if (!run->is_installed && st_tune_gains_blame_rules(&run->gains)) {

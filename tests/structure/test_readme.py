@@ -64,7 +64,7 @@ def environment(tmp_path_factory):
 
 
 @pytest.mark.parametrize("page, runs, files", [
-    ("README.md", 1, 1), ("docs/guide/cli.md", 20, 0), ("docs/guide/c.md", 8, 4), ("docs/guide/knn.md", 3, 0),
+    ("README.md", 1, 1), ("docs/guide/cli.md", 20, 0), ("docs/guide/c.md", 10, 5), ("docs/guide/knn.md", 3, 0),
     ("docs/guide/tuning.md", 2, 1), ("docs/guide/research.md", 3, 0), ("docs/reference/index.md", 2, 1), ("docs/reference/fft.md", 2, 0),
     ("docs/reference/text-input.md", 6, 0), ("docs/tuning/kernel-configuration.md", 1, 1), ("examples/original_design.md", 8, 5)])
 def test_the_examples_print_what_the_page_says(page, runs, files, tmp_path, environment):

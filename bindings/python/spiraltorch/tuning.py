@@ -243,7 +243,7 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | int |
     if matrix is not None:
         notes += ["the times are for a copy of data in which that axis is contiguous"] * is_moved
         notes.append(f"{'' if installed else 'install=True makes calls use the winner; '}an installed entry applies to all data of this "
-                     "shape with this dtype, if its rows are contiguous; a faster plan also to nearby shapes")
+                     "shape with this dtype, if its rows are contiguous; a faster plan also applies to nearby shapes")
     result.rejected = survey.rejected
     notes += [f"rejected {message}" for message in result.rejected[:_SHOWN_CELLS]]
     if len(result.rejected) > _SHOWN_CELLS:
