@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Targets and weights of losses that would be misread if they were broadcast."""
+"""Targets and weights of losses that would be misread if they were broadcast, and predictions at the ends of their range."""
 import pytest
 
 pytest.importorskip("numpy")
@@ -42,3 +42,13 @@ def test_other_losses_reject_float_labels(loss, target):
 def test_a_column_is_not_broadcast_against_a_vector(name, call):
     with pytest.raises(ValueError, match=f"^{name}: has shape"):
         call(st.ones(3), st.ones(3, 1))
+
+
+@pytest.mark.parametrize("reduction", ["sum", "none"])
+@pytest.mark.parametrize("weight", [None, 2.0])
+def test_saturated_probabilities_get_pytorchs_gradient(reduction, weight):
+    x, target = st.tensor([0, 1, 0, 1, 1e-20, 1e-40, 0.25], requires_grad=True), st.tensor([1.0, 0, 0, 1, 1, 1, 1])
+    loss = F.binary_cross_entropy(x, target, weight and st.tensor(weight), reduction=reduction).sum() / (weight or 1)
+    loss.backward()
+    assert loss.item() == pytest.approx(339.5414)
+    assert x.grad.tolist() == pytest.approx([-1e12, 1e12, 0, 0, -1e12, -1e12, -4])

@@ -146,9 +146,14 @@ def binary_cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = Non
     if weight is None and reduction != "none" and x.numel():
         mean = ops._run(ops._PROBABILITY_CROSS_ENTROPY, x, target)
         return mean if reduction == "mean" else mean * x.numel()
+    # Like the kernel and PyTorch, this divides the gradient by at least 1e-12, so that a saturated prediction gets a finite one.
+    fixed = x.detach()
+    is_saturated = fixed * (1 - fixed) < 1e-12
+    saturated_term = (x - fixed) * (fixed - target).where(is_saturated, 0) * 1e12
+    x = fixed.where(is_saturated, x)
     # 1 in place of 0, whose logarithm has no gradient.
     logs = [part.where(part > 0, 1.0).log().clamp(min=-100).where(part > 0, -100.0) for part in (x, 1 - x)]
-    each = (target - 1) * logs[1] - target * logs[0]
+    each = (target - 1) * logs[1] - target * logs[0] + saturated_term
     return reduced(each if weight is None else each * weight, reduction)
 
 
