@@ -7,13 +7,13 @@ import typing
 from . import _engine
 from ._core import placement
 from ._core.devices import DeviceLike, device as _device
-from ._core.placement import FallbackWarning as FallbackWarning
+from ._core.placement import DownloadWarning as DownloadWarning, FallbackWarning as FallbackWarning
 from ._tensor import self_check
 from ._tensor.replay import Replay as Replay
 
 __all__ = [
-    "Counts", "FallbackWarning", "Replay", "allow_fallback", "counts", "current_accelerator", "device_count", "empty_cache",
-    "is_available", "synchronize",
+    "Counts", "DownloadWarning", "FallbackWarning", "Replay", "allow_fallback", "counts", "current_accelerator", "device_count",
+    "empty_cache", "is_available", "synchronize",
 ]
 
 

@@ -3,6 +3,7 @@
 
 import pathlib
 import re
+import warnings
 
 import pytest
 
@@ -17,6 +18,13 @@ def step(optimizer, x):
     F.embedding(st.tensor([0]), table).sum().backward()
     optimizer([table], 0.1).step()
     return table
+
+
+def clipped_in_float64(x):
+    with st.accelerator.allow_fallback(True), warnings.catch_warnings(action="ignore"):
+        parameter = x.double().requires_grad_()
+        parameter.grad = x.double()
+    return nn.utils.clip_grad_norm_(parameter, 1)
 
 
 # Each line of the manual, with calls of a 3 x 8 tensor of positive numbers.
@@ -58,28 +66,30 @@ FALLBACKS = {
         lambda x: F.soft_topk(x, 2),
         lambda x: F.embedding_bag(x.argmax(0)[None], x, max_norm=1.0),
     ],
-    "`mad`, `iqr`, `rankdata`, `sigma_clip`, the filters, and statistics by group": [
-        st.mad,
-        st.iqr,
-        st.rankdata,
-        lambda x: st.sigma_clip(x)[0],
-        lambda x: st.median_filter(x, 3),
-        lambda x: st.median(x[0], by=[0, 1] * 4).values,
-    ],
-    "`apply_`, `map_`, torchvision's `nms` and RoI pooling, `Gamma.cdf`, and samples of `Gamma`, `Beta`, `VonMises` and the like": [
-        lambda x: x.apply_(abs),
-        lambda x: st.ops.torchvision.nms(x[:, :4], x[:, 4], 0.5),
-        lambda x: st.ops.torchvision.roi_align(x[None, None], x[:, :5] / 2, 1.0, 2, 2, 2, False),
-        lambda x: st.distributions.Gamma(x, x).cdf(x),
-        lambda x: st.distributions.Beta(x, x).sample(),
-        lambda x: st.distributions.VonMises(x, x).sample(),
-    ],
+    "`rankdata`, and statistics by group": [st.rankdata, lambda x: st.median(x[0], by=[0, 1] * 4).values],
     "`st.poincare`, `st.lorentz`, `Hypergrad` and `SparseAdam`": [
         lambda x: st.poincare.exp(x),
         lambda x: st.lorentz.exp(x),
         lambda x: step(st.optim.Hypergrad, x),
         lambda x: step(st.optim.SparseAdam, x),
     ],
+}
+# Calls that download, but that released programs make under allow_fallback(False).
+DOWNLOADS = {
+    "mad": st.mad,
+    "iqr": st.iqr,
+    "sigma_clip": lambda x: st.sigma_clip(x)[0],
+    "median_filter": lambda x: st.median_filter(x, 3),
+    "offsets": lambda x: st.median(st.arange(8.0), offsets=st.tensor([0, 3, 8], device=x.device)),
+    "apply_": lambda x: x.apply_(abs),
+    "nms": lambda x: st.ops.torchvision.nms(x[:, :4], x[:, 4], 0.5),
+    "roi_align": lambda x: st.ops.torchvision.roi_align(x[None, None], x[:, :5] / 2, 1.0, 2, 2, 2, False),
+    "Gamma": lambda x: st.distributions.Gamma(x, x).cdf(x),
+    "Beta": lambda x: st.distributions.Beta(x, x).sample(),
+    "VonMises": lambda x: st.distributions.VonMises(x, x).sample(),
+    "Multinomial": lambda x: st.distributions.Multinomial(3, x).sample(),
+    "get_total_norm": lambda x: nn.utils.get_total_norm(x.cpu().double().to(x.device)),
+    "clip_grad_norm_": clipped_in_float64,
 }
 
 
@@ -110,6 +120,19 @@ def test_searchsorted_reads_the_converted_sequence(device, dtype, of_values):
     sequence, values = st.tensor([1.0, 3, 5, 7, 9]).to(device).to(dtype), st.tensor([4.0, 8, 0]).to(device).to(of_values)
     with st.accelerator.allow_fallback(True):
         assert st.searchsorted(sequence, values).tolist() == [2, 4, 0]
+
+
+@pytest.mark.parametrize("name", DOWNLOADS)
+def test_a_download_warns_once_and_is_never_refused(device, name, monkeypatch):
+    monkeypatch.setattr("spiraltorch._core.placement._warned", set())
+    x, results = st.rand(3, 8) + 0.2, []
+    with st.accelerator.allow_fallback(False), warnings.catch_warnings(record=True, action="always") as caught:
+        warnings.simplefilter("error", st.accelerator.FallbackWarning)
+        for place in "cpu", device, device:
+            st.manual_seed(1)
+            results.append(DOWNLOADS[name](x.to(place) + 0).tolist())
+    assert [(each.category, each.filename) for each in caught] == [(st.accelerator.DownloadWarning, __file__)]
+    numpy.testing.assert_allclose(results[1], results[0], 1e-5, 1e-6)
 
 
 def test_the_manual_has_the_list():

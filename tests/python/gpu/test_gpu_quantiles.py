@@ -221,3 +221,24 @@ def test_the_interpolation_checks_its_operands(device):
     ]:
         with pytest.raises(ValueError, match="neighbors and weights"):
             st._engine.quantile_between(*operands)
+
+
+def test_an_empty_batch_and_an_integer_keepdim_need_no_fallback(device):
+    x = st.tensor([[3.0, 1, 2]], device=device, requires_grad=True)
+    with st.accelerator.allow_fallback(False):
+        assert x.nanquantile(0.5, 1, 1).tolist() == [[2]]
+        for rows in x[:0], x.detach()[:0]:
+            found = rows.nanquantile(0.5, 1)
+            assert (found.shape, found.device, found.requires_grad) == ((0,), device, rows.requires_grad)
+
+
+@pytest.mark.parametrize("length", [9, 301])
+@pytest.mark.parametrize("nan", ["propagate", "omit"])
+def test_equal_elements_get_the_gradient_of_a_stable_sort(device, length, nan):
+    row = numpy.arange(length, dtype="float32") % 3
+    expected = numpy.zeros(length)
+    expected[row.argsort(kind="stable")[[length // 4, length // 2]]] = 1
+    for place in "cpu", device:
+        x = st.tensor(row, device=place, requires_grad=True)
+        st.quantile(x, [0.25, 0.5], nan=nan).sum().backward()
+        assert x.grad.tolist() == expected.tolist()

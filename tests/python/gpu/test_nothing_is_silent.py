@@ -80,7 +80,7 @@ def silent_losses(library, names):
 
 
 def silent_waits(device, name, arguments):
-    """Return how often a call and its backward pass wait for the GPU, unless they declare a fallback."""
+    """Return how often a call and its backward pass wait for the GPU, unless they declare a fallback or a download."""
 
     def resident(array, requires_grad):
         if not array.ndim:  # it stands for a number
@@ -92,12 +92,15 @@ def silent_waits(device, name, arguments):
     most = 0
     for requires_grad in False, True:
         there, before = converted(arguments, functools.partial(resident, requires_grad=requires_grad)), st.accelerator.counts()
-        with warnings.catch_warnings(action="ignore"), st.accelerator.allow_fallback(True), contextlib.suppress(*REFUSALS):
+        st._core.placement._warned.clear()
+        recorder = warnings.catch_warnings(record=True, action="always")
+        with recorder as caught, st.accelerator.allow_fallback(True), contextlib.suppress(*REFUSALS):
             for each in floats_in(call(name, there)):
                 if getattr(each, "requires_grad", False):
                     each.backward(each.detach(), retain_graph=True)
         cost = st.accelerator.counts() - before
-        most = max(most, 0 if cost.fallbacks else max(cost.waits, cost.downloaded_bytes > 0))
+        is_declared = cost.fallbacks or any(each.category is st.accelerator.DownloadWarning for each in caught)
+        most = max(most, 0 if is_declared else max(cost.waits, cost.downloaded_bytes > 0))
     return most
 
 

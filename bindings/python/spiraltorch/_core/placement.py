@@ -6,6 +6,7 @@ and ``as_torch(cuda=...)`` gives any GPU the name "cuda". Tensors report the nam
 """
 from __future__ import annotations
 
+import functools
 import sys
 import typing
 
@@ -26,6 +27,10 @@ _warned: set[str] = set()
 
 class FallbackWarning(RuntimeWarning):
     """An operation on GPU tensors has no GPU kernel, and ran on the CPU. It is issued once for each operation."""
+
+
+class DownloadWarning(UserWarning):
+    """An operation that always computes on the CPU downloaded a GPU tensor. It is issued once for each operation, and is no fallback."""
 
 
 def find(type: str) -> list[dict[str, typing.Any]]:
@@ -92,11 +97,15 @@ def call_it_cuda(given: DeviceLike) -> None:
     opened[found], _is_cuda_renamed = device("cuda:0"), True
 
 
+def _warn_once(message: str, category: type[Warning]) -> None:
+    if message not in _warned:
+        _warned.add(message)
+        warn_caller(message, category)
+
+
 def warn_of_fallback(operation: str) -> None:
     """Warn that an operation runs on the CPU, unless that has been done for this operation."""
-    if operation not in _warned:
-        _warned.add(operation)
-        warn_caller(f"{operation}: there is no GPU kernel for these operands, so it runs on the CPU", FallbackWarning)
+    _warn_once(f"{operation}: there is no GPU kernel for these operands, so it runs on the CPU", FallbackWarning)
 
 
 def count_fallback(operation: str) -> None:
@@ -110,13 +119,19 @@ def count_fallback(operation: str) -> None:
     warn_of_fallback(operation)
 
 
-def on_host(operation: str, x: typing.Any) -> typing.Any:
-    """Download a GPU tensor for an operation that computes on the CPU, and count that fallback. Anything else is returned as it is."""
+def warn_of_host_work(operation: str) -> None:
+    """Declare a download that must not raise, because released programs call this operation under ``allow_fallback(False)``."""
+    _warn_once(f"{operation}: computes on the CPU, so it downloads a tensor and waits for the GPU; give CPU tensors", DownloadWarning)
+
+
+def on_host(operation: str, x: typing.Any, declare: typing.Callable[[str], None] = count_fallback) -> typing.Any:
+    """Download a GPU tensor for an operation that computes on the CPU, and declare that. Anything else is returned as it is."""
     if not isinstance(x, _engine.Value) or x._device is None:
         return x
     copy = x._to("cpu")
-    count_fallback(operation)  # after the download, which raises the real error if the GPU is unusable
+    declare(operation)  # after the download, which raises the real error if the GPU is unusable
     return copy
 
 
-set_module("spiraltorch.accelerator", FallbackWarning)
+downloaded = functools.partial(on_host, declare=warn_of_host_work)
+set_module("spiraltorch.accelerator", DownloadWarning, FallbackWarning)

@@ -10,7 +10,7 @@ import numpy as np
 from .. import _engine
 from .._core import wrappers
 from .._core.downloads import warn_of_download
-from .._core.placement import on_host
+from .._core.placement import downloaded
 from . import kinds
 from .arrow import Chunk
 from .base import Input, NDArray, ResultKind
@@ -36,7 +36,7 @@ class Plain(Input):
         super().__init__(source, name, tuple(source.shape if hasattr(source, "shape") else self.values.shape))
 
     def _load(self) -> tuple[NDArray, None]:
-        x, library = on_host("selection", self.source), self._library
+        x, library = downloaded("selection", self.source), self._library
         if library is not None and _dtype_name(x) == "bfloat16":
             x = x.float()
         if _dtype_name(x) == "bool" or (isinstance(x, memoryview) and x.format == "?"):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from .._core.dtypes import numpy
 from .._core.overrides import override, replace_method
-from .._core.placement import on_host
+from .._core.placement import downloaded
 from .._tensor.ops import _wrap
 from .._tensor.random import source_of
 from .._tensor.tensor import Tensor
@@ -24,7 +24,7 @@ def rsample(self: StudentT, sample_shape: Shape = ()) -> Tensor:
 
 @override(Multinomial)
 def sample(self: Multinomial, sample_shape: Shape = ()) -> Tensor:
-    probs = on_host("Multinomial", self.probs.data).double().expand(self._extended_shape(sample_shape))
+    probs = downloaded("Multinomial", self.probs.data).double().expand(self._extended_shape(sample_shape))
     counts = source_of().numpy_rng().multinomial(numpy.full(probs.shape[:-1], self.total_count, "int64"),
                                                  (probs / probs.sum(-1, keepdim=True)).numpy())
     return _wrap(counts, self.probs.dtype).to(self.probs.device)

@@ -8,7 +8,7 @@ import numpy as np
 
 from .. import _engine
 from .._core.downloads import warn_of_download
-from .._core.placement import on_host
+from .._core.placement import downloaded
 from .._inputs import arrow, arrow_values, kinds
 from .._inputs.adapter import as_vector, read, read_values
 from .._inputs.base import Input, ResultKind
@@ -91,7 +91,7 @@ def _by_keys(operation: Operation, data: Input, dim: Any, by: object) -> Any:
 def _checked_offsets(offsets: Any, length: int, name: str) -> Any:
     if hasattr(offsets, "permute"):
         warn_of_download(offsets, name, "grouping")
-        offsets = on_host("selection", offsets).cpu()
+        offsets = downloaded("selection", offsets).cpu()
     given = read(offsets, name).complete()
     if given.ndim != 1 or given.size == 0:
         raise ValueError(f"{name}: has shape {given.shape}; expected one entry more than there are groups")

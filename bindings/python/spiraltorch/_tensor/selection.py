@@ -136,7 +136,7 @@ def _explain(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any
 def _are_plain(x: Tensor, words: typing.Mapping[str, typing.Any]) -> bool:
     """Whether the other options of a quantile name no other device, and at most ask to keep the axis."""
     keepdim, keepdims = words.get("keepdim", False), words.get("keepdims", ...)
-    keeps_plainly = type(keepdim) is bool and (keepdims is ... or (type(keepdims) is bool and not keepdim))
+    keeps_plainly = keepdim in (False, True) and (keepdims is ... or (type(keepdims) is bool and not keepdim))
     others = [each for name, each in words.items() if name not in ("keepdim", "keepdims", "device")]
     return keeps_plainly and _is_own_device(x, words.get("device")) and all(each is None for each in others)
 
@@ -159,7 +159,7 @@ def _quantile(x: Tensor, q: typing.Any, dim: int | None = None, *, method: typin
         sizes = [1 if each in reduced else size for each, size in enumerate(x._shape) if keeps or each not in reduced]
         source, values, shape = x, None, (*numpy.shape(numbers), *sizes)
     else:
-        source = _download(x)
+        source = _download(x) if x.numel() else x.new_empty(x._shape, device="cpu")
         values = _statistic(_on_array(_engine.quantile, source, numbers, dim, method=method, nan=nan, axis=axis, **words), source)
         if not tracks_grad(x, q):
             return typing.cast(Tensor, to_device(values, x._device))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 
 from .._core.dtypes import finfo
-from .._core.placement import on_host
+from .._core.placement import downloaded
 from .._tensor.functions import rand, stack
 from .._tensor.tensor import Tensor
 from . import constraints
@@ -306,7 +306,7 @@ class Gamma(Distribution):
         return a.xlogy(self.rate) + (a - 1).xlogy(value) - self.rate * value - a.lgamma()
 
     def cdf(self, value: Tensor) -> Tensor:
-        a, x = (on_host("Gamma.cdf", each).double() for each in (self.concentration, self.rate * self._st_checked(value)))
+        a, x = (downloaded("Gamma.cdf", each).double() for each in (self.concentration, self.rate * self._st_checked(value)))
         tail = gamma_tail(a, x.clamp(finfo(x.dtype).tiny, 1e300), x < a + 1)
         return tail.where(x < a + 1, 1 - tail).masked_fill(x <= 0, 0).to(self.rate)
 

@@ -10,8 +10,8 @@ from .._core import dtypes
 from .._core.devices import DeviceLike
 from .._core.dtypes import DTypeLike
 from .._core.grad_mode import enable_grad
+from .._core.placement import downloaded, on_host
 from .._core.untracked import untracked_number
-from .._tensor.fallback import on_host
 from .._tensor.functions import broadcast_tensors, randn, stack, tensor
 from .._tensor.ops import _wrap
 from .._tensor.random import source_of
@@ -98,7 +98,7 @@ def standard_gamma(concentration: Tensor) -> Tensor:
     This is implicit reparameterization (Figurnov and others, 2018): a sample x keeps its quantile P(a, x) when the concentration a changes,
     so dx/da is -(dP/da) / pdf(x). dP/da is a central difference.
     """
-    tracked: Tensor = on_host("standard_gamma", concentration).double()
+    tracked: Tensor = downloaded("sampling from Gamma", concentration).double()
     a = tracked.data
     x = draw("standard_gamma", a, a).clamp(min=dtypes.finfo(a.dtype).tiny)
     if not tracked.requires_grad:

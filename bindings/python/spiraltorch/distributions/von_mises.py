@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 
 from .._core.dtypes import float64
-from .._core.placement import on_host
+from .._core.placement import downloaded
 from .._tensor.functions import arange
 from .._tensor.random import source_of
 from .._tensor.tensor import Tensor
@@ -54,7 +54,7 @@ class VonMises(Distribution):
         return (1 - _scaled_bessel(1, self.concentration) / _scaled_bessel(0, self.concentration)).to(self.loc.dtype)
 
     def sample(self, sample_shape: Shape = ()) -> Tensor:
-        parameters = (on_host("VonMises", x).numpy() for x in (self.loc, self.concentration))
+        parameters = (downloaded("VonMises", x).numpy() for x in (self.loc, self.concentration))
         return self.loc.new_tensor(source_of().numpy_rng().vonmises(*parameters, tuple(self._extended_shape(sample_shape))))
 
     def log_prob(self, value: Tensor) -> Tensor:

@@ -12,7 +12,7 @@ import typing
 
 from .._core.dtypes import int64
 from .._core.errors import ArgumentError
-from .._core.placement import on_host
+from .._core.placement import downloaded
 from .._tensor import functions as T
 from .._tensor.tensor import Tensor
 from ..nn._operators.arguments import check_axes, per_channel, rounds_once
@@ -44,7 +44,7 @@ def nms(dets: Tensor, scores: Tensor, iou_threshold: float) -> Tensor:
     """Return the indices of the boxes that non-maximum suppression keeps, by decreasing score. `dets` has the shape (boxes, 4)."""
     if dets.shape[1:] != (4,) or scores.shape != dets.shape[:1]:
         raise ArgumentError(f"boxes, scores: have the shapes {dets._shape} and {scores._shape}; expected (N, 4) and (N,)")
-    boxes, remaining = on_host("nms", dets.detach()), on_host("nms", scores.detach()).argsort(descending=True, stable=True)
+    boxes, remaining = downloaded("nms", dets.detach()), downloaded("nms", scores.detach()).argsort(descending=True, stable=True)
     kept = [remaining[:0]]
     while len(remaining):
         block, rest = remaining[:_NMS_BLOCK], remaining[_NMS_BLOCK:]
@@ -100,7 +100,7 @@ def _corners(x: Tensor, rois: Tensor, scale: float) -> Tensor:
     check_axes("input", x, 4)
     if rois.shape[1:] != (5,):
         raise ArgumentError(f"boxes: has shape {rois._shape}; expected (K, 5)")
-    rois = typing.cast(Tensor, on_host("RoI pooling", rois.detach()))
+    rois = typing.cast(Tensor, downloaded("RoI pooling", rois.detach()))
     if not (rois.isfinite().all() and ((rois[:, 0] >= 0) & (rois[:, 0] < len(x))).all()):
         raise ArgumentError(f"boxes: each row must have the index of one of the {len(x)} images, and finite coordinates")
     return (rois.to(x.dtype) * scale).T[[2, 4, 1, 3]].unflatten(0, (2, 2))
@@ -128,7 +128,8 @@ def _pooled(x: Tensor, rois: Tensor, axes: list[_Axis], bins: tuple[int, int], i
     if channels % planes:
         raise ArgumentError(f"input: has {channels} channels; expected a multiple of the {planes} bins of output_size")
     pixels = x.reshape(batch, channels // planes, planes * height * width).mT.flatten(0, 1)
-    plane = on_host("RoI pooling", rois.detach())[:, 0, None, None].to(int64) * planes + T.arange(bins[0] * bins[1]).reshape(bins) % planes
+    images = downloaded("RoI pooling", rois.detach())[:, 0, None, None].to(int64)
+    plane = images * planes + T.arange(bins[0] * bins[1]).reshape(bins) % planes
     groups = collections.defaultdict(list)
     for region, counts in enumerate(zip(axes[0].counts, axes[1].counts, strict=True)):
         groups[counts].append(region)

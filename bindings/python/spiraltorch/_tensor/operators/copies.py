@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import typing
 
-from ..._core.placement import on_host
+from ..._core.placement import downloaded
 from ..ops import Tensor
 from . import complex_numbers, shapes  # noqa: F401 - they declare the views
 from .table import FUNCTIONS, METHODS, op
@@ -43,5 +43,5 @@ def map_(x: Tensor, tensor: Tensor, callable: typing.Callable[[typing.Any, typin
     """Like ``apply_``, for a function that also receives the corresponding element of `tensor`, which is broadcast."""
     if x.requires_grad or tensor.requires_grad:
         raise RuntimeError("a Python function of the elements is not differentiable, but the tensor requires a gradient; use x.detach()")
-    results = list(map(callable, *(on_host("map_", each).flatten().tolist() for each in (x, tensor.expand_as(x)))))
+    results = list(map(callable, *(downloaded("apply_ or map_", each).flatten().tolist() for each in (x, tensor.expand_as(x)))))
     return x.copy_(x.new_tensor(results).reshape(x._shape))

@@ -6,6 +6,7 @@ import math
 import typing
 
 from ... import _engine
+from ..._core import placement
 from ..._core.dtypes import float32, float64
 from ..._tensor.operators.joining import stack
 from ..._tensor.operators.primitives import computing_dtype
@@ -22,10 +23,10 @@ def _tuple_of(tensors: _Tensors) -> tuple[Tensor, ...]:
 
 
 def _fit_kernel(params: tuple[Tensor, ...]) -> bool:
-    """The kernel takes no halves, nor float64 on a GPU, and does not see a gradient whose shape differs from its parameter's."""
+    """The kernel takes no halves, and does not see a gradient whose shape differs from its parameter's."""
     if Tensor._has_reshaped_grads and any(isinstance(each, Tensor) and each._st_has_reshaped_grad() for each in params):
         return False
-    return all(getattr(each, "itemsize", 4) == 4 or (each.itemsize > 4 and each.is_cpu) for each in params)
+    return all(getattr(each, "itemsize", 4) > 2 for each in params)
 
 
 def _returned_norm(norm: float, tensors: tuple[Tensor, ...]) -> Tensor:
@@ -43,6 +44,8 @@ def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.
     params = _tuple_of(parameters)
     max_norm, norm_type = float(max_norm), float(norm_type)
     if norm_type == 2 and not error_if_nonfinite and _fit_kernel(params):
+        if placement.opened and any(getattr(each, "_device", None) and each.itemsize > 4 for each in params):
+            placement.warn_of_host_work("a norm in 64 bits")  # the engine downloads such gradients
         return _returned_norm(_engine.limit_gradients(params, max_norm), params)
     norm = _total_norm([gradient for parameter in params if (gradient := parameter.grad) is not None], norm_type, error_if_nonfinite)
     clip_grads_with_norm_(params, max_norm, norm)
@@ -50,6 +53,7 @@ def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.
 
 
 def _total_norm(tensors: typing.Sequence[Tensor], norm_type: float, error_if_nonfinite: bool) -> float:
+    tensors = [placement.downloaded("a norm in 64 bits", tensor.data) if tensor.itemsize > 4 else tensor for tensor in tensors]
     norms = [_wrap(tensor.numpy(), float64).norm(norm_type).item() for tensor in tensors if tensor.is_cpu]
     for device in dict.fromkeys(tensor.device for tensor in tensors if not tensor.is_cpu):  # each GPU is waited for once
         resident = (tensor.data.to(computing_dtype(tensor.dtype)) for tensor in tensors if tensor.device == device)
