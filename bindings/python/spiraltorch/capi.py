@@ -8,7 +8,8 @@ from this module. The most common functions are also here as ctypes functions, w
     quantile(context, dtype, input, rows, cols, q, values)
 
 dtype is one of F32 to U64. Arrays are addresses of C-contiguous memory, such as ``x.ctypes.data``; their sizes cannot be checked. indices
-are int64, and the quantiles of integers are float64. A function returns 0 on success; otherwise ``last_message()`` gives the reason.
+are int64, and the quantiles of integers are float64. A function returns 0 on success; otherwise ``last_message()`` gives the reason. A
+selection takes 0 for an output that you do not need.
 
 >>> import numpy
 >>> from spiraltorch import capi

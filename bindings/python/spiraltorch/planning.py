@@ -118,7 +118,8 @@ def explain(x: _Exporter | _Buffer | _Viewed, k: int, dim: int | None = -1, larg
 
     Returns the Plan that topk would run. Its predicted_ns is for all of x: no less than reading it takes, and with the time to copy
     elements together that do not lie side by side. advice lists what its size, axis, strides, dtype and options cost, and as_dict()
-    has the times of copying and reading. Raises what topk raises, but takes tensors that require a gradient.
+    has the times of copying and reading. Raises what topk raises, but takes tensors that require a gradient. A source other than "fallback"
+    means that a rule or a tuning table affected the plan. A note reports an ignored or slow rule.
 
     >>> import numpy, spiraltorch
     >>> x = numpy.zeros((1000, 64), dtype="float32")

@@ -234,7 +234,8 @@ def embed(pairs: object, dim: int = 5, *, epochs: int = 300, seed: int = 1, test
     """Embed a hierarchy in hyperbolic space, so that each node is close to its ancestors and descendants.
 
     pairs: the (child, parent) relation: an iterable of pairs, a dict from child to parent or list of parents, a two-column pandas or polars
-        DataFrame, or a networkx DiGraph. Names are any hashable values. Ancestors are derived from the parents.
+        DataFrame, or a networkx DiGraph. Names are any hashable values. Ancestors are derived from the parents. A graph's edges should
+        point from child to parent, but those of a tree are reversed if necessary.
     dim: the number of dimensions.
     epochs: the number of passes over the nodes.
     seed: the random seed. The same seed gives bit-identical results for any number of threads.

@@ -64,7 +64,8 @@ def gradient(inner: _Loss | None, outer: _Loss, weights: typing.Any, hyper: typi
 
     inner, outer: functions of (weights, hyper) that return a scalar loss. A function with a third parameter also receives the step number,
         and must choose its batch from that number only.
-    weights, hyper: each a tensor that requires grad, a module, or lists and dicts of these, nested to any depth.
+    weights, hyper: each a tensor that requires grad, a module, or lists and dicts of these, nested to any depth. A module's frozen
+        parameters are left out.
     step: an alternative to inner. step(weights, hyper) returns the next weights; training seeks its fixed point.
     method: "cg" (conjugate gradient), "neumann" (Neumann series) or "unrolled".
 

@@ -62,7 +62,8 @@ class Agent:
 
     model: a PyTorch or spiraltorch.nn module, whose parameters and running statistics are shared, or a list or dict of tensors or NumPy
         arrays. They are updated in place, to multiples of 2^-32. Parameters must be below 2^28 in magnitude, and running statistics below
-        2^80. Integers stay local. A module's frozen parameters are sent only if they differ from a neighbor's, change, or are unfrozen.
+        2^80. Integers, other buffers and the optimizer's state stay local. A module's frozen parameters are sent only if they differ from a
+        neighbor's, change, or are unfrozen.
         Modules and dicts are matched with a neighbor's by name, ignoring ``module.`` and ``_orig_mod.``; lists are matched by position.
     id: an integer that differs from the ids of the neighbors.
     listen: an address to listen on, such as "tcp://127.0.0.1:7003", or a list of them. One may be "ws://..." or "wss://...", for browser
