@@ -48,3 +48,13 @@ def test_the_input_and_the_result_may_be_changed_in_place(both_semantics):
 
 def test_a_meta_tensor_has_the_shape():
     assert st.empty(3, 4, dtype=st.float64, device="meta").nanquantile([0.1, 0.2], 1).shape == (2, 3)
+
+
+def test_a_later_function_may_give_no_gradient():
+    class Stop(st.autograd.Function):
+        forward = staticmethod(lambda ctx, x: x.clone())
+        backward = staticmethod(lambda ctx, gradient: None)
+
+    x = st.tensor([3.0, 1, 2], dtype=st.bfloat16, requires_grad=True)
+    (Stop.apply(x.quantile(1)) + st.utils.checkpoint.checkpoint(x.quantile, 0.25, use_reentrant=False)).backward()
+    assert x.grad.tolist() == [0, 0.5, 0.5]

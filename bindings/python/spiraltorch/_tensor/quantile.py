@@ -12,7 +12,6 @@ import typing
 from .. import _engine
 from .._core.dtypes import float64, numpy
 from .._core.grad_mode import tracks_grad
-from .function import Function
 from .operators.primitives import computing_dtype
 from .operators.sorting import INTERPOLATIONS, OMIT_NAN
 from .ops import _wrap
@@ -111,27 +110,18 @@ def _kernels_derive_ranks(rows: Tensor, q: list[float], method: str, omits_nan: 
     return len(q) == 1 and method not in ("linear", "midpoint")
 
 
-class _Quantile(Function):
-    """Gives quantiles the gradient of their weighted neighbors. `shifts` is None, or zeros that carry the gradient of their positions."""
-
-    @staticmethod
-    def forward(ctx: typing.Any, values: Tensor, shifts: Tensor | None, *neighbors: Tensor | None) -> Tensor:
-        ctx.save_for_backward(shifts, *neighbors)
-        return values
-
-    @staticmethod
-    def backward(ctx: typing.Any, gradient: Tensor) -> tuple[Tensor | None, ...]:
-        shifts, elements, weights, maxima = ctx.saved_tensors
-        rows = elements.numel() // elements._shape[-1]
-        gradient = gradient.reshape(-1, rows).T.unsqueeze(-1)
-        shape = (*gradient._shape[:2], -1)  # rows, quantiles and neighbors
-        is_nan = (elements.isnan() if maxima is None else maxima.isnan().expand_as(elements)).reshape(shape)
-        weights, to_shifts = 1 if weights is None else weights.reshape(shape), None
-        gradient = gradient.where(~is_nan, 0)  # no change of an element or of q turns NaN into a number
-        if shifts is not None:
-            weights = weights + shifts * shifts.new_tensor([-1, 1])
-            to_shifts = gradient[..., :1] * elements.reshape(shape).masked_fill(is_nan, 0).to(shifts.dtype).diff()
-        return None, to_shifts, (gradient * weights).reshape(elements._shape), None, None
+def _backward(gradient: Tensor, neighbors: _Neighbors, shifts: Tensor | None) -> tuple[Tensor, Tensor | None]:
+    """Return the gradients of the neighbors and of `shifts`, which is None, or zeros that carry the gradient of their positions."""
+    elements, weights, maxima = neighbors
+    gradient = gradient.reshape(-1, elements.numel() // elements._shape[-1], 1).transpose(0, 1)
+    shape = (*gradient._shape[:2], -1)  # rows, quantiles and neighbors
+    is_nan = (elements.reshape(shape) if maxima is None else maxima.reshape(-1, 1, 1)).isnan()
+    gradient = gradient.where(~is_nan, 0)  # no change of an element or of q turns NaN into a number
+    shares, to_shifts = 1 if weights is None else weights.reshape(shape), None
+    if shifts is not None:
+        shares = shares + shifts * shifts.new_tensor([-1, 1])
+        to_shifts = gradient[..., :1] * elements.reshape(shape).masked_fill(is_nan, 0).to(shifts.dtype).diff()
+    return (gradient * shares).reshape(elements._shape).to(elements.dtype), to_shifts
 
 
 def quantile_of(x: Tensor, q: typing.Any, levels: typing.Any, dim: int | None, method: str, omits_nan: bool, values: Tensor | None,
@@ -142,7 +132,7 @@ def quantile_of(x: Tensor, q: typing.Any, levels: typing.Any, dim: int | None, m
     """
     rows = rows_of(x, dim)
     request = rows, levels.reshape(-1).tolist(), method, omits_nan
-    elements, weights, maxima = (_by_kernel_ranks if _kernels_derive_ranks(*request) else _by_host_ranks)(*request)
+    elements, weights, maxima = neighbors = (_by_kernel_ranks if _kernels_derive_ranks(*request) else _by_host_ranks)(*request)
     if values is None:
         if weights is not None:
             values = _engine.quantile_between(elements.data, weights, maxima)
@@ -153,4 +143,7 @@ def quantile_of(x: Tensor, q: typing.Any, levels: typing.Any, dim: int | None, m
     if tracks_grad(q) and method == "linear":  # the other methods are step functions of q
         last_ranks = (rows.data == rows.data).sum(-1).reshape(-1, 1, 1) - 1
         shifts = (q - q.data).to(x.device, float64 if x.is_cpu else x.dtype).reshape(-1, 1) * last_ranks
-    return _Quantile.apply(values, shifts, elements, weights, maxima) if tracks_grad(elements, shifts) else values
+    if not tracks_grad(elements, shifts):
+        return values
+    node = _engine.callback(lambda _node, gradients, _needed: _backward(gradients[0], neighbors, shifts), (elements, shifts), 1)
+    return typing.cast(Tensor, node._output(0, values))

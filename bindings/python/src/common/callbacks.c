@@ -84,3 +84,16 @@ PyObject *st_py_untracked(PyObject *given, const char *name) {
     Py_XDECREF(arguments);
     return detached;
 }
+
+PyObject *st_py_plain_numbers(PyObject *given, const char *name) {
+    if (PyFloat_Check(given) || PyLong_Check(given) || PyList_Check(given) || PyTuple_Check(given)) return Py_NewRef(given);
+    PyObject *array = st_py_untracked(given, name), *numbers = array == NULL ? NULL : PyObject_CallMethod(array, "tolist", NULL);
+    Py_XDECREF(array);
+    if (numbers == NULL && PyErr_ExceptionMatches(PyExc_NotImplementedError)) { /* a quantity of astropy, such as 50 percent */
+        PyErr_Clear();
+        return PyObject_CallMethod(given, "to_value", "s", "");
+    }
+    if (numbers != NULL || !PyErr_ExceptionMatches(PyExc_AttributeError)) return numbers;
+    PyErr_Clear();
+    return Py_NewRef(given);
+}

@@ -14,6 +14,9 @@ PyObject *st_py_forward(const char *module, const char *function, PyObject *cons
 /* Returns a new reference to the argument, or NULL with an exception. A tracked tensor is detached, with a GradientWarning. */
 PyObject *st_py_untracked(PyObject *given, const char *name);
 
+/* The same, but an array of any library becomes Python's own numbers, by its tolist(). */
+PyObject *st_py_plain_numbers(PyObject *given, const char *name);
+
 /* Converts the arguments of a vectorcall to a new tuple and a new dict. */
 int st_py_unpack_vector(PyObject *const *arguments, Py_ssize_t count, PyObject *keywords, PyObject **positional, PyObject **words);
 

@@ -22,16 +22,6 @@ typedef struct field {
 
 static int is_sequence(PyObject *object) { return PyList_Check(object) || PyTuple_Check(object); }
 
-/* By their tolist(); all else as it is. A new reference. */
-static PyObject *plain(PyObject *given, const char *name) {
-    if (PyFloat_Check(given) || PyLong_Check(given) || is_sequence(given)) return Py_NewRef(given);
-    PyObject *array = st_py_untracked(given, name), *numbers = array == NULL ? NULL : PyObject_CallMethod(array, "tolist", NULL);
-    Py_XDECREF(array);
-    if (numbers != NULL || !PyErr_ExceptionMatches(PyExc_AttributeError)) return numbers;
-    PyErr_Clear();
-    return Py_NewRef(given);
-}
-
 /* Goes through the numbers of nested sequences, in C order. */
 static int put_each(PyObject *numbers, const field *to, int64_t rows, int64_t *row) {
     const Py_ssize_t count = PySequence_Size(numbers);
@@ -54,7 +44,7 @@ static int put_each(PyObject *numbers, const field *to, int64_t rows, int64_t *r
 static int read_option(PyObject *given, field to, int64_t rows, int *is_for_each) {
     *is_for_each = 0;
     if (given == NULL) return 0;
-    PyObject *numbers = plain(given, to.name);
+    PyObject *numbers = st_py_plain_numbers(given, to.name);
     if (numbers == NULL) return -1;
     int failed = 0;
     if (is_sequence(numbers)) {

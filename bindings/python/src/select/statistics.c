@@ -58,20 +58,6 @@ static PyObject *without_unit(PyObject *q, const char *name) {
     return numbers;
 }
 
-/* Arrays of any library as Python's own numbers, by their tolist(); all else as it is. A new reference. */
-static PyObject *plain(PyObject *given) {
-    if (PyFloat_Check(given) || PyLong_Check(given) || PyList_Check(given) || PyTuple_Check(given)) return Py_NewRef(given);
-    PyObject *array = st_py_untracked(given, "q"), *numbers = array == NULL ? NULL : PyObject_CallMethod(array, "tolist", NULL);
-    Py_XDECREF(array);
-    if (numbers == NULL && PyErr_ExceptionMatches(PyExc_NotImplementedError)) { /* a quantity of astropy, such as 50 percent */
-        PyErr_Clear();
-        return PyObject_CallMethod(given, "to_value", "s", "");
-    }
-    if (numbers != NULL || !PyErr_ExceptionMatches(PyExc_AttributeError)) return numbers;
-    PyErr_Clear();
-    return Py_NewRef(given);
-}
-
 static int read_one(PyObject *item, double *q) {
     if (!PyFloat_CheckExact(item) && (PyList_Check(item) || PyTuple_Check(item))) {
         PyErr_SetString(PyExc_TypeError, "q: has more than one axis; give a number, or a sequence of numbers such as q.ravel()");
@@ -107,7 +93,7 @@ static int read_plain(PyObject *given, double **q, int64_t *lead) {
 }
 
 int st_py_read_quantiles(PyObject *given, double **q, int64_t *lead) {
-    PyObject *bare = without_unit(given, "q"), *numbers = bare == NULL ? NULL : plain(bare);
+    PyObject *bare = without_unit(given, "q"), *numbers = bare == NULL ? NULL : st_py_plain_numbers(bare, "q");
     Py_XDECREF(bare);
     const int failed = numbers == NULL || read_plain(numbers, q, lead) < 0;
     Py_XDECREF(numbers);
