@@ -117,8 +117,9 @@ static const char *calls_of(const char *device) {
 static void print_device(const look *report, const st_table_finding *finding) {
     const st_table_entry entry = entry_at(report->table, finding->entry - 1);
     int counts = finding->standing == ST_STANDING_MEASURED || finding->standing == ST_STANDING_TRUSTED;
-    printf("  %-10s%d %s %s", finding->id[0] ? finding->id : "-", (int)finding->entries, finding->entries == 1 ? "entry" : "entries",
-           counts ? "count" : finding->entries == 1 ? "is only a hint" : "are only hints");
+    const char *verdict = counts ? "entries count" : "entries are only hints";
+    if (finding->entries == 1) verdict = counts ? "entry counts" : "entry is only a hint";
+    printf("  %-10s%d %s", finding->id[0] ? finding->id : "-", (int)finding->entries, verdict);
     printf("%s: %s", calls_of(entry.device), finding->why);
     putchar('\n');
 }

@@ -99,7 +99,7 @@ def test_foreign_and_stale_devices(tmp_path):
     path = put(tmp_path, [entry(**own, kernel_hash=here)])
     report = answer("table", path)
     assert report["devices"][0]["standing"] == "measured" and report["devices"][0]["here"] == "cpu"
-    assert "1 entry count" in run("table", path, check=0).out
+    assert "1 entry counts" in run("table", path, check=0).out
 
 
 def test_no_entries(tmp_path):
