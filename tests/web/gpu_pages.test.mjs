@@ -2,6 +2,7 @@
 // gpu_pages.test.mjs - the canvas page and the tuner's form, as a visitor uses them in Chromium, with WebGPU and without.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { signalOfText } from '../../web/canvas/spectrogram.js';
 import { missing, withTabs } from './browser.mjs';
 
 const options = { skip: missing('chromium') }, NO_WEBGPU = 'delete Navigator.prototype.gpu', WIDTH = 512, HEIGHT = 256;
@@ -63,6 +64,33 @@ test('the canvas shows the same spectrogram with WebGPU and without', options, (
     const difference = onGpu.reduce((largest, byte, i) => Math.max(largest, Math.abs(byte - onCpu[i])), 0);
     context.diagnostic(`the largest difference is ${difference} of 255`);
     assert.ok(difference <= 2);
+}, { webgpu: true }));
+
+test('a character of several code points is one note', () => {
+    const characters = ['e\u0301', '\u{1f469}\u200d\u{1f52c}', '\u{1f1ef}\u{1f1f5}'], { labels, samples } = signalOfText(characters.join(''));
+    assert.deepEqual([labels, samples.length], [characters, signalOfText('abc').samples.length]);
+});
+
+test('the tuner saves a winner while it runs, and names it when the time is up', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/tuner/');
+    // The second plan takes half the time of the first, and the third never finishes compiling.
+    await tab.evaluate(`import('/site/spiraltorch/gpu_tune.js').then(({ GpuPlans: { prototype } }) => {
+        const { check } = prototype;
+        prototype.time = (candidate, runs) => [40, 20][candidate] * runs;
+        prototype.check = function (candidate) { return candidate < 2 ? check.call(this, candidate) : new Promise(() => {}); };
+        ${at('cols')}.value = 40; ${at('k')}.value = 2; ${at('budget')}.value = 9999; ${at('tune')}.click();
+    })`);
+    await says(tab, 'outcome', /^Compiling and timing plan 3/);
+    const saved = JSON.parse(await tab.evaluate(`new Promise((resolve) => {
+        HTMLAnchorElement.prototype.click = function () { resolve(fetch(this.href).then((response) => response.text())); };
+        ${at('save')}.click();
+    })`));
+    assert.equal(saved.length, 1);
+    assert.match(await tab.evaluate(`${at('plans')}.lastChild.textContent`), new RegExp(`^20 ms at best: .*mk ${saved[0].mk} mkd ${saved[0].mkd} `));
+    await tab.evaluate('performance.now = () => 1e9');
+    await says(tab, 'outcome', /^Tried/);
+    assert.match(await tab.evaluate(`${at('outcome')}.textContent`),
+        /^Tried 2 of \d+ plans: plan 2 won, and was 2.00 times as fast as the default in interleaved runs. Allow more seconds/);
 }, { webgpu: true }));
 
 test('the tuner starts before the adapter has answered, and stops with a verdict', options, () => withTabs(async ({ open }) => {

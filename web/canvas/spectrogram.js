@@ -5,9 +5,12 @@ export const FRAMES = 512, LENGTH = 512, BINS = LENGTH / 2;
 export const FLOOR_DB = -60;
 const RATE = 8000, MAX_SECONDS = 10, NOTE_SAMPLES = 1600, HARMONICS = 6;
 
+/** An emoji or an accented letter may have several code points. Firefox before 125 cannot group them. */
+const charactersOf = (text) => (Intl.Segmenter ? Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment) : [...text]);
+
 /** Plays each character as a fading note, and whitespace as a rest. "a" is 220 Hz, and each next character is a semitone higher, modulo 48. */
 export function signalOfText(text) {
-    const labels = [...text], samples = new Float32Array(labels.length * NOTE_SAMPLES);
+    const labels = charactersOf(text), samples = new Float32Array(labels.length * NOTE_SAMPLES);
     labels.forEach((character, position) => {
         const hertz = 220 * 2 ** (((character.codePointAt(0) - 1) % 48) / 12);
         for (let harmonic = 1; character.trim() && harmonic <= HARMONICS && harmonic * hertz < RATE / 2; harmonic++) {

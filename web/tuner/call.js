@@ -38,7 +38,9 @@ async function tune(onTable) {
     };
     const start = performance.now(), timer = setInterval(() => (element('spent').value = (performance.now() - start) / 1000 / budget), 500);
     const options = { shape: [rows, cols], k, dtype: element('dtype').value, budget, signal, onProgress };
-    return verdictOf(await gpu.tune(element('kind').value, options).finally(() => clearInterval(timer)), baseline);
+    const tuning = await gpu.tune(element('kind').value, options).finally(() => clearInterval(timer));
+    const isOutOfTime = tuning.plans.length < tuning.candidates && !signal.aborted;
+    return verdictOf(tuning, baseline) + (isOutOfTime ? ' Allow more seconds to try the rest.' : '');
 }
 
 function setRunning(isRunning) {
