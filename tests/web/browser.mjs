@@ -154,7 +154,7 @@ async function openTab(send, url, deadline, source = '') {
     const tab = {
         async evaluate(expression) {
             const { result, exceptionDetails } = await send('Runtime.evaluate', { expression, returnByValue: true, awaitPromise: true }, sessionId);
-            if (exceptionDetails) throw new Error(`${expression}: ${result.description}`);
+            if (exceptionDetails) throw new Error(`${expression}: ${exceptionDetails.exception?.description ?? exceptionDetails.text}`);
             return result.value;
         },
         async until(expression) {

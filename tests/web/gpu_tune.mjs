@@ -85,6 +85,35 @@ test('a wrong or refused plan cannot win, and a wrong default is an error', asyn
     await assert.rejects(tune(gpu, 'topk', CALL, [40], skipIn(0)), /^gpu: the plan in use was wrong/);
 });
 
+test('a plan that is wrong only on the last of the three inputs cannot win', async () => {
+    function skipThirdRun(at, program) {
+        let runs = 0;
+        if (at === 1) program.record = (...given) => ++runs === 3 || Program.prototype.record.apply(program, given);
+    }
+    const { plans, winner } = await tune(await gpuWith(), 'topk', CALL, [40, 20], skipThirdRun);
+    assert.deepEqual([plans[1].problem, winner], ['wrong', 0]);
+});
+
+test('every buffer is destroyed, also if onProgress throws', async () => {
+    const gpu = await gpuWith(), { createBuffer } = await gpu.device, live = new Set();
+    device.createBuffer = (descriptor) => {
+        const buffer = createBuffer.call(device, descriptor);
+        live.add(buffer);
+        return Object.assign(buffer, { destroy: () => live.delete(buffer) && GPUBuffer.prototype.destroy.call(buffer) });
+    };
+    try {
+        await tune(gpu, 'fft', { shape: [4, 256] }, [40, 20]);
+        const onProgress = () => {
+            throw new Error(`${live.size} buffers`);
+        };
+        await assert.rejects(gpu.tune('topk', { ...CALL, onProgress }), /^[1-9]\d* buffers/);
+        await device.queue.onSubmittedWorkDone();
+        assert.equal(live.size, 0);
+    } finally {
+        delete device.createBuffer;
+    }
+});
+
 test('the budget and the signal end a compilation that never does, but the default is always timed', async () => {
     const gpu = await gpuWith();
     const passTime = () => (performance.now = () => Infinity), abort = (controller) => controller.abort();

@@ -368,7 +368,8 @@ export interface Gpu {
     prepare(kind: 'fft', options: PrepareFftOptions): Promise<PreparedFft>;
     /**
      * Times the plans for one call of prepare, with arrays of up to 256 MiB, on normally distributed data in full rows. A winner joins table,
-     * and later calls use it, at any offsets. Await each call before the next.
+     * and later calls use it, at any offsets. It also applies to cols and k within a factor of 1.4, in place of an earlier winner there.
+     * Await each call before the next.
      */
     tune(kind: 'topk' | 'midk' | 'bottomk', options: PrepareOptions & TuneOptions & { k: number }): Promise<Tuning>;
     tune(kind: 'fft', options: PrepareFftOptions & TuneOptions): Promise<Tuning>;
