@@ -36,7 +36,6 @@ import sys as _sys
 
 from . import _engine, _moved, kdsl
 from ._core import dynamo as _dynamo_hook, thread_limits as _thread_limits
-from ._core.untracked import GradientWarning
 from ._engine import (
     Array,
     Band,
@@ -106,6 +105,7 @@ if TYPE_CHECKING:
     )
     from ._core.printing import set_printoptions as set_printoptions
     from ._core.torch_mode import as_torch as as_torch, use_torch_semantics as use_torch_semantics
+    from ._core.untracked import GradientWarning
     from ._hyperbolic.embedding import Embedding, embed, load_embedding
     from ._io.serialization import load as load, save as save
     from ._search.index import Index, IndexFilter, Matches, Neighbours
@@ -191,7 +191,7 @@ _thread_limits.install_hook()
 # Names that need no other package, but that most programs do without, and where they are.
 _SELDOM = {"Acceleration": "_accelerate.switch", "accelerate": "_accelerate.switch", "sparse_topk": "_select.sparse",
            **dict.fromkeys(("Index", "IndexFilter", "Matches", "Neighbours"), "_search.index"),
-           "TransactionWarning": "_search.transactions",
+           "GradientWarning": "_core.untracked", "TransactionWarning": "_search.transactions",
            **dict.fromkeys(("load_ipython_extension", "unload_ipython_extension"), "_accelerate.notebook"),
            "PartialQuantile": "_partitioned.partial_quantile", "rankdata": "_select.rankdata",
            **dict.fromkeys(("Clipped", "iqr", "mad", "sigma_clip"), "_select.robust"),
