@@ -423,7 +423,8 @@ def sigma_clip(
     """Find the outliers along one or more axes, like astropy.stats.sigma_clip.
 
     Each slice starts with its finite, unmasked elements. An iteration rejects those that are more than sigma spreads from their center.
-    This repeats until it rejects nothing, or maxiters times; None is no limit. Arithmetic is in float64.
+    This repeats until it rejects nothing, or maxiters times; None is no limit. Arithmetic is in float64, so subtract an offset from
+    integers above 2^53.
 
     x, dim (or axis): as in quantile. keepdim (or keepdims): the bounds keep the reduced axes, so that they broadcast against x.
     sigma_lower, sigma_upper: replace sigma below or above the center.
