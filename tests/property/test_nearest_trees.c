@@ -220,7 +220,6 @@ static void test_a_large_database_goes_in_blocks(void **state) {
     st_failing_host failing;
     st_context *context;
     (void)state;
-    if (ST_SLOWER > 1) skip(); /* the first test has small blocks for the sanitizers */
     st_failing_host_open(&failing, 0);
     const st_context_options made = {.struct_size = sizeof made, .threads = 1, .host = &failing.host, .wgpu_library = "none"};
     assert_int_equal(st_context_create(&made, &context), ST_OK);
