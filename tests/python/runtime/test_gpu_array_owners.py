@@ -82,6 +82,12 @@ def test_numpy_does_not_take_a_result_for_an_object(start):
         numpy.asarray(st.topk(There(start(), X), 5).values)
 
 
+def test_results_can_be_kept_in_an_array_of_objects(start):
+    values, indices = st.topk(There(start(), X), 5)
+    first, second = numpy.array([values, indices], dtype=object)
+    assert first is values and second is indices and numpy.asarray(values, object).item() is values
+
+
 @pytest.mark.parametrize("library", [There, OfNumba])
 def test_an_array_is_ranked_on_its_own_gpu_and_no_other_is_opened(start, library):
     driver = start("cuda", 2, ST_SIMT_DEVICES=3, ST_SIMT_REVERSED=1)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 import math
 import sys
-from typing import Any, NoReturn
+from typing import Any
 
 from .. import _engine
 from .._core.exports import set_module
@@ -67,8 +67,11 @@ class CudaArray:
         """Return it as an array of JAX, which through __cuda_array_interface__ would neither wait for it nor keep its memory."""
         return importlib.import_module("jax.dlpack").from_dlpack(self)
 
-    def __array__(self, dtype: object = None, copy: object = None) -> NoReturn:  # or NumPy would wrap it in an array of objects
-        raise TypeError("a CudaArray is on the GPU; convert it first, with jax.numpy.asarray, numba.cuda.as_cuda_array or from_dlpack")
+    def __array__(self, dtype: object = None, copy: object = None) -> Any:
+        """Let NumPy wrap it in an array of objects only on request, as for a pandas column of results."""
+        if getattr(dtype, "kind", None) != "O":
+            raise TypeError("a CudaArray is on the GPU; convert it first, with jax.numpy.asarray, numba.cuda.as_cuda_array or from_dlpack")
+        return sys.modules["numpy"].fromiter([self], object).reshape(())
 
     def __repr__(self) -> str:
         return f"CudaArray(device={self.device!r}, shape={self.shape}, dtype={self.dtype!r})"
