@@ -171,3 +171,9 @@ def test_the_category():
     assert issubclass(st.DefaultsWarning, UserWarning) and pickle.loads(pickle.dumps(st.DefaultsWarning)) is st.DefaultsWarning
     with pytest.raises(st.DefaultsWarning):
         caught(lambda: st.topk(pd.Series(GAPS), 1), "error")
+
+
+def test_the_filter_of_this_test_suite_matches_the_message():
+    with warnings.catch_warnings(record=True) as shown:
+        st.median(pd.Series(GAPS))
+    assert not shown
