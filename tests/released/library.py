@@ -10,7 +10,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 RELEASED = Path(__file__).resolve().parent / "1"
-RECORDED = sorted(path.parent for path in RELEASED.parent.glob("*/symbols.txt"))  # the releases that record.py wrote
+# The releases that record.py wrote, the oldest first.
+RECORDED = sorted((path.parent for path in RELEASED.parent.glob("*/symbols.txt")), key=lambda release: int(release.name))
 BUILD = Path(os.environ.get("ST_BUILD", str(ROOT / "build/release")))
 PROGRAM = Path(os.environ.get("SPIRALTORCH", str(BUILD / "spiraltorch")))
 LIBRARY = BUILD / "libspiraltorch.so"
