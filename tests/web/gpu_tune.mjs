@@ -74,6 +74,15 @@ test('other dtypes, forms and FFTs get entries that apply to them', async () => 
     }
 });
 
+test('a winner with lengths applies only to calls with lengths', async () => {
+    const gpu = await gpuWith(), usual = await preparedBy(gpu, 'topk', CALL), withLengths = { ...CALL, lengths: true };
+    const { winner, signatures } = await tune(gpu, 'topk', withLengths, [40, 20]);
+    assert.equal(winner, 1);
+    assert.equal(await preparedBy(gpu, 'topk', CALL), usual);
+    assert.equal(await preparedBy(gpu, 'topk', withLengths), signatures[1]);
+    assert.ok(JSON.parse(gpu.table)[0].device.endsWith(' lengths'), 'the native library reads this suffix');
+});
+
 test('a wrong or refused plan cannot win, and a wrong default is an error', async () => {
     const gpu = await gpuWith(), skipIn = (position) => (at, program) => at === position && (program.parts[0].x = 0);
     const refuse = (at) => at === 1 && Promise.reject(new Error('too large'));

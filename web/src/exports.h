@@ -33,6 +33,7 @@ typedef struct web_gpu web_gpu;
 typedef struct web_gpu_plan web_gpu_plan;
 const st_device_caps *web_gpu_caps(const web_gpu *gpu);
 st_plan *web_gpu_plan_of(web_gpu_plan *plan);
+int web_gpu_has_lengths(const web_gpu_plan *plan);
 const st_fft_request *web_gpu_transform_of(const web_gpu_plan *plan);
 int32_t web_gpu_candidates(web_gpu_plan *plan);
 void web_gpu_try(web_gpu_plan *plan, int32_t candidate);

@@ -34,6 +34,8 @@ const st_device_caps *web_gpu_caps(const web_gpu *gpu) { return &gpu->caps; }
 
 st_plan *web_gpu_plan_of(web_gpu_plan *plan) { return &plan->plan; }
 
+int web_gpu_has_lengths(const web_gpu_plan *plan) { return plan->layout.has_lengths; }
+
 const st_fft_request *web_gpu_transform_of(const web_gpu_plan *plan) { return &plan->transform; }
 
 /* A context that plans by SpiralK rules, unless they have no bytes. NULL where they are refused, or there is no memory. */
@@ -89,12 +91,12 @@ static void fit_to_software(st_choice *choice) {
 /* Arguments as for select, and ST_OUT_* bits. ST_FFT transforms complex rows. NULL where it is refused. */
 WEB_EXPORT(gpu_plan)
 web_gpu_plan *web_gpu_plan_make(st_context *context, const web_gpu *gpu, int32_t kind, int32_t how, st_dtype dtype, int32_t rows,
-                                int32_t cols, int32_t lo, int32_t hi, int32_t outputs) {
+                                int32_t cols, int32_t lo, int32_t hi, int32_t outputs, int32_t has_lengths) {
     st_rank_request request;
     web_gpu_plan *made = calloc(1, sizeof *made);
     if (made == NULL) return NULL;
     made->gpu = gpu;
-    made->layout.struct_size = sizeof made->layout;
+    made->layout = (st_dispatch_layout){.struct_size = sizeof made->layout, .has_lengths = has_lengths};
     if (kind == ST_FFT) {
         st_rank_request_init(&request, ST_FFT, rows, cols, 0);
         st_fft_request_init(&made->transform, ST_FFT_COMPLEX, dtype, 2, (const int64_t[]){rows, cols});
@@ -104,7 +106,11 @@ web_gpu_plan *web_gpu_plan_make(st_context *context, const web_gpu *gpu, int32_t
         web_request(kind, how, dtype, rows, cols, lo, hi, &request);
         request.outputs = outputs;
     }
-    if (st_plan_request(context, &request, NULL, &gpu->caps, &made->plan) != ST_OK) {
+    /* Calls with lengths are tuned separately, which only st_plan_for knows. It has no cache, so other calls avoid it. */
+    const st_plan_place with_lengths = {.struct_size = sizeof with_lengths, .caps = &gpu->caps, .has_lengths = 1};
+    const st_status status = has_lengths ? st_plan_for(context, &request, &with_lengths, &made->plan)
+                                         : st_plan_request(context, &request, NULL, &gpu->caps, &made->plan);
+    if (status != ST_OK) {
         web_gpu_plan_free(made);
         return NULL;
     }
@@ -115,8 +121,8 @@ web_gpu_plan *web_gpu_plan_make(st_context *context, const web_gpu *gpu, int32_t
 
 /* Sets where the arrays of a selection begin, in bytes. */
 WEB_EXPORT(gpu_place)
-void web_gpu_place(web_gpu_plan *plan, int32_t has_lengths, uint32_t input, uint32_t lengths, uint32_t values, uint32_t indices) {
-    plan->layout = (st_dispatch_layout){sizeof plan->layout, has_lengths, input, lengths, values, indices};
+void web_gpu_place(web_gpu_plan *plan, uint32_t input, uint32_t lengths, uint32_t values, uint32_t indices) {
+    plan->layout = (st_dispatch_layout){sizeof plan->layout, plan->layout.has_lengths, input, lengths, values, indices};
 }
 
 /* A plan for the ND indexer, which gpu_compose checks. sizes: the extents, then the strides. NULL where there is no memory. */

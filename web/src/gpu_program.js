@@ -17,9 +17,9 @@ export function checkNan([, row, column]) {
 /** Plans a request. ready: from Gpu.ready(). bindings: from bindingsOf. The caller frees the plan with gpu_plan_free. */
 export function planOf({ instance, context, handle }, { kind, how, dtype, rows, cols, lo, hi }, bindings) {
     const { exports } = instance, { input, lengths, values, indices } = bindings;
-    const plan = exports.gpu_plan(context, handle, kind, how, dtype.number, rows, cols, lo, hi, outputsOf(bindings));
+    const plan = exports.gpu_plan(context, handle, kind, how, dtype.number, rows, cols, lo, hi, outputsOf(bindings), lengths !== undefined);
     if (plan === 0) throw instance.failure();
-    exports.gpu_place(plan, lengths !== undefined, ...[input, lengths, values, indices].map((binding) => binding?.skipped ?? 0));
+    exports.gpu_place(plan, ...[input, lengths, values, indices].map((binding) => binding?.skipped ?? 0));
     return plan;
 }
 

@@ -62,8 +62,8 @@ typedef struct web_tuner {
 static const int32_t kinds[] = {ST_TOPK, ST_MIDK, ST_BOTTOMK, ST_FFT};
 static const st_dtype dtypes[] = {ST_F32};
 
-/* Tables mark the results of unsorted calls in the device's name. */
-static const char unsorted_suffix[] = " unsorted";
+/* Tables mark the results of unsorted calls, and of calls with lengths, in the device's name. */
+static const char unsorted_suffix[] = " unsorted", lengths_suffix[] = " lengths";
 
 static void drop_cell(web_tuner *tuner) {
     for (int i = 0; i < CASES; i++) free(tuner->inputs[i]);
@@ -110,7 +110,7 @@ web_tuner *web_tuner_open(st_context *context, const web_gpu *gpu, const char *n
     } else if (status == ST_OK) {
         made->device.sg = web_gpu_caps(gpu)->subgroup;
         strcpy(made->device.backend, "wgpu");
-        strncpy(made->device.device, name, sizeof made->device.device - sizeof unsorted_suffix);
+        strncpy(made->device.device, name, sizeof made->device.device - strlen(unsorted_suffix) - sizeof lengths_suffix);
     }
     if (status == ST_OK) return made;
     web_tuner_close(made);
@@ -128,6 +128,7 @@ WEB_EXPORT(tuner_narrow) st_status web_tuner_narrow(web_tuner *tuner, web_gpu_pl
     options.k_count = cell.kind != ST_FFT;
     options.most_bytes = INT64_MAX;
     if (call->order == ST_UNSORTED) strcat(tuner->device.device, unsorted_suffix);
+    if (web_gpu_has_lengths(plan)) strcat(tuner->device.device, lengths_suffix);
     tuner->cell = cell;
     st_survey_destroy(tuner->survey);
     tuner->survey = NULL;
