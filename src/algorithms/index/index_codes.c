@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "base/bisect.h"
 #include "index/index_state.h"
 #include "nearest/first_pass.h"
 
@@ -59,16 +60,9 @@ void st_index_encode(const st_row_shape *shape, const st_index_block *before, st
 const float *st_index_center_at(const st_row_shape *shape, const st_index_block *block, int64_t row, int64_t *end) {
     const st_index_codes *codes = &block->codes;
     const int64_t runs = codes->runs;
-    int64_t low = 0, high = runs;
-    while (high - low > 1) {
-        const int64_t middle = low + (high - low) / 2;
-        if (codes->starts[middle] <= row)
-            low = middle;
-        else
-            high = middle;
-    }
-    if (high < runs && codes->starts[high] < *end) *end = codes->starts[high];
-    return center_of(shape, codes, low);
+    const int64_t next = st_bisect(codes->starts, 1, runs, row + 1);
+    if (next < runs && codes->starts[next] < *end) *end = codes->starts[next];
+    return center_of(shape, codes, next - 1);
 }
 
 void st_index_copy_codes(const st_row_shape *shape, const st_index_block *source, int64_t from, int64_t count, st_index_block *target,

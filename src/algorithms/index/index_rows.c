@@ -2,6 +2,7 @@
 /* index_rows.c - looks up rows by number, id and name. */
 #include <string.h>
 
+#include "base/bisect.h"
 #include "base/fail.h"
 #include "base/hash64.h"
 #include "base/invariant.h"
@@ -99,14 +100,7 @@ static int64_t first_from(const int64_t *ids, int64_t count, int64_t id, int64_t
             low += step + 1;
         }
     }
-    while (low < high) {
-        const int64_t middle = low + (high - low) / 2;
-        if (ids[middle] < id)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return st_bisect(ids, low, high, id);
 }
 
 /* Of the spans that begin before row `end`, the last whose first id is not above `id`, or the first one. */

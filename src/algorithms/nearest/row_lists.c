@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/bisect.h"
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
@@ -54,17 +55,7 @@ void st_row_list_free(const st_host *host, st_row_list *list) {
 }
 
 /* The position of the first row that is not below `row`. */
-static size_t place_of(const st_row_list *list, int64_t row) {
-    size_t low = 0, high = list->count;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (list->rows[middle] < row)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
+static size_t place_of(const st_row_list *list, int64_t row) { return (size_t)st_bisect(list->rows, 0, (int64_t)list->count, row); }
 
 int st_row_list_has(const st_row_list *list, int64_t row) {
     const size_t place = place_of(list, row);

@@ -2,6 +2,7 @@
 /* rankdata.c - validates a call of st_rankdata, cuts its rows into slices by group, and shares the slices among threads. */
 #include <math.h>
 
+#include "base/bisect.h"
 #include "base/checked.h"
 #include "base/dispatch.h"
 #include "base/fail.h"
@@ -115,17 +116,7 @@ static void rank_slice(slices *all, int64_t row, size_t group, int32_t threads, 
 }
 
 /* The first group that starts at or after a position of `columns`. */
-static size_t group_from(const slices *all, int64_t position) {
-    size_t low = 0, high = all->groups;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (all->offsets[middle] < position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
+static size_t group_from(const slices *all, int64_t position) { return (size_t)st_bisect(all->offsets, 0, (int64_t)all->groups, position); }
 
 static void rank_item(void *argument, int64_t item, int32_t worker) {
     slices *all = argument;

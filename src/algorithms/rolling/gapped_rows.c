@@ -17,6 +17,7 @@
 #include <math.h>
 #include <stdatomic.h>
 
+#include "base/bisect.h"
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "cpu/quantiles/quantile_kernels.h"
@@ -282,8 +283,8 @@ static st_status add_band(const gapped_job *job, piece *part, int64_t first, int
     if (job->tiles == 1) prefetch_band(job, part->row, band);
     for (const int64_t *group = st_moving_group_of(bounds, first); status == ST_OK && group[0] < end; group++) {
         const int64_t high = st_rolling_min(group[1], end);
-        const int64_t start = st_moving_bisect(bounds->columns, st_rolling_max(group[0], first), high, band * job->band);
-        status = add_positions(job, part, start, st_moving_bisect(bounds->columns, start, high, (band + 1) * job->band));
+        const int64_t start = st_bisect(bounds->columns, st_rolling_max(group[0], first), high, band * job->band);
+        status = add_positions(job, part, start, st_bisect(bounds->columns, start, high, (band + 1) * job->band));
     }
     return status;
 }

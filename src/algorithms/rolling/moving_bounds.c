@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/bisect.h"
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/inline.h"
@@ -179,18 +180,7 @@ struct run {
     int64_t first, end, low, high;
 };
 
-int64_t st_moving_bisect(const int64_t *values, int64_t low, int64_t high, int64_t key) {
-    while (low < high) {
-        const int64_t middle = low + (high - low) / 2;
-        if (values[middle] < key)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-/* Like st_moving_bisect, if the result is near `low`. Its distance is unpredictable, so four values are compared at a time. */
+/* Like st_bisect, if the result is near `low`. Its distance is unpredictable, so four values are compared at a time. */
 INLINE int64_t scan(const int64_t *values, int64_t low, int64_t high, int64_t key) {
     while (high - low >= 4) {
         const int passed = (values[low] < key) + (values[low + 1] < key) + (values[low + 2] < key) + (values[low + 3] < key);
@@ -208,7 +198,7 @@ static void find_times(const int64_t *times, struct run run, int64_t offset, int
         if (!st_add_i64(times[i], offset, &key))
             at = offset < 0 ? run.low : run.high;
         else
-            at = at < 0 ? st_moving_bisect(times, run.low, run.high, key) : scan(times, at, run.high, key);
+            at = at < 0 ? st_bisect(times, run.low, run.high, key) : scan(times, at, run.high, key);
         found[i - run.first] = at;
     }
 }
@@ -220,7 +210,7 @@ INLINE void find_float_times(const st_moving_bounds *bounds, struct run run, int
     int64_t at = -1;
     for (int64_t i = run.first; i < run.end; i++) {
         const int64_t key = key_of(bounds, times[i]);
-        found[i - run.first] = at = at < 0 ? st_moving_bisect(times, run.low, run.high, key) : scan(times, at, run.high, key);
+        found[i - run.first] = at = at < 0 ? st_bisect(times, run.low, run.high, key) : scan(times, at, run.high, key);
     }
 }
 
@@ -248,7 +238,7 @@ static void fill_run(const st_moving_bounds *bounds, struct run run, int64_t *st
 }
 
 const int64_t *st_moving_group_of(const st_moving_bounds *bounds, int64_t position) {
-    return bounds->offsets + st_moving_bisect(bounds->offsets, 0, bounds->group_count, position + 1) - 1;
+    return bounds->offsets + st_bisect(bounds->offsets, 0, bounds->group_count, position + 1) - 1;
 }
 
 static void fill_groups(const st_moving_bounds *bounds, int64_t first, int64_t end, int64_t *starts, int64_t *ends) {

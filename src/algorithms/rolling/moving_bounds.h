@@ -49,9 +49,6 @@ double st_float_window_of(const st_moving_request *request);
 st_status st_moving_bounds_open(const st_host *host, const st_moving_request *request, st_moving_bounds *bounds);
 void st_moving_bounds_close(const st_host *host, st_moving_bounds *bounds);
 
-/* Returns the first position in [low, high) whose value is at least `key`, or high. */
-int64_t st_moving_bisect(const int64_t *values, int64_t low, int64_t high, int64_t key);
-
 /* The entry of `offsets` that starts the group of a position. */
 const int64_t *st_moving_group_of(const st_moving_bounds *bounds, int64_t position);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* sketch_quantiles.c - quantiles of a sketch, defined as in quantile.h with each element replaced by its bin's value. */
+#include "base/bisect.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
@@ -18,14 +19,8 @@ static void sum_pages(const st_sketch *sketch, int64_t *ends) {
 
 /* The bin of the finite element at a rank. */
 static int64_t bin_at(const st_sketch *sketch, const int64_t *ends, int64_t rank) {
-    int64_t page = 0, at = ST_SKETCH_PAGE;
-    for (int64_t last = sketch->page_count - 1; page < last;) {
-        const int64_t middle = page + (last - page) / 2;
-        if (ends[middle] > rank)
-            last = middle;
-        else
-            page = middle + 1;
-    }
+    const int64_t page = st_bisect(ends, 0, sketch->page_count - 1, rank + 1);
+    int64_t at = ST_SKETCH_PAGE;
     for (int64_t before = ends[page]; before > rank;) before -= sketch->pages[page][--at];
     return (sketch->first_page + page) * ST_SKETCH_PAGE + at;
 }
