@@ -14,7 +14,8 @@ static int continues(const st_row_shape *before, const st_row_shape *after) {
            (before->dtype == 0 || (before->dtype == after->dtype && before->cols == after->cols && before->has_names == after->has_names));
 }
 
-int st_index_has_unsaved_rows(const st_index *index) {
+/* Whether the index has added or removed rows since its last save. */
+static int has_unsaved_rows(const st_index *index) {
     return index->file.dropped_count > 0 || st_index_count_unsaved(index->state, &index->file, NULL) > 0;
 }
 
@@ -29,7 +30,7 @@ static st_status check_history(const st_index *index, const st_source *source, c
     if (keep != ST_INDEX_FAIL_ON_CONFLICT) return ST_OK;
     /* A refresh follows a rebuilt index, and leaves it to the next save to report a loss. */
     if (reason != ST_FOR_REFRESH && writer->is_save_missing) return st_fail_missing_saves(source->name);
-    const int may_follow = reason != ST_FOR_SAVE && !st_index_has_unsaved_rows(index);
+    const int may_follow = reason != ST_FOR_SAVE && !has_unsaved_rows(index);
     return has_known_saves || may_follow ? ST_OK : st_fail_missing_saves(source->name);
 }
 
@@ -79,7 +80,7 @@ st_status st_index_catch_up(st_index *index, const st_source *source, st_catch_u
     const int is_readable = st_index_check_mapping(index->state) == ST_OK;
     const st_file_change change = is_readable ? st_index_compare_file(index, source) : ST_FILE_OTHER;
     if (change == ST_FILE_SAME || change == ST_FILE_FAILED_SAVE) return ST_OK;
-    if (!is_readable && (st_index_has_unsaved_rows(index) || st_removal_log_count(&index->removals) > 0))
+    if (!is_readable && (has_unsaved_rows(index) || st_removal_log_count(&index->removals) > 0))
         return st_fail(ST_E_STATE, "%s: was overwritten in place, and the index has unsaved changes; load it again", source->name);
     /* A missing save may be among the new parts, if the file that had it was put back. Only a reload looks for it. */
     if (change == ST_FILE_EXTENDED && !index->writer.is_save_missing && is_replay_cheaper(index, source, reason)) {

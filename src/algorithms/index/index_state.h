@@ -474,9 +474,6 @@ typedef enum st_catch_up_reason { ST_FOR_REFRESH, ST_FOR_TRANSACTION, ST_FOR_SAV
  */
 st_status st_index_catch_up(st_index *index, const st_source *source, st_catch_up_reason reason, int32_t keep);
 
-/* Whether the index has added or removed rows since its last save. */
-int st_index_has_unsaved_rows(const st_index *index);
-
 /* ---- index_save.c ---- */
 
 /* Atomically creates the file of an empty index, unless the path has one. Can return ST_E_ARGUMENT, ST_E_IO or ST_E_MEMORY. */

@@ -12,8 +12,7 @@
 /* Rows that are sampled for a center and a scale, at most and per query. A large sample would take much of a single query's time. */
 enum { SAMPLE = 64, SAMPLE_PER_QUERY = 8 };
 
-/* The power of two that brings a number to [0.5, 1). */
-static float scale_for(double greatest) {
+float st_scale_for(double greatest) {
     int exponent;
     if (!(greatest > 0) || !isfinite(greatest)) return 1;
     (void)frexp(greatest, &exponent);
@@ -70,7 +69,7 @@ void st_settle_frame(st_part *part, const st_searcher *searcher) {
         part->is_for_few = has_tight_clusters(searcher, rows / count, count, spread, squares);
     const int is_moved = search->request.metric == ST_NEAREST_L2 && !part->is_for_few && offset > spread;
     if (is_moved) greatest = sqrt(spread > 0 ? spread / (double)cols : 0);
-    part->scale = scale_for(greatest);
+    part->scale = st_scale_for(greatest);
     part->kernel_scale = search->is_wide ? 1 : part->scale;
     for (size_t col = 0; col < cols; col++) {
         const double mean = is_moved ? sums[col] / (double)count : 0;

@@ -287,6 +287,9 @@ size_t st_count_searched(const st_part *part);
 
 /* pack_panels.c ------------------------------------------------------------------------------------------------------------------- */
 
+/* The power of two that brings a number to [0.5, 1). */
+float st_scale_for(double greatest);
+
 /* Estimates the part's center and scale from a sample of its rows, using a searcher's workspace. May also set is_for_few. */
 void st_settle_frame(st_part *part, const st_searcher *searcher);
 

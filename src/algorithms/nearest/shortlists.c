@@ -103,7 +103,6 @@ void st_start_bound(st_searcher *searcher, size_t query) {
 float st_scale_of_group(st_searcher *searcher) {
     if (searcher->part->search->request.metric != ST_NEAREST_DOT) return 1;
     double greatest = 0;
-    int exponent;
     for (size_t query = 0; query < searcher->count; query++) {
         (void)st_take_query(searcher, st_query_number(searcher, query));
         for (size_t col = 0; col < searcher->part->search->cols; col++) {
@@ -111,9 +110,7 @@ float st_scale_of_group(st_searcher *searcher) {
             if (size > greatest && isfinite(size)) greatest = size;
         }
     }
-    if (greatest == 0) return 1;
-    (void)frexp(greatest, &exponent);
-    return ldexpf(1, exponent < -120 ? 120 : exponent > 120 ? -120 : -exponent);
+    return st_scale_for(greatest);
 }
 
 double st_query_factor(const st_searcher *searcher, double squares) {

@@ -57,9 +57,6 @@ void st_row_apply_penalties(st_row *row, const uint8_t *mask, const st_penalties
 /* Applies all filters. Returns ST_E_NAN or ST_E_RANGE if no token can be drawn, or ST_E_MEMORY. */
 st_status st_row_filter(st_row *row);
 
-/* Returns the parameters that convert the row's logits to weights at a temperature. */
-st_weighing st_row_weighing(double greatest, double temperature);
-
 /* Finds the greatest logit. Can return ST_E_NAN or ST_E_RANGE. */
 st_status st_row_find_greatest(st_row *row);
 

@@ -296,6 +296,17 @@ static st_status open_rooms(struct call *call) {
 
 static void close_rooms(const struct call *call) { st_release(&call->resources->host, call->memory, call->bytes); }
 
+static st_status check_and_run(struct call *call, const st_piece outputs[2]) {
+    st_status status = check_apart(call, outputs, 2);
+    if (status == ST_OK) status = open_rooms(call);
+    if (status != ST_OK) return status;
+    st_stoppable whole;
+    st_stoppable_begin(&whole, &call->resources->stops);
+    status = st_stoppable_end(&whole, run(call));
+    close_rooms(call);
+    return status;
+}
+
 st_status st_sample(st_context *context, const st_sample_request *request, const void *logits, int64_t *tokens, double *log_probabilities) {
     ST_PLAIN_FLOATS;
     return st_sample_changed(context, request, NULL, logits, tokens, log_probabilities);
@@ -310,14 +321,7 @@ st_status st_sample_changed(st_context *context, const st_sample_request *reques
     if (status != ST_OK || request->rows == 0) return status;
     call.resources = st_resources_of(context);
     const st_piece outputs[] = {output("tokens", tokens, request->rows), output("log_probabilities", log_probabilities, request->rows)};
-    status = check_apart(&call, outputs, 2);
-    if (status == ST_OK) status = open_rooms(&call);
-    if (status != ST_OK) return status;
-    st_stoppable whole;
-    st_stoppable_begin(&whole, &call.resources->stops);
-    status = st_stoppable_end(&whole, run(&call));
-    close_rooms(&call);
-    return status;
+    return check_and_run(&call, outputs);
 }
 
 /* Counts what is kept, and then writes it to where there is room. */
@@ -392,12 +396,5 @@ st_status st_log_probabilities(st_context *context, const st_sample_request *req
     struct call call = {.context = context, .request = &own, .logits = logits, .asked = tokens, .each = each, .numbers = log_probabilities};
     call.resources = st_resources_of(context);
     const st_piece outputs[] = {output("log_probabilities", log_probabilities, count), output("tokens", tokens, count)};
-    status = check_apart(&call, outputs, 2);
-    if (status == ST_OK) status = open_rooms(&call);
-    if (status != ST_OK) return status;
-    st_stoppable whole;
-    st_stoppable_begin(&whole, &call.resources->stops);
-    status = st_stoppable_end(&whole, run(&call));
-    close_rooms(&call);
-    return status;
+    return check_and_run(&call, outputs);
 }

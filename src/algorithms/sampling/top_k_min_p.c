@@ -45,7 +45,8 @@ static st_status take_first(st_row *row) {
     return ST_OK;
 }
 
-st_weighing st_row_weighing(double greatest, double temperature) {
+/* Returns the parameters that convert the row's logits to weights at a temperature. */
+static st_weighing row_weighing(double greatest, double temperature) {
     const double inverse = fmin(1 / temperature, 1e300); /* so that 0 times it is 0 */
     return (st_weighing){greatest, inverse, inverse * 0x1.71547652b82fep4};
 }
@@ -53,7 +54,7 @@ st_weighing st_row_weighing(double greatest, double temperature) {
 st_status st_row_find_greatest(st_row *row) {
     st_survey survey;
     const st_sampling *sampling = row->sampling;
-    const double inverse = st_row_weighing(0, row->temperature).inverse;
+    const double inverse = row_weighing(0, row->temperature).inverse;
     st_token_list *heavy = &row->room->lists[row->span.tokens == NULL ? 0 : 1];
     const double for_estimate = sampling->top_p < 1 ? inverse : 0;
     st_span_survey(&row->span, for_estimate, heavy, &survey);
@@ -64,7 +65,7 @@ st_status st_row_find_greatest(st_row *row) {
         row->span.has_infinity = row->has_infinity = 1;
         st_span_survey(&row->span, for_estimate, heavy, &survey);
     }
-    row->weighing = st_row_weighing(survey.greatest, row->temperature);
+    row->weighing = row_weighing(survey.greatest, row->temperature);
     row->sum = survey.sum;
     row->error = survey.error;
     return ST_OK;
@@ -97,6 +98,6 @@ st_status st_row_filter(st_row *row) {
     if (sampling->min_p > 0 && !is_min_p_last) take_from(row, least);
     if (sampling->top_p < 1) status = st_row_cut_top_p(row);
     if (is_min_p_last && least > row->cut.logit) row->cut = (st_cut){least, INT64_MAX};
-    if (row->temperature != sampling->temperature) row->weighing = st_row_weighing(row->weighing.greatest, sampling->temperature);
+    if (row->temperature != sampling->temperature) row->weighing = row_weighing(row->weighing.greatest, sampling->temperature);
     return status;
 }

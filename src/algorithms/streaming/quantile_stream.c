@@ -15,6 +15,7 @@
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "base/struct_compat.h"
+#include "rank/element_bits.h"
 #include "spiraltorch/rank.h"
 #include "streaming/sampled_selection.h"
 
@@ -266,11 +267,6 @@ st_status st_quantile_stream_next(st_quantile_stream *stream, int32_t *more) {
 
 /* ---- Results ---- */
 
-static void store_bits(uint64_t bits, uint32_t width, void *element) {
-    const size_t size = width / 8, skipped = __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? sizeof bits - size : 0;
-    memcpy(element, (const char *)&bits + skipped, size);
-}
-
 static st_ranked_element element_at(const st_quantile_stream *stream, int64_t rank) {
     const st_wanted_rank key = {.rank = rank};
     const st_wanted_rank *wanted = bsearch(&key, stream->wanted, stream->wanted_count, sizeof key, compare_ranks);
@@ -278,15 +274,15 @@ static st_ranked_element element_at(const st_quantile_stream *stream, int64_t ra
     const st_selected_key *found = &wanted->found;
     st_ranked_element element = {.rank = rank, .smaller = found->smaller, .equal = found->equal, .remainder = found->element.remainder};
     const int is_negative_zero = stream->is_negative[wanted - stream->wanted];
-    store_bits(is_negative_zero ? stream->order.negative_zero : st_bits_of(&stream->order, found->element.key), stream->order.bits,
-               &element.value);
+    st_store_bits(stream->order.bits / 8, is_negative_zero ? stream->order.negative_zero : st_bits_of(&stream->order, found->element.key),
+                  &element.value);
     return element;
 }
 
 /* A quiet NaN has the exponent of infinity and the bit below it. Integers get 0. */
 static void store_missing(st_dtype dtype, void *value) {
     const st_order order = st_order_of(dtype, 0, ST_NAN_GREATEST);
-    store_bits(order.negative_zero != 0 ? order.infinity | order.infinity >> 1 : 0, order.bits, value);
+    st_store_bits(order.bits / 8, order.negative_zero != 0 ? order.infinity | order.infinity >> 1 : 0, value);
 }
 
 static st_status store_quantile(const st_quantile_stream *stream, size_t i, const st_ranked_element pair[2], void *values) {

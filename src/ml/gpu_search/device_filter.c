@@ -27,6 +27,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "base/min_max.h"
 #include "nearest/search_state.h"
 #include "spiraltorch/rank.h"
 
@@ -63,33 +64,26 @@ struct st_device_filter {
     size_t bytes;
 };
 
-static size_t least(size_t a, size_t b) { return a < b ? a : b; }
-static size_t width_in(const st_device_filter *filter, const st_slab_range *range) { return least(filter->width, (size_t)range->count); }
+static size_t width_in(const st_device_filter *filter, const st_slab_range *range) { return st_min(filter->width, (size_t)range->count); }
 
 /* ---- preparing ---- */
-
-static void *take(char *memory, size_t *used, size_t count, size_t size) {
-    const size_t at = *used;
-    *used += (count * size + 7) / 8 * 8;
-    return memory == NULL ? NULL : memory + at;
-}
 
 /* Assigns the host arrays, and returns their size. With a NULL `memory` it only measures. */
 static size_t lay_out(st_device_filter *filter, size_t outliers, size_t longest_range, char *memory) {
     const size_t batch = filter->lists.batch, cols = filter->search->cols, ranges = filter->database->range_count;
     size_t used = 0;
-    filter->masked = take(memory, &used, ranges, sizeof(st_accel_buffer *));
-    filter->outliers = take(memory, &used, outliers, sizeof *filter->outliers);
-    filter->host_positions = take(memory, &used, batch * filter->selected, sizeof *filter->host_positions);
-    filter->host_values = take(memory, &used, batch * filter->selected, sizeof *filter->host_values);
-    filter->staged = take(memory, &used, batch * cols > longest_range ? batch * cols : longest_range, sizeof *filter->staged);
-    filter->queries = take(memory, &used, batch * cols, sizeof *filter->queries);
-    filter->norms = take(memory, &used, batch, sizeof *filter->norms);
-    filter->maps = take(memory, &used, ranges * batch, sizeof *filter->maps);
-    filter->upper_ends = take(memory, &used, filter->search->k, sizeof *filter->upper_ends);
-    filter->lists.is_proved = take(memory, &used, batch, sizeof *filter->lists.is_proved);
-    filter->lists.rows = take(memory, &used, batch * (filter->selected + outliers), sizeof *filter->lists.rows);
-    filter->lists.ends = take(memory, &used, batch, sizeof *filter->lists.ends);
+    filter->masked = st_take_space(memory, &used, ranges, sizeof(st_accel_buffer *));
+    filter->outliers = st_take_space(memory, &used, outliers, sizeof *filter->outliers);
+    filter->host_positions = st_take_space(memory, &used, batch * filter->selected, sizeof *filter->host_positions);
+    filter->host_values = st_take_space(memory, &used, batch * filter->selected, sizeof *filter->host_values);
+    filter->staged = st_take_space(memory, &used, batch * cols > longest_range ? batch * cols : longest_range, sizeof *filter->staged);
+    filter->queries = st_take_space(memory, &used, batch * cols, sizeof *filter->queries);
+    filter->norms = st_take_space(memory, &used, batch, sizeof *filter->norms);
+    filter->maps = st_take_space(memory, &used, ranges * batch, sizeof *filter->maps);
+    filter->upper_ends = st_take_space(memory, &used, filter->search->k, sizeof *filter->upper_ends);
+    filter->lists.is_proved = st_take_space(memory, &used, batch, sizeof *filter->lists.is_proved);
+    filter->lists.rows = st_take_space(memory, &used, batch * (filter->selected + outliers), sizeof *filter->lists.rows);
+    filter->lists.ends = st_take_space(memory, &used, batch, sizeof *filter->lists.ends);
     return used;
 }
 
@@ -119,7 +113,7 @@ static size_t choose_width(const st_nearest_search *search) {
     size_t excluded = 0;
     for (int64_t query = 0; search->own_leave_out != NULL && query < search->request.queries; query++)
         if (search->own_leave_out[query].count > excluded) excluded = search->own_leave_out[query].count;
-    return search->k + search->k / 8 + SPARE + least(excluded, MOST_EXCLUDED);
+    return search->k + search->k / 8 + SPARE + st_min(excluded, MOST_EXCLUDED);
 }
 
 static st_status prepare(st_device_filter *filter) {
@@ -137,7 +131,7 @@ static st_status prepare(st_device_filter *filter) {
     }
     if (rows == 0 || outliers > FEW_OUTLIERS + rows / ROWS_PER_OUTLIER) return ST_OK;
     const size_t batch =
-        least(least(MOST_BATCH, (size_t)search->request.queries), MOST_ENTRIES / (filter->selected + outliers + search->cols) + 1);
+        st_min(st_min(MOST_BATCH, (size_t)search->request.queries), MOST_ENTRIES / (filter->selected + outliers + search->cols) + 1);
     filter->lists.batch = batch;
     filter->bytes = lay_out(filter, outliers, longest, NULL);
     filter->memory = st_allocate(&database->rows->resources->host, filter->bytes);
