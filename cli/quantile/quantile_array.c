@@ -52,28 +52,8 @@ static int take(st_rank_job *rank, const st_job_rows *rows, void *argument) {
     results *found = argument;
     int status = ST_CLI_OK;
     for (int64_t row = 0; row < rows->rows && status == ST_CLI_OK; row += found->rows) {
-        st_job_rows part = *rows;
-        part.elements = (const char *)rows->elements + row * rows->row_stride * rank->size;
-        part.rows = rows->rows - row < found->rows ? rows->rows - row : found->rows;
-        part.first_row = rows->first_row + row;
+        const st_job_rows part = st_job_part(rank, rows, row, found->rows);
         status = take_part(found, &part);
-    }
-    return status;
-}
-
-static int take_slabs(st_rank_job *rank, const void *elements, int64_t units, int64_t first, void *argument) {
-    st_job_rows rows = {.elements = elements, .cols = rank->cols, .row_stride = 1, .col_stride = rank->inner, .rows = rank->inner};
-    if (rank->inner == 1) { /* all slabs are rows of one matrix */
-        rows.rows = units;
-        rows.row_stride = rank->cols;
-        rows.first_row = first;
-        return take(rank, &rows, argument);
-    }
-    int status = ST_CLI_OK;
-    for (int64_t unit = 0; unit < units && status == ST_CLI_OK; unit++) {
-        rows.elements = (const char *)elements + unit * rank->cols * rank->inner * rank->size;
-        rows.first_row = (first + unit) * rank->inner;
-        status = take(rank, &rows, argument);
     }
     return status;
 }
@@ -101,10 +81,7 @@ static int next(void *argument, st_number_block *block) {
     const int64_t left = rank->cols - run->at, count = left < run->room ? left : run->room;
     memset(block, 0, sizeof *block);
     if (count == 0) return ST_CLI_OK;
-    const st_job_tile tile = {
-        .outer = run->number / rank->inner, .slice = run->at, .slices = count, .column = run->number % rank->inner, .columns = 1};
-    const int status = rank->inner == 1 ? st_input_read_at(&rank->input, run->number * rank->cols + run->at, count, run->elements)
-                                        : st_job_read_tile(rank, &tile, run->elements, run->scratch, run->room);
+    const int status = st_job_read_row(rank, run->number, run->at, count, run->elements, run->scratch, run->room);
     if (status != ST_CLI_OK) return status;
     const int64_t nan = run->job->quantiles.nan == ST_QUANTILE_NAN_REFUSED ? st_input_first_nan(rank->dtype, run->elements, count, 1) : -1;
     if (nan >= 0) return st_quantile_refuse_nan(run->job, run->number, run->at + nan);
@@ -187,8 +164,7 @@ int st_quantile_array(st_quantile_job *job) {
     results found = {.job = job, .rows = ST_JOB_BUDGET / 4 / row_results};
     found.values = st_job_allocate(rank, found.rows, row_results);
     if (!found.values) return ST_CLI_FAILED;
-    status = is_small ? st_job_units(rank, rank->cols * rank->inner, take_slabs, &found)
-                      : st_job_tiles(rank, max_elements / rank->cols, take, &found);
+    status = is_small ? st_job_slabs(rank, take, &found) : st_job_tiles(rank, max_elements / rank->cols, take, &found);
     free(found.values);
     return status;
 }

@@ -16,7 +16,15 @@ int64_t st_job_tile_bytes(const st_rank_job *job, int64_t columns) {
     return job->cols * each * job->size;
 }
 
-int st_job_read_tile(st_rank_job *job, const st_job_tile *tile, void *to, void *scratch, int64_t room) {
+/* Columns [column, column + columns) of slices [slice, slice + slices) of slab `outer`, in a file. */
+typedef struct st_job_tile {
+    int64_t outer;
+    int64_t slice, slices;
+    int64_t column, columns;
+} st_job_tile;
+
+/* Reads a tile, packed slice by slice. scratch: room for `room` elements, which whole slices are read into. */
+static int read_tile(st_rank_job *job, const st_job_tile *tile, void *to, void *scratch, int64_t room) {
     int64_t base = (tile->outer * job->cols + tile->slice) * job->inner;
     int64_t together = takes_whole_slices(job) ? room / job->inner : 1;
     char *at = to;
@@ -41,6 +49,12 @@ int st_job_read_tile(st_rank_job *job, const st_job_tile *tile, void *to, void *
     return status;
 }
 
+int st_job_read_row(st_rank_job *job, int64_t row, int64_t first, int64_t count, void *to, void *scratch, int64_t room) {
+    if (job->inner == 1) return st_input_read_at(&job->input, row * job->cols + first, count, to);
+    const st_job_tile tile = {.outer = row / job->inner, .slice = first, .slices = count, .column = row % job->inner, .columns = 1};
+    return read_tile(job, &tile, to, scratch, room);
+}
+
 static void start_progress(st_rank_job *job, int64_t columns) {
     int64_t tiles = (job->inner + columns - 1) / columns, bytes = 0;
     int64_t each = st_job_tile_bytes(job, columns);
@@ -49,8 +63,7 @@ static void start_progress(st_rank_job *job, int64_t columns) {
     }
 }
 
-int st_job_tiles(st_rank_job *job, int64_t columns,
-                 int (*take)(st_rank_job *job, const st_job_rows *rows, void *argument), void *argument) {
+int st_job_tiles(st_rank_job *job, int64_t columns, st_job_visitor *take, void *argument) {
     columns = columns < job->inner ? columns : job->inner;
     int64_t room = ST_JOB_BUDGET / 4 / job->size;
     char *elements = st_job_allocate(job, job->cols * columns, job->size);
@@ -61,7 +74,7 @@ int st_job_tiles(st_rank_job *job, int64_t columns,
         for (int64_t from = 0; from < job->inner && status == ST_CLI_OK; from += columns) {
             st_job_tile tile = {.outer = outer, .slices = job->cols, .column = from};
             tile.columns = job->inner - from < columns ? job->inner - from : columns;
-            status = st_job_read_tile(job, &tile, elements, scratch, room);
+            status = read_tile(job, &tile, elements, scratch, room);
             st_job_rows rows = {.elements = elements, .rows = tile.columns, .cols = job->cols, .row_stride = 1};
             rows.col_stride = tile.columns;
             rows.first_row = outer * job->inner + from;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* compact_command.c - the elements between two bounds, block by block in the order of the input. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -176,17 +175,6 @@ static int take_in_pieces(st_rank_job *job, const st_job_rows *rows, void *argum
     return status;
 }
 
-static int take_slabs(st_rank_job *job, const void *elements, int64_t units, int64_t first, void *argument) {
-    (void)first;
-    int status = ST_CLI_OK;
-    for (int64_t unit = 0; unit < units && status == ST_CLI_OK; unit++) {
-        st_job_rows rows = {.rows = job->inner, .cols = job->cols, .row_stride = 1, .col_stride = job->inner};
-        rows.elements = (const char *)elements + unit * job->cols * job->inner * job->size;
-        status = take_in_pieces(job, &rows, argument);
-    }
-    return status;
-}
-
 /* A single column is more than may be held: one after the other, in pieces. */
 static int run_long_columns(compaction *run) {
     st_rank_job *job = &run->job;
@@ -194,15 +182,12 @@ static int run_long_columns(compaction *run) {
     char *piece = st_job_allocate(job, 2 * room, job->size);
     int status = piece ? ST_CLI_OK : ST_CLI_FAILED;
     for (int64_t row = 0; row < job->outer * job->inner && status == ST_CLI_OK; row++) {
-        st_job_tile tile = {.outer = row / job->inner, .column = row % job->inner, .columns = 1};
-        for (; tile.slice < job->cols && status == ST_CLI_OK; tile.slice += tile.slices) {
-            tile.slices = job->cols - tile.slice < room ? job->cols - tile.slice : room;
-            status = st_job_read_tile(job, &tile, piece, piece + room * job->size, room);
-            st_job_rows rows = {.elements = piece, .rows = 1, .cols = tile.slices, .col_stride = 1};
-            rows.row_stride = tile.slices;
-            rows.first_col = tile.slice;
+        for (int64_t first = 0; first < job->cols && status == ST_CLI_OK; first += room) {
+            const int64_t count = job->cols - first < room ? job->cols - first : room;
+            const st_job_rows rows = {.elements = piece, .rows = 1, .cols = count, .row_stride = count, .col_stride = 1, .first_col = first};
+            status = st_job_read_row(job, row, first, count, piece, piece + room * job->size, room);
             if (status == ST_CLI_OK) {
-                status = take(run, &rows, tile.slice + tile.slices == job->cols);
+                status = take(run, &rows, first + count == job->cols);
             }
         }
     }
@@ -221,7 +206,7 @@ static int run_other_axis(compaction *run) {
                     "must hold %lld interleaved rows from a pipe: save them to a file to bound memory",
                     (long long)job->inner);
     }
-    return st_job_units(job, job->cols * job->inner, take_slabs, run);
+    return st_job_slabs(job, take_in_pieces, run);
 }
 
 /* Where each row is printed as it comes, those without elements leave nothing. */
@@ -325,10 +310,7 @@ int st_cli_compact(int argc, char **argv) {
     run.job.quiet = setup.input.quiet;
     st_interrupt_watch();
     status = execute(&run, &setup);
-    st_sink_close(&run.job.sink);
-    st_text_out_close(&run.job.text_out);
-    st_input_close(&run.job.input);
-    st_context_destroy(run.job.context);
+    st_job_close(&run.job);
     free(run.values);
     free(run.indices);
     free(run.counts);

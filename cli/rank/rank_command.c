@@ -56,14 +56,14 @@ static const page pages[] = {
 
 /* ---- shape ------------------------------------------------------------------------------------------------------- */
 
-static int find_axis(st_rank_job *job, const st_setup *setup) {
+static int open_sink(st_rank_job *job, const st_setup *setup) {
     st_setup_axes axes;
     int status = st_setup_shape(setup, &job->input, &axes);
     if (status != ST_CLI_OK) {
         return status;
     }
     if (job->has_default_k && job->k > axes.cols) {
-        job->k = job->width = job->sink.options.width = axes.cols;
+        job->k = job->width = axes.cols;
     }
     const char *option = job->kind == ST_WINDOW ? "--hi" : "-k";
     int64_t asked = job->kind == ST_WINDOW ? job->hi : job->k;
@@ -75,14 +75,16 @@ static int find_axis(st_rank_job *job, const st_setup *setup) {
     job->outer = axes.outer;
     job->cols = axes.cols;
     job->inner = axes.inner;
-    st_sink_options *sink = &job->sink.options;
-    sink->dims = job->input.info.dims;
-    memcpy(sink->shape, job->input.info.shape, sizeof sink->shape);
-    sink->shape[axes.along] = job->width;
-    sink->rows = axes.rows;
-    sink->cols = axes.cols;
-    sink->inner = axes.inner;
-    return ST_CLI_OK;
+    st_sink_options sink = {.command = job->command, .prefix = setup->prefix, .json = setup->json, .names = setup->names, .dtype = job->dtype};
+    sink.width = job->width;
+    sink.progress = &job->input.progress;
+    sink.dims = job->input.info.dims;
+    memcpy(sink.shape, job->input.info.shape, sizeof sink.shape);
+    sink.shape[axes.along] = job->width;
+    sink.rows = axes.rows;
+    sink.cols = axes.cols;
+    sink.inner = axes.inner;
+    return st_sink_open(&job->sink, &sink);
 }
 
 /* ---- running ----------------------------------------------------------------------------------------------------- */
@@ -131,20 +133,7 @@ static int execute(st_rank_job *job, const st_setup *setup) {
     if (job->input.is_text) {
         return execute_text(job, setup);
     }
-    st_sink_options sink = {.command = job->command, .prefix = setup->prefix, .json = setup->json, .names = setup->names, .dtype = job->dtype};
-    sink.width = job->width;
-    sink.rows = 1;
-    sink.cols = -1;
-    sink.inner = 1;
-    sink.dims = 1;
-    sink.shape[0] = job->width < ST_JOB_MOST_NUMBERS ? job->width : ST_JOB_MOST_NUMBERS;
-    sink.progress = &job->input.progress;
-    job->sink.options = sink;
-    status = find_axis(job, setup);
-    if (status == ST_CLI_OK) {
-        sink = job->sink.options;
-        status = st_sink_open(&job->sink, &sink);
-    }
+    status = open_sink(job, setup);
     if (status == ST_CLI_OK) {
         status = run(job);
     }
@@ -297,9 +286,6 @@ int st_cli_rank(int argc, char **argv) {
     job.width = is_window ? job.hi - job.lo : job.k;
     st_interrupt_watch();
     status = execute(&job, &setup);
-    st_sink_close(&job.sink);
-    st_text_out_close(&job.text_out);
-    st_input_close(&job.input);
-    st_context_destroy(job.context);
+    st_job_close(&job);
     return status;
 }

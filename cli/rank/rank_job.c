@@ -10,6 +10,15 @@
 #include "support/interrupt.h"
 #include "support/options.h"
 
+void st_job_close(st_rank_job *job) {
+    st_sink_close(&job->sink);
+    st_text_out_close(&job->text_out);
+    st_input_close(&job->input);
+    st_context_destroy(job->context);
+    free(job->values);
+    free(job->indices);
+}
+
 void st_job_window(const st_rank_job *job, int64_t n, int64_t *lo, int64_t *hi, int32_t *descending) {
     *lo = 0;
     *hi = job->k;
@@ -32,6 +41,13 @@ void *st_job_allocate(const st_rank_job *job, int64_t count, int64_t size) {
                     (long long)count, (long long)size);
     }
     return memory;
+}
+
+int st_job_reserve_results(st_rank_job *job, int64_t rows) {
+    job->result_rows = rows;
+    job->values = st_job_allocate(job, rows * job->width, job->size);
+    job->indices = job->values ? st_job_allocate(job, rows * job->width, sizeof(int64_t)) : NULL;
+    return job->indices ? ST_CLI_OK : ST_CLI_FAILED;
 }
 
 int st_job_fail(st_rank_job *job, st_status status) {
@@ -57,6 +73,14 @@ void st_job_note(st_rank_job *job, const char *format, ...) {
     va_end(arguments);
     st_progress_hide(&job->input.progress);
     fprintf(stderr, "spiraltorch %s: %s\n", job->command, text);
+}
+
+st_job_rows st_job_part(const st_rank_job *job, const st_job_rows *rows, int64_t first, int64_t most) {
+    st_job_rows part = *rows;
+    part.elements = (const char *)rows->elements + first * rows->row_stride * job->size;
+    part.rows = rows->rows - first < most ? rows->rows - first : most;
+    part.first_row = rows->first_row + first;
+    return part;
 }
 
 static int select_rows(st_rank_job *job, const st_job_rows *rows, st_rank_request *request, void *values,
@@ -93,14 +117,25 @@ static int select_rows(st_rank_job *job, const st_job_rows *rows, st_rank_reques
     return st_cli_interrupted() ? ST_CLI_INTERRUPTED : ST_CLI_OK;
 }
 
-int st_job_select(st_rank_job *job, const st_job_rows *rows, void *values, int64_t *indices) {
+static int rank_batch(st_rank_job *job, const st_job_rows *rows) {
     st_rank_request request;
     st_rank_request_init(&request, job->kind, rows->rows, rows->cols, job->k);
     request.lo = job->lo;
     request.hi = job->hi;
     request.descending = job->descending;
     request.order = job->order;
-    return select_rows(job, rows, &request, values, indices);
+    const int status = select_rows(job, rows, &request, job->values, job->indices);
+    return status == ST_CLI_OK ? st_sink_rows(&job->sink, rows->rows, job->values, job->indices) : status;
+}
+
+int st_job_rank_rows(st_rank_job *job, const st_job_rows *rows, void *unused) {
+    (void)unused;
+    int status = ST_CLI_OK;
+    for (int64_t row = 0; row < rows->rows && status == ST_CLI_OK; row += job->result_rows) {
+        const st_job_rows part = st_job_part(job, rows, row, job->result_rows);
+        status = rank_batch(job, &part);
+    }
+    return status;
 }
 
 int st_job_select_window(st_rank_job *job, const st_job_rows *rows, int64_t lo, int64_t hi, int32_t order, void *values,
@@ -168,4 +203,31 @@ int st_job_units(st_rank_job *job, int64_t unit,
     }
     free(carry);
     return status;
+}
+
+typedef struct slab_reader {
+    st_job_visitor *take;
+    void *argument;
+} slab_reader;
+
+static int take_slabs(st_rank_job *job, const void *elements, int64_t units, int64_t first, void *argument) {
+    const slab_reader *reader = argument;
+    st_job_rows rows = {.elements = elements, .cols = job->cols, .row_stride = 1, .col_stride = job->inner, .rows = job->inner};
+    if (job->inner == 1) { /* all slabs are rows of one matrix */
+        rows.rows = units;
+        rows.row_stride = job->cols;
+        rows.first_row = first;
+        return reader->take(job, &rows, reader->argument);
+    }
+    int status = ST_CLI_OK;
+    for (int64_t unit = 0; unit < units && status == ST_CLI_OK; unit++) {
+        rows.elements = (const char *)elements + unit * job->cols * job->inner * job->size;
+        rows.first_row = (first + unit) * job->inner;
+        status = reader->take(job, &rows, reader->argument);
+    }
+    return status;
+}
+
+int st_job_slabs(st_rank_job *job, st_job_visitor *take, void *argument) {
+    return st_job_units(job, job->cols * job->inner, take_slabs, &(slab_reader){take, argument});
 }

@@ -40,7 +40,13 @@ typedef struct st_rank_job {
     st_dtype dtype;
     int64_t size;               /* bytes of an element */
     int64_t outer, cols, inner; /* the array is outer x cols x inner, ranked along cols; outer -1: not known */
+    void *values;               /* of arrays: the results of result_rows rows */
+    int64_t *indices;
+    int64_t result_rows;
 } st_rank_job;
+
+/* Closes the input and the output, and frees all that the job holds. */
+void st_job_close(st_rank_job *job);
 
 /* The window of a row of n elements: ranks [lo, hi) in a direction. */
 void st_job_window(const st_rank_job *job, int64_t n, int64_t *lo, int64_t *hi, int32_t *descending);
@@ -69,10 +75,18 @@ typedef struct st_job_rows {
     int32_t *has_nan;  /* set to 1 in place of the message for a NaN under --nan error; NULL: the message */
 } st_job_rows;
 
-/* Ranks rows in memory as the job says (their cols are the whole row), packed. */
-int st_job_select(st_rank_job *job, const st_job_rows *rows, void *values, int64_t *indices);
+/* Up to `most` of the rows, from `first` on. */
+st_job_rows st_job_part(const st_rank_job *job, const st_job_rows *rows, int64_t first, int64_t most);
 
-/* The same with a window and an order of one's own. */
+typedef int st_job_visitor(st_rank_job *job, const st_job_rows *rows, void *argument);
+
+/* Allocates job->values and job->indices, once for a job. */
+int st_job_reserve_results(st_rank_job *job, int64_t rows);
+
+/* A visitor that ranks whole rows as the job says, result_rows at a time, and gives them to the sink. */
+int st_job_rank_rows(st_rank_job *job, const st_job_rows *rows, void *unused);
+
+/* Ranks rows in memory, packed, with a window and an order of one's own. */
 int st_job_select_window(st_rank_job *job, const st_job_rows *rows, int64_t lo, int64_t hi, int32_t order, void *values,
                          int64_t *indices);
 
@@ -88,35 +102,20 @@ int st_job_units(st_rank_job *job, int64_t unit,
                  int (*take)(st_rank_job *job, const void *elements, int64_t units, int64_t first, void *argument),
                  void *argument);
 
-/* Columns [column, column + columns) of slices [slice, slice + slices) of slab `outer`, in a file. */
-typedef struct st_job_tile {
-    int64_t outer;
-    int64_t slice, slices;
-    int64_t column, columns;
-} st_job_tile;
+/* Reads the input in whole slabs of cols x inner elements, and gives them to take() as rows. */
+int st_job_slabs(st_rank_job *job, st_job_visitor *take, void *argument);
 
-/* Reads a tile, packed slice by slice. scratch: room for `room` elements, which whole slices are read into. */
-int st_job_read_tile(st_rank_job *job, const st_job_tile *tile, void *to, void *scratch, int64_t room);
+/* Reads `count` elements of one row of a file, from `first` on. scratch: `room` elements for whole slices; unused along the last axis. */
+int st_job_read_row(st_rank_job *job, int64_t row, int64_t first, int64_t count, void *to, void *scratch, int64_t room);
 
 /* What reading tiles of so many columns over all slices of a slab takes from the file, in bytes. */
 int64_t st_job_tile_bytes(const st_rank_job *job, int64_t columns);
 
 /* Reads a file slab by slab, in tiles of `columns` whole columns, and gives each tile to take() as rows. */
-int st_job_tiles(st_rank_job *job, int64_t columns,
-                 int (*take)(st_rank_job *job, const st_job_rows *rows, void *argument), void *argument);
+int st_job_tiles(st_rank_job *job, int64_t columns, st_job_visitor *take, void *argument);
 
-/* A row that is too long to hold, and can be read several times. begin: from its start; next: count 0 at the end. */
-typedef struct st_job_feed {
-    int (*begin)(st_rank_job *job, struct st_job_feed *feed, const char *what);
-    int (*next)(st_rank_job *job, struct st_job_feed *feed, const void **elements, int64_t *count);
-    int64_t row;
-    int64_t at;    /* elements handed out in this pass */
-    void *scratch; /* a block */
-    int64_t room;  /* elements of it */
-} st_job_feed;
-
-/* Ranks one such row of n elements in a few passes, and in memory for the result; gives it to the sink. */
-int st_job_passes(st_rank_job *job, st_job_feed *feed, int64_t n, void *values, int64_t *indices);
+/* Ranks the rows of a file that are too long to hold, each in a few passes, and gives them to the sink. */
+int st_job_passes(st_rank_job *job);
 
 /* The strategies for arrays: along the last axis, and along another. Each fills the sink; none finishes it. */
 int st_job_last_axis(st_rank_job *job);

@@ -11,43 +11,9 @@
 
 /* ---- whole slabs ------------------------------------------------------------------------------------------------- */
 
-typedef struct slab_results {
-    char *values;
-    int64_t *indices;
-} slab_results;
-
-static int take_slabs(st_rank_job *job, const void *elements, int64_t units, int64_t first, void *argument) {
-    slab_results *results = argument;
-    for (int64_t unit = 0; unit < units; unit++) {
-        st_job_rows rows = {.rows = job->inner, .cols = job->cols, .row_stride = 1, .col_stride = job->inner};
-        rows.elements = (const char *)elements + unit * job->cols * job->inner * job->size;
-        rows.first_row = (first + unit) * job->inner;
-        int status = st_job_select(job, &rows, results->values, results->indices);
-        if (status == ST_CLI_OK) {
-            status = st_sink_rows(&job->sink, job->inner, results->values, results->indices);
-        }
-        if (status != ST_CLI_OK) {
-            return status;
-        }
-    }
-    return ST_CLI_OK;
-}
-
-static int allocate_results(st_rank_job *job, slab_results *results, int64_t rows) {
-    results->values = st_job_allocate(job, rows * job->width, job->size);
-    results->indices = results->values ? st_job_allocate(job, rows * job->width, sizeof(int64_t)) : NULL;
-    return results->indices ? ST_CLI_OK : ST_CLI_FAILED;
-}
-
 static int rank_slabs(st_rank_job *job) {
-    slab_results results = {0};
-    int status = allocate_results(job, &results, job->inner);
-    if (status == ST_CLI_OK) {
-        status = st_job_units(job, job->cols * job->inner, take_slabs, &results);
-    }
-    free(results.values);
-    free(results.indices);
-    return status;
+    const int status = st_job_reserve_results(job, job->inner);
+    return status == ST_CLI_OK ? st_job_slabs(job, st_job_rank_rows, NULL) : status;
 }
 
 /* ---- chunks of the axis, with the winners so far ----------------------------------------------------------------- */
@@ -70,7 +36,6 @@ typedef struct running {
     int64_t *indices, *joined_indices;
     char *picked_values;
     int64_t *picked;
-    slab_results results;
 } running;
 
 /* Lays winners and picks side by side: joined row = [kept winners | new picks]. */
@@ -144,17 +109,17 @@ static int finish_slab(st_rank_job *job, running *run) {
         .elements = run->values, .rows = job->inner, .cols = run->kept, .row_stride = run->kept, .col_stride = 1};
     rows.first_row = run->outer * job->inner;
     int64_t lo = run->hi - job->width;
-    int status = st_job_select_window(job, &rows, lo, run->hi, job->order, run->results.values, run->picked);
+    int status = st_job_select_window(job, &rows, lo, run->hi, job->order, job->values, run->picked);
     for (int64_t row = 0; row < job->inner && status == ST_CLI_OK; row++) {
         for (int64_t i = 0; i < job->width; i++) {
-            run->results.indices[row * job->width + i] =
+            job->indices[row * job->width + i] =
                 run->indices[row * run->kept + run->picked[row * job->width + i]];
         }
     }
     run->kept = 0;
     run->at = 0;
     run->outer++;
-    return status == ST_CLI_OK ? st_sink_rows(&job->sink, job->inner, run->results.values, run->results.indices)
+    return status == ST_CLI_OK ? st_sink_rows(&job->sink, job->inner, job->values, job->indices)
                                : status;
 }
 
@@ -186,7 +151,7 @@ static int take_slices(st_rank_job *job, const void *elements, int64_t units, in
 static int rank_chunks(st_rank_job *job, int64_t hi, int64_t room) {
     running run = {.hi = hi, .room = room, .nan_index = -1};
     int64_t state = job->inner * hi;
-    int status = allocate_results(job, &run.results, job->inner);
+    int status = st_job_reserve_results(job, job->inner);
     run.chunk = st_job_allocate(job, room * job->inner, job->size);
     run.values = st_job_allocate(job, state, job->size);
     run.indices = st_job_allocate(job, state, sizeof(int64_t));
@@ -208,55 +173,10 @@ static int rank_chunks(st_rank_job *job, int64_t hi, int64_t room) {
     free(run.joined_indices);
     free(run.picked_values);
     free(run.picked);
-    free(run.results.values);
-    free(run.results.indices);
     return status;
 }
 
 /* ---- tiles of inner columns, from a file ------------------------------------------------------------------------- */
-
-static int take_tile(st_rank_job *job, const st_job_rows *rows, void *argument) {
-    slab_results *results = argument;
-    int status = st_job_select(job, rows, results->values, results->indices);
-    return status == ST_CLI_OK ? st_sink_rows(&job->sink, rows->rows, results->values, results->indices) : status;
-}
-
-static int begin_column(st_rank_job *job, st_job_feed *feed, const char *what) {
-    feed->at = 0;
-    st_progress_restart(&job->input.progress, job->quiet, what, "B", st_job_tile_bytes(job, 1));
-    return ST_CLI_OK;
-}
-
-/* The feed's scratch holds a column's block, and behind it room for whole slices. */
-static int next_of_column(st_rank_job *job, st_job_feed *feed, const void **elements, int64_t *count) {
-    int64_t left = job->cols - feed->at;
-    *count = left < feed->room ? left : feed->room;
-    *elements = feed->scratch;
-    char *slices = (char *)feed->scratch + feed->room * job->size;
-    st_job_tile tile = {.outer = feed->row / job->inner, .slice = feed->at, .slices = *count, .columns = 1};
-    tile.column = feed->row % job->inner;
-    int status = st_job_read_tile(job, &tile, feed->scratch, slices, feed->room);
-    feed->at += *count;
-    return status;
-}
-
-/* A single column is more than may be held. */
-static int rank_columns_in_passes(st_rank_job *job) {
-    slab_results results = {0};
-    st_job_feed feed = {.begin = begin_column, .next = next_of_column, .room = ST_JOB_BUDGET / 8 / job->size};
-    feed.scratch = st_job_allocate(job, 2 * feed.room, job->size);
-    int status = feed.scratch ? allocate_results(job, &results, 1) : ST_CLI_FAILED;
-    for (; status == ST_CLI_OK && feed.row < job->outer * job->inner; feed.row++) {
-        status = st_job_passes(job, &feed, job->cols, results.values, results.indices);
-        if (status == ST_CLI_OK) {
-            status = st_sink_rows(&job->sink, 1, results.values, results.indices);
-        }
-    }
-    free(feed.scratch);
-    free(results.values);
-    free(results.indices);
-    return status;
-}
 
 static int rank_tiles(st_rank_job *job) {
     int64_t columns = ST_JOB_BUDGET / job->size / job->cols;
@@ -264,16 +184,10 @@ static int rank_tiles(st_rank_job *job) {
     columns = columns < limit ? columns : limit;
     columns = columns < job->inner ? columns : job->inner;
     if (columns < 1) {
-        return rank_columns_in_passes(job);
+        return st_job_passes(job); /* a single column is more than may be held */
     }
-    slab_results results = {0};
-    int status = allocate_results(job, &results, columns);
-    if (status == ST_CLI_OK) {
-        status = st_job_tiles(job, columns, take_tile, &results);
-    }
-    free(results.values);
-    free(results.indices);
-    return status;
+    const int status = st_job_reserve_results(job, columns);
+    return status == ST_CLI_OK ? st_job_tiles(job, columns, st_job_rank_rows, NULL) : status;
 }
 
 int st_job_other_axis(st_rank_job *job) {
