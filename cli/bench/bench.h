@@ -249,8 +249,6 @@ int st_bench_run_regret(st_bench_lab *lab, const st_bench_matrix *matrix, st_ben
 
 /* ---- printing (bench_output.c) ----------------------------------------------------------------------------------- */
 
-int32_t st_bench_field_value(const st_choice *choice, const st_choice_field *field);
-
 /* To standard output: a table on a terminal, tab-separated lines elsewhere; or JSON. Return 0, or 1 (error, printed). */
 int st_bench_print_rows(const st_bench_rows *rows);
 int st_bench_print_regret(const st_bench_regret *regret, const char *with);

@@ -8,6 +8,7 @@
 #include "bench/bench.h"
 #include "bench/bench_terminal.h"
 #include "io/sink_forms.h"
+#include "support/choice_json.h"
 #include "support/terminal.h"
 
 /* ---- lines ------------------------------------------------------------------------------------------------------- */
@@ -17,19 +18,13 @@ enum { CELL_BYTES = 320, NOTE_BYTES = 640 };
 /* Beyond these a case is worth another run: read limits that differ by as much, or a time so far below them. */
 static const double MOST_SPREAD = 1.5, LEAST_RATIO = 0.8;
 
-int32_t st_bench_field_value(const st_choice *choice, const st_choice_field *field) {
-    int32_t value;
-    memcpy(&value, (const char *)choice + field->offset, sizeof value);
-    return value;
-}
-
 /* "mk=1,mkd=6,tile=4096": the two that name the kernel, and what else is not 0. */
 static void format_choice(const st_choice *choice, char *text, size_t capacity) {
     size_t used = 0;
     text[0] = '\0';
     for (int32_t i = 0; i < st_choice_field_count() && used < capacity; i++) {
         const st_choice_field *field = st_choice_field_at(i);
-        const int32_t value = st_bench_field_value(choice, field);
+        const int32_t value = st_cli_choice_value(choice, field);
         if (value != 0 || strcmp(field->name, "mk") == 0 || strcmp(field->name, "mkd") == 0) {
             used += (size_t)snprintf(text + used, capacity - used, "%s%s=%d", used > 0 ? "," : "", field->name, (int)value);
         }
@@ -169,20 +164,6 @@ int st_bench_print_regret(const st_bench_regret *regret, const char *with) {
 
 /* ---- JSON -------------------------------------------------------------------------------------------------------- */
 
-static void write_choice(st_json_writer *writer, const char *key, const st_choice *choice) {
-    st_json_key(writer, key);
-    if (!choice) {
-        st_json_string(writer, NULL);
-        return;
-    }
-    st_json_begin_object(writer);
-    for (int32_t i = 0; i < st_choice_field_count(); i++) {
-        const st_choice_field *field = st_choice_field_at(i);
-        st_json_member_integer(writer, field->name, st_bench_field_value(choice, field));
-    }
-    st_json_end_object(writer);
-}
-
 static void write_point(st_json_writer *writer, const st_bench_case *point) {
     st_json_member_string(writer, "kind", st_kind_name(point->kind));
     st_json_member_string(writer, "dtype", st_dtype_name(point->dtype));
@@ -193,25 +174,20 @@ static void write_point(st_json_writer *writer, const st_bench_case *point) {
     st_json_member_string(writer, "data", st_bench_data_name(point->data));
 }
 
-static int finish(st_json_writer *writer) {
-    const st_status status = st_json_finish(writer);
-    putchar('\n');
-    /* A pipe that closed is the reader's business, and a full disk is reported once, at the program's end. */
-    return status == ST_OK || status == ST_E_IO ? 0 : st_cli_fail("bench", "--json: %s", st_last_message());
+static void write_number_or_null(st_json_writer *writer, const char *key, int is_known, double number) {
+    if (is_known) {
+        st_json_member_number(writer, key, number);
+    } else {
+        st_json_member_string(writer, key, NULL);
+    }
 }
 
 /* One that was left out has no times: null. */
 static void write_result(st_json_writer *writer, const st_bench_row *row) {
-    static const char *const keys[] = {"ns", "read_ns", "ratio"};
-    const double numbers[] = {row->ns, row->read_ns, row->ratio};
     const st_bench_finding *finding = &row->finding;
-    for (int i = 0; i < 3; i++) {
-        if (finding->left_out) {
-            st_json_member_string(writer, keys[i], NULL);
-        } else {
-            st_json_member_number(writer, keys[i], numbers[i]);
-        }
-    }
+    write_number_or_null(writer, "ns", !finding->left_out, row->ns);
+    write_number_or_null(writer, "read_ns", !finding->left_out, row->read_ns);
+    write_number_or_null(writer, "ratio", !finding->left_out, row->ratio);
     st_json_member_number(writer, "noise", row->noise);
     st_json_member_string(writer, "version", row->version[0] ? row->version : NULL);
     st_json_member_string(writer, "how", finding->how[0] ? finding->how : NULL);
@@ -231,7 +207,7 @@ int st_bench_json_rows(const st_bench_rows *rows) {
         const st_bench_row *row = &rows->list[r];
         st_json_begin_object(&writer);
         st_json_member_string(&writer, "impl", row->impl);
-        write_choice(&writer, "choice", row->has_choice ? &row->choice : NULL);
+        st_choice_json(&writer, "choice", row->has_choice ? &row->choice : NULL);
         st_json_member_string(&writer, "kernel", row->has_choice ? row->kernel : NULL);
         st_json_member_string(&writer, "device", row->device);
         write_point(&writer, &row->point);
@@ -239,26 +215,19 @@ int st_bench_json_rows(const st_bench_rows *rows) {
         st_json_end_object(&writer);
     }
     st_json_end_array(&writer);
-    return finish(&writer);
+    return st_sink_json_finish("bench", &writer);
 }
 
 /* A summary of no cases has no numbers: null. */
 static void write_summary(st_json_writer *writer, int64_t points, double geomean, double p95, double worst) {
-    static const char *const keys[] = {"geomean", "p95", "worst"};
-    const double numbers[] = {geomean, p95, worst};
-    for (int i = 0; i < 3; i++) {
-        if (points > 0) {
-            st_json_member_number(writer, keys[i], numbers[i]);
-        } else {
-            st_json_member_string(writer, keys[i], NULL);
-        }
-    }
+    write_number_or_null(writer, "geomean", points > 0, geomean);
+    write_number_or_null(writer, "p95", points > 0, p95);
+    write_number_or_null(writer, "worst", points > 0, worst);
 }
 
 int st_bench_json_regret(const st_bench_regret *regret, const char *with) {
     st_json_writer writer;
-    st_json_start(&writer, st_sink_json_print, NULL);
-    st_json_begin_object(&writer);
+    st_sink_json_object(&writer);
     st_json_member_string(&writer, "with", with);
     st_json_member_string(&writer, "version", st_version());
     st_json_member_integer(&writer, "points", regret->count);
@@ -274,9 +243,9 @@ int st_bench_json_regret(const st_bench_regret *regret, const char *with) {
         const st_bench_regret_case *one = &regret->list[r];
         st_json_begin_object(&writer);
         write_point(&writer, &one->point);
-        write_choice(&writer, "chosen", &one->chosen.choice);
+        st_choice_json(&writer, "chosen", &one->chosen.choice);
         st_json_member_string(&writer, "chosen_kernel", one->chosen.kernel);
-        write_choice(&writer, "best", &one->best.choice);
+        st_choice_json(&writer, "best", &one->best.choice);
         st_json_member_string(&writer, "best_kernel", one->best.kernel);
         st_json_member_number(&writer, "ratio", one->ratio);
         st_json_member_number(&writer, "bound", one->bound);
@@ -285,5 +254,5 @@ int st_bench_json_regret(const st_bench_regret *regret, const char *with) {
     }
     st_json_end_array(&writer);
     st_json_end_object(&writer);
-    return finish(&writer);
+    return st_sink_json_finish("bench", &writer);
 }

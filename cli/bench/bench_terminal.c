@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "support/choice_json.h"
 #include "support/terminal.h"
 
 enum { NAME_WIDTH = 32, TEXT_BYTES = 512 };
@@ -107,8 +108,8 @@ static void format_plans(const st_plan *chosen, const st_plan *best, char text[T
     const char *separator = " -> ";
     for (int32_t i = 0; i < st_choice_field_count(); i++) {
         const st_choice_field *field = st_choice_field_at(i);
-        const int32_t value = st_bench_field_value(&best->choice, field);
-        if (value == st_bench_field_value(&chosen->choice, field)) continue;
+        const int32_t value = st_cli_choice_value(&best->choice, field);
+        if (value == st_cli_choice_value(&chosen->choice, field)) continue;
         used += snprintf(text + used, (size_t)(TEXT_BYTES - used), "%s%s=%d", separator, field->name, (int)value);
         separator = " ";
     }

@@ -237,8 +237,7 @@ static void write_members(st_json_writer *json, const st_check_report *report, c
 
 void st_check_print_json(const st_check_report *const *reports, int count) {
     st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
+    st_sink_json_object(&json);
     write_members(&json, reports[0], summary_of(reports, count));
     st_json_key(&json, "other_devices");
     st_json_begin_array(&json);
@@ -249,6 +248,5 @@ void st_check_print_json(const st_check_report *const *reports, int count) {
     }
     st_json_end_array(&json);
     st_json_end_object(&json);
-    putchar('\n');
-    (void)st_json_finish(&json); /* main reports a failed write */
+    (void)st_sink_json_finish("check", &json);
 }

@@ -123,14 +123,6 @@ static const char *frequency_unit(const results *all, char unit[ST_HEADING_BYTES
 
 /* ---- the ways out ---------------------------------------------------------------------------------------------------------- */
 
-static int finish_json(const results *all, st_json_writer *json) {
-    st_json_end_object(json);
-    if (st_json_finish(json) != ST_OK)
-        return ferror(stdout) ? st_sink_stdout_failed() : st_cli_fail(all->signal->command, "%s", st_last_message());
-    putchar('\n');
-    return ST_CLI_OK;
-}
-
 static void write_part(st_json_writer *json, const results *all, const char *key, int is_imaginary) {
     st_json_key(json, key);
     st_json_begin_array(json);
@@ -149,8 +141,7 @@ static void write_part(st_json_writer *json, const results *all, const char *key
 
 static int print_json(const results *all) {
     st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
+    st_sink_json_object(&json);
     st_json_member_integer(&json, "rows", all->rows);
     if (all->how->segment > 0) {
         st_json_key(&json, "frequencies");
@@ -160,13 +151,13 @@ static int print_json(const results *all) {
     }
     write_part(&json, all, all->signal->is_complex ? "real" : all->how->segment > 0 ? "densities" : "values", 0);
     if (all->signal->is_complex) write_part(&json, all, "imaginary", 1);
-    return finish_json(all, &json);
+    st_json_end_object(&json);
+    return st_sink_json_finish(all->signal->command, &json);
 }
 
 static int print_peaks_json(const results *all) {
     st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
+    st_sink_json_object(&json);
     st_json_member_integer(&json, "rows", all->rows);
     st_json_key(&json, "peaks");
     st_json_begin_array(&json);
@@ -184,7 +175,8 @@ static int print_peaks_json(const results *all) {
         st_json_end_array(&json);
     }
     st_json_end_array(&json);
-    return finish_json(all, &json);
+    st_json_end_object(&json);
+    return st_sink_json_finish(all->signal->command, &json);
 }
 
 static int write_file(const st_results *how, const st_signal *signal) {

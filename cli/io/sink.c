@@ -16,21 +16,41 @@
 /* ---- opening --------------------------------------------------------------------------------------------------------
  */
 
-static int create_writer(st_sink *sink, const char *what, st_dtype dtype, int32_t dims, const int64_t *shape,
-                         st_npy_writer **writer) {
-    size_t length = strlen(sink->options.prefix) + strlen(what) + sizeof "..npy";
+int st_result_file_create(const char *command, const char *prefix, const char *what, st_dtype dtype, int32_t dims, const int64_t *shape,
+                          st_npy_writer **writer) {
+    size_t length = strlen(prefix) + strlen(what) + sizeof "..npy";
     char *path = malloc(length);
     if (!path) {
-        return st_cli_fail(sink->options.command, "out of memory");
+        return st_cli_fail(command, "out of memory");
     }
-    snprintf(path, length, "%s.%s.npy", sink->options.prefix, what);
+    snprintf(path, length, "%s.%s.npy", prefix, what);
     st_status status = st_npy_create(NULL, path, dtype, dims, shape, writer);
     free(path);
     if (status != ST_OK) {
         *writer = NULL;
-        return st_input_fail(sink->options.command, status);
+        return st_input_fail(command, status);
     }
     return ST_CLI_OK;
+}
+
+int st_result_file_check(const char *command, const char *prefix) {
+    st_npy_writer *writer = NULL;
+    const int status = st_result_file_create(command, prefix, "values", ST_F64, 1, &(int64_t){0}, &writer);
+    st_npy_discard(writer);
+    return status;
+}
+
+int st_result_file_finish(const char *command, st_npy_writer *writer, int status) {
+    if (status != ST_CLI_OK) {
+        st_npy_discard(writer);
+        return status;
+    }
+    const st_status committed = st_npy_commit(writer);
+    return committed == ST_OK ? ST_CLI_OK : st_input_fail(command, committed);
+}
+
+static int create_writer(st_sink *sink, const char *what, st_dtype dtype, int32_t dims, const int64_t *shape, st_npy_writer **writer) {
+    return st_result_file_create(sink->options.command, sink->options.prefix, what, dtype, dims, shape, writer);
 }
 
 static void discard(void *argument) {
@@ -92,17 +112,16 @@ void st_sink_close(st_sink *sink) {
 
 /* ---- gathering --------------------------------------------------------------------------------------------------- */
 
-static int fail_spill(const st_sink *sink) {
-    const char *folder = sink->folder ? sink->folder : "the folder for temporary files (TMPDIR)";
-    return st_cli_fail(sink->options.command, "%s: cannot keep results until they are complete: %s", folder,
-                       strerror(errno));
+int st_result_spill_failed(const char *command, const char *folder) {
+    return st_cli_fail(command, "%s: cannot keep results until they are complete: %s",
+                       folder ? folder : "the folder for temporary files (TMPDIR)", strerror(errno));
 }
 
 static int spill_piece(st_sink *sink, int64_t count, const void *values, const int64_t *indices) {
     size_t size = (size_t)st_dtype_size(sink->options.dtype);
     int failed = st_spill_add(&sink->values, values, (size_t)count * size) != 0 ||
                  st_spill_add(&sink->indices, indices, (size_t)count * sizeof *indices) != 0;
-    return failed ? fail_spill(sink) : ST_CLI_OK;
+    return failed ? st_result_spill_failed(sink->options.command, sink->folder) : ST_CLI_OK;
 }
 
 /* ---- .npy files of known shape ----------------------------------------------------------------------------------- */
@@ -172,7 +191,7 @@ int st_sink_end_row(st_sink *sink) {
     sink->position = 0;
     sink->row++;
     if (sink->options.width < 0 && sink->deferred && st_spill_add(&sink->counts, &count, sizeof count) != 0) {
-        return fail_spill(sink);
+        return st_result_spill_failed(sink->options.command, sink->folder);
     }
     return st_cli_interrupted() ? ST_CLI_INTERRUPTED : ST_CLI_OK;
 }
@@ -208,8 +227,7 @@ int st_sink_rows(st_sink *sink, int64_t rows, const void *values, const int64_t 
 static int commit(st_sink *sink, st_npy_writer **writer) {
     st_npy_writer *taken = *writer;
     *writer = NULL;
-    st_status status = st_npy_commit(taken);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(sink->options.command, status);
+    return st_result_file_finish(sink->options.command, taken, ST_CLI_OK);
 }
 
 static int copy_spill(st_sink *sink, st_spill *spill, st_dtype dtype, st_npy_writer *writer) {
@@ -218,7 +236,7 @@ static int copy_spill(st_sink *sink, st_spill *spill, st_dtype dtype, st_npy_wri
     for (int64_t left = spill->bytes / size; left > 0;) {
         int64_t count = left < (int64_t)sizeof block / size ? left : (int64_t)sizeof block / size;
         if (st_spill_read(spill, block, (size_t)(count * size)) != 0) {
-            return fail_spill(sink);
+            return st_result_spill_failed(sink->options.command, sink->folder);
         }
         st_status status = st_npy_append(writer, block, count);
         if (status != ST_OK) {

@@ -57,4 +57,17 @@ int st_sink_end_row(st_sink *sink);
 int st_sink_finish(st_sink *sink);
 void st_sink_close(st_sink *sink);
 
+/* Creates PREFIX.WHAT.npy. Results of text and quantiles are written through these functions too. */
+int st_result_file_create(const char *command, const char *prefix, const char *what, st_dtype dtype, int32_t dims, const int64_t *shape,
+                          st_npy_writer **writer);
+
+/* Reports a folder that takes no files, before the first number is read. */
+int st_result_file_check(const char *command, const char *prefix);
+
+/* Commits the file if `status` is ST_CLI_OK, and otherwise discards it, if there is one. */
+int st_result_file_finish(const char *command, st_npy_writer *writer, int status);
+
+/* Reports errno, after a spill in `folder` (NULL for TMPDIR) could not be written or read back. */
+int st_result_spill_failed(const char *command, const char *folder);
+
 #endif

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "support/interrupt.h"
@@ -20,13 +19,7 @@ int st_sink_stdout_failed(void) {
 
 /* ---- tables and lines -------------------------------------------------------------------------------------------- */
 
-static int digits(int64_t number) {
-    int count = 1;
-    for (; number > 9; number /= 10) {
-        count++;
-    }
-    return count;
-}
+static int digits(int64_t number) { return snprintf(NULL, 0, "%lld", (long long)number); }
 
 /* What is printed for an index: a text in one piece, or the number. */
 static const char *show_index(const st_sink *sink, int64_t index, char shown[256]) {
@@ -150,6 +143,18 @@ int32_t st_sink_json_print(void *user, const char *text, uint64_t bytes) {
     return fwrite(text, 1, (size_t)bytes, stdout) == bytes ? 0 : -1;
 }
 
+void st_sink_json_object(st_json_writer *json) {
+    st_json_start(json, st_sink_json_print, NULL);
+    st_json_begin_object(json);
+}
+
+int st_sink_json_finish(const char *command, st_json_writer *json) {
+    putchar('\n');
+    if (ferror(stdout)) st_cli_output_failed(errno);
+    const st_status status = st_json_finish(json);
+    return status == ST_OK || ferror(stdout) ? ST_CLI_OK : st_input_fail(command, status);
+}
+
 /* Rows of what was gathered; `write` writes the next element and returns 0. */
 static int write_matrix(st_sink *sink, st_json_writer *json, const char *key,
                         int (*write)(st_sink *sink, st_json_writer *json)) {
@@ -214,8 +219,7 @@ static int write_counts(st_sink *sink, st_json_writer *json) {
 
 static int print_json(st_sink *sink) {
     st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
+    st_sink_json_object(&json);
     st_json_member_integer(&json, "rows", sink->row);
     int failed = 0;
     if (sink->options.width >= 0) {
@@ -232,12 +236,7 @@ static int print_json(st_sink *sink) {
     if (failed) {
         return st_cli_fail(sink->options.command, "reading the buffered results: %s", strerror(errno));
     }
-    putchar('\n');
-    if (ferror(stdout)) {
-        return st_sink_stdout_failed();
-    }
-    st_status status = st_json_finish(&json);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(sink->options.command, status);
+    return st_sink_json_finish(sink->options.command, &json);
 }
 
 int st_sink_json(st_sink *sink) {

@@ -19,6 +19,12 @@ int st_sink_json(st_sink *sink);
 /* A JSON writer's sink that prints to standard output. */
 int32_t st_sink_json_print(void *user, const char *text, uint64_t bytes);
 
+/* Starts a JSON object on standard output. */
+void st_sink_json_object(st_json_writer *json);
+
+/* Ends the line after a complete JSON value on standard output. A failed write is no error here, because main reports it. */
+int st_sink_json_finish(const char *command, st_json_writer *json);
+
 /* Standard output refuses: keeps why for main.c, and returns the exit status, 0 for a pipe that nobody reads any more.
  */
 int st_sink_stdout_failed(void);

@@ -92,9 +92,7 @@ static int print_devices_json(const st_context *context) {
         st_device_write_json(&json, &info);
     }
     st_json_end_array(&json);
-    putchar('\n');
-    st_status status = st_json_finish(&json);
-    return status == ST_OK || ferror(stdout) ? ST_CLI_OK : st_input_fail("devices", status);
+    return st_sink_json_finish("devices", &json);
 }
 
 int st_cli_devices(int argc, char **argv) {
@@ -172,13 +170,10 @@ int st_cli_version(int argc, char **argv) {
         return ST_CLI_OK;
     }
     st_json_writer writer;
-    st_json_start(&writer, st_sink_json_print, NULL);
-    st_json_begin_object(&writer);
+    st_sink_json_object(&writer);
     st_json_member_string(&writer, "version", st_version());
     st_json_key(&writer, "features");
     write_features(&writer);
     st_json_end_object(&writer);
-    putchar('\n');
-    st_status finished = st_json_finish(&writer);
-    return finished == ST_OK || ferror(stdout) ? ST_CLI_OK : st_input_fail("version", finished);
+    return st_sink_json_finish("version", &writer);
 }

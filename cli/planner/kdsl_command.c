@@ -79,8 +79,7 @@ void st_kdsl_warn_json(st_json_writer *json, const st_spiralk *program) {
 static int print_json(const st_spiralk *program, const st_spiralk_counts *counts, const st_spiralk_error *error,
                       const st_rules_cost *cost) {
     st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
+    st_sink_json_object(&json);
     st_json_member_boolean(&json, "valid", counts != NULL);
     if (counts) {
         st_json_member_integer(&json, "hard", counts->hard);
@@ -102,11 +101,8 @@ static int print_json(const st_spiralk *program, const st_spiralk_counts *counts
         st_json_member_string(&json, "suggestion", error->suggestion);
     }
     st_json_end_object(&json);
-    if (st_json_finish(&json) != ST_OK) {
-        return st_sink_stdout_failed();
-    }
-    putchar('\n');
-    return counts ? ST_CLI_OK : ST_CLI_FAILED;
+    const int status = st_sink_json_finish("kdsl check", &json);
+    return counts ? status : ST_CLI_FAILED;
 }
 
 static int check(int argc, char **argv) {

@@ -31,8 +31,7 @@ typedef struct verdict {
 
 static int print_json(const verdict *says) {
     st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
+    st_sink_json_object(&json);
     st_json_key(&json, "hard");
     st_json_begin_object(&json);
     for (int32_t i = 0; i < st_choice_field_count(); i++) {
@@ -55,11 +54,7 @@ static int print_json(const verdict *says) {
     st_json_end_array(&json);
     st_kdsl_warn_json(&json, says->program);
     st_json_end_object(&json);
-    if (st_json_finish(&json) != ST_OK) {
-        return st_sink_stdout_failed();
-    }
-    putchar('\n');
-    return ST_CLI_OK;
+    return st_sink_json_finish(name, &json);
 }
 
 static void print_held(const char *field, double given, int32_t value) {

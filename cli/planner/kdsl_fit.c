@@ -64,8 +64,7 @@ static void write_regret(st_json_writer *json, const char *key, const st_rule_re
 static int print_json(const struct outcome *outcome) {
     const st_rule_fit *fit = &outcome->fit;
     st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
+    st_sink_json_object(&json);
     st_json_member_string(&json, "program", outcome->program);
     st_json_member_boolean(&json, "improved", fit->improved);
     st_json_member_integer(&json, "training", fit->training);
@@ -86,9 +85,7 @@ static int print_json(const struct outcome *outcome) {
     }
     st_json_end_array(&json);
     st_json_end_object(&json);
-    if (st_json_finish(&json) != ST_OK) return st_sink_stdout_failed();
-    putchar('\n');
-    return ST_CLI_OK;
+    return st_sink_json_finish(name, &json);
 }
 
 /* The library reports a syntax error without the file's name. Compiling the text again gives the usual message, with the line in it. */

@@ -2,7 +2,6 @@
 /* plan_command.c - how a request would be run, on this machine or for hardware that is elsewhere. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "support/caps_option.h"
@@ -53,9 +52,7 @@ static int print_explanation(st_context *context, const st_rank_request *request
 static void print_choice(const st_choice *choice) {
     for (int32_t i = 0; i < st_choice_field_count(); i++) {
         const st_choice_field *field = st_choice_field_at(i);
-        int32_t value = 0;
-        memcpy(&value, (const char *)choice + field->offset, sizeof value);
-        printf(" %s=%d", field->name, (int)value);
+        printf(" %s=%d", field->name, (int)st_cli_choice_value(choice, field));
     }
 }
 
@@ -99,11 +96,7 @@ static int print_families_json(const st_plan_family *families, int32_t count) {
         st_json_end_object(&json);
     }
     st_json_end_array(&json);
-    if (st_json_finish(&json) != ST_OK) {
-        return st_sink_stdout_failed();
-    }
-    putchar('\n');
-    return ST_CLI_OK;
+    return st_sink_json_finish("plan", &json);
 }
 
 /* The kernels that could run the request, the fastest expected first. */

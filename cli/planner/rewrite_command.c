@@ -65,9 +65,7 @@ static const char *choice_text(const st_choice *choice, const st_choice *other, 
     text[0] = '\0';
     for (int32_t i = 0; i < st_choice_field_count(); i++) {
         const st_choice_field *field = st_choice_field_at(i);
-        int32_t value, others;
-        memcpy(&value, (const char *)choice + field->offset, sizeof value);
-        memcpy(&others, (const char *)other + field->offset, sizeof others);
+        const int32_t value = st_cli_choice_value(choice, field), others = st_cli_choice_value(other, field);
         if (value != others) used += (size_t)snprintf(text + used, 256 - used, "%s%s %d", used > 0 ? ", " : "", field->name, (int)value);
     }
     return text;
@@ -178,8 +176,7 @@ static void show_event(void *user, const st_learned_event *event) {
 /* The beginning waits for the first answer, as there may be none. */
 static void begin_times(const page *to) {
     if (to->json == NULL || to->shown > 0) return;
-    st_json_start(to->json, st_sink_json_print, NULL);
-    st_json_begin_object(to->json);
+    st_sink_json_object(to->json);
     st_json_key(to->json, "times");
     st_json_begin_array(to->json);
 }
@@ -250,8 +247,7 @@ static int show_shared(const wish *want) {
         st_json_end_array(&json);
         st_json_member_integer(&json, "publishers", publishers);
         st_json_end_object(&json);
-        putchar('\n');
-        return st_json_finish(&json) == ST_OK ? ST_CLI_OK : st_sink_stdout_failed();
+        return st_sink_json_finish(name, &json);
     }
     printf("%s%lld publisher%s\n", to.shown > 0 ? "\n" : "", (long long)publishers, publishers == 1 ? "" : "s");
     return ST_CLI_OK;
@@ -265,8 +261,7 @@ static int show(const wish *want) {
     st_status status = ST_OK;
     const int rules = !want->dry_run && !want->apply && !want->history;
     if (want->json) {
-        st_json_start(&json, st_sink_json_print, NULL);
-        st_json_begin_object(&json);
+        st_sink_json_object(&json);
     }
     if (rules) {
         if (want->json) st_json_key(&json, "rules");
@@ -286,8 +281,7 @@ static int show(const wish *want) {
     if (want->json) {
         st_json_member_integer(&json, "broken_lines", broken);
         st_json_end_object(&json);
-        putchar('\n');
-        return st_json_finish(&json) == ST_OK ? ST_CLI_OK : st_sink_stdout_failed();
+        return st_sink_json_finish(name, &json);
     }
     if (to.shown == 0)
         printf(want->history ? "the log has no events\n" : "no trials so far; run a program with ST_SELF_REWRITE=1 to collect some\n");

@@ -99,15 +99,12 @@ static int remove_installed(const char *path, int32_t json) {
     }
     if (json) {
         st_json_writer writer;
-        st_json_start(&writer, st_sink_json_print, NULL);
-        st_json_begin_object(&writer);
+        st_sink_json_object(&writer);
         st_json_member_string(&writer, "removed", there ? path : NULL);
         st_json_end_object(&writer);
-        putchar('\n');
-        (void)st_json_finish(&writer);
-    } else {
-        printf(there ? "removed %s\n" : "no table is installed; %s does not exist\n", path);
+        return st_sink_json_finish("table", &writer);
     }
+    printf(there ? "removed %s\n" : "no table is installed; %s does not exist\n", path);
     return ST_CLI_OK;
 }
 
@@ -117,14 +114,11 @@ static int none_installed(const char *path, int32_t json) {
         return ST_CLI_OK;
     }
     st_json_writer writer;
-    st_json_start(&writer, st_sink_json_print, NULL);
-    st_json_begin_object(&writer);
+    st_sink_json_object(&writer);
     st_json_member_string(&writer, "file", NULL);
     st_json_member_integer(&writer, "entries", 0);
     st_json_end_object(&writer);
-    putchar('\n');
-    (void)st_json_finish(&writer);
-    return ST_CLI_OK;
+    return st_sink_json_finish("table", &writer);
 }
 
 static int work_on(const st_table *table, const wish *want, const char *path) {

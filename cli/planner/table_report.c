@@ -250,8 +250,7 @@ static void write_sort(st_json_writer *json, const look *report, const char *key
 static int print_json(const look *report, const st_table_done *done) {
     st_json_writer json;
     char unknown[32];
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
+    st_sink_json_object(&json);
     st_json_member_string(&json, "file", done->file);
     st_json_member_integer(&json, "entries", st_table_count(report->table));
     st_json_member_integer(&json, "unknown_fields", st_table_unknown(report->table, unknown));
@@ -264,9 +263,7 @@ static int print_json(const look *report, const st_table_done *done) {
     st_json_member_string(&json, "header", done->header);
     st_json_member_string(&json, "installed", done->installed);
     st_json_end_object(&json);
-    putchar('\n');
-    st_status status = st_json_finish(&json);
-    return status == ST_OK || ferror(stdout) ? ST_CLI_OK : st_input_fail("table", status);
+    return st_sink_json_finish("table", &json);
 }
 
 /* ---- both -------------------------------------------------------------------------------------------------------- */

@@ -252,8 +252,7 @@ static int print_json(const survey_run *run, const summary *found) {
         const char *key;
         int64_t value;
     } numbers[] = {{"cells", found->cells}, {"changed", found->changed}, {"entries", found->entries}, {"wrong", st_tuner_wrong(run->tuner)}};
-    st_json_start(&writer, st_sink_json_print, NULL);
-    st_json_begin_object(&writer);
+    st_sink_json_object(&writer);
     st_json_member_string(&writer, "out", run->chosen->out);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         st_json_member_integer(&writer, numbers[i].key, numbers[i].value);
@@ -269,10 +268,7 @@ static int print_json(const survey_run *run, const summary *found) {
     }
     st_tune_gains_json(&run->gains, &writer);
     st_json_end_object(&writer);
-    if (st_json_finish(&writer) == ST_OK) {
-        fputc('\n', stdout);
-    }
-    return 0;
+    return st_sink_json_finish("tune", &writer);
 }
 
 static int report(const survey_run *run, const summary *found) {

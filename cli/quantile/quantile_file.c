@@ -2,38 +2,17 @@
 /* quantile_file.c - buffers all rows of quantiles, then writes an array with the quantiles along the reduced axis. */
 #include "quantile/quantile_file.h"
 
-#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/sink.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "text/element_numbers.h"
 
-static int create(const st_quantile_out *out, st_dtype dtype, int32_t dims, const int64_t *shape, st_npy_writer **writer) {
-    const char *command = out->input->options.command;
-    const size_t length = strlen(out->options.prefix) + sizeof ".values.npy";
-    char *path = malloc(length);
-    if (!path) return st_cli_fail(command, "out of memory");
-    snprintf(path, length, "%s.values.npy", out->options.prefix);
-    const st_status status = st_npy_create(NULL, path, dtype, dims, shape, writer);
-    free(path);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(command, status);
-}
-
-int st_quantile_file_start(st_quantile_out *out) {
-    const int64_t none = 0;
-    st_npy_writer *writer = NULL;
-    const int status = create(out, ST_F64, 1, &none, &writer);
-    if (status == ST_CLI_OK) st_npy_discard(writer);
-    return status;
-}
-
-static int fail_spill(const st_quantile_out *out) {
-    return st_cli_fail(out->input->options.command, "%s: cannot keep results until they are complete: %s", out->folder, strerror(errno));
-}
+static int fail_spill(const st_quantile_out *out) { return st_result_spill_failed(out->input->options.command, out->folder); }
 
 int st_quantile_file_row(st_quantile_out *out, const void *values, const uint32_t *rests) {
     const size_t count = (size_t)out->options.count;
@@ -45,15 +24,6 @@ int st_quantile_file_row(st_quantile_out *out, const void *values, const uint32_
 static int fail_memory(const st_quantile_out *out) {
     st_cli_fail(out->input->options.command, "out of memory");
     return ST_CLI_FAILED;
-}
-
-static int finish(const st_quantile_out *out, st_npy_writer *writer, int status) {
-    if (status != ST_CLI_OK) {
-        st_npy_discard(writer);
-        return status;
-    }
-    const st_status committed = st_npy_commit(writer);
-    return committed == ST_OK ? ST_CLI_OK : st_input_fail(out->input->options.command, committed);
 }
 
 /* ---- arrays --------------------------------------------------------------------------------------------------------------- */
@@ -78,7 +48,9 @@ static int write_array(st_quantile_out *out) {
     st_npy_writer *writer = NULL;
     char *values = malloc((size_t)(ROWS * count * size)), *turned = malloc((size_t)(ROWS * size));
     int status = values && turned ? ST_CLI_OK : fail_memory(out);
-    if (status == ST_CLI_OK) status = create(out, out->options.dtype, out->options.dims, shape, &writer);
+    if (status == ST_CLI_OK)
+        status = st_result_file_create(out->input->options.command, out->options.prefix, "values", out->options.dtype, out->options.dims,
+                                       shape, &writer);
     for (int64_t row = 0; row < out->row && status == ST_CLI_OK;) {
         const int64_t beside = inner - row % inner, most = inner > 1 && beside < ROWS ? beside : ROWS;
         const int64_t rows = out->row - row < most ? out->row - row : most;
@@ -95,7 +67,7 @@ static int write_array(st_quantile_out *out) {
     }
     free(values);
     free(turned);
-    return writer ? finish(out, writer, status) : status;
+    return st_result_file_finish(out->input->options.command, writer, status);
 }
 
 /* ---- text ----------------------------------------------------------------------------------------------------------------- */
@@ -134,7 +106,7 @@ static int write_text(st_quantile_out *out) {
         if (dtype != ST_F64 && !out->input->options.quiet)
             fprintf(stderr, "spiraltorch %s: %s.values.npy is %s, because float64 would round some of the values\n",
                     out->input->options.command, out->options.prefix, dtype == ST_U64 ? "uint64" : "int64");
-        status = create(out, dtype, 1, &length, &writer);
+        status = st_result_file_create(out->input->options.command, out->options.prefix, "values", dtype, 1, &length, &writer);
     }
     if (status == ST_CLI_OK) {
         const st_status written = st_npy_append(writer, values, count);
@@ -142,7 +114,7 @@ static int write_text(st_quantile_out *out) {
     }
     free(values);
     free(rests);
-    return writer ? finish(out, writer, status) : status;
+    return st_result_file_finish(out->input->options.command, writer, status);
 }
 
 int st_quantile_file_finish(st_quantile_out *out) { return out->input->is_text ? write_text(out) : write_array(out); }

@@ -8,9 +8,6 @@
 
 #include "quantile/quantile_output.h"
 
-/* Reports an unwritable directory before any input is read. */
-int st_quantile_file_start(st_quantile_out *out);
-
 int st_quantile_file_row(st_quantile_out *out, const void *values, const uint32_t *rests);
 int st_quantile_file_finish(st_quantile_out *out);
 

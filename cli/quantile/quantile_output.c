@@ -5,7 +5,6 @@
  */
 #include "quantile/quantile_output.h"
 
-#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,10 +20,7 @@
 #include "text/entries.h"
 #include "text/escape_text.h"
 
-static int fail_spill(const st_quantile_out *out) {
-    return st_cli_fail(out->input->options.command, "%s: cannot keep results until they are complete: %s",
-                       out->folder ? out->folder : "the folder for temporary files (TMPDIR)", strerror(errno));
-}
+static int fail_spill(const st_quantile_out *out) { return st_result_spill_failed(out->input->options.command, out->folder); }
 
 /* ---- one value ------------------------------------------------------------------------------------------------------------ */
 
@@ -235,7 +231,7 @@ int st_quantile_out_open(st_quantile_out *out, st_input *input, const st_quantil
     out->folder = options->prefix ? st_cli_folder_of(options->prefix) : NULL;
     for (size_t i = 0; i < sizeof spills / sizeof spills[0]; i++) st_spill_start(spills[i], out->folder);
     if (!out->widths || (options->prefix && !out->folder)) return st_cli_fail(input->options.command, "out of memory");
-    if (options->prefix) return st_quantile_file_start(out);
+    if (options->prefix) return st_result_file_check(input->options.command, options->prefix);
     return out->form == ST_SINK_TABLE ? put_names(out) : ST_CLI_OK;
 }
 

@@ -19,7 +19,6 @@ void st_text_json_row(st_text_out *out, const char *group);
 int st_text_json_finish(st_text_out *out);
 
 /* Files: text_npy.c. */
-int st_text_files_start(st_text_out *out);
 int st_text_files_piece(st_text_out *out, const st_entries *list, const int64_t *order, int64_t count);
 int st_text_files_finish(st_text_out *out);
 

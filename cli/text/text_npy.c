@@ -2,31 +2,13 @@
 /* text_npy.c - writes results of text input as .npy files. Their length and a lossless dtype are known only at the end. */
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "io/sink.h"
 #include "support/interrupt.h"
 #include "support/options.h"
+#include "text/element_numbers.h"
 #include "text/output_formats.h"
-
-static int create(const st_text_out *out, const char *what, st_dtype dtype, int64_t count, st_npy_writer **writer) {
-    const char *command = out->input->options.command;
-    const size_t length = strlen(out->options.prefix) + strlen(what) + sizeof "..npy";
-    char *path = malloc(length);
-    if (!path) return st_cli_fail(command, "out of memory");
-    snprintf(path, length, "%s.%s.npy", out->options.prefix, what);
-    const st_status status = st_npy_create(NULL, path, dtype, 1, &count, writer);
-    free(path);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(command, status);
-}
-
-/* A folder that takes no files is an error before the first number is read. */
-int st_text_files_start(st_text_out *out) {
-    st_npy_writer *writer = NULL;
-    const int status = create(out, "values", ST_F64, 0, &writer);
-    if (status == ST_CLI_OK) st_npy_discard(writer);
-    return status;
-}
 
 int st_text_files_piece(st_text_out *out, const st_entries *list, const int64_t *order, int64_t count) {
     const int is_date = out->input->options.text.cells == ST_CELLS_DATES;
@@ -55,13 +37,11 @@ static int next_value(st_text_out *out, st_dtype dtype, char *element) {
     uint32_t rest;
     if (st_spill_read(&out->numbers, &value, sizeof value) != 0 || st_spill_read(&out->numbers, &rest, sizeof rest) != 0)
         return st_text_spill_failed(out);
-    const int64_t integer = dtype == ST_F64 ? 0 : value < 0x1p63 ? (int64_t)value : (int64_t)((uint64_t)value);
-    const uint64_t whole = (uint64_t)integer + rest;
     if (dtype == ST_F64) {
         value += rest;
         memcpy(element, &value, sizeof value);
     } else {
-        memcpy(element, &whole, sizeof whole);
+        st_number_to_element(value, rest, dtype, element);
     }
     return ST_CLI_OK;
 }
@@ -76,7 +56,7 @@ static int write_file(st_text_out *out, const char *what, st_dtype dtype, int64_
     enum { BLOCK = 512 };
     char block[BLOCK * 8];
     st_npy_writer *writer = NULL;
-    int status = create(out, what, dtype, count, &writer);
+    int status = st_result_file_create(out->input->options.command, out->options.prefix, what, dtype, 1, &count, &writer);
     for (int64_t left = count; status == ST_CLI_OK && left > 0;) {
         const int64_t part = left < BLOCK ? left : BLOCK;
         for (int64_t i = 0; i < part && status == ST_CLI_OK; i++) status = next(out, dtype, block + 8 * i);
@@ -85,12 +65,7 @@ static int write_file(st_text_out *out, const char *what, st_dtype dtype, int64_
         if (status == ST_CLI_OK && st_cli_interrupted()) status = ST_CLI_INTERRUPTED;
         left -= part;
     }
-    if (status != ST_CLI_OK) {
-        st_npy_discard(writer);
-        return status;
-    }
-    const st_status committed = st_npy_commit(writer);
-    return committed == ST_OK ? ST_CLI_OK : st_input_fail(out->input->options.command, committed);
+    return st_result_file_finish(out->input->options.command, writer, status);
 }
 
 /* float64, unless that rounds and integers of 64 bits do not. */

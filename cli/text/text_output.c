@@ -2,12 +2,12 @@
 /* text_output.c - dispatches results of text input to the requested output format. */
 #include "text/text_output.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "io/sink.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/paths.h"
@@ -35,7 +35,7 @@ int st_text_out_open(st_text_out *out, st_input *input, const st_text_out_option
     }
     for (int i = 0; spill_of(out, i); i++) st_spill_start(spill_of(out, i), out->folder);
     if (out->form == ST_TEXT_AS_JSON) st_text_json_start(out);
-    return out->form == ST_TEXT_AS_FILES ? st_text_files_start(out) : ST_CLI_OK;
+    return out->form == ST_TEXT_AS_FILES ? st_result_file_check(input->options.command, options->prefix) : ST_CLI_OK;
 }
 
 void st_text_out_close(st_text_out *out) {
@@ -53,10 +53,7 @@ void st_text_out_wanted(const st_text_out *out, st_texts_wanted *wanted) {
     if (out->input->about.cells != ST_CELLS_NUMBERS && out->form != ST_TEXT_AS_RECORDS) wanted->which[wanted->count++] = ST_TEXT_NUMBER;
 }
 
-int st_text_spill_failed(const st_text_out *out) {
-    const char *folder = out->folder ? out->folder : "the folder for temporary files (TMPDIR)";
-    return st_cli_fail(out->input->options.command, "%s: cannot keep results until they are complete: %s", folder, strerror(errno));
-}
+int st_text_spill_failed(const st_text_out *out) { return st_result_spill_failed(out->input->options.command, out->folder); }
 
 int st_text_out_piece(st_text_out *out, const char *group, const st_entries *list, const int64_t *order, int64_t count) {
     int status = ST_CLI_OK;
