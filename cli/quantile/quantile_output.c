@@ -19,6 +19,7 @@
 #include "support/terminal.h"
 #include "text/entries.h"
 #include "text/escape_text.h"
+#include "text/text_output.h"
 
 static int fail_spill(const st_quantile_out *out) { return st_result_spill_failed(out->input->options.command, out->folder); }
 
@@ -128,42 +129,16 @@ static int print_table(st_quantile_out *out) {
 
 static int32_t add_to_spill(void *user, const char *text, uint64_t bytes) { return st_spill_add(user, text, (size_t)bytes); }
 
-/* JSON ends strings at a NUL; a name that has one is cut short there. */
-static void write_text(st_json_writer *json, const char *text, int64_t length) {
-    char *copy = strndup(text, (size_t)length);
-    if (!copy) json->failed = ST_E_MEMORY;
-    st_json_string(json, copy);
-    free(copy);
-}
-
-static void write_group(const st_quantile_out *out, st_json_writer *json, const char *group) {
-    const int32_t count = out->input->about.by_count;
-    if (count > 1) st_json_begin_array(json);
-    for (int32_t i = 0; i < count; i++) {
-        int64_t length;
-        const char *text = st_texts_next(&group, &length);
-        write_text(json, text, length);
-    }
-    if (count > 1) st_json_end_array(json);
-}
-
 static void write_value(const st_quantile_out *out, st_json_writer *json, const void *values, const uint32_t *rests, int32_t at) {
-    const char *element = (const char *)values + at * st_dtype_size(out->options.dtype);
     char text[32];
-    if (rests && rests[at] != 0 && out->input->options.text.cells != ST_CELLS_DATES) { /* digits, which JSON has too */
-        uint64_t whole = 0;
-        const int32_t length = format(out, values, rests, at, text);
-        text[length] = 0;
-        const st_dtype dtype = text[0] == '-' ? ST_I64 : ST_U64;
-        if (st_parse_element(text, dtype, &whole) == ST_OK) st_json_element(json, dtype, &whole);
-        return;
-    }
-    if (out->input->is_text && out->input->options.text.cells == ST_CELLS_DATES) {
+    if (!out->input->is_text) {
+        st_json_element(json, out->options.dtype, (const char *)values + at * st_dtype_size(out->options.dtype));
+    } else if (out->input->options.text.cells == ST_CELLS_DATES) {
         text[format(out, values, rests, at, text)] = 0;
         st_json_string(json, text);
-        return;
+    } else {
+        st_text_json_number(json, ((const double *)values)[at], rests ? rests[at] : 0);
     }
-    st_json_element(json, out->options.dtype, element);
 }
 
 /* Rows are joined by commas, each a value of its own. */
@@ -184,7 +159,7 @@ static int put_json(st_quantile_out *out, const char *group, int64_t numbers, co
     status = add_value(out, &out->counts, &json);
     if (status != ST_CLI_OK || !group) return status;
     st_json_start(&json, add_to_spill, &out->groups);
-    write_group(out, &json, group);
+    out->not_utf8 |= st_text_json_strings(&json, &group, out->input->about.by_count);
     return add_value(out, &out->groups, &json);
 }
 
@@ -215,6 +190,7 @@ static int print_json(st_quantile_out *out) {
     if (status == ST_CLI_OK) status = print_list(out, "values", &out->lines);
     if (status != ST_CLI_OK) return status;
     fputs("}\n", stdout);
+    if (out->not_utf8) st_text_json_note_altered(out->input);
     return ferror(stdout) ? st_sink_stdout_failed() : ST_CLI_OK;
 }
 

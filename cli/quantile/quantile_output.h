@@ -35,6 +35,7 @@ typedef struct st_quantile_out {
     st_spill values, rests;         /* the elements of a .npy file */
     char *folder;
     st_line_buffer line;
+    int not_utf8; /* a name was altered for JSON */
 } st_quantile_out;
 
 /* These print errors, and return an exit status or ST_CLI_OK. st_quantile_out_close is safe at any time, even on a zeroed struct. */

@@ -32,33 +32,34 @@ static void begin_row(st_text_out *out) {
     st_json_begin_array(&out->group_counts.json);
 }
 
-/* JSON is UTF-8, and a string of C ends at a NUL: what cannot be said so is said on standard error. */
-static void write_text(st_text_out *out, st_json_writer *json, const char *text, int64_t length) {
+/* JSON is UTF-8, and a string of C ends at a NUL: returns whether any bytes had to be replaced. */
+static int write_text(st_json_writer *json, const char *text, int64_t length) {
     char few[256], *copy = length < (int64_t)sizeof few ? few : malloc((size_t)length + 1);
     if (!copy) {
         json->failed = ST_E_MEMORY;
-        return;
+        return 0;
     }
     memcpy(copy, text, (size_t)length);
     copy[length] = 0;
-    out->not_utf8 |= !st_utf8_is(text, length) || memchr(text, 0, (size_t)length) != NULL;
     for (char *nul = copy; (nul = memchr(nul, 0, (size_t)(copy + length - nul))) != NULL;) *nul = (char)0xff;
     st_json_string(json, copy);
     if (copy != few) free(copy);
+    return !st_utf8_is(text, length) || memchr(text, 0, (size_t)length) != NULL;
 }
 
-/* One text as it is, several as a list. */
-static void write_texts(st_text_out *out, st_json_writer *json, const char **texts, int32_t count) {
+int st_text_json_strings(st_json_writer *json, const char **texts, int32_t count) {
+    int is_altered = 0;
     if (count > 1) st_json_begin_array(json);
     for (int32_t i = 0; i < count; i++) {
         int64_t length;
         const char *text = st_texts_next(texts, &length);
-        write_text(out, json, text, length);
+        is_altered |= write_text(json, text, length);
     }
     if (count > 1) st_json_end_array(json);
+    return is_altered;
 }
 
-static void write_number(st_json_writer *json, double value, uint32_t rest) {
+void st_text_json_number(st_json_writer *json, double value, uint32_t rest) {
     const int is_long = (value >= 0x1p53 && value < 0x1p64) || (value <= -0x1p53 && value >= -0x1p63); /* as st_format_exact */
     if (rest == 0 && !is_long) {
         st_json_element(json, ST_F64, &value);
@@ -84,11 +85,11 @@ int st_text_json_piece(st_text_out *out, const st_entries *list, const int64_t *
         const int64_t at = order ? order[i] : i;
         const char *texts = list->texts ? list->texts[at] : NULL;
         st_json_integer(&out->indices.json, list->records[at]);
-        if (labels > 0) write_texts(out, &out->labels.json, &texts, labels);
+        if (labels > 0) out->not_utf8 |= st_text_json_strings(&out->labels.json, &texts, labels);
         if (out->input->about.cells != ST_CELLS_NUMBERS) {
-            write_texts(out, &out->values.json, &texts, 1);
+            out->not_utf8 |= st_text_json_strings(&out->values.json, &texts, 1);
         } else {
-            write_number(&out->values.json, list->values[at], list->rests ? list->rests[at] : 0);
+            st_text_json_number(&out->values.json, list->values[at], list->rests ? list->rests[at] : 0);
         }
         if (out->options.has_group_counts) write_count(&out->group_counts.json, &texts);
         if (out->indices.json.failed || out->values.json.failed || out->labels.json.failed) return st_text_spill_failed(out);
@@ -104,7 +105,7 @@ void st_text_json_row(st_text_out *out, const char *group) {
     st_json_end_array(&out->labels.json);
     st_json_end_array(&out->group_counts.json);
     st_json_integer(&out->counts.json, out->position);
-    if (group) write_texts(out, &out->groups.json, &group, out->input->about.by_count);
+    if (group) out->not_utf8 |= st_text_json_strings(&out->groups.json, &group, out->input->about.by_count);
 }
 
 /* ---- joining ------------------------------------------------------------------------------------------------------ */
@@ -131,7 +132,7 @@ static int print_header(st_text_out *out) {
     st_json_writer json;
     fputs(",\"header\":", stdout);
     st_json_start(&json, st_sink_json_print, NULL);
-    write_text(out, &json, about->header, about->header_length);
+    out->not_utf8 |= write_text(&json, about->header, about->header_length);
     return json.failed ? st_sink_stdout_failed() : ST_CLI_OK;
 }
 
@@ -156,11 +157,15 @@ static int print_object(st_text_out *out) {
     return ferror(stdout) ? st_sink_stdout_failed() : ST_CLI_OK;
 }
 
+void st_text_json_note_altered(const st_input *input) {
+    if (!input->options.quiet)
+        st_cli_fail(input->options.command, "%s has text that is not UTF-8; JSON has U+FFFD in its place", input->name);
+}
+
 int st_text_json_finish(st_text_out *out) {
     st_interrupt_wait_begin();
     const int status = print_object(out);
     st_interrupt_wait_end();
-    if (status == ST_CLI_OK && out->not_utf8 && !out->input->options.quiet)
-        st_cli_fail(out->input->options.command, "%s has text that is not UTF-8; JSON has U+FFFD in its place", out->input->name);
+    if (status == ST_CLI_OK && out->not_utf8) st_text_json_note_altered(out->input);
     return status;
 }

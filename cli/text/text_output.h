@@ -80,4 +80,11 @@ void st_text_out_format(const st_text_out *out, const char *group, const st_entr
 int st_text_out_finish(st_text_out *out);
 void st_text_out_close(st_text_out *out);
 
+/* Writes one text as a JSON string, or several as a list. Returns whether U+FFFD replaced any bytes, which calls for the note below. */
+int st_text_json_strings(st_json_writer *json, const char **texts, int32_t count);
+void st_text_json_note_altered(const st_input *input);
+
+/* Writes a parsed number. An integer of 64 bits gets all its digits. */
+void st_text_json_number(st_json_writer *json, double value, uint32_t rest);
+
 #endif

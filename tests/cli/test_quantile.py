@@ -244,3 +244,12 @@ def test_raw_binary_through_a_pipe():
     done = subprocess.run([PROGRAM, "quantile", "-p", "50", "--dtype", "f32", "--cols", "4", "-", "--json"], input=x.tobytes(),
                           capture_output=True, check=True)
     assert json.loads(done.stdout)["values"] == [[1.5], [5.5], [9.5]]
+
+
+def test_json_has_all_digits_and_a_note_on_altered_names():
+    text = b"key,n\na,1\nb,1152921504606846976\na\xff,-1152921504606846977\n"
+    options = ["quantile", "-p", "max", "-c", "n", "--by", "key"]
+    found = answer(*options, "-q", input=text)
+    assert found["groups"] == ["a", "b", "a\ufffd"]
+    assert str(found["values"]) == str([[1], [2**60], [-(2**60) - 1]])
+    assert "not UTF-8" in run(*options, "--json", input=text, check=0).err
