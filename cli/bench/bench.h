@@ -121,6 +121,9 @@ typedef struct st_bench_lab {
     st_progress *progress; /* counts repetitions of cases */
 } st_bench_lab;
 
+/* Hides the progress, and prints an error after the name of the case. Returns 1. */
+int st_bench_fail(const st_bench_lab *lab, const st_bench_case *point, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
 /* Times of every contender in every repetition, at [contender * reps + repetition], in nanoseconds. */
 typedef struct st_bench_samples {
     double *ns;
@@ -163,6 +166,8 @@ typedef struct st_bench_against {
     int32_t count;
     const char *const *names;
 } st_bench_against;
+
+int st_bench_is_named(const st_bench_against *against, const char *name);
 
 typedef struct st_bench_lineup {
     st_bench_contender *list; /* [0] is the plan the engine picks; [count - 1] is the same again, for the noise figure */
@@ -222,6 +227,14 @@ typedef struct st_bench_rows {
     int64_t count, capacity;
     int64_t wrong; /* contenders that were left out because their answer was wrong */
 } st_bench_rows;
+
+/* Takes the samples of one case. `scratch` has room for as many numbers as samples->ns. Returns 0, or 1 (error, printed). */
+typedef int st_bench_reporter(const st_bench_lab *lab, const st_bench_case *point, const st_bench_lineup *lineup,
+                              const st_bench_samples *samples, const st_bench_finding *findings, double *scratch, void *results);
+
+/* Measures each case, and reports it. `against` is as for st_bench_gather, and the result as for st_bench_measure. */
+int st_bench_run_cases(st_bench_lab *lab, const st_bench_matrix *matrix, const st_bench_against *against, st_bench_reporter *report,
+                       void *results);
 
 /* Measures the matrix; what was measured stays in *rows whatever the answer: 0, 1 (error, printed), 130 (interrupted). */
 int st_bench_run_matrix(st_bench_lab *lab, const st_bench_matrix *matrix, const st_bench_against *against,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* bench_contenders.c - who takes part in a case: the engine's own plan, forced plans, peers; and whether the case fits. */
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,13 +15,18 @@ void st_bench_case_name(const st_bench_case *point, char *text, size_t capacity)
              (int)point->threads, st_bench_data_name(point->data));
 }
 
-static int failed(const st_bench_case *point, const char *what) {
-    char name[160];
+int st_bench_fail(const st_bench_lab *lab, const st_bench_case *point, const char *format, ...) {
+    char name[160], text[2048];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
     st_bench_case_name(point, name, sizeof name);
-    return st_cli_fail("bench", "%s: %s", name, what);
+    st_progress_hide(lab->progress);
+    return st_cli_fail("bench", "%s: %s", name, text);
 }
 
-static int is_named(const st_bench_against *against, const char *name) {
+int st_bench_is_named(const st_bench_against *against, const char *name) {
     for (int32_t i = 0; i < against->count; i++) {
         if (strcmp(against->names[i], name) == 0) {
             return 1;
@@ -29,7 +35,7 @@ static int is_named(const st_bench_against *against, const char *name) {
     return 0;
 }
 
-static int is_wanted(const st_bench_against *against, const char *name) { return against->all || is_named(against, name); }
+static int is_wanted(const st_bench_against *against, const char *name) { return against->all || st_bench_is_named(against, name); }
 
 /* A kernel's family is what its name ends in: "filter" of "cpu/avx512/filter". */
 static void name_family(const char *kernel, char *name, size_t capacity) {
@@ -81,7 +87,7 @@ int st_bench_gather(const st_bench_lab *lab, const st_bench_case *point, const s
     }
     if (status != ST_OK) {
         free(choices);
-        return status == ST_E_DEVICE ? st_cli_fail("bench", "--device: %s", st_last_message()) : failed(point, st_last_message());
+        return status == ST_E_DEVICE ? st_cli_fail("bench", "--device: %s", st_last_message()) : st_bench_fail(lab, point, "%s", st_last_message());
     }
     while (st_bench_peer_at(peers)) {
         peers++;
@@ -92,7 +98,7 @@ int st_bench_gather(const st_bench_lab *lab, const st_bench_case *point, const s
     lineup->list = calloc((size_t)candidates + (size_t)peers + (size_t)remotes + 4, sizeof *lineup->list);
     if (!lineup->list) {
         free(choices);
-        return failed(point, "not enough memory for the list of implementations");
+        return st_bench_fail(lab, point, "not enough memory for the list of implementations");
     }
     st_bench_contender *next = lineup->list;
     snprintf(next->name, sizeof next->name, "spiraltorch");
@@ -106,14 +112,14 @@ int st_bench_gather(const st_bench_lab *lab, const st_bench_case *point, const s
         next->planner = lab->ruled;
         if (st_plan_request(lab->ruled, &request, lab->device, NULL, &next->plan) != ST_OK) {
             free(choices);
-            return failed(point, st_last_message());
+            return st_bench_fail(lab, point, "%s", st_last_message());
         }
     }
     for (int32_t i = 0; i < candidates; i++) {
         next = &lineup->list[lineup->count];
         if (st_plan_with_choice(lab->context, &request, lab->device, &choices[i], &next->plan) != ST_OK) {
             free(choices);
-            return failed(point, st_last_message());
+            return st_bench_fail(lab, point, "%s", st_last_message());
         }
         name_family(next->plan.kernel, next->name, sizeof next->name);
         next->keeps_kernel = lab->keeps_kernels;
@@ -124,7 +130,7 @@ int st_bench_gather(const st_bench_lab *lab, const st_bench_case *point, const s
     free(choices);
     for (int32_t i = 0; against && i < peers; i++) {
         const st_bench_peer *peer = st_bench_peer_at(i);
-        if (peer->takes(point->kind) && (is_named(against, peer->name) || (against->all && !peer->only_by_name))) {
+        if (peer->takes(point->kind) && (st_bench_is_named(against, peer->name) || (against->all && !peer->only_by_name))) {
             next = &lineup->list[lineup->count++];
             memset(next, 0, sizeof *next);
             snprintf(next->name, sizeof next->name, "%s", peer->name);
@@ -193,11 +199,9 @@ int st_bench_inspect(const st_bench_lab *lab, const st_bench_matrix *matrix, con
             const uint64_t work = st_bench_working_bytes(lab, point, lineup.list, lineup.count);
             const uint64_t bytes = data_bytes(point);
             if (work == 0 || (lab->memory > 0 && work > lab->memory - bytes)) {
-                char name[160];
-                st_bench_case_name(point, name, sizeof name);
-                result = st_cli_fail("bench", "%s: does not fit: %.0f MiB of data and %.0f MiB of outputs and scratch, and this "
+                result = st_bench_fail(lab, point, "does not fit: %.0f MiB of data and %.0f MiB of outputs and scratch, and this "
                                         "machine has %.0f MiB of memory; use a smaller shape or k, or --against none",
-                                        name, (double)bytes / mib, (double)work / mib, (double)lab->memory / mib);
+                                        (double)bytes / mib, (double)work / mib, (double)lab->memory / mib);
             }
             for (int32_t j = 0; against && j < against->count && j < 64; j++) {
                 for (int32_t c = 0; c + 1 < lineup.count; c++) {
@@ -243,9 +247,7 @@ int st_bench_prepare(const st_bench_lab *lab, st_bench_input *input, const st_be
     if (input->shared) {
         const int cause = st_bench_share(input->shared, bytes, 1);
         if (cause != 0) {
-            char what[160];
-            snprintf(what, sizeof what, "its data cannot be shared with the worker: %s", strerror(cause));
-            return failed(point, what);
+            return st_bench_fail(lab, point, "its data cannot be shared with the worker: %s", strerror(cause));
         }
         input->elements = input->shared->memory;
     } else {
@@ -253,7 +255,7 @@ int st_bench_prepare(const st_bench_lab *lab, st_bench_input *input, const st_be
         input->elements = bytes > 0 ? aligned_alloc(64, ((size_t)bytes + 63) / 64 * 64) : NULL;
     }
     if (!input->elements) {
-        return failed(point, "not enough memory for its data; use a smaller shape");
+        return st_bench_fail(lab, point, "not enough memory for its data; use a smaller shape");
     }
     if (point->data == ST_BENCH_FILE) {
         memcpy(input->elements, lab->file, (size_t)bytes);

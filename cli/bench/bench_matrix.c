@@ -25,8 +25,9 @@ static st_bench_row *add_row(st_bench_rows *rows) {
 static double apart(double one, double other) { return one > other ? one / other : other / one; }
 
 /* Turns a case's samples into rows; the samples are sorted on the way. */
-static int report(const st_bench_lab *lab, const st_bench_case *point, const st_bench_lineup *lineup,
-                  st_bench_samples *samples, const st_bench_finding *findings, double *ratios, st_bench_rows *rows) {
+static int report_rows(const st_bench_lab *lab, const st_bench_case *point, const st_bench_lineup *lineup,
+                       const st_bench_samples *samples, const st_bench_finding *findings, double *ratios, void *results) {
+    st_bench_rows *rows = results;
     const int64_t reps = lab->reps;
     for (int32_t i = lineup->count - 1; i >= 0; i--) {
         if (findings[i].left_out) {
@@ -81,8 +82,8 @@ static int report(const st_bench_lab *lab, const st_bench_case *point, const st_
     return 0;
 }
 
-int st_bench_run_matrix(st_bench_lab *lab, const st_bench_matrix *matrix, const st_bench_against *against,
-                        st_bench_rows *rows) {
+int st_bench_run_cases(st_bench_lab *lab, const st_bench_matrix *matrix, const st_bench_against *against, st_bench_reporter *report,
+                       void *results) {
     st_bench_shared shared = {0};
     st_bench_input input = {.shared = lab->worker ? &shared : NULL};
     int result = 0;
@@ -108,7 +109,7 @@ int st_bench_run_matrix(st_bench_lab *lab, const st_bench_matrix *matrix, const 
                 result = st_bench_measure(lab, point, &input, lineup.list, lineup.count, &samples, findings);
             }
             if (result == 0) {
-                result = report(lab, point, &lineup, &samples, findings, numbers + 2 * count, rows);
+                result = report(lab, point, &lineup, &samples, findings, numbers + 2 * count, results);
             }
         }
         free(findings);
@@ -118,4 +119,8 @@ int st_bench_run_matrix(st_bench_lab *lab, const st_bench_matrix *matrix, const 
     st_progress_hide(lab->progress);
     st_bench_release(&input);
     return result;
+}
+
+int st_bench_run_matrix(st_bench_lab *lab, const st_bench_matrix *matrix, const st_bench_against *against, st_bench_rows *rows) {
+    return st_bench_run_cases(lab, matrix, against, report_rows, rows);
 }

@@ -9,6 +9,7 @@
 #include "bench/bench_worker.h"
 #include "support/clock.h"
 #include "support/interrupt.h"
+#include "text/element_numbers.h"
 
 /*
  * A sample lasts at least this long: so that the clock's own step and cost stay below one part in a hundred; and with threads, so
@@ -141,26 +142,21 @@ static int run(st_bench_lab *lab, const st_bench_case *point, const st_bench_con
     }
     *ns = (here + there) / (double)repeats;
     if (status != ST_OK) {
-        char name[160];
-        st_bench_case_name(point, name, sizeof name);
-        st_progress_hide(lab->progress);
-        return st_cli_fail("bench", "%s: %s: %s", name, contender->name, st_last_message());
+        return st_bench_fail(lab, point, "%s: %s", contender->name, st_last_message());
     }
     return 0;
 }
 
-static int differs(const st_bench_case *point, const char *first, const char *other, const room *space) {
-    char name[160];
-    st_bench_case_name(point, name, sizeof name);
+static int differs(const st_bench_lab *lab, const st_bench_case *point, const char *first, const char *other, const room *space) {
     const int64_t outputs = point->rows * point->k;
     for (int64_t i = 0; i < outputs; i++) {
         if (space->expected.indices[i] != space->found.indices[i]) {
-            return st_cli_fail("bench", "%s: wrong answer: at row %lld, position %lld %s gives index %lld, and %s %lld", name,
+            return st_bench_fail(lab, point, "wrong answer: at row %lld, position %lld %s gives index %lld, and %s %lld",
                                   (long long)(i / point->k), (long long)(i % point->k), first,
                                   (long long)space->expected.indices[i], other, (long long)space->found.indices[i]);
         }
     }
-    return st_cli_fail("bench", "%s: wrong answer: %s and %s give the same indices and different values", name, first, other);
+    return st_bench_fail(lab, point, "wrong answer: %s and %s give the same indices and different values", first, other);
 }
 
 /* A peer of the worker's: its answer is copied out of the shared memory first, where it could still change. */
@@ -214,15 +210,11 @@ static int check_here(st_bench_lab *lab, const st_bench_case *point, const st_be
     }
     char why[200];
     if (i == 0 && !st_bench_is_answer(point, &space->expected, why, sizeof why)) {
-        char name[160];
-        st_bench_case_name(point, name, sizeof name);
-        st_progress_hide(lab->progress);
-        return st_cli_fail("bench", "%s: wrong answer: %s %s", name, contenders[0].name, why);
+        return st_bench_fail(lab, point, "wrong answer: %s %s", contenders[0].name, why);
     }
     if (i > 0 && (memcmp(space->expected.indices, space->found.indices, (size_t)space->indices_bytes) != 0 ||
                   memcmp(space->expected.values, space->found.values, (size_t)space->values_bytes) != 0)) {
-        st_progress_hide(lab->progress);
-        return differs(point, contenders[0].name, contenders[i].name, space);
+        return differs(lab, point, contenders[0].name, contenders[i].name, space);
     }
     return 0;
 }
@@ -367,10 +359,7 @@ static int open_trial(st_bench_lab *lab, const st_bench_case *point, const st_be
             continue;
         }
         if (st_trial_open(lab->context, &contender->plan, input->elements, &space->trial) != ST_OK) {
-            char name[160];
-            st_bench_case_name(point, name, sizeof name);
-            st_progress_hide(lab->progress);
-            return st_cli_fail("bench", "%s: %s", name, st_last_message());
+            return st_bench_fail(lab, point, "%s", st_last_message());
         }
     }
     return 0;
@@ -410,10 +399,7 @@ int st_bench_measure(st_bench_lab *lab, const st_bench_case *point, const st_ben
     space.scratch = reserve(space.scratch_bytes);
     if (!repeats || !order || !space.scratch || !space.expected.values || !space.expected.indices || !space.found.values ||
         !space.found.indices) {
-        char name[160];
-        st_bench_case_name(point, name, sizeof name);
-        st_progress_hide(lab->progress);
-        st_cli_fail("bench", "%s: not enough memory for its outputs and scratch; use fewer rows or a smaller k", name);
+        st_bench_fail(lab, point, "not enough memory for its outputs and scratch; use fewer rows or a smaller k");
     } else {
         result = set_up(lab, point, input, contenders, count, &space);
         if (result == 0) {
@@ -435,16 +421,10 @@ int st_bench_measure(st_bench_lab *lab, const st_bench_case *point, const st_ben
     return result;
 }
 
-static int compare_numbers(const void *left, const void *right) {
-    const double a = *(const double *)left;
-    const double b = *(const double *)right;
-    return (a > b) - (a < b);
-}
-
 double st_bench_median(double *values, int64_t count) {
     if (count <= 0) {
         return 0;
     }
-    qsort(values, (size_t)count, sizeof *values, compare_numbers);
+    qsort(values, (size_t)count, sizeof *values, st_cli_compare_doubles);
     return count % 2 ? values[count / 2] : (values[count / 2 - 1] + values[count / 2]) / 2;
 }

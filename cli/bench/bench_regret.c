@@ -2,7 +2,6 @@
 /* bench_regret.c - what the engine's choice costs: its time over the best candidate's, and how much of that is noise. */
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "bench/bench.h"
 
@@ -39,8 +38,10 @@ static double lower_bound(const double *a, const double *b, int64_t reps) {
 }
 
 /* Picking and timing on different repetitions: a candidate that was lucky once gains nothing from it. */
-static void judge(const st_bench_lab *lab, const st_bench_case *point, const st_bench_lineup *lineup,
-                  const st_bench_samples *samples, const st_bench_finding *findings, double *scratch, st_bench_regret_case *result) {
+static int judge(const st_bench_lab *lab, const st_bench_case *point, const st_bench_lineup *lineup,
+                 const st_bench_samples *samples, const st_bench_finding *findings, double *scratch, void *results) {
+    st_bench_regret *regret = results;
+    st_bench_regret_case *result = &regret->list[regret->count++];
     const int64_t reps = lab->reps;
     int32_t best = 0;
     double least = half_median(samples->ns, reps, 0, scratch);
@@ -61,6 +62,7 @@ static void judge(const st_bench_lab *lab, const st_bench_case *point, const st_
     result->ratio = chosen_ns / half_median(&samples->ns[best * reps], reps, 1, scratch);
     result->bound = lower_bound(samples->ns, &samples->ns[best * reps], reps);
     result->noise = chosen_ns / half_median(&samples->ns[(lineup->count - 1) * reps], reps, 1, scratch);
+    return 0;
 }
 
 /* Geometric mean, 95th percentile (nearest rank) and greatest; sorts the values. */
@@ -97,35 +99,7 @@ static int conclude(st_bench_regret *regret) {
 }
 
 int st_bench_run_regret(st_bench_lab *lab, const st_bench_matrix *matrix, st_bench_regret *regret) {
-    st_bench_input input = {0};
-    int result = 0;
-    st_progress_restart(lab->progress, 0, "measuring", "runs", matrix->count * lab->reps);
-    for (int64_t i = 0; i < matrix->count && result == 0; i++) {
-        const st_bench_case *point = &matrix->cases[i];
-        st_bench_lineup lineup = {0};
-        double *numbers = NULL;
-        st_bench_finding *findings = NULL;
-        result = st_cli_interrupted() ? 130 : st_bench_gather(lab, point, NULL, &lineup);
-        if (result == 0) {
-            const size_t count = (size_t)lineup.count * (size_t)lab->reps;
-            numbers = calloc(2 * count + (size_t)lab->reps, sizeof *numbers);
-            st_bench_samples samples = {numbers, numbers ? numbers + count : NULL};
-            findings = calloc((size_t)lineup.count, sizeof *findings);
-            result = numbers && findings ? st_bench_prepare(lab, &input, point)
-                                         : st_cli_fail("bench", "--reps: not enough memory; use fewer");
-            if (result == 0) {
-                result = st_bench_measure(lab, point, &input, lineup.list, lineup.count, &samples, findings);
-            }
-            if (result == 0) {
-                judge(lab, point, &lineup, &samples, findings, numbers + 2 * count, &regret->list[regret->count++]);
-            }
-        }
-        free(findings);
-        free(numbers);
-        free(lineup.list);
-    }
-    st_progress_hide(lab->progress);
-    st_bench_release(&input);
+    const int result = st_bench_run_cases(lab, matrix, NULL, judge, regret);
     const int summed = conclude(regret);
     return result != 0 ? result : summed;
 }

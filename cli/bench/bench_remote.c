@@ -85,20 +85,11 @@ const st_bench_remote *st_bench_remote_at(const st_bench_worker *worker, int32_t
     return position >= 0 && position < roster->count ? &roster->peers[position] : NULL;
 }
 
-static int is_named(const st_bench_against *against, const char *name) {
-    for (int32_t i = 0; i < against->count; i++) {
-        if (strcmp(against->names[i], name) == 0) {
-            return 1;
-        }
-    }
-    return 0;
-}
-
 int st_bench_remote_load(st_bench_worker *worker, const st_bench_against *against, int32_t threads) {
     st_bench_roster *roster = st_bench_worker_roster(worker);
     for (int32_t i = 0; i < roster->count; i++) {
         st_bench_remote *peer = &roster->peers[i];
-        const int named = is_named(against, peer->name);
+        const int named = st_bench_is_named(against, peer->name);
         st_bench_reply reply;
         if (!named && !against->all) {
             continue;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "check/statistic_cases.h"
+#include "text/element_numbers.h"
 
 /* ---- data ---- */
 
@@ -85,16 +86,11 @@ void st_check_add_for_dtypes(const st_check_target *target, st_check_list *list,
 
 /* ---- the reference ---- */
 
-static int ascending(const void *a, const void *b) {
-    const double left = *(const double *)a, right = *(const double *)b;
-    return (left > right) - (left < right);
-}
-
 int64_t st_check_sort(const st_check_sample *sample, const double *numbers, int64_t count) {
     int64_t kept = 0;
     for (int64_t i = 0; i < count; i++)
         if (!isnan(numbers[i])) sample->sorted[kept++] = numbers[i];
-    qsort(sample->sorted, (size_t)kept, sizeof(double), ascending);
+    qsort(sample->sorted, (size_t)kept, sizeof(double), st_cli_compare_doubles);
     return kept;
 }
 

@@ -14,6 +14,7 @@
 
 #include "spiraltorch/spiraltorch.h"
 #include "support/options.h"
+#include "text/element_numbers.h"
 
 enum { MAX_SAMPLES = 255, MIN_REACH = 12, MAX_REACH = 64, VISIBLE_DECIBELS = 60 };
 
@@ -35,18 +36,13 @@ int st_plot_range_read(const char *command, st_plot_range *range) {
     return st_cli_usage(command, "--range: '%s' is not a range of frequencies; give one such as 50:2000, :2000 or all", range->text);
 }
 
-static int compare_levels(const void *left, const void *right) {
-    const double a = *(const double *)left, b = *(const double *)right;
-    return (a > b) - (a < b);
-}
-
 /* The level that noise exceeds nowhere among `count` bins, estimated from evenly spaced samples of the bins [first, end). */
 static double noise_limit(const double *levels, int64_t count, int64_t first, int64_t end) {
     double samples[MAX_SAMPLES];
     const int64_t taken = end - first < MAX_SAMPLES ? end - first : MAX_SAMPLES;
     if (taken < 1) return HUGE_VAL;
     for (int64_t i = 0; i < taken; i++) samples[i] = levels[first + i * (end - first) / taken];
-    qsort(samples, (size_t)taken, sizeof *samples, compare_levels);
+    qsort(samples, (size_t)taken, sizeof *samples, st_cli_compare_doubles);
     return samples[(taken - 1) / 2] + 10 * log10(2 * log2(100 * (double)count));
 }
 

@@ -13,6 +13,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "text/element_numbers.h"
+
 /* The index after the group that starts at `start`. */
 static int64_t group_end(const st_times *times, int64_t start) {
     int64_t end = start + 1;
@@ -24,18 +26,13 @@ static double step_to(const st_times *times, int64_t i) {
     return i > 0 && i < times->count ? fabs(times->offsets[i] - times->offsets[i - 1]) : (double)INFINITY;
 }
 
-static int compare(const void *a, const void *b) {
-    const double first = *(const double *)a, second = *(const double *)b;
-    return (first > second) - (first < second);
-}
-
 /* The median step between groups; 0 if there is only one group, and -1 if out of memory. */
 static double find_tick(const st_times *times) {
     double *const steps = malloc((size_t)times->count * sizeof *steps);
     size_t count = 0;
     if (steps == NULL) return -1;
     for (int64_t i = group_end(times, 0); i < times->count; i = group_end(times, i)) steps[count++] = step_to(times, i);
-    qsort(steps, count, sizeof *steps, compare);
+    qsort(steps, count, sizeof *steps, st_cli_compare_doubles);
     const double tick = count > 0 ? steps[(count - 1) / 2] : 0;
     free(steps);
     return tick;

@@ -14,6 +14,7 @@
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/shell_quote.h"
+#include "text/element_numbers.h"
 
 /* Pauses may make the times span so many steps for each row, or LEAST_SPAN: transforms take memory by the span. */
 enum { SPAN_A_ROW = 16, LEAST_SPAN = 1 << 20 };
@@ -152,11 +153,6 @@ static void note_assumptions(const st_signal *signal, const timeline *line, doub
                    line->column.name, day, line->dst_jumps > 1 ? " and later" : "", argument);
 }
 
-static int compare(const void *a, const void *b) {
-    const double first = *(const double *)a, second = *(const double *)b;
-    return (first > second) - (first < second);
-}
-
 typedef struct usual_step {
     double step;    /* 0: no memory */
     int is_regular; /* nine tenths are within 1 % of their median */
@@ -183,7 +179,7 @@ static usual_step find_step(const timeline *line) {
     double *const steps = malloc(count * sizeof *steps), sum = 0, shorts = 0, near = 0, whole = 0, counted = 0;
     if (steps == NULL) return (usual_step){.step = 0};
     for (size_t i = 0; i < count; i++) steps[i] = fabs(line->column.times.offsets[i + 1] - line->column.times.offsets[i]);
-    qsort(steps, count, sizeof *steps, compare);
+    qsort(steps, count, sizeof *steps, st_cli_compare_doubles);
     const double median = steps[(count - 1) / 2], low = steps[count / 5],
                  span = fabs(line->column.times.offsets[count] - line->column.times.offsets[0]);
     for (size_t i = 0; i < count; i++)

@@ -71,3 +71,8 @@ void st_number_to_element(double value, uint32_t rest, st_dtype dtype, void *ele
         default: memcpy(element, &lowest, 1);
     }
 }
+
+int st_cli_compare_doubles(const void *left, const void *right) {
+    const double a = *(const double *)left, b = *(const double *)right;
+    return (a > b) - (a < b);
+}

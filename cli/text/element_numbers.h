@@ -16,4 +16,7 @@ int st_elements_to_numbers(st_dtype dtype, const void *elements, int64_t count, 
 /* Converts back to one element. The dtype must represent the number, except that float dtypes round to nearest. */
 void st_number_to_element(double value, uint32_t rest, st_dtype dtype, void *element);
 
+/* The ascending order of doubles without NaN, for qsort. */
+int st_cli_compare_doubles(const void *left, const void *right);
+
 #endif
