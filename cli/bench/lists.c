@@ -45,12 +45,10 @@ static int read_kind(const char *command, const char *option, const char *text, 
 }
 
 static int read_dtype(const char *command, const char *option, const char *text, st_list_entry *found) {
-    found->first = st_dtype_from_name(text);
-    if (found->first == 0) {
-        return st_cli_usage(command, "%s: '%s' is not one of f32, f64, f16, bf16, i8, u8, i16, u16, i32, u32, i64, u64",
-                            option, text);
-    }
-    return ST_CLI_OK;
+    st_dtype dtype = 0;
+    const int status = st_options_dtype(command, option, text, &dtype);
+    found->first = dtype;
+    return status;
 }
 
 static int read_data(const char *command, const char *option, const char *text, st_list_entry *found) {

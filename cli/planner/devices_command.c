@@ -36,16 +36,21 @@ static void format_device(const st_device_info *info, char cells[COLUMNS][CELL])
     snprintf(cells[6], CELL, "%s", info->reason);
 }
 
+/* On a terminal, the note goes under its line. */
+static void print_row(char cells[COLUMNS][CELL], const int widths[COLUMNS], int is_heading) {
+    const char *note = cells[COLUMNS - 1];
+    if (is_heading) st_terminal_bold(1);
+    for (int column = 0; column < COLUMNS - 1; column++) printf(column >= 3 ? "%*s  " : "%-*s  ", widths[column], cells[column]);
+    if (is_heading) st_terminal_bold(0);
+    puts(isatty(STDOUT_FILENO) ? "" : note);
+    if (isatty(STDOUT_FILENO) && !is_heading && *note) st_terminal_wrap(note, printf("%*s", widths[0] + 2, ""), widths[0] + 2, NOTE_WIDTH);
+}
+
 /* Called twice: to find the widths, and to print. */
 static int each_device(const st_context *context, int widths[COLUMNS], int prints) {
-    static const char *const head[COLUMNS] = {"id", "name", "available", "lanes", "workgroup", "shared memory", "note"};
+    char cells[COLUMNS][CELL] = {"id", "name", "available", "lanes", "workgroup", "shared memory", "note"};
     for (int32_t i = -1; i < st_device_count(context); i++) {
-        char cells[COLUMNS][CELL];
-        if (i < 0) {
-            for (int column = 0; column < COLUMNS; column++) {
-                snprintf(cells[column], CELL, "%s", head[column]);
-            }
-        } else {
+        if (i >= 0) {
             st_device_info info = {.struct_size = sizeof info};
             st_status status = st_device_at(context, i, &info);
             if (status != ST_OK) {
@@ -56,25 +61,8 @@ static int each_device(const st_context *context, int widths[COLUMNS], int print
         for (int column = 0; column < COLUMNS; column++) {
             int length = (int)strlen(cells[column]);
             widths[column] = length > widths[column] ? length : widths[column];
-            if (prints && i < 0 && column == 0) {
-                st_terminal_bold(1);
-            }
-            if (prints && column == COLUMNS - 1 && isatty(STDOUT_FILENO)) { /* where a note goes under its line */
-                if (i < 0) {
-                    st_terminal_bold(0);
-                }
-                putchar('\n');
-                if (i >= 0 && *cells[column]) {
-                    st_terminal_wrap(cells[column], printf("%*s", widths[0] + 2, ""), widths[0] + 2, NOTE_WIDTH);
-                }
-            } else if (prints && column == COLUMNS - 1) {
-                puts(cells[column]);
-            } else if (prints && column >= 3) {
-                printf("%*s  ", widths[column], cells[column]);
-            } else if (prints) {
-                printf("%-*s  ", widths[column], cells[column]);
-            }
         }
+        if (prints) print_row(cells, widths, i < 0);
     }
     return ST_CLI_OK;
 }

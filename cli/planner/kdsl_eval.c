@@ -150,10 +150,6 @@ static int check(const wish *want) {
         return st_cli_usage(name, "-k: %lld is more than --cols %lld; give at most %lld", (long long)want->k,
                             (long long)want->cols, (long long)want->cols);
     }
-    if (want->caps && want->device) {
-        return st_cli_usage(name, "--caps: describes a device, and --device selects an actual one; leave one of them "
-                                  "out");
-    }
     return ST_CLI_OK;
 }
 
@@ -187,35 +183,26 @@ static int find_device(const wish *want, st_device_caps *caps, char identity[256
     return status;
 }
 
-static int learn_facts(const wish *want, char identity[256], st_spiralk_facts *facts) {
-    st_device_caps caps;
-    int status = ST_CLI_OK;
-    if (want->caps) {
-        status = st_caps_option(name, want->caps, &caps, identity);
-        if (!*identity) {
-            snprintf(identity, 256, "%.*s", (int)strcspn(want->caps, ":,"), want->caps);
-        }
-    } else {
-        status = find_device(want, &caps, identity);
+static int learn_facts(const wish *want, st_plan_target *target, st_spiralk_facts *facts) {
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK + want->kind, want->rows, want->cols, want->k);
+    request.threads = (int32_t)want->threads;
+    int status = st_caps_option(name, want->device, want->caps, target);
+    if (!want->caps) {
+        status = find_device(want, &target->caps, target->identity);
+    } else if (!*target->identity) {
+        snprintf(target->identity, sizeof target->identity, "%.*s", (int)strcspn(want->caps, ":,"), want->caps);
     }
+    status = status == ST_CLI_OK ? st_options_dtype(name, "--dtype", want->dtype, &request.dtype) : status;
     if (status != ST_CLI_OK) {
         return status;
     }
     /* A device that is named answers for itself; else --sg alone does. */
     if (want->sg || (!want->caps && !want->device)) {
-        caps = st_caps_with_subgroup(caps, want->sg);
-    }
-    st_rank_request request;
-    st_rank_request_init(&request, ST_TOPK + want->kind, want->rows, want->cols, want->k);
-    request.threads = (int32_t)want->threads;
-    request.dtype = want->dtype ? st_dtype_from_name(want->dtype) : ST_F32;
-    if (!request.dtype) {
-        return st_cli_usage(name, "--dtype: '%s' is not one of f32, f64, f16, bf16, i8, u8, i16, u16, i32, u32, i64, "
-                                  "u64",
-                            want->dtype);
+        target->caps = st_caps_with_subgroup(target->caps, want->sg);
     }
     facts->struct_size = sizeof *facts;
-    st_status learned = st_spiralk_facts_of(&request, &caps, want->identity ? want->identity : identity, facts);
+    st_status learned = st_spiralk_facts_of(&request, &target->caps, want->identity ? want->identity : target->identity, facts);
     return learned == ST_OK ? ST_CLI_OK : st_input_fail(name, learned);
 }
 
@@ -257,12 +244,12 @@ int st_kdsl_eval(int argc, char **argv) {
         .operands_high = 1,
     };
     const char *path = NULL;
-    char identity[256] = "";
+    st_plan_target target;
     st_spiralk_facts facts;
     st_program_text text;
     int status = st_options_read(&command, argc, argv, &path);
     status = status == ST_CLI_OK ? check(&want) : status;
-    status = status == ST_CLI_OK ? learn_facts(&want, identity, &facts) : status;
+    status = status == ST_CLI_OK ? learn_facts(&want, &target, &facts) : status;
     status = status == ST_CLI_OK ? st_program_text_read(name, path, &text) : status;
     if (status != ST_CLI_OK) {
         return status;

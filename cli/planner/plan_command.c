@@ -20,19 +20,14 @@
 
 static int print_explanation(st_context *context, const st_rank_request *request, const st_plan_place *place,
                              int32_t json, int32_t shows_all) {
-    uint64_t capacity = 16384, length = 0;
-    char *text = malloc((size_t)capacity);
-    st_status status =
-        text ? st_plan_explain_for(context, request, place, json, text, capacity, &length) : ST_E_MEMORY;
-    if (status == ST_E_CAPACITY) {
-        capacity = length + 1;
-        char *longer = realloc(text, (size_t)capacity);
-        if (longer) {
-            text = longer;
-            status = st_plan_explain_for(context, request, place, json, text, capacity, &length);
-        } else {
-            status = ST_E_MEMORY;
-        }
+    char *text = NULL;
+    uint64_t length = 16383;
+    st_status status = ST_E_CAPACITY;
+    for (int tries = 0; tries < 2 && status == ST_E_CAPACITY; tries++) {
+        free(text);
+        text = malloc((size_t)length + 1);
+        if (!text) return st_cli_fail("plan", "out of memory");
+        status = st_plan_explain_for(context, request, place, json, text, length + 1, &length);
     }
     if (status == ST_OK && !json && isatty(STDOUT_FILENO)) {
         st_plan_show_explanation(text, shows_all);
@@ -42,11 +37,8 @@ static int print_explanation(st_context *context, const st_rank_request *request
             putchar('\n');
         }
     }
-    int had_memory = text != NULL;
     free(text);
-    return status == ST_OK ? ST_CLI_OK
-           : had_memory    ? st_input_fail("plan", status)
-                           : st_cli_fail("plan", "out of memory");
+    return status == ST_OK ? ST_CLI_OK : st_input_fail("plan", status);
 }
 
 static void print_choice(const st_choice *choice) {
@@ -152,10 +144,6 @@ typedef struct wish {
 } wish;
 
 static int check(const wish *want) {
-    if (want->caps && want->device) {
-        return st_cli_usage("plan",
-                            "--caps: describes a device, and --device selects an actual one; leave one of them out");
-    }
     if (want->all && !want->explain) {
         return st_cli_usage("plan", "--all: requires --explain; add it, or leave --all out");
     }
@@ -310,20 +298,14 @@ int st_cli_plan(int argc, char **argv) {
     };
     int status = st_options_read(&command, argc, argv, &file.path);
     status = status == ST_CLI_OK ? take_file(&file, &want) : status;
-    if (status != ST_CLI_OK) {
-        return status;
-    }
-    status = check(&want);
-    if (status != ST_CLI_OK) {
-        return status;
-    }
+    st_plan_target target;
     st_rank_request request;
     st_rank_request_init(&request, ST_TOPK + want.kind, want.rows, want.cols, want.k);
-    request.dtype = want.dtype ? st_dtype_from_name(want.dtype) : ST_F32;
-    if (!request.dtype) {
-        return st_cli_usage("plan",
-                            "--dtype: '%s' is not one of f32, f64, f16, bf16, i8, u8, i16, u16, i32, u32, i64, u64",
-                            want.dtype);
+    status = status == ST_CLI_OK ? st_caps_option("plan", want.device, want.caps, &target) : status;
+    status = status == ST_CLI_OK ? check(&want) : status;
+    status = status == ST_CLI_OK ? st_options_dtype("plan", "--dtype", want.dtype, &request.dtype) : status;
+    if (status != ST_CLI_OK) {
+        return status;
     }
     request.lo = want.lo;
     request.hi = want.has_batch ? want.batch : want.hi;
@@ -332,17 +314,6 @@ int st_cli_plan(int argc, char **argv) {
     request.order = want.unsorted ? ST_UNSORTED : ST_SORTED;
     if (want.identity) {
         st_rank_request_init(&request, ST_TOPK, 1, 1, 1);
-    }
-    st_device_caps caps;
-    char identity[256];
-    st_plan_place place = {.struct_size = sizeof place, .device = want.device};
-    if (want.caps) {
-        status = st_caps_option("plan", want.caps, &caps, identity);
-        if (status != ST_CLI_OK) {
-            return status;
-        }
-        place.caps = &caps;
-        place.identity = *identity ? identity : NULL;
     }
     st_context *context = NULL;
     /* What is wrong with rules and tables the explanation says itself, and the JSON. */
@@ -353,11 +324,7 @@ int st_cli_plan(int argc, char **argv) {
         return st_input_fail("plan", created);
     }
     status = st_setup_device("plan", context, want.device);
-    if (status != ST_CLI_OK) {
-        st_context_destroy(context);
-        return status;
-    }
-    status = answer(&want, context, &request, &place);
+    status = status == ST_CLI_OK ? answer(&want, context, &request, &target.place) : status;
     st_context_destroy(context);
     return status;
 }

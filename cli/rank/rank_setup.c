@@ -109,18 +109,8 @@ int st_setup_check(st_setup *setup) {
     setup->input.text = setup->text.options;
     setup->input.lines = setup->lines;
     setup->input.text_given = setup->lines ? "lines" : setup->text.given;
-    if (setup->dtype) {
-        setup->input.dtype = st_dtype_from_name(setup->dtype);
-        if (!setup->input.dtype) {
-            static const char *const names[] = {"f32", "f64", "f16", "bf16", "i8",  "u8", "i16",
-                                                "u16", "i32", "u32", "i64",  "u64", NULL};
-            const char *nearest = st_options_nearest(setup->dtype, names);
-            return st_cli_usage(setup->command,
-                                "--dtype: '%s' is not one of f32, f64, f16, bf16, i8, u8, i16, u16, i32, u32, i64, "
-                                "u64%s%s%s",
-                                setup->dtype, nearest ? "; did you mean '" : "", nearest ? nearest : "",
-                                nearest ? "'?" : "");
-        }
+    if (st_options_dtype(setup->command, "--dtype", setup->dtype, &setup->input.dtype) != ST_CLI_OK) {
+        return ST_CLI_USAGE;
     }
     if (setup->prefix && !*setup->prefix) {
         return st_cli_usage(setup->command,

@@ -13,12 +13,11 @@ static int bad_caps(const char *command, const char *text, const char *part) {
                         part, text);
 }
 
-int st_caps_option(const char *command, const char *text, st_device_caps *caps, char identity[256]) {
+static int read_caps(const char *command, const char *text, st_device_caps *caps, char identity[256]) {
     static const char mark[] = ",identity=";
     char copy[128];
     const char *given = strstr(text, mark);
     const size_t length = given ? (size_t)(given - text) : strlen(text);
-    identity[0] = '\0';
     if (length >= sizeof copy) {
         return bad_caps(command, text, text);
     }
@@ -79,4 +78,14 @@ int st_caps_option(const char *command, const char *text, st_device_caps *caps, 
         *caps = st_caps_with_shared_mem(*caps, shared);
     }
     return ST_CLI_OK;
+}
+
+int st_caps_option(const char *command, const char *device, const char *caps, st_plan_target *target) {
+    *target = (st_plan_target){.place = {.struct_size = sizeof target->place, .device = device}};
+    if (!caps) return ST_CLI_OK;
+    if (device) return st_cli_usage(command, "--caps: describes a device, and --device selects an actual one; leave one of them out");
+    const int status = read_caps(command, caps, &target->caps, target->identity);
+    target->place.caps = &target->caps;
+    target->place.identity = *target->identity ? target->identity : NULL;
+    return status;
 }

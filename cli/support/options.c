@@ -2,6 +2,7 @@
 /* options.c - reading options by table, near misses, and help. */
 #include "support/options.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -150,33 +151,12 @@ static const char *slipped_option(const st_command *command, const char *text) {
  */
 
 int st_options_number(const char *text, int64_t low, int64_t high, int64_t *number) {
-    const char *at = text;
-    int negative = *at == '-';
-    if (*at == '-' || *at == '+') {
-        at++;
-    }
-    if (!*at) {
-        return 0;
-    }
-    /* Gathered below zero, where the range is larger by one. */
-    int64_t value = 0;
-    for (; *at; at++) {
-        if (*at < '0' || *at > '9') {
-            return 0;
-        }
-        int digit = *at - '0';
-        if (value < (INT64_MIN + digit) / 10) {
-            return 0;
-        }
-        value = value * 10 - digit;
-    }
-    if (!negative) {
-        if (value == INT64_MIN) {
-            return 0;
-        }
-        value = -value;
-    }
-    if (value < low || value > high) {
+    const char *digits = text + (*text == '-' || *text == '+');
+    char *end;
+    errno = 0;
+    const long long value = strtoll(text, &end, 10);
+    const int is_integer = *digits >= '0' && *digits <= '9' && *end == '\0' && errno == 0;
+    if (!is_integer || value < low || value > high) {
         return 0;
     }
     *number = value;
@@ -192,28 +172,38 @@ static void option_name(const st_option *option, int is_short, char name[64]) {
     }
 }
 
-static int bad_word(const st_command *command, const st_option *option, const char *name, const char *value) {
+static int bad_word(const char *command, const char *const *words, const char *name, const char *value) {
     char list[512] = "";
     size_t length = 0;
-    for (const char *const *word = option->words; *word; word++) {
-        int added = snprintf(list + length, sizeof list - length, "%s%s", word == option->words ? "" : ", ", *word);
+    for (const char *const *word = words; *word; word++) {
+        int added = snprintf(list + length, sizeof list - length, "%s%s", word == words ? "" : ", ", *word);
         if (added < 0 || (size_t)added >= sizeof list - length) {
             break;
         }
         length += (size_t)added;
     }
-    const char *nearest = st_options_nearest(value, option->words);
+    const char *nearest = st_options_nearest(value, words);
     if (nearest) {
-        return st_cli_usage(command->name, "%s: '%s' is not one of %s; did you mean '%s'?", name, value, list, nearest);
+        return st_cli_usage(command, "%s: '%s' is not one of %s; did you mean '%s'?", name, value, list, nearest);
     }
-    return st_cli_usage(command->name, "%s: '%s' is not one of %s", name, value, list);
+    return st_cli_usage(command, "%s: '%s' is not one of %s", name, value, list);
 }
 
-/* Also describes the occurrence in *use. */
+int st_options_dtype(const char *command, const char *option, const char *text, st_dtype *dtype) {
+    static const char *const names[] = {"f32", "f64", "f16", "bf16", "i8", "u8", "i16", "u16", "i32", "u32", "i64", "u64", NULL};
+    if (!text) return ST_CLI_OK;
+    *dtype = st_dtype_from_name(text);
+    return *dtype ? ST_CLI_OK : bad_word(command, names, option, text);
+}
+
+/* Also describes the occurrence in *use. value: NULL at the end of the arguments. */
 static int take_value(const st_command *command, const st_option *option, int is_short, const char *value, st_option_use *use) {
     char name[64];
     *use = (st_option_use){option, value, is_short};
     option_name(option, is_short, name);
+    if (!value) {
+        return st_cli_usage(command->name, "%s: a value is missing; write %s %s", name, name, option->value);
+    }
     if (option->kind == ST_OPTION_TEXT) {
         *(const char **)option->target = value;
     } else if (option->kind == ST_OPTION_NUMBER) {
@@ -237,7 +227,7 @@ static int take_value(const st_command *command, const st_option *option, int is
             position++;
         }
         if (!option->words[position]) {
-            return bad_word(command, option, name, value);
+            return bad_word(command->name, option->words, name, value);
         }
         *(int32_t *)option->target = position;
     }
@@ -245,12 +235,6 @@ static int take_value(const st_command *command, const st_option *option, int is
         *option->given = 1;
     }
     return ST_CLI_OK;
-}
-
-static int missing_value(const st_command *command, const st_option *option, int is_short) {
-    char name[64];
-    option_name(option, is_short, name);
-    return st_cli_usage(command->name, "%s: a value is missing; write %s %s", name, name, option->value);
 }
 
 static int take_flag(const st_option *option) {
@@ -287,11 +271,7 @@ static int read_long(const st_command *command, int argc, char **argv, int *posi
         if (equals) {
             return take_value(command, option, 0, equals + 1, use);
         }
-        if (*position + 1 >= argc) {
-            return missing_value(command, option, 0);
-        }
-        *position += 1;
-        return take_value(command, option, 0, argv[*position], use);
+        return take_value(command, option, 0, ++*position < argc ? argv[*position] : NULL, use);
     }
     const char *nearest = nearest_option(command, text, length);
     if (nearest) {
@@ -343,11 +323,7 @@ static int read_short(const st_command *command, int argc, char **argv, int *pos
         if (text[1]) {
             return take_value(command, option, 1, text + 1 + (text[1] == '='), use);
         }
-        if (*position + 1 >= argc) {
-            return missing_value(command, option, 1);
-        }
-        *position += 1;
-        return take_value(command, option, 1, argv[*position], use);
+        return take_value(command, option, 1, ++*position < argc ? argv[*position] : NULL, use);
     }
     return ST_CLI_OK;
 }

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "spiraltorch/dtype.h"
+
 /* What an option takes, and the type of what `target` points to. */
 enum {
     ST_OPTION_FLAG,   /* nothing; int32_t, set to 1 */
@@ -65,6 +67,9 @@ void st_options_divert_help(void (*receiver)(const st_command *command, void *ar
 
 /* A whole number in [low, high] in decimal; 1 where text is one. */
 int st_options_number(const char *text, int64_t low, int64_t high, int64_t *number);
+
+/* Reads the name of a dtype, unless text is NULL. Returns ST_CLI_OK, or ST_CLI_USAGE once the error is printed. */
+int st_options_dtype(const char *command, const char *option, const char *text, st_dtype *dtype);
 
 /* The word of a NULL-ended list that text is most likely meant to be; NULL where none is near. */
 const char *st_options_nearest(const char *text, const char *const *words);
