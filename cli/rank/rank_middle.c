@@ -3,7 +3,6 @@
  * rank_middle.c - rank windows of text that are far from both ends of the order, as for MidK. Memory grows only with the window. One or
  * more passes find the window's bounds, and one more collects the elements between them.
  */
-#include <math.h>
 #include <stdlib.h>
 
 #include "rank/group_numbers.h"
@@ -20,7 +19,6 @@ typedef struct middle {
     st_group_numbers numbers;
     const st_group_range *range; /* whose ends are being found */
     st_window_ends *ends;        /* of the row, or of each group */
-    int32_t is_nan_first;        /* one came out before a number */
 } middle;
 
 static int fail_memory(const middle *run) {
@@ -139,38 +137,7 @@ static int gather(middle *run, st_entries *row) {
     return status;
 }
 
-/* ---- giving --------------------------------------------------------------------------------------------------------------- */
-
-/* Either makes the table's columns wide enough for a row, or prints it. */
-static int give_row(middle *run, const st_running_topk *keeper, const char *name, int is_measured) {
-    st_rank_job *job = run->job;
-    st_running_topk_rules rules;
-    int64_t count = 0;
-    int status = ST_CLI_OK;
-    st_running_topk_rules_start(&rules, job, keeper->entries.count, job->kind == ST_WINDOW && job->descending);
-    int64_t *order = st_running_topk_order(&rules, keeper, 0, job->order == ST_SORTED, &count, &status);
-    if (!order) return status;
-    if (is_measured) {
-        st_text_out_measure(&job->text_out, name, &keeper->entries, order, count);
-    } else {
-        run->is_nan_first |= count > 0 && keeper->entries.values && rules.is_nan_first && isnan(keeper->entries.values[order[0]]);
-        status = st_text_out_piece(&job->text_out, name, &keeper->entries, order, count);
-        if (status == ST_CLI_OK) status = st_text_out_end_row(&job->text_out, name);
-    }
-    free(order);
-    return status;
-}
-
-static int give_groups(middle *run) {
-    int status = ST_CLI_OK;
-    for (int pass = run->job->text_out.is_terminal ? 0 : 1; pass < 2; pass++) {
-        for (int64_t i = 0; i < run->numbers.groups.count && status == ST_CLI_OK; i++) {
-            const st_groups *groups = &run->numbers.groups;
-            status = give_row(run, &groups->keepers[i], st_groups_name(groups, i).fields, pass == 0);
-        }
-    }
-    return status;
-}
+/* ---- the whole ------------------------------------------------------------------------------------------------------------ */
 
 int st_job_is_middle(const st_rank_job *job) {
     enum { MOST_KEPT = 1 << 17 }; /* numbers before the window */
@@ -180,11 +147,12 @@ int st_job_is_middle(const st_rank_job *job) {
 int st_job_middle(st_rank_job *job) {
     middle run = {.job = job};
     st_running_topk row = {.has_limit = 0};
+    st_running_topk_rules rules;
+    st_running_topk_rules_start(&rules, job, job->width, job->kind == ST_WINDOW && job->descending);
     st_text_out_wanted(&job->text_out, &run.wanted);
     int status = find_ends(&run);
     if (status == ST_CLI_OK) status = gather(&run, &row.entries);
-    if (status == ST_CLI_OK) status = job->input.about.by_count > 0 ? give_groups(&run) : give_row(&run, &row, NULL, 0);
-    if (status == ST_CLI_OK) st_text_notes(job, run.is_nan_first);
+    if (status == ST_CLI_OK) status = st_text_give(&rules, 0, &row, &run.numbers.groups);
     st_entries_free(&row.entries);
     st_group_numbers_end(&run.numbers);
     free(run.ends);

@@ -5,7 +5,6 @@
 #include <math.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "rank/group_topk.h"
 #include "rank/similar_keys.h"
@@ -14,29 +13,27 @@
 
 typedef struct text_run {
     st_rank_job *job;
-    st_running_topk_rules rules;
-    st_texts_wanted wanted; /* with each number */
-    int has_groups;
+    const st_running_topk_rules *rules;
     int64_t lo;
-    st_running_topk keeper;
-    st_groups groups;
+    st_groups *groups;
     atomic_int nan_first; /* one came out before a number */
 } text_run;
 
 /* ---- reading ------------------------------------------------------------------------------------------------------ */
 
-static int read_row(text_run *run) {
+static int read_row(const st_running_topk_rules *rules, const st_texts_wanted *wanted, st_running_topk *row) {
     int status = ST_CLI_OK;
-    for (st_input_block block; status == ST_CLI_OK && (status = st_input_next(&run->job->input, &block)) == ST_CLI_OK && block.count > 0;)
-        status = st_running_topk_add_block(&run->rules, &run->keeper, &block, &run->wanted);
-    return status == ST_CLI_OK ? st_running_topk_cut(&run->rules, &run->keeper) : status;
+    for (st_input_block block; status == ST_CLI_OK && (status = st_input_next(&rules->job->input, &block)) == ST_CLI_OK && block.count > 0;)
+        status = st_running_topk_add_block(rules, row, &block, wanted);
+    return status == ST_CLI_OK ? st_running_topk_cut(rules, row) : status;
 }
 
 /* ---- giving ------------------------------------------------------------------------------------------------------- */
 
 static int64_t *order_row(text_run *run, const st_running_topk *keeper, int64_t *count, int *status) {
-    int64_t *order = st_running_topk_order(&run->rules, keeper, run->lo, run->job->order == ST_SORTED, count, status);
-    if (order && *count > 0 && run->rules.is_nan_first && isnan(keeper->entries.values[order[0]])) run->nan_first = 1;
+    int64_t *order = st_running_topk_order(run->rules, keeper, run->lo, run->job->order == ST_SORTED, count, status);
+    if (order && *count > 0 && keeper->entries.values && run->rules->is_nan_first && isnan(keeper->entries.values[order[0]]))
+        run->nan_first = 1;
     return order;
 }
 
@@ -61,26 +58,32 @@ static int format_groups(void *argument, int64_t first, int64_t last, st_line_bu
     text_run *run = argument;
     int status = ST_CLI_OK;
     for (int64_t i = first; i < last; i++) {
-        st_running_topk *keeper = &run->groups.keepers[i];
+        st_running_topk *keeper = &run->groups->keepers[i];
         int64_t count = 0, *order = order_row(run, keeper, &count, &status);
         if (!order) break;
-        st_text_out_format(&run->job->text_out, st_groups_name(&run->groups, i).fields, &keeper->entries, order, count, buffer);
+        st_text_out_format(&run->job->text_out, st_groups_name(run->groups, i).fields, &keeper->entries, order, count, buffer);
         free(order);
         st_entries_free(&keeper->entries);
     }
     return status;
 }
 
-static int give_all(text_run *run) {
+static int give_groups(text_run *run) {
     st_rank_job *job = run->job;
-    if (!run->has_groups) return give_row(run, &run->keeper, NULL, 0);
     if (st_text_out_has_lines(&job->text_out))
-        return st_text_out_rows(&job->text_out, job->context, run->groups.count, run->rules.hi, format_groups, run);
+        return st_text_out_rows(&job->text_out, job->context, run->groups->count, run->rules->hi, format_groups, run);
     int status = ST_CLI_OK;
     for (int pass = run->job->text_out.is_terminal ? 0 : 1; pass < 2; pass++) {
-        for (int64_t i = 0; i < run->groups.count && status == ST_CLI_OK; i++)
-            status = give_row(run, &run->groups.keepers[i], st_groups_name(&run->groups, i).fields, pass == 0);
+        for (int64_t i = 0; i < run->groups->count && status == ST_CLI_OK; i++)
+            status = give_row(run, &run->groups->keepers[i], st_groups_name(run->groups, i).fields, pass == 0);
     }
+    return status;
+}
+
+int st_text_give(const st_running_topk_rules *rules, int64_t lo, st_running_topk *row, st_groups *groups) {
+    text_run run = {.job = rules->job, .rules = rules, .lo = lo, .groups = groups};
+    const int status = run.job->input.about.by_count > 0 ? give_groups(&run) : give_row(&run, row, NULL, 0);
+    if (status == ST_CLI_OK) st_text_notes(run.job, run.nan_first);
     return status;
 }
 
@@ -116,20 +119,22 @@ void st_text_notes(st_rank_job *job, int is_nan_first) {
 }
 
 int st_job_text(st_rank_job *job) {
-    text_run run = {.job = job};
-    int64_t hi = 0;
+    st_running_topk_rules rules;
+    st_texts_wanted wanted; /* with each number */
+    st_running_topk row = {.has_limit = 0};
+    st_groups groups = {0};
+    int64_t lo = 0, hi = 0;
     int32_t descending = 0;
     if (st_job_is_middle(job)) return st_job_middle(job);
-    st_job_window(job, 0, &run.lo, &hi, &descending);
-    st_running_topk_rules_start(&run.rules, job, hi, descending);
-    st_text_out_wanted(&job->text_out, &run.wanted);
-    run.has_groups = job->input.about.by_count > 0;
-    run.rules.least = run.has_groups ? 4 : 1024;
-    int status = run.has_groups ? st_group_topk_read(&run.rules, &run.wanted, &run.groups) : read_row(&run);
-    if (status == ST_CLI_OK) status = st_note_similar_keys(job, &run.groups);
-    if (status == ST_CLI_OK) status = give_all(&run);
-    if (status == ST_CLI_OK) st_text_notes(job, run.nan_first);
-    st_entries_free(&run.keeper.entries);
-    st_groups_free(&run.groups);
+    st_job_window(job, 0, &lo, &hi, &descending);
+    st_running_topk_rules_start(&rules, job, hi, descending);
+    st_text_out_wanted(&job->text_out, &wanted);
+    const int has_groups = job->input.about.by_count > 0;
+    rules.least = has_groups ? 4 : 1024;
+    int status = has_groups ? st_group_topk_read(&rules, &wanted, &groups) : read_row(&rules, &wanted, &row);
+    if (status == ST_CLI_OK) status = st_note_similar_keys(job, &groups);
+    if (status == ST_CLI_OK) status = st_text_give(&rules, lo, &row, &groups);
+    st_entries_free(&row.entries);
+    st_groups_free(&groups);
     return status;
 }

@@ -6,6 +6,7 @@
 #ifndef ST_CLI_RANK_RANK_TEXT_H
 #define ST_CLI_RANK_RANK_TEXT_H
 
+#include "rank/group_table.h"
 #include "rank/rank_job.h"
 
 /* Handles every kind of selection and every text format. */
@@ -19,6 +20,9 @@ int st_job_is_middle(const st_rank_job *job);
 
 /* Selects such a window, as for MidK. */
 int st_job_middle(st_rank_job *job);
+
+/* Writes what was kept of each group, or else of the one row, from rank `lo` on, and then the notes. */
+int st_text_give(const st_running_topk_rules *rules, int64_t lo, st_running_topk *row, st_groups *groups);
 
 /* After reading, reports how many records had no number, and whether the last one looks like a total. */
 void st_text_note_missing(st_rank_job *job);

@@ -97,6 +97,14 @@ static void format_line(const one_line *line, st_line_buffer *buffer) {
     st_line_end(buffer);
 }
 
+/* A table names the ranked column, unless that has only a position, and gives its unit. */
+static const char *value_heading(const st_text_out *out, char heading[ST_HEADING_BYTES]) {
+    const st_delimited_info *about = &out->input->about;
+    if (out->form != ST_TEXT_AS_TABLE || out->options.is_count) return "value";
+    const char *name = about->column[strspn(about->column, "-0123456789")] != '\0' ? about->column : "value";
+    return st_terminal_heading(heading, name, about->cells == ST_CELLS_NUMBERS ? about->column_unit : NULL);
+}
+
 static void print_names(st_text_out *out) {
     const st_delimited_info *about = &out->input->about;
     const char *names[ST_MAX_TEXTS + 4];
@@ -114,10 +122,7 @@ static void print_names(st_text_out *out) {
     for (int32_t i = 0; i < about->show_count; i++) names[line.count++] = name_of(about->names[i]);
     const int last = line.count;
     if (about->show_count == 0) names[line.count++] = "index";
-    const int has_unit = out->form == ST_TEXT_AS_TABLE && about->cells == ST_CELLS_NUMBERS && !out->options.is_count;
-    const int is_named =
-        out->form == ST_TEXT_AS_TABLE && !out->options.is_count && about->column[strspn(about->column, "-0123456789")] != '\0';
-    names[line.count++] = st_terminal_heading(heading, is_named ? about->column : "value", has_unit ? about->column_unit : NULL);
+    names[line.count++] = value_heading(out, heading);
     if (out->options.has_group_counts) names[line.count++] = "count";
     for (int i = 0; i < line.count; i++) {
         const int is_text = i >= texts_from && i != position && i < last;
