@@ -35,9 +35,9 @@ uint32_t st_aligned_step(int padding, const char *text, size_t length, size_t *a
     return padding == ST_PAD_WIDTHS ? terminal_width(code) : 1;
 }
 
-uint32_t st_count_characters(const char *text, size_t length) {
+uint32_t st_count_places(int padding, const char *text, size_t length) {
     uint32_t count = 0;
-    for (size_t at = 0; at < length;) count += st_aligned_step(ST_PAD_CHARACTERS, text, length, &at);
+    for (size_t at = 0; at < length;) count += st_aligned_step(padding, text, length, &at);
     return count;
 }
 

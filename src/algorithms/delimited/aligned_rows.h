@@ -35,7 +35,8 @@ typedef struct st_alignment {
 /* Advances *at past one character, and returns how many places that takes. A byte that is not UTF-8 takes one. */
 uint32_t st_aligned_step(int padding, const char *text, size_t length, size_t *at);
 
-uint32_t st_count_characters(const char *text, size_t length);
+uint32_t st_count_places(int padding, const char *text, size_t length);
+static inline uint32_t st_count_characters(const char *text, size_t length) { return st_count_places(ST_PAD_CHARACTERS, text, length); }
 
 /* Whether text begins with one of the vertical lines │ ┃ ┆ ║, which have three bytes each. */
 static inline int st_is_box_bar(const char *text) {

@@ -10,8 +10,6 @@ static int is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <
 
 static int is_blank(char c) { return c == ' ' || c == '\t' || c == '\r'; }
 
-static int is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
-
 static void trim(const char **text, size_t *length) {
     while (*length > 0 && is_blank(**text)) ++*text, --*length;
     while (*length > 0 && is_blank((*text)[*length - 1])) --*length;
@@ -61,7 +59,7 @@ int st_number_marks(const st_plain_field *field, char *groups) {
     if (count < 2) return count == 0 ? ST_MARKS_NONE : judge_mark(last, text[0] == '0', first, digits);
     if (first == 0 || first > 3 || (last == group && (digits != 3 || last == '.'))) return ST_MARKS_NO_NUMBER; /* an address: 10.0.0.100 */
     if (group == ',') return ST_MARKS_THOUSANDS_COMMA;
-    if (last == ',') *groups = group;
+    if (last == ',' && groups != NULL) *groups = group;
     return last == ',' ? ST_MARKS_DECIMAL_COMMA : last == '.' ? ST_MARKS_POINT : last == group ? ST_MARKS_NONE : ST_MARKS_NO_NUMBER;
 }
 
@@ -69,7 +67,7 @@ int st_number_marks(const st_plain_field *field, char *groups) {
 static int is_unit(const char *text, size_t length) {
     if (length > 0 && text[0] == ' ') text++, length--;
     if (length == 1 && text[0] == '%') return 1;
-    if (length > 0 && is_one_of(text[0], "kKMGTPEZY")) text++, length--;
+    if (length > 0 && st_is_one_of(text[0], "kKMGTPEZY")) text++, length--;
     if (length > 0 && text[0] == 'i') text++, length--;
     if (length > 0 && (text[0] == 'B' || text[0] == 'b')) length--;
     return length == 0;
@@ -77,7 +75,7 @@ static int is_unit(const char *text, size_t length) {
 
 static int is_size(const char *text, size_t length) {
     static const char *const currencies[] = {"$", "\xe2\x82\xac", "\xc2\xa3", "\xc2\xa5"};
-    size_t start = length > 0 && is_one_of(text[0], "-+~<>") ? 1 : 0;
+    size_t start = length > 0 && st_is_one_of(text[0], "-+~<>") ? 1 : 0;
     for (size_t i = 0; i < sizeof currencies / sizeof currencies[0]; i++) {
         const size_t size = strlen(currencies[i]);
         if (length - start > size && memcmp(text + start, currencies[i], size) == 0) start += size;
@@ -90,27 +88,31 @@ static int is_size(const char *text, size_t length) {
 int st_is_complex(const char *text, size_t length) {
     size_t at = 0;
     trim(&text, &length);
-    while (at < length && (st_is_digit(text[at]) || is_one_of(text[at], "+-.eE"))) at++;
-    return at > 0 && at + 1 == length && is_one_of(text[at], "ijIJ") && st_is_digit(text[at - 1]);
+    while (at < length && (st_is_digit(text[at]) || st_is_one_of(text[at], "+-.eE"))) at++;
+    return at > 0 && at + 1 == length && st_is_one_of(text[at], "ijIJ") && st_is_digit(text[at - 1]);
+}
+
+int st_cell_kind(const st_cell_rules *rules, st_plain_field cell) {
+    double value;
+    uint32_t rest;
+    return st_cell_read(rules, cell.text, cell.length, &value, &rest);
 }
 
 int st_has_apostrophe_groups(const char *text, size_t length) {
     char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     uint64_t measure;
-    double value;
-    uint32_t rest;
     const size_t used = st_measure_take(text, length, bare, &measure);
     if (strpbrk(bare, "'\x99\x92") == NULL) return 0; /* also the last byte of U+2019, in UTF-8 and in Windows-1252 */
     const st_cell_rules rules = {.cells = ST_CELLS_NUMBERS, .decimal = strchr(bare, ',') != NULL ? ',' : '.', .thousands = '\''};
-    return st_cell_read(&rules, bare, used, &value, &rest) == ST_CELL_NUMBER;
+    return st_cell_kind(&rules, (st_plain_field){.text = bare, .length = used}) == ST_CELL_NUMBER;
 }
 
 /* A number with a measure: SIZE beside a sign, MEASURED beside a word; -1: none. */
 static int look_at_measure(const char *text, size_t length) {
-    char bare[ST_MEASURED_BYTES], groups;
+    char bare[ST_MEASURED_BYTES];
     uint64_t measure;
     const st_plain_field number = {.text = bare, .length = st_measure_take(text, length, bare, &measure)};
-    if (number.length == 0 || measure == 0 || st_number_marks(&number, &groups) == ST_MARKS_NO_NUMBER) return -1;
+    if (number.length == 0 || measure == 0 || st_number_marks(&number, NULL) == ST_MARKS_NO_NUMBER) return -1;
     while (measure > 0xff) measure >>= 8;
     return measure < 0x80 && is_letter((char)measure) ? ST_LOOKS_MEASURED : ST_LOOKS_SIZE;
 }
@@ -129,10 +131,9 @@ int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell) {
     int letters = 0, digits = 0;
     double value;
     uint32_t rest;
-    char groups;
     const int kind = st_cell_read(rules, text, length, &value, &rest);
     if (kind == ST_CELL_MISSING) return ST_LOOKS_MISSING;
-    if (kind != ST_CELL_TEXT || st_number_marks(field, &groups) != ST_MARKS_NO_NUMBER) return ST_LOOKS_NUMBER;
+    if (kind != ST_CELL_TEXT || st_number_marks(field, NULL) != ST_MARKS_NO_NUMBER) return ST_LOOKS_NUMBER;
     trim(&text, &length);
     if (is_size(text, length) || st_is_complex(text, length)) return ST_LOOKS_SIZE;
     const int measured = look_at_measure(text, length);

@@ -8,7 +8,6 @@
  * The header's last column takes the rest of the line. Without a header, so does the last field that all lines have, or text that follows
  * only numbers. A ranked date includes its time, and a ranked number its unit, unless an option names that column too.
  */
-#include <string.h>
 
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
@@ -91,14 +90,11 @@ static int number_takes_rest(const st_first_lines *lines, const st_dialect *dial
     for (int at = 0; at < lines->count; at++) {
         const char *end = lines->text + lines->records[at].start + lines->records[at].length;
         st_plain_field word;
-        double value;
-        uint32_t rest;
         if (!st_first_lines_ranked(dialect, lines, at, &word)) continue;
         st_plain_field all = {.text = word.text, .length = (size_t)(end - word.text)};
         st_trim_blanks(&all.text, &all.length);
-        const int is_read =
-            all.length > word.length && (is_number ? st_duration_has_words(all.text, all.length)
-                                                   : st_cell_read(&dialect->cells, all.text, all.length, &value, &rest) == ST_CELL_NUMBER);
+        const int is_read = all.length > word.length && (is_number ? st_duration_has_words(all.text, all.length)
+                                                                   : st_cell_kind(&dialect->cells, all) == ST_CELL_NUMBER);
         read += is_read;
         others += !is_read;
         numbers += st_cell_classify(&dialect->cells, &word) == ST_LOOKS_NUMBER;
@@ -139,9 +135,9 @@ static next_words look_behind(const st_first_lines *lines, const st_dialect *dia
     for (int at = dialect->has_header; at < lines->count; at++) {
         const char *end = lines->text + lines->records[at].start + lines->records[at].length;
         st_plain_field cell;
-        char bare[ST_MEASURED_BYTES], groups;
+        char bare[ST_MEASURED_BYTES];
         if (!st_first_lines_ranked(dialect, lines, at, &cell) || cell.is_quoted) continue;
-        if (st_number_marks(&cell, &groups) == ST_MARKS_NO_NUMBER) continue;
+        if (st_number_marks(&cell, NULL) == ST_MARKS_NO_NUMBER) continue;
         const char *stop = cell.text + cell.length;
         const st_plain_field word = st_next_word(stop, end);
         const double factor = st_unit_factor(cells, &word);

@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/digits.h"
 #include "delimited/dates.h"
@@ -32,6 +33,8 @@ enum { ST_CELL_NUMBER = 0, ST_CELL_MISSING, ST_CELL_TEXT, ST_CELL_AMBIGUOUS };
 enum { ST_CELL_SLACK = 32 };
 
 static inline int st_is_digit(char c) { return c >= '0' && c <= '9'; }
+
+static inline int st_is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
 
 /*
  * Parses text[0, length), an unquoted field, ignoring surrounding whitespace. *value and *rest are as in st_delimited_block, and are

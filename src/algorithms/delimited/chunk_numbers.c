@@ -126,11 +126,10 @@ static int pass_over(st_text_chunk *piece, size_t at) {
 
 /* Whether a cell is a number that an option reads, as 1,234,567: to leave it out would give a wrong answer. */
 static int is_number_with_marks(const st_record_rules *rules, const char *cell, size_t length) {
-    char groups;
     if (rules->dialect->cells.cells == ST_CELLS_DATES) return 0;
     st_number_unquote(rules->dialect, &cell, &length);
     if (length > 0 && cell[length - 1] == ',') return 0; /* of a sentence or a list: "retry 1, waiting" */
-    const int marks = st_number_marks(&(st_plain_field){.text = cell, .length = length}, &groups);
+    const int marks = st_number_marks(&(st_plain_field){.text = cell, .length = length}, NULL);
     return (marks != ST_MARKS_NO_NUMBER && marks != ST_MARKS_NONE) || st_has_apostrophe_groups(cell, length);
 }
 

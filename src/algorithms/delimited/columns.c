@@ -133,11 +133,7 @@ static int64_t read_position(const char *text, size_t length) {
 /* Whether line 1 has the field if blanks part it, as in a log whose texts have commas. */
 static int is_between_blanks(const table *in, int64_t position) {
     const st_dialect blanks = {.delimiter = ' ', .line_end = in->dialect->line_end, .quotes = ST_QUOTES_LINE};
-    const st_plain_record *line = &in->lines->records[0];
-    st_plain_fields fields = st_plain_fields_of(&blanks, in->lines->text + line->start, line->length);
-    st_plain_field field;
-    while (fields.count < position && st_plain_fields_next(&fields, &field)) continue;
-    return in->dialect->delimiter != ' ' && fields.count == position;
+    return in->dialect->delimiter != ' ' && st_first_lines_width(&blanks, in->lines, 0) >= position;
 }
 
 static st_status find_position(const table *in, const wanted *name, int64_t *position) {
@@ -290,8 +286,7 @@ static void check_alignment(const table *in, const char *option, st_dialect *dia
 static st_status find_only_column(const table *in, st_dialect *dialect) {
     char list[160];
     const st_plain_field line = st_line_at(in->lines, 0);
-    char groups;
-    const int marks = st_number_marks(&line, &groups);
+    const int marks = st_number_marks(&line, NULL);
     const int is_number = marks == ST_MARKS_EITHER || marks == ST_MARKS_DECIMAL_COMMA || marks == ST_MARKS_THOUSANDS_COMMA;
     if (st_first_lines_filled(dialect, in->lines, 0) > 1)
         return st_fail(ST_E_ARGUMENT,
@@ -324,11 +319,8 @@ static int any_column(const st_delimited_options *options, const table *in, int 
     const char *const lists[] = {options->show, options->by, date_columns(options)};
     if (options->column != NULL && passes(in, options->column, strlen(options->column))) return 1;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        for (const char *text = lists[i]; text != NULL;) {
-            const size_t length = strcspn(text, ",");
-            if (passes(in, text, length) || passes(in, text, strlen(text))) return 1;
-            text = text[length] == ',' ? text + length + 1 : NULL;
-        }
+        for (const char *text = lists[i]; text != NULL; text = st_list_rest(text))
+            if (passes(in, text, strcspn(text, ",")) || passes(in, text, strlen(text))) return 1;
     }
     return 0;
 }
@@ -364,11 +356,8 @@ int st_columns_stand_below(const st_delimited_options *options, const st_first_l
     const char *const lists[] = {options->column, options->show, options->by};
     const table in = {"", lines, dialect}, other = {"", lines, placed};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        for (const char *text = lists[i]; text != NULL;) {
-            const size_t length = strcspn(text, ",");
-            if (!stands_below(&in, &other, text, length)) return 0;
-            text = text[length] == ',' ? text + length + 1 : NULL;
-        }
+        for (const char *text = lists[i]; text != NULL; text = st_list_rest(text))
+            if (!stands_below(&in, &other, text, strcspn(text, ","))) return 0;
     }
     return 1;
 }
@@ -387,10 +376,9 @@ int st_columns_are_there(const st_delimited_options *options, const st_first_lin
     const table in = {"", lines, dialect};
     if (options->column != NULL && date_columns(options) == NULL && !is_there(&in, options->column, strlen(options->column))) return 0;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        for (const char *text = lists[i]; text != NULL && !is_there(&in, text, strlen(text));) {
+        for (const char *text = lists[i]; text != NULL && !is_there(&in, text, strlen(text)); text = st_list_rest(text)) {
             const size_t length = strcspn(text, ",");
             if (!is_there(&in, text, length) && !is_file(text, length)) return 0;
-            text = text[length] == ',' ? text + length + 1 : NULL;
         }
     }
     return 1;
@@ -456,9 +444,9 @@ st_status st_columns_find(const st_delimited_options *options, const char *file,
     if (status == ST_OK) status = find_list(&in, "show", options->show, 0, dialect, &dialect->show_count);
     if (status == ST_OK) status = find_list(&in, "by", options->by, dialect->show_count, dialect, &dialect->by_count);
     if (status == ST_OK && options->column == NULL && options->cells != ST_CELLS_NONE) status = find_only_column(&in, dialect);
-    if (status == ST_OK) st_cell_ends_find(options, lines, dialect);
-    if (status == ST_OK) st_shifted_fields_note(options, lines, dialect);
     if (status != ST_OK) return status;
+    st_cell_ends_find(options, lines, dialect);
+    st_shifted_fields_note(options, lines, dialect);
     check_alignment(&in, options->column, dialect);
     note_number_as_name(&in, "column", options->column, dialect);
     note_number_as_name(&in, "show", options->show, dialect);

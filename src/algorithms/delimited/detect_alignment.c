@@ -41,20 +41,18 @@ typedef struct strip {
     int16_t joined_left, joined_right;       /* cells that are one space from the next word on that side */
 } strip;
 
-static const char *line_of(const sheet *in, int at, size_t *length) {
+static st_plain_field line_of(const sheet *in, int at) {
     const st_plain_record *const record = at == INDEX_NAMES ? &in->lines->index_names : &in->lines->records[at];
-    *length = record->length;
-    return in->lines->text + record->start;
+    return (st_plain_field){.text = in->lines->text + record->start, .length = record->length};
 }
 
 /* Adds `amount` to the places at which line `at` has a character. Returns the end of the last. */
 static uint32_t mark_line(const sheet *in, int at, uint8_t *places, int amount) {
-    size_t length;
-    const char *const text = line_of(in, at, &length);
+    const st_plain_field row = line_of(in, at);
     uint32_t place = 0, end = 0;
-    for (size_t i = 0; i < length && place < MAX_PLACES;) {
-        const int is_space = text[i] == ' ';
-        for (uint32_t width = st_aligned_step(in->padding, text, length, &i); width > 0 && place < MAX_PLACES; width--, place++)
+    for (size_t i = 0; i < row.length && place < MAX_PLACES;) {
+        const int is_space = row.text[i] == ' ';
+        for (uint32_t width = st_aligned_step(in->padding, row.text, row.length, &i); width > 0 && place < MAX_PLACES; width--, place++)
             if (!is_space) places[place] = (uint8_t)(places[place] + amount);
         if (!is_space) end = place;
     }
@@ -63,15 +61,13 @@ static uint32_t mark_line(const sheet *in, int at, uint8_t *places, int amount) 
 
 /* Marks where the header has the words of a name, so that they stay together. */
 static void mark_name(sheet *in, int line, const char *name, size_t size) {
-    size_t length;
-    const char *const text = line_of(in, line, &length);
+    const st_plain_field row = line_of(in, line);
     uint32_t place = 0;
     st_trim_blanks(&name, &size);
-    for (size_t at = 0; size > 0 && at + size <= length; place += st_aligned_step(in->padding, text, length, &at)) {
-        const int is_whole = (at == 0 || text[at - 1] == ' ') && (at + size == length || text[at + size] == ' ');
-        if (!is_whole || !st_names_match(text + at, size, name, size, 1)) continue;
-        uint32_t end = place;
-        for (size_t i = at; i < at + size;) end += st_aligned_step(in->padding, text, length, &i);
+    for (size_t at = 0; size > 0 && at + size <= row.length; place += st_aligned_step(in->padding, row.text, row.length, &at)) {
+        const int is_whole = (at == 0 || row.text[at - 1] == ' ') && (at + size == row.length || row.text[at + size] == ' ');
+        if (!is_whole || !st_names_match(row.text + at, size, name, size, 1)) continue;
+        const uint32_t end = place + st_count_places(in->padding, row.text + at, size);
         if (end <= in->header_end) memset(in->header + place, IN_NAME | IN_OPTION, end - place);
     }
 }
@@ -79,11 +75,10 @@ static void mark_name(sheet *in, int line, const char *name, size_t size) {
 static void mark_options(sheet *in, int line, const st_delimited_options *options) {
     const char *const lists[] = {options->column, options->show, options->by};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        for (const char *text = lists[i]; text != NULL;) {
+        for (const char *text = lists[i]; text != NULL; text = st_list_rest(text)) {
             const size_t length = strcspn(text, ",");
             if (strspn(text, "0123456789") < length) mark_name(in, line, text, length);
             if (text[length] == ',') mark_name(in, line, text, strlen(text));
-            text = text[length] == ',' ? text + length + 1 : NULL;
         }
     }
 }
@@ -119,11 +114,8 @@ static void open_gutter(sheet *in, uint32_t start, uint32_t end) {
 /* Whether all lines are as wide as the header, with their trailing spaces, as pandas prints them. */
 static int are_equally_wide(const sheet *in) {
     for (int at = 1; at < in->lines->count; at++) {
-        size_t length;
-        const char *const text = line_of(in, at, &length);
-        uint32_t width = 0;
-        for (size_t i = 0; i < length;) width += st_aligned_step(in->padding, text, length, &i);
-        if (!in->is_left_out[at] && width != in->header_end) return 0;
+        const st_plain_field row = line_of(in, at);
+        if (!in->is_left_out[at] && st_count_places(in->padding, row.text, row.length) != in->header_end) return 0;
     }
     return 1;
 }
@@ -140,30 +132,29 @@ static int has_cells_before(const sheet *in, const char *header) {
 
 /* Returns 0 if the lines are not those of an aligned table. */
 static int fill_sheet(sheet *in, const st_delimited_options *options) {
-    size_t header_length, length;
-    const char *const header = line_of(in, 0, &header_length);
-    const int64_t names = st_count_words(header, header_length);
+    const st_plain_field header = line_of(in, 0);
+    const int64_t names = st_words_at(in->lines, 0);
     in->header_end = mark_line(in, 0, in->header, IN_NAME);
     if (in->header_end == MAX_PLACES) return 0;
-    if (header_length > 2 && memcmp(header, "# ", 2) == 0) in->header[0] = 0;
+    if (header.length > 2 && memcmp(header.text, "# ", 2) == 0) in->header[0] = 0;
     uint32_t last_word = in->header_end;
     while (last_word > 0 && in->header[last_word - 1] != 0) last_word--;
     mark_line(in, INDEX_NAMES, in->header, IN_NAME);
     mark_options(in, INDEX_NAMES, options);
     mark_options(in, 0, options);
     for (int at = 1; at < in->lines->count; at++) {
-        const char *const text = line_of(in, at, &length);
+        const st_plain_field row = line_of(in, at);
         const uint32_t end = mark_line(in, at, in->filled, 1);
         in->rows++;
-        const int64_t words = st_has_padding(text, length) ? 0 : st_count_words(text, length);
+        const int64_t words = st_has_padding(row.text, row.length) ? 0 : st_count_words(row.text, row.length);
         const int is_unpadded = (words == names && end < in->header_end) || (words > names && end <= last_word);
-        if (is_unpadded || memchr(text, '\t', length) != NULL) leave_out(in, at);
+        if (is_unpadded || memchr(row.text, '\t', row.length) != NULL) leave_out(in, at);
     }
     for (uint32_t place = 1, gap = 0; place < in->header_end; place++) {
         if (in->header[place] == 0 && in->header[place - 1] != 0) gap = place;
         if (in->header[place] != 0 && in->header[place - 1] == 0 && gap > 0) open_gutter(in, gap, place);
     }
-    in->is_frame = has_cells_before(in, header) && are_equally_wide(in);
+    in->is_frame = has_cells_before(in, header.text) && are_equally_wide(in);
     return 2 * in->rows >= in->lines->count - 1;
 }
 
@@ -171,15 +162,15 @@ static int fill_sheet(sheet *in, const st_delimited_options *options) {
 
 /* Adds the cell of row `at`. */
 static void add_cell(const sheet *in, int at, strip *to) {
-    size_t length, first = 0, stop = 0, i = 0;
-    const char *const text = line_of(in, at, &length);
+    size_t first = 0, stop = 0, i = 0;
+    const st_plain_field row = line_of(in, at);
     uint32_t place = 0, start = 0, end = 0;
-    if (st_is_ascii(text, to->start < length ? to->start : length)) i = place = to->start;
-    while (i < length && place < to->end) {
+    if (st_is_ascii(row.text, to->start < row.length ? to->start : row.length)) i = place = to->start;
+    while (i < row.length && place < to->end) {
         const size_t here = i;
         const uint32_t from = place;
-        place += st_aligned_step(in->padding, text, length, &i);
-        if (from < to->start || text[here] == ' ' || place == from) continue;
+        place += st_aligned_step(in->padding, row.text, row.length, &i);
+        if (from < to->start || row.text[here] == ' ' || place == from) continue;
         if (end == 0) first = here, start = from;
         stop = i;
         end = place;
@@ -190,14 +181,14 @@ static void add_cell(const sheet *in, int at, strip *to) {
     if (end != to->cell_end || end >= MAX_PLACES) to->sides &= ST_ALIGN_LEFT;
     if (start < to->cell) to->cell = (uint16_t)start;
     if (end > to->cell_end) to->cell_end = (uint16_t)end;
-    if (st_has_padding(text + first, stop - first) && !st_is_date(text + first, stop - first)) to->gapped++;
-    if (first > 1 && text[first - 2] != ' ') to->joined_left++;
-    if (stop + 1 < length && text[stop + 1] != ' ') to->joined_right++;
+    if (st_has_padding(row.text + first, stop - first) && !st_is_date(row.text + first, stop - first)) to->gapped++;
+    if (first > 1 && row.text[first - 2] != ' ') to->joined_left++;
+    if (stop + 1 < row.length && row.text[stop + 1] != ' ') to->joined_right++;
     if (to->cells > SAMPLED) return;
-    const int looks = st_cell_classify(in->rules, &(st_plain_field){.text = text + first, .length = stop - first});
+    const int looks = st_cell_classify(in->rules, &(st_plain_field){.text = row.text + first, .length = stop - first});
     if (looks <= ST_LOOKS_SIZE) to->numbers++;
     if (looks == ST_LOOKS_DATE) to->codes++;
-    if (looks == ST_LOOKS_DATE && st_is_date(text + first, stop - first)) to->dates++;
+    if (looks == ST_LOOKS_DATE && st_is_date(row.text + first, stop - first)) to->dates++;
 }
 
 static strip read_strip(const sheet *in, uint32_t start, uint32_t end) {
@@ -286,13 +277,13 @@ static int place_name(const sheet *in, const strip *left, const strip *own, cons
 /* Whether two rows begin with the same word. */
 static int does_first_word_recur(const sheet *in) {
     for (int at = 2; at < in->lines->count; at++) {
-        size_t length, size = 0, other_length;
-        const char *const text = line_of(in, at, &length);
-        while (size < length && text[size] == ' ') size++;
-        while (size < length && text[size] != ' ') size++;
-        for (int before = 1; before < at && size < length; before++) {
-            const char *const other = line_of(in, before, &other_length);
-            if (other_length > size && memcmp(text, other, size + 1) == 0) return 1;
+        size_t size = 0;
+        const st_plain_field row = line_of(in, at);
+        while (size < row.length && row.text[size] == ' ') size++;
+        while (size < row.length && row.text[size] != ' ') size++;
+        for (int before = 1; before < at && size < row.length; before++) {
+            const st_plain_field other = line_of(in, before);
+            if (other.length > size && memcmp(row.text, other.text, size + 1) == 0) return 1;
         }
     }
     return 0;

@@ -27,9 +27,7 @@ static int may_end_field(const char *text, size_t length, size_t at) {
 /* Whether only line 1 of several has a tab: it stands in a value. */
 OWN_FRAME int has_lone_tab(st_dialect *dialect, const st_plain_text *from) {
     st_first_lines lines;
-    dialect->delimiter = 0;
-    dialect->quotes = ST_QUOTES_NONE;
-    st_first_lines_read(dialect, from, &lines);
+    st_first_lines_split(dialect, 0, ST_QUOTES_NONE, from, &lines);
     for (int i = 1; i < lines.count; i++)
         if (memchr(lines.text + lines.records[i].start, '\t', lines.records[i].length) != NULL) return 0;
     return lines.count > 1;
@@ -102,15 +100,11 @@ OWN_FRAME parting part(st_dialect *dialect, const st_plain_text *text, char deli
     parting found = {.fields = 1};
     int is_even = 1, is_loose = 1, is_short = 1; /* line 1, by one field */
     int several = 0;
-    dialect->delimiter = delimiter;
-    dialect->quotes = ST_QUOTES_CSV;
-    st_first_lines_read(dialect, text, &lines);
+    st_first_lines_split(dialect, delimiter, ST_QUOTES_CSV, text, &lines);
     const int has_bad_quote = lines.stopped == ST_PLAIN_OPEN_QUOTE || lines.stopped == ST_PLAIN_TEXT_AFTER_QUOTE;
     const int is_ruled_out = has_bad_quote && !are_bad_quotes_few(dialect, *text);
-    if (has_bad_quote && !is_ruled_out) { /* a damaged line must not hide the lines after it */
-        dialect->quotes = ST_QUOTES_LINE;
-        st_first_lines_read(dialect, text, &lines);
-    }
+    /* A damaged line must not hide the lines after it. */
+    if (has_bad_quote && !is_ruled_out) st_first_lines_split(dialect, delimiter, ST_QUOTES_LINE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
         const int64_t count = st_first_lines_width(dialect, &lines, i);
         if (i == 0) found.fields = count;
@@ -145,9 +139,7 @@ static int has_commas_between_names(const st_dialect *dialect, const st_plain_te
 /* Whether every first line has blanks between other characters. */
 OWN_FRAME int has_blanks_within(st_dialect *dialect, const st_plain_text *text) {
     st_first_lines lines;
-    dialect->delimiter = ' ';
-    dialect->quotes = ST_QUOTES_NONE;
-    st_first_lines_read(dialect, text, &lines);
+    st_first_lines_split(dialect, ' ', ST_QUOTES_NONE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
         if (st_first_lines_width(dialect, &lines, i) < 2) return 0;
     }
@@ -155,26 +147,22 @@ OWN_FRAME int has_blanks_within(st_dialect *dialect, const st_plain_text *text) 
 }
 
 static int has_physical_unit(const char *text, size_t length) {
-    char bare[ST_MEASURED_BYTES], groups;
+    char bare[ST_MEASURED_BYTES];
     uint64_t measure;
     const st_plain_field number = {.text = bare, .length = st_measure_take(text, length, bare, &measure)};
-    return number.length > 0 && st_measure_is_physical(measure) && st_number_marks(&number, &groups) != ST_MARKS_NO_NUMBER;
+    return number.length > 0 && st_measure_is_physical(measure) && st_number_marks(&number, NULL) != ST_MARKS_NO_NUMBER;
 }
 
 /* Whether each line is one number as the options have them: "2024-01-05 10:00:00" as a date, "1 234". */
 OWN_FRAME int is_list_of_cells(st_dialect *dialect, const st_plain_text *text) {
     st_first_lines lines;
     int found = 0;
-    dialect->delimiter = 0;
-    dialect->quotes = ST_QUOTES_NONE;
-    st_first_lines_read(dialect, text, &lines);
+    st_first_lines_split(dialect, 0, ST_QUOTES_NONE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
-        const char *record = lines.text + lines.records[i].start;
-        double value;
-        uint32_t rest;
-        if (lines.records[i].length > 1 && memcmp(record, "- ", 2) == 0) return 0; /* may be a bullet, not a sign */
-        found += st_cell_read(&dialect->cells, record, lines.records[i].length, &value, &rest) == ST_CELL_NUMBER ||
-                 st_duration_has_words(record, lines.records[i].length) || has_physical_unit(record, lines.records[i].length);
+        const st_plain_field line = st_line_at(&lines, i);
+        if (line.length > 1 && memcmp(line.text, "- ", 2) == 0) return 0; /* may be a bullet, not a sign */
+        found += st_cell_kind(&dialect->cells, line) == ST_CELL_NUMBER || st_duration_has_words(line.text, line.length) ||
+                 has_physical_unit(line.text, line.length);
     }
     return found > 0 && found >= lines.count - 1; /* a header is none */
 }
@@ -278,9 +266,7 @@ OWN_FRAME int keeps_numbers_whole(st_dialect *dialect, const st_plain_text *text
     st_first_lines lines;
     int frequency, votes = 0;
     if (memchr(text->text + text->next, delimiter, text->length - text->next) == NULL) return 0;
-    dialect->delimiter = delimiter;
-    dialect->quotes = ST_QUOTES_LINE;
-    st_first_lines_read(dialect, text, &lines);
+    st_first_lines_split(dialect, delimiter, ST_QUOTES_LINE, text, &lines);
     st_first_lines_usual_count(dialect, &lines, 0, &frequency);
     for (int at = 0; at < lines.count; at++) votes += has_decimal_commas(dialect, &lines, at);
     return 2 * votes > lines.count && 2 * frequency > lines.count;

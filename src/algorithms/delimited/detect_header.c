@@ -234,18 +234,16 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
 /* Whether the last two fields of a record could be one number, as in 1,234. */
 static int ends_in_thousands(const st_dialect *dialect, const st_first_lines *lines, int at) {
     const st_plain_field field = st_field_at(dialect, lines, at, -1), before = st_field_at(dialect, lines, at, -2);
-    char groups;
-    return field.length == 3 && !field.is_quoted && !before.is_quoted && st_number_marks(&field, &groups) == ST_MARKS_NONE &&
-           st_number_marks(&before, &groups) == ST_MARKS_NONE;
+    return field.length == 3 && !field.is_quoted && !before.is_quoted && st_number_marks(&field, NULL) == ST_MARKS_NONE &&
+           st_number_marks(&before, NULL) == ST_MARKS_NONE;
 }
 
 /* Whether a record could be one number with a comma, as 12,5 and 1.234,50: R's first fields count the lines, where they are numbers. */
 static int could_be_fraction(const st_dialect *dialect, const st_first_lines *lines, int at) {
     const st_plain_field whole = st_field_at(dialect, lines, at, 0), fraction = st_field_at(dialect, lines, at, 1);
-    char groups;
     if (whole.is_quoted || fraction.is_quoted || read_number(dialect, &whole) == at) return 0;
     const st_plain_field both = {.text = whole.text, .length = (size_t)(fraction.text + fraction.length - whole.text)};
-    return st_number_marks(&both, &groups) == ST_MARKS_DECIMAL_COMMA;
+    return st_number_marks(&both, NULL) == ST_MARKS_DECIMAL_COMMA;
 }
 
 /*
@@ -303,7 +301,7 @@ static int has_row_names(const st_dialect *dialect, const st_first_lines *lines)
 
 /* Whether every cell lies below its name, so that the row names are beyond doubt. */
 static int are_below_names(const st_alignment *alignment, const st_first_lines *lines) {
-    int are_below = alignment->count + alignment->has_margin == 1 + st_count_words(st_line_at(lines, 0).text, lines->records[0].length);
+    int are_below = alignment->count + alignment->has_margin == 1 + st_words_at(lines, 0);
     for (int at = 1; at < lines->count && are_below; at++) {
         st_plain_field row = st_line_at(lines, at);
         are_below = st_aligned_cell(alignment, alignment->count - 1, &row.text, &row.length);

@@ -137,24 +137,18 @@ static int align_series(const st_first_lines *lines, const st_cell_rules *rules,
 }
 
 /* Whether the second word of every row is a number within its label, as in "Hall 12". */
-OWN_FRAME int do_labels_have_numbers(const st_first_lines *lines, const st_cell_rules *rules) {
-    const st_dialect words = {.delimiter = ' ', .line_end = '\n', .column = 1};
+static int do_labels_have_numbers(const st_first_lines *lines, const st_cell_rules *rules) {
     for (int at = 1; at < lines->count && !is_footer(lines, at); at++) {
-        st_plain_field word;
-        const st_plain_field row = trimmed_line(lines, at);
-        if (st_count_words(row.text, row.length) < 3 || !st_first_lines_ranked(&words, lines, at, &word)) return 0;
-        if (st_cell_classify(rules, &word) != ST_LOOKS_NUMBER) return 0;
+        const st_plain_field word = st_field_at(&st_words, lines, at, 1);
+        if (st_words_at(lines, at) < 3 || st_cell_classify(rules, &word) != ST_LOOKS_NUMBER) return 0;
     }
     return 1;
 }
 
 /* Whether line 1 ends in a number, as a record does, or has a word for each word of line 2, as a header does. */
-OWN_FRAME int may_be_row(const st_first_lines *lines, const st_cell_rules *rules) {
-    const st_dialect words = {.delimiter = ' ', .line_end = '\n', .column = -1};
-    st_plain_field last;
-    if (st_first_lines_ranked(&words, lines, 0, &last) && st_cell_classify(rules, &last) <= ST_LOOKS_SIZE) return 1;
-    const st_plain_field name = trimmed_line(lines, 0), row = trimmed_line(lines, 1);
-    return st_count_words(name.text, name.length) == st_count_words(row.text, row.length);
+static int may_be_row(const st_first_lines *lines, const st_cell_rules *rules) {
+    const st_plain_field last = st_field_at(&st_words, lines, 0, -1);
+    return st_cell_classify(rules, &last) <= ST_LOOKS_SIZE || st_words_at(lines, 0) == st_words_at(lines, 1);
 }
 
 /* Line 1 may also be a title above other columns, so the options must ask for the numbers and their labels. */
@@ -182,10 +176,8 @@ int st_index_names_find(const st_delimited_options *options, const st_plain_text
     if (!is_frame && (is_delimited || !may_be_series(lines, &dialect->cells))) return 0;
     st_dialect blanks = *dialect;
     st_first_lines split;
-    blanks.delimiter = ' ';
-    blanks.quotes = ST_QUOTES_NONE;
     blanks.note[0] = '\0';
-    st_first_lines_read(&blanks, text, &split);
+    st_first_lines_split(&blanks, ' ', ST_QUOTES_NONE, text, &split);
     if (split.count < 2 + is_frame || split.records[1].start != lines->records[1].start) return 0;
     if (!(is_frame ? read_frame(options, text, &split, &blanks) : read_series(options, &split, &blanks))) return 0;
     *lines = split;

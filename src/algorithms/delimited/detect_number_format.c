@@ -33,25 +33,20 @@ enum { NO_POINT = 0, FRACTION, EXPONENT, EITHER, GROUPS };
 static int judge_points(const st_plain_field *field) {
     static const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = '.'};
     static const st_cell_rules grouped = {.cells = ST_CELLS_NUMBERS, .decimal = ',', .thousands = '.'};
-    double value;
-    uint32_t rest;
     int points = 0;
     for (size_t i = 0; i < field->length; i++) points += field->text[i] == '.';
     if (points == 0 || memchr(field->text, ',', field->length) != NULL) return NO_POINT;
     const int has_exponent = memchr(field->text, 'e', field->length) != NULL || memchr(field->text, 'E', field->length) != NULL;
-    if (has_exponent) return st_cell_read(&plain, field->text, field->length, &value, &rest) == ST_CELL_NUMBER ? EXPONENT : NO_POINT;
-    if (st_cell_read(&grouped, field->text, field->length, &value, &rest) == ST_CELL_NUMBER) return points > 1 ? GROUPS : EITHER;
-    char groups;
-    return st_number_marks(field, &groups) == ST_MARKS_POINT ? FRACTION : NO_POINT;
+    if (has_exponent) return st_cell_kind(&plain, *field) == ST_CELL_NUMBER ? EXPONENT : NO_POINT;
+    if (st_cell_kind(&grouped, *field) == ST_CELL_NUMBER) return points > 1 ? GROUPS : EITHER;
+    return st_number_marks(field, NULL) == ST_MARKS_POINT ? FRACTION : NO_POINT;
 }
 
 int st_has_comma_and_exponent(const st_plain_field *field) {
     static const st_cell_rules commas = {.cells = ST_CELLS_NUMBERS, .decimal = ','};
-    double value;
-    uint32_t rest;
     if (memchr(field->text, ',', field->length) == NULL) return 0;
     if (memchr(field->text, 'e', field->length) == NULL && memchr(field->text, 'E', field->length) == NULL) return 0;
-    return st_cell_read(&commas, field->text, field->length, &value, &rest) == ST_CELL_NUMBER;
+    return st_cell_kind(&commas, *field) == ST_CELL_NUMBER;
 }
 
 static void look_at(const st_plain_field *field, int is_own, seen *found) {
@@ -75,9 +70,7 @@ int st_point_may_group(const st_plain_field *number) { return judge_points(numbe
 int st_is_below_1(const st_plain_field *field) {
     size_t at = field->length > 0 && (field->text[0] == '-' || field->text[0] == '+') ? 1 : 0;
     while (at < field->length && field->text[at] == '0') at++;
-    char groups;
-    return at < field->length && (field->text[at] == '.' || field->text[at] == ',') &&
-           st_number_marks(field, &groups) != ST_MARKS_NO_NUMBER;
+    return at < field->length && (field->text[at] == '.' || field->text[at] == ',') && st_number_marks(field, NULL) != ST_MARKS_NO_NUMBER;
 }
 
 /* Between blanks, text may follow the number of a last column. */
@@ -96,7 +89,7 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
     uint64_t first = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
         st_plain_field cell;
-        char bare[ST_MEASURED_BYTES], groups;
+        char bare[ST_MEASURED_BYTES];
         uint64_t measure;
         uint32_t rest;
         double value;
@@ -105,7 +98,7 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
         const int looks = st_cell_classify(&dialect->cells, &cell);
         if (looks == ST_LOOKS_MISSING) continue;
         st_trim_blanks(&cell.text, &cell.length);
-        if (st_number_marks(&cell, &groups) != ST_MARKS_NO_NUMBER) {
+        if (st_number_marks(&cell, NULL) != ST_MARKS_NO_NUMBER) {
             const int is_zero = st_cell_read(&dialect->cells, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0;
             numbers += !is_zero;
             continue;
@@ -115,7 +108,7 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
             continue;
         }
         const st_plain_field number = {.text = bare, .length = st_measure_take(cell.text, cell.length, bare, &measure)};
-        if (number.length == 0 || st_number_marks(&number, &groups) == ST_MARKS_NO_NUMBER) measure = 0; /* as of 5m12s */
+        if (number.length == 0 || st_number_marks(&number, NULL) == ST_MARKS_NO_NUMBER) measure = 0; /* as of 5m12s */
         if (found++ == 0) first = measure;
         is_mixed |= measure == 0 || measure != first;
     }

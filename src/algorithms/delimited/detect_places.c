@@ -31,11 +31,9 @@ static int resolve(const st_delimited_options *options, const st_first_lines *li
 
 /* Whether a cell is the word, followed by a remark that is no part of the number, as in "12 new". */
 static int is_number_with_remark(const st_cell_rules *rules, const st_plain_field *word, const st_plain_field *cell) {
-    double value;
-    uint32_t rest;
     if (word->text != cell->text || word->length + 1 >= cell->length || rules->cells == ST_CELLS_DATES) return 0;
     const char next = cell->text[word->length + 1];
-    return (next < '0' || next > '9') && st_cell_read(rules, cell->text, cell->length, &value, &rest) != ST_CELL_NUMBER;
+    return (next < '0' || next > '9') && st_cell_kind(rules, *cell) != ST_CELL_NUMBER;
 }
 
 /* Whether the word is a number, and the cell is text. An empty cell counts too if the rows are too few to show an alignment. */
@@ -57,26 +55,23 @@ typedef struct comparison {
     int spoiled;         /* rows in which the ranked word is a number, and the cell is none */
 } comparison;
 
-OWN_FRAME comparison compare(const st_first_lines *lines, const st_dialect *from, const st_alignment *alignment, request wanted) {
-    st_dialect words = *from;
+static comparison compare(const st_first_lines *lines, const st_dialect *words, const st_alignment *alignment, request wanted) {
     comparison found = {0};
-    words.column = wanted.word;
-    words.takes[ST_DIALECT_COLUMNS] = ST_TAKES_FIELD;
     for (int at = 1; at < lines->count; at++) {
-        st_plain_field word, cell = st_line_at(lines, at);
+        st_plain_field word = st_field_at(wanted.word < 0 ? &st_words : words, lines, at, wanted.word), cell = st_line_at(lines, at);
         if (!st_aligned_cell(alignment, wanted.column, &cell.text, &cell.length)) continue;
         int is_same = cell.length == 0, has_remark = 0;
-        if (st_first_lines_ranked(&words, lines, at, &word)) {
+        if (word.length > 0) {
             const int is_within = word.text >= cell.text && word.text < cell.text + cell.length;
             const int takes_more = wanted.takes == ST_TAKES_AS_IT_STANDS || wanted.takes == ST_TAKES_BUCKET_TIME;
             is_same = word.text == cell.text && (word.length == cell.length || takes_more);
-            has_remark = wanted.is_ranked && is_number_with_remark(&words.cells, &word, &cell);
+            has_remark = wanted.is_ranked && is_number_with_remark(&words->cells, &word, &cell);
             is_same |= (wanted.word < 0 && is_within) || has_remark;
-            found.spoiled += wanted.is_ranked && !is_same && is_spoiled(&words.cells, &word, &cell, lines->count - 1);
+            found.spoiled += wanted.is_ranked && !is_same && is_spoiled(&words->cells, &word, &cell, lines->count - 1);
         }
         const st_plain_record *const row = &lines->records[at];
-        const int is_suspect = (!is_same || has_remark) && words.fields == alignment->count;
-        if (is_suspect && st_is_loose_row(from, alignment, lines->text + row->start, row->length, wanted.is_ranked))
+        const int is_suspect = (!is_same || has_remark) && words->fields == alignment->count;
+        if (is_suspect && st_is_loose_row(words, alignment, lines->text + row->start, row->length, wanted.is_ranked))
             return (comparison){.is_loose = 1};
         found.same += is_same;
         found.different += !is_same;
@@ -117,7 +112,7 @@ static int list_requests(const st_delimited_options *options, const st_dialect *
 static int are_even(const st_first_lines *lines, const st_dialect *words) {
     const int64_t names = st_first_lines_width(words, lines, 0);
     for (int at = 1; at < lines->count; at++)
-        if (st_count_words(lines->text + lines->records[at].start, lines->records[at].length) != names) return 0;
+        if (st_words_at(lines, at) != names) return 0;
     return 1;
 }
 
@@ -129,7 +124,7 @@ static int do_words_fit(const st_first_lines *lines, const st_dialect *words) {
     for (int at = 1; at < lines->count; at++) {
         const char *const row = lines->text + lines->records[at].start;
         st_plain_field word;
-        if (st_count_words(row, lines->records[at].length) < names) return 0;
+        if (st_words_at(lines, at) < names) return 0;
         if (!st_first_lines_ranked(words, lines, at, &word) || st_cell_classify(&words->cells, &word) > ST_LOOKS_SIZE) return 0;
         const uint64_t numbers = st_find_number_words(&words->cells, row, lines->records[at].length);
         all &= numbers;
@@ -140,10 +135,9 @@ static int do_words_fit(const st_first_lines *lines, const st_dialect *words) {
 
 /* Whether a cell has several words that are neither one number, as "1 234", nor one with a remark, as "3 (2h ago)". */
 static int is_phrase(const st_cell_rules *rules, const st_plain_field *cell) {
-    char groups;
     const char *const space = memchr(cell->text, ' ', cell->length);
     if (space == NULL || space[1] == '(' || space[1] == '/') return 0;
-    return st_cell_classify(rules, cell) > ST_LOOKS_SIZE && st_number_marks(cell, &groups) == ST_MARKS_NO_NUMBER;
+    return st_cell_classify(rules, cell) > ST_LOOKS_SIZE && st_number_marks(cell, NULL) == ST_MARKS_NO_NUMBER;
 }
 
 static int begins_with_number(const st_cell_rules *rules, st_plain_field cell) {
@@ -187,7 +181,7 @@ static int is_convincing(const st_first_lines *lines, const st_dialect *words, c
     int is_refuted = 0;
     for (int at = 1; at < lines->count; at++) {
         const char *const row = lines->text + lines->records[at].start;
-        const int64_t count = st_count_words(row, lines->records[at].length);
+        const int64_t count = st_words_at(lines, at);
         st_plain_field word;
         is_refuted |= count < names || (count > words->usual_words && st_has_text_for_number(words, row, lines->records[at].length));
         if (st_cells_are_numbers(words->cells.cells) && st_first_lines_ranked(words, lines, at, &word))
@@ -287,44 +281,43 @@ OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_fir
     st_dialect resolved = placed;
     if (!resolve(options, lines, &resolved) || !resolved.has_header) return;
     const int count = list_requests(options, has_words ? &words : &resolved, &resolved, requests);
+    const int is_frame = evidence.has_index && evidence.is_exact;
     if (seems_record && has_names_above_numbers(lines, &resolved)) {
         if (evidence.is_tidy && evidence.clear_columns == placed.fields && !do_places_spoil_numbers(lines, &resolved)) {
             *dialect = placed;
             st_split_column_note(options, lines, &resolved, &evidence, dialect);
             return;
         }
-        if (words.note[0] == '\0' && st_first_lines_are_aligned(lines) && !(evidence.has_index && evidence.is_exact))
-            note_record(lines, dialect);
+        if (words.note[0] == '\0' && st_first_lines_are_aligned(lines) && !is_frame) note_record(lines, dialect);
     }
-    if (seems_record && !(evidence.has_index && evidence.is_exact)) return;
+    if (seems_record && !is_frame) return;
     int differs = !has_words || !words.has_header, spoiled = 0, strays = 0;
     for (int i = 0; i < count; i++) {
         if (requests[i].column >= evidence.clear_columns) return;
         if (!has_words || requests[i].word == -1) continue; /* -1 is always the last word */
-        const comparison found = compare(lines, &words, &placed.alignment, requests[i]);
+        const comparison found = compare(lines, &words, alignment, requests[i]);
         if (found.is_loose) return;
         if (found.different == 0) continue;
         /* A position from the end that never meets the column was meant to count words. */
         if (requests[i].word < 0 && (found.same == 0 || evidence.clear_columns < placed.fields)) return;
-        if (found.filled == 0 && words.fields <= st_count_words(lines->text + lines->records[1].start, lines->records[1].length)) return;
+        if (found.filled == 0 && words.fields <= st_words_at(lines, 1)) return;
         spoiled += found.spoiled;
-        strays |= strays_from_name(lines, &words, &placed.alignment, requests[i].word);
-        for (int64_t word = 0; word < requests[i].word && !strays; word++)
-            strays = strays_from_name(lines, &words, &placed.alignment, word);
+        strays |= strays_from_name(lines, &words, alignment, requests[i].word);
+        for (int64_t word = 0; word < requests[i].word && !strays; word++) strays = strays_from_name(lines, &words, alignment, word);
         differs = 1;
     }
     /* "first last" above "Ann Lee" may as well be two columns. */
     if (differs && has_words && words.has_header && !strays && are_even(lines, &words)) return;
     const int is_chance = has_words && differs && is_aligned_by_chance(lines, &words, &resolved);
     if (!differs) {
-        if (evidence.is_tidy) watch_words(requests, count, &placed.alignment, dialect);
+        if (evidence.is_tidy) watch_words(requests, count, alignment, dialect);
     } else if (!has_words || (!is_chance && is_convincing(lines, &words, &evidence, spoiled))) {
         *dialect = placed;
     } else if (!are_even(lines, &words) && words.note[0] == '\0' && (is_chance || lines->count > 3)) {
         st_dialect_note(dialect, "fields were counted as words, but some lie below other names; separate the cells with tabs or commas");
     }
     if (dialect->alignment.count == 0 || are_even(lines, &words)) return;
-    const int has_word_names = st_count_words(lines->text + lines->records[0].start, lines->records[0].length) == placed.fields;
+    const int has_word_names = st_words_at(lines, 0) == placed.fields;
     if (!has_word_names || !do_words_fit(lines, &words)) st_split_column_note(options, lines, &resolved, &evidence, dialect);
 }
 
@@ -347,14 +340,11 @@ void st_places_try(const st_delimited_options *options, const st_first_lines *li
 }
 
 int st_may_be_indexed_column(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
-    double value;
-    uint32_t rest;
     if (dialect->fields != 1 || lines->count < 2 || lines->text[lines->records[0].start] != ' ') return 0;
     if (!st_cells_are_numbers(options->cells) || !st_columns_stand_in(options, lines, dialect)) return 0;
     const st_plain_field row = st_line_at(lines, lines->count - 1);
     const int looks = st_cell_classify(&dialect->cells, &row);
-    return (looks == ST_LOOKS_NAME || looks == ST_LOOKS_DATE) &&
-           st_cell_read(&dialect->cells, row.text, row.length, &value, &rest) == ST_CELL_TEXT;
+    return (looks == ST_LOOKS_NAME || looks == ST_LOOKS_DATE) && st_cell_kind(&dialect->cells, row) == ST_CELL_TEXT;
 }
 
 int st_places_find_names(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {

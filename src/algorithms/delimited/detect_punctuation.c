@@ -24,11 +24,9 @@ typedef enum mark_role { ABSENT, SEPARATES, ENCLOSED, BESIDE_COLUMNS, ROLES } ma
 
 static const char opening[] = "\"([{";
 
-static int is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
-
 static int looks_like_date(const st_dialect *dialect, const char *text, const char *end) {
-    while (text < end && is_one_of(*text, "[(")) text++;
-    while (text < end && is_one_of(end[-1], "])")) end--;
+    while (text < end && st_is_one_of(*text, "[(")) text++;
+    while (text < end && st_is_one_of(end[-1], "])")) end--;
     const st_plain_field word = {.text = text, .length = (size_t)(end - text)};
     return st_cell_classify(&dialect->cells, &word) == ST_LOOKS_DATE;
 }
@@ -36,10 +34,9 @@ static int looks_like_date(const st_dialect *dialect, const char *text, const ch
 /* Whether text has several words, of which one looks like a timestamp or an address, and is more than one date. */
 static int has_columns(const st_dialect *dialect, const char *text, const char *end) {
     enum { MIN_WORDS = 4 };
-    static const st_dialect blanks = {.delimiter = ' ', .line_end = '\n'};
     size_t length = (size_t)(end - text);
     st_trim_blanks(&text, &length);
-    st_plain_fields words = st_plain_fields_of(&blanks, text, length);
+    st_plain_fields words = st_plain_fields_of(&st_words, text, length);
     st_plain_field word;
     int has_date = 0;
     while ((!has_date || words.count < MIN_WORDS) && words.count < ST_FIRST_COLUMNS && st_plain_fields_next(&words, &word))
@@ -65,12 +62,13 @@ static const char *find_closing(const char *at, const char *end) {
 static int is_within_value(const char *line, const char *mark, const char *end) {
     const char *start = mark, *stop = mark + 1;
     double seconds;
-    while (start > line && is_one_of(start[-1], "0123456789:")) start--;
+    while (start > line && st_is_one_of(start[-1], "0123456789:")) start--;
     while (start < mark && (*start == ':' || mark - start > (ptrdiff_t)strlen("hh:mm:ss"))) start++;
     while (stop < end && st_is_digit(*stop)) stop++;
     if (mark - start < (ptrdiff_t)strlen("h:mm:ss") || stop == mark + 1 || (stop - mark - 1) % 3 != 0 || stop == end) return 0;
     const int has_offset = end - stop > 3 && (*stop == '+' || (*stop == '-' && stop[3] == ':')); /* unlike 555-1234 */
-    const int ends_value = has_offset || is_one_of(*stop, " ])Z;|") || (is_one_of(*stop, ":-") && stop + 1 < end && !st_is_digit(stop[1]));
+    const int ends_value =
+        has_offset || st_is_one_of(*stop, " ])Z;|") || (st_is_one_of(*stop, ":-") && stop + 1 < end && !st_is_digit(stop[1]));
     return ends_value && memchr(start, ':', 3) != NULL && st_duration_read(start, (size_t)(stop - start), ',', 0, &seconds);
 }
 
@@ -88,7 +86,7 @@ static const char *find_bare_mark(const char *line, const char *end, char mark, 
     const char *enclosed_to = line, *at = line;
     if (line < end && *line == '"') at += st_closing_quote(line, (size_t)(end - line), 1); /* a quoted CSV field */
     for (int can_close = 1; at < end; at++) {
-        if (can_close && at > enclosed_to && may_precede_opening(at[-1]) && is_one_of(*at, opening) && space != NULL && at > space) {
+        if (can_close && at > enclosed_to && may_precede_opening(at[-1]) && st_is_one_of(*at, opening) && space != NULL && at > space) {
             const char *const closing = find_closing(at, end);
             can_close = closing != NULL; /* searching again would take quadratic time */
             if (can_close) enclosed_to = closing;
@@ -135,13 +133,11 @@ st_punctuation st_punctuation_find(const st_dialect *dialect, const st_plain_tex
     st_first_lines lines;
     int counts[ROLES] = {0}, are_prose = 1, are_enclosed = 1;
     st_punctuation found = {0};
-    unsplit.delimiter = 0;
-    unsplit.quotes = ST_QUOTES_NONE;
-    st_first_lines_read(&unsplit, text, &lines);
+    st_first_lines_split(&unsplit, 0, ST_QUOTES_NONE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
         const char *const line = lines.text + lines.records[i].start, *const end = line + lines.records[i].length;
         /* Comments say nothing about the records, and neither do the indented lines of a stack trace. */
-        if (*line == '#' || (is_one_of(*line, " \t") && *line != lines.text[lines.records[0].start])) continue;
+        if (*line == '#' || (st_is_one_of(*line, " \t") && *line != lines.text[lines.records[0].start])) continue;
         const line_marks marks = inspect_line(dialect, line, end, mark, has_numbers);
         if (counts[ABSENT] + counts[SEPARATES] + counts[ENCLOSED] + counts[BESIDE_COLUMNS] == 0) {
             found.is_log = marks.role == ENCLOSED || has_columns(dialect, line, end);

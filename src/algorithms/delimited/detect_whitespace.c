@@ -49,9 +49,7 @@ static const char *find_group(const st_plain_field *cell, char mark) {
 }
 
 int st_cell_is_number(const st_cell_rules *rules, const st_plain_field *cell) {
-    double value;
-    uint32_t rest;
-    const int kind = st_cell_read(rules, cell->text, cell->length, &value, &rest);
+    const int kind = st_cell_kind(rules, *cell);
     const int looks = st_cell_classify(rules, cell);
     return kind == ST_CELL_NUMBER || kind == ST_CELL_AMBIGUOUS || looks == ST_LOOKS_NUMBER || looks == ST_LOOKS_SIZE;
 }
@@ -159,13 +157,11 @@ static int has_some_numbers(const ranked_cells *found) { return found->numbers >
 
 /* Whether the mark parts all lines alike, and has a blank beside it everywhere: as in a, b, c. */
 static int is_beside_blanks(const st_dialect *dialect, const st_first_lines *lines) {
-    int64_t fields = 0;
     for (int i = 0; i < lines->count; i++) {
         const char *line = lines->text + lines->records[i].start;
         const size_t length = lines->records[i].length;
         const int64_t count = st_first_lines_width(dialect, lines, i);
-        if (count < 2 || (i > 0 && count != fields)) return 0;
-        fields = count;
+        if (count < 2 || count != dialect->fields) return 0;
         for (size_t at = 1; at + 1 < length; at++)
             if (line[at] == dialect->delimiter && line[at - 1] != ' ' && line[at + 1] != ' ') return 0;
     }
@@ -319,12 +315,9 @@ OWN_FRAME void try_marks_below_titles(const st_delimited_options *options, const
         const int is_in_line_1 = memchr(lines->text + lines->records[0].start, *mark, lines->records[0].length) != NULL;
         const st_plain_record *const last = &lines->records[lines->count - 1];
         if (is_in_line_1 || memchr(lines->text + last->start, *mark, last->length) == NULL) continue;
-        st_delimited_options own = *options;
         st_dialect marks = *dialect;
         st_first_lines split;
-        own.delimiter = (unsigned char)*mark;
-        st_separator_find(&own, text, &marks);
-        st_first_lines_read(&marks, text, &split);
+        st_first_lines_split(&marks, *mark, *mark == '\t' ? ST_QUOTES_TSV : ST_QUOTES_CSV, text, &split);
         if (!look_below_titles(options, *text, &split, &marks).have_names) continue;
         *lines = split;
         *dialect = marks;

@@ -148,13 +148,12 @@ static int finds_spaced_name(const st_delimited_options *options, const st_plain
 /* Whether line 1 is a word and a number above long lines, as the "total 48" of `ls -l`. */
 static int is_total(const st_dialect *dialect, const st_first_lines *lines) {
     enum { LONG = 6 };
-    st_plain_fields fields = st_first_lines_fields(dialect, lines, 0);
-    st_plain_field word, number;
     if (dialect->delimiter != ' ' || st_first_lines_width(dialect, lines, 0) != 2) return 0;
     for (int at = 1; at < lines->count; at++)
         if (st_first_lines_width(dialect, lines, at) < LONG) return 0;
-    return lines->count > 1 && st_plain_fields_next(&fields, &word) && st_plain_fields_next(&fields, &number) &&
-           st_cell_classify(&dialect->cells, &word) == ST_LOOKS_NAME && st_cell_classify(&dialect->cells, &number) <= ST_LOOKS_SIZE;
+    const st_plain_field word = st_field_at(dialect, lines, 0, 0), number = st_field_at(dialect, lines, 0, 1);
+    return lines->count > 1 && st_cell_classify(&dialect->cells, &word) == ST_LOOKS_NAME &&
+           st_cell_classify(&dialect->cells, &number) <= ST_LOOKS_SIZE;
 }
 
 /*
@@ -175,12 +174,11 @@ OWN_FRAME int skip_title(const st_delimited_options *options, const char *file, 
         if (read_first(options, file, &text, &later, &other) != ST_OK || later.count == 0) return 0;
         const st_plain_record *header = &later.records[0];
         if (!st_columns_are_there(options, &later, &other) && !finds_spaced_name(options, &text, &later, &other)) continue;
-        if (count_cells(&other, text.text + header->start, header->length) < (needs_names ? 2 : 1)) continue;
+        const int64_t cells = count_cells(&other, text.text + header->start, header->length);
+        if (cells < (needs_names ? 2 : 1)) continue;
         if (needs_names && !st_first_line_has_names(&other, &later, dialect->fields)) return 0;
         const int is_apart = follows_empty_line(&other, text.text, header->start) && st_columns_stand_in(options, &later, &other);
-        if (!is_apart &&
-            !is_above_table(&other, text.text, start, header->start, count_cells(&other, text.text + header->start, header->length)))
-            return 0;
+        if (!is_apart && !is_above_table(&other, text.text, start, header->start, cells)) return 0;
         *lines = later;
         *dialect = other;
         return 1;

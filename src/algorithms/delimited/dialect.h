@@ -38,6 +38,12 @@ static inline int st_is_negative_position(const char *text, size_t length) {
 /* Whether a column option has only digits, as a position from the front. */
 static inline int st_is_position(const char *text) { return text[strspn(text, "0123456789")] == '\0'; }
 
+/* The rest of a list of columns after its first comma, or NULL. */
+static inline const char *st_list_rest(const char *text) {
+    const char *const comma = strchr(text, ',');
+    return comma != NULL ? comma + 1 : NULL;
+}
+
 /*
  * How much of the record a cell covers. FIELD: one field. REST: the rest of a whitespace-delimited line. AS_IT_STANDS: the rest verbatim,
  * with quotes. The others span several words: a time with its offset ([10/Oct/2000:13:55:36 -0700]), a date with its time and offset

@@ -36,6 +36,12 @@ void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_firs
     if (dialect->has_escapes) read_records(dialect, from, lines);
 }
 
+void st_first_lines_split(st_dialect *dialect, char delimiter, int quotes, const st_plain_text *from, st_first_lines *lines) {
+    dialect->delimiter = delimiter;
+    dialect->quotes = quotes;
+    st_first_lines_read(dialect, from, lines);
+}
+
 st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_lines *lines, int at) {
     const char *record = lines->text + lines->records[at].start;
     st_plain_fields fields =

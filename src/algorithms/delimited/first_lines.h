@@ -35,6 +35,9 @@ extern const st_dialect st_words; /* splits at all whitespace */
 /* Also sets dialect->has_escapes, and dialect->fields to the field count of record 0, or to 0 for whitespace-delimited text. */
 void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines);
 
+/* The same, after setting the delimiter and the quotes of `dialect`. */
+void st_first_lines_split(st_dialect *dialect, char delimiter, int quotes, const st_plain_text *from, st_first_lines *lines);
+
 /* Whether they stop at a record that may have escaped quotes, which only more text can tell. */
 static inline int st_first_lines_need_more(const st_first_lines *lines) {
     return lines->stopped == ST_PLAIN_CUT && lines->mistake.has_escapes;
@@ -42,6 +45,10 @@ static inline int st_first_lines_need_more(const st_first_lines *lines) {
 
 static inline st_plain_field st_line_at(const st_first_lines *lines, int at) {
     return (st_plain_field){.text = lines->text + lines->records[at].start, .length = lines->records[at].length};
+}
+
+static inline int64_t st_words_at(const st_first_lines *lines, int at) {
+    return st_count_words(st_line_at(lines, at).text, lines->records[at].length);
 }
 
 /* The field at a position of record `at`. Beyond the record, it is empty and lies at its end. */
@@ -93,6 +100,9 @@ enum {
 
 int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell);
 
+/* Returns the ST_CELL_* of a cell whose value is not needed. */
+int st_cell_kind(const st_cell_rules *rules, st_plain_field cell);
+
 /* Whether a cell is read as a number, or an error tells how it can be. */
 int st_cell_is_number(const st_cell_rules *rules, const st_plain_field *cell);
 
@@ -104,7 +114,7 @@ int st_has_apostrophe_groups(const char *text, size_t length);
 
 /*
  * The separators in a number. DECIMAL_COMMA: the comma must be a decimal separator, as in 1,5 and 1.234,5, and *groups is the thousands
- * separator, if any. EITHER: 1,234. THOUSANDS_COMMA: 1,234.5 and 1,234,567.
+ * separator, if any; groups may be NULL. EITHER: 1,234. THOUSANDS_COMMA: 1,234.5 and 1,234,567.
  */
 enum { ST_MARKS_NONE = 0, ST_MARKS_EITHER, ST_MARKS_DECIMAL_COMMA, ST_MARKS_THOUSANDS_COMMA, ST_MARKS_POINT, ST_MARKS_NO_NUMBER };
 

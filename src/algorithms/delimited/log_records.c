@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/show_text.h"
+#include "delimited/name_encodings.h"
 
 const char *st_log_line_start(const char *at, const char *end) {
     for (;; at += 3) {
@@ -58,14 +59,6 @@ static int32_t read_code_unit(const char *at, const char *end) {
     return code;
 }
 
-static size_t write_utf8(int32_t code, char *to) {
-    static const unsigned char leads[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    const size_t bytes = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
-    for (size_t i = bytes - 1; i > 0; i--, code >>= 6) to[i] = (char)(0x80 | (code & 0x3f));
-    to[0] = (char)(leads[bytes] | code);
-    return bytes;
-}
-
 size_t st_log_unescape(const char *text, size_t length, char *copy) {
     static const char escapes[] = "\"'\\/bfnrt", meanings[] = "\"'\\/\b\f\n\r\t";
     size_t used = 0;
@@ -84,7 +77,7 @@ size_t st_log_unescape(const char *text, size_t length, char *copy) {
             at += 6;
         }
         /* Callers keep text in C strings, so NUL is replaced like a lone surrogate. */
-        used += write_utf8(code == 0 || (code >= 0xd800 && code < 0xe000) ? 0xfffd : code, copy + used);
+        used += st_encode_utf8(code == 0 || (code >= 0xd800 && code < 0xe000) ? 0xfffd : (uint32_t)code, copy + used);
     }
     return used;
 }

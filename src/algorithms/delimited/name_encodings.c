@@ -96,8 +96,7 @@ int32_t st_delimited_same_name(const char *a, int64_t a_length, const char *b, i
     return a != NULL && b != NULL && a_length >= 0 && b_length >= 0 && st_names_match(a, (size_t)a_length, b, (size_t)b_length, 0);
 }
 
-/* Returns the number of bytes written, from 1 to 4. */
-static size_t encode_utf8(uint32_t code, char *bytes) {
+size_t st_encode_utf8(uint32_t code, char *bytes) {
     static const unsigned char leads[] = {0, 0xc0, 0xe0, 0xf0};
     const int tail = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
     for (int i = tail; i > 0; i--, code >>= 6) bytes[i] = (char)(0x80 | (code & 0x3f));
@@ -110,7 +109,7 @@ int64_t st_delimited_decompose_name(const char *name, int64_t length, char *deco
     int64_t size = 0;
     for (decoder in = open_decoder(name, (size_t)length); has_more(&in);) {
         char bytes[4];
-        const size_t count = encode_utf8(next_decomposed(&in), bytes);
+        const size_t count = st_encode_utf8(next_decomposed(&in), bytes);
         if (size + (int64_t)count <= capacity) memcpy(decomposed + size, bytes, count);
         size += (int64_t)count;
     }
@@ -122,6 +121,6 @@ const char *st_show_name(char *shown, size_t size, const char *text, size_t leng
     size_t used = 0;
     decoder in = open_decoder(text, length);
     if (in.is_utf8) return st_show_text(shown, size, text, length);
-    while (in.at < in.end && used + 3 <= sizeof utf8) used += encode_utf8(next_character(&in), utf8 + used);
+    while (in.at < in.end && used + 3 <= sizeof utf8) used += st_encode_utf8(next_character(&in), utf8 + used);
     return st_show_text(shown, size, utf8, used);
 }

@@ -40,15 +40,13 @@ static st_status fail_fields(const st_text_chunk *piece, const st_record_rules *
                    file, line, piece->trouble_length, what, (long long)dialect->fields - dialect->has_row_names, skip);
 }
 
-static int is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
-
 /* The cause, if a cell begins like a number and has a notation that is not supported; otherwise NULL. */
 static const char *explain_notation(const char *cell, size_t length) {
     if (length > 1 && (cell[0] == '<' || cell[0] == '>'))
         return "a bound, not a number; replace it with a value, or skip such cells with --missing any";
     size_t at = length > 0 && (cell[0] == '-' || cell[0] == '+');
     if (at == length || cell[at] < '0' || cell[at] > '9') return NULL;
-    while (at < length && is_one_of(cell[at], "0123456789.,: ")) at++;
+    while (at < length && st_is_one_of(cell[at], "0123456789.,: ")) at++;
     if (at == length) return NULL;
     const char next = cell[at], letter = (char)(next | ' ');
     if (memchr(cell, ':', at) != NULL) return NULL;
@@ -72,8 +70,7 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
     const st_cell_rules units = {.cells = ST_CELLS_UNITS, .decimal = dialect->cells.decimal, .thousands = dialect->cells.thousands};
     double value;
     uint32_t rest;
-    char groups;
-    const int marks = st_number_marks(&field, &groups);
+    const int marks = st_number_marks(&field, NULL);
     if (st_is_complex(cell, length)) return "a complex number; spiraltorch fft reads those from .npy files";
     if (marks == ST_MARKS_THOUSANDS_COMMA && dialect->cells.decimal != ',') return "not a number by itself; --thousands , reads it";
     if (dialect->cells.thousands != '\'' && st_has_apostrophe_groups(cell, length))

@@ -40,12 +40,11 @@ static shifts find_shifts(const st_first_lines *lines, const st_dialect *dialect
     return found;
 }
 
-/* Returns whether it added the note. */
-static int note_shifts(const shifts *found, int64_t position, st_dialect *dialect) {
+/* Adds the note that the field at a position may be shifted. Returns 1. */
+static int doubt_field(st_doubt doubt, int64_t position, st_dialect *dialect) {
     char field[32];
-    if (!found->vary || found->most_closed == 0) return 0;
-    snprintf(field, sizeof field, "field %lld", (long long)position + 1);
-    st_dialect_doubt(dialect, ST_DOUBT_SHIFT, field);
+    snprintf(field, sizeof field, "field %lld", (long long)(position < 0 ? position : position + 1));
+    st_dialect_doubt(dialect, doubt, field);
     return 1;
 }
 
@@ -53,7 +52,7 @@ static int note_shifts(const shifts *found, int64_t position, st_dialect *dialec
 static int note_quoted_texts(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     if (options->column != NULL && dialect->column >= 0) {
         const shifts found = find_shifts(lines, dialect, dialect->column);
-        if (note_shifts(&found, dialect->column, dialect)) return 1;
+        if (found.vary && found.most_closed > 0) return doubt_field(ST_DOUBT_SHIFT, dialect->column, dialect);
         dialect->quoted_blanks = found.blanks;
         /* Watching takes time, and the first quoted text of an access log, its request, has three words in all valid lines. */
         if (found.most_closed > 1 && st_cells_are_numbers(options->cells)) st_dialect_doubt(dialect, ST_DOUBT_SHIFT, "");
@@ -61,7 +60,7 @@ static int note_quoted_texts(const st_delimited_options *options, const st_first
     for (int i = 0; i < dialect->show_count + dialect->by_count; i++) {
         if (dialect->columns[i] < 0) continue;
         const shifts found = find_shifts(lines, dialect, dialect->columns[i]);
-        if (note_shifts(&found, dialect->columns[i], dialect)) return 1;
+        if (found.vary && found.most_closed > 0) return doubt_field(ST_DOUBT_SHIFT, dialect->columns[i], dialect);
     }
     return 0;
 }
@@ -105,13 +104,8 @@ static int32_t count_addresses_passed(const st_first_lines *lines, const st_dial
 /* Returns whether it added the note. */
 static int note_address_lists(const st_first_lines *lines, const st_dialect *words, int64_t position, st_dialect *dialect) {
     const int32_t first = count_addresses_passed(lines, words, dialect->has_header, position);
-    for (int at = dialect->has_header + 1; at < lines->count; at++) {
-        char field[32];
-        if (count_addresses_passed(lines, words, at, position) == first) continue;
-        snprintf(field, sizeof field, "field %lld", (long long)(position < 0 ? position : position + 1));
-        st_dialect_doubt(dialect, ST_DOUBT_ADDRESSES, field);
-        return 1;
-    }
+    for (int at = dialect->has_header + 1; at < lines->count; at++)
+        if (count_addresses_passed(lines, words, at, position) != first) return doubt_field(ST_DOUBT_ADDRESSES, position, dialect);
     return 0;
 }
 
@@ -189,20 +183,18 @@ static void learn_words(const st_first_lines *lines, const st_dialect *words, st
     int frequency, rows = 0;
     dialect->usual_words = st_first_lines_usual_count(words, lines, 1, &frequency);
     for (int at = 1; at < lines->count; at++)
-        if (st_count_words(lines->text + lines->records[at].start, lines->records[at].length) == dialect->fields)
-            dialect->usual_words = dialect->fields;
+        if (st_words_at(lines, at) == dialect->fields) dialect->usual_words = dialect->fields;
     dialect->number_words = UINT64_MAX;
     for (int at = 1; at < lines->count && rows < ENOUGH; at++) {
         const char *const record = lines->text + lines->records[at].start;
-        if (st_count_words(record, lines->records[at].length) != dialect->usual_words) continue;
+        if (st_words_at(lines, at) != dialect->usual_words) continue;
         dialect->number_words &= st_find_number_words(&dialect->cells, record, lines->records[at].length);
         rows++;
     }
     /* A last column is text, even if its single words are numbers, if it has several in most rows, or if a longer row ends in text. */
     int is_text = rows < ENOUGH && 2 * rows < lines->count - 1;
     for (int at = 1; at < lines->count && rows < ENOUGH && !is_text; at++)
-        is_text = st_count_words(lines->text + lines->records[at].start, lines->records[at].length) > dialect->usual_words &&
-                  classify_last_word(lines, words, at) > ST_LOOKS_SIZE;
+        is_text = st_words_at(lines, at) > dialect->usual_words && classify_last_word(lines, words, at) > ST_LOOKS_SIZE;
     const int64_t text_start = (dialect->fields < dialect->usual_words ? dialect->fields : dialect->usual_words) - 1;
     if (is_text && text_start >= 0 && text_start < 64) dialect->number_words &= ((uint64_t)1 << text_start) - 1;
 }
@@ -264,8 +256,7 @@ static void note_shifted_row(const st_first_lines *lines, st_dialect *dialect) {
         const st_plain_record *const row = &lines->records[at];
         char example[96];
         if (!seems_shifted(dialect, lines->text + row->start, row->length)) continue;
-        snprintf(example, sizeof example, "line %lld: has %lld words", (long long)row->line,
-                 (long long)st_count_words(lines->text + row->start, row->length));
+        snprintf(example, sizeof example, "line %lld: has %lld words", (long long)row->line, (long long)st_words_at(lines, at));
         st_dialect_doubt(dialect, ST_DOUBT_PLACE, example);
         return;
     }

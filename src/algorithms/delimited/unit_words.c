@@ -8,13 +8,11 @@
 #include "delimited/durations.h"
 #include "delimited/size_units.h"
 
-static int is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
-
 st_plain_field st_next_word(const char *at, const char *end) {
     while (at < end && (*at == ' ' || *at == '\t')) at++;
     const char *stop = at;
     while (stop < end && *stop != ' ' && *stop != '\t') stop++;
-    if (stop > at && is_one_of(stop[-1], ",;:.)]")) stop--;
+    if (stop > at && st_is_one_of(stop[-1], ",;:.)]")) stop--;
     return (st_plain_field){.text = at, .length = (size_t)(stop - at)};
 }
 
