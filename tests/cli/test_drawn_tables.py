@@ -104,6 +104,15 @@ def test_a_rule_hides_no_record(text, column, values):
     assert answer("topk", "-k", 9, "-c", column, "-q", input=text)["values"] == [values]
 
 
+@pytest.mark.parametrize(("text", "column"), [("a|9\n---|---\nb|2\nc|3\n", 2), ("| a | 9 |\n|---|---|\n| b | 2 |\n| c | 3 |\n", 3)])
+def test_a_number_above_the_rule_is_a_name_with_a_note(text, column):
+    options = ["quantile", "-p", "max", "-c", column]
+    done = run(*options, input=text, check=0)
+    assert done.out == "3\n" and "line 1 was taken as the header; --header no" in done.err
+    assert run(*options, "--header", "no", input=text, check=0).out == "9\n"
+    assert "taken as the header" not in run(*options, "--header", "yes", input=text, check=0).err
+
+
 def test_a_rule_without_gaps_is_no_group():
     assert ranked("  State\n-------\nRUNNING\nRUNNING\n", "--by", "State", "--each", "count") == [("RUNNING", 2)]
     assert "line 2" in error("topk", "-c", "ms", "--missing", "error", input="ms\n---\n5\n", status=1)

@@ -165,6 +165,7 @@ st_status st_drawing_try(const st_delimited_options *options, const char *file, 
     int guessed_texts = 0, texts = 0;
     const int had_numbers = guessed == ST_OK && answers(options, &lines, &drawn, guess, &guessed_texts);
     text.next = had_numbers && guess->first <= drawn.first ? guess->first : after_names;
+    const int ranked_names = had_numbers && guess->first <= lines.records[0].start && st_line_has_value(&drawn, &lines, 0);
     /* The guess also stays if only it can answer, as for "12 new", which it cuts after the number. */
     if (status == ST_OK) st_finds_numbers(options, &lines, &drawn, &texts);
     if (!had_numbers || !(moves_positions(options, &lines, &drawn, status == ST_OK, guess) || status != ST_OK || texts > guessed_texts)) {
@@ -172,6 +173,8 @@ st_status st_drawing_try(const st_delimited_options *options, const char *file, 
         *guess = drawn;
         guessed = status;
     }
+    if (ranked_names && drawn.has_header && options->header == ST_HEADER_AUTO)
+        st_dialect_note(guess, "line %lld was taken as the header; options.header no takes it as a record", (long long)drawn.table_line);
     for (st_plain_record line; st_plain_next(&words, &text, &line) == ST_PLAIN_RECORD && line.start < drawn.first;)
         guess->first_index += !options->is_series;
     if (guess->first > drawn.first) { /* it took rows for a title or a header */
