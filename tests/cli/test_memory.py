@@ -6,6 +6,7 @@ import struct
 import subprocess
 import sys
 
+import numpy as np
 import pytest
 
 from cli_program import PROGRAM, SANITIZER
@@ -22,13 +23,18 @@ print(json.dumps([done.returncode, done.stdout, done.stderr, peak]))
 """
 
 
-def measure(*arguments, stdin=subprocess.DEVNULL, limit=LIMIT):
+def output_and_peak(*arguments, stdin=subprocess.DEVNULL):
     if SANITIZER:
         pytest.skip("a sanitizer distorts memory use")
     done = subprocess.run([sys.executable, "-S", "-E", "-c", MEASURE, PROGRAM, *map(str, arguments)], stdin=stdin,
                           capture_output=True, text=True, check=True)
     status, out, err, peak = json.loads(done.stdout)
     assert status == 0, err
+    return out, peak
+
+
+def measure(*arguments, stdin=subprocess.DEVNULL, limit=LIMIT):
+    out, peak = output_and_peak(*arguments, stdin=stdin)
     assert 0 < peak < limit, peak
     return out
 
@@ -139,3 +145,16 @@ def test_twenty_gigabytes(tmp_path):
         assert [int(line.split("\t")[2]) for line in out.splitlines()] == list(range(100))
     finally:
         path.unlink()
+
+
+def test_nearest_holds_as_many_rows_as_there_are_queries(tmp_path):
+    """Larger blocks change no result, so only the memory shows them. Without them, it does not grow with the database."""
+    points = np.random.default_rng(0).permutation(300_000)[:, None] * np.ones(8)
+    queries, database = tmp_path / "queries.npy", tmp_path / "database.npy"
+    np.save(queries, points)
+    peaks = []
+    for rows in 100_000, 300_000:
+        np.save(database, points[:rows])
+        peaks.append(output_and_peak("nearest", "-k", 1, "--threads", 1, queries, database, "-o", tmp_path / "found")[1])
+    added = points[100_000:].nbytes
+    assert added / 2 < peaks[1] - peaks[0] < 3 * added
