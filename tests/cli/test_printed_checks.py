@@ -97,3 +97,12 @@ def test_a_row_that_is_pushed_out_of_line_gets_no_note():
 def test_only_row_numbers_of_a_named_column_are_split_off():
     text = "          day ms\n" + "".join(f"{n}: 2024-05-06 4{n}\n" for n in range(1, 6))
     assert maximum(text, "ms", "--by", 1)[0].startswith("1: 2024-05-06\t41\n")
+
+
+def test_an_empty_column_of_a_fixed_width_table_keeps_its_place():
+    text = (
+        "PORTS   PIDS   LAST SEEN   CREATED             NOMINATED NODE\n"
+        "        161    12s         About an hour ago   <none>\n"
+        "        130    5m          About an hour ago   <none>\n"
+    )
+    assert run("topk", "-c", "PIDS", "--show", "PORTS", input=text, check=0).out == "0\t0\t\t161\n0\t1\t\t130\n"
