@@ -188,9 +188,19 @@ def test_clipping_downloads_only_the_norm(device, both_semantics, dtype, norm_ty
     before = st.accelerator.counts()
     found, expected = (st.nn.utils.clip_grad_norm_(each, 0.5, norm_type, checks) for each in (there, here))
     cost = st.accelerator.counts() - before
-    assert cost.waits == 1 and cost.downloaded_bytes <= 12 and found.device == (device if both_semantics else "cpu")
+    assert cost.waits == 1 and cost.downloaded_bytes <= 12
     assert found.item() == pytest.approx(expected.item(), 1e-5)
     assert there[0].grad.tolist() == pytest.approx(here[0].grad.tolist(), 1e-2 if dtype == "bfloat16" else 1e-5)
+
+
+def test_a_total_norm_works_with_numpy_and_with_tensors_on_either_device(device, both_semantics):
+    x, utils = st.ones(2, device=device, requires_grad=True), st.nn.utils
+    x.grad = st.tensor([3.0, 4], device=device)
+    norms = [utils.clip_grad_norm_(x, 9), utils.clip_grad_norm_(x, 9, error_if_nonfinite=True), utils.get_total_norm(x.grad)]
+    assert numpy.mean(norms) == pytest.approx(5)
+    for norm in norms:
+        assert st.stack([norm, st.tensor(1.0)]).numpy().tolist() == pytest.approx([5, 1])
+        assert (x.grad / norm).tolist() == (x.grad.cpu() / norm).tolist() == pytest.approx([0.6, 0.8])
 
 
 @pytest.mark.parametrize("bad", [float("nan"), float("inf"), -float("inf")])

@@ -5,10 +5,8 @@ from __future__ import annotations
 import typing
 import weakref
 
-from .._core.dtypes import float32
 from .._core.overrides import override, replace, replace_method
 from .._tensor.legacy_args import legacy_order
-from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ..nn import _registry, containers, conv, module as _module
 from ..nn._operators import attention, class_losses, normalization
@@ -20,7 +18,7 @@ from ..nn.module import Module
 from ..nn.multihead import MultiheadAttention
 from ..nn.parameter import is_lazy
 from ..nn.pooling import _MaxPoolNd
-from ..nn.utils import clipping, convert_parameters
+from ..nn.utils import convert_parameters
 from . import initializers  # noqa: F401
 
 # ---- members ------------------------------------------------------------------------------------------------------------
@@ -105,7 +103,6 @@ def _entries(container: Module) -> dict[str, Module]:
 
 # ---- layers -------------------------------------------------------------------------------------------------------------
 
-override(clipping, "_returned_norm")(lambda norm, tensors: _wrap(norm, float32))
 replace(attention, "_first_position", lambda queries, keys: keys - queries)
 replace(normalization, "_DEFAULT_EPSILON", 1e-6)
 replace(class_losses, "_warn_of_negative_labels", lambda target, ignore_index: None)

@@ -29,27 +29,22 @@ def _fit_kernel(params: tuple[Tensor, ...]) -> bool:
     return all(getattr(each, "itemsize", 4) > 2 for each in params)
 
 
-def _returned_norm(norm: float, tensors: tuple[Tensor, ...]) -> Tensor:
-    """Return a norm on the device of the first tensor. ``_legacy`` leaves it on the CPU."""
-    return _wrap(norm, float32).to(tensors[0].device if tensors else None)
-
-
 def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.0, error_if_nonfinite: bool = False,
                     foreach: bool | None = None) -> Tensor:
     """Scale the gradients in place so that their total norm is at most `max_norm`. Returns the norm before clipping.
 
     The norm is that of all gradients concatenated into one vector. With `error_if_nonfinite`, a NaN or infinite norm raises RuntimeError
-    and leaves the gradients unchanged. `foreach` is ignored.
+    and leaves the gradients unchanged. Unlike in PyTorch, the result is always on the CPU. `foreach` is ignored.
     """
     params = _tuple_of(parameters)
     max_norm, norm_type = float(max_norm), float(norm_type)
     if norm_type == 2 and not error_if_nonfinite and _fit_kernel(params):
         if placement.opened and any(getattr(each, "_device", None) and each.itemsize > 4 for each in params):
             placement.warn_of_host_work("a norm in 64 bits")  # the engine downloads such gradients
-        return _returned_norm(_engine.limit_gradients(params, max_norm), params)
+        return _wrap(_engine.limit_gradients(params, max_norm), float32)
     norm = _total_norm([gradient for parameter in params if (gradient := parameter.grad) is not None], norm_type, error_if_nonfinite)
     clip_grads_with_norm_(params, max_norm, norm)
-    return _returned_norm(norm, params)
+    return _wrap(norm, float32)
 
 
 def _total_norm(tensors: typing.Sequence[Tensor], norm_type: float, error_if_nonfinite: bool) -> float:
@@ -67,8 +62,7 @@ def _total_norm(tensors: typing.Sequence[Tensor], norm_type: float, error_if_non
 
 def get_total_norm(tensors: _Tensors, norm_type: float = 2.0, error_if_nonfinite: bool = False, foreach: bool | None = None) -> Tensor:
     """Return the norm of all tensors concatenated into one vector. See ``clip_grad_norm_``."""
-    given = _tuple_of(tensors)
-    return _returned_norm(_total_norm(given, float(norm_type), error_if_nonfinite), given)
+    return _wrap(_total_norm(_tuple_of(tensors), float(norm_type), error_if_nonfinite), float32)
 
 
 def clip_grads_with_norm_(parameters: _Tensors, max_norm: float, total_norm: Tensor | float, foreach: bool | None = None) -> None:
