@@ -12,11 +12,7 @@ from .._core.grad_mode import enable_grad, set_grad_enabled
 from .creation import ones_like, zeros_like
 from .hooks import run_pass
 from .operators.joining import cat
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
-else:
-    from .base import TensorBase as Tensor
+from .ops import Tensor
 
 _Tensors = typing.Union[Tensor, typing.Iterable[Tensor]]
 _Gradients = typing.Union[None, Tensor, typing.Iterable[Tensor | None]]

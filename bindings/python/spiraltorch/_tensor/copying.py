@@ -7,9 +7,7 @@ import sys
 import typing
 
 from .._core.errors import DtypeError
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
+from .ops import Tensor
 
 Memo = dict[object, typing.Any]
 _INTERNAL = ("_is_parameter", "_is_derived", "_successor")

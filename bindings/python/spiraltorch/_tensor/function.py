@@ -10,11 +10,7 @@ from .. import _engine
 from .._core.exports import set_module
 from .._core.grad_mode import is_grad_enabled, no_grad
 from .backward import SavedTensor
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
-else:
-    from .base import TensorBase as Tensor
+from .ops import Tensor
 
 _Backward = typing.TypeVar("_Backward", bound=typing.Callable[..., typing.Any])
 _signature = functools.lru_cache(maxsize=256)(inspect.signature)

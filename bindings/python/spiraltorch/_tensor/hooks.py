@@ -9,11 +9,7 @@ import typing
 import weakref
 
 from .._core.exports import set_module
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
-else:
-    from .base import TensorBase as Tensor
+from .ops import Tensor
 
 
 _Table = typing.OrderedDict[int, typing.Callable[..., typing.Any]]  # unlike a plain dict, it can be weakly referenced

@@ -7,11 +7,7 @@ import typing
 from .._core.dtypes import bool_, dtype, float16, float32, float64, int8, int16, int32, int64, uint8
 from .._core.exports import set_module
 from .creation import of_sizes_or_data
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
-else:
-    from .base import TensorBase as Tensor
+from .ops import Tensor
 
 
 class _OfDtype(type):

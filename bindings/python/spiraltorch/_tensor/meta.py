@@ -15,9 +15,7 @@ from .. import _engine
 from .._core import devices, dtypes
 from .fallback import is_in_place, map_tensors, with_retry
 from .operators import table
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
+from .ops import Tensor
 
 _Function = typing.Callable[..., typing.Any]
 

@@ -11,11 +11,9 @@ import threading
 import typing
 from collections.abc import Callable, Iterable, Mapping
 
-from .._engine import Error, Value
+from .._engine import Error
 from .fallback import retry, with_retry
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
+from .ops import Tensor
 
 _Function = Callable[..., typing.Any]
 
@@ -87,8 +85,8 @@ def with_class(x: Tensor, cls: type) -> typing.Any:
 
 
 def _converted(result: typing.Any, cls: type) -> object:
-    if isinstance(result, Value):
-        return result if isinstance(result, cls) else typing.cast("Tensor", result).as_subclass(cls)
+    if isinstance(result, Tensor):
+        return result if isinstance(result, cls) else result.as_subclass(cls)
     if not isinstance(result, (tuple, list)):
         return result
     parts: list[typing.Any] = [_converted(each, cls) for each in result]

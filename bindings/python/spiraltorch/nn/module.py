@@ -24,7 +24,7 @@ __all__ = ["MissingAndUnexpected", "Module", "register_module_forward_hook", "re
            "register_module_full_backward_hook", "register_module_full_backward_pre_hook"]
 
 _Named = typing.Iterator[tuple[str, Tensor]]
-_Own = typing.TypeVar("_Own", bound="Module")
+_Layer = typing.TypeVar("_Layer", bound="Module")
 _Conversion = typing.Callable[[Tensor], Tensor]
 _IncompatibleKeys = MissingAndUnexpected  # PyTorch's name
 # During the outermost call of _apply: the old and the new tensor, by the id of the old one. It keeps tied tensors tied.
@@ -183,18 +183,18 @@ class Module(Serializable):
 
     # ---- modes and conversions ----
 
-    def train(self: _Own, mode: bool = True) -> _Own:
+    def train(self: _Layer, mode: bool = True) -> _Layer:
         """Put this module and its descendants in training mode, or in evaluation mode if `mode` is False. Returns this module."""
         self.training = mode
         for child in self.children():
             child.train(mode)
         return self
 
-    def eval(self: _Own) -> _Own:
+    def eval(self: _Layer) -> _Layer:
         """Put this module and its descendants in evaluation mode, which affects dropout and batch norm. Returns this module."""
         return self.train(False)
 
-    def requires_grad_(self: _Own, requires_grad: bool = True) -> _Own:
+    def requires_grad_(self: _Layer, requires_grad: bool = True) -> _Layer:
         """Set ``requires_grad`` of all parameters, and return this module."""
         for parameter in self.parameters():
             parameter.requires_grad_(requires_grad)
@@ -205,7 +205,7 @@ class Module(Serializable):
         for parameter in self.parameters():
             parameter._st_zero_grad(set_to_none)
 
-    def apply(self: _Own, function: typing.Any = None, *, fn: typing.Any = None) -> _Own:
+    def apply(self: _Layer, function: typing.Any = None, *, fn: typing.Any = None) -> _Layer:
         """Call `function`, which PyTorch calls `fn`, on every descendant and then on this module. Returns this module."""
         function = fn if function is None else function
         for child in self.children():
@@ -213,7 +213,7 @@ class Module(Serializable):
         function(self)
         return self
 
-    def _apply(self: _Own, fn: _Conversion, recurse: bool = True) -> _Own:
+    def _apply(self: _Layer, fn: _Conversion, recurse: bool = True) -> _Layer:
         """Replace each parameter, gradient and buffer with ``fn`` of it. A subclass can override this to convert other tensors."""
         converted = _converted.get({})
         outer = _converted.set(converted)
@@ -230,8 +230,8 @@ class Module(Serializable):
             _converted.reset(outer)
         return self
 
-    def to(self: _Own, *given: typing.Any, device: DeviceLike = None, dtype: DTypeLike = None,
-           non_blocking: bool = False, memory_format: devices.memory_format | None = None) -> _Own:
+    def to(self: _Layer, *given: typing.Any, device: DeviceLike = None, dtype: DTypeLike = None,
+           non_blocking: bool = False, memory_format: devices.memory_format | None = None) -> _Layer:
         """Move the parameters and buffers to a device, convert the floating-point ones to a dtype, or both. Returns this module.
 
         Parameters stay the same objects, with their gradients and hooks, unless they move to or from the meta device. `memory_format`
@@ -255,39 +255,39 @@ class Module(Serializable):
                                        dtype=kind if x.dtype.is_floating_point or (converts_complex and x.dtype.is_complex) else None))
         return self
 
-    def to_empty(self: _Own, *, device: DeviceLike, recurse: bool = True) -> _Own:
+    def to_empty(self: _Layer, *, device: DeviceLike, recurse: bool = True) -> _Layer:
         """Give the parameters and buffers new memory on `device`, without their values. This is how a module leaves the meta device."""
         return self._apply(lambda x: zeros_like(x, device=device), recurse=recurse)
 
-    def type(self: _Own, dst_type: DTypeLike) -> _Own:
+    def type(self: _Layer, dst_type: DTypeLike) -> _Layer:
         """Convert all parameters and buffers, also those of integers, as ``Tensor.type`` does. Returns this module."""
         return self._apply(lambda x: x.type(dst_type))
 
-    def cpu(self: _Own) -> _Own:
+    def cpu(self: _Layer) -> _Layer:
         """Move the parameters and buffers to the CPU, and return this module."""
         return self.to("cpu")
 
-    def cuda(self: _Own, device: DeviceLike = None) -> _Own:
+    def cuda(self: _Layer, device: DeviceLike = None) -> _Layer:
         """Move the parameters and buffers to a CUDA device, and return this module. Raises ValueError if there is no such device."""
         return self.to("cuda" if device is None else device)
 
-    def float(self: _Own) -> _Own:
+    def float(self: _Layer) -> _Layer:
         """Convert the floating-point parameters and buffers to float32, and return this module."""
         return self.to(dtype="float32")
 
-    def double(self: _Own) -> _Own:
+    def double(self: _Layer) -> _Layer:
         """Convert the floating-point parameters and buffers to float64, and return this module."""
         return self.to(dtype="float64")
 
-    def half(self: _Own) -> _Own:
+    def half(self: _Layer) -> _Layer:
         """Convert the floating-point parameters and buffers to float16, and return this module."""
         return self.to(dtype="float16")
 
-    def bfloat16(self: _Own) -> _Own:
+    def bfloat16(self: _Layer) -> _Layer:
         """Convert the floating-point parameters and buffers to bfloat16, and return this module."""
         return self.to(dtype="bfloat16")
 
-    def share_memory(self: _Own) -> _Own:
+    def share_memory(self: _Layer) -> _Layer:
         """Move the parameters and buffers to shared memory, and return this module. See ``Tensor.share_memory_``."""
         for tensor in (*self.parameters(), *self.buffers()):
             tensor.share_memory_()

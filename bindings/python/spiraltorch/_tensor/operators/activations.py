@@ -2,14 +2,10 @@
 """The activation functions that are also methods of tensors. The others are in ``nn.functional``."""
 from __future__ import annotations
 
-import typing
-
 from ..._core.errors import ArgumentError
+from ..ops import Tensor
 from .primitives import elementwise
 from .table import op
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 
 @op()

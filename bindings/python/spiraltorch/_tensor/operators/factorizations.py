@@ -7,13 +7,11 @@ import typing
 
 from ..._core.dtypes import int32, numpy
 from ..._core.errors import ArgumentError
+from ..ops import Tensor
 from . import lapack
 from .complex_numbers import complex_
 from .lapack import LinAlgError, check_matrices
 from .table import op, result_type
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 _CholeskyEx = result_type("linalg_cholesky_ex", "L info")
 _Qr = result_type("linalg_qr", "Q R")

@@ -13,11 +13,9 @@ from ..._core.errors import ArgumentBoundsError, ArgumentError, DtypeError
 from .. import ops
 from ..fallback import on_host
 from ..function import Function
+from ..ops import Tensor
 from .joining import cat
 from .primitives import COMPLEX, computing_dtype, float_dtype, integers, positions
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 FFT, IFFT, RFFT, IRFFT, HFFT, IHFFT = range(6)  # as fourier.c numbers them
 _OPPOSITE_NORMS = {None: "forward", "backward": "forward", "forward": "backward", "ortho": "ortho"}

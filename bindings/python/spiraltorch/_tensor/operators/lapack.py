@@ -10,15 +10,12 @@ import typing
 from ..._core.dtypes import numpy
 from ..._core.errors import ArgumentError, DtypeError
 from ..._core.exports import set_module
-from ..._engine import Value
 from .. import ops
 from ..fallback import on_host
 from ..function import Function, once_differentiable
+from ..ops import Tensor
 from .joining import cat
 from .table import not_a_tensor
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 _Gradient = typing.Optional["Tensor"]
 
@@ -32,7 +29,7 @@ set_module("spiraltorch.linalg", LinAlgError)
 
 def check_matrices(name: str, x: Tensor, square: bool = False) -> Tensor:
     """Return x, or raise an error unless it is a stack of float32 or float64 matrices."""
-    if not isinstance(x, Value):
+    if not isinstance(x, Tensor):
         raise not_a_tensor(name, x)
     if x._kind not in ("float32", "float64"):
         raise DtypeError(f"{name}: needs float32 or float64, not {x.dtype}")

@@ -7,15 +7,13 @@ import typing
 
 from ..._core.dtypes import int64, numpy
 from ..._core.errors import ArgumentError
+from ..ops import Tensor
 from . import lapack
 from .factorizations import eigvalsh, linalg_op
 from .lapack import check_matrices
 from .primitives import integers, promoted
 from .shapes import broadcast_shapes
 from .table import op, result_type
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 _Tolerance = typing.Union["Tensor", float, None]
 _Lstsq = result_type("linalg_lstsq", "solution residuals rank singular_values")

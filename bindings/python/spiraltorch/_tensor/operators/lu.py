@@ -8,15 +8,13 @@ from ..._core.dtypes import int32, numpy
 from ..._core.errors import ArgumentError
 from .. import ops
 from ..function import Function
+from ..ops import Tensor
 from . import lapack
 from .factorizations import linalg_op
 from .joining import cat
 from .lapack import LinAlgError, check_matrices
 from .linear_systems import solve_triangular
 from .table import op, result_type
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 _Lu = result_type("linalg_lu", "P L U")
 _LuFactor = result_type("linalg_lu_factor", "LU pivots")

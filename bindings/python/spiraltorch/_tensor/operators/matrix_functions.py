@@ -8,15 +8,13 @@ import typing
 
 from ..._core.errors import ArgumentError
 from ..fallback import on_host
+from ..ops import Tensor
 from . import lapack
 from .factorizations import linalg_op
 from .joining import cat
 from .lapack import LinAlgError, check_matrices
 from .primitives import Dims, Number, integers
 from .table import op
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 _Order = typing.Union[Number, str]
 _TAYLOR_TERMS = 14  # of the exponential of a matrix whose norm is at most 1/2: the remainder is below 2**-53

@@ -6,11 +6,9 @@ import math
 import typing
 
 from ..._core.errors import ArgumentError
+from ..ops import Tensor
 from .primitives import Operand, elementwise, float_dtype, in_floats, real_only
 from .table import op
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 _ASYMPTOTIC = 25  # from here on, erfcx comes from its asymptotic series; erfc underflows at 27
 

@@ -9,14 +9,12 @@ from ..._core import dtypes
 from ..._core.dtypes import dtype_of, float64
 from ..._core.errors import ArgumentError, DtypeError
 from ..creation import arange
+from ..ops import Tensor
 from .complex_numbers import view_as_real
 from .fourier import FFT, IFFT, IRFFT, RFFT, resized, transform
 from .joining import cat
 from .primitives import COMPLEX, positions
 from .table import op
-
-if typing.TYPE_CHECKING:
-    from ..tensor import Tensor
 
 
 def _window(shape: typing.Callable[[Tensor], Tensor], length: int, periodic: bool, dtype: typing.Any = None, requires_grad: bool = False,

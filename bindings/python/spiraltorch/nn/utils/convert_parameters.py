@@ -7,11 +7,9 @@ import typing
 from ..._core.devices import or_default
 from ..._tensor.functions import cat
 from ..._tensor.tensor import Tensor
-from ..module import Module
+from ..module import Module, _Layer
 
 __all__ = ["parameters_to_vector", "skip_init", "vector_to_parameters"]
-
-_Module = typing.TypeVar("_Module", bound=Module)
 
 
 def parameters_to_vector(parameters: typing.Iterable[Tensor]) -> Tensor:
@@ -35,7 +33,7 @@ def _give(parameter: Tensor, elements: Tensor) -> None:
     parameter.data = elements
 
 
-def skip_init(module_cls: typing.Callable[..., _Module], *args: object, **kwargs: typing.Any) -> _Module:
+def skip_init(module_cls: typing.Callable[..., _Layer], *args: object, **kwargs: typing.Any) -> _Layer:
     """Construct a module without drawing initial values: its tensors are zeros. The class must take the argument `device`."""
     device = or_default(kwargs.pop("device", None)) or "cpu"
     return module_cls(*args, **kwargs, device="meta").to_empty(device=device)

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import copy
-import typing
 
 from ..._core.grad_mode import no_grad
 from ..._tensor.tensor import Tensor
-from ..module import Module
+from ..module import Module, _Layer
 from ..parameter import Parameter
 
 __all__ = ["fuse_conv_bn_eval", "fuse_conv_bn_weights", "fuse_linear_bn_eval"]
-
-_Layer = typing.TypeVar("_Layer", bound=Module)
 
 
 def fuse_conv_bn_weights(conv_w: Tensor, conv_b: Tensor | None, bn_rm: Tensor, bn_rv: Tensor, bn_eps: float, bn_w: Tensor | None,

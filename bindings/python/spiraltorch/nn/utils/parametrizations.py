@@ -8,13 +8,12 @@ from ... import linalg
 from ..._tensor.functions import cat, eye
 from ..._tensor.tensor import Tensor
 from .._operators.arguments import one_of
-from ..module import Module
+from ..module import Module, _Layer
 from ._derived import as_matrix, largest_singular_value, norm_except_dim, output_axis, unit
 from .parametrize import register_parametrization
 
 __all__ = ["orthogonal", "spectral_norm", "weight_norm"]
 
-_Layer = typing.TypeVar("_Layer", bound=Module)
 _INITIAL_POWER_ITERATIONS = 15
 
 

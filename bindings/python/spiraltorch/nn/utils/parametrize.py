@@ -15,13 +15,12 @@ from ..._core.grad_mode import no_grad
 from ..._tensor.tensor import Tensor
 from .._registry import holder_of, store_member
 from ..containers import ModuleDict, ModuleList
-from ..module import Module
+from ..module import Module, _Layer
 from ..parameter import Parameter
 
 __all__ = ["ParametrizationList", "cached", "is_parametrized", "register_parametrization", "remove_parametrizations",
            "type_before_parametrizations"]
 
-_Layer = typing.TypeVar("_Layer", bound=Module)
 # Inside cached(): the list of parametrizations and its result, by the id of the list.
 _cache: contextvars.ContextVar[dict[int, typing.Any] | None] = contextvars.ContextVar("cache", default=None)
 

@@ -13,14 +13,12 @@ from ..._core.grad_mode import no_grad
 from ..._tensor.functions import cat, ones_like, rand_like
 from ..._tensor.tensor import Tensor
 from .._operators.arguments import OptionalTensor
-from ..module import Module
+from ..module import Module, _Layer
 from ._derived import DerivedWeight, as_matrix, find_hook, parameter_of
 
 __all__ = ["BasePruningMethod", "CustomFromMask", "Identity", "L1Unstructured", "LnStructured", "RandomStructured", "RandomUnstructured",
            "custom_from_mask", "global_unstructured", "identity", "is_pruned", "l1_unstructured", "ln_structured", "random_structured",
            "random_unstructured", "remove"]
-
-_Layer = typing.TypeVar("_Layer", bound=Module)
 
 
 class BasePruningMethod(DerivedWeight):

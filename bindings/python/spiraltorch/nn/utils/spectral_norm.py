@@ -5,13 +5,11 @@ from __future__ import annotations
 import typing
 
 from ..._tensor.tensor import Tensor
-from ..module import Module
+from ..module import Module, _Layer
 from ..parameter import Parameter
 from ._derived import DerivedWeight, as_matrix, find_hook, largest_singular_value, output_axis, parameter_of, unit
 
 __all__ = ["SpectralNorm", "remove_spectral_norm", "spectral_norm"]
-
-_Layer = typing.TypeVar("_Layer", bound=Module)
 
 
 class SpectralNorm(DerivedWeight):

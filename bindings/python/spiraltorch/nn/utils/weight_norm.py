@@ -5,13 +5,11 @@ from __future__ import annotations
 import typing
 
 from ..._tensor.tensor import Tensor
-from ..module import Module
+from ..module import Module, _Layer
 from ..parameter import Parameter
 from ._derived import DerivedWeight, find_hook, norm_except_dim, parameter_of
 
 __all__ = ["WeightNorm", "remove_weight_norm", "weight_norm"]
-
-_Layer = typing.TypeVar("_Layer", bound=Module)
 
 
 class WeightNorm(DerivedWeight):
