@@ -204,15 +204,10 @@ def _result_dtype(*arrays: typing.Any) -> dtype:
     return float64 if any(isinstance(x, Tensor) and x.dtype is float64 for x in arrays) else float32
 
 
-def _run_both(operation: int, *tensors: Tensor | None, integers: tuple[int, ...]) -> tuple[Tensor, Tensor]:
-    """Run an operation that has two results."""
-    return typing.cast(tuple[Tensor, Tensor], _engine.operate(operation, tensors, integers, (), False))
-
-
 def _product_topk(x: typing.Any, weights: typing.Any, k: int, bias: typing.Any = None) -> _engine.TopK[Tensor]:
     kind = _result_dtype(x, weights, bias)
-    given = [None if each is None else _cast(each, kind) for each in (x, weights, bias)]
-    return _engine.TopK(*_run_both(_LINEAR_TOPK, *given, integers=(k,)))
+    given = tuple(None if each is None else _cast(each, kind) for each in (x, weights, bias))
+    return _engine.TopK(*typing.cast(tuple[Tensor, Tensor], _engine.operate(_LINEAR_TOPK, given, (k,), (), False)))
 
 
 def _normalized(rows: Tensor) -> Tensor:

@@ -11,7 +11,7 @@ import typing
 from .._core import dtypes
 from .._core.dtypes import dtype
 from .operators.primitives import Number, Operand
-from .ops import Tensor, _empty
+from .ops import Tensor
 
 Array = typing.Any
 Shape = tuple[int, ...]
@@ -27,11 +27,6 @@ def fill_in_blocks(x: Tensor, draw: Draw) -> Tensor:
     for first in range(0, count, _BLOCK):
         flat[first:first + _BLOCK] = draw(min(_BLOCK, count - first))
     return x
-
-
-def drawn(shape: Shape, kind: dtype, draw: Draw) -> Tensor:
-    """Return a tensor with the numbers of ``draw(count)`` in row-major order."""
-    return fill_in_blocks(_empty(shape, kind), draw)
 
 
 def of_parts(kind: dtype, draw: Draw, scale: float = 1) -> Draw:

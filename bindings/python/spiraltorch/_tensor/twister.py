@@ -17,7 +17,7 @@ from .._core.grad_mode import tracks_grad
 from . import gpu_multinomial
 from .operators.primitives import Number, Operand
 from .ops import Tensor, _empty, _wrap
-from .source import Array, Draw, Shape, drawn, fill_in_blocks
+from .source import Array, Draw, Shape, fill_in_blocks
 
 _UNIFORM, _NORMAL_IN_GROUPS, _NORMAL, _EXPONENTIAL, _BERNOULLI, _GAMMA, _POISSON, _BINOMIAL = range(8)  # as in twister.c
 _BY_NAME = {"standard_gamma": _GAMMA, "poisson": _POISSON, "binomial": _BINOMIAL}
@@ -180,7 +180,7 @@ class Twister:
         return self._write_normal(_empty(shape, kind), 0, 1)
 
     def integers(self, shape: Shape, kind: dtype, low: int, high: int) -> Tensor:
-        return drawn(shape, kind, lambda count: self._integers(count, low, high))
+        return fill_in_blocks(_empty(shape, kind), lambda count: self._integers(count, low, high))
 
     # ---- any tensors ----------------------------------------------------------------------------------------------------
 

@@ -11,8 +11,9 @@ import typing
 from .._core.dtypes import float64, numpy
 from .._core.grad_mode import no_grad
 from .._tensor.ops import _empty
+from .._tensor.pcg import drawn
 from .._tensor.random import Generator, source_of
-from .._tensor.source import drawn, of_parts
+from .._tensor.source import of_parts
 from .._tensor.tensor import Tensor
 from .._tensor.twister import empty_in_order_of
 from ..special import ndtri

@@ -13,10 +13,10 @@ from .._core.dtypes import uint8
 from .._core.grad_mode import is_grad_enabled, no_grad
 from .._tensor.creation import tensor, zeros_like
 from .._tensor.hooks import RemovableHandle, after_pass
-from .._tensor.operators.joining import cat
 from .._tensor.fallback import map_tensors
 from .._tensor.tensor import Tensor
 from .module import Module
+from .utils.convert_parameters import parameters_to_vector
 
 __all__ = ["DataParallel", "DistributedDataParallel", "data_parallel"]
 
@@ -149,7 +149,7 @@ class DistributedDataParallel(DataParallel):
             is_used = tensor([each.requires_grad and each._share_gradient() is not None for each in parameters])
             dist.all_reduce(is_used, dist.ReduceOp.MAX)
             for bucket in _buckets(itertools.compress(parameters, is_used.tolist()), self.bucket_bytes_cap):
-                flat = _flattened([zeros_like(each) if (gradient := each.grad) is None else gradient for each in bucket])
+                flat = parameters_to_vector([zeros_like(each) if (gradient := each.grad) is None else gradient for each in bucket])
                 dist.all_reduce(flat, dist.ReduceOp.AVG)
                 for each, average in _parts(flat, bucket):
                     if (own := each._st_own_grad()) is None:
@@ -162,7 +162,7 @@ class DistributedDataParallel(DataParallel):
     def _st_broadcast(self, tensors: typing.Iterable[Tensor]) -> None:
         with no_grad():
             for bucket in _buckets(tensors, self.bucket_bytes_cap):
-                flat = _flattened(bucket)
+                flat = parameters_to_vector(bucket)
                 before = _bytes_of(flat)
                 dist.broadcast(flat, 0)
                 after, end = _bytes_of(flat), 0
@@ -194,10 +194,6 @@ def _buckets(tensors: typing.Iterable[Tensor], capacity: int) -> typing.Iterator
         else:
             open_buckets[key] = bucket, size + each.nbytes
     yield from (bucket for bucket, _ in open_buckets.values())
-
-
-def _flattened(tensors: typing.Sequence[Tensor]) -> Tensor:
-    return cat([each.reshape(-1) for each in tensors])
 
 
 def _bytes_of(flat: Tensor) -> bytes:

@@ -91,11 +91,12 @@ class ComposedOptimizer(BuiltinOptimizer):
     """
 
     _st_counts_steps = True
+    _st_buffers: tuple[str, ...] = ()  # PyTorch's names of the state tensors, in the order of the kernel if there is one
     _st_scalars: tuple[str, ...] = ()  # the other items of the state that do not have the parameter's shape
 
     def _st_buffer_names(self, group: Group) -> tuple[str, ...]:
-        """Return the names of the state tensors with the parameter's shape."""
-        raise NotImplementedError
+        """Return the names of the state tensors with the parameter's shape. Override it if they depend on the options."""
+        return self._st_buffers
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         """Update the real tensor `x` and the tensors in `state` in place, but not `grad`. `step` counts from 1."""

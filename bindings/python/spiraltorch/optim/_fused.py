@@ -39,7 +39,6 @@ def _fits_kernel(group: Group) -> bool:
 class FusedOptimizer(ComposedOptimizer):
     """A composed optimizer whose subclass also defines ``_options``, which selects a kernel."""
 
-    _st_kernel_buffers: tuple[str, ...] = ()  # PyTorch's names of the kernel's state tensors
     _st_kernels: list[_engine.Optimiser | None] | None = None  # one per group; None if it is empty
     _opened: typing.Sequence[tuple[Tensor, ...]] = ()  # the parameters that each of these has
     _st_rebindings = 0  # Tensor._rebindings when they were opened
@@ -146,7 +145,7 @@ class FusedOptimizer(ComposedOptimizer):
 
     def _st_has_other_items(self, state: State) -> bool:
         """Return whether the state has something that the kernels do not keep."""
-        known, opened = {"step", *self._st_kernel_buffers}, {id(param) for params in self._opened for param in params}
+        known, opened = {"step", *self._st_buffers}, {id(param) for params in self._opened for param in params}
         return any(id(key) not in opened or not known.issuperset(entry) for key, entry in state.items())
 
     def _st_read_kernel(self, kernel: _engine.Optimiser, place: int) -> Entry:
@@ -154,7 +153,7 @@ class FusedOptimizer(ComposedOptimizer):
         steps, *tensors = kernel.get_state(place)
         if tensors[0] is None:
             return {}
-        return {**({"step": scalar(steps)} if self._st_counts_steps else {}), **dict(zip(self._st_kernel_buffers, tensors, strict=False))}
+        return {**({"step": scalar(steps)} if self._st_counts_steps else {}), **dict(zip(self._st_buffers, tensors, strict=False))}
 
     def _st_write_kernels(self, state: State, is_shared: bool) -> None:
         """Give the state to the C library, which copies the tensors unless they are shared. Raises ValueError if it does not fit."""
@@ -162,7 +161,7 @@ class FusedOptimizer(ComposedOptimizer):
             entry = state.get(param, {})
             self._st_check_entry("state", entry, self.param_groups[number])
             tensors: list[Tensor | None] = [None, None]
-            for index, name in enumerate(self._st_kernel_buffers):
+            for index, name in enumerate(self._st_buffers):
                 if entry.get(name) is not None:
                     buffer = as_tensor_(entry[name], self._st_state_dtype(param), param.device if is_shared else "cpu")
                     if buffer._shape != param._shape:
@@ -178,7 +177,7 @@ class FusedOptimizer(ComposedOptimizer):
         """Add the C library's state to the entries that have no tensors yet, and update the step counts of the others."""
         for kernel, place, param, _ in self._st_slots():
             entry = state.get(param, {})
-            if entry.get(self._st_kernel_buffers[0]) is None or int(entry.get("step", 1)) == 0:
+            if entry.get(self._st_buffers[0]) is None or int(entry.get("step", 1)) == 0:
                 for name, new in self._st_read_kernel(kernel, place).items():
                     _store(state.setdefault(param, entry), name, new if name == "step" else new.to(param.device))
             elif "step" in entry:
@@ -186,6 +185,6 @@ class FusedOptimizer(ComposedOptimizer):
 
     def _st_check_entry(self, argument: str, entry: Entry, group: Group) -> None:
         super()._st_check_entry(argument, entry, group)
-        buffers = [entry[name] for name in self._st_kernel_buffers if entry.get(name) is not None]
+        buffers = [entry[name] for name in self._st_buffers if entry.get(name) is not None]
         if buffers and int(entry.get("step", 1)) == 0 and any(as_tensor_(buffer).any() for buffer in buffers):
             raise ValueError(f"{argument}: has step 0 with nonzero averages, which is not supported; zero them too, or keep the step")

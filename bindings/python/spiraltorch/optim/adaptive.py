@@ -16,7 +16,6 @@ from .optimizer import Entry, Group, Params
 __all__ = ["ASGD", "Adafactor", "Adagrad", "Adamax", "Muon", "NAdam", "RAdam", "RMSprop", "Rprop"]
 
 _Pair = tuple[float, float]
-_Names = tuple[str, ...]
 _Ranges = dict[str, Range]
 
 
@@ -43,7 +42,7 @@ class RMSprop(ComposedOptimizer):
         super().__init__(params, lr=lr, momentum=momentum, alpha=alpha, eps=eps, centered=centered, weight_decay=weight_decay,
                          maximize=maximize, differentiable=differentiable)
 
-    def _st_buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> tuple[str, ...]:
         return ("square_avg", *["momentum_buffer"] * (group["momentum"] > 0), *["grad_avg"] * bool(group["centered"]))
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
@@ -62,6 +61,8 @@ class RMSprop(ComposedOptimizer):
 class Adagrad(ComposedOptimizer):
     """Adagrad (Duchi and others, 2011): divide the gradient by the root of the sum of all squared gradients so far."""
 
+    _st_buffers = ("sum",)
+
     def __init__(self, params: Params, lr: float = 1e-2, lr_decay: float = 0, weight_decay: float = 0, initial_accumulator_value: float = 0,
                  eps: float = 1e-10, foreach: bool | None = None, *, maximize: bool = False, differentiable: bool = False,
                  fused: bool | None = None) -> None:
@@ -70,9 +71,6 @@ class Adagrad(ComposedOptimizer):
         for group in self.param_groups:  # as in PyTorch, the state exists before the first step
             for param in group["params"]:
                 self._st_prepare_entry(param, self.state[param], group)
-
-    def _st_buffer_names(self, group: Group) -> _Names:
-        return ("sum",)
 
     def _st_initial_value(self, name: str, group: Group) -> float:
         return float(group["initial_accumulator_value"])
@@ -86,12 +84,11 @@ class Adagrad(ComposedOptimizer):
 class Adamax(ComposedOptimizer):
     """Adam with the maximum norm in place of the RMS (Kingma and Ba, 2015)."""
 
+    _st_buffers = ("exp_avg", "exp_inf")
+
     def __init__(self, params: Params, lr: float = 2e-3, betas: _Pair = (0.9, 0.999), eps: float = 1e-8, weight_decay: float = 0,
                  foreach: bool | None = None, *, maximize: bool = False, differentiable: bool = False, capturable: bool = False) -> None:
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, maximize=maximize, differentiable=differentiable)
-
-    def _st_buffer_names(self, group: Group) -> _Names:
-        return "exp_avg", "exp_inf"
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, (beta1, beta2) = with_decay(grad, x, group), group["betas"]
@@ -102,6 +99,7 @@ class Adamax(ComposedOptimizer):
 class NAdam(ComposedOptimizer):
     """Adam with Nesterov momentum (Dozat, 2016). `momentum_decay` sets how fast the momentum rises from half of ``betas[0]``."""
 
+    _st_buffers = ("exp_avg", "exp_avg_sq")
     _st_scalars = ("mu_product",)
 
     def __init__(self, params: Params, lr: float = 2e-3, betas: _Pair = (0.9, 0.999), eps: float = 1e-8, weight_decay: float = 0,
@@ -109,9 +107,6 @@ class NAdam(ComposedOptimizer):
                  maximize: bool = False, capturable: bool = False, differentiable: bool = False) -> None:
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, momentum_decay=momentum_decay,
                          decoupled_weight_decay=decoupled_weight_decay, maximize=maximize, differentiable=differentiable)
-
-    def _st_buffer_names(self, group: Group) -> _Names:
-        return "exp_avg", "exp_avg_sq"
 
     def _st_initial_value(self, name: str, group: Group) -> float:
         return name == "mu_product"
@@ -129,14 +124,13 @@ class NAdam(ComposedOptimizer):
 class RAdam(ComposedOptimizer):
     """Rectified Adam (Liu and others, 2020). It takes momentum steps until the variance of the adaptive learning rate is finite."""
 
+    _st_buffers = ("exp_avg", "exp_avg_sq")
+
     def __init__(self, params: Params, lr: float = 1e-3, betas: _Pair = (0.9, 0.999), eps: float = 1e-8, weight_decay: float = 0,
                  decoupled_weight_decay: bool = False, *, foreach: bool | None = None, maximize: bool = False,
                  capturable: bool = False, differentiable: bool = False) -> None:
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, maximize=maximize,
                          decoupled_weight_decay=decoupled_weight_decay, differentiable=differentiable)
-
-    def _st_buffer_names(self, group: Group) -> _Names:
-        return "exp_avg", "exp_avg_sq"
 
     def _st_loaded_group(self, group: Group, loaded: Group) -> Group:
         for name in {"amsgrad", "momentum_decay"}.intersection(loaded):  # Adam and NAdam have all options of RAdam, too
@@ -159,6 +153,7 @@ class RAdam(ComposedOptimizer):
 class ASGD(ComposedOptimizer):
     """Averaged SGD (Polyak and Juditsky, 1992). ``state[parameter]["ax"]`` is the mean of the parameter over the steps after `t0`."""
 
+    _st_buffers = ("ax",)
     _st_scalars = ("eta", "mu")
     _st_ranges: typing.ClassVar[_Ranges] = {"alpha": NOT_NEGATIVE}
 
@@ -166,9 +161,6 @@ class ASGD(ComposedOptimizer):
                  foreach: bool | None = None, maximize: bool = False, differentiable: bool = False, capturable: bool = False) -> None:
         super().__init__(params, lr=lr, lambd=lambd, alpha=alpha, t0=t0, weight_decay=weight_decay, maximize=maximize,
                          differentiable=differentiable)
-
-    def _st_buffer_names(self, group: Group) -> _Names:
-        return ("ax",)
 
     def _st_initial_value(self, name: str, group: Group) -> float:
         return float({"eta": group["lr"], "mu": 1}.get(name, 0))
@@ -190,15 +182,13 @@ class Rprop(ComposedOptimizer):
     Each element has a step size within `step_sizes`. It is multiplied by ``etas[0]`` when the sign changes, and else by ``etas[1]``.
     """
 
+    _st_buffers = ("prev", "step_size")
     _st_ranges: typing.ClassVar[_Ranges] = {"etas": (lambda pair: 0 < pair[0] < 1 < pair[1], "a number in (0, 1) and one above 1"),
                                             "step_sizes": (lambda pair: 0 <= pair[0] <= pair[1], "two ascending numbers, at least 0")}
 
     def __init__(self, params: Params, lr: float = 1e-2, etas: _Pair = (0.5, 1.2), step_sizes: _Pair = (1e-6, 50), *,
                  capturable: bool = False, foreach: bool | None = None, maximize: bool = False, differentiable: bool = False) -> None:
         super().__init__(params, lr=lr, etas=etas, step_sizes=step_sizes, maximize=maximize, differentiable=differentiable)
-
-    def _st_buffer_names(self, group: Group) -> _Names:
-        return "prev", "step_size"
 
     def _st_initial_value(self, name: str, group: Group) -> float:
         return group["lr"] if name == "step_size" else 0
@@ -228,9 +218,6 @@ class Adafactor(ComposedOptimizer):
     def _st_check_group(self, group: Group) -> None:
         super()._st_check_group(group)
         _check_real(self, group)
-
-    def _st_buffer_names(self, group: Group) -> _Names:
-        return ()
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         def average(name: str, new: Tensor) -> Tensor:
@@ -266,6 +253,7 @@ class Muon(ComposedOptimizer):
     "match_rms_adamw" or "spectral_unclamped". PyTorch iterates in bfloat16, so its updates differ from these by a few percent.
     """
 
+    _st_buffers = ("momentum_buffer",)
     _st_counts_steps = False
     _st_ranges: typing.ClassVar[_Ranges] = {"adjust_lr_fn": (_MUON_SCALES.__contains__, f"one of {list(_MUON_SCALES)}"),
                                             "ns_coefficients": (lambda x: len(x) == 3, "three numbers"), "ns_steps": NOT_NEGATIVE}
@@ -282,9 +270,6 @@ class Muon(ComposedOptimizer):
         for param in group["params"]:
             if param.ndim != 2:
                 raise ValueError(f"params: one has shape {param.shape}, but Muon updates only matrices; use AdamW for the others")
-
-    def _st_buffer_names(self, group: Group) -> _Names:
-        return ("momentum_buffer",)
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         (rows, columns), (a, b, c) = x.shape, group["ns_coefficients"]

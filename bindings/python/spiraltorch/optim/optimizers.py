@@ -23,7 +23,7 @@ _Betas = tuple[float, float]
 class SGD(FusedOptimizer):
     """Stochastic gradient descent, with optional momentum, Nesterov momentum and weight decay."""
 
-    _st_counts_steps, _st_kernel_buffers = False, ("momentum_buffer",)
+    _st_counts_steps, _st_buffers = False, ("momentum_buffer",)
 
     def __init__(self, params: Params, lr: float = 1e-3, momentum: float = 0, dampening: float = 0, weight_decay: float = 0,
                  nesterov: bool = False, *, maximize: bool = False, foreach: bool | None = None, differentiable: bool = False,
@@ -40,7 +40,7 @@ class SGD(FusedOptimizer):
         return _MOMENTUM if momentum else _PLAIN, group["lr"], momentum, 0, 0, group["weight_decay"], group["nesterov"]
 
     def _st_buffer_names(self, group: Group) -> tuple[str, ...]:
-        return self._st_kernel_buffers if group["momentum"] else ()
+        return self._st_buffers if group["momentum"] else ()
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad = with_decay(grad, x, group)
@@ -57,7 +57,7 @@ class Adam(FusedOptimizer):
     `amsgrad` divides by the largest second moment so far (Reddi and others, 2018).
     """
 
-    _kind, _st_kernel_buffers = _ADAM, ("exp_avg", "exp_avg_sq")
+    _kind, _st_buffers = _ADAM, ("exp_avg", "exp_avg_sq")
 
     def __init__(self, params: Params, lr: float = 1e-3, betas: _Betas = (0.9, 0.999), eps: float = 1e-8, weight_decay: float = 0,
                  amsgrad: bool = False, *, foreach: bool | None = None, maximize: bool = False, capturable: bool = False,
@@ -75,7 +75,7 @@ class Adam(FusedOptimizer):
         return _ADAMW if is_decoupled and self._kind == _ADAM else self._kind, group["lr"], beta1, beta2, group["eps"], decay, False
 
     def _st_buffer_names(self, group: Group) -> tuple[str, ...]:
-        return (*self._st_kernel_buffers, "max_exp_avg_sq") if group.get("amsgrad") else self._st_kernel_buffers
+        return (*self._st_buffers, "max_exp_avg_sq") if group.get("amsgrad") else self._st_buffers
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, (beta1, beta2) = with_decay(grad, x, group), group["betas"]
@@ -148,7 +148,7 @@ class Adadelta(FusedOptimizer):
     It scales each gradient by the ratio of the RMS of recent updates to the RMS of recent gradients.
     """
 
-    _st_kernel_buffers = ("square_avg", "acc_delta")
+    _st_buffers = ("square_avg", "acc_delta")
 
     def __init__(self, params: Params, lr: float = 1.0, rho: float = 0.9, eps: float = 1e-6, weight_decay: float = 0,
                  foreach: bool | None = None, *, capturable: bool = False, maximize: bool = False, differentiable: bool = False) -> None:
@@ -158,9 +158,6 @@ class Adadelta(FusedOptimizer):
         if group.get("maximize") or group["rho"] == 1:
             return None
         return _ADADELTA, group["lr"], 0, group["rho"], group["eps"], group["weight_decay"], False
-
-    def _st_buffer_names(self, group: Group) -> tuple[str, ...]:
-        return self._st_kernel_buffers
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, rho, eps = with_decay(grad, x, group), group["rho"], group["eps"]

@@ -72,10 +72,6 @@ def _root(x: Tensor, p: float = 2) -> Tensor:
     return (x.masked_fill(is_zero, 1)**(1 / p)).masked_fill(is_zero, 0)
 
 
-def _real_dtype(x: Tensor) -> dtype:
-    return float_dtype(x.real)
-
-
 def _squared_deviations(x: Tensor, axes: _Axes, keepdim: bool) -> Tensor:
     """Return the sum of squared deviations from the mean, by the corrected two-pass algorithm (Chan, Golub and LeVeque, 1983)."""
     if x._kind in COMPLEX:
@@ -104,8 +100,8 @@ def _deviation(takes_root: bool, x: Tensor, dim: typing.Any, unbiased: bool | No
         if _is_moderate(sums):
             return (sums / freedom).sqrt() if takes_root else sums / freedom
     if takes_root:
-        return _rescaled(lambda y: _root(variance(y)), x, axes).to(_real_dtype(x))
-    return variance(x.to("complex128" if x._kind in COMPLEX else float64)).to(_real_dtype(x))
+        return _rescaled(lambda y: _root(variance(y)), x, axes).to(float_dtype(x.real))
+    return variance(x.to("complex128" if x._kind in COMPLEX else float64)).to(float_dtype(x.real))
 
 
 def _with_numpy_keywords(name: str, x: Tensor, dim: typing.Any, unbiased: bool, keepdim: bool, correction: Number | None,

@@ -230,10 +230,9 @@ def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = ALL_AXES, keepdi
     if (tensor := _tensor_or_none(x, dim, q)) is None:
         found = engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
         return warn_of_defaults("nanquantile", x, found, False, lacks_dim, False) if _engine.is_table(x) else found
-    x = tensor
     if method is None or method in INTERPOLATIONS:
-        x = as_torch_quantile_input(x, dim, interpolation)
-    return engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
+        tensor = as_torch_quantile_input(tensor, dim, interpolation)
+    return engine.quantile(tensor, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
 
 
 def _starts(ordered: Tensor, axis: int) -> Tensor:

@@ -21,8 +21,7 @@ _lookup = op(module="nn.functional", keywords={"input": "indices"})
 @functional
 def linear(x: Tensor, weight: Tensor, bias: OptionalTensor = None) -> Tensor:
     """Return ``x @ weight.T + bias``. `x` has the shape (..., in_features), and `weight` (out_features, in_features)."""
-    kind = getattr(x, "_kind", "float32")
-    if (kind in FUSED or (kind in ops._HALVES and kind == weight._kind)) and weight.ndim == 2:
+    if getattr(x, "_kind", "float32") in FUSED and weight.ndim == 2:
         return ops._run(ops._LINEAR, x, weight, bias)
     check_axes("weight", weight, 1, 2)
     return x @ weight.t() if bias is None else x @ weight.t() + bias

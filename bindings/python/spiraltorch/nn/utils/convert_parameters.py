@@ -7,7 +7,7 @@ import typing
 from ..._core.devices import or_default
 from ..._tensor.functions import cat
 from ..._tensor.tensor import Tensor
-from ..module import Module, _Layer
+from ..module import _Layer
 
 __all__ = ["parameters_to_vector", "skip_init", "vector_to_parameters"]
 
