@@ -58,3 +58,9 @@ def test_a_later_function_may_give_no_gradient():
     x = st.tensor([3.0, 1, 2], dtype=st.bfloat16, requires_grad=True)
     (Stop.apply(x.quantile(1)) + st.utils.checkpoint.checkpoint(x.quantile, 0.25, use_reentrant=False)).backward()
     assert x.grad.tolist() == [0, 0.5, 0.5]
+
+
+def test_the_columns_of_a_leaf_may_share_their_memory(both_semantics):
+    x = st.tensor([3.0, 1, 2]).as_strided((3, 2), (1, 0)).data.requires_grad_()
+    x.quantile(0.25, 0).backward(st.tensor([2.0, 20]))
+    assert x.grad.tolist() == [[0, 0], [1, 10], [1, 10]]

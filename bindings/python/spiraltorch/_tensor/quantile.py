@@ -12,9 +12,11 @@ import typing
 from .. import _engine
 from .._core.dtypes import float64, numpy
 from .._core.grad_mode import tracks_grad
-from .operators.primitives import computing_dtype
+from . import indexing
+from .fallback import to_device
+from .operators.primitives import MAX, computing_dtype
 from .operators.sorting import INTERPOLATIONS, OMIT_NAN
-from .ops import _wrap
+from .ops import _cast, _wrap
 from .tensor import Tensor
 
 _MAX_WINDOWS = 8  # one sort takes about as long as this many selections
@@ -40,19 +42,20 @@ def rows_of(x: Tensor, dim: int | None) -> Tensor:
     if dim % x.ndim == x.ndim - 1:
         return x
     order = [*(axis for axis in range(x.ndim) if axis != dim % x.ndim), dim]
-    if tracks_grad(x):
+    if tracks_grad(x):  # the gradient of _as_strided needs the CPU, and merges elements that share their memory
         return x.permute(*order)
-    shape, strides = (tuple(each[axis] for axis in order) for each in (x._shape, x._strides))
-    return x._share()._as_strided(shape, strides, x._storage_offset)  # without PyTorch's semantics, permute would copy
+    return indexing._permuted(x._share(), order)  # without PyTorch's semantics, permute would copy
 
 
-def _places(q: list[float], method: str, lengths: typing.Iterable[int]) -> tuple[typing.Any, typing.Any]:
-    """Return the ranks and the weights of the neighbors, as matrices with one row for each length."""
-    table = numpy.array([_engine.quantile_places(q, method, max(length, 1)) for length in lengths])
-    # An element that is both neighbors gets two halves, because a weight of 0 would turn an infinite gradient into NaN.
-    upper = numpy.where(table[..., 0] == table[..., 1], 0.5, table[..., 2])
-    # In float32, 1 - upper would be 0 for a position such as 0.29 * 100, which is just below 29.
-    return table[..., :2].astype("int64").reshape(len(table), -1), numpy.stack([1 - upper, upper], -1).reshape(len(table), -1)
+def _places(q: list[float], method: str, length: int) -> tuple[list[int], list[float]]:
+    """Return the ranks and the weights of the neighbors in a row of this length."""
+    ranks, weights = [], []
+    for below, above, weight in _engine.quantile_places(q, method, max(length, 1)):
+        ranks += [below, above]
+        # An element that is both neighbors gets two halves, because a weight of 0 would turn an infinite gradient into NaN.
+        # In float32, 1 - weight would be 0 for a position such as 0.29 * 100, which is just below 29.
+        weights += [0.5, 0.5] if below == above else [1 - weight, weight]
+    return ranks, weights
 
 
 def _at_ranks(rows: Tensor, ranks: list[int]) -> Tensor:
@@ -80,14 +83,14 @@ def _by_host_ranks(rows: Tensor, q: list[float], method: str, omits_nan: bool) -
             lengths, table_rows = distinct.tolist(), _wrap(inverse)
         else:
             lengths, table_rows = list(range(length + 1)), counts
-    ranks, weights = _places(q, method, lengths)
+    ranks, weights = zip(*(_places(q, method, each) for each in lengths), strict=True)
     if len(lengths) == 1:
-        maxima = None if omits_nan else rows.data.amax(-1, True)
-        return _Neighbors(_at_ranks(rows, ranks[0].tolist()), _wrap(weights[0], kind).to(rows.device)._expand(shape), maxima)
-    first, end = int(ranks.min()), int(ranks.max()) + 1
-    tables = _wrap(ranks - first), _wrap(weights, kind)
-    columns, weights = (table.to(rows.device).index_select(0, table_rows).reshape(shape) for table in tables)
-    return _Neighbors(_engine.sort(rows, -1, False, first, end)[0].gather(-1, columns), weights)
+        maxima = None if omits_nan else _engine.reduce(MAX, rows.data, -1, True)
+        return _Neighbors(_at_ranks(rows, ranks[0]), to_device(_wrap(numpy.array(weights[0]), kind), rows._device)._expand(shape), maxima)
+    first, end = min(map(min, ranks)), max(map(max, ranks)) + 1
+    tables = _wrap(numpy.array(ranks) - first), _wrap(numpy.array(weights), kind)
+    columns, shares = (table.to(rows.device).index_select(0, table_rows).reshape(shape) for table in tables)
+    return _Neighbors(_engine.sort(rows, -1, False, first, end)[0].gather(-1, columns), shares)
 
 
 def _by_kernel_ranks(rows: Tensor, q: list[float], method: str, omits_nan: bool) -> _Neighbors:
@@ -116,12 +119,12 @@ def _backward(gradient: Tensor, neighbors: _Neighbors, shifts: Tensor | None) ->
     gradient = gradient.reshape(-1, elements.numel() // elements._shape[-1], 1).transpose(0, 1)
     shape = (*gradient._shape[:2], -1)  # rows, quantiles and neighbors
     is_nan = (elements.reshape(shape) if maxima is None else maxima.reshape(-1, 1, 1)).isnan()
-    gradient = gradient.where(~is_nan, 0)  # no change of an element or of q turns NaN into a number
+    gradient = gradient.masked_fill(is_nan, 0)  # no change of an element or of q turns NaN into a number
     shares, to_shifts = 1 if weights is None else weights.reshape(shape), None
     if shifts is not None:
         shares = shares + shifts * shifts.new_tensor([-1, 1])
         to_shifts = gradient[..., :1] * elements.reshape(shape).masked_fill(is_nan, 0).to(shifts.dtype).diff()
-    return (gradient * shares).reshape(elements._shape).to(elements.dtype), to_shifts
+    return _cast((gradient * shares).reshape(elements._shape), elements.dtype), to_shifts
 
 
 def quantile_of(x: Tensor, q: typing.Any, levels: typing.Any, dim: int | None, method: str, omits_nan: bool, values: Tensor | None,
