@@ -44,7 +44,7 @@ from ._core.downloads import warn_of_download
 from ._core.dtypes import numpy
 from ._core.grad_mode import tracks_grad
 from ._core.masks import unmasked_array
-from ._core.untracked import untracked_array, untracked_number
+from ._core.untracked import untracked_array
 
 __all__ = [
     "dct", "dctn", "dfrft", "differint", "dst", "dstn", "fft", "fft2", "fftfreq", "fftn", "fftshift", "fht", "fhtoffset", "frft",
@@ -414,7 +414,7 @@ def _frequencies(array: _Array, options: dict[str, typing.Any]) -> _Array:
     from ._tensor import tensor as _class  # noqa: F401 - the engine needs it to return tensors
     from ._tensor.creation import tensor
 
-    return tensor(array, **{**options, "dtype": options.get("dtype") or dtypes.default_float})
+    return tensor(untracked_array(array, "d"), **{**options, "dtype": options.get("dtype") or dtypes.default_float})
 
 
 def fftfreq(n: int, d: float = 1.0, **options: object) -> _Array:
@@ -422,13 +422,13 @@ def fftfreq(n: int, d: float = 1.0, **options: object) -> _Array:
 
     The result is a NumPy array, or a tensor after use_torch_semantics() or if `options` has any of dtype, device and requires_grad.
     """
-    count, d = _check_count(n), untracked_number(d, "d")
+    count = _check_count(n)
     return _frequencies(numpy.concatenate([numpy.arange((count + 1) // 2), numpy.arange(-(count // 2), 0)]) * (1.0 / (count * d)), options)
 
 
 def rfftfreq(n: int, d: float = 1.0, **options: object) -> _Array:
     """Return the n // 2 + 1 frequencies of an rfft result. The arguments are those of fftfreq."""
-    return _frequencies(numpy.arange(_check_count(n) // 2 + 1) * (1.0 / (n * untracked_number(d, "d"))), options)
+    return _frequencies(numpy.arange(_check_count(n) // 2 + 1) * (1.0 / (n * d)), options)
 
 
 def _shift(x: _Array, axes: _Integers, sign: int) -> _Array:

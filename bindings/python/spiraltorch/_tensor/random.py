@@ -12,7 +12,6 @@ from .._core.devices import DeviceLike
 from .._core.dtypes import DTypeLike, dtype, dtype_of, finfo, int64, numpy
 from .._core.errors import ArgumentError, DtypeError
 from .._core.exports import set_module
-from .._core.untracked import untracked_array
 from .creation import check_placement, device_like, filled, finish
 from .fallback import on_host
 from .operators.primitives import Number, Operand, check_range, float_dtype
@@ -20,7 +19,7 @@ from .operators.shapes import broadcast_shapes
 from .operators.table import op
 from .ops import Sizes, Tensor, _sizes, _wrap
 from .pcg import Pcg
-from .source import Source
+from .source import Source, untracked_parameters
 from .twister import Twister, empty_in_order_of
 
 _seeded: typing.Callable[[int], Source] = Twister.seeded
@@ -147,11 +146,6 @@ def seed() -> int:
     return default_generator.seed()
 
 
-def _parameters(**given: typing.Any) -> list[typing.Any]:
-    """Return the parameters of a draw, which has no gradient."""
-    return [untracked_array(each, name, "to learn it, use rsample() of spiraltorch.distributions") for name, each in given.items()]
-
-
 def _float_dtype(name: str, given: typing.Any) -> dtype:
     kind = dtype_of(given) or dtypes.default_float
     if kind._category < 2:
@@ -270,7 +264,7 @@ def randperm(n: int, *, generator: Generator | None = None, dtype: DTypeLike = N
 def normal(mean: Operand = 0.0, std: Operand = 1.0, size: typing.Any = None, *, generator: Generator | None = None,
            dtype: DTypeLike = None, requires_grad: bool = False, device: DeviceLike = None, **placement: typing.Any) -> Tensor:
     """Return samples from normal distributions. If `mean` and `std` are both numbers, `size` gives the shape. No gradient reaches them."""
-    given: list[typing.Any] = [each.data if isinstance(each, Tensor) else each for each in _parameters(mean=mean, std=std)]
+    given: list[typing.Any] = [each.data if isinstance(each, Tensor) else each for each in untracked_parameters(mean=mean, std=std)]
     shapes = [each._shape for each in given if isinstance(each, Tensor)]
     if size is None and not shapes:
         raise TypeError("size: is required if mean and std are both numbers")
@@ -312,14 +306,14 @@ def multinomial(weights: Tensor, num_samples: int, replacement: bool = False, *,
 @op(function=False)
 def normal_(x: Tensor, mean: Number = 0, std: Number = 1, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with samples from a normal distribution, and return it."""
-    return source_of(generator).fill_normal(x, *_parameters(mean=mean, std=std))
+    return source_of(generator).fill_normal(x, mean, std)
 
 
 @op(function=False, keywords={"from": "a", "to": "b"})
 def uniform_(x: Tensor, a: Number = 0, b: Number = 1, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with samples from the uniform distribution between `a` and `b`, and return it."""
     _float_dtype("uniform_", x.dtype)
-    return source_of(generator).fill_uniform(x, *_parameters(a=a, b=b))
+    return source_of(generator).fill_uniform(x, a, b)
 
 
 @op(function=False)
@@ -354,7 +348,7 @@ def exponential_(x: Tensor, lambd: Number = 1, *, generator: Generator | None = 
     """Fill this tensor with samples from the exponential distribution with the rate `lambd`, and return it."""
     if not lambd > 0:
         raise ArgumentError(f"lambd: {lambd}; it must be positive")
-    return source_of(generator).fill_exponential(x, *_parameters(lambd=lambd))
+    return source_of(generator).fill_exponential(x, *untracked_parameters(lambd=lambd))
 
 
 @op(function=False)
@@ -368,13 +362,13 @@ def geometric_(x: Tensor, p: float, *, generator: Generator | None = None) -> Te
 @op(function=False)
 def log_normal_(x: Tensor, mean: Number = 1, std: Number = 2, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with samples whose logarithms are normal with this `mean` and `std`, and return it."""
-    return source_of(generator).fill_log_normal(x, *_parameters(mean=mean, std=std))
+    return source_of(generator).fill_log_normal(x, *untracked_parameters(mean=mean, std=std))
 
 
 @op(function=False)
 def cauchy_(x: Tensor, median: Number = 0, sigma: Number = 1, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with samples from a Cauchy distribution, and return it."""
-    return source_of(generator).fill_cauchy(x, *_parameters(median=median, sigma=sigma))
+    return source_of(generator).fill_cauchy(x, *untracked_parameters(median=median, sigma=sigma))
 
 
 set_module("spiraltorch", Generator)

@@ -10,6 +10,7 @@ import typing
 
 from .._core import dtypes
 from .._core.dtypes import dtype
+from .._core.untracked import untracked_array
 from .operators.primitives import Number, Operand
 from .ops import Tensor
 
@@ -27,6 +28,11 @@ def fill_in_blocks(x: Tensor, draw: Draw) -> Tensor:
     for first in range(0, count, _BLOCK):
         flat[first:first + _BLOCK] = draw(min(_BLOCK, count - first))
     return x
+
+
+def untracked_parameters(**given: typing.Any) -> list[typing.Any]:
+    """Return the parameters of a draw that passes no gradient to them."""
+    return [untracked_array(each, name, "to learn it, use rsample() of spiraltorch.distributions") for name, each in given.items()]
 
 
 def of_parts(kind: dtype, draw: Draw, scale: float = 1) -> Draw:

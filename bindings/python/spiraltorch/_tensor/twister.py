@@ -17,7 +17,7 @@ from .._core.grad_mode import tracks_grad
 from . import gpu_multinomial
 from .operators.primitives import Number, Operand
 from .ops import Tensor, _empty, _wrap
-from .source import Array, Draw, Shape, fill_in_blocks
+from .source import Array, Draw, Shape, fill_in_blocks, untracked_parameters
 
 _UNIFORM, _NORMAL_IN_GROUPS, _NORMAL, _EXPONENTIAL, _BERNOULLI, _GAMMA, _POISSON, _BINOMIAL = range(8)  # as in twister.c
 _BY_NAME = {"standard_gamma": _GAMMA, "poisson": _POISSON, "binomial": _BINOMIAL}
@@ -187,13 +187,15 @@ class Twister:
     def fill_uniform(self, x: Tensor, low: Number, high: Number) -> Tensor:
         if _has_axes(low, high):
             return x.fill_(self.uniform(x._shape, x.dtype).to(x.device) * (high - low) + low)
-        if not max(abs(float(high) - float(low)), abs(float(low)), abs(float(high))) <= finfo(x.dtype).max:
+        low, high = map(float, untracked_parameters(a=low, b=high))
+        if not max(abs(high - low), abs(low), abs(high)) <= finfo(x.dtype).max:
             raise ArgumentError(f"a, b: are {low} and {high}; both, and their difference, must be finite in {x.dtype}")
-        return _refill(x, lambda to: self._write_uniform(to, float(low), float(high)))
+        return _refill(x, lambda to: self._write_uniform(to, low, high))
 
     def fill_normal(self, x: Tensor, mean: Number, std: Number) -> Tensor:
         if _has_axes(mean, std):
             return x.fill_(self.normal(x._shape, x.dtype).to(x.device) * std + mean)
+        mean, std = untracked_parameters(mean=mean, std=std)
         return _refill(x, lambda to: self._write_normal(to, float(mean), float(std), x.is_contiguous()))
 
     def fill_integers(self, x: Tensor, low: int, high: int, has_bounds: bool) -> Tensor:
