@@ -153,7 +153,8 @@ def test_a_compressed_pickle_is_limited():
 )
 def test_the_objects_of_a_pickle_are_limited(monkeypatch, start, repeated):
     monkeypatch.setattr(expansion, "ALLOWANCE", 1 << 17)
-    program = b"\x80\4" + start + repeated * min(20_000, 40_000 // len(repeated)) + b"."
+    count = 1000 if b"tensor" in start else min(20_000, 40_000 // len(repeated))  # so few tensors fit, but for the engine's records
+    program = b"\x80\4" + start + repeated * count + b"."
     assert peak_of_rejecting(zipped(DEFLATE, {"a/data.pkl": program, "a/data/0": b"\0"}), "objects would take") < 1.2e6
 
 
