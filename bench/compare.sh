@@ -17,7 +17,7 @@ usage: bench/compare.sh [--quick | --overview] [--out FOLDER]
   --out FOLDER     where JSON, table and pictures go (build/bench/results); files of an earlier run are replaced
   --newest-torch   accepted for compatibility: a current PyTorch is now the default
 
-The compiler comes from apt, the Python peers from PyPI (6 GB, shared with the tests), and Highway from conda-forge if
+The compiler comes from apt, the Python peers from PyPI (6 GB), and Highway from conda-forge if
 micromamba is on the PATH, otherwise from apt. Ctrl-C ends the measuring, and what was measured is shown.
 TEXT
 }
@@ -62,7 +62,8 @@ mkdir -p "$results" || {
     exit 1
 }
 if [ -n "$overview" ]; then
-    set_up_benchmarks '^(bottleneck|diplib|duckdb|faiss-cpu|jax|opencv-python-headless|polars|simsimd|usearch)=' \
+    peers='bottleneck|diplib|duckdb|faiss-cpu|jax|opencv-python-headless|pandas|polars|pyarrow'
+    set_up_benchmarks "^($peers|reducers|scipy|simsimd|threadpoolctl|transformers|usearch)=" \
         spiraltorch spiraltorch_bench_peers spiraltorch_python || exit 1
     exec python3 bench/overview.py --chart "$results/overview.png" --json "$results/overview.json"
 fi

@@ -4,6 +4,7 @@
 . tools/packages.sh
 . tools/cache.sh
 highway_version=1.4.0
+python_version=3.13 # Debian 12's Python would hold NumPy, SciPy and JAX back at older releases
 venv=$PWD/build/bench/venv
 
 # Debian 12's Highway has no partial sort, which would flatter SpiralTorch, so conda-forge's is preferred.
@@ -17,19 +18,23 @@ install_highway() {
     fi
 }
 
-# install_python_peers REGEX: installs the matching lines of peers/requirements.txt. They go into an environment on top of the tests'
-# one, so that the tests do not see them.
+# install_python_peers REGEX: installs NumPy, PyTorch, Matplotlib, and the matching lines of peers/requirements.txt.
 install_python_peers() {
-    reference=$(sh tools/get_python_peers.sh) || return
-    [ -x "$venv/bin/python" ] || "$reference/bin/python" -m venv "$venv" || return
-    echo "$reference"/lib/python3.*/site-packages >"$(echo "$venv"/lib/python3.*/site-packages)/reference.pth"
-    stamp=$(cksum <tests/requirements.txt)
-    sed 's/ *#.*//' bench/peers/requirements.txt | grep -E "$1" | while read -r package; do
-        grep -qsxF "$package $stamp" "$venv/installed" && continue
+    uv=$(sh tools/get_uv.sh) || return
+    if [ ! -x "$venv/bin/python$python_version" ]; then
+        interpreter=$(sh tools/get_interpreter.sh "$python_version") && "$uv" venv -q --clear --python "$interpreter" "$venv" || return
+    fi
+    sed 's/ *#.*//' bench/peers/requirements.txt | grep -E -e '^(numpy|torch|matplotlib)=' -e "$1" | while read -r package; do
+        grep -qsxF "$package" "$venv/installed" && continue
         echo "Installing $package into $venv"
+        case $package in
+        numbagg=*) option=--target=$venv/numbagg ;; # Numba needs an older NumPy, which the other benchmarks must not get
+        *) option=--constraints=bench/peers/requirements.txt ;;
+        esac
         # One at a time, so that an unavailable peer does not block the others.
-        if "$venv/bin/python" -m pip install -q --disable-pip-version-check "$package" </dev/null; then
-            echo "$package $stamp" >>"$venv/installed"
+        if UV_HTTP_TIMEOUT=${UV_HTTP_TIMEOUT:-300} "$uv" pip install -q --compile-bytecode --python "$venv/bin/python" \
+            "$option" "$package" </dev/null; then
+            echo "$package" >>"$venv/installed"
         else
             echo "$package could not be installed, and will be missing."
         fi

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# get_python_peers.sh - creates the reference environment for tests, lint and benchmarks in the cache directory: one virtual environment
+# get_python_peers.sh - creates the reference environment for tests, lint and docs in the cache directory: one virtual environment
 # with the packages pinned in tests/requirements.txt (about 6 GB, most of it PyTorch). Needs no network if it is up to date.
 # Prints the environment's directory. ST_PYTHON names the base interpreter, which must have pip.
 set -eu

@@ -16,7 +16,7 @@ Program = Callable[[], tuple[Any, ...]]
 Prepare = Callable[[np.random.Generator, Path], Program]  # gets a folder for files
 
 PIPELINES: dict[str, tuple[str, Prepare]] = {}  # by name: the label, and the function
-DISTRIBUTIONS = ("astropy", "bottleneck", "ccdproc", "numbagg", "numpy", "pandas", "photutils", "scikit-image", "scikit-learn", "scipy",
+DISTRIBUTIONS = ("astropy", "bottleneck", "ccdproc", "numpy", "pandas", "photutils", "scikit-image", "scikit-learn", "scipy",
                  "statsmodels", "xarray")
 
 

@@ -10,6 +10,7 @@ usage: PYTHONPATH=build/release/python python3 bench/acceleration/whole_programs
 from __future__ import annotations
 
 import argparse
+import importlib.metadata
 import os
 import pickle
 import subprocess
@@ -30,6 +31,8 @@ FLAG = ("-m", "spiraltorch", "--accelerate")
 ONE_THREAD = {f"{name}_NUM_THREADS": "1" for name in ("ST", "OMP", "OPENBLAS", "MKL", "NUMBA")}
 # Whether glibc returns freed memory to the system depends on chance in the heap's layout, and changes some programs' time by a third.
 KEPT_HEAP = {"MALLOC_TRIM_THRESHOLD_": str(1 << 30), "MALLOC_MMAP_THRESHOLD_": str(32 << 20)}
+# bench/setup.sh installs numbagg here, with the older NumPy that Numba needs. Only the programs that name numbagg see this folder.
+NUMBAGG_FOLDER = str(Path(sys.prefix, "numbagg"))
 
 
 def serve() -> None:
@@ -46,9 +49,10 @@ def serve() -> None:
             sys.stdout.flush()
 
 
-def start(*options: str) -> subprocess.Popen[bytes]:
+def start(folders: list[str], *options: str) -> subprocess.Popen[bytes]:
+    path = os.pathsep.join(filter(None, [*folders, os.environ.get("PYTHONPATH")]))
     return subprocess.Popen([sys.executable, *options, __file__, "--serve"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                            env=os.environ | ONE_THREAD | KEPT_HEAP)
+                            env=os.environ | ONE_THREAD | KEPT_HEAP | {"PYTHONPATH": path})
 
 
 def run(process: subprocess.Popen[bytes], name: str) -> Any:
@@ -73,6 +77,14 @@ def compare(processes: list[subprocess.Popen[bytes]], name: str, budget: float) 
     return list(np.min(rounds, 0))
 
 
+def describe_numbagg() -> str:
+    path = [NUMBAGG_FOLDER, *sys.path]
+    numbagg, numpy = (next(iter(importlib.metadata.distributions(name=name, path=path)), None) for name in ("numbagg", "numpy"))
+    if not numbagg or not numpy:
+        sys.exit("a peer is missing: pip install numbagg")
+    return f"numbagg {numbagg.version} with numpy {numpy.version}"
+
+
 def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(allow_abbrev=False, description=(__doc__ or "").rpartition("usage:")[0])
@@ -86,13 +98,16 @@ def main() -> None:
     if unknown := set(options.names) - set(PIPELINES):
         parser.error(f"no program is named {', '.join(sorted(unknown))}")
     table = []
-    with start() as plain, start(*FLAG) as accelerated:
-        for name in options.names or PIPELINES:
-            progress(name)
-            before, after = compare([plain, accelerated], name, options.budget)
-            table.append((PIPELINES[name][0], before * 1e3, after * 1e3, before / after))
+    for folders in ([], [NUMBAGG_FOLDER]):
+        with start(folders) as plain, start(folders, *FLAG) as accelerated:
+            for name in options.names or PIPELINES:
+                label = PIPELINES[name][0]
+                if ("numbagg" in label) == bool(folders):
+                    progress(name)
+                    before, after = compare([plain, accelerated], name, options.budget)
+                    table.append((label, before * 1e3, after * 1e3, before / after))
     print_table(["Unchanged program", "Without the flag (ms)", "With it (ms)", "Speedup"], sorted(table, key=lambda row: -row[3]))
-    print_versions(*DISTRIBUTIONS)
+    print_versions(*DISTRIBUTIONS, others=[describe_numbagg()])
 
 
 if __name__ == "__main__":
