@@ -30,9 +30,9 @@ OURS = "SpiralTorch"
 LABELS = topk.PEERS | {"spiraltorch": OURS, "index": OURS, "nth_element": "std::nth_element", "partial_sort": "std::partial_sort",
                        "heap": "binary heap", "bottleneck": "Bottleneck", "scipy": "SciPy", "polars": "polars", "duckdb": "DuckDB",
                        "blas": "OpenBLAS", "panorama": "Faiss Panorama", "simsimd": "SimSIMD", "usearch": "USearch",
-                       **{name: name for name in (OURS, "pandas", "SciPy", "OpenCV", "DIPlib", "Bottleneck")}}
+                       **{name: name for name in (OURS, "pandas", "SciPy", "OpenCV", "DIPlib", "Bottleneck", "reducers")}}
 # `spiraltorch bench` reports the other versions.
-DISTRIBUTIONS = ["bottleneck", "diplib", "duckdb", "opencv-python-headless", "pandas", "polars", "scipy", "simsimd", "usearch"]
+DISTRIBUTIONS = ["bottleneck", "diplib", "duckdb", "opencv-python-headless", "pandas", "polars", "reducers", "scipy", "simsimd", "usearch"]
 BLUE, ORANGE, GRAY, INK = "#1f6feb", "#bc4c00", "#57606a", "#1f2328"
 BARS_START, BARS_END = 0.505, 0.7  # as fractions of the chart's width
 TICKS = 1, 2, 5, 10, 20, 50  # a mark beyond the last one becomes an arrow

@@ -3,7 +3,7 @@
 """Times small, rolling and weighted medians, robust statistics, medians of image stacks and sigma clipping on one thread.
 
 A speedup is the best peer's time divided by SpiralTorch's. Times are the least CPU time of interleaved runs. Every result is checked.
-The peers are NumPy, Bottleneck, SciPy, polars, scikit-learn and astropy.
+The peers are NumPy, Bottleneck, reducers, SciPy, polars, scikit-learn and astropy.
 
 usage: PYTHONPATH=build/release/python python3 bench/order_statistics/medians.py [small] [rolling] [weighted] [robust] [stacks] [clipping]
 """
@@ -29,8 +29,9 @@ from selection.sweep_peers import sorted_nanmedian
 
 st = importlib.import_module("spiraltorch")
 
-PEERS = {"small": ["numpy", "bottleneck"], "rolling": ["bottleneck", "scipy", "polars"], "weighted": ["numpy", "scikit-learn"],
-         "robust": ["scipy"], "stacks": ["numpy", "bottleneck"], "clipping": ["astropy", "bottleneck"]}  # astropy can use Bottleneck
+PEERS = {"small": ["numpy", "bottleneck", "reducers"], "rolling": ["bottleneck", "scipy", "polars"], "weighted": ["numpy", "scikit-learn"],
+         "robust": ["scipy"], "stacks": ["numpy", "bottleneck", "reducers"],
+         "clipping": ["astropy", "bottleneck"]}  # astropy can use Bottleneck
 EXAMPLE = pathlib.Path(__file__).resolve().parents[2] / "examples" / "python" / "sigma_clip.py"
 
 
@@ -41,8 +42,9 @@ class Case(NamedTuple):
 
 
 def small_case(x: np.ndarray) -> Case:
-    bottleneck = importlib.import_module("bottleneck")
-    calls = {OURS: lambda: st.median(x), "numpy": lambda: np.median(x), "bottleneck": lambda: bottleneck.median(x)}
+    bottleneck, reducers = importlib.import_module("bottleneck"), importlib.import_module("reducers")
+    calls = {OURS: lambda: st.median(x), "numpy": lambda: np.median(x), "bottleneck": lambda: bottleneck.median(x),
+             "reducers": lambda: reducers.lowlevel.median_valid(x)}
     return Case(x.dtype.name, f"{len(x):,} elements", calls)
 
 
@@ -112,11 +114,12 @@ def robust() -> Iterator[Case]:
 
 
 def stack_case(name: str, frames: Any) -> Case:
-    bottleneck = importlib.import_module("bottleneck")
+    bottleneck, reducers = importlib.import_module("bottleneck"), importlib.import_module("reducers")
     native = frames[0].dtype.newbyteorder("=")  # Bottleneck is fast only for one array in native byte order
     peers = {"numpy": lambda: np.nanmedian(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(np.asarray(frames, native.name), 0)}
     if np.ma.isMaskedArray(frames):
         peers = {"numpy": lambda: np.ma.median(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(frames.filled(np.nan), 0)}
+    peers["reducers"] = lambda: reducers.nanmedian(np.asarray(np.ma.filled(frames, np.nan), native.name), 0)
     peers["numpy/sort"] = lambda: sorted_nanmedian(np.ma.filled(frames, np.nan), 0)
     return Case(name, f"{len(frames)} frames", {OURS: lambda: st.median(frames, 0, method="linear", nan="omit"), **peers})
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""NumPy: argmax, argpartition, partition as a threshold, blocks, argsort; the fastest of them for each case."""
+"""NumPy: top_k, argmax, argpartition, partition as a threshold, blocks, argsort; the fastest of them for each case."""
 from case import Missing, Way, block_lengths
 
 
@@ -30,6 +30,9 @@ class NumPy:
             return [Way("argpartition", selection.median_by_argpartition, store),
                     Way("partition, argmax of equal elements", selection.median_by_partition, store)]
         found = []
+        if hasattr(numpy, "top_k"):
+            mode = "largest" if case.descending else "smallest"
+            found.append(Way("top_k", lambda: numpy.top_k(x, k, mode=mode), store))
         if k == 1:
             found.append(Way("argmax" if case.descending else "argmin", selection.by_extreme, store))
         if k < cols:

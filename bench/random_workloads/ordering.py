@@ -72,6 +72,9 @@ def add_selection_peers(case: Case, data: Input, axis: int, k: int, largest: boo
     if k < length:
         boundary = length - k if largest else k - 1
         add("np.argpartition*", lambda array: array.argpartition(boundary, axis)[best], needs_sort=is_sorted)
+    if hasattr(np, "top_k") and not (largest and data.has_nan):  # it puts NaN last in either mode
+        top_k, mode = np.top_k, "largest" if largest else "smallest"
+        case.add_peer("np.top_k", lambda: top_k(data.to_numpy(), k, axis=axis, mode=mode, sorted=is_sorted), read)
     if length < 500 or 4 * k > length:
         add("np.argsort*", lambda array: array.argsort(axis)[best])
     if length < 20 or data.values.itemsize < 4 or case.traits["data"] in DATA_WITH_RUNS:
@@ -108,6 +111,9 @@ def column_topk(case: Case) -> None:
     case.ours, case.read, case.tolerance = lambda: st.topk(data.x, k, 0, largest, nan="last"), lambda result: to_floats(result.values), 0
     case.is_valid = lambda result: np.array_equal(data.values[result.indices], result.values)
     case.add_peer("np.argpartition*", by_argpartition)
+    if hasattr(np, "top_k"):
+        top_k, mode = np.top_k, "largest" if largest else "smallest"
+        case.add_peer("np.top_k", lambda: top_k(data.to_numpy(), k, mode=mode)[0])
     case.add_peer("polars", lambda: (pl.Series.top_k if largest else pl.Series.bottom_k)(data.to_polars(), k).sort(descending=largest))
     if isinstance(data.x, pa.ChunkedArray):
         case.add_peer("PyArrow", lambda: data.x.take((pc.top_k_unstable if largest else pc.bottom_k_unstable)(data.x, k)))

@@ -10,7 +10,9 @@ import bottleneck as bn
 import numpy as np
 
 from random_workloads.case import Case, NDArray
-from random_workloads.inputs import Input, widened
+from random_workloads.inputs import Input, optional_peer, widened
+
+reducers = optional_peer("reducers")
 
 QuantileFunction = Callable[[NDArray], Any]  # the result has one entry per quantile
 ROUNDINGS: dict[str, Callable[[Any], Any]] = {"linear": np.asarray, "lower": np.floor, "higher": np.ceil, "nearest": np.rint}
@@ -82,9 +84,32 @@ def library_functions(case: Case, data: Input, q: list[float], method: Any) -> d
     return functions
 
 
+def in_reducers(data: Input, q: list[float], method: str) -> QuantileFunction:
+    """For linear quantiles and the lower median. reducers takes only the first or the last axis, and copies what is not in C order."""
+    prefix = "nan" if data.has_nan else ""
+    median = reducers.lmedian if method == "lower" else getattr(reducers, f"{prefix}median")
+    quantile = getattr(reducers, f"{prefix}quantile")
+    is_median, is_one_slice = q == [0.5], data.slices == 1
+    dtype = "float32" if data.values.dtype == "float16" else data.values.dtype.name
+
+    def compute(array: NDArray) -> Any:
+        axis = None if is_one_slice else data.axis
+        if not array.dtype.isnative or array.dtype.char == "e":
+            array = array.astype(dtype)
+        if axis is not None and array.ndim == 2 and array.flags.f_contiguous:
+            array, axis = array.T, 1 - axis
+        elif axis is not None and 0 < axis < array.ndim - 1:
+            array, axis = np.moveaxis(array, axis, 0), 0
+        return [median(array, axis)] if is_median else quantile(array, q, axis)
+
+    return compute
+
+
 def quantile_functions(case: Case, data: Input, q: list[float], method: str = "linear") -> dict[str, QuantileFunction]:
     """Return the functions that may be the fastest for arrays like this input, by name."""
     functions = library_functions(case, data, q, method)
+    if reducers and (method == "linear" or (method, q) == ("lower", [0.5])):
+        functions["reducers"] = in_reducers(data, q, method)
     if method not in ROUNDINGS:
         return functions
     direct = DirectQuantiles(data, q, method)

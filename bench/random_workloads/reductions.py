@@ -14,7 +14,7 @@ import scipy.stats
 
 from random_workloads.case import Call, Case, NDArray, to_floats
 from random_workloads.inputs import Input, along, draw_container, draw_sample, draw_shape, draw_slices, draw_values, st, torch, xr
-from random_workloads.quantile_peers import MAX_NAN_SLICES, QuantileFunction, quantile_functions
+from random_workloads.quantile_peers import MAX_NAN_SLICES, QuantileFunction, quantile_functions, reducers
 
 USUAL_QUANTILES: list[list[float]] = [[0.95], [0.99], [0.1], [0.025, 0.975], [0.25, 0.5, 0.75], [0.5, 0.9, 0.99, 0.999],
                                       [0, 0.25, 0.5, 0.75, 1]]
@@ -178,9 +178,24 @@ def sigma_clip(case: Case) -> None:
         array = data.to_numpy().astype("float64", copy=False)
         return astropy.stats.sigma_clip(array, sigma, axis=axis, masked=False, return_bounds=True, **options)
 
+    def in_reducers() -> Any:
+        array = data.to_numpy()
+        if array.dtype != "float32":
+            array = array.astype("float64", copy=False)
+        settings = {"cenfunc": center, "clip_cen": "mean"} if spread == "std" else {"cenfunc": center, "stdfunc": "mad"}
+        if axis is None:
+            return reducers.sigclip_mask_1d(array.ravel(), sigma=sigma, **settings)
+        return np.moveaxis(reducers.sigclip_mask(np.moveaxis(array, axis, 0), sigma=sigma, **settings), 0, axis)
+
+    def read_mask(rejected: Any) -> NDArray:
+        """reducers returns no bounds. An infinity marks a rejected element, so that no tolerance hides a difference."""
+        return np.where(np.ravel(rejected) | np.isnan(data.values).ravel(), np.inf, 0)
+
     def read_bounds(result: Any) -> NDArray:
         return np.array([to_floats(bound) for bound in result[1:]])
 
     case.ours, case.read = lambda: st.sigma_clip(data.x, sigma, axis, **options), read_bounds
     case.tolerance *= 100  # the bounds come from long sums
     case.add_peer("astropy", in_astropy, read_bounds)
+    if reducers:
+        case.add_peer("reducers", in_reducers, read_mask, lambda result: read_mask(result[0]))

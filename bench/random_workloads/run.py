@@ -24,7 +24,7 @@ import numpy as np
 import pyarrow as pa
 from report import print_versions, progress
 
-from random_workloads import drop_in, filters, groups, ordering, reductions, windows
+from random_workloads import drop_in, filters, groups, ordering, quantile_peers, reductions, windows
 from random_workloads.case import Case
 from random_workloads.inputs import st, torch, xr
 from random_workloads.measure import Outcome, refine_times, time_cold, verify
@@ -47,7 +47,7 @@ PARQUET_WEIGHTS = {
 }
 NAMES = [family.__name__ for family in WEIGHTS | PARQUET_WEIGHTS]
 PEERS = ["numpy", "scipy", "bottleneck", "pandas", "polars", "pyarrow", "torch", "xarray", "astropy"]
-OPTIONAL_PEERS = {"opencv-python-headless": filters.cv2, "sparse_dot_topn": ordering.sparse_dot_topn}
+OPTIONAL_PEERS = {"opencv-python-headless": filters.cv2, "sparse_dot_topn": ordering.sparse_dot_topn, "reducers": quantile_peers.reducers}
 MIN_ELEMENTS = 100
 WARM_UP_CASES = 200
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Sweeps medians and top-k on one thread, against the fastest method of NumPy, PyTorch and Bottleneck in each cell.
+"""Sweeps medians and top-k on one thread, against the fastest method of NumPy, PyTorch, Bottleneck and reducers in each cell.
 
 A speedup is the best peer's time divided by SpiralTorch's. Times are the least CPU time of interleaved runs. Every result is checked.
 Filters combine with "and", and the values of one filter with "or". The whole sweep takes about a minute.
@@ -26,6 +26,7 @@ from typing import Any
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
 
+import cores  # noqa: F401 (it sets the peers' thread counts)
 import numpy as np
 from report import geometric_mean, print_slower, print_table, print_versions
 from selection.sweep_cells import CELLS, CLASSES, DATA, Cell, make_input
@@ -34,7 +35,7 @@ from selection.sweep_peers import checker, peer_calls, versions
 spiraltorch = importlib.import_module("spiraltorch")  # of whichever build PYTHONPATH names
 
 OURS, BASELINE = "spiraltorch", "baseline"
-LIBRARIES = ["numpy", "torch", "bottleneck"]
+LIBRARIES = ["numpy", "torch", "bottleneck", "reducers"]
 MIN_SAMPLE = 2e-4  # seconds; faster calls are repeated within a sample
 HOPELESS = 1.5  # after two runs, a peer this many times slower than the best peer is not run again
 Record = dict[str, Any]
@@ -88,14 +89,14 @@ def our_call(cell: Cell, x: np.ndarray) -> Callable[[], Any]:
 
 
 def sample(call: Callable[[], Any]) -> float:
-    """CPU seconds per call."""
+    """CPU seconds per call, of all threads: a peer may hand its work to a pool of one thread."""
     calls, total = 0, 0.0
     while total < MIN_SAMPLE:
         batch = max(calls, 1)
-        start = time.thread_time()
+        start = time.process_time()
         for _ in range(batch):
             call()
-        total += time.thread_time() - start
+        total += time.process_time() - start
         calls += batch
     return total / calls
 

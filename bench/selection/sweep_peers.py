@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The peers of sweep.py: each good way to compute a cell with NumPy, PyTorch, Bottleneck or Highway, and the check of a result."""
+"""The peers of sweep.py: each good way to compute a cell with NumPy, PyTorch, Bottleneck, reducers or Highway, and a check of results."""
 from __future__ import annotations
 
 import ctypes
@@ -57,6 +57,8 @@ def topk_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
 
     calls: Calls = {}
     if "numpy" in libraries:
+        if hasattr(np, "top_k"):
+            calls["np.top_k"] = functools.partial(np.top_k, x, k, axis=axis)
         if k == 1:
             calls["np.argmax"] = lambda: gather(np.argmax(x, axis, keepdims=True))
         if 1 < k < n:
@@ -82,6 +84,8 @@ def partition_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
     calls: Calls = {}
     if "numpy" in libraries:
         calls["np.argpartition"] = lambda: gather(np.argpartition(x, first))
+        if hasattr(np, "top_k") and not is_median:
+            calls["np.top_k"] = functools.partial(np.top_k, x, k, sorted=False)
         if n <= 256:
             calls["np.argsort"] = lambda: gather(np.argsort(x))
     if "torch" in libraries and (tensor := as_tensor(x)) is not None:
@@ -112,6 +116,8 @@ def median_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
             calls["np.partition"] = lambda: np.partition(x, n // 2, axis).take(n // 2, axis)
     if "bottleneck" in libraries and cell.dtype in ("float32", "float64", "int32", "int64") and optional("bottleneck"):
         calls["bottleneck"] = functools.partial(getattr(optional("bottleneck"), cell.operation), x, axis)
+    if "reducers" in libraries and cell.dtype != "float16" and axis % x.ndim in (0, x.ndim - 1) and optional("reducers"):
+        calls["reducers"] = functools.partial(getattr(optional("reducers"), cell.operation), x, None if x.size == n else axis)
     if "torch" in libraries and not omit and n % 2 and (tensor := as_tensor(x)) is not None:
         calls["torch"] = lambda: tensor.median(axis).values
     return calls
