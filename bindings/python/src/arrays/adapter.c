@@ -80,9 +80,7 @@ static int import_converted(st_py_state *state, PyObject *converted, const char 
 }
 
 static int convert(st_py_state *state, PyObject *object, const char *name, st_py_array *array) {
-    PyObject *arguments = Py_BuildValue("(Os)", object, name);
-    PyObject *converted = arguments == NULL ? NULL : st_py_call_in(entry, "as_array", arguments, NULL);
-    Py_XDECREF(arguments);
+    PyObject *converted = st_py_call_with(entry, "as_array", "(Os)", object, name);
     return import_converted(state, converted, name, 0, array);
 }
 
@@ -188,10 +186,7 @@ int st_py_array_import(st_py_state *state, PyObject *object, const char *name, i
 }
 
 PyObject *st_py_hand_over(const char *function, PyObject *arguments, PyObject *words) {
-    PyObject *call = Py_BuildValue("(sOO)", function, arguments, words != NULL ? words : Py_None);
-    PyObject *result = call == NULL ? NULL : st_py_call_in(entry, "call", call, NULL);
-    Py_XDECREF(call);
-    return result;
+    return st_py_call_with(entry, "call", "(sOO)", function, arguments, words != NULL ? words : Py_None);
 }
 
 PyObject *st_py_hand_over_vector(const char *function, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -231,9 +226,7 @@ static PyObject *as_numpy(PyObject *module, PyObject *arguments) {
     st_py_array x;
     if (!PyArg_ParseTuple(arguments, "O|s:as_numpy", &given, &name) || st_py_array_import(st_py_state_of(module), given, name, 0, &x) < 0)
         return NULL;
-    PyObject *numpy = PyImport_ImportModule("numpy");
-    PyObject *found = numpy == NULL ? NULL : PyObject_CallMethod(numpy, "asarray", "O", x.object);
-    Py_XDECREF(numpy);
+    PyObject *found = st_py_call_with("numpy", "asarray", "(O)", x.object);
     st_py_array_release(&x);
     return found;
 }

@@ -8,6 +8,7 @@
 #include "arrays/layout.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "common/grad_mode.h"
 
 void st_py_packed_strides(int32_t dims, const int64_t *shape, int64_t *strides) {
@@ -69,13 +70,18 @@ int st_py_refuse_dtype(const char *name, PyObject *dtype) {
     return -1;
 }
 
+/* Raises Error with a text that it takes over, which may be NULL with an exception. Returns -1. */
+static int raise_text(const st_py_state *state, st_status status, PyObject *text) {
+    const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
+    if (message != NULL) st_py_raise_error(state, status, message, NULL);
+    Py_XDECREF(text);
+    return -1;
+}
+
 int st_py_refuse_device(const st_py_state *state, const char *name, const char *device, const char *fix) {
     PyObject *text = PyUnicode_FromFormat("%s: is on %s, where this call cannot run; device= selects where kernels run, and data is "
                                           "never copied implicitly: give a copy on the host, such as %s%s", name, device, name, fix);
-    const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
-    if (message != NULL) st_py_raise_error(state, ST_E_DEVICE, message, NULL);
-    Py_XDECREF(text);
-    return -1;
+    return raise_text(state, ST_E_DEVICE, text);
 }
 
 /* What every kind must fulfil: strides that stay in the address space, and elements where the processor can read them. */
@@ -116,10 +122,7 @@ int st_py_array_align(st_py_array *array, const char *name, int writable, const 
         return -1;
     }
     array->copy = malloc((size_t)(elements * size));
-    if (array->copy == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (array->copy == NULL) return st_py_no_memory();
     st_py_packed_strides(array->dims, array->shape, array->strides);
     for (int32_t i = 0; i < array->dims; i++) {
         from[i] = steps[i];
@@ -151,22 +154,13 @@ static int refuse_followed(st_py_state *state, PyObject *object, const char *nam
     return is_followed == 0 ? 0 : -1;
 }
 
-/* Calls a function of _tensor/selection.py. second may be NULL. */
-static PyObject *call_for_gpu_tensor(const char *function, PyObject *first, PyObject *second) {
-    PyObject *const arguments[] = {first, second};
-    return st_py_forward(ST_PY_TENSOR_SELECTION, function, arguments, second != NULL ? 2 : 1, NULL);
-}
-
 /* Imports a CPU copy of one of our own tensors on a GPU, which counts as a fallback. Returns 1, or -1 with an exception. */
 static int import_gpu_tensor(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
     if (writable) {
         PyObject *text = PyUnicode_FromFormat("%s: is on a GPU, but this function writes on the CPU; pass a CPU tensor", name);
-        const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
-        if (message != NULL) st_py_raise_error(state, ST_E_DEVICE, message, NULL);
-        Py_XDECREF(text);
-        return -1;
+        return raise_text(state, ST_E_DEVICE, text);
     }
-    PyObject *copy = call_for_gpu_tensor("_download", object, NULL);
+    PyObject *copy = st_py_call_with(ST_PY_TENSOR_SELECTION, "_download", "(O)", object);
     const int found = copy == NULL ? -1 : st_py_dlpack_import(state, copy, name, 0, array); /* the capsule keeps the memory alive */
     if (found == 0) PyErr_Format(PyExc_TypeError, "%s: has a dtype that cannot be ranked", name);
     Py_XDECREF(copy);
@@ -211,10 +205,7 @@ int st_py_array_check_same(const st_py_state *state, const st_py_array *array, c
     const int same = array->library == ST_PY_NUMPY ? st_py_numpy_is_same(array) : array->library == ST_PY_TORCH ? st_py_torch_is_same(state, array) : 1;
     if (same != 0) return same < 0 ? -1 : 0;
     PyObject *text = PyUnicode_FromFormat("%s: was changed while the call read its arguments", name);
-    const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
-    if (message != NULL) st_py_raise_error(state, ST_E_STATE, message, NULL);
-    Py_XDECREF(text);
-    return -1;
+    return raise_text(state, ST_E_STATE, text);
 }
 
 PyObject *st_py_array_make(st_py_state *state, const st_py_array *like, st_dtype dtype, int32_t dims, const int64_t *shape, char **data) {
@@ -295,7 +286,7 @@ static PyObject *scalar(const st_py_state *state, PyObject *made, int32_t librar
 PyObject *st_py_array_finish(const st_py_state *state, const st_py_array *like, PyObject *made, int32_t dims) {
     if (like->library == ST_PY_DLPACK && st_py_is_gpu_tensor(state, like->object)) {
         PyObject *on_cpu = hand_over(state, like->object, made);
-        PyObject *uploaded = on_cpu == NULL ? NULL : call_for_gpu_tensor("_upload", on_cpu, like->object);
+        PyObject *uploaded = on_cpu == NULL ? NULL : st_py_call_with(ST_PY_TENSOR_SELECTION, "_upload", "(OO)", on_cpu, like->object);
         Py_XDECREF(on_cpu);
         return uploaded;
     }

@@ -7,6 +7,7 @@
 
 #include "arrays/numpy_arrays.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 
 enum { MAX_DEPTH = 32 }; /* of nested types */
 enum { FLAG_DICTIONARY_ORDERED = 1 };
@@ -134,10 +135,7 @@ static int read_chunk(arrow_stream *stream, const char *name, st_py_arrow *arrow
     if (arrow->count == *capacity) {
         *capacity = 2 * *capacity + 4;
         arrow_array *grown = realloc(arrow->chunks, (size_t)*capacity * sizeof *grown);
-        if (grown == NULL) {
-            PyErr_NoMemory();
-            return -1;
-        }
+        if (grown == NULL) return st_py_no_memory();
         arrow->chunks = grown;
     }
     arrow_array *chunk = &arrow->chunks[arrow->count];

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/failing.h"
 #include "common/narrow.h"
 #include "spiraltorch/parallel.h"
 
@@ -292,9 +293,7 @@ int st_py_convert(st_py_state *state, const st_py_conversion *conversions, int64
     while (largest >> job.depth > max_part) job.depth++;
     PyThreadState *thread = PyEval_SaveThread();
     const st_status status = st_parallel_for(engine, count << job.depth, run_task, &job);
-    PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : job.is_exact;
+    return st_py_end_call(state, context, thread, status) < 0 ? -1 : job.is_exact;
 }
 
 /* ---- Descriptions ---- */

@@ -5,6 +5,7 @@
 
 #include "arrays/numpy_arrays.h"
 #include "arrays/table_reader.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 
 /* Returns 0 if an integer is null: libraries differ in the floats that those become. As in NumPy, the floats are promoted first. */
@@ -38,10 +39,7 @@ static int cast_with_numpy(const st_py_state *state, const st_py_conversion *pie
 /* Returns 1, 0 if it declines, or -1. */
 static int copy_columns(st_py_state *state, const st_py_table *table, const st_py_array *matrix) {
     st_py_conversion *pieces = malloc((size_t)table->chunk_count * sizeof *pieces);
-    if (pieces == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (pieces == NULL) return st_py_no_memory();
     char *to = matrix->data;
     int64_t count = 0;
     int status = 1;

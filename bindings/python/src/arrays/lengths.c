@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 
 static int64_t whole(st_dtype dtype, const char *at) {
@@ -75,10 +76,7 @@ int st_py_lengths_read(st_py_state *state, PyObject *given, const st_py_rows *ro
     int failed;
     if (given == NULL || given == Py_None) return 0;
     *lengths = malloc((size_t)st_py_rows_count(rows) * sizeof **lengths + 1);
-    if (*lengths == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (*lengths == NULL) return st_py_no_memory();
     if (PyList_Check(given) || PyTuple_Check(given)) {
         failed = read_sequence(given, rows, *lengths) < 0;
     } else {

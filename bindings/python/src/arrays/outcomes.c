@@ -139,3 +139,15 @@ PyObject *st_py_named_tuple(PyObject *type, Py_ssize_t count, PyObject **items) 
     }
     return tuple;
 }
+
+PyObject *st_py_outcomes_close(const st_py_state *state, const st_py_array *like, PyObject *type, int are_filled,
+                               st_py_outcome *const *outcomes) {
+    PyObject *items[3] = {NULL};
+    Py_ssize_t count = 0;
+    for (; outcomes[count] != NULL; count++) {
+        if (are_filled) items[count] = st_py_outcome_finish(state, like, outcomes[count]);
+        are_filled = items[count] != NULL;
+        st_py_outcome_drop(outcomes[count]);
+    }
+    return st_py_named_tuple(type, count, items);
+}

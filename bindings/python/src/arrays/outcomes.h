@@ -33,6 +33,10 @@ PyObject *st_py_outcome_finish(const st_py_state *state, const st_py_array *like
 /* Gives up an outcome; object NULL: it was never opened, or is finished. */
 void st_py_outcome_drop(st_py_outcome *outcome);
 
+/* Returns up to three outcomes, which a NULL ends, as a named tuple. If they are not filled, it drops them and returns NULL. */
+PyObject *st_py_outcomes_close(const st_py_state *state, const st_py_array *like, PyObject *type, int are_filled,
+                               st_py_outcome *const *outcomes);
+
 /* A named tuple of arrays, which are taken over, NULL among them with an exception. */
 PyObject *st_py_named_tuple(PyObject *type, Py_ssize_t count, PyObject **items);
 

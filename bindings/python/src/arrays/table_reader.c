@@ -10,6 +10,7 @@
 
 #include "arrays/adapter.h"
 #include "arrays/numpy_arrays.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 
 static const int64_t max_rows = (int64_t)1 << 48;
@@ -119,8 +120,7 @@ static int keep(st_py_table *table, PyObject *owner) {
 static int begin_columns(st_py_table *table, int64_t count) {
     if (count < 1) return 0;
     if ((table->blocks = calloc((size_t)count, sizeof *table->blocks)) != NULL) return 1;
-    PyErr_NoMemory();
-    return -1;
+    return st_py_no_memory();
 }
 
 static void add_column(st_py_table *table, st_dtype dtype) {
@@ -134,10 +134,7 @@ static int add_chunk(st_py_table *table, st_chunk chunk) {
     if (table->chunk_count == table->capacity) {
         table->capacity = 2 * table->capacity + 8;
         st_chunk *grown = realloc(table->chunks, (size_t)table->capacity * sizeof *grown);
-        if (grown == NULL) {
-            PyErr_NoMemory();
-            return -1;
-        }
+        if (grown == NULL) return st_py_no_memory();
         table->chunks = grown;
     }
     table->chunks[table->chunk_count++] = chunk;
@@ -318,10 +315,7 @@ static int slice_array(st_py_table *table) {
     table->block_count = table->columns / width;
     table->blocks = calloc((size_t)table->block_count, sizeof *table->blocks);
     table->chunks = calloc((size_t)table->block_count, sizeof *table->chunks);
-    if (table->blocks == NULL || table->chunks == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (table->blocks == NULL || table->chunks == NULL) return st_py_no_memory();
     for (int64_t number = 0; number < table->block_count; number++) {
         int64_t offset = 0;
         for (int32_t i = inner; i < count; i++)

@@ -8,6 +8,7 @@
 #include "arrays/arrays.h"
 #include "arrays/dlpack.h"
 #include "common/arguments.h"
+#include "common/callbacks.h"
 
 /* Functions in C that do what capsules do, and take a tenth of the time to look at a tensor. NULL where there are none. */
 static const st_dl_exchange *exchange_of(PyObject *type) {
@@ -107,9 +108,7 @@ static int check_modes(const st_py_state *state, const char *name, st_py_array *
     const int has_modes = state->torch.count_modes == NULL ? 0 : truth(PyObject_CallNoArgs(state->torch.count_modes));
     if (has_modes <= 0) return has_modes;
     array->torch_view = ST_PY_WATCHED;
-    PyObject *module = PyImport_ImportModule("spiraltorch.torch");
-    const int is_recorded = module == NULL ? -1 : truth(PyObject_CallMethod(module, "_is_recorded", NULL));
-    Py_XDECREF(module);
+    const int is_recorded = truth(st_py_call_with("spiraltorch.torch", "_is_recorded", "()"));
     return is_recorded <= 0 ? is_recorded : refuse_recording(name, array);
 }
 

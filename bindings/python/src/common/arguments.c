@@ -25,9 +25,7 @@ PyObject *st_py_explain_keywords(const char *function, PyObject *keywords) {
     PyObject *type, *value, *traceback;
     if (keywords == NULL || !PyErr_ExceptionMatches(PyExc_TypeError)) return NULL;
     PyErr_Fetch(&type, &value, &traceback);
-    PyObject *arguments = Py_BuildValue("(sO)", function, keywords);
-    Py_XDECREF(arguments == NULL ? NULL : st_py_call_in("spiraltorch._core.keywords", "check_keywords", arguments, NULL));
-    Py_XDECREF(arguments);
+    Py_XDECREF(st_py_call_with("spiraltorch._core.keywords", "check_keywords", "(sO)", function, keywords));
     if (PyErr_Occurred() == NULL) {
         PyErr_Restore(type, value, traceback);
         return NULL;

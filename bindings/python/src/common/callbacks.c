@@ -24,6 +24,16 @@ PyObject *st_py_call_in(const char *module, const char *function, PyObject *argu
     return result;
 }
 
+PyObject *st_py_call_with(const char *module, const char *function, const char *format, ...) {
+    va_list values;
+    va_start(values, format);
+    PyObject *arguments = Py_VaBuildValue(format, values);
+    va_end(values);
+    PyObject *result = arguments == NULL ? NULL : st_py_call_in(module, function, arguments, NULL);
+    Py_XDECREF(arguments);
+    return result;
+}
+
 int st_py_unpack_vector(PyObject *const *arguments, Py_ssize_t count, PyObject *keywords, PyObject **positional, PyObject **words) {
     *positional = PyTuple_New(count);
     *words = PyDict_New();
@@ -79,10 +89,7 @@ PyObject *st_py_call_for_tensors(const char *function, PyObject *arguments, PyOb
 
 PyObject *st_py_untracked(PyObject *given, const char *name) {
     if (!(PyType_GetFlags(Py_TYPE(given)) & Py_TPFLAGS_HEAPTYPE)) return Py_NewRef(given); /* Python's and NumPy's own types */
-    PyObject *arguments = Py_BuildValue("Os", given, name);
-    PyObject *detached = arguments == NULL ? NULL : st_py_call_in("spiraltorch._core.untracked", "untracked_array", arguments, NULL);
-    Py_XDECREF(arguments);
-    return detached;
+    return st_py_call_with("spiraltorch._core.untracked", "untracked_array", "(Os)", given, name);
 }
 
 PyObject *st_py_plain_numbers(PyObject *given, const char *name) {

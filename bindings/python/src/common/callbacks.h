@@ -8,6 +8,9 @@
 /* Calls module.function(*arguments, **words). words may be NULL. */
 PyObject *st_py_call_in(const char *module, const char *function, PyObject *arguments, PyObject *words);
 
+/* The same with the arguments that Py_BuildValue makes. The format is that of a tuple, such as "(Os)". */
+PyObject *st_py_call_with(const char *module, const char *function, const char *format, ...);
+
 /* The same with the arguments of a vectorcall. keywords may be NULL. */
 PyObject *st_py_forward(const char *module, const char *function, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords);
 

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "common/arguments.h"
+#include "common/callbacks.h"
 #include "common/fft_plan_cache.h"
 #include "common/json_parser.h"
 #include "common/signals.h"
@@ -88,12 +89,7 @@ void st_py_context_drop(st_py_context *context) {
 }
 
 /* The path of an installed package's wgpu-native as bytes, or None; NULL with an exception. */
-static PyObject *find_wgpu(void) {
-    PyObject *module = PyImport_ImportModule("spiraltorch.wgpu_native");
-    PyObject *path = module == NULL ? NULL : PyObject_CallMethod(module, "path", NULL);
-    Py_XDECREF(module);
-    return path;
-}
+static PyObject *find_wgpu(void) { return st_py_call_with("spiraltorch.wgpu_native", "path", "()"); }
 
 /* Who names the devices that auto may take means them for short calls as well. */
 static int names_devices(void) {

@@ -91,11 +91,7 @@ static PyObject *soft_list(const st_spiralk_soft *soft, int32_t count) {
     PyObject *list = PyList_New(0);
     for (int32_t i = 0; list != NULL && i < count; i++) {
         const int is_rule = soft[i].field >= 0;
-        PyObject *value = is_rule ? PyLong_FromDouble(soft[i].given) : NULL;
-        if (!is_rule) {
-            value = Py_None;
-            Py_INCREF(value);
-        }
+        PyObject *value = is_rule ? PyLong_FromDouble(soft[i].given) : Py_NewRef(Py_None);
         PyObject *rule = value == NULL ? NULL
                                        : Py_BuildValue("{s:z,s:N,s:d,s:i,s:N}", "field", is_rule ? st_choice_field_at(soft[i].field)->name : NULL,
                                                        "value", value, "weight", soft[i].weight, "line", soft[i].line, "conditional",

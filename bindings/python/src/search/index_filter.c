@@ -7,6 +7,7 @@
 
 #include "arrays/layout.h"
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 
 static int is_sequence(PyObject *object) { return PyList_Check(object) || PyTuple_Check(object); }
@@ -16,10 +17,7 @@ static int grow(st_py_picked *picked, int64_t more) {
     if (picked->numbers != NULL && picked->room - picked->count >= more) return 0;
     const int64_t room = 2 * picked->count + more + 1;
     int64_t *numbers = realloc(picked->numbers, (size_t)room * sizeof *numbers);
-    if (numbers == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (numbers == NULL) return st_py_no_memory();
     picked->numbers = numbers;
     picked->room = room;
     return 0;

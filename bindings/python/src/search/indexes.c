@@ -7,6 +7,7 @@
 
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "common/handles.h"
 #include "search/index_files.h"
 #include "search/index_filter.h"
@@ -50,10 +51,7 @@ static void drop_ids(id_list *list) {
 static int read_names(id_list *list) {
     list->count = PyTuple_Size(list->text);
     list->names = malloc((size_t)(list->count + 1) * sizeof *list->names);
-    if (list->names == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (list->names == NULL) return st_py_no_memory();
     for (int64_t i = 0; i < list->count; i++) {
         Py_ssize_t length;
         list->names[i] = PyUnicode_AsUTF8AndSize(PyTuple_GetItem(list->text, i), &length);
@@ -221,19 +219,10 @@ static PyObject *answer(st_py_state *state, const index_search *of) {
     const st_py_array *queries = &of->queries;
     const int64_t shape[] = {of->request.queries, of->request.k};
     st_py_outcome values = {.object = NULL}, ids = {.object = NULL};
-    PyObject *result = NULL;
-    if (st_py_outcome_make(state, queries, ST_F64, queries->dims, shape + 2 - queries->dims, &values) == 0 &&
-        st_py_outcome_make(state, queries, ST_I64, queries->dims, shape + 2 - queries->dims, &ids) == 0 &&
-        run(state, of, (int64_t *)(void *)ids.array.data, (double *)(void *)values.array.data) == 0) {
-        PyObject *first = st_py_outcome_finish(state, queries, &values);
-        PyObject *second = first == NULL ? NULL : st_py_outcome_finish(state, queries, &ids);
-        if (second != NULL) result = PyTuple_Pack(2, first, second);
-        Py_XDECREF(second);
-        Py_XDECREF(first);
-    }
-    st_py_outcome_drop(&ids);
-    st_py_outcome_drop(&values);
-    return result;
+    const int are_filled = st_py_outcome_make(state, queries, ST_F64, queries->dims, shape + 2 - queries->dims, &values) == 0 &&
+                           st_py_outcome_make(state, queries, ST_I64, queries->dims, shape + 2 - queries->dims, &ids) == 0 &&
+                           run(state, of, (int64_t *)(void *)ids.array.data, (double *)(void *)values.array.data) == 0;
+    return st_py_outcomes_close(state, queries, state->topk, are_filled, (st_py_outcome *[]){&values, &ids, NULL});
 }
 
 static PyObject *answer_within(st_py_state *state, const index_search *of) {

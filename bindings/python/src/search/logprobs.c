@@ -4,6 +4,7 @@
 
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "search/index_filter.h"
 #include "search/sampling.h"
 
@@ -51,14 +52,13 @@ static st_status run(st_context *engine, const asked *made, double *to) {
 static PyObject *answer(st_py_state *state, const asked *made) {
     st_py_outcome numbers = {.object = NULL};
     PyObject *result = NULL;
-    st_status status = ST_E_STATE;
     if (st_py_outcome_make(state, &made->logits, ST_F64, made->dims, made->shape, &numbers) < 0) return NULL;
     st_py_context *context = st_py_array_check_same(state, &made->logits, "logits") < 0 ? NULL : st_py_context_enter_here(state);
     if (context != NULL) {
         double *to = (double *)(void *)numbers.array.data;
-        Py_BEGIN_ALLOW_THREADS status = run(st_py_context_engine(context), made, to);
-        Py_END_ALLOW_THREADS if (status != ST_OK) st_py_raise(state, status);
-        if (st_py_context_leave(context) == 0 && status == ST_OK) result = st_py_outcome_finish(state, &made->logits, &numbers);
+        PyThreadState *thread = PyEval_SaveThread();
+        const st_status status = run(st_py_context_engine(context), made, to);
+        if (st_py_end_call(state, context, thread, status) == 0) result = st_py_outcome_finish(state, &made->logits, &numbers);
     }
     st_py_outcome_drop(&numbers);
     return result;

@@ -9,6 +9,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "search/index_filter.h"
 
 /* What a call works on. The first matrix may be one row, whose axis the result does not have then. */
@@ -87,11 +88,10 @@ static int run_released(st_py_state *state, const search *made, int64_t *indices
         st_py_array_check_same(state, &made->database, made->database_name) < 0)
         return -1;
     st_py_context *context = made->device != NULL ? st_py_context_enter(state) : st_py_context_enter_here(state);
-    st_status status;
     if (context == NULL) return -1;
-    Py_BEGIN_ALLOW_THREADS status = run(st_py_context_engine(context), made, indices, values);
-    Py_END_ALLOW_THREADS if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = run(st_py_context_engine(context), made, indices, values);
+    return st_py_end_call(state, context, thread, status);
 }
 
 static PyObject *answer(st_py_state *state, const search *made) {
@@ -99,18 +99,11 @@ static PyObject *answer(st_py_state *state, const search *made) {
     const int32_t dims = made->queries.dims;
     st_py_outcome values = {.object = NULL}, indices = {.object = NULL};
     const st_py_array *like = &made->queries;
-    PyObject *result = NULL;
     if (made->request.k < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)made->request.k);
-    if (st_py_outcome_make(state, like, ST_F64, dims, shape + 2 - dims, &values) == 0 &&
-        st_py_outcome_make(state, like, ST_I64, dims, shape + 2 - dims, &indices) == 0 &&
-        run_released(state, made, (int64_t *)(void *)indices.array.data, (double *)(void *)values.array.data) == 0) {
-        PyObject *first = st_py_outcome_finish(state, like, &values);
-        PyObject *items[] = {first, first == NULL ? NULL : st_py_outcome_finish(state, like, &indices)};
-        result = st_py_named_tuple(state->topk, 2, items);
-    }
-    st_py_outcome_drop(&indices);
-    st_py_outcome_drop(&values);
-    return result;
+    const int are_filled = st_py_outcome_make(state, like, ST_F64, dims, shape + 2 - dims, &values) == 0 &&
+                           st_py_outcome_make(state, like, ST_I64, dims, shape + 2 - dims, &indices) == 0 &&
+                           run_released(state, made, (int64_t *)(void *)indices.array.data, (double *)(void *)values.array.data) == 0;
+    return st_py_outcomes_close(state, like, state->topk, are_filled, (st_py_outcome *[]){&values, &indices, NULL});
 }
 
 int st_py_read_metric(PyObject *given, int32_t *metric) {
@@ -213,20 +206,12 @@ static PyObject *search_arrays(st_py_state *state, PyObject *const *from, int32_
 PyObject *st_py_take_within(st_py_state *state, const st_py_array *like, int64_t queries, const st_within *within, st_py_outcome *counts) {
     const int64_t *each = (const int64_t *)(const void *)counts->array.data;
     st_py_outcome values = {.object = NULL}, indices = {.object = NULL};
-    PyObject *result = NULL;
     int64_t total = 0;
     for (int64_t i = 0; i < queries; i++) total += each[i];
-    if (st_py_outcome_make(state, like, ST_F64, 1, &total, &values) == 0 &&
-        st_py_outcome_make(state, like, ST_I64, 1, &total, &indices) == 0) {
-        (void)st_within_write(within, (int64_t *)(void *)indices.array.data, (double *)(void *)values.array.data);
-        PyObject *first = st_py_outcome_finish(state, like, &values);
-        PyObject *second = first == NULL ? NULL : st_py_outcome_finish(state, like, &indices);
-        PyObject *items[] = {first, second, second == NULL ? NULL : st_py_outcome_finish(state, like, counts)};
-        result = st_py_named_tuple(state->band, 3, items);
-    }
-    st_py_outcome_drop(&indices);
-    st_py_outcome_drop(&values);
-    return result;
+    const int are_filled = st_py_outcome_make(state, like, ST_F64, 1, &total, &values) == 0 &&
+                           st_py_outcome_make(state, like, ST_I64, 1, &total, &indices) == 0;
+    if (are_filled) (void)st_within_write(within, (int64_t *)(void *)indices.array.data, (double *)(void *)values.array.data);
+    return st_py_outcomes_close(state, like, state->band, are_filled, (st_py_outcome *[]){&values, &indices, counts, NULL});
 }
 
 static PyObject *answer_within(st_py_state *state, const search *made) {

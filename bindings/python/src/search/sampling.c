@@ -8,6 +8,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 #include "search/sampling_options.h"
 
@@ -41,10 +42,7 @@ static int prepare(st_py_state *state, sampling *made, const st_py_sampling_word
     static const int64_t zeros[ST_PY_MOST_DIMS];
     if (st_py_check_logits(&made->logits) < 0) return -1;
     const st_status status = st_py_rows_open(&made->logits, made->logits.dims - 1, &made->rows);
-    if (status != ST_OK) {
-        st_py_raise(state, status);
-        return -1;
-    }
+    if (st_py_check_status(state, status) < 0) return -1;
     const int64_t rows = st_py_rows_count(&made->rows);
     if (st_py_read_sampling(state, given, rows, made->rows.cols, &made->options) < 0) return -1;
     st_py_walk_of(&made->rows, zeros, zeros, &made->walk);
@@ -99,32 +97,25 @@ static int run_released(st_py_state *state, const sampling *made, const results 
         st_py_array_check_same(state, &made->logits, "logits") == 0 &&
         (made->options.leave_out.held == NULL || st_py_array_check_same(state, &made->options.leave_out.array, "leave_out") == 0);
     st_py_context *context = are_same ? st_py_context_enter_here(state) : NULL;
-    st_status status;
     if (context == NULL) return -1;
-    Py_BEGIN_ALLOW_THREADS status = run(st_py_context_engine(context), made, to);
-    Py_END_ALLOW_THREADS if (status == ST_E_CAPACITY)
-        st_py_raise_error(state, ST_E_STATE, "logits: were changed while they were read", NULL);
-    else if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = run(st_py_context_engine(context), made, to);
+    PyEval_RestoreThread(thread);
+    if (status == ST_E_CAPACITY) st_py_raise_error(state, ST_E_STATE, "logits: were changed while they were read", NULL);
+    return st_py_end_call(state, context, NULL, status);
 }
 
 static PyObject *draw(st_py_state *state, sampling *made) {
     st_py_outcome tokens = {.object = NULL}, numbers = {.object = NULL};
     const st_py_array *like = &made->logits;
     const st_py_rows *rows = &made->rows;
-    PyObject *result = NULL;
+    int are_filled = 0;
     if (st_py_outcome_make(state, like, ST_I64, rows->dims, rows->shape, &tokens) == 0 &&
         st_py_outcome_make(state, like, ST_F64, rows->dims, rows->shape, &numbers) == 0) {
         const results to = {.tokens = (int64_t *)(void *)tokens.array.data, .numbers = (double *)(void *)numbers.array.data};
-        if (run_released(state, made, &to) == 0) {
-            PyObject *first = st_py_outcome_finish(state, like, &tokens);
-            PyObject *items[] = {first, first == NULL ? NULL : st_py_outcome_finish(state, like, &numbers)};
-            result = st_py_named_tuple(state->sample, 2, items);
-        }
+        are_filled = run_released(state, made, &to) == 0;
     }
-    st_py_outcome_drop(&numbers);
-    st_py_outcome_drop(&tokens);
-    return result;
+    return st_py_outcomes_close(state, like, state->sample, are_filled, (st_py_outcome *[]){&tokens, &numbers, NULL});
 }
 
 static int list_counted(st_py_state *state, const sampling *made, int64_t *counts, st_py_outcome *tokens, st_py_outcome *numbers) {
@@ -142,18 +133,9 @@ static int list_counted(st_py_state *state, const sampling *made, int64_t *count
 static PyObject *list(st_py_state *state, sampling *made) {
     st_py_outcome tokens = {.object = NULL}, numbers = {.object = NULL}, counts = {.object = NULL};
     const st_py_array *like = &made->logits;
-    PyObject *result = NULL;
-    if (st_py_outcome_make(state, like, ST_I64, made->rows.dims, made->rows.shape, &counts) == 0 &&
-        list_counted(state, made, (int64_t *)(void *)counts.array.data, &tokens, &numbers) == 0) {
-        PyObject *first = st_py_outcome_finish(state, like, &tokens);
-        PyObject *second = first == NULL ? NULL : st_py_outcome_finish(state, like, &numbers);
-        PyObject *items[] = {first, second, second == NULL ? NULL : st_py_outcome_finish(state, like, &counts)};
-        result = st_py_named_tuple(state->candidates, 3, items);
-    }
-    st_py_outcome_drop(&counts);
-    st_py_outcome_drop(&numbers);
-    st_py_outcome_drop(&tokens);
-    return result;
+    const int are_filled = st_py_outcome_make(state, like, ST_I64, made->rows.dims, made->rows.shape, &counts) == 0 &&
+                           list_counted(state, made, (int64_t *)(void *)counts.array.data, &tokens, &numbers) == 0;
+    return st_py_outcomes_close(state, like, state->candidates, are_filled, (st_py_outcome *[]){&tokens, &numbers, &counts, NULL});
 }
 
 /* How filters follow each other. */

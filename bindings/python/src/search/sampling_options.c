@@ -6,6 +6,7 @@
 
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 
 /* Writes one of the numbers of an option. */
 typedef int (*put)(PyObject *number, const char *name, void *to);
@@ -187,10 +188,7 @@ int st_py_read_sampling(st_py_state *state, const st_py_sampling_words *given, i
     *to = (st_py_sampling){0};
     st_sampling *sampling = to->sampling = malloc((size_t)rows * sizeof *sampling + 1);
     st_penalties *penalties = to->penalties = calloc((size_t)rows + 1, sizeof *penalties);
-    if (sampling == NULL || penalties == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (sampling == NULL || penalties == NULL) return st_py_no_memory();
     for (int64_t row = 0; row < rows; row++) st_sampling_init(&sampling[row]);
     const struct {
         PyObject *given;

@@ -9,6 +9,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "select/bounds.h"
 
 typedef struct band {
@@ -44,14 +45,12 @@ static st_status compact(st_context *engine, const band *made, int64_t *counts, 
 static int compact_released(st_py_state *state, const band *made, int64_t *counts, char *values, int64_t *indices, int64_t capacity) {
     if (st_py_array_check_same(state, &made->x, "x") < 0) return -1;
     st_py_context *context = st_py_context_enter_for(state, made->request.device, st_py_rows_count(&made->rows), made->rows.cols);
-    st_status status;
     if (context == NULL) return -1;
-    Py_BEGIN_ALLOW_THREADS
-    status = compact(st_py_context_engine(context), made, counts, values, indices, capacity);
-    Py_END_ALLOW_THREADS
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = compact(st_py_context_engine(context), made, counts, values, indices, capacity);
+    PyEval_RestoreThread(thread);
     if (status == ST_E_CAPACITY) st_py_raise_error(state, ST_E_STATE, "x: was changed while it was read", NULL);
-    else if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    return st_py_end_call(state, context, NULL, status);
 }
 
 static int prepare(const st_py_state *state, band *made, PyObject *lower, PyObject *upper, PyObject *dim, const char *axis_name, int32_t *axis) {
@@ -59,10 +58,7 @@ static int prepare(const st_py_state *state, band *made, PyObject *lower, PyObje
     *axis = ST_PY_FLAT;
     if (dim != Py_None && st_py_read_axis(dim, axis_name, made->x.dims, axis) < 0) return -1;
     const st_status status = st_py_rows_open(&made->x, *axis, &made->rows); /* which may read x: before the bounds run code */
-    if (status != ST_OK) {
-        st_py_raise(state, status);
-        return -1;
-    }
+    if (st_py_check_status(state, status) < 0) return -1;
     if (st_py_read_bounds(lower, upper, made->x.dtype, &made->lower, &made->upper) < 0) return -1;
     st_py_walk_of(&made->rows, zeros, zeros, &made->walk);
     made->inner = made->walk.dims - 1;
@@ -83,10 +79,7 @@ static int gather(st_py_state *state, band *made, const int64_t *counts, st_py_o
         return -1;
     if (total == 0) return 0;
     made->again = malloc((size_t)rows * sizeof *made->again);
-    if (made->again == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (made->again == NULL) return st_py_no_memory();
     if (compact_released(state, made, made->again, values->array.data, (int64_t *)(void *)indices->array.data, total) < 0) return -1;
     if (memcmp(made->again, counts, (size_t)rows * sizeof *counts) == 0) return 0;
     st_py_raise_error(state, ST_E_STATE, "x: was changed while it was read", NULL);
@@ -128,16 +121,8 @@ PyObject *st_py_band_compact(PyObject *module, PyObject *arguments, PyObject *wo
         int64_t *found = (int64_t *)(void *)counts.array.data;
         failed = compact_released(state, &made, found, NULL, NULL, 0) < 0 || gather(state, &made, found, &values, &indices) < 0;
     }
-    if (!failed) {
-        PyObject *first = st_py_outcome_finish(state, &made.x, &values);
-        PyObject *second = first == NULL ? NULL : st_py_outcome_finish(state, &made.x, &indices);
-        PyObject *items[] = {first, second, second == NULL ? NULL : st_py_outcome_finish(state, &made.x, &counts)};
-        result = st_py_named_tuple(state->band, 3, items);
-    }
+    result = st_py_outcomes_close(state, &made.x, state->band, !failed, (st_py_outcome *[]){&values, &indices, &counts, NULL});
     free(made.again);
-    st_py_outcome_drop(&counts);
-    st_py_outcome_drop(&indices);
-    st_py_outcome_drop(&values);
     st_py_rows_close(&made.rows);
     st_py_array_release(&made.x);
     return result;

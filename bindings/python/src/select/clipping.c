@@ -7,6 +7,7 @@
 #include "arrays/adapter.h"
 #include "arrays/numpy_arrays.h"
 #include "arrays/pooling.h"
+#include "common/failing.h"
 
 enum { MASK, LOWER, UPPER, OUTPUTS };
 
@@ -50,9 +51,7 @@ static int run(st_py_state *state, clip_call *call, st_clip_summary *summary) {
     PyThreadState *thread = PyEval_SaveThread();
     const st_status status = st_sigma_clip(st_py_context_engine(context), request, call->rows.data, (void *)call->data[LOWER],
                                            (void *)call->data[UPPER], (uint8_t *)call->data[MASK], summary);
-    PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    return st_py_end_call(state, context, thread, status);
 }
 
 static PyObject *answer(st_py_state *state, clip_call *call) {

@@ -9,6 +9,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 #include "select/omission.h"
 #include "select/statistics.h"
@@ -40,9 +41,7 @@ static PyObject *with_nulls(st_py_state *state, PyObject *integers, const uint8_
     if (result != NULL && !st_py_store_selected(header.dtype, header.data, is_null, count, ST_F64, to, 1)) {
         Py_DECREF(result);
         if (header.dims == 0) return integers;
-        PyObject *arguments = Py_BuildValue("(Oy#)", integers, (const char *)is_null, (Py_ssize_t)count);
-        result = arguments == NULL ? NULL : st_py_call_in("spiraltorch._inputs.columns", "with_null_mask", arguments, NULL);
-        Py_XDECREF(arguments);
+        result = st_py_call_with("spiraltorch._inputs.columns", "with_null_mask", "(Oy#)", integers, is_null, (Py_ssize_t)count);
     }
     Py_DECREF(integers);
     return result;
@@ -51,13 +50,6 @@ static PyObject *with_nulls(st_py_state *state, PyObject *integers, const uint8_
 /* Gives the results of a column of times their dtype. It holds no reference of its own. */
 static st_py_array model_of(const st_py_table *column) {
     return column->time_dtype == NULL ? like_numpy : (st_py_array){.library = ST_PY_NUMPY, .dtype = ST_I64, .held = column->time_dtype};
-}
-
-/* Leaves the context, which has run a call since `thread` gave up the GIL. Returns 0, or -1 with an exception. */
-static int end_call(st_py_state *state, st_py_context *context, PyThreadState *thread, st_status status) {
-    if (thread != NULL) PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
 }
 
 /* ---- Quantiles ---- */
@@ -78,7 +70,7 @@ static int run_quantiles(st_py_state *state, const st_py_table *column, const st
         column->time_dtype != NULL
             ? st_py_time_column_quantiles(engine, &request, column, work->q, (int64_t *)(void *)values, ranked)
             : st_column_quantiles(engine, &request, block->chunks, block->chunk_count, work->q, result, values, ranked);
-    return end_call(state, context, thread, status);
+    return st_py_end_call(state, context, thread, status);
 }
 
 PyObject *st_py_column_quantiles(st_py_state *state, const st_py_table *column, const st_py_job *work, st_py_reduction reduction,
@@ -128,7 +120,7 @@ static int run_topk(st_py_state *state, const st_py_table *column, const st_rank
     const st_status status = column->time_dtype != NULL
                                  ? st_py_time_column_topk(engine, request, column, (int64_t *)(void *)values, indices)
                                  : st_column_topk(engine, request, block->chunks, block->chunk_count, values, indices, is_null);
-    return end_call(state, context, thread, status);
+    return st_py_end_call(state, context, thread, status);
 }
 
 /* Turns NaN and nulls into padding. is_null, which only integers with nulls have, then marks the padding. */

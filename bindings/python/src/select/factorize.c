@@ -7,14 +7,9 @@
 #include <string.h>
 
 #include "arrays/numpy_arrays.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 #include "select/key_columns.h"
-
-/* Leaves a context after a call, and returns 0, or -1 with an exception. */
-static int end_call(const st_py_state *state, st_py_context *context, st_status status) {
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
-}
 
 static int is_null(const st_key_column *chunk, int64_t row) {
     const int64_t bit = chunk->validity_offset + row;
@@ -130,10 +125,7 @@ static int merge_classes(const st_py_state *state, st_py_factors *found) {
     const int32_t count = (int32_t)keys.shape[0];
     int32_t of_class[] = {[NULLS] = -1, [ZEROS] = -1, [TRUES] = -1, [UNIQUE] = -1}, kept = 0;
     int32_t *new_codes = malloc(2 * (size_t)count * sizeof *new_codes + 1);
-    if (new_codes == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (new_codes == NULL) return st_py_no_memory();
     int32_t *old_codes = new_codes + count;
     for (int32_t code = 0; code < count; code++) {
         const key_class own = code == found->null_code ? NULLS : normalize(keys, keys.data + code * keys.steps[0]);
@@ -158,17 +150,13 @@ int st_py_encode_keys(st_py_state *state, const st_key_column *chunks, int64_t c
     for (int64_t i = 0; i < count; i++) rows += chunks[i].length;
     if ((found->codes = st_py_numpy_vector(state, st_py_numpy_descr(state, ST_I32), rows, &codes)) == NULL) return -1;
     int64_t *first_rows = malloc((size_t)rows * sizeof *first_rows + 1);
-    if (first_rows == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (first_rows == NULL) return st_py_no_memory();
     int outcome = -1;
     st_py_context *context = st_py_context_enter_here(state);
     if (context != NULL) {
         PyThreadState *thread = PyEval_SaveThread();
         const st_status status = st_encode_keys(st_py_context_engine(context), chunks, count, (void *)codes, first_rows, &key_count);
-        PyEval_RestoreThread(thread);
-        if (end_call(state, context, status) == 0) outcome = collect_keys(state, chunks, first_rows, key_count, type, found);
+        if (st_py_end_call(state, context, thread, status) == 0) outcome = collect_keys(state, chunks, first_rows, key_count, type, found);
     }
     free(first_rows);
     return outcome == 0 ? merge_classes(state, found) : -1;

@@ -3,6 +3,7 @@
 #include "select/filtering.h"
 
 #include "arrays/outcomes.h"
+#include "common/failing.h"
 #include "select/statistics.h"
 #include "spiraltorch/filter.h"
 
@@ -40,9 +41,7 @@ static int run(st_py_state *state, const st_filter_request *request, const st_py
     if (context == NULL) return -1;
     PyThreadState *thread = PyEval_SaveThread();
     const st_status status = st_quantile_filter(st_py_context_engine(context), request, x->data, q, values);
-    PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    return st_py_end_call(state, context, thread, status);
 }
 
 /* The library rejects an `out` that overlaps x, or has a negative stride. */

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "arrays/gpu_arrays.h"
+#include "common/failing.h"
 #include "select/explain.h"
 
 enum { INPUT, LENGTHS, VALUES, INDICES, SCRATCH, OPERANDS }; /* those before VALUES are read */
@@ -306,10 +307,7 @@ static int make_for_empty_rows(const st_py_state *state, const st_py_job *work, 
     }
     const size_t bytes = (size_t)(count * st_dtype_size(order.dtype));
     void *nans = malloc(bytes);
-    if (nans == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (nans == NULL) return st_py_no_memory();
     order.data = memset(nans, 0xff, bytes); /* a NaN in every float type */
     const int status = st_py_gpu_make(state, x, order, values);
     free(nans);

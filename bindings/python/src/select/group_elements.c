@@ -7,6 +7,7 @@
 #include "arrays/adapter.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "select/statistics.h"
 #include "spiraltorch/keys.h"
 
@@ -64,9 +65,7 @@ static PyObject *run(st_py_state *state, element_call *call, int64_t groups, int
     if (context != NULL) {
         PyThreadState *thread = PyEval_SaveThread();
         const st_status status = select_elements(st_py_context_engine(context), call, (char *)elements.array.data);
-        PyEval_RestoreThread(thread);
-        if (status != ST_OK) st_py_raise(state, status);
-        if (st_py_context_leave(context) == 0 && status == ST_OK) result = st_py_outcome_finish(state, &call->x, &elements);
+        if (st_py_end_call(state, context, thread, status) == 0) result = st_py_outcome_finish(state, &call->x, &elements);
     }
     st_py_outcome_drop(&elements);
     return result;

@@ -11,6 +11,7 @@
 #include "arrays/numpy_arrays.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "select/clipping.h"
 #include "select/key_columns.h"
 #include "select/omission.h"
@@ -86,10 +87,7 @@ static int open_call(st_py_state *state, PyObject *chunks, PyObject *grouping, i
     }
     call->held = calloc((size_t)count, sizeof *call->held);
     call->chunks = calloc((size_t)count, sizeof *call->chunks);
-    if (call->held == NULL || call->chunks == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (call->held == NULL || call->chunks == NULL) return st_py_no_memory();
     for (Py_ssize_t i = 0; i < count; i++)
         if (open_chunk(state, PyTuple_GetItem(chunks, i), call) < 0) return -1;
     return open_grouping(grouping, groups, call);
@@ -113,10 +111,9 @@ static int begin_run(st_py_state *state, grouped_call *call, st_dtype dtype, int
     return (call->context = st_py_context_enter_here(state)) == NULL ? -1 : 0;
 }
 
-/* Leaves the context, and returns (values, indices or None). */
-static PyObject *end_run(st_py_state *state, grouped_call *call, st_status status) {
-    if (status != ST_OK) st_py_raise(state, status);
-    if (st_py_context_leave(call->context) < 0 || status != ST_OK) return NULL;
+/* Ends the call as st_py_end_call does, and returns (values, indices or None). */
+static PyObject *end_run(st_py_state *state, grouped_call *call, PyThreadState *thread, st_status status) {
+    if (st_py_end_call(state, call->context, thread, status) < 0) return NULL;
     const st_py_array *like = &call->held->array;
     PyObject *values = st_py_outcome_finish(state, like, &call->values);
     if (values == NULL) return NULL;
@@ -153,8 +150,7 @@ static PyObject *run_rank(st_py_state *state, grouped_call *call, st_rank_reques
         call->has_offsets ? st_group_rank(engine, request, call->grouping.buf, &buffers)
                           : st_keyed_rank(engine, request, call->chunks, call->count, call->grouping.buf, buffers.values, buffers.indices);
     if (status == ST_OK && omits_nan) st_py_omit_nan(&call->values.array, &call->indices.array, 1, 0);
-    PyEval_RestoreThread(thread);
-    return end_run(state, call, status);
+    return end_run(state, call, thread, status);
 }
 
 static PyObject *group_rank(PyObject *module, PyObject *arguments) {
@@ -201,7 +197,7 @@ static PyObject *run_times(st_py_state *state, grouped_call *call, const st_py_j
     const st_status status = st_keyed_time_statistic(st_py_context_engine(call->context), &request, call->chunks, call->count,
                                                      call->grouping.buf, (void *)call->values.array.data);
     PyEval_RestoreThread(thread);
-    return end_run(state, call, st_py_warn_of_overflow(status));
+    return end_run(state, call, NULL, st_py_warn_of_overflow(status));
 }
 
 /* lead: the number of quantiles if they are an axis of the result, otherwise -1. */
@@ -220,8 +216,7 @@ static PyObject *run_quantiles(st_py_state *state, grouped_call *call, st_quanti
     void *indices = has_indices ? call->indices.array.data : NULL;
     PyThreadState *thread = PyEval_SaveThread();
     const st_status status = compute_quantiles(call, request, q, indices);
-    PyEval_RestoreThread(thread);
-    return end_run(state, call, status);
+    return end_run(state, call, thread, status);
 }
 
 static PyObject *group_quantiles(PyObject *module, PyObject *arguments) {
@@ -260,8 +255,7 @@ static PyObject *run_robust(st_py_state *state, grouped_call *call, st_robust_re
     const st_status status = st_keyed_robust_statistic(st_py_context_engine(call->context), request, call->chunks, call->count,
                                                        call->grouping.buf, call->values.array.data);
     if (status == ST_OK) st_py_scale_results(&work, call->groups, call->values.array.data);
-    PyEval_RestoreThread(thread);
-    return end_run(state, call, status);
+    return end_run(state, call, thread, status);
 }
 
 /* (chunks, codes, groups, statistic, whether the values are times) */
@@ -289,8 +283,7 @@ static PyObject *run_clip(st_py_state *state, grouped_call *call, st_clip_reques
     PyThreadState *thread = PyEval_SaveThread();
     const st_status status = st_keyed_sigma_clip(st_py_context_engine(call->context), request, call->chunks, call->count,
                                                  call->grouping.buf, lower, lower + call->groups, call->by_row.buf);
-    PyEval_RestoreThread(thread);
-    return end_run(state, call, status);
+    return end_run(state, call, thread, status);
 }
 
 /* (chunks, codes, groups, rule, a writable byte for each row) */

@@ -8,6 +8,7 @@
 #include "arrays/adapter.h"
 #include "arrays/numpy_arrays.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "select/factorize.h"
 
 /* A longer list is more likely one of keys than one of columns. */
@@ -157,9 +158,7 @@ static int add_column(st_py_state *state, const st_py_groups *column, st_py_grou
         PyThreadState *thread = PyEval_SaveThread();
         const st_status status = st_encode_pairs(st_py_context_engine(context), codes, (int32_t)all->count, others, (int32_t)column->count,
                                                  all->rows, codes, pairs, &all->count);
-        PyEval_RestoreThread(thread);
-        if (status != ST_OK) st_py_raise(state, status);
-        if (st_py_context_leave(context) == 0 && status == ST_OK) outcome = take_fields(state, pairs, column->keys, all);
+        if (st_py_end_call(state, context, thread, status) == 0) outcome = take_fields(state, pairs, column->keys, all);
     }
     free(pairs);
     return outcome;

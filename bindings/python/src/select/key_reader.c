@@ -10,6 +10,7 @@
 #include "arrays/arrow.h"
 #include "arrays/numpy_arrays.h"
 #include "arrays/table_reader.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 #include "select/factorize.h"
 
@@ -67,10 +68,7 @@ static int read_categorical(st_py_state *state, PyObject *codes, PyObject *categ
     const st_py_ndarray used = st_py_ndarray_of(found->keys);
     const int selects = count > 2 * used.shape[0] + FEW_CATEGORIES;
     int32_t *positions = malloc((size_t)used.shape[0] * sizeof *positions + 1);
-    if (positions == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (positions == NULL) return st_py_no_memory();
     for (int32_t code = 0; code < used.shape[0]; code++) {
         const double position = st_py_load(used.dtype, used.data + code * used.steps[0]);
         if (position < 0) found->null_code = code;
@@ -141,10 +139,7 @@ static int encode_chunks(st_py_state *state, const st_py_arrow *arrow, st_py_fac
     PyObject *type = describe_format(&arrow->schema, &model);
     if (type == NULL) return DECLINED;
     st_key_column *columns = calloc((size_t)arrow->count, sizeof *columns + sizeof(int64_t));
-    if (columns == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (columns == NULL) return st_py_no_memory();
     int64_t *text_sizes = (int64_t *)(void *)(columns + arrow->count), count = 0;
     int status = 0;
     for (int64_t i = 0; i < arrow->count && status == 0; i++) {
@@ -173,10 +168,7 @@ static int read_booleans(st_py_state *state, const st_py_arrow *arrow, st_py_fac
         if (chunk->length > 0 && (chunk->buffer_count != 2 || chunk->buffers[1] == NULL)) return DECLINED;
     }
     st_key_column *columns = malloc((size_t)arrow->count * sizeof *columns + (size_t)rows);
-    if (columns == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (columns == NULL) return st_py_no_memory();
     PyObject *descr = st_py_numpy_descr_of_code(state, '?');
     int status = -1;
     if (descr != NULL) {
@@ -300,10 +292,7 @@ static int encode_translated(st_py_state *state, const st_py_arrow *arrow, const
 static int read_dictionaries(st_py_state *state, const st_py_arrow *arrow, st_py_factors *found) {
     st_py_arrow all = {.schema = *arrow->schema.dictionary, .chunks = calloc((size_t)arrow->count, sizeof *all.chunks)};
     st_py_factors entries = {.keys = NULL};
-    if (all.chunks == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (all.chunks == NULL) return st_py_no_memory();
     for (int64_t i = 0; i < arrow->count; i++)
         if (!repeats_dictionary(arrow, i)) all.chunks[all.count++] = *arrow->chunks[i].dictionary;
     int status = encode_chunks(state, &all, &entries);
@@ -350,10 +339,7 @@ static int open_leaf(PyObject *fields, arrow_schema *schema, arrow_array *chunk)
 
 static int read_leaves(st_py_state *state, PyObject *leaves, st_py_factors *found) {
     st_py_arrow arrow = {.schema.format = "", .count = PyList_Size(leaves)}; /* only this call has the list */
-    if ((arrow.chunks = calloc((size_t)arrow.count + 1, sizeof *arrow.chunks)) == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if ((arrow.chunks = calloc((size_t)arrow.count + 1, sizeof *arrow.chunks)) == NULL) return st_py_no_memory();
     int status = 0;
     for (Py_ssize_t i = 0; i < arrow.count && status == 0; i++)
         status = open_leaf(PyList_GetItem(leaves, i), &arrow.schema, &arrow.chunks[i]);

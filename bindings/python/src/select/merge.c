@@ -10,6 +10,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "select/omission.h"
 
 enum { VALUES = 0, INDICES = 1, PAIR = 2 };
@@ -95,10 +96,7 @@ static int read_parts(st_py_state *state, merging *made, PyObject *pairs) {
     made->widths = malloc((size_t)count * sizeof *made->widths);
     made->values = malloc((size_t)count * sizeof *made->values);
     made->indices = malloc((size_t)count * sizeof *made->indices);
-    if (made->parts == NULL || made->widths == NULL || made->values == NULL || made->indices == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (made->parts == NULL || made->widths == NULL || made->values == NULL || made->indices == NULL) return st_py_no_memory();
     made->request.parts = (int32_t)count;
     for (int32_t i = 0; i < (int32_t)count; i++)
         if (read_pair(state, made, i, PyList_GetItem(pairs, i)) < 0) return -1;
@@ -218,18 +216,15 @@ static int run(st_py_state *state, merging *made, const st_py_outcome *values, c
         for (int which = VALUES; which < PAIR; which++)
             if (st_py_array_check_same(state, &made->parts[i].arrays[which], "parts") < 0) return -1;
     st_py_context *context = st_py_context_enter_here(state);
-    st_status status;
     if (context == NULL) return -1;
-    Py_BEGIN_ALLOW_THREADS status =
-        merge_rows(st_py_context_engine(context), made, values->array.data, (int64_t *)(void *)indices->array.data);
-    Py_END_ALLOW_THREADS if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = merge_rows(st_py_context_engine(context), made, values->array.data, (int64_t *)(void *)indices->array.data);
+    return st_py_end_call(state, context, thread, status);
 }
 
 static PyObject *answer(st_py_state *state, merging *made) {
     const st_py_array *like = &made->parts[0].arrays[VALUES];
     st_py_outcome values = {.object = NULL}, indices = {.object = NULL};
-    PyObject *result = NULL;
     int64_t shape[ST_PY_MOST_DIMS];
     memcpy(shape, like->shape, sizeof shape);
     shape[like->dims - 1] = made->request.k;
@@ -241,16 +236,11 @@ static PyObject *answer(st_py_state *state, merging *made) {
     for (int32_t i = 0; i + 1 < like->dims; i++) made->rows *= like->shape[i];
     if (made->request.k >= MOST_ELEMENTS / (made->rows > 0 ? made->rows : 1))
         return PyErr_Format(PyExc_ValueError, "k: %lld is more than memory can hold", (long long)made->request.k);
-    if (st_py_outcome_make(state, like, like->dtype, like->dims, shape, &values) == 0 &&
-        st_py_outcome_make(state, like, ST_I64, like->dims, shape, &indices) == 0 && run(state, made, &values, &indices) == 0) {
-        if (made->omits_nan) st_py_omit_nan(&values.array, &indices.array, like->dims - 1, 0);
-        PyObject *first = st_py_outcome_finish(state, like, &values);
-        PyObject *items[] = {first, first == NULL ? NULL : st_py_outcome_finish(state, like, &indices)};
-        result = st_py_named_tuple(state->topk, PAIR, items);
-    }
-    st_py_outcome_drop(&indices);
-    st_py_outcome_drop(&values);
-    return result;
+    const int are_filled = st_py_outcome_make(state, like, like->dtype, like->dims, shape, &values) == 0 &&
+                           st_py_outcome_make(state, like, ST_I64, like->dims, shape, &indices) == 0 &&
+                           run(state, made, &values, &indices) == 0;
+    if (are_filled && made->omits_nan) st_py_omit_nan(&values.array, &indices.array, like->dims - 1, 0);
+    return st_py_outcomes_close(state, like, state->topk, are_filled, (st_py_outcome *[]){&values, &indices, NULL});
 }
 
 static PyObject *merge_on_gpu(const void *arguments) {

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "arrays/numpy_arrays.h"
+#include "common/failing.h"
 #include "select/factorize.h"
 
 enum { FIRST_BITS = 8, MAX_SPARSE_BITS = 14, ROWS_PER_POLL = 1 << 16, MAX_CACHE_BITS = 13 };
@@ -36,10 +37,7 @@ static slot *cached(const key_table *table, const PyObject *key) {
 
 static int resize(key_table *table, int bits) {
     slot *slots = bits < 32 ? calloc((size_t)1 << bits, sizeof *slots) : NULL;
-    if (slots == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (slots == NULL) return st_py_no_memory();
     for (size_t i = 0; i < slot_count(table); i++) {
         if (table->slots[i].key == NULL) continue;
         size_t at = table->slots[i].hash >> (32 - bits);
@@ -110,10 +108,7 @@ static int encode_rows(key_table *table, PyObject *objects, Py_ssize_t rows, int
 int st_py_encode_objects(st_py_state *state, PyObject *objects, st_py_factors *found) {
     const Py_ssize_t rows = st_py_ndarray_of(objects).shape[0];
     key_table table = {.cache_bits = rows >> MAX_CACHE_BITS > 0 ? MAX_CACHE_BITS : FIRST_BITS};
-    if ((table.cache = calloc((size_t)1 << table.cache_bits, sizeof *table.cache)) == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if ((table.cache = calloc((size_t)1 << table.cache_bits, sizeof *table.cache)) == NULL) return st_py_no_memory();
     char *codes, *keys = NULL;
     found->codes = st_py_numpy_vector(state, st_py_numpy_descr(state, ST_I32), rows, &codes);
     found->null_code = -1;

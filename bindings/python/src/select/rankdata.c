@@ -7,6 +7,7 @@
 #include "arrays/layout.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "common/signals.h"
 #include "spiraltorch/rankdata.h"
 
@@ -52,9 +53,7 @@ static int run(st_py_state *state, st_rankdata_request request, const st_py_arra
     st_status status = st_py_rows_open(x, axis, &rows);
     if (status == ST_OK) status = compute(st_py_context_engine(context), request, &rows, strides, ranks);
     st_py_rows_close(&rows);
-    PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    return st_py_end_call(state, context, thread, status);
 }
 
 static PyObject *answer(st_py_state *state, st_rankdata_request *request, const st_py_array *x, int32_t axis, const Py_buffer *groups) {

@@ -7,6 +7,7 @@
 
 #include "common/callbacks.h"
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "select/column_calls.h"
 #include "select/explain.h"
 #include "arrays/adapter.h"
@@ -135,10 +136,7 @@ static int open_outcomes(st_py_state *state, const question *asked, call *made) 
 static int prepare(st_py_state *state, const question *asked, call *made) {
     if (find_axis(asked, made) < 0) return -1;
     const st_status status = st_py_rows_open(&made->x, made->axis, &made->rows);
-    if (status != ST_OK) {
-        st_py_raise(state, status);
-        return -1;
-    }
+    if (st_py_check_status(state, status) < 0) return -1;
     st_py_selection_start(&made->selection, asked->kind, made->x.dtype, &made->rows);
     if (read_ranks(asked, made, &made->selection.request) < 0 || read_options(asked, &made->selection, &made->omits_nan) < 0) return -1;
     if (made->x.is_on_gpu) {

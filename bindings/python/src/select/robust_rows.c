@@ -6,6 +6,7 @@
 
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 #include "select/quantile_blocks.h"
 #include "select/selecting.h"
@@ -188,9 +189,7 @@ static PyObject *run_weighted(st_py_state *state, weighted_call *call) {
     const st_status status = st_weighted_quantiles(st_py_context_engine(context), request, x->data,
                                                    (const double *)(const void *)weights->data, weights->strides[0], weights->strides[1],
                                                    call->q, call->values.buf, call->indices.len > 0 ? call->indices.buf : NULL);
-    PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? NULL : Py_NewRef(Py_None);
+    return st_py_end_call(state, context, thread, status) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
 PyObject *st_py_weighted_quantiles(PyObject *module, PyObject *arguments) {

@@ -11,6 +11,7 @@
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "common/signals.h"
 #include "select/key_columns.h"
 #include "select/statistics.h"
@@ -91,9 +92,7 @@ static int run(st_py_state *state, st_moving_request request, const struct stati
     if (context == NULL) return -1;
     PyThreadState *thread = PyEval_SaveThread();
     if (status == ST_OK) status = compute(st_py_context_engine(context), request, statistic, &rows, strides, values);
-    PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    return st_py_end_call(state, context, thread, status);
 }
 
 static PyObject *answer(st_py_state *state, const st_moving_request *request, struct statistic *statistic, const st_py_array *x,

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/failing.h"
 #include "common/signals.h"
 
 /*
@@ -229,14 +230,7 @@ int st_py_select_released(st_py_state *state, const st_py_selection *selection) 
     st_py_context *context = st_py_selection_enter(state, selection, &is_small);
     if (context == NULL) return -1;
     st_context *engine = st_py_context_engine(context);
-    st_status status;
-    if (is_small) {
-        status = st_py_select(engine, selection, st_py_context_recent(context));
-    } else {
-        Py_BEGIN_ALLOW_THREADS
-        status = st_py_select(engine, selection, NULL);
-        Py_END_ALLOW_THREADS
-    }
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    PyThreadState *thread = is_small ? NULL : PyEval_SaveThread();
+    const st_status status = st_py_select(engine, selection, is_small ? st_py_context_recent(context) : NULL);
+    return st_py_end_call(state, context, thread, status);
 }

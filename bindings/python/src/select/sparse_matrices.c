@@ -3,6 +3,7 @@
 #include "select/sparse_matrices.h"
 
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "spiraltorch/sparse.h"
 
 /* Everything that a call borrows. Start with all 0. */
@@ -45,9 +46,7 @@ static int run(st_py_state *state, const call *held, const st_rank_request *requ
     const st_status status = request != NULL
                                  ? st_sparse_rank(engine, request, first, held->values.buf, held->columns.buf)
                                  : st_sparse_product_topk(engine, first, first + 1, k, threshold, held->values.buf, held->columns.buf);
-    PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    return st_py_end_call(state, context, thread, status);
 }
 
 static PyObject *finish(call *held, int failed) {

@@ -11,6 +11,7 @@
 #include "arrays/numpy_arrays.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 #include "select/column_calls.h"
 #include "select/gpu_call.h"
@@ -52,10 +53,7 @@ static int has_units(PyObject *q) { return (PyType_GetFlags(Py_TYPE(q)) & Py_TPF
 /* A new reference to q in bare numbers. */
 static PyObject *without_unit(PyObject *q, const char *name) {
     if (!has_units(q)) return Py_NewRef(q);
-    PyObject *units = PyImport_ImportModule("spiraltorch._core.units");
-    PyObject *numbers = units == NULL ? NULL : PyObject_CallMethod(units, "fractions", "Os", q, name);
-    Py_XDECREF(units);
-    return numbers;
+    return st_py_call_with("spiraltorch._core.units", "fractions", "(Os)", q, name);
 }
 
 static int read_one(PyObject *item, double *q) {
@@ -79,10 +77,7 @@ static int read_plain(PyObject *given, double **q, int64_t *lead) {
     if (PyErr_Occurred()) return -1;
     *lead = count;
     *q = malloc((size_t)(count > 0 ? count : 1) * sizeof **q);
-    if (*q == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (*q == NULL) return st_py_no_memory();
     for (Py_ssize_t i = 0; i < (count < 0 ? 1 : count); i++) {
         PyObject *item = count < 0 ? Py_NewRef(given) : PySequence_GetItem(given, i);
         const int failed = item == NULL || read_one(item, &(*q)[i]) < 0;

@@ -4,6 +4,7 @@
 
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/failing.h"
 #include "select/banding.h"
 #include "select/omission.h"
 
@@ -36,9 +37,7 @@ static int push_released(const st_py_state *state, const streaming *made, const 
     status = push(made->stream, chunk, &copy);
     Py_END_ALLOW_THREADS
     free(copy);
-    if (status == ST_OK) return 0;
-    st_py_raise(state, status);
-    return -1;
+    return st_py_check_status(state, status);
 }
 
 static int take(st_py_state *state, streaming *made, st_stream_options *options, PyObject *object) {
@@ -70,24 +69,16 @@ static int take(st_py_state *state, streaming *made, st_stream_options *options,
 static PyObject *finish(st_py_state *state, streaming *made, int64_t k, int omits_nan) {
     st_py_outcome values = {.object = NULL}, indices = {.object = NULL};
     const st_py_array *like = &made->first;
-    PyObject *result = NULL;
+    int are_filled = 0;
     const int64_t pushed = st_stream_pushed(made->stream);
     if (k > pushed) return PyErr_Format(PyExc_ValueError, "k: %lld is more than the %lld elements of all chunks", (long long)k, (long long)pushed);
     if (st_py_outcome_make(state, like, like->dtype, 1, &k, &values) == 0 && st_py_outcome_make(state, like, ST_I64, 1, &k, &indices) == 0) {
         st_status status = ST_OK;
         if (k > 0) status = st_stream_finish(made->stream, values.array.data, (int64_t *)(void *)indices.array.data, k);
-        if (status == ST_OK) {
-            if (omits_nan) st_py_omit_nan(&values.array, &indices.array, 0, 0);
-            PyObject *first = st_py_outcome_finish(state, like, &values);
-            PyObject *items[] = {first, first == NULL ? NULL : st_py_outcome_finish(state, like, &indices)};
-            result = st_py_named_tuple(state->topk, 2, items);
-        } else {
-            st_py_raise(state, status);
-        }
+        are_filled = st_py_check_status(state, status) == 0;
     }
-    st_py_outcome_drop(&indices);
-    st_py_outcome_drop(&values);
-    return result;
+    if (are_filled && omits_nan) st_py_omit_nan(&values.array, &indices.array, 0, 0);
+    return st_py_outcomes_close(state, like, state->topk, are_filled, (st_py_outcome *[]){&values, &indices, NULL});
 }
 
 static PyObject *run(st_py_state *state, PyObject *chunks, st_stream_options *options, int omits_nan) {

@@ -62,10 +62,10 @@ PyObject *st_py_warn_of_defaults(st_py_state *state, const char *function, PyObj
     enum { CALLER = 1 }; /* the level of its frame, since this function has none */
     const int may_warn = result == NULL ? 0 : may_warn_of_result(state, x, result, left_out);
     if (may_warn == 0) return result;
-    PyObject *arguments =
-        may_warn < 0 ? NULL : Py_BuildValue("(sOOiiii)", function, x, result, left_out.method, left_out.dim, left_out.nan, CALLER);
-    PyObject *checked = arguments == NULL ? NULL : st_py_call_in(home, "warn_of_defaults", arguments, NULL);
-    Py_XDECREF(arguments);
+    PyObject *checked = NULL;
+    if (may_warn == 1)
+        checked = st_py_call_with(home, "warn_of_defaults", "(sOOiiii)", function, x, result, left_out.method, left_out.dim, left_out.nan,
+                                  CALLER);
     Py_DECREF(result);
     return checked;
 }

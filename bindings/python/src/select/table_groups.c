@@ -14,6 +14,7 @@
 #include "arrays/numpy_arrays.h"
 #include "arrays/outcomes.h"
 #include "arrays/table_reader.h"
+#include "common/failing.h"
 #include "common/narrow.h"
 #include "common/signals.h"
 #include "select/factorize.h"
@@ -116,10 +117,8 @@ static int make_results(st_py_state *state, table_call *call) {
     call->common.dtype = common_result(call, &is_mixed);
     if ((call->values = st_py_new_numbers(state, &call->common)) == NULL) return -1;
     if (selects_elements(call) && (call->indices = st_py_new_numbers(state, &rows)) == NULL) return -1;
-    if (is_mixed && (call->unconverted = malloc((size_t)(call->per_column * table->columns) * sizeof(uint64_t) + 1)) == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if (is_mixed && (call->unconverted = malloc((size_t)(call->per_column * table->columns) * sizeof(uint64_t) + 1)) == NULL)
+        return st_py_no_memory();
     for (int64_t i = 0; i < table->block_count; i++) {
         st_column_block *block = &table->blocks[i];
         const int64_t first = i * block->width * call->per_column;
@@ -181,10 +180,7 @@ static const st_chunk *chunks_of(const st_column_block *block, int64_t column, s
 static int decide_rounding(st_py_state *state, table_call *call) {
     const st_py_table *table = &call->table;
     if (call->rank != NULL || call->work->robust == NULL || call->work->robust->rounds_integers != ST_PY_ROUNDS_IF_SMALL) return 1;
-    if ((call->rounds = malloc((size_t)table->columns)) == NULL) {
-        PyErr_NoMemory();
-        return -1;
-    }
+    if ((call->rounds = malloc((size_t)table->columns)) == NULL) return st_py_no_memory();
     for (int64_t number = 0; number < table->columns; number++) {
         const st_column_block *block = block_of(call, number);
         st_chunk own;
@@ -293,9 +289,7 @@ static int run(st_py_state *state, table_call *call) {
     PyThreadState *thread = PyEval_SaveThread();
     const st_status status = compute(st_py_context_engine(context), call);
     outcome = status == ST_OK && convert_results(call);
-    PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : outcome;
+    return st_py_end_call(state, context, thread, status) < 0 ? -1 : outcome;
 }
 
 static int open_values(st_py_state *state, PyObject *x, PyObject *dim, table_call *call) {
