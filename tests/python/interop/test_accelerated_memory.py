@@ -128,9 +128,13 @@ def test_two_maps_of_one_file_overlap(tmp_path: Path) -> None:
     assert not any(slabs.overlaps(source[:9], out) for out in (later, other, source[9:], x))
 
 
-def test_a_few_swapped_columns_in_slabs() -> None:
-    x = np.random.default_rng(0).random((9001, 16)).astype(">f4")
-    cases = (x, 0), (x.T, 1), (x[:, ::-1], 0), (x[1:].reshape(90, 100, 16), (0, 1))
+@pytest.mark.parametrize("dtype", [">i2", ">f4", ">f8"])
+def test_a_few_swapped_columns_in_slabs(dtype: str) -> None:
+    x = np.random.default_rng(0).normal(0, 999, (9001, 16)).astype(dtype)
+    unaligned, cube = np.ndarray(x.shape, dtype, b" " + x.tobytes(), 1), x[1:].reshape(90, 100, 16)
+    cases = (x, 0), (x.T, 1), (x[::-1, ::-1], 0), (x[:, 3:], 0), (unaligned, 0), (cube, (0, 1)), (cube[:, 1:], (0, 1))
+    for columns in (x[:, 1:4].T, unaligned[::-1, 4:1:-1].T, np.tile(x, (5, 1))[:, :4].T):  # the last one is divided among threads
+        np.testing.assert_array_equal(st._engine.packed(columns), columns)
     compare("numpy.nanmedian", [late(np, "nanmedian", *arguments) for arguments in cases], 1)
 
 
@@ -148,3 +152,13 @@ def test_a_large_input_is_declined_only_if_it_needs_a_copy() -> None:
         for offset in (0, 2**60):
             assert bottleneck.move_median(np.arange(5000) + offset, 4)[3] == offset + 1.5
     assert handle.calls["bottleneck.move_median"] == (1, 1) and "the original needs less memory" in handle.report()
+
+
+@pytest.mark.parametrize(("threads", "window", "is_taken"), [(1, 101, True), (8, 101, False), (64, 49, True)])
+def test_a_long_window_is_declined_on_many_threads(monkeypatch: pytest.MonkeyPatch, threads: int, window: int, is_taken: bool) -> None:
+    bottleneck = pytest.importorskip("bottleneck")
+    monkeypatch.setattr(slabs, "SPARE_BYTES", 5000)
+    monkeypatch.setattr(st._engine, "get_num_threads", lambda: threads)
+    with st.accelerate() as handle:
+        assert bottleneck.move_median(np.arange(10000.0), window)[window - 1] == window // 2
+    assert handle.calls["bottleneck.move_median"].accelerated == is_taken

@@ -17,7 +17,7 @@ from .._core.declined import require
 from .._inputs.base import native
 from .._select.accepted_arrays import dropping_subclass
 from .._select.quantile_rules import medians_of
-from .._select.slabs import moving_medians_in_slabs, require_memory
+from .._select.slabs import moving_medians_in_slabs, require_memory, require_window_memory
 from . import layout
 from .hooks import hook, install_hooks, require_gain
 
@@ -60,6 +60,7 @@ hook("bottleneck", "nanmedian", min_size=16384)(functools.partial(_median, "omit
 
 
 def _moving_medians(a: Any, size: int, min_count: Any, axis: Any) -> Any:
+    require_window_memory(size, a)
     has_one_middle = size % 2 == 1 and min_count in (None, size)
     if has_one_middle or a.itemsize < 8 or (a.dtype.kind != "f" and max(int(a.max()), -int(a.min())) < 2**52):  # the midpoint is exact
         return _engine.rolling_quantile(a, 0.5, size, axis, min_count=min_count)

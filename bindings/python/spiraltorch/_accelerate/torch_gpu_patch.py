@@ -75,12 +75,8 @@ def _obstacle(index: int) -> str:
     except (ValueError, _engine.Error) as error:
         reason = getattr(error, "message", str(error))
     if reason:
-        _object(device, reason)
+        counts.stay_off(device, f"torch on {device}", reason)
     return reason
-
-
-def _object(device: str, reason: str, calls: str = "") -> None:
-    counts.stay_off(device, calls or f"torch on {device}", reason)
 
 
 # ---- The operators ----
@@ -156,7 +152,7 @@ def _within_memory(name: str, kind: tuple[Any, ...], run: Callable[..., Any], ar
     except (MemoryError, torch.OutOfMemoryError) as error:
         if _has_fitted.setdefault(kind, False):
             raise torch.OutOfMemoryError(f"{name} in SpiralTorch: {error}") from error
-        _object("GPU memory", _NO_MEMORY, f"{name} of shape {list(args[0].shape)}")
+        counts.stay_off("GPU memory", f"{name} of shape {list(args[0].shape)}", _NO_MEMORY)
         raise Declined(_NO_MEMORY) from None
     _has_fitted[kind] = True
     return result
@@ -183,7 +179,8 @@ def _kernel(name: str) -> Callable[..., Any]:
             reason = reason_of(error)
             if isinstance(error, _engine.Error):
                 reason = "the engine failed on this GPU"
-                _object(f"{_BACKEND}:{x.get_device()}", error.message)
+                device = f"{_BACKEND}:{x.get_device()}"
+                counts.stay_off(device, f"torch on {device}", error.message)
         if reason is _TOO_SHORT and not counts.is_timing and counts.on_change is None:
             short_calls[0] += 1  # saves a Python call
             return original(*args, **kwargs)
@@ -200,7 +197,7 @@ def _kernel(name: str) -> Callable[..., Any]:
 def install() -> Callable[[], None]:
     """Register the kernels, and return the function that restores PyTorch's. No GPU is touched before its first long row."""
     if not torch.backends.cuda.is_built():
-        _object("GPUs", "this PyTorch is built for neither CUDA nor ROCm")
+        counts.stay_off("GPUs", "torch on GPUs", "this PyTorch is built for neither CUDA nor ROCm")
         return lambda: None
     _obstacle.cache_clear()
     return replace_kernels("CUDA", _OPERATORS, _kernel)

@@ -22,8 +22,8 @@ _INPUT_SHARE = 5  # a slab takes a fifth of the input, which leaves room for the
 _LINE_COST = 32  # starting a line takes about as long as this many more elements would
 _MIN_WINDOWS = 2  # along a divided axis of a slab, so that its margins at most add half
 _MIN_WINDOWS_FOR_RIMS = 32  # along each axis. With fewer, the rims are too large a part of the input.
-_SHORT_RUN_BYTES = 32
-_BLOCK_ELEMENTS = 1 << 13  # of a copy that transposes, so that what it reads stays in the cache
+_SHORT_RUN_BYTES = 64
+_WINDOW_BYTES = 100  # that each thread of a rolling median takes for an element of the window
 
 
 def _budget_for(x: NDArray) -> int:
@@ -34,6 +34,13 @@ def _budget_for(x: NDArray) -> int:
 def require_memory(extra_bytes: int, x: NDArray) -> None:
     """Decline a call that cannot be divided, if it would take this much more than the original."""
     require(extra_bytes <= max(MAX_EXCESS_BYTES, x.nbytes // 4), "the original needs less memory for so large an input")
+
+
+def require_window_memory(size: int, x: NDArray) -> None:
+    """Decline a rolling median whose threads would together need too much memory for so long a window."""
+    if size * _WINDOW_BYTES > SPARE_BYTES:
+        busy_threads = min(_engine.get_num_threads(), x.size / (2 * size))  # each has a block of several windows
+        require_memory(int(busy_threads * size * _WINDOW_BYTES), x)
 
 
 def _mapped_file(x: Any) -> tuple[Any, str | None]:
@@ -150,15 +157,11 @@ def moving_medians_in_slabs(a: NDArray, size: int, min_count: int | None, axis: 
 
 
 def _native_slab(slab: NDArray, divided: int) -> Any:
-    """Return a copy in native byte order. A few columns of a table become contiguous, because NumPy copies short runs slowly."""
-    if slab.shape[divided] == 1 or slab.shape[divided] * abs(slab.strides[divided]) > _SHORT_RUN_BYTES:
-        return native(slab)
-    order = sorted(range(slab.ndim), key=lambda axis: (axis != divided, slab.shape[axis] == 1, -abs(slab.strides[axis])))
-    columns = slab.transpose(order)
-    copy = np.empty(columns.shape, slab.dtype.newbyteorder("="))
-    for rows in _even_slices(columns.shape[1], math.ceil(slab.size / _BLOCK_ELEMENTS)):
-        copy[:, rows] = columns[:, rows]
-    return copy.transpose([order.index(axis) for axis in range(slab.ndim)])
+    """Return a copy in native byte order. A few columns of a table become contiguous, because short runs are slow to copy and to rank."""
+    order = sorted(range(slab.ndim), key=lambda axis: -abs(slab.strides[axis]))
+    if slab.shape[divided] * abs(slab.strides[divided]) <= _SHORT_RUN_BYTES:
+        order.sort(key=lambda axis: axis != divided)
+    return _engine.packed(slab.transpose(order)).transpose([order.index(axis) for axis in range(slab.ndim)])
 
 
 def quantiles_in_slabs(rules: Any, a: Any, q: Any, axis: Any, method: str, keepdims: bool) -> Any:
@@ -170,8 +173,9 @@ def quantiles_in_slabs(rules: Any, a: Any, q: Any, axis: Any, method: str, keepd
     divided = max(set(range(a.ndim)) - set(axes), key=lambda each: (min(a.shape[each], 4 * count), abs(a.strides[each])))
     result: Any = None
     marks = []
-    for part in _even_slices(a.shape[divided], count):
-        slab = ..., part, *[slice(None)] * (a.ndim - divided - 1)
+    width = math.ceil(a.shape[divided] / count)  # each slab may read all of the input, so they are as few as this width allows
+    for start in range(0, a.shape[divided], width):
+        slab = ..., slice(start, start + width), *[slice(None)] * (a.ndim - divided - 1)
         found = _engine.library_quantile(rules, _native_slab(a[slab], divided), q, axis, method, True)
         if found is None:
             return None

@@ -60,7 +60,8 @@ static void swap_vector(int64_t size, const char *from, char *to) {
     memcpy(to, &v, sizeof v);
 }
 
-static void swap_line(st_py_copied_axis line, int64_t size, const char *restrict from, char *restrict to) {
+static inline __attribute__((always_inline)) void swap_line(st_py_copied_axis line, int64_t size, const char *restrict from,
+                                                            char *restrict to) {
     if (size > 1 && line.from_step == size && line.to_step == size) {
         const int64_t bytes = line.length * size / VECTOR_BYTES * VECTOR_BYTES;
         for (int64_t at = 0; at < bytes; at += VECTOR_BYTES) swap_vector(size, from + at, to + at);
@@ -223,6 +224,30 @@ static int convert_block(st_py_conversion *block) {
     return convert_lines(block, 0, st_dtype_size(block->to_dtype), block->from, block->mask, block->to) && is_exact;
 }
 
+/*
+ * Swaps the bytes of a few columns of a table, each of which becomes contiguous. Only the first column of a block would wait for memory,
+ * which would be idle during the others. So the strips are short, and each prefetches later rows.
+ */
+static void swap_columns(const st_py_conversion *table) {
+    enum { STRIP_ROWS = 16, ROWS_AHEAD = 64 };
+    const st_py_copied_axis columns = table->axes[0], rows = table->axes[1];
+    const int64_t size = st_dtype_size(table->to_dtype);
+    for (int64_t first = 0; first < rows.length; first += STRIP_ROWS) {
+        const st_py_copied_axis strip = {Py_MIN(STRIP_ROWS, rows.length - first), rows.from_step, rows.to_step, 0};
+        const char *from = table->from + first * rows.from_step;
+        char *to = table->to + first * rows.to_step;
+        for (int64_t row = ROWS_AHEAD; row < Py_MIN(ROWS_AHEAD + STRIP_ROWS, rows.length - first); row++)
+            __builtin_prefetch(from + row * rows.from_step, 0, 2);
+        for (int64_t i = 0; i < columns.length; i++) swap_line(strip, size, from + i * columns.from_step, to + i * columns.to_step);
+    }
+}
+
+static int is_few_swapped_columns(const st_py_conversion *block) {
+    enum { CACHE_LINE = 64 };
+    if (!block->is_swapped || block->mask != NULL || block->dims != 2) return 0;
+    return block->axes[0].length * llabs(block->axes[0].from_step) <= CACHE_LINE;
+}
+
 static int are_adjacent(st_py_copied_axis outer, st_py_copied_axis inner) {
     return outer.from_step == inner.from_step * inner.length && outer.to_step == inner.to_step * inner.length &&
            outer.mask_step == inner.mask_step * inner.length;
@@ -257,7 +282,9 @@ static int convert_part(const st_py_conversion *conversion, int64_t part, int32_
         else
             narrow(&block, axis, 0, length / 2);
     }
-    return convert_block(&block);
+    if (!is_few_swapped_columns(&block)) return convert_block(&block);
+    swap_columns(&block);
+    return 1;
 }
 
 int st_py_convert_here(const st_py_conversion *conversion) { return convert_part(conversion, 0, 0); }

@@ -80,19 +80,23 @@ PyObject *st_py_filled(PyObject *module, PyObject *arguments) {
     return st_py_fill_masked(state, values, mask, PyTuple_Size(arguments) > 2 ? &fill : NULL);
 }
 
+/* It reads NumPy's header, because an import would first copy elements that are swapped or unaligned. */
 PyObject *st_py_packed(PyObject *module, PyObject *values) {
     st_py_state *state = st_py_state_of(module);
-    st_py_array from;
     if (!st_py_numpy_is_array(state, values)) return PyErr_Format(PyExc_TypeError, "x: expected an array of NumPy 1 or 2");
-    if (st_py_import_with_times(state, values, "x", &from) != 1) return NULL;
-    st_py_array to = from;
+    const st_py_ndarray from = st_py_ndarray_of(values);
+    if (from.dtype == 0 || from.dims > ST_PY_MOST_DIMS)
+        return PyErr_Format(PyExc_ValueError, "x: has %d axes of %S; give up to 8 of numbers or times", from.dims, from.descr);
+    st_py_array to = {.dtype = from.dtype, .dims = from.dims};
+    for (int32_t i = 0; i < from.dims; i++) to.shape[i] = from.shape[i];
     st_py_packed_strides(to.dims, to.shape, to.strides);
-    PyObject *copy = st_py_numpy_new(state, Py_NewRef(from.held), &to, NULL);
-    if (copy != NULL) {
-        const st_py_conversion conversion = st_py_conversion_of(&from, to.dtype, to.data, to.strides);
-        if (st_py_convert(state, &conversion, 1) < 0) Py_CLEAR(copy);
-    }
-    st_py_array_release(&from);
+    PyObject *copy = st_py_numpy_new(state, PyObject_CallMethod(from.descr, "newbyteorder", "s", "="), &to, NULL);
+    if (copy == NULL) return NULL;
+    st_py_conversion conversion = st_py_conversion_of(&to, to.dtype, to.data, to.strides);
+    conversion.from = from.data;
+    conversion.is_swapped = from.is_swapped;
+    for (int32_t i = 0; i < from.dims; i++) conversion.axes[i].from_step = from.steps[i];
+    if (st_py_convert(state, &conversion, 1) < 0) Py_CLEAR(copy);
     return copy;
 }
 

@@ -52,7 +52,7 @@ PyObject *st_py_filled(PyObject *module, PyObject *arguments);
 /* The same for C. fill may be NULL. */
 PyObject *st_py_fill_masked(st_py_state *state, PyObject *values, PyObject *mask, const uint64_t *fill);
 
-/* packed(values): a copy of a NumPy array of numbers or times in C order. */
+/* packed(values): a copy of a NumPy array of numbers or times in C order and native byte order. */
 PyObject *st_py_packed(PyObject *module, PyObject *values);
 
 #endif
