@@ -29,6 +29,7 @@ except ImportError as error:
 from ._core import units
 from ._inputs.table_defaults import ALL_AXES, LOWER, warn_of_defaults
 from ._partitioned import dask_groupby as groups, dask_rechunk, dask_topk as chunks, shards, two_pass_quantile as parts
+from ._partitioned.dask_lineage import calls_of_layers
 from ._partitioned.dask_passes import TwoPasses, new_keys, new_name, with_layer
 from ._select.rows import axes_of
 
@@ -121,7 +122,7 @@ def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_t
         needed = fused.cull(set(keys))
     except KeyError:  # Dask 2022.12 cannot cull a fused join with a single partition of from_delayed
         fused, needed = x.dask, x.dask.cull(set(keys))
-    passes = TwoPasses(needed, keys, fused.layers, x.nbytes, calls_run_once)
+    passes = TwoPasses(needed, keys, calls_of_layers(fused), x.nbytes, calls_run_once)
     sketches, counts = new_keys("sketch_of_chunk", len(keys)), new_keys("counts_of_chunk", len(keys))
     first = cells(x.dask, passes.first(shards.task(parts.sketch_of_chunk, axes=axes, q=q), sketches), sketches)
     batch = tuple(one for one in range(x.ndim) if one not in axes)

@@ -146,7 +146,27 @@ def test_delayed_calls_with_tuples_as_keys_run_once():
 def test_delayed_calls_that_dask_has_fused_run_once():
     assert readings(dd.from_dask_array(delayed_blocks(), columns="ms").to_frame()) == each(1)
     assert readings(dask.optimize(delayed_blocks() + 1)[0]) == each(1)
-    assert readings(dask.optimize(blocks() + 1)[0]) == readings(dask.optimize((blocks() + 1)[1:])[0]) == each(2)
+    assert readings(dask.optimize(blocks() + 1)[0]) == each(2)
+    assert readings(dd.from_dask_array(delayed_blocks(lambda number: ("load", number)), columns="ms").to_frame()) == each(1)
+
+
+@pytest.mark.usefixtures("large")
+def test_delayed_calls_of_an_optimized_table_run_once():
+    frame = calls(lambda number: ("load", number)).map_partitions(lambda part: part, meta=META)
+    again = dd.from_delayed(frame.to_delayed(), meta=META)
+    assert readings(again) == readings(with_join(again), True) == readings(with_join(dask.optimize(frame)[0]), True) == each(1)
+
+
+def test_a_small_skewed_table_that_earlier_releases_held_is_read_once(monkeypatch):
+    frame = dd.from_map(load, range(PARTS), [10 * ROWS] * 2 + [ROWS] * 4, meta=META)
+    joined, size = with_join(frame), 24 * ROWS * 25  # a row has a key, a value, and in older versions of pandas an index
+    monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", size)
+    assert readings(joined, True) == each(1)
+    with kept_bytes(size):
+        assert readings(joined, True) == each(1) | {0: 2, 1: 2}
+    monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", size // 2)
+    assert sorted(readings(joined, True).values()) == [1] * 5 + [2]  # the reserve holds one of the two
+    assert readings(frame) == readings(frame, True) == each(1) | {0: 2, 1: 2}
 
 
 def test_a_join_with_one_delayed_partition():

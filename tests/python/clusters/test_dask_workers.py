@@ -124,3 +124,11 @@ def test_a_worker_dies_in_a_pass_over_groups(client, tmp_path, reading, function
     else:
         assert st.dask.nlargest(frame, 2, "v", "k").compute().v.tolist() == table.groupby("k").v.nlargest(2).tolist()
     assert len(list(tmp_path.iterdir())) > reading
+
+
+def test_the_reserve_of_a_worker_is_within_its_memory(client):
+    def fits(share):
+        from spiraltorch._partitioned.dask_passes import _reserve
+        return _reserve((str(share), 0), share * distributed.get_worker().memory_manager.memory_limit, float("inf"))
+
+    assert client.gather(client.map(fits, [0.2, 0.3])) == [True, False]

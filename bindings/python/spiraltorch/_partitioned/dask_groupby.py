@@ -15,7 +15,7 @@ from .._core import units
 from .._inputs.adapter import read
 from .._inputs.base import Input, NDArray
 from .checksums import CHANGED, KEEP_IN_DASK
-from .dask_lineage import Key, Lineage
+from .dask_lineage import Key, Lineage, calls_of_layers
 from .dask_passes import TwoPasses, new_keys, new_name, with_layer
 from .group_messages import KeyColumns, Message, merge, renumber, split
 from .partial_groups import GroupQuantiles, Partition, Result
@@ -198,14 +198,18 @@ def _exchange(tasks: dict[Key, Any], messages: list[Key]) -> list[list[Key]]:
 
 
 def _optimized(table: Any) -> tuple[Any, list[Key], Collection[Key]]:
-    """Return a DataFrame's optimized HighLevelGraph, which reads only the columns in use, its partitions' keys, and the original layers."""
+    """Return a DataFrame's optimized HighLevelGraph, which reads only the columns in use, its partitions' keys, and its delayed calls."""
     if hasattr(type(table), "expr"):
         parts = table.to_delayed()
         return parts[0].dask, [each.key for each in parts], ()
     # Before it had expressions, Dask would fuse delayed calls into other tasks, unless their keys are asked for.
-    calls = [name for name, layer in table.dask.layers.items() if layer.is_materialized() and name in layer]
-    graph, keys = table.__dask_optimize__(table.dask, table.__dask_keys__() + calls), table.__dask_keys__()
-    return graph if hasattr(graph, "layers") else type(table.dask).from_collections(table._name, graph), keys, table.dask.layers
+    calls, keys = calls_of_layers(table.dask), table.__dask_keys__()
+    is_hashable = importlib.import_module("dask.core").ishashable
+    for layer in table.dask.layers.values():
+        if layer.is_materialized():  # an alias within a layer leads to a chain that is already fused, and may contain a call
+            calls.update(each for each in layer.values() if is_hashable(each) and each in layer)
+    graph = table.__dask_optimize__(table.dask, [*keys, *calls])
+    return graph if hasattr(graph, "layers") else type(table.dask).from_collections(table._name, graph), keys, calls
 
 
 def _calls_run_once(lineage: Lineage) -> bool:
@@ -257,9 +261,9 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
         raise ValueError("by: is partitioned differently from x; give columns of one table")
     points = np.asarray(units.fractions(q), "f8")
     table = x.map_partitions(_side_by_side, *keys, meta=_side_by_side(*(each._meta for each in (x, *keys))), align_dataframes=False)
-    graph, parts, layers = _optimized(table)
+    graph, parts, calls = _optimized(table)
     steps = GroupQuantiles(points.reshape(-1).tolist(), method, nan)
-    passes = TwoPasses(graph, parts, layers, math.nan, _calls_run_once)
+    passes = TwoPasses(graph, parts, calls, math.nan, _calls_run_once)
 
     summaries, counts = new_keys("summarize", len(parts)), new_keys("count", len(parts))
     tasks = passes.first(task(_summarize, key_count=len(keys), steps=steps), summaries)

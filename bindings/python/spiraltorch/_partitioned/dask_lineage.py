@@ -28,16 +28,20 @@ def _name(key: Key) -> str:
     return str(key[0] if isinstance(key, tuple) else key)
 
 
-def _has_fused_call(task: Any) -> bool:
-    """Return whether Dask has fused a delayed call into a task object, as it does in from_dask_array.
+def calls_of_layers(graph: Any) -> set[Key]:
+    """Return the delayed calls that show in the layers of a HighLevelGraph: each names its own layer, or is in one from to_delayed."""
+    layers = [(name, layer) for name, layer in graph.layers.items() if layer.is_materialized()]
+    converted = {key for name, layer in layers if _name(name).startswith("delayed-") for key in layer}
+    return converted | {name for name, layer in layers if name in layer}
 
-    The first argument then has the original tasks by key. If all of those are strings, they are the names of blockwise layers.
+
+def _is_fused_chain(task: Any, keys: Collection[Key]) -> bool:
+    """Return whether Dask has fused a chain of tasks into this task object, as from_dask_array does. One of them may be a delayed call.
+
+    The first argument then has the original tasks by key. Unlike in a blockwise fusion, the last of these keys stays in the graph.
     """
     inner = next(iter(getattr(task, "args", ())), None) if hasattr(task, "dependencies") else None
-    if not isinstance(inner, dict) or not all(hasattr(each, "dependencies") for each in inner.values()):
-        return False
-    return any(isinstance(key, tuple) for key in inner) and any(
-        isinstance(key, str) and hasattr(each, "func") or _has_fused_call(each) for key, each in inner.items())
+    return isinstance(inner, dict) and any(key in keys and hasattr(each, "dependencies") for key, each in inner.items())
 
 
 class Lineage:
@@ -47,13 +51,13 @@ class Lineage:
     needs:      the direct dependencies of each key
     futures:    for the key of a future, what refers to it in a task
     data:       the keys of constants and futures
-    calls:      the keys of the calls of dask.delayed
+    calls:      the keys of the calls of dask.delayed, and of fused tasks that may contain one
     owner:      for each key, the number of the only chunk that it serves, or None if it is shared
 
-    `layers` has the names of the graph's layers.
+    `known_calls` has the keys of calls that the tasks alone may not show.
     """
 
-    def __init__(self, graph: Mapping[Key, Any], chunks: list[Key], layers: Collection[Key]) -> None:
+    def __init__(self, graph: Mapping[Key, Any], chunks: list[Key], known_calls: Collection[Key]) -> None:
         self.chunks = chunks
         self.tasks: dict[Key, Any] = {}
         self.needs: dict[Key, set[Key]] = {}
@@ -61,7 +65,7 @@ class Lineage:
         self._read(graph)
         is_task = importlib.import_module("dask.core").istask
         self.data = {key for key, task in self.tasks.items() if key in self.futures or not (self.needs[key] or is_task(task))}
-        self.calls = self._delayed_calls(layers) - self.data
+        self.calls = self._delayed_calls(known_calls) - self.data
         self.owner: dict[Key, int | None] = {key: number for number, key in enumerate(chunks)}
         for key in reversed(self.tasks):
             for each in self.needs[key]:
@@ -107,11 +111,11 @@ class Lineage:
                 found += new
         return found
 
-    def _delayed_calls(self, layers: Collection[Key]) -> set[Key]:
-        """The key of a call is a string, unlike that of a chunk. With dask_key_name it may be a tuple, but it still names a layer."""
+    def _delayed_calls(self, known_calls: Collection[Key]) -> set[Key]:
+        """The key of a call is a string, unlike that of a chunk. With dask_key_name it may be a tuple too."""
         calls = set()
         for key, task in self.tasks.items():
-            if isinstance(key, str) or key in layers or _has_fused_call(task):
+            if isinstance(key, str) or key in known_calls or _is_fused_chain(task, self.tasks):
                 calls.add(key)
             elif _name(key).startswith(_DELAYED_PARTITION):  # the call itself, or an alias of it
                 calls |= self.needs[key] if type(task).__name__ == "Alias" else {key}

@@ -2,17 +2,20 @@
 """The Dask tasks that pass twice over the chunks of an array or the partitions of a table.
 
 A small input is kept in memory between the passes, and a large one is computed again, as dask_lineage.py decides. The size of a table is
-not known in advance, so each partition is kept if it is within its equal share of the limit.
+not known in advance, so each partition is kept if it is within its equal share of the limit. Where release 0.8.0 read a table only
+once, each process also has a reserve for larger partitions, so that a small but skewed table may still be random.
 
 Tasks are written as tuples, which all versions of Dask accept. Repeated tasks are hidden in a _Recipe, since Dask would otherwise run them
 once and hold their results. Its own `bind` cannot be used, because it does not rewrite the task objects of current versions.
 """
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import importlib
 import math
+import sys
 import uuid
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
@@ -23,6 +26,7 @@ from .dask_lineage import Key, Lineage
 
 SETTING = "spiraltorch.kept-bytes"
 _DEFAULT_KEPT_BYTES = 10**9
+_WORKER_SHARE = 0.25  # of a worker's memory, for the reserve. It starts to spill at 0.6.
 _PLACEMENT = ("resources", "workers", "allow_other_workers", "retries")  # the annotations that a repeated task needs too
 
 Step = Callable[..., Any]
@@ -87,10 +91,29 @@ def _is_small_view(array: Any) -> bool:
     return isinstance(array, np.ndarray) and isinstance(array.base, np.ndarray) and array.base.nbytes > 2 * array.nbytes
 
 
-def _keep(limit: float, chunk: Any, *sources: Any) -> Any:
+@functools.lru_cache(64)
+def _reserved(_name: str) -> dict[int, int]:
+    """Return the bytes of each chunk of one call that this process has taken into its reserve."""
+    return {}
+
+
+def _reserve(key: Key, size: int, limit: float) -> bool:
+    """Take a chunk into this process's reserve, and return whether it has fitted. Computing the same chunk again takes no more."""
+    with contextlib.suppress(KeyError, ValueError):  # this is no worker of a cluster
+        memory = sys.modules["distributed"].get_worker().memory_manager.memory_limit
+        limit = min(limit, _WORKER_SHARE * (memory or math.inf))
+    name, number = key
+    sizes = _reserved(name)
+    if sum(sizes.values()) + size <= limit:
+        sizes[number] = size
+    return number in sizes
+
+
+def _keep(key: Key, share: float, reserve: float, chunk: Any, *sources: Any) -> Any:
     """Return the chunk if it is small, and otherwise a list of the results that it will be computed from, which is mostly empty."""
     sizeof = importlib.import_module("dask.sizeof").sizeof
-    if sizeof(chunk) > max(limit, sum(map(sizeof, sources))):
+    size = sizeof(chunk)
+    if size > max(share, sum(map(sizeof, sources))) and not _reserve(key, size, reserve):
         return list(sources)
     arrays = [chunk]
     if hasattr(chunk, "columns"):
@@ -128,20 +151,23 @@ class TwoPasses:
     """Writes the tasks of both passes over some chunks.
 
     graph:          a HighLevelGraph with the chunks, whose blockwise layers are already fused
-    layers:         the names of its layers, as they were before Dask optimized it
+    known_calls:    as for Lineage
     size:           the bytes of all chunks, or NaN if that is not known
     calls_run_once: says whether delayed calls must not be repeated while the setting has its default
 
     Raises ValueError if the setting is not a size.
     """
 
-    def __init__(self, graph: Any, chunks: list[Key], layers: Collection[Key], size: float,
+    def __init__(self, graph: Any, chunks: list[Key], known_calls: Collection[Key], size: float,
                  calls_run_once: Callable[[Lineage], bool]) -> None:
         setting = _kept_bytes()
         limit = _DEFAULT_KEPT_BYTES if setting is None else setting
         self._name = new_name("kept")
-        self._lineage = lineage = Lineage(importlib.import_module("dask.utils").ensure_dict(graph), chunks, layers)
-        self._once = lineage.calls if setting is None and calls_run_once(lineage) else set()
+        self._lineage = lineage = Lineage(importlib.import_module("dask.utils").ensure_dict(graph), chunks, known_calls)
+        runs_once = setting is None and calls_run_once(lineage)
+        self._once = lineage.calls if runs_once else set()
+        # Release 0.8.0 repeated a chunk without dependencies too.
+        self._reserve = limit if runs_once and math.isnan(size) and any(lineage.needs[chunk] for chunk in chunks) else 0
         readers = {layer.output for layer in graph.layers.values() if getattr(layer, "io_deps", None)}
         self._fixed = lineage.not_repeated(self._once, readers)
         self._share = limit / len(chunks) if math.isnan(size) else 0.0
@@ -169,7 +195,7 @@ class TwoPasses:
                 tasks[key] = (step, self._reference(chunk))
             else:
                 self._kept.append((self._name, number))
-                tasks[self._name, number] = (functools.partial(_keep, self._share), chunk, *sources)
+                tasks[self._name, number] = (functools.partial(_keep, (self._name, number), self._share, self._reserve), chunk, *sources)
                 tasks[key] = (functools.partial(_first, step), chunk, (self._name, number))
         return tasks
 
