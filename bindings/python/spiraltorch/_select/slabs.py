@@ -22,7 +22,7 @@ _INPUT_SHARE = 5  # a slab takes a fifth of the input, which leaves room for the
 _LINE_COST = 32  # starting a line takes about as long as this many more elements would
 _MIN_WINDOWS = 2  # along a divided axis of a slab, so that its margins at most add half
 _MIN_WINDOWS_FOR_RIMS = 32  # along each axis. With fewer, the rims are too large a part of the input.
-_SHORT_RUN_BYTES = 64
+_SHORT_RUN_BYTES = 1024
 _WINDOW_BYTES = 100  # that each thread of a rolling median takes for an element of the window
 
 

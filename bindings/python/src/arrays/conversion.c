@@ -229,23 +229,25 @@ static int convert_block(st_py_conversion *block) {
  * which would be idle during the others. So the strips are short, and each prefetches later rows.
  */
 static void swap_columns(const st_py_conversion *table) {
-    enum { STRIP_ROWS = 16, ROWS_AHEAD = 64 };
+    enum { STRIP_ROWS = 16, ROWS_AHEAD = 64, CACHE_LINE = 64 };
     const st_py_copied_axis columns = table->axes[0], rows = table->axes[1];
-    const int64_t size = st_dtype_size(table->to_dtype);
+    const int64_t size = st_dtype_size(table->to_dtype), last_column = (columns.length - 1) * columns.from_step;
     for (int64_t first = 0; first < rows.length; first += STRIP_ROWS) {
         const st_py_copied_axis strip = {Py_MIN(STRIP_ROWS, rows.length - first), rows.from_step, rows.to_step, 0};
         const char *from = table->from + first * rows.from_step;
         char *to = table->to + first * rows.to_step;
-        for (int64_t row = ROWS_AHEAD; row < Py_MIN(ROWS_AHEAD + STRIP_ROWS, rows.length - first); row++)
-            __builtin_prefetch(from + row * rows.from_step, 0, 2);
+        for (int64_t row = ROWS_AHEAD; row < Py_MIN(ROWS_AHEAD + STRIP_ROWS, rows.length - first); row++) {
+            const char *later = from + row * rows.from_step;
+            __builtin_prefetch(later, 0, 2);
+            for (int64_t at = last_column; at > CACHE_LINE / 2; at -= CACHE_LINE) __builtin_prefetch(later + at, 0, 2);
+        }
         for (int64_t i = 0; i < columns.length; i++) swap_line(strip, size, from + i * columns.from_step, to + i * columns.to_step);
     }
 }
 
-static int is_few_swapped_columns(const st_py_conversion *block) {
-    enum { CACHE_LINE = 64 };
+static int is_swapped_transposition(const st_py_conversion *block) {
     if (!block->is_swapped || block->mask != NULL || block->dims != 2) return 0;
-    return block->axes[0].length * llabs(block->axes[0].from_step) <= CACHE_LINE;
+    return llabs(block->axes[0].from_step) < llabs(block->axes[1].from_step);
 }
 
 static int are_adjacent(st_py_copied_axis outer, st_py_copied_axis inner) {
@@ -282,7 +284,7 @@ static int convert_part(const st_py_conversion *conversion, int64_t part, int32_
         else
             narrow(&block, axis, 0, length / 2);
     }
-    if (!is_few_swapped_columns(&block)) return convert_block(&block);
+    if (!is_swapped_transposition(&block)) return convert_block(&block);
     swap_columns(&block);
     return 1;
 }
