@@ -33,6 +33,7 @@ CALLS = {
     "numpy": """
         np.median(x); np.median(x, overwrite_input=True); np.median(stack, 0); np.median(stack, 0, overwrite_input=True)
         np.median(stack, (0, 2), overwrite_input=True); np.median(image[:, 1:], overwrite_input=True)
+        np.median(x[:len(x) // 10 * 10].reshape(-1, 10), 0, overwrite_input=True)
         np.nanmedian(stack, 0); np.nanmedian(x.reshape(64, -1), 1); np.quantile(stack, [0.1, 0.9], 0, overwrite_input=True)
         np.percentile(x, 90); np.nanquantile(image, 0.9, 0); np.nanpercentile(x, [10, 90])
         np.quantile(x, 0.3, weights=keys, method="inverted_cdf"); np.ma.median(masked, 0); np.ma.median(masked)

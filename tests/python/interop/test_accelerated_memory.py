@@ -138,6 +138,13 @@ def test_a_few_swapped_columns_in_slabs(dtype: str) -> None:
     compare("numpy.nanmedian", [late(np, "nanmedian", *arguments) for arguments in cases], 1)
 
 
+@pytest.mark.parametrize(("columns", "count"), [(15, 4), (16, 4), (64, 5)])
+def test_a_swapped_table_is_read_few_times(columns: int, count: int) -> None:
+    with st.accelerate(), mock.patch.object(st._engine, "packed", wraps=st._engine.packed) as packed:
+        assert np.nanmedian(np.ones((1024, columns), ">f4"), 0).tolist() == [1] * columns
+    assert packed.call_count == count
+
+
 def test_moving_medians_in_slabs() -> None:
     bottleneck = pytest.importorskip("bottleneck")
     x = np.random.default_rng(0).normal(size=(30, 200))

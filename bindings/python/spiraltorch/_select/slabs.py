@@ -23,12 +23,13 @@ _LINE_COST = 32  # starting a line takes about as long as this many more element
 _MIN_WINDOWS = 2  # along a divided axis of a slab, so that its margins at most add half
 _MIN_WINDOWS_FOR_RIMS = 32  # along each axis. With fewer, the rims are too large a part of the input.
 _SHORT_RUN_BYTES = 1024
+_FEW_COLUMNS = 32
 _WINDOW_BYTES = 100  # that each thread of a rolling median takes for an element of the window
 
 
 def _budget_for(x: NDArray) -> int:
     """Return the bytes that a call on this input may take beyond those of the original."""
-    return max(SPARE_BYTES, x.nbytes // _INPUT_SHARE)
+    return max(SPARE_BYTES, math.ceil(x.nbytes / _INPUT_SHARE))
 
 
 def require_memory(extra_bytes: int, x: NDArray) -> None:
@@ -156,11 +157,11 @@ def moving_medians_in_slabs(a: NDArray, size: int, min_count: int | None, axis: 
     return result
 
 
-def _native_slab(slab: NDArray, divided: int) -> Any:
+def _native_slab(slab: NDArray, divided: int, ranked: tuple[int, ...]) -> Any:
     """Return a copy in native byte order. A few columns of a table become contiguous, because short runs are slow to copy and to rank."""
     order = sorted(range(slab.ndim), key=lambda axis: -abs(slab.strides[axis]))
     if slab.shape[divided] * abs(slab.strides[divided]) <= _SHORT_RUN_BYTES:
-        order.sort(key=lambda axis: axis != divided)
+        order.sort(key=lambda axis: axis in ranked)
     return _engine.packed(slab.transpose(order)).transpose([order.index(axis) for axis in range(slab.ndim)])
 
 
@@ -173,10 +174,12 @@ def quantiles_in_slabs(rules: Any, a: Any, q: Any, axis: Any, method: str, keepd
     divided = max(set(range(a.ndim)) - set(axes), key=lambda each: (min(a.shape[each], 4 * count), abs(a.strides[each])))
     result: Any = None
     marks = []
-    width = math.ceil(a.shape[divided] / count)  # each slab may read all of the input, so they are as few as this width allows
+    if len(axes) == a.ndim - 1 and a.strides[divided] == a.itemsize and a.shape[divided] <= _FEW_COLUMNS:
+        count = min(count, 4)  # each slab reads the whole table. NumPy copies one column, which allows for rounding a quarter up.
+    width = math.ceil(a.shape[divided] / count)
     for start in range(0, a.shape[divided], width):
         slab = ..., slice(start, start + width), *[slice(None)] * (a.ndim - divided - 1)
-        found = _engine.library_quantile(rules, _native_slab(a[slab], divided), q, axis, method, True)
+        found = _engine.library_quantile(rules, _native_slab(a[slab], divided, axes), q, axis, method, True)
         if found is None:
             return None
         if type(found) is tuple:
