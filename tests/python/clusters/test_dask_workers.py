@@ -131,4 +131,4 @@ def test_the_reserve_of_a_worker_is_within_its_memory(client):
         from spiraltorch._partitioned.dask_passes import _reserve
         return _reserve((str(share), 0), share * distributed.get_worker().memory_manager.memory_limit, float("inf"))
 
-    assert client.gather(client.map(fits, [0.2, 0.3])) == [True, False]
+    assert client.gather(client.map(fits, [0.1, 0.15])) == [True, False]

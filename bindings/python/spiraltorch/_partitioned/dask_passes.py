@@ -26,7 +26,7 @@ from .dask_lineage import Key, Lineage
 
 SETTING = "spiraltorch.kept-bytes"
 _DEFAULT_KEPT_BYTES = 10**9
-_WORKER_SHARE = 0.25  # of a worker's memory, for the reserve. It starts to spill at 0.6.
+_WORKER_SHARE = 0.125  # of a worker's memory, for the reserve. A quarter brought workers of 1 GB close to spilling.
 _PLACEMENT = ("resources", "workers", "allow_other_workers", "retries")  # the annotations that a repeated task needs too
 
 Step = Callable[..., Any]
