@@ -319,9 +319,8 @@ static st_value *attend(st_tape *tape, st_value *const *x, const struct st_atten
 }
 
 static st_value *refuse_shapes(st_tape *tape, st_value *const *x, const char *expected) {
-    char texts[3][ST_SHAPE_TEXT];
-    for (int i = 0; i < 3; i++) st_shape_text(x[i]->tensor.axes, x[i]->tensor.shape, texts[i]);
-    return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "q is %s, k %s and v %s; %s", texts[0], texts[1], texts[2], expected);
+    return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "q is %s, k %s and v %s; %s", ST_SHAPE_OF(&x[0]->tensor),
+                             ST_SHAPE_OF(&x[1]->tensor), ST_SHAPE_OF(&x[2]->tensor), expected);
 }
 
 st_value *st_value_attention(st_value *q, st_value *k, st_value *v, int32_t heads, int32_t causal) {
@@ -363,7 +362,6 @@ st_value *st_value_scaled_attention(st_value *q, st_value *k, st_value *v, st_va
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {q, k, v, mask, length};
-    char text[ST_SHAPE_TEXT];
     if (!st_inputs_placed("attention", 3, ST_ATTENTION_INPUTS, inputs, &tape, &result)) return result;
     const int records = st_call_of(tape)->mode.recording;
     const int has_gradient = records && (q->wants_gradient || k->wants_gradient || v->wants_gradient);
@@ -376,8 +374,7 @@ st_value *st_value_scaled_attention(st_value *q, st_value *k, st_value *v, st_va
     if (mask != NULL && !is_mask(&mask->tensor, &q->tensor, keys))
         return st_tape_set_error(tape, "attention", ST_E_ARGUMENT,
                                  "mask is %s of %s; it must broadcast to batch x heads x %lld x %lld, and be bool or have the dtype of q",
-                                 st_shape_text(mask->tensor.axes, mask->tensor.shape, text), st_tensor_dtype_name(mask->tensor.dtype),
-                                 (long long)queries, (long long)keys);
+                                 ST_SHAPE_OF(&mask->tensor), st_tensor_dtype_name(mask->tensor.dtype), (long long)queries, (long long)keys);
     if (mask != NULL && records && mask->wants_gradient)
         return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "mask requires a gradient; detach it, or add it to the scores yourself");
     if (length != NULL && (length->tensor.dtype != ST_I64 || st_count_of(length) != 1 || has_gradient))

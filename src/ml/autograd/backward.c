@@ -25,19 +25,16 @@ static st_status check_root(const st_value *value) {
 }
 
 static st_status check_start(st_value *value, st_value *by) {
-    char text[ST_SHAPE_TEXT], other[ST_SHAPE_TEXT];
     const st_status status = check_root(value);
     if (status != ST_OK) return status;
     if (by == NULL && st_count_of(value) != 1)
-        return st_fail(ST_E_ARGUMENT, "value is %s; without an upstream gradient, it must be a single number",
-                       st_shape_text(value->tensor.axes, value->tensor.shape, text));
+        return st_fail(ST_E_ARGUMENT, "value is %s; without an upstream gradient, it must be a single number", ST_SHAPE_OF(&value->tensor));
     if (by == NULL) return ST_OK;
     if ((by->tape != NULL && (by->tape->graph != value->tape->graph || st_is_error_value(by))) || by->tensor.dtype != value->tensor.dtype)
         return st_fail(ST_E_ARGUMENT, "the upstream gradient is on another tape, or has another dtype");
     if (!st_same_shape(by, value))
-        return st_fail(ST_E_ARGUMENT, "value is %s, and the upstream gradient %s; the shapes must match",
-                       st_shape_text(value->tensor.axes, value->tensor.shape, text),
-                       st_shape_text(by->tensor.axes, by->tensor.shape, other));
+        return st_fail(ST_E_ARGUMENT, "value is %s, and the upstream gradient %s; the shapes must match", ST_SHAPE_OF(&value->tensor),
+                       ST_SHAPE_OF(&by->tensor));
     return by->device != NULL || st_make_dense(by) ? ST_OK : st_tape_status(value->tape);
 }
 
@@ -52,12 +49,10 @@ static st_status check_input(const st_tape *tape, const st_value *input, int32_t
 
 /* Names the first value with a non-finite element. Its inputs have none. */
 static st_status blame_value(const st_tape *tape) {
-    char text[ST_SHAPE_TEXT];
     for (st_value *value = tape->graph->first; value != NULL; value = value->after)
         if ((value->device == NULL || st_make_dense(value)) && !st_elements_are_finite(value, st_count_of(value), value->tensor.elements))
             return st_fail(ST_E_RANGE, "the loss is not finite: %s, %s, is the first with an infinite element or a NaN",
-                           value->operation == NULL ? "an input" : value->operation->name,
-                           st_shape_text(value->tensor.axes, value->tensor.shape, text));
+                           value->operation == NULL ? "an input" : value->operation->name, ST_SHAPE_OF(&value->tensor));
     return st_fail(ST_E_RANGE, "the loss is not finite");
 }
 
@@ -117,10 +112,8 @@ st_status st_value_backward(st_value *loss) {
     ST_PLAIN_FLOATS;
     const st_status status = usable(loss);
     if (status != ST_OK) return status;
-    char text[ST_SHAPE_TEXT];
     if (st_count_of(loss) != 1)
-        return st_fail(ST_E_ARGUMENT, "the loss is %s; it must be a single number, such as a mean",
-                       st_shape_text(loss->tensor.axes, loss->tensor.shape, text));
+        return st_fail(ST_E_ARGUMENT, "the loss is %s; it must be a single number, such as a mean", ST_SHAPE_OF(&loss->tensor));
     return backward(loss, NULL);
 }
 

@@ -489,7 +489,6 @@ st_value *st_value_grouped_conv2d(st_value *x, st_value *weight, st_value *bias,
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (!st_inputs_fused("conv2d", 2, 3, inputs, 0, &tape, &result)) return result;
     const int64_t *in = x->tensor.shape, *by = weight->tensor.shape;
     if (groups < 1 || (x->tensor.axes == 4 && weight->tensor.axes == 4 && (in[1] % groups != 0 || by[0] % groups != 0)))
@@ -499,10 +498,10 @@ st_value *st_value_grouped_conv2d(st_value *x, st_value *weight, st_value *bias,
         return st_tape_set_error(
             tape, "conv2d", ST_E_ARGUMENT,
             "x is %s and weight %s; expected images x channels x height x width, and outputs x channels x rows x columns",
-            st_shape_text(x->tensor.axes, in, first), st_shape_text(weight->tensor.axes, by, second));
+            ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&weight->tensor));
     if (bias != NULL && (bias->tensor.axes != 1 || bias->tensor.shape[0] != by[0]))
-        return st_tape_set_error(tape, "conv2d", ST_E_ARGUMENT, "bias is %s; weight has %lld outputs",
-                                 st_shape_text(bias->tensor.axes, bias->tensor.shape, first), (long long)by[0]);
+        return st_tape_set_error(tape, "conv2d", ST_E_ARGUMENT, "bias is %s; weight has %lld outputs", ST_SHAPE_OF(&bias->tensor),
+                                 (long long)by[0]);
     if (stride < 1 || padding < 0 || stride > INT32_MAX || padding > INT32_MAX)
         return st_tape_set_error(tape, "conv2d", ST_E_ARGUMENT, "stride %lld, padding %lld; a stride is at least 1, a padding at least 0",
                                  (long long)stride, (long long)padding);

@@ -65,9 +65,8 @@ static int joined_shape(st_tape *tape, int32_t count, st_value *const *values, i
         int fits = other->axes == first->axes;
         for (int32_t each = 0; fits && each < first->axes; each++) fits = each == axis || other->shape[each] == first->shape[each];
         if (fits && !__builtin_add_overflow(shape[axis], other->shape[axis], &shape[axis])) continue;
-        char own[ST_SHAPE_TEXT], expected[ST_SHAPE_TEXT];
         st_tape_set_error(tape, join_operation.name, ST_E_ARGUMENT, "input %d has shape %s, and input 0 has %s; only axis %d may differ", i,
-                          st_shape_text(other->axes, other->shape, own), st_shape_text(first->axes, first->shape, expected), axis);
+                          ST_SHAPE_OF(other), ST_SHAPE_OF(first), axis);
         return 0;
     }
     return 1;

@@ -55,7 +55,6 @@ st_value *st_value_gather(st_value *x, st_value *indices) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, indices};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (!st_inputs_fused("gather", 2, 2, inputs, 3, &tape, &result)) return result;
     const int32_t axes = x->tensor.axes;
     if (indices->tensor.dtype != ST_I64)
@@ -64,8 +63,7 @@ st_value *st_value_gather(st_value *x, st_value *indices) {
     for (int32_t axis = 0; fits && axis < axes - 1; axis++) fits = x->tensor.shape[axis] == indices->tensor.shape[axis];
     if (!fits)
         return st_tape_set_error(tape, "gather", ST_E_ARGUMENT, "x is %s and indices %s; their shapes must match except on the last axis",
-                                 st_shape_text(axes, x->tensor.shape, first),
-                                 st_shape_text(indices->tensor.axes, indices->tensor.shape, second));
+                                 ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&indices->tensor));
     const size_t known = st_value_is_on_host(indices) ? st_count_of(indices) : 0;
     if (known > 0 && !st_make_dense(indices)) return result;
     const int64_t *columns = indices->tensor.elements;

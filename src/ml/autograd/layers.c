@@ -46,11 +46,7 @@ static st_value *parameter(const layer *of, const char *what, int32_t initial, d
     options.by_rows = by_rows;
     snprintf(name, sizeof name, "%.*s.%s", (int)ST_NAME_BYTES, of->name, what);
     const st_status status = st_model_add(of->model, name, &options, axes, shape, &made);
-    if (status != ST_OK) {
-        char message[ST_MESSAGE_BYTES];
-        st_message_copy(message);
-        st_tape_set_error(of->tape, of->name, status, "%s", message);
-    }
+    if (status != ST_OK) st_tape_adopt_error(of->tape, of->name, status);
     return made;
 }
 

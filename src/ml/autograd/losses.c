@@ -68,14 +68,12 @@ st_value *st_value_cross_entropy(st_value *scores, st_value *labels) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {scores, labels};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (!st_inputs_fused("cross_entropy", 2, 2, inputs, 2, &tape, &result)) return result;
     const size_t rows = scores->tensor.rows, cols = scores->tensor.cols;
     if (scores->tensor.axes < 1 || labels->tensor.dtype != ST_I64 || st_count_of(labels) != rows || cols == 0)
         return st_tape_set_error(tape, "cross_entropy", ST_E_ARGUMENT,
-                                 "scores are %s, labels %s of %s; each row of scores needs one label of i64",
-                                 st_shape_text(scores->tensor.axes, scores->tensor.shape, first),
-                                 st_shape_text(labels->tensor.axes, labels->tensor.shape, second), st_dtype_name(labels->tensor.dtype));
+                                 "scores are %s, labels %s of %s; each row of scores needs one label of i64", ST_SHAPE_OF(&scores->tensor),
+                                 ST_SHAPE_OF(&labels->tensor), st_dtype_name(labels->tensor.dtype));
     /* Labels that only a device has are checked and counted there. */
     const int is_known = st_value_is_on_host(labels);
     if (is_known && !st_make_dense(labels)) return result;
@@ -201,12 +199,10 @@ static st_value *mean_loss(const st_operation *operation, const st_device_kernel
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, y};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (!st_inputs_fused(operation->name, 2, 2, inputs, 0, &tape, &result)) return result;
     if (!st_same_shape(x, y) || st_count_of(x) == 0)
         return st_tape_set_error(tape, operation->name, ST_E_ARGUMENT, "%s and %s; both must have the same shape, and some elements",
-                                 st_shape_text(x->tensor.axes, x->tensor.shape, first),
-                                 st_shape_text(y->tensor.axes, y->tensor.shape, second));
+                                 ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&y->tensor));
     result = st_record(tape, operation, 2, inputs, 0, 0, NULL);
     if (st_is_error_value(result)) return result;
     if (result->device != NULL && st_run_on_device(on_device, result, 2, inputs)) return st_result_or_error(result);

@@ -93,15 +93,13 @@ st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32
     st_dtype narrow;
     if (!check_factors("matmul", 2, inputs, !turn_a, &narrow, &tape, &result)) return result;
     const st_tensor *left = &a->tensor, *right = &b->tensor, *batch = left->axes >= right->axes ? left : right;
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     int fit = left->axes >= 2 && right->axes >= 2 && st_tensor_size(left, turn_a ? -2 : -1) == st_tensor_size(right, turn_b ? -1 : -2);
     for (int32_t axis = 0; fit && left->axes > 2 && right->axes > 2 && axis < batch->axes - 2; axis++)
         fit = left->axes == right->axes && left->shape[axis] == right->shape[axis];
     if (!fit)
         return st_tape_set_error(tape, "matmul", ST_E_ARGUMENT,
-                                 "%s%s by %s%s: the inner dimensions must match, and batch axes must be equal or absent",
-                                 st_shape_text(left->axes, left->shape, first), turn_a ? " turned" : "",
-                                 st_shape_text(right->axes, right->shape, second), turn_b ? " turned" : "");
+                                 "%s%s by %s%s: the inner dimensions must match, and batch axes must be equal or absent", ST_SHAPE_OF(left),
+                                 turn_a ? " turned" : "", ST_SHAPE_OF(right), turn_b ? " turned" : "");
     int64_t shape[ST_TENSOR_AXES];
     memcpy(shape, batch->shape, sizeof shape);
     const int64_t rows = shape[batch->axes - 2] = st_tensor_size(left, turn_a ? -1 : -2);
@@ -196,17 +194,15 @@ st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     st_dtype narrow;
     if (!check_factors("linear", 3, inputs, 1, &narrow, &tape, &result)) return result;
     if (x->tensor.axes < 1 || weight->tensor.axes != 2 || x->tensor.cols != weight->tensor.cols)
-        return st_tape_set_error(
-            tape, "linear", ST_E_ARGUMENT, "x is %s and weight %s; weight is outputs x inputs, with as many inputs as x's last axis",
-            st_shape_text(x->tensor.axes, x->tensor.shape, first), st_shape_text(weight->tensor.axes, weight->tensor.shape, second));
+        return st_tape_set_error(tape, "linear", ST_E_ARGUMENT,
+                                 "x is %s and weight %s; weight is outputs x inputs, with as many inputs as x's last axis",
+                                 ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&weight->tensor));
     const size_t outputs = weight->tensor.rows;
     if (bias != NULL && (bias->tensor.axes != 1 || bias->tensor.cols != outputs))
-        return st_tape_set_error(tape, "linear", ST_E_ARGUMENT, "bias is %s; weight has %zu outputs",
-                                 st_shape_text(bias->tensor.axes, bias->tensor.shape, first), outputs);
+        return st_tape_set_error(tape, "linear", ST_E_ARGUMENT, "bias is %s; weight has %zu outputs", ST_SHAPE_OF(&bias->tensor), outputs);
     int64_t shape[ST_TENSOR_AXES];
     memcpy(shape, x->tensor.shape, sizeof shape);
     shape[x->tensor.axes - 1] = (int64_t)outputs;

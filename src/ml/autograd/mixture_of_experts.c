@@ -199,21 +199,19 @@ static const st_operation expert_linear_operation = {
 static int fits(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, const st_value *indices) {
     const int32_t axes = x->tensor.axes;
     const int64_t *shape = weight->tensor.shape, *rows = indices->tensor.elements;
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (axes < 1 || weight->tensor.axes != 3 || x->tensor.cols != weight->tensor.cols)
         st_tape_set_error(tape, "expert_linear", ST_E_ARGUMENT,
                           "x is %s and weight %s; weight is experts x outputs x inputs, with as many inputs as x's last axis",
-                          st_shape_text(axes, x->tensor.shape, first), st_shape_text(weight->tensor.axes, shape, second));
+                          ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&weight->tensor));
     else if (bias != NULL && (bias->tensor.axes != 2 || bias->tensor.shape[0] != shape[0] || bias->tensor.shape[1] != shape[1]))
         st_tape_set_error(tape, "expert_linear", ST_E_ARGUMENT, "bias is %s and weight %s; bias is experts x outputs",
-                          st_shape_text(bias->tensor.axes, bias->tensor.shape, first), st_shape_text(3, shape, second));
+                          ST_SHAPE_OF(&bias->tensor), ST_SHAPE_OF(&weight->tensor));
     int fit = indices->tensor.dtype == ST_I64 && (indices->tensor.axes == axes - 1 || indices->tensor.axes == axes);
     for (int32_t axis = 0; fit && axis < axes - 1; axis++) fit = indices->tensor.shape[axis] == x->tensor.shape[axis];
     if (!fit || indices->tensor.axes == ST_TENSOR_AXES)
         st_tape_set_error(tape, "expert_linear", ST_E_ARGUMENT,
-                          "x is %s and indices %s of %s; they are i64, one or several for each row of x",
-                          st_shape_text(axes, x->tensor.shape, first), st_shape_text(indices->tensor.axes, indices->tensor.shape, second),
-                          st_dtype_name(indices->tensor.dtype));
+                          "x is %s and indices %s of %s; they are i64, one or several for each row of x", ST_SHAPE_OF(&x->tensor),
+                          ST_SHAPE_OF(&indices->tensor), st_dtype_name(indices->tensor.dtype));
     for (size_t i = 0; !st_tape_failed(tape) && i < st_count_of(indices); i++)
         if (rows[i] < -1 || rows[i] >= shape[0])
             st_tape_set_error(tape, "expert_linear", ST_E_ARGUMENT, "index %zu is %lld; there are %lld experts", i, (long long)rows[i],

@@ -74,7 +74,7 @@ static st_status prepare(loading *from, const st_stored_tensor *tensor) {
     const st_model *model = from->model;
     const st_host *host = &model->resources->host;
     const st_value *old = st_model_find(model, tensor->name);
-    char name[ST_SHOWN_PATH_BYTES], text[ST_SHAPE_TEXT], wanted[ST_SHAPE_TEXT];
+    char name[ST_SHOWN_PATH_BYTES];
     if (strlen(tensor->name) >= ST_NAME_BYTES)
         return st_fail(ST_E_FORMAT, "%s: %s has over %d bytes, the most that a name may have", from->archive->source.name,
                        st_show_path(name, tensor->name), ST_NAME_BYTES - 1);
@@ -83,8 +83,8 @@ static st_status prepare(loading *from, const st_stored_tensor *tensor) {
         return st_fail(ST_E_ARGUMENT, "%s has elements of %s in the file, and of %s in the model", st_show_path(name, tensor->name),
                        tensor->type, st_dtype_name(old->tensor.dtype));
     if (old != NULL && (old->tensor.axes != tensor->axes || memcmp(old->tensor.shape, tensor->shape, sizeof tensor->shape) != 0))
-        return st_fail(ST_E_ARGUMENT, "%s is %s in the file, and %s in the model", st_show_path(name, tensor->name),
-                       st_shape_text(tensor->axes, tensor->shape, text), st_shape_text(old->tensor.axes, old->tensor.shape, wanted));
+        return st_fail(ST_E_ARGUMENT, "%s is %s in the file, and %s in the model", st_show_path(name, tensor->name), ST_SHAPE_OF(tensor),
+                       ST_SHAPE_OF(&old->tensor));
     st_parameter *made = st_allocate_zeroed(host, sizeof *made);
     if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for a parameter");
     const st_dtype dtype = old != NULL ? old->tensor.dtype : tensor->dtype == ST_F64 ? ST_F64 : ST_F32;

@@ -55,15 +55,14 @@ st_status st_optimiser_get_state(const st_optimiser *optimiser, int64_t index, i
 }
 
 static st_status check_tensor(const char *name, const st_tensor *given, const st_value *value, int is_needed) {
-    char text[ST_SHAPE_TEXT], wanted[ST_SHAPE_TEXT];
     if (!is_needed) return ST_OK;
     if (given == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL, and the optimizer's kind needs it", name);
     const st_tensor *own = &value->tensor;
     if (given->dtype == own->dtype && given->axes == own->axes && (given->row_stride == given->cols || given->rows < 2) &&
         memcmp(given->shape, own->shape, (size_t)own->axes * sizeof *own->shape) == 0)
         return ST_OK;
-    return st_fail(ST_E_ARGUMENT, "%s is %s of %s; the parameter is %s of %s", name, st_shape_text(given->axes, given->shape, text),
-                   st_dtype_name(given->dtype), st_shape_text(own->axes, own->shape, wanted), st_dtype_name(own->dtype));
+    return st_fail(ST_E_ARGUMENT, "%s is %s of %s; the parameter is %s of %s", name, ST_SHAPE_OF(given), st_dtype_name(given->dtype),
+                   ST_SHAPE_OF(own), st_dtype_name(own->dtype));
 }
 
 /* Validates a new state for a parameter, and sets *needed to its number of tensors. */
@@ -190,15 +189,14 @@ st_status st_optimiser_save(const st_optimiser *optimiser, const char *path) {
 
 /* Finds a tensor of numbers in the shape of `to`, and reads it. *found counts those. */
 static st_status read_tensor(const st_tensor_archive *archive, const char *name, const st_tensor *to, size_t *found) {
-    char shown[ST_SHOWN_PATH_BYTES], text[ST_SHAPE_TEXT], wanted[ST_SHAPE_TEXT];
+    char shown[ST_SHOWN_PATH_BYTES];
     const st_stored_tensor *tensor = st_tensor_archive_find(archive, name);
     if (tensor == NULL)
         return st_fail(ST_E_FORMAT, "%s: it has no %s; it is not an optimizer checkpoint, or is incomplete", archive->source.name,
                        st_show_path(shown, name));
     if (tensor->dtype == 0 || tensor->axes != to->axes || memcmp(tensor->shape, to->shape, sizeof tensor->shape) != 0)
-        return st_fail(ST_E_ARGUMENT, "%s is %s of %s in the file; here it is %s of %s", st_show_path(shown, name),
-                       st_shape_text(tensor->axes, tensor->shape, text), tensor->type, st_shape_text(to->axes, to->shape, wanted),
-                       st_dtype_name(to->dtype));
+        return st_fail(ST_E_ARGUMENT, "%s is %s of %s in the file; here it is %s of %s", st_show_path(shown, name), ST_SHAPE_OF(tensor),
+                       tensor->type, ST_SHAPE_OF(to), st_dtype_name(to->dtype));
     ++*found;
     return st_tensor_archive_read_numbers(archive, tensor, to);
 }

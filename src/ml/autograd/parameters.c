@@ -90,12 +90,11 @@ static st_status check(const char *name, const st_parameter_options *options) {
 
 static st_status fits(const st_parameter *parameter, st_dtype dtype, int32_t axes, const int64_t *shape) {
     const st_tensor *there = &parameter->value.tensor;
-    char text[ST_SHAPE_TEXT], wanted[ST_SHAPE_TEXT];
+    char wanted[ST_SHAPE_TEXT];
     if (there->axes == axes && there->dtype == dtype && (axes == 0 || memcmp(there->shape, shape, (size_t)axes * sizeof *shape) == 0))
         return ST_OK;
-    return st_fail(ST_E_ARGUMENT, "%s is %s of %s; here it would be %s of %s", parameter->name,
-                   st_shape_text(there->axes, there->shape, text), st_dtype_name(there->dtype), st_shape_text(axes, shape, wanted),
-                   st_dtype_name(dtype));
+    return st_fail(ST_E_ARGUMENT, "%s is %s of %s; here it would be %s of %s", parameter->name, ST_SHAPE_OF(there),
+                   st_dtype_name(there->dtype), st_shape_text(axes, shape, wanted), st_dtype_name(dtype));
 }
 
 static st_status open_touched(const st_host *host, st_value *value) {

@@ -124,7 +124,6 @@ st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride
     st_value *result;
     if (!st_inputs_fused("max_pool2d", 1, 1, &x, 0, &tape, &result)) return result;
     const int32_t axes = x->tensor.axes;
-    char text[ST_SHAPE_TEXT];
     if (padding < 0 || (padding > 0 && padding > window / 2))
         return st_tape_set_error(tape, "max_pool2d", ST_E_ARGUMENT, "padding %lld; it must be from 0 to half of the window size %lld",
                                  (long long)padding, (long long)window);
@@ -133,7 +132,7 @@ st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride
         x->tensor.shape[axes - 2] > INT32_MAX / (x->tensor.shape[axes - 1] + 1))
         return st_tape_set_error(tape, "max_pool2d", ST_E_ARGUMENT,
                                  "window size %lld, stride %lld, input %s: the window must fit in the last two axes", (long long)window,
-                                 (long long)stride, st_shape_text(axes, x->tensor.shape, text));
+                                 (long long)stride, ST_SHAPE_OF(&x->tensor));
     int64_t shape[ST_TENSOR_AXES];
     memcpy(shape, x->tensor.shape, sizeof shape);
     for (int32_t axis = axes - 2; axis < axes; axis++) shape[axis] = (shape[axis] - (window - 2 * padding)) / stride + 1;

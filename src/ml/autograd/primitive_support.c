@@ -13,9 +13,9 @@ st_value *st_record_typed(st_tape *tape, const st_operation *operation, int32_t 
 }
 
 st_value *st_broadcast_error(st_tape *tape, const char *name, int32_t axes, const int64_t *shape, const st_ndarray *other) {
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
+    char first[ST_SHAPE_TEXT];
     return st_tape_set_error(tape, name, ST_E_ARGUMENT, "%s and %s cannot be broadcast: aligned at the last axis, sizes must be equal or 1",
-                             st_shape_text(axes, shape, first), st_shape_text(other->axes, other->shape, second));
+                             st_shape_text(axes, shape, first), ST_SHAPE_OF(other));
 }
 
 int st_broadcasts_to(st_tape *tape, const char *name, const st_ndarray *array, int32_t axes, const int64_t *shape) {
@@ -23,9 +23,9 @@ int st_broadcasts_to(st_tape *tape, const char *name, const st_ndarray *array, i
     for (int32_t back = 1; fits && back <= array->axes; back++)
         fits = array->shape[array->axes - back] == 1 || array->shape[array->axes - back] == shape[axes - back];
     if (fits) return 1;
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
-    st_tape_set_error(tape, name, ST_E_ARGUMENT, "%s cannot be broadcast to the destination's shape %s",
-                      st_shape_text(array->axes, array->shape, first), st_shape_text(axes, shape, second));
+    char second[ST_SHAPE_TEXT];
+    st_tape_set_error(tape, name, ST_E_ARGUMENT, "%s cannot be broadcast to the destination's shape %s", ST_SHAPE_OF(array),
+                      st_shape_text(axes, shape, second));
     return 0;
 }
 

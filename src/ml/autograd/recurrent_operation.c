@@ -282,7 +282,6 @@ st_value *st_value_recurrent(st_value *x, st_value *weight, st_value *bias, st_v
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, state, bias};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT], third[ST_SHAPE_TEXT];
     if (!st_inputs_ready("recurrent", 3, 4, inputs, 0, &tape, &result)) return result;
     if (kind < ST_RECURRENT_TANH || kind > ST_RECURRENT_GRU)
         return st_tape_set_error(tape, "recurrent", ST_E_ARGUMENT, "kind %d is not a valid ST_RECURRENT_...", kind);
@@ -291,12 +290,9 @@ st_value *st_value_recurrent(st_value *x, st_value *weight, st_value *bias, st_v
         x->tensor.cols != gates || state->tensor.cols != width || state->tensor.shape[0] != x->tensor.shape[1])
         return st_tape_set_error(tape, "recurrent", ST_E_ARGUMENT,
                                  "x is %s, weight %s and state %s; they are steps x batch x gates, gates x size, and batch x %zu size",
-                                 st_shape_text(x->tensor.axes, x->tensor.shape, first),
-                                 st_shape_text(weight->tensor.axes, weight->tensor.shape, second),
-                                 st_shape_text(state->tensor.axes, state->tensor.shape, third), kinds[kind].parts);
+                                 ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&weight->tensor), ST_SHAPE_OF(&state->tensor), kinds[kind].parts);
     if (bias != NULL && (bias->tensor.axes != 1 || bias->tensor.cols != gates))
-        return st_tape_set_error(tape, "recurrent", ST_E_ARGUMENT, "bias is %s; there are %zu gates",
-                                 st_shape_text(bias->tensor.axes, bias->tensor.shape, first), gates);
+        return st_tape_set_error(tape, "recurrent", ST_E_ARGUMENT, "bias is %s; there are %zu gates", ST_SHAPE_OF(&bias->tensor), gates);
     result = st_record(tape, &recurrent_operation, 4, inputs, 0, 3, (int64_t[]){x->tensor.shape[0], x->tensor.shape[1], (int64_t)width});
     if (st_is_error_value(result) || st_count_of(result) == 0) return result;
     result->params.recurrent.kind = kind;

@@ -50,16 +50,14 @@ st_value *st_value_weighted_rows(st_value *table, st_value *indices, st_value *w
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {table, indices, weights};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (!st_inputs_ready("weighted_rows", 2, 3, inputs, 2, &tape, &result)) return result;
     if (table->tensor.axes != 2 || indices->tensor.dtype != ST_I64 || indices->tensor.axes < 1)
         return st_tape_set_error(tape, "weighted_rows", ST_E_ARGUMENT,
                                  "table is %s and indices %s; a table has 2 axes, and indices must be i64 with at least 1 axis",
-                                 st_shape_text(table->tensor.axes, table->tensor.shape, first), st_dtype_name(indices->tensor.dtype));
+                                 ST_SHAPE_OF(&table->tensor), st_dtype_name(indices->tensor.dtype));
     if (weights != NULL && !st_same_shape(indices, weights))
         return st_tape_set_error(tape, "weighted_rows", ST_E_ARGUMENT, "indices are %s and weights %s; their shapes must match",
-                                 st_shape_text(indices->tensor.axes, indices->tensor.shape, first),
-                                 st_shape_text(weights->tensor.axes, weights->tensor.shape, second));
+                                 ST_SHAPE_OF(&indices->tensor), ST_SHAPE_OF(&weights->tensor));
     const int64_t *rows = indices->tensor.elements;
     for (size_t i = 0; i < st_count_of(indices); i++)
         if (rows[i] < -1 || rows[i] >= table->tensor.shape[0])

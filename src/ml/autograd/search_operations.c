@@ -25,11 +25,10 @@ st_value *st_value_nonzero(st_value *x) {
 static int check_search(st_tape *tape, const st_tensor *sorted, const st_tensor *x) {
     const int is_batched =
         sorted->axes > 1 && sorted->axes == x->axes && memcmp(sorted->shape, x->shape, (size_t)(x->axes - 1) * sizeof *x->shape) == 0;
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (sorted->axes != 1 && !is_batched)
         st_tape_set_error(tape, "searchsorted", ST_E_ARGUMENT,
-                          "the sorted input has shape %s; it needs one axis, or the leading axes of %s",
-                          st_shape_text(sorted->axes, sorted->shape, first), st_shape_text(x->axes, x->shape, second));
+                          "the sorted input has shape %s; it needs one axis, or the leading axes of %s", ST_SHAPE_OF(sorted),
+                          ST_SHAPE_OF(x));
     else if (st_is_complex_dtype(sorted->dtype) || st_is_complex_dtype(x->dtype) || sorted->dtype == ST_U64 || x->dtype == ST_U64)
         st_tape_set_error(tape, "searchsorted", ST_E_ARGUMENT, "complex and u64 inputs are not supported; convert them");
     return !st_tape_failed(tape);

@@ -76,11 +76,10 @@ st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
         shape[open] = count / known;
         known = count;
     }
-    char text[ST_SHAPE_TEXT], wanted[ST_SHAPE_TEXT];
+    char wanted[ST_SHAPE_TEXT];
     if (known != count || (open >= 0 && shape[open] < 0))
         return st_tape_set_error(tape, "reshape", ST_E_ARGUMENT, "%s has %lld elements, and cannot be reshaped to %s",
-                                 st_shape_text(x->tensor.axes, x->tensor.shape, text), (long long)count,
-                                 st_shape_text(axes, shape, wanted));
+                                 ST_SHAPE_OF(&x->tensor), (long long)count, st_shape_text(axes, shape, wanted));
     int64_t strides[ST_TENSOR_AXES];
     st_dense_strides(axes, shape, strides);
     if (x->gaps == NULL || st_strides_fit(x, axes, shape, strides)) return st_record_view(&reshape_operation, x, axes, shape, strides, 0);
@@ -256,12 +255,10 @@ st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t a
         int same = values[i]->tensor.axes == values[0]->tensor.axes && values[i]->tensor.dtype == values[0]->tensor.dtype;
         for (int32_t other = 0; same && other < values[0]->tensor.axes; other++)
             same = other == axis || values[i]->tensor.shape[other] == shape[other];
-        char text[ST_SHAPE_TEXT], first[ST_SHAPE_TEXT];
         if (!same)
             return st_tape_set_error(tape, "concatenate", ST_E_ARGUMENT,
                                      "value %d is %s, and the first %s; all axes but number %d, and the dtypes, must be the same", i,
-                                     st_shape_text(values[i]->tensor.axes, values[i]->tensor.shape, text),
-                                     st_shape_text(values[0]->tensor.axes, values[0]->tensor.shape, first), axis);
+                                     ST_SHAPE_OF(&values[i]->tensor), ST_SHAPE_OF(&values[0]->tensor), axis);
         if (!is_on_device && !st_make_dense(values[i])) return result;
         shape[axis] += values[i]->tensor.shape[axis];
     }

@@ -41,10 +41,9 @@ static int frame_along(st_tape *tape, const char *name, const st_ndarray *x, con
     }
     indexed->frame.strides[indexing->axis] = 0;
     if (fits) return 1;
-    char own[ST_SHAPE_TEXT], indexed_shape[ST_SHAPE_TEXT];
     st_tape_set_error(tape, name, ST_E_ARGUMENT,
-                      "an index of shape %s does not fit %s: it needs as many axes, and only axis %d may be longer",
-                      st_shape_text(index->axes, index->shape, own), st_shape_text(x->axes, x->shape, indexed_shape), indexing->axis);
+                      "an index of shape %s does not fit %s: it needs as many axes, and only axis %d may be longer", ST_SHAPE_OF(index),
+                      ST_SHAPE_OF(x), indexing->axis);
     return 0;
 }
 

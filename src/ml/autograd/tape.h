@@ -209,6 +209,9 @@ int st_tape_takes(const st_tape *tape, st_dtype dtype);
 /* Stores an error unless the tape already has one, and returns the error value. The message starts with the operation's name. */
 st_value *st_tape_set_error(st_tape *tape, const char *name, st_status status, const char *format, ...)
     __attribute__((format(printf, 4, 5), cold));
+/* For a message: the shape of a tensor or an array as text, which is valid until the end of the enclosing block. */
+#define ST_SHAPE_OF(array) st_shape_text((array)->axes, (array)->shape, (char[ST_SHAPE_TEXT]){0})
+
 /* Stores the status that a callback or another function of the library returned, with the thread's last message. */
 st_value *st_tape_adopt_error(st_tape *tape, const char *name, st_status status);
 st_value *st_error_value(st_tape *tape);

@@ -37,21 +37,20 @@ st_value *st_value_grouped_conv_transpose2d(st_value *x, st_value *weight, st_va
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (!st_inputs_fused("conv_transpose2d", 2, 3, inputs, 0, &tape, &result)) return result;
     const int64_t *in = x->tensor.shape, *by = weight->tensor.shape;
     if (x->tensor.axes != 4 || weight->tensor.axes != 4 || in[1] != by[0] || by[2] < 1 || by[3] < 1 || in[2] < 1 || in[3] < 1)
         return st_tape_set_error(
             tape, "conv_transpose2d", ST_E_ARGUMENT,
             "x is %s and weight %s; expected images x channels x height x width, and channels x outputs x rows x columns",
-            st_shape_text(x->tensor.axes, in, first), st_shape_text(weight->tensor.axes, by, second));
+            ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&weight->tensor));
     if (groups < 1 || in[1] % groups != 0 || by[1] > INT64_MAX / groups)
         return st_tape_set_error(tape, "conv_transpose2d", ST_E_ARGUMENT, "%lld groups; their number must divide the %lld channels",
                                  (long long)groups, (long long)in[1]);
     const int64_t outputs = by[1] * groups;
     if (bias != NULL && (bias->tensor.axes != 1 || bias->tensor.shape[0] != outputs))
-        return st_tape_set_error(tape, "conv_transpose2d", ST_E_ARGUMENT, "bias is %s; weight has %lld outputs",
-                                 st_shape_text(bias->tensor.axes, bias->tensor.shape, first), (long long)outputs);
+        return st_tape_set_error(tape, "conv_transpose2d", ST_E_ARGUMENT, "bias is %s; weight has %lld outputs", ST_SHAPE_OF(&bias->tensor),
+                                 (long long)outputs);
     if (stride < 1 || padding < 0 || stride > INT32_MAX || padding > INT32_MAX || more < 0 || more >= stride)
         return st_tape_set_error(
             tape, "conv_transpose2d", ST_E_ARGUMENT,

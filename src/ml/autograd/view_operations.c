@@ -53,10 +53,10 @@ st_value *st_value_expand(st_value *x, int32_t axes, const int64_t *shape) {
     for (int32_t axis = axes - 1; axis >= 0; axis--) {
         const int64_t own = axis >= added ? x->tensor.shape[axis - added] : 1,
                       size = shape[axis] == -1 && axis >= added ? own : shape[axis];
-        char text[ST_SHAPE_TEXT], wanted[ST_SHAPE_TEXT];
+        char wanted[ST_SHAPE_TEXT];
         if (size < 0 || (size != own && own != 1))
             return st_tape_set_error(both.tape, "expand", ST_E_ARGUMENT, "%s cannot be broadcast to %s; only axes of size 1 can grow",
-                                     st_shape_text(x->tensor.axes, x->tensor.shape, text), st_shape_text(axes, shape, wanted));
+                                     ST_SHAPE_OF(&x->tensor), st_shape_text(axes, shape, wanted));
         for (st_layout *layout = both.of; layout < both.of + 2; layout++) {
             layout->strides[axis] = axis >= added && size == own ? layout->strides[axis - added] : 0;
             layout->shape[axis] = size;

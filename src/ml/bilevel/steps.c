@@ -27,7 +27,6 @@ static st_status check_models(const st_bilevel *problem, const char *what) {
 static void draw_for(const st_bilevel *problem, int64_t step) { st_call_of(problem->tape)->draws = (uint64_t)step << 24; }
 
 st_status st_bilevel_call(st_bilevel *problem, st_bilevel_loss loss, const char *what, int64_t step, st_value **value) {
-    char text[ST_SHAPE_TEXT];
     st_tape *tape = problem->tape;
     draw_for(problem, step);
     st_value *made = loss(problem->options.user, tape, problem->weights, problem->hyper, step);
@@ -37,7 +36,7 @@ st_status st_bilevel_call(st_bilevel *problem, st_bilevel_loss loss, const char 
         return st_fail(ST_E_ARGUMENT, "options.%s: did not return a value on its tape; put parameters on the tape with st_tape_use", what);
     if (st_count_of(made) != 1 || made->tensor.dtype == ST_I64)
         return st_fail(ST_E_ARGUMENT, "options.%s: gave %s of %s; it must be a single number, such as a mean", what,
-                       st_shape_text(made->tensor.axes, made->tensor.shape, text), st_dtype_name(made->tensor.dtype));
+                       ST_SHAPE_OF(&made->tensor), st_dtype_name(made->tensor.dtype));
     *value = st_value_reshape(made, 0, NULL);
     return st_tape_failed(tape) ? st_tape_status(tape) : check_models(problem, what);
 }

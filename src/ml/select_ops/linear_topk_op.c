@@ -37,9 +37,7 @@ static int find_f32(const st_value *x, const st_value *weight, const st_value *b
     for (size_t i = 0; i < count && status == ST_OK; i++) values[i] = (float)sums[i];
     st_tape_free(tape, sums);
     if (status == ST_OK) return 1;
-    char message[ST_MESSAGE_BYTES];
-    st_message_copy(message);
-    st_tape_set_error(tape, "linear_topk", status, "%s", message);
+    st_tape_adopt_error(tape, "linear_topk", status);
     return 0;
 }
 
@@ -122,15 +120,13 @@ static const st_operation linear_topk_operation = {.name = "linear_topk", .back 
 static const st_operation places_operation = {.name = "linear_topk"};
 
 static int fits(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, int64_t k) {
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (x->tensor.axes < 1 || weight->tensor.axes != 2 || x->tensor.cols != weight->tensor.cols || x->tensor.cols == 0)
         st_tape_set_error(tape, "linear_topk", ST_E_ARGUMENT,
                           "x is %s and weight %s; weight is outputs x inputs, with as many inputs as x's last axis, at least 1",
-                          st_shape_text(x->tensor.axes, x->tensor.shape, first),
-                          st_shape_text(weight->tensor.axes, weight->tensor.shape, second));
+                          ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&weight->tensor));
     else if (bias != NULL && (bias->tensor.axes != 1 || bias->tensor.cols != weight->tensor.rows))
-        st_tape_set_error(tape, "linear_topk", ST_E_ARGUMENT, "bias is %s; weight has %zu outputs",
-                          st_shape_text(bias->tensor.axes, bias->tensor.shape, first), weight->tensor.rows);
+        st_tape_set_error(tape, "linear_topk", ST_E_ARGUMENT, "bias is %s; weight has %zu outputs", ST_SHAPE_OF(&bias->tensor),
+                          weight->tensor.rows);
     else if (k < 0 || k > (int64_t)weight->tensor.rows)
         st_tape_set_error(tape, "linear_topk", ST_E_ARGUMENT, "k is %lld; weight has %zu outputs", (long long)k, weight->tensor.rows);
     return !st_tape_failed(tape);

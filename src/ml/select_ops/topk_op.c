@@ -11,9 +11,7 @@
 #include "spiraltorch/selection.h"
 
 int st_selection_fail(st_tape *tape, const char *name, st_status status) {
-    char message[ST_MESSAGE_BYTES];
-    st_message_copy(message);
-    st_tape_set_error(tape, name, status, "%s", message);
+    st_tape_adopt_error(tape, name, status);
     return 0;
 }
 

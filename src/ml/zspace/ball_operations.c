@@ -81,15 +81,13 @@ static st_value *apply(st_ball_map map, int32_t required, st_value *x, st_value 
     const st_operation *operation = &operations[map];
     st_tape *tape;
     st_value *result, *const inputs[] = {y, x};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (!st_inputs_ready(operation->name, required, 2, inputs, 0, &tape, &result)) return result;
     const st_value *larger = x != NULL && x->tensor.axes > y->tensor.axes ? x : y;
     const int is_one = x == NULL || ((x->tensor.axes == 1 || y->tensor.axes == 1) && x->tensor.cols == y->tensor.cols);
     if (larger->tensor.axes < 1 || (!is_one && !st_same_shape(x, y)))
         return st_tape_set_error(tape, operation->name, ST_E_ARGUMENT,
                                  "%s and %s cannot be broadcast: the shapes must be equal, or one must be a single point",
-                                 x == NULL ? "the origin" : st_shape_text(x->tensor.axes, x->tensor.shape, first),
-                                 st_shape_text(y->tensor.axes, y->tensor.shape, second));
+                                 x == NULL ? "the origin" : ST_SHAPE_OF(&x->tensor), ST_SHAPE_OF(&y->tensor));
     result = st_record(tape, operation, 2, inputs, 0, larger->tensor.axes - (map == ST_BALL_DISTANCE), larger->tensor.shape);
     if (st_is_error_value(result)) return result;
     const size_t size = tape->size, cols = y->tensor.cols, rows = larger->tensor.rows, out_cols = map == ST_BALL_DISTANCE ? 1 : cols;
@@ -104,9 +102,7 @@ static st_value *apply(st_ball_map map, int32_t required, st_value *x, st_value 
                      x == NULL ? NULL : (const char *)x->tensor.elements + row_of(x, row) * size,
                      (const char *)y->tensor.elements + row_of(y, row) * size, (char *)result->tensor.elements + row * out_cols * size);
     if (status == ST_OK) return st_finish(result);
-    char message[ST_MESSAGE_BYTES];
-    st_message_copy(message);
-    st_tape_set_error(tape, operation->name, status, "%s", message);
+    st_tape_adopt_error(tape, operation->name, status);
     return st_abandon_result(result);
 }
 

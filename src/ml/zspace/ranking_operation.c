@@ -129,12 +129,6 @@ static st_value *ranking_formula(const st_value *y, st_value *const *x) {
 
 static const st_operation ranking_loss_operation = {.name = "ranking_loss", .back = back_ranking_loss, .formula = ranking_formula};
 
-static st_value *fail(st_tape *tape, st_status status) {
-    char message[ST_MESSAGE_BYTES];
-    st_message_copy(message);
-    return st_tape_set_error(tape, "ranking_loss", status, "%s", message);
-}
-
 /* Sums the losses, and writes the gradient of each listed row. */
 static st_status grade(const st_tape *tape, const st_tensor *points, double curvature, const st_ranking_lists *lists, void *work,
                        void *gradients, double *sum) {
@@ -157,7 +151,7 @@ st_value *st_value_ranking_loss(st_tape *tape, st_value *points, double curvatur
                                  "points: expected a parameter, or a value of this tape, of rows x cols in %s",
                                  st_dtype_name(tape->options.dtype));
     st_status status = st_ranking_read(given, points->tensor.rows, &lists);
-    if (status != ST_OK) return fail(tape, status);
+    if (status != ST_OK) return st_tape_adopt_error(tape, "ranking_loss", status);
     const size_t count = lists.count == 0 ? 0 : (size_t)lists.starts[lists.count], cols = points->tensor.cols;
     st_value *result = st_record(tape, &ranking_loss_operation, 1, &points, 0, 0, NULL);
     if (st_is_error_value(result)) return result;
@@ -171,7 +165,7 @@ st_value *st_value_ranking_loss(st_tape *tape, st_value *points, double curvatur
         memcpy(rows, lists.rows, count * sizeof *rows);
     }
     if (rows != NULL && work != NULL) status = grade(tape, &points->tensor, curvature, &lists, work, rows + count, &sum);
-    if (status != ST_OK) fail(tape, status);
+    if (status != ST_OK) st_tape_adopt_error(tape, "ranking_loss", status);
     st_tape_free(tape, work);
     if (st_tape_failed(tape)) return st_abandon_result(result);
     result->params.ranking.rows = count;

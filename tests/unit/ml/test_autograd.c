@@ -45,6 +45,11 @@ static void test_the_first_mistake_stays(void **state) {
     st_tape_clear(tape);
     assert_int_equal(st_tape_status(tape), ST_OK);
 
+    x = st_tape_number(tape, 1);
+    assert_int_equal(st_value_read(st_value_attention(x, st_tape_input(tape, a), x, 1, 0), &read), ST_E_ARGUMENT);
+    assert_says("q is one number, k 2 x 3 and v one number");
+    st_tape_clear(tape);
+
     x = st_tape_variable(tape, a);
     assert_int_equal(st_value_backward(x), ST_E_ARGUMENT);
     assert_says("2 x 3; it must be a single number");
