@@ -4,6 +4,7 @@
 #define ST_AUTOGRAD_CONVOLUTION_H
 
 #include "autograd/tape.h"
+#include "base/min_max.h"
 #include "tensor/conv_kernels.h"
 
 typedef struct st_convolution {
@@ -14,6 +15,9 @@ typedef struct st_convolution {
     size_t x_image, y_image;                                     /* elements from one image to the next, also within a group */
     const char *x, *weight, *dy;                                 /* dy: the output gradient */
 } st_convolution;
+
+static inline size_t st_parts_of(size_t count, size_t part) { return (count + part - 1) / part; }
+static inline size_t st_whole_lines(size_t bytes) { return st_round_up(bytes, 64); } /* of the cache */
 
 /* Describes a convolution with input x, and an output shaped like y. */
 st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y,

@@ -27,7 +27,7 @@
 #include "tensor/pieces.h"
 #include "tensor/strided_matmul_kernels.h"
 
-enum { DEPTH = 144, PLACES = 800, MIN_TILE = 4, MOST_COPY_BYTES = 1 << 21, CACHE_LINE = 64 };
+enum { DEPTH = 144, PLACES = 800, MIN_TILE = 4, MOST_COPY_BYTES = 1 << 21 };
 
 /* A phase of the input gradient of `whole`: its first tap, and the row and column of dy that this meets for the phase's first pixel. */
 typedef struct phase {
@@ -57,14 +57,10 @@ typedef struct piece {
     char *copy, *weights, *sums;
 } piece;
 
-static size_t least(size_t a, size_t b) { return a < b ? a : b; }
-static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
-static size_t whole_lines(size_t bytes) { return parts_of(bytes, CACHE_LINE) * CACHE_LINE; }
-
 static void add_terms(const work *w, const piece *p, size_t first, size_t depth, st_prefetch_rows ahead) {
     const st_convolution *c = w->c;
     const size_t width = c->out_width * w->woven, images = p->images / w->woven, pitch = w->copy.pitch * w->woven;
-    const size_t tiles = parts_of(width, c->kernels->rows), plane = w->copy.lines * pitch;
+    const size_t tiles = st_parts_of(width, c->kernels->rows), plane = w->copy.lines * pitch;
     const size_t narrow = width / tiles, wider = width % tiles; /* so many tiles have one place more */
     const size_t rate = st_prefetch_rate(&ahead, images * p->lines * tiles);
     char *sums = p->sums;
@@ -145,7 +141,7 @@ static st_prefetch_rows next_weights(const work *w, size_t first_output, size_t 
         first_output += w->block;
     }
     if (first_output >= c->outputs) return (st_prefetch_rows){0};
-    const size_t outputs = least(w->block, c->outputs - first_output), depth = least(w->depth, w->terms - first);
+    const size_t outputs = st_min(w->block, c->outputs - first_output), depth = st_min(w->depth, w->terms - first);
     if (w->back == NULL)
         return (st_prefetch_rows){.base = c->weight,
                                   .row = (first_output * w->terms + first) * c->size,
@@ -162,16 +158,16 @@ static st_prefetch_rows next_weights(const work *w, size_t first_output, size_t 
 
 static void convolve_block(const work *w, const piece *p, size_t first_output) {
     const st_convolution *c = w->c;
-    const size_t outputs = least(w->block, c->outputs - first_output), places = p->lines * c->out_width, row = w->block * c->size;
+    const size_t outputs = st_min(w->block, c->outputs - first_output), places = p->lines * c->out_width, row = w->block * c->size;
     const size_t all = p->images * places * row;
     memset(p->sums, 0, w->bias != NULL ? row : all);
     if (w->bias != NULL) {
         memcpy(p->sums, w->bias + first_output * c->size, outputs * c->size);
-        for (size_t done = row; done < all; done *= 2) memcpy(p->sums + done, p->sums, least(done, all - done));
+        for (size_t done = row; done < all; done *= 2) memcpy(p->sums + done, p->sums, st_min(done, all - done));
     }
     if (outputs < w->block) memset(p->weights, 0, w->weight_bytes);
     for (size_t first = 0; first < w->terms; first += w->depth) {
-        const size_t depth = least(w->depth, w->terms - first);
+        const size_t depth = st_min(w->depth, w->terms - first);
         if (w->back != NULL)
             turn_exchanged(w, first_output, outputs, first, depth, p->weights);
         else
@@ -185,10 +181,10 @@ static void convolve_block(const work *w, const piece *p, size_t first_output) {
 static void convolve_item(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_convolution *c = w->c;
-    const size_t number = (size_t)item / w->groups, group = (size_t)item % w->groups, blocks = parts_of(c->outputs, w->block);
+    const size_t number = (size_t)item / w->groups, group = (size_t)item % w->groups, blocks = st_parts_of(c->outputs, w->block);
     piece p = {.image = number / w->bands * w->images, .line = number % w->bands * w->band};
-    p.images = least(w->images, c->images - p.image);
-    p.lines = least(w->band, c->out_height - p.line);
+    p.images = st_min(w->images, c->images - p.image);
+    p.lines = st_min(w->band, c->out_height - p.line);
     p.copy = w->workspaces + (size_t)worker * w->workspace;
     p.weights = p.copy + w->copy_bytes;
     p.sums = p.weights + w->weight_bytes;
@@ -208,15 +204,15 @@ static void convolve_item(void *argument, int64_t item, int32_t worker) {
 static void cut_pieces(work *w, size_t threads) {
     const st_convolution *c = w->c;
     const size_t pitch = (c->out_width - 1) * c->stride + c->cols, line_bytes = c->channels * c->stride * pitch * c->size;
-    const size_t lines = least(parts_of(PLACES, c->out_width), parts_of(MOST_COPY_BYTES, line_bytes));
-    w->band = parts_of(c->out_height, parts_of(c->out_height, lines));
-    w->bands = parts_of(c->out_height, w->band);
-    w->images = lines > c->out_height ? parts_of(c->images, parts_of(c->images, lines / c->out_height)) : 1;
+    const size_t lines = st_min(st_parts_of(PLACES, c->out_width), st_parts_of(MOST_COPY_BYTES, line_bytes));
+    w->band = st_parts_of(c->out_height, st_parts_of(c->out_height, lines));
+    w->bands = st_parts_of(c->out_height, w->band);
+    w->images = lines > c->out_height ? st_parts_of(c->images, st_parts_of(c->images, lines / c->out_height)) : 1;
     /* A tile of very few pixels waits for its multiply-adds. Interleaved images make long lines of short ones, such as those of 7. */
-    const int has_small_tiles = c->out_width / parts_of(c->out_width, c->kernels->rows) < MIN_TILE;
+    const int has_small_tiles = c->out_width / st_parts_of(c->out_width, c->kernels->rows) < MIN_TILE;
     w->woven = has_small_tiles && c->stride == 1 && c->images % w->images == 0 ? w->images : 1;
-    w->pieces = parts_of(c->images, w->images) * w->bands;
-    w->groups = threads == 1 ? 1 : least(parts_of(2 * threads, w->pieces), parts_of(c->outputs, w->block));
+    w->pieces = st_parts_of(c->images, w->images) * w->bands;
+    w->groups = threads == 1 ? 1 : st_min(st_parts_of(2 * threads, w->pieces), st_parts_of(c->outputs, w->block));
     w->copy = (st_padded_planes){.planes = c->channels,
                                  .height = c->height,
                                  .width = c->width,
@@ -235,7 +231,7 @@ static void cut_pieces(work *w, size_t threads) {
 /* At least three quarters of the lanes have an output, and there are enough terms to pay for turning the sums. */
 int st_is_better_by_outputs(const st_convolution *c) {
     const size_t block = 2 * c->kernels->lanes;
-    return c->stride <= 2 && 4 * c->outputs >= 3 * parts_of(c->outputs, block) * block && c->channels * c->rows * c->cols >= 32;
+    return c->stride <= 2 && 4 * c->outputs >= 3 * st_parts_of(c->outputs, block) * block && c->channels * c->rows * c->cols >= 32;
 }
 
 static int run(st_tape *tape, const st_convolution *c, const phase *back, const void *bias, char *y) {
@@ -245,14 +241,14 @@ static int run(st_tape *tape, const st_convolution *c, const phase *back, const 
               .turning = st_product_kernels_for(tape->resources->isa),
               .terms = c->channels * taps,
               .block = 2 * c->kernels->lanes,
-              .depth = back != NULL ? parts_of(DEPTH, taps) * taps : DEPTH,
+              .depth = back != NULL ? st_parts_of(DEPTH, taps) * taps : DEPTH,
               .bias = bias,
               .y = y};
-    const size_t threads = (size_t)st_tape_workers(tape)->threads, offsets_bytes = whole_lines(w.terms * sizeof(size_t));
+    const size_t threads = (size_t)st_tape_workers(tape)->threads, offsets_bytes = st_whole_lines(w.terms * sizeof(size_t));
     cut_pieces(&w, threads);
-    w.copy_bytes = (w.woven > 1 ? 2 : 1) * whole_lines(w.images * c->channels * w.copy.lines * w.copy.pitch * c->size);
-    w.weight_bytes = whole_lines(w.depth * w.block * c->size);
-    w.sums_bytes = whole_lines(w.images * w.band * c->out_width * w.block * c->size);
+    w.copy_bytes = (w.woven > 1 ? 2 : 1) * st_whole_lines(w.images * c->channels * w.copy.lines * w.copy.pitch * c->size);
+    w.weight_bytes = st_whole_lines(w.depth * w.block * c->size);
+    w.sums_bytes = st_whole_lines(w.images * w.band * c->out_width * w.block * c->size);
     w.workspace = w.copy_bytes + w.weight_bytes + (back != NULL ? 2 : 1) * w.sums_bytes;
     char *memory = st_tape_alloc(tape, "conv2d", offsets_bytes + threads * w.workspace);
     if (memory == NULL) return 0;
@@ -288,9 +284,9 @@ int st_convolve_by_outputs(st_tape *tape, const st_convolution *c, const void *b
 
 /* As st_is_better_by_outputs. A phase needs more terms, because its pixels are scattered one by one. */
 int st_is_better_back_by_channels(const st_convolution *c) {
-    const size_t block = 2 * c->kernels->lanes, phases = least(c->stride, c->rows) * least(c->stride, c->cols);
+    const size_t block = 2 * c->kernels->lanes, phases = st_min(c->stride, c->rows) * st_min(c->stride, c->cols);
     const size_t min_terms = c->stride == 1 ? 64 : 256 * phases;
-    return 4 * c->channels >= 3 * parts_of(c->channels, block) * block && c->outputs * c->rows * c->cols >= min_terms &&
+    return 4 * c->channels >= 3 * st_parts_of(c->channels, block) * block && c->outputs * c->rows * c->cols >= min_terms &&
            c->images * c->x_image > 0;
 }
 
@@ -299,8 +295,8 @@ static int run_phase(st_tape *tape, const st_convolution *whole, size_t row, siz
     const phase back = {.whole = whole,
                         .row = row,
                         .col = col,
-                        .dy_row = parts_of(padding - least(row, padding), stride),
-                        .dy_col = parts_of(padding - least(col, padding), stride),
+                        .dy_row = st_parts_of(padding - st_min(row, padding), stride),
+                        .dy_col = st_parts_of(padding - st_min(col, padding), stride),
                         .add = add};
     const size_t top = back.dy_row * stride + row - padding, left = back.dy_col * stride + col - padding;
     if (top >= whole->height || left >= whole->width) return 1; /* these taps meet only padding */
@@ -312,10 +308,10 @@ static int run_phase(st_tape *tape, const st_convolution *whole, size_t row, siz
     c.y_image = whole->x_image;
     c.height = whole->out_height;
     c.width = whole->out_width;
-    c.out_height = parts_of(whole->height - top, stride);
-    c.out_width = parts_of(whole->width - left, stride);
-    c.rows = parts_of(whole->rows - row, stride);
-    c.cols = parts_of(whole->cols - col, stride);
+    c.out_height = st_parts_of(whole->height - top, stride);
+    c.out_width = st_parts_of(whole->width - left, stride);
+    c.rows = st_parts_of(whole->rows - row, stride);
+    c.cols = st_parts_of(whole->cols - col, stride);
     c.stride = 1;
     return run(tape, &c, &back, NULL, dx + (top * whole->width + left) * c.size);
 }
@@ -325,7 +321,7 @@ void st_convolve_back_by_channels(st_tape *tape, const st_convolution *c, char *
     /* With a stride, some pixels may belong to no phase. */
     for (size_t image = 0; c->stride > 1 && !add && image < c->images; image++)
         memset(dx + image * c->x_image * c->size, 0, c->channels * c->height * c->width * c->size);
-    for (size_t row = 0; row < least(c->stride, c->rows); row++)
-        for (size_t col = 0; col < least(c->stride, c->cols); col++)
+    for (size_t row = 0; row < st_min(c->stride, c->rows); row++)
+        for (size_t col = 0; col < st_min(c->stride, c->cols); col++)
             if (!run_phase(tape, &whole, row, col, dx, add || c->stride > 1)) return;
 }

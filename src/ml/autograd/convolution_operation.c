@@ -28,11 +28,7 @@
 #include "tensor/pieces.h"
 #include "tensor/strided_matmul_kernels.h"
 
-enum { GROUPS = 8, BAND_BYTES = 1 << 17, CACHE_LINE = 64, MANY_PLACES = 128 };
-
-static size_t least(size_t a, size_t b) { return a < b ? a : b; }
-static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
-static size_t lines_of_cache(size_t bytes) { return parts_of(bytes, CACHE_LINE) * CACHE_LINE; }
+enum { GROUPS = 8, BAND_BYTES = 1 << 17, MANY_PLACES = 128 };
 
 st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y,
                                  struct st_convolution_params params) {
@@ -76,12 +72,12 @@ typedef struct placed {
 
 /* Blocks of up to as many results as a tile has rows: number `block` begins there. */
 static size_t block_begin(const st_convolution *c, size_t results, size_t block) {
-    return st_part_begin(block, parts_of(results, c->kernels->rows), results);
+    return st_part_begin(block, st_parts_of(results, c->kernels->rows), results);
 }
 
 /* Number `term` of result r is the weight's number r * step + at[term]. */
 static void pack_filter(const st_convolution *c, const filter *by, size_t step, const size_t *at) {
-    const size_t blocks = parts_of(by->results, c->kernels->rows);
+    const size_t blocks = st_parts_of(by->results, c->kernels->rows);
     char *to = by->weights;
     for (size_t block = 0; block < blocks; block++) {
         const size_t first = block_begin(c, by->results, block), end = block_begin(c, by->results, block + 1);
@@ -117,9 +113,9 @@ static void place_line(const st_convolution *c, const placed *to, size_t count, 
 /* Results from number `first` on, whose lines are `pitch` apart, and they `stride`. What lies outside is left out. */
 static void place_results(const st_convolution *c, const placed *to, size_t first, size_t count, size_t lines, size_t cols,
                           const char *sums, size_t pitch, size_t stride) {
-    const size_t begin = to->left < 0 ? parts_of((size_t)-to->left, to->stride) : 0;
+    const size_t begin = to->left < 0 ? st_parts_of((size_t)-to->left, to->stride) : 0;
     const int64_t room = (int64_t)to->width - to->left;
-    const size_t end = room > 0 ? least(cols, parts_of((size_t)room, to->stride)) : 0;
+    const size_t end = room > 0 ? st_min(cols, st_parts_of((size_t)room, to->stride)) : 0;
     const int64_t at = to->left + (int64_t)(begin * to->stride);
     for (size_t result = 0; begin < end && result < count; result++)
         for (size_t line = 0; line < lines; line++) {
@@ -133,8 +129,8 @@ static void place_results(const st_convolution *c, const placed *to, size_t firs
 /* lines x cols places of every result, from a copy whose lines are `pitch` apart. start: a number for each result. */
 static void convolve(const st_convolution *c, const filter *by, size_t lines, size_t cols, size_t pitch, const char *from,
                      const char *start, const placed *to, char *sums) {
-    const size_t tile = 2 * c->kernels->lanes, places = (lines - 1) * pitch + cols, stride = parts_of(places, tile) * tile;
-    const size_t blocks = parts_of(by->results, c->kernels->rows);
+    const size_t tile = 2 * c->kernels->lanes, places = (lines - 1) * pitch + cols, stride = st_parts_of(places, tile) * tile;
+    const size_t blocks = st_parts_of(by->results, c->kernels->rows);
     for (size_t block = 0; block < blocks; block++) {
         const size_t first = block_begin(c, by->results, block), count = block_begin(c, by->results, block + 1) - first;
         for (size_t place = 0; place < places; place += tile)
@@ -146,14 +142,14 @@ static void convolve(const st_convolution *c, const filter *by, size_t lines, si
 
 /* Bytes of a filter, and of what its sums need. */
 static size_t filter_bytes(const st_convolution *c, size_t results, size_t terms) {
-    return lines_of_cache(terms * 2 * sizeof(size_t)) + lines_of_cache(results * terms * c->size);
+    return st_whole_lines(terms * 2 * sizeof(size_t)) + st_whole_lines(results * terms * c->size);
 }
 static size_t sums_bytes(const st_convolution *c, size_t lines, size_t pitch) {
-    return lines_of_cache(c->kernels->rows * (lines * pitch + 2 * c->kernels->lanes) * c->size);
+    return st_whole_lines(c->kernels->rows * (lines * pitch + 2 * c->kernels->lanes) * c->size);
 }
 
 /* `all` lines in equal bands, whose copies take up to about BAND_BYTES at so many for a line. */
-static size_t band_of(size_t all, size_t line_bytes) { return parts_of(all, parts_of(all, BAND_BYTES / (line_bytes + 1) + 1)); }
+static size_t band_of(size_t all, size_t line_bytes) { return st_parts_of(all, st_parts_of(all, BAND_BYTES / (line_bytes + 1) + 1)); }
 
 /* ---- forward ---------------------------------------------------------------------------------------------------------- */
 
@@ -183,7 +179,7 @@ static void convolve_band(void *argument, int64_t item, int32_t worker) {
     memset(to, 0, 2 * c->kernels->lanes * c->size);
     const placed result = {
         .height = c->out_height, .width = c->out_width, .stride = 1, .top = (int64_t)first, .to = f->y + image * c->y_image * c->size};
-    convolve(c, &f->by, least(f->band, c->out_height - first), c->out_width, copy.pitch, seen, f->start, &result, seen + f->copy_bytes);
+    convolve(c, &f->by, st_min(f->band, c->out_height - first), c->out_width, copy.pitch, seen, f->start, &result, seen + f->copy_bytes);
 }
 
 /* All terms of a weight, in the order in which it has them. */
@@ -191,7 +187,7 @@ static void open_filter(forward *f, char *memory) {
     const st_convolution *c = &f->c;
     const size_t plane = f->copy.lines * f->copy.pitch;
     f->by.offsets = (size_t *)(void *)memory;
-    f->by.weights = memory + lines_of_cache(f->by.terms * 2 * sizeof(size_t));
+    f->by.weights = memory + st_whole_lines(f->by.terms * 2 * sizeof(size_t));
     size_t term = 0, *at = f->by.offsets + f->by.terms;
     for (size_t channel = 0; channel < c->channels; channel++)
         for (size_t i = 0; i < c->rows; i++)
@@ -231,11 +227,11 @@ int st_convolve_group(st_tape *tape, const st_convolution *c, const char *bias, 
     if (st_is_better_by_outputs(c)) return st_convolve_by_outputs(tape, c, bias, y);
     forward whole = {.c = *c, .y = y}, *const f = &whole;
     f->by = (filter){.results = c->outputs, .terms = c->channels * c->rows * c->cols};
-    f->row_phases = least(c->stride, c->rows);
-    f->col_phases = least(c->stride, c->cols);
+    f->row_phases = st_min(c->stride, c->rows);
+    f->col_phases = st_min(c->stride, c->cols);
     const size_t phases = f->row_phases * f->col_phases, pitch = c->out_width + (c->cols - 1) / c->stride;
     f->band = band_of(c->out_height, phases * c->channels * pitch * c->size);
-    f->bands = parts_of(c->out_height, f->band);
+    f->bands = st_parts_of(c->out_height, f->band);
     f->copy = (st_padded_planes){.planes = c->channels,
                                  .height = c->height,
                                  .width = c->width,
@@ -244,9 +240,9 @@ int st_convolve_group(st_tape *tape, const st_convolution *c, const char *bias, 
                                  .stride = c->stride,
                                  .line_run = 1,
                                  .run = 1};
-    f->copy_bytes = lines_of_cache((phases * c->channels * f->copy.lines * pitch + 2 * c->kernels->lanes) * c->size);
+    f->copy_bytes = st_whole_lines((phases * c->channels * f->copy.lines * pitch + 2 * c->kernels->lanes) * c->size);
     f->workspace = f->copy_bytes + sums_bytes(c, f->band, pitch);
-    const size_t filter_size = filter_bytes(c, c->outputs, f->by.terms), start_size = lines_of_cache(c->outputs * c->size);
+    const size_t filter_size = filter_bytes(c, c->outputs, f->by.terms), start_size = st_whole_lines(c->outputs * c->size);
     char *memory = st_tape_alloc(tape, "conv2d", filter_size + start_size + (size_t)st_tape_workers(tape)->threads * f->workspace);
     if (memory == NULL) return 0;
     open_filter(f, memory);
@@ -296,7 +292,7 @@ static void backward_to_band(void *argument, int64_t item, int32_t worker) {
                                    .left = (int64_t)(f->first_col * c->stride + j) - (int64_t)c->padding,
                                    .add = f->add,
                                    .to = f->dx + image * c->x_image * c->size};
-            convolve(c, &f->by[i * f->col_phases + j], least(f->band, f->lines - first), f->cols, copy.pitch, seen, f->start, &result,
+            convolve(c, &f->by[i * f->col_phases + j], st_min(f->band, f->lines - first), f->cols, copy.pitch, seen, f->start, &result,
                      seen + f->copy_bytes);
         }
 }
@@ -304,11 +300,11 @@ static void backward_to_band(void *argument, int64_t item, int32_t worker) {
 /* The phase's numbers of a weight: rows i, i + stride and so on. Returns the memory behind them. */
 static char *open_phase(const to_images *f, size_t i, size_t j, char *memory) {
     const st_convolution *c = &f->c;
-    const size_t rows = parts_of(c->rows - i, c->stride), cols = parts_of(c->cols - j, c->stride);
+    const size_t rows = st_parts_of(c->rows - i, c->stride), cols = st_parts_of(c->cols - j, c->stride);
     const size_t last_row = (c->rows - 1) / c->stride, last_col = (c->cols - 1) / c->stride;
     filter *by = &f->by[i * f->col_phases + j];
     *by = (filter){.results = c->channels, .terms = c->outputs * rows * cols, .offsets = (size_t *)(void *)memory};
-    by->weights = memory + lines_of_cache(by->terms * 2 * sizeof(size_t));
+    by->weights = memory + st_whole_lines(by->terms * 2 * sizeof(size_t));
     size_t term = 0, *at = by->offsets + by->terms;
     for (size_t output = 0; output < c->outputs; output++)
         for (size_t row = 0; row < rows; row++)
@@ -323,14 +319,14 @@ static char *open_phase(const to_images *f, size_t i, size_t j, char *memory) {
 void st_convolve_group_back(st_tape *tape, const st_convolution *c, char *dx, int add) {
     to_images whole = {.c = *c, .dx = dx, .add = add}, *const f = &whole;
     const size_t last_row = (c->rows - 1) / c->stride, last_col = (c->cols - 1) / c->stride;
-    f->row_phases = least(c->stride, c->rows);
-    f->col_phases = least(c->stride, c->cols);
+    f->row_phases = st_min(c->stride, c->rows);
+    f->col_phases = st_min(c->stride, c->cols);
     f->first_line = f->first_col = c->padding / c->stride;
     f->lines = (c->height - 1 + c->padding) / c->stride + 1 - f->first_line;
     f->cols = (c->width - 1 + c->padding) / c->stride + 1 - f->first_col;
     const size_t phases = f->row_phases * f->col_phases, pitch = f->cols + last_col;
     f->band = band_of(f->lines, c->outputs * pitch * c->size);
-    f->bands = parts_of(f->lines, f->band);
+    f->bands = st_parts_of(f->lines, f->band);
     f->copy = (st_padded_planes){.planes = c->outputs,
                                  .height = c->out_height,
                                  .width = c->out_width,
@@ -341,13 +337,13 @@ void st_convolve_group_back(st_tape *tape, const st_convolution *c, char *dx, in
                                  .run = 1,
                                  .top = (int64_t)f->first_line - (int64_t)last_row,
                                  .left = (int64_t)f->first_col - (int64_t)last_col};
-    f->copy_bytes = lines_of_cache((c->outputs * f->copy.lines * pitch + 2 * c->kernels->lanes) * c->size);
+    f->copy_bytes = st_whole_lines((c->outputs * f->copy.lines * pitch + 2 * c->kernels->lanes) * c->size);
     f->workspace = f->copy_bytes + sums_bytes(c, f->band, pitch);
-    const size_t start_size = lines_of_cache(c->channels * c->size), list_size = lines_of_cache(phases * sizeof(filter));
+    const size_t start_size = st_whole_lines(c->channels * c->size), list_size = st_whole_lines(phases * sizeof(filter));
     size_t filters = 0;
     for (size_t i = 0; i < f->row_phases; i++)
         for (size_t j = 0; j < f->col_phases; j++)
-            filters += filter_bytes(c, c->channels, c->outputs * parts_of(c->rows - i, c->stride) * parts_of(c->cols - j, c->stride));
+            filters += filter_bytes(c, c->channels, c->outputs * st_parts_of(c->rows - i, c->stride) * st_parts_of(c->cols - j, c->stride));
     char *memory = st_tape_alloc(tape, "conv2d", list_size + start_size + filters + (size_t)st_tape_workers(tape)->threads * f->workspace);
     if (memory == NULL) return;
     char *next = memory + list_size + start_size;
@@ -383,7 +379,7 @@ static void turn(const to_weights *f, size_t rows, size_t cols, const char *from
 
 static void correlate_band(const to_weights *f, size_t lines, const char *x, const char *dy, char *sums) {
     const st_convolution *c = &f->c;
-    const size_t run = c->cols * c->channels, tiles = parts_of(run, c->kernels->rows), line = f->copy.pitch * c->channels;
+    const size_t run = c->cols * c->channels, tiles = st_parts_of(run, c->kernels->rows), line = f->copy.pitch * c->channels;
     for (size_t lane = 0; lane < f->lanes; lane += 2 * c->kernels->lanes)
         for (size_t row = 0; row < c->rows; row++)
             for (size_t tile = 0; tile < tiles; tile++) {
@@ -403,7 +399,7 @@ static void backward_through_group(void *argument, int64_t group, int32_t worker
     memset(sums, 0, c->rows * c->cols * c->channels * f->lanes * c->size);
     for (size_t output = 0; f->bias_sums != NULL && output < c->outputs; output++) f->bias_sums[(size_t)group * c->outputs + output] = 0;
     for (size_t item = st_part_begin((size_t)group, f->groups, items); item < st_part_begin((size_t)group + 1, f->groups, items); item++) {
-        const size_t image = item / f->bands, first = item % f->bands * f->band, lines = least(f->band, c->out_height - first);
+        const size_t image = item / f->bands, first = item % f->bands * f->band, lines = st_min(f->band, c->out_height - first);
         const char *dy = c->dy + (image * c->y_image + first * c->out_width) * c->size;
         st_padded_planes by = f->copy;
         by.top += (int64_t)(first * c->stride);
@@ -441,12 +437,12 @@ static void gather_groups(const to_weights *f, char *dw, int add_dw, char *db, i
 
 void st_convolve_group_for_weights(st_tape *tape, const st_convolution *c, char *dw, int add_dw, char *db, int add_db) {
     to_weights whole = {.c = *c}, *const f = &whole;
-    const size_t line_run = least(c->stride, c->rows), run = least(c->stride, c->cols), pitch = (c->out_width - 1) * run + c->cols;
+    const size_t line_run = st_min(c->stride, c->rows), run = st_min(c->stride, c->cols), pitch = (c->out_width - 1) * run + c->cols;
     f->turning = st_product_kernels_for(tape->resources->isa);
-    f->lanes = parts_of(c->outputs, c->kernels->lanes) * c->kernels->lanes;
+    f->lanes = st_parts_of(c->outputs, c->kernels->lanes) * c->kernels->lanes;
     f->band = band_of(c->out_height, (2 * c->channels * line_run * pitch + f->lanes * c->out_width) * c->size);
-    f->bands = parts_of(c->out_height, f->band);
-    f->groups = least(c->images * f->bands, GROUPS);
+    f->bands = st_parts_of(c->out_height, f->band);
+    f->groups = st_min(c->images * f->bands, GROUPS);
     f->copy = (st_padded_planes){.planes = c->channels,
                                  .height = c->height,
                                  .width = c->width,
@@ -457,10 +453,10 @@ void st_convolve_group_for_weights(st_tape *tape, const st_convolution *c, char 
                                  .run = run,
                                  .top = -(int64_t)c->padding,
                                  .left = -(int64_t)c->padding};
-    f->copy_bytes = lines_of_cache(c->channels * f->copy.lines * pitch * c->size);
-    f->workspace = 2 * f->copy_bytes + lines_of_cache(f->band * c->out_width * f->lanes * c->size);
-    const size_t sums = lines_of_cache(f->groups * c->rows * c->cols * c->channels * f->lanes * c->size);
-    const size_t bias_sums = lines_of_cache(f->groups * c->outputs * sizeof(double));
+    f->copy_bytes = st_whole_lines(c->channels * f->copy.lines * pitch * c->size);
+    f->workspace = 2 * f->copy_bytes + st_whole_lines(f->band * c->out_width * f->lanes * c->size);
+    const size_t sums = st_whole_lines(f->groups * c->rows * c->cols * c->channels * f->lanes * c->size);
+    const size_t bias_sums = st_whole_lines(f->groups * c->outputs * sizeof(double));
     char *memory = st_tape_alloc(tape, "conv2d", sums + bias_sums + (size_t)st_tape_workers(tape)->threads * f->workspace);
     if (memory == NULL) return;
     f->sums = memory;

@@ -26,8 +26,7 @@ enum {
     PIECE_PIXELS = 800,
     RUN_BYTES = 1 << 14, /* of a panel of dy, which stay in the L1 cache while all taps use them */
     GROUP_TERMS = 432,   /* channels x taps of a group, which are adjacent in dw */
-    MIN_WEIGHTS = 1 << 14,
-    CACHE_LINE = 64
+    MIN_WEIGHTS = 1 << 14
 };
 
 typedef struct work {
@@ -45,17 +44,14 @@ typedef struct work {
     size_t sums_bytes, workspace;
 } work;
 
-static size_t least(size_t a, size_t b) { return a < b ? a : b; }
-static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
-static size_t even_part(size_t count, size_t most) { return parts_of(count, parts_of(count, most)); }
-static size_t whole_lines(size_t bytes) { return parts_of(bytes, CACHE_LINE) * CACHE_LINE; }
+static size_t even_part(size_t count, size_t most) { return st_parts_of(count, st_parts_of(count, most)); }
 
 /* ---- packing ---------------------------------------------------------------------------------------------------------- */
 
 static void pack_dy(void *argument, int64_t block, int32_t worker) {
     const work *w = argument;
     const st_convolution *c = w->c;
-    const size_t first = (size_t)block * w->block, outputs = least(w->block, c->outputs - first);
+    const size_t first = (size_t)block * w->block, outputs = st_min(w->block, c->outputs - first);
     const size_t plane = c->out_height * c->out_width, pixels = w->lines * c->out_width;
     char *panel = w->dy_panels + first * w->pixels * c->size;
     (void)worker;
@@ -71,13 +67,13 @@ static void pack_line(const work *w, const char *from, char *to) {
     const st_convolution *c = w->c;
     const size_t size = c->size, step = w->tile * size;
     if (w->col_step == c->stride && size == sizeof(float)) { /* the usual case needs no test for each element */
-        const size_t count = least(c->width, w->pitch - least(c->padding, w->pitch));
+        const size_t count = st_min(c->width, w->pitch - st_min(c->padding, w->pitch));
         _Pragma("GCC unroll 4") for (size_t col = 0; col < count; col++)
             memcpy(to + (c->padding + col) * step, from + col * sizeof(float), sizeof(float));
         return;
     }
     for (size_t first = 0, col = -c->padding; first < w->pitch; first += w->col_step, col += c->stride)
-        for (size_t i = 0; i < least(w->col_step, w->pitch - first); i++) {
+        for (size_t i = 0; i < st_min(w->col_step, w->pitch - first); i++) {
             if (col + i >= c->width) continue; /* in the padding before the image, it wraps around */
             if (size == sizeof(float))         /* a size that the compiler knows is no call */
                 memcpy(to + (first + i) * step, from + (col + i) * sizeof(float), sizeof(float));
@@ -108,17 +104,17 @@ static void multiply_panels(const work *w, size_t channels, const char *x_panels
                             st_prefetch_rows ahead) {
     const st_convolution *c = w->c;
     const size_t row = w->block * c->size, run = even_part(w->pixels, RUN_BYTES / row);
-    const size_t rate = st_prefetch_rate(&ahead, parts_of(w->pixels, run) * parts_of(channels, w->tile) * w->taps);
+    const size_t rate = st_prefetch_rate(&ahead, st_parts_of(w->pixels, run) * st_parts_of(channels, w->tile) * w->taps);
     memset(sums, 0, channels * w->taps * row);
     for (size_t first = 0; first < w->pixels; first += run) {
         const char *panel = x_panels;
         char *to = sums;
         for (size_t channel = 0; channel < channels; channel += w->tile, panel += w->panel_bytes) {
-            const size_t count = least(w->tile, channels - channel);
+            const size_t count = st_min(w->tile, channels - channel);
             for (size_t i = 0; i < c->rows; i++)
                 for (size_t j = 0; j < c->cols; j++, to += count * row) {
                     st_prefetch_next(&ahead, rate);
-                    c->kernels->convolve_outputs(count, 1, least(run, w->pixels - first), w->offsets + first, dy_panel + first * row,
+                    c->kernels->convolve_outputs(count, 1, st_min(run, w->pixels - first), w->offsets + first, dy_panel + first * row,
                                                  panel + (i * w->pitch + j) * w->tile * c->size, to);
                 }
         }
@@ -132,7 +128,7 @@ static void store_sums(const work *w, size_t channels, size_t outputs, char *sum
     const char *from = sums;
     for (size_t first = 0; first < channels; first += w->tile)
         for (size_t tap = 0; tap < w->taps; tap++)
-            for (size_t channel = first; channel < least(first + w->tile, channels); channel++, from += row)
+            for (size_t channel = first; channel < st_min(first + w->tile, channels); channel++, from += row)
                 memcpy(ordered + (channel * w->taps + tap) * row, from, row);
     if (!w->add) {
         st_turn(w->turning, c->size, terms, outputs, ordered, w->block, dw, dw_row);
@@ -146,13 +142,13 @@ static void store_sums(const work *w, size_t channels, size_t outputs, char *sum
 static void multiply_group(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_convolution *c = w->c;
-    const size_t first = (size_t)item / w->shares * w->group, channels = least(w->group, c->channels - first);
+    const size_t first = (size_t)item / w->shares * w->group, channels = st_min(w->group, c->channels - first);
     const size_t share = (size_t)item % w->shares, end = st_part_begin(share + 1, w->shares, w->blocks);
     char *sums = w->workspaces + (size_t)worker * w->workspace, *ordered = sums + w->sums_bytes, *x_panels = ordered + w->sums_bytes;
     for (size_t channel = 0; channel < channels; channel += w->tile)
-        pack_x(w, first + channel, least(w->tile, channels - channel), x_panels + channel / w->tile * w->panel_bytes);
+        pack_x(w, first + channel, st_min(w->tile, channels - channel), x_panels + channel / w->tile * w->panel_bytes);
     for (size_t block = st_part_begin(share, w->shares, w->blocks); block < end; block++) {
-        const size_t output = block * w->block, outputs = least(w->block, c->outputs - output), kernel = w->taps * c->size;
+        const size_t output = block * w->block, outputs = st_min(w->block, c->outputs - output), kernel = w->taps * c->size;
         char *dw = w->dw + (output * c->channels + first) * kernel;
         const st_prefetch_rows ahead = {.base = dw, .rows = outputs, .bytes = channels * kernel, .pitch = c->channels * kernel};
         multiply_panels(w, channels, x_panels, w->dy_panels + output * w->pixels * c->size, sums, ahead);
@@ -179,28 +175,28 @@ static work plan(const st_tape *tape, const st_convolution *c, size_t images, si
               .taps = c->rows * c->cols,
               .block = 2 * c->kernels->lanes,
               .tile = c->kernels->rows,
-              .row_step = least(c->stride, c->rows),
-              .col_step = least(c->stride, c->cols)};
+              .row_step = st_min(c->stride, c->rows),
+              .col_step = st_min(c->stride, c->cols)};
     const size_t threads = (size_t)st_tape_workers(tape)->threads;
-    const size_t group_tiles = even_part(parts_of(c->channels, w.tile), parts_of(GROUP_TERMS, w.tile * w.taps));
-    w.blocks = parts_of(c->outputs, w.block);
+    const size_t group_tiles = even_part(st_parts_of(c->channels, w.tile), st_parts_of(GROUP_TERMS, w.tile * w.taps));
+    w.blocks = st_parts_of(c->outputs, w.block);
     w.group = group_tiles * w.tile;
-    w.groups = parts_of(c->channels, w.group);
+    w.groups = st_parts_of(c->channels, w.group);
     /* Each share packs x again, so there are several only if the groups are too few for the threads. */
-    w.shares = threads == 1 ? 1 : least(parts_of(2 * threads, w.groups), w.blocks);
+    w.shares = threads == 1 ? 1 : st_min(st_parts_of(2 * threads, w.groups), w.blocks);
     w.panel_lines = (band - 1) * w.row_step + c->rows;
     w.pitch = (c->out_width - 1) * w.col_step + c->cols;
-    w.panel_bytes = whole_lines(images * w.panel_lines * w.pitch * w.tile * c->size);
-    w.sums_bytes = whole_lines(w.group * w.taps * w.block * c->size);
+    w.panel_bytes = st_whole_lines(images * w.panel_lines * w.pitch * w.tile * c->size);
+    w.sums_bytes = st_whole_lines(w.group * w.taps * w.block * c->size);
     w.workspace = 2 * w.sums_bytes + group_tiles * w.panel_bytes;
     return w;
 }
 
 static void find_weight_gradient(st_tape *tape, const st_convolution *c, char *dw, int add) {
-    const size_t lines = parts_of(PIECE_PIXELS, c->out_width), band = even_part(c->out_height, lines);
+    const size_t lines = st_parts_of(PIECE_PIXELS, c->out_width), band = even_part(c->out_height, lines);
     const size_t images = lines > c->out_height ? even_part(c->images, lines / c->out_height) : 1, pixels = images * band * c->out_width;
     work w = plan(tape, c, images, band);
-    const size_t offsets_bytes = whole_lines(pixels * sizeof(size_t)), dy_bytes = whole_lines(w.blocks * w.block * pixels * c->size);
+    const size_t offsets_bytes = st_whole_lines(pixels * sizeof(size_t)), dy_bytes = st_whole_lines(w.blocks * w.block * pixels * c->size);
     char *memory = st_tape_alloc(tape, "conv2d", offsets_bytes + dy_bytes + (size_t)st_tape_workers(tape)->threads * w.workspace);
     if (memory == NULL) return;
     w.offsets = (size_t *)(void *)memory;
@@ -210,8 +206,8 @@ static void find_weight_gradient(st_tape *tape, const st_convolution *c, char *d
     w.add = add;
     for (w.image = 0; w.image < c->images; w.image += images)
         for (w.line = 0; w.line < c->out_height; w.line += band) {
-            w.images = least(images, c->images - w.image);
-            w.lines = least(band, c->out_height - w.line);
+            w.images = st_min(images, c->images - w.image);
+            w.lines = st_min(band, c->out_height - w.line);
             add_piece(tape, &w);
         }
     st_tape_free(tape, memory);

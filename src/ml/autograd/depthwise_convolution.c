@@ -11,7 +11,7 @@
 #include "autograd/convolution.h"
 #include "tensor/strided_matmul_kernels.h"
 
-enum { BAND_BYTES = 1 << 16, MIN_BAND = 8, CACHE_LINE = 64 };
+enum { BAND_BYTES = 1 << 16, MIN_BAND = 8 };
 
 typedef struct work {
     const st_convolution *c;
@@ -33,13 +33,10 @@ typedef struct piece {
     char *x, *y, *weights;
 } piece;
 
-static size_t min_of(size_t a, size_t b) { return a < b ? a : b; }
-static size_t parts_of(size_t count, size_t part) { return (count + part - 1) / part; }
-
 /* The outputs o for which o * stride + shift is from `begin` to below `end`. */
 static st_tap_span outputs_within(const st_convolution *c, int64_t shift, int64_t begin, int64_t end, size_t outputs) {
-    const size_t first = begin > shift ? parts_of((size_t)(begin - shift), c->stride) : 0;
-    const size_t last = end > shift ? min_of(outputs, parts_of((size_t)(end - shift), c->stride)) : 0;
+    const size_t first = begin > shift ? st_parts_of((size_t)(begin - shift), c->stride) : 0;
+    const size_t last = end > shift ? st_min(outputs, st_parts_of((size_t)(end - shift), c->stride)) : 0;
     return (st_tap_span){first, last > first ? last - first : 0};
 }
 
@@ -48,7 +45,7 @@ static piece piece_of(const work *w, int32_t worker, size_t image, size_t block)
     char *memory = w->workspaces + (size_t)worker * w->workspace;
     return (piece){.image = image,
                    .first = block * c->kernels->lanes,
-                   .count = min_of(c->kernels->lanes, c->groups - block * c->kernels->lanes),
+                   .count = st_min(c->kernels->lanes, c->groups - block * c->kernels->lanes),
                    .band = {.width = c->width,
                             .out_width = c->out_width,
                             .rows = c->rows,
@@ -65,11 +62,11 @@ static piece piece_of(const work *w, int32_t worker, size_t image, size_t block)
 static void cover_outputs(const work *w, piece *p, size_t band) {
     const st_convolution *c = w->c;
     p->y_row = band * w->band;
-    p->band.out_height = min_of(w->band, c->out_height - p->y_row);
+    p->band.out_height = st_min(w->band, c->out_height - p->y_row);
     const int64_t top = (int64_t)(p->y_row * c->stride) - (int64_t)c->padding;
     const int64_t end = top + (int64_t)((p->band.out_height - 1) * c->stride + c->rows);
-    p->x_row = top > 0 ? min_of((size_t)top, c->height) : 0;
-    p->band.height = end > 0 ? min_of((size_t)end, c->height) - p->x_row : 0;
+    p->x_row = top > 0 ? st_min((size_t)top, c->height) : 0;
+    p->band.height = end > 0 ? st_min((size_t)end, c->height) - p->x_row : 0;
     p->band.top = top - (int64_t)p->x_row;
 }
 
@@ -77,7 +74,7 @@ static void cover_outputs(const work *w, piece *p, size_t band) {
 static void cover_inputs(const work *w, piece *p, size_t band) {
     const st_convolution *c = w->c;
     p->x_row = band * w->band;
-    p->band.height = min_of(w->band, c->height - p->x_row);
+    p->band.height = st_min(w->band, c->height - p->x_row);
     const int64_t begin = (int64_t)p->x_row, padding = (int64_t)c->padding;
     const st_tap_span rows = outputs_within(c, -padding, begin + 1 - (int64_t)c->rows, begin + (int64_t)p->band.height, c->out_height);
     p->y_row = rows.count > 0 ? rows.first : 0;
@@ -189,8 +186,6 @@ static void backward_to_block(void *argument, int64_t item, int32_t worker) {
 
 /* ---- running them ---- */
 
-static size_t whole_lines(size_t bytes) { return parts_of(bytes, CACHE_LINE) * CACHE_LINE; }
-
 /* Completes the plan, of which the caller has set the operands. Returns 0 if memory runs out. */
 static int run(st_tape *tape, work *w, void (*item)(void *argument, int64_t item, int32_t worker)) {
     const st_convolution *c = w->c;
@@ -200,17 +195,17 @@ static int run(st_tape *tape, work *w, void (*item)(void *argument, int64_t item
     w->transposing = st_product_kernels_for(tape->resources->isa);
     w->multiplier = c->outputs / c->groups;
     w->taps = c->rows * c->cols;
-    w->blocks = parts_of(c->groups, c->kernels->lanes);
-    w->bands = parts_of(rows, BAND_BYTES / row_bytes + MIN_BAND);
+    w->blocks = st_parts_of(c->groups, c->kernels->lanes);
+    w->bands = st_parts_of(rows, BAND_BYTES / row_bytes + MIN_BAND);
     if (w->bands == 0) return 1;
-    w->band = parts_of(rows, w->bands);
-    w->bands = parts_of(rows, w->band);
-    w->x_bytes = whole_lines(min_of(c->height, is_by_inputs ? w->band : (w->band - 1) * c->stride + c->rows) * c->width * pixel);
-    w->y_bytes = whole_lines((is_by_inputs ? parts_of(w->band + c->rows - 1, c->stride) : w->band) * c->out_width * pixel);
-    w->weight_bytes = whole_lines((w->taps + 1) * pixel);
-    w->workspace = w->x_bytes + w->y_bytes + w->weight_bytes + whole_lines((w->taps + 1) * c->kernels->lanes * sizeof(double));
+    w->band = st_parts_of(rows, w->bands);
+    w->bands = st_parts_of(rows, w->band);
+    w->x_bytes = st_whole_lines(st_min(c->height, is_by_inputs ? w->band : (w->band - 1) * c->stride + c->rows) * c->width * pixel);
+    w->y_bytes = st_whole_lines((is_by_inputs ? st_parts_of(w->band + c->rows - 1, c->stride) : w->band) * c->out_width * pixel);
+    w->weight_bytes = st_whole_lines((w->taps + 1) * pixel);
+    w->workspace = w->x_bytes + w->y_bytes + w->weight_bytes + st_whole_lines((w->taps + 1) * c->kernels->lanes * sizeof(double));
 
-    const size_t spans_bytes = whole_lines(c->cols * sizeof *w->spans);
+    const size_t spans_bytes = st_whole_lines(c->cols * sizeof *w->spans);
     char *memory = st_tape_alloc(tape, "conv2d", spans_bytes + (size_t)st_tape_workers(tape)->threads * w->workspace);
     if (memory == NULL) return 0;
     w->spans = (st_tap_span *)(void *)memory;

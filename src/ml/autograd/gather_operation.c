@@ -25,10 +25,14 @@ DEFINE_GATHER(wide, uint64_t)
 DEFINE_SCATTER(f32, float)
 DEFINE_SCATTER(f64, double)
 
-static void back_gather(st_value *value) {
-    const st_value *x = value->inputs[0];
-    const int64_t *indices = value->inputs[1]->tensor.elements;
-    const size_t rows = value->tensor.rows, cols = x->tensor.cols, picked = value->tensor.cols;
+void st_gather_elements(st_value *result, const st_value *x, size_t rows, size_t cols, size_t picked, const int64_t *indices) {
+    if (st_dtype_size(x->tensor.dtype) == sizeof(uint32_t))
+        gather_narrow(rows, cols, picked, x->tensor.elements, indices, result->tensor.elements);
+    else
+        gather_wide(rows, cols, picked, x->tensor.elements, indices, result->tensor.elements);
+}
+
+void st_gather_back(st_value *value, size_t rows, size_t cols, size_t picked, const int64_t *indices) {
     int add;
     void *to = st_gradient_of(value, 0, &add);
     if (to == NULL) return;
@@ -37,6 +41,10 @@ static void back_gather(st_value *value) {
         scatter_f32(rows, cols, picked, value->gradient.elements, indices, to);
     else
         scatter_f64(rows, cols, picked, value->gradient.elements, indices, to);
+}
+
+static void back_gather(st_value *value) {
+    st_gather_back(value, value->tensor.rows, value->inputs[0]->tensor.cols, value->tensor.cols, value->inputs[1]->tensor.elements);
 }
 
 static const st_operation gather_operation = {.name = "gather", .back = back_gather, .rule = st_gather_rule};
@@ -76,10 +84,6 @@ st_value *st_value_gather(st_value *x, st_value *indices) {
     result = st_record(tape, &gather_operation, 2, inputs, x->tensor.dtype, axes, indices->tensor.shape);
     result->reads = ST_READS_INDICES;
     if (st_is_error_value(result)) return result;
-    const size_t rows = indices->tensor.rows, picked = indices->tensor.cols;
-    if (st_dtype_size(x->tensor.dtype) == sizeof(uint32_t))
-        gather_narrow(rows, x->tensor.cols, picked, x->tensor.elements, columns, result->tensor.elements);
-    else
-        gather_wide(rows, x->tensor.cols, picked, x->tensor.elements, columns, result->tensor.elements);
+    st_gather_elements(result, x, indices->tensor.rows, x->tensor.cols, indices->tensor.cols, columns);
     return result;
 }

@@ -147,11 +147,12 @@ DEFINE_LOSS(squared, f64, double, (x - y) * (x - y), 2 * (x - y))
 
 typedef void slopes(size_t count, const void *x, const void *y, double share, void *to, int add);
 
-static void back_to_first(st_value *value, slopes *single, slopes *twice) {
-    const st_value *x = value->inputs[0], *y = value->inputs[1];
+/* `side` is 0 for the first input. Only a symmetric loss may pass 1. */
+static void back_to_input(st_value *value, int side, slopes *single, slopes *twice) {
+    const st_value *x = value->inputs[side], *y = value->inputs[1 - side];
     const double share = number_of(value->tape, value->gradient.elements) / (double)st_count_of(x);
     int add;
-    void *to = st_gradient_of(value, 0, &add);
+    void *to = st_gradient_of(value, side, &add);
     if (to != NULL)
         (value->tape->size == sizeof(float) ? single : twice)(st_count_of(x), x->tensor.elements, y->tensor.elements, share, to, add);
 }
@@ -170,25 +171,17 @@ static void back_to_targets(st_value *value, int of_scores) {
 }
 
 static void back_entropy(st_value *value) {
-    back_to_first(value, back_entropy_f32, back_entropy_f64);
+    back_to_input(value, 0, back_entropy_f32, back_entropy_f64);
     back_to_targets(value, 1);
 }
 
 static void back_likelihood(st_value *value) {
-    back_to_first(value, back_likelihood_f32, back_likelihood_f64);
+    back_to_input(value, 0, back_likelihood_f32, back_likelihood_f64);
     back_to_targets(value, 0);
 }
 
 static void back_squared(st_value *value) {
-    for (int side = 0; side < 2; side++) {
-        const st_value *x = value->inputs[side], *y = value->inputs[1 - side];
-        const double share = number_of(value->tape, value->gradient.elements) / (double)st_count_of(x);
-        int add;
-        void *to = st_gradient_of(value, side, &add);
-        if (to != NULL)
-            (value->tape->size == sizeof(float) ? back_squared_f32 : back_squared_f64)(st_count_of(x), x->tensor.elements,
-                                                                                       y->tensor.elements, share, to, add);
-    }
+    for (int side = 0; side < 2; side++) back_to_input(value, side, back_squared_f32, back_squared_f64);
 }
 
 static const st_operation entropy_operation = {.name = "binary_cross_entropy", .back = back_entropy, .rule = st_entropy_rule},

@@ -4,15 +4,15 @@
 
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
+#include "rank/element_number.h"
 
 /* ---- promotion ---- */
 
 static int is_number_dtype(st_dtype dtype) { return dtype == ST_BOOL || dtype == ST_I64 || dtype == ST_F64 || dtype == ST_C128; }
-static int is_float_dtype(st_dtype dtype) { return dtype >= ST_F32 && dtype <= ST_BF16; }
 
 st_dtype st_result_type(int32_t count, const st_operand *operands, st_dtype default_float) {
     st_dtype with_axes = 0, without_axes = 0, numbers = 0;
-    if (operands == NULL || !is_float_dtype(default_float)) return 0;
+    if (operands == NULL || !st_is_float(default_float)) return 0;
     for (int32_t i = 0; i < count; i++) {
         const st_value *value = operands[i].value;
         const st_dtype dtype = operands[i].dtype;
@@ -173,7 +173,7 @@ static int check_call(st_tape *tape, int32_t op, int32_t count, const st_operand
     const int32_t expected = st_map_entries[op].operands;
     if (operands == NULL || count != expected)
         return st_tape_set_error(tape, name, ST_E_ARGUMENT, "expected %d operands, got %d", expected, operands == NULL ? 0 : count), 0;
-    if (default_float != 0 && !is_float_dtype(default_float))
+    if (default_float != 0 && !st_is_float(default_float))
         return st_tape_set_error(tape, name, ST_E_ARGUMENT, "default_float is %d; use a float dtype or 0", default_float), 0;
 
     st_value *inputs[ST_MAP_OPERANDS + 1], *unused;

@@ -3,35 +3,16 @@
 #include <string.h>
 
 #include "autograd/tape.h"
-#include "base/narrow_float.h"
 #include "primitives/strided.h"
-
-static const st_narrow_format *format_of(st_dtype dtype) { return dtype == ST_F16 ? &st_binary16 : &st_bfloat16; }
+#include "rank/element_number.h"
 
 double st_load_number(st_dtype dtype, const void *element) {
-    switch (st_real_dtype(dtype)) {
-        case ST_F32: return (double)*(const float *)element;
-        case ST_F64: return *(const double *)element;
-        case ST_F16:
-        case ST_BF16: return st_narrow_widen(*(const uint16_t *)element, format_of(dtype));
-        case ST_I8: return *(const int8_t *)element;
-        case ST_I16: return *(const int16_t *)element;
-        case ST_U16: return *(const uint16_t *)element;
-        case ST_I32: return *(const int32_t *)element;
-        case ST_U32: return *(const uint32_t *)element;
-        case ST_I64: return (double)*(const int64_t *)element;
-        case ST_U64: return (double)*(const uint64_t *)element;
-        default: return *(const uint8_t *)element;
-    }
+    return st_element_load(dtype == ST_BOOL ? ST_U8 : st_real_dtype(dtype), element);
 }
 
 void st_store_number(st_dtype dtype, void *element, double number) {
     if (st_is_complex_dtype(dtype)) memset(element, 0, (size_t)st_tensor_dtype_size(dtype));
-    switch (st_real_dtype(dtype)) {
-        case ST_F32: *(float *)element = (float)number; break;
-        case ST_F64: *(double *)element = number; break;
-        default: *(uint16_t *)element = st_narrow_round(number, format_of(dtype));
-    }
+    st_element_store(st_real_dtype(dtype), element, number);
 }
 
 void st_accumulate(const st_tape *tape, st_dtype dtype, size_t count, const void *from, void *to, int add) {

@@ -47,6 +47,22 @@ void st_map_gradient(st_value *value, int32_t input, st_map_call *call);
 /* For `back` of a sum or mean over the axes whose bits are set: gives each term its result's gradient, divided by `divisor`. */
 void st_spread_gradient(st_value *value, int64_t axes, int64_t divisor);
 
+/* An axis cuts a value into `outer` runs of `size` pieces of `inner` numbers. */
+typedef struct st_axis_cut {
+    size_t outer, size, inner;
+} st_axis_cut;
+
+static inline st_axis_cut st_cut_at_axis(const st_value *x, int64_t axis) {
+    if (axis == ST_ALL_AXES) return (st_axis_cut){1, st_count_of(x), 1};
+    st_axis_cut made = {1, (size_t)x->tensor.shape[axis], 1};
+    for (int32_t i = 0; i < x->tensor.axes; i++) *(i < axis ? &made.outer : &made.inner) *= i == axis ? 1 : (size_t)x->tensor.shape[i];
+    return made;
+}
+
+/* Gathers `picked` elements from each contiguous row of x, and adds their gradients back to input 0; in gather_operation.c. */
+void st_gather_elements(st_value *result, const st_value *x, size_t rows, size_t cols, size_t picked, const int64_t *indices);
+void st_gather_back(st_value *value, size_t rows, size_t cols, size_t picked, const int64_t *indices);
+
 /* ---- in map_operation.c and map_rule.c ---- */
 
 /* An operand of a recorded map. */

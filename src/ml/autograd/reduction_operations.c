@@ -5,20 +5,8 @@
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 
-/* An axis cuts a value into `outer` runs of `size` pieces of `inner` numbers, and each run becomes one piece. */
-typedef struct cut {
-    size_t outer, size, inner;
-} cut;
-
-static cut cut_by(const st_value *x, int64_t axis) {
-    if (axis == ST_ALL_AXES) return (cut){1, st_count_of(x), 1};
-    cut made = {1, (size_t)x->tensor.shape[axis], 1};
-    for (int32_t i = 0; i < x->tensor.axes; i++) *(i < axis ? &made.outer : &made.inner) *= i == axis ? 1 : (size_t)x->tensor.shape[i];
-    return made;
-}
-
 /* The result of x without an axis, not filled yet, dtype being as st_record has it. */
-static st_value *begin(const st_operation *operation, st_value *x, int32_t axis, st_dtype dtype, st_tape **tape, cut *by) {
+static st_value *begin(const st_operation *operation, st_value *x, int32_t axis, st_dtype dtype, st_tape **tape, st_axis_cut *by) {
     st_value *result;
     int64_t shape[ST_TENSOR_AXES], kept = axis;
     int32_t axes = 0;
@@ -28,7 +16,7 @@ static st_value *begin(const st_operation *operation, st_value *x, int32_t axis,
         for (int32_t i = 0; i < x->tensor.axes; i++)
             if (i != kept) shape[axes++] = x->tensor.shape[i];
     }
-    *by = cut_by(x, kept);
+    *by = st_cut_at_axis(x, kept);
     result = st_record(*tape, operation, 1, &x, dtype, axes, shape);
     result->reads = ST_READS_INDICES;
     if (!st_is_error_value(result)) result->params.axis_reduce.axis = (int32_t)kept;
@@ -55,7 +43,7 @@ static st_value *sum(const st_operation *operation, st_value *x, int32_t axis) {
     ST_PLAIN_FLOATS;
     if (is_on_device(x)) return reduce(x, operation == &mean_operation ? ST_REDUCE_MEAN : ST_REDUCE_SUM, axis);
     st_tape *tape;
-    cut by;
+    st_axis_cut by;
     st_value *result = begin(operation, x, axis, 0, &tape, &by);
     if (result == NULL || st_is_error_value(result)) return result;
     const double divisor = operation == &mean_operation ? (double)by.size : 1;
@@ -92,24 +80,15 @@ st_value *st_value_mean(st_value *x, int32_t axis) { return sum(&mean_operation,
                 if (x[at] > best || (x[at] != x[at] && best == best)) places[col] = (int64_t)at;                                           \
             }                                                                                                                              \
     }
-#define DEFINE_WAYS(NAME, REAL)                                                                                                            \
-    static void fetch_##NAME(size_t count, const REAL *x, const int64_t *places, REAL *y) {                                                \
-        for (size_t i = 0; i < count; i++) y[i] = x[places[i]];                                                                            \
-    }                                                                                                                                      \
-    static void give_back_##NAME(size_t count, const REAL *dy, const int64_t *places, REAL *to) {                                          \
-        for (size_t i = 0; i < count; i++) to[places[i]] += dy[i];                                                                         \
-    }
 /* NOLINTEND(bugprone-macro-parentheses) */
 DEFINE_LARGEST(i64, int64_t)
 DEFINE_LARGEST(f32, float)
 DEFINE_LARGEST(f64, double)
-DEFINE_WAYS(f32, float)
-DEFINE_WAYS(f64, double)
 
 enum { LONG_ROW = 64 }; /* from here on vectors are worth their begin */
 
 /* The place in x of each result. */
-static void find_largest(const st_tape *tape, const cut *by, const st_tensor *x, int64_t *places) {
+static void find_largest(const st_tape *tape, const st_axis_cut *by, const st_tensor *x, int64_t *places) {
     const size_t run = by->size * by->inner;
     for (size_t i = 0; i < by->outer; i++, places += by->inner) {
         const void *from = (const char *)x->elements + i * run * (size_t)st_dtype_size(x->dtype);
@@ -125,16 +104,7 @@ static void find_largest(const st_tape *tape, const cut *by, const st_tensor *x,
     }
 }
 
-static void back_max(st_value *value) {
-    int add;
-    void *to = st_gradient_of(value, 0, &add);
-    if (to == NULL) return;
-    if (!add) memset(to, 0, st_count_of(value->inputs[0]) * value->tape->size);
-    if (value->tape->size == sizeof(float))
-        give_back_f32(st_count_of(value), value->gradient.elements, value->kept, to);
-    else
-        give_back_f64(st_count_of(value), value->gradient.elements, value->kept, to);
-}
+static void back_max(st_value *value) { st_gather_back(value, 1, st_count_of(value->inputs[0]), st_count_of(value), value->kept); }
 
 static const st_operation max_operation = {.name = "max", .back = back_max, .rule = st_max_rule}, argmax_operation = {.name = "argmax"};
 
@@ -145,17 +115,14 @@ static st_value *refuse_empty(st_tape *tape, const char *name) {
 st_value *st_value_max(st_value *x, int32_t axis) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
-    cut by = {0, 0, 0};
+    st_axis_cut by = {0, 0, 0};
     st_value *result = begin(&max_operation, x, axis, 0, &tape, &by);
     if (result == NULL || st_is_error_value(result) || st_count_of(result) == 0) return result;
     if (by.size == 0) return refuse_empty(tape, "max");
     result->kept = st_tape_alloc(tape, "max", st_count_of(result) * sizeof(int64_t));
     if (result->kept == NULL) return st_error_value(tape);
     find_largest(tape, &by, &x->tensor, result->kept);
-    if (tape->size == sizeof(float))
-        fetch_f32(st_count_of(result), x->tensor.elements, result->kept, result->tensor.elements);
-    else
-        fetch_f64(st_count_of(result), x->tensor.elements, result->kept, result->tensor.elements);
+    st_gather_elements(result, x, 1, st_count_of(x), st_count_of(result), result->kept);
     return st_finish(result);
 }
 
@@ -163,7 +130,7 @@ st_value *st_value_argmax(st_value *x, int32_t axis) {
     ST_PLAIN_FLOATS;
     if (is_on_device(x)) return reduce(x, ST_REDUCE_ARGMAX, axis);
     st_tape *tape;
-    cut by = {0, 0, 0};
+    st_axis_cut by = {0, 0, 0};
     st_value *result = begin(&argmax_operation, x, axis, ST_I64, &tape, &by);
     if (result == NULL || st_is_error_value(result) || st_count_of(result) == 0) return result;
     if (by.size == 0) return refuse_empty(tape, "argmax");

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "autograd/primitive_support.h"
+#include "base/narrow_float.h"
 
 static const char name[] = "view";
 
@@ -103,16 +104,17 @@ st_region *st_region_between(const st_value *whole, const st_value *part, const 
 /* Sums of many 16-bit numbers are formed in f32, and rounded once. */
 static void add_widened(st_tape *tape, const st_region *region, const uint16_t *part, uint16_t *whole) {
     const st_layout *layout = &region->layout;
+    const st_narrow_format *format = region->dtype == ST_F16 ? &st_binary16 : &st_bfloat16;
     const int64_t count = st_layout_count(layout);
     int64_t span[2];
     st_layout_span(layout, span);
     const int64_t width = span[1] - span[0] + 1;
     float *sums = st_tape_alloc(tape, name, (size_t)(width + count) * sizeof *sums);
     if (sums == NULL) return;
-    for (int64_t i = 0; i < width; i++) sums[i] = (float)st_load_number(region->dtype, whole + span[0] + i);
-    for (int64_t i = 0; i < count; i++) sums[width + i] = (float)st_load_number(region->dtype, part + i);
+    for (int64_t i = 0; i < width; i++) sums[i] = (float)st_narrow_widen(whole[span[0] + i], format);
+    for (int64_t i = 0; i < count; i++) sums[width + i] = (float)st_narrow_widen(part[i], format);
     st_add_strided(tape, ST_F32, layout->axes, layout->shape, sums + width, NULL, sums + (layout->first - span[0]), layout->strides);
-    for (int64_t i = 0; i < width; i++) st_store_number(region->dtype, whole + span[0] + i, (double)sums[i]);
+    for (int64_t i = 0; i < width; i++) whole[span[0] + i] = st_narrow_round((double)sums[i], format);
     st_tape_free(tape, sums);
 }
 

@@ -141,20 +141,9 @@ st_value *st_value_permute(st_value *x, int32_t axes, const int32_t *order) {
 
 /* ---- parts ------------------------------------------------------------------------------------------------------------ */
 
-/* What an axis cuts a value into: `outer` runs of `size` pieces of `inner` numbers. */
-typedef struct cut {
-    size_t outer, size, inner;
-} cut;
-
-static cut cut_at(const st_value *x, int32_t axis) {
-    cut made = {1, (size_t)x->tensor.shape[axis], 1};
-    for (int32_t i = 0; i < x->tensor.axes; i++) *(i < axis ? &made.outer : &made.inner) *= i == axis ? 1 : (size_t)x->tensor.shape[i];
-    return made;
-}
-
 /* Copies or adds `length` pieces of each run, from number from_first on, to number to_first on. */
-static void move_pieces(const st_value *like, cut from_cut, size_t from_first, const char *from, cut to_cut, size_t to_first, char *to,
-                        size_t length, int add) {
+static void move_pieces(const st_value *like, st_axis_cut from_cut, size_t from_first, const char *from, st_axis_cut to_cut,
+                        size_t to_first, char *to, size_t length, int add) {
     const size_t size = st_size_of(like);
     for (size_t i = 0; i < from_cut.outer; i++) {
         const char *source = from + (i * from_cut.size + from_first) * from_cut.inner * size;
@@ -227,10 +216,10 @@ static void back_concatenate(st_value *value) {
     const int32_t axis = value->params.concatenate.axis;
     size_t first = 0;
     for (int32_t i = 0; i < value->input_count; i++) {
-        const cut part = cut_at(value->inputs[i], axis);
+        const st_axis_cut part = st_cut_at_axis(value->inputs[i], axis);
         int add;
         char *to = st_gradient_of(value, i, &add);
-        if (to != NULL) move_pieces(value, cut_at(value, axis), first, value->gradient.elements, part, 0, to, part.size, add);
+        if (to != NULL) move_pieces(value, st_cut_at_axis(value, axis), first, value->gradient.elements, part, 0, to, part.size, add);
         first += part.size;
     }
 }
@@ -269,9 +258,10 @@ st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t a
     result->params.concatenate.axis = axis;
     size_t first = 0;
     for (int32_t i = 0; i < count; i++) {
-        const cut part = cut_at(values[i], axis);
+        const st_axis_cut part = st_cut_at_axis(values[i], axis);
         if (st_count_of(values[i]) > 0)
-            move_pieces(result, part, 0, values[i]->tensor.elements, cut_at(result, axis), first, result->tensor.elements, part.size, 0);
+            move_pieces(result, part, 0, values[i]->tensor.elements, st_cut_at_axis(result, axis), first, result->tensor.elements,
+                        part.size, 0);
         first += part.size;
     }
     return result;

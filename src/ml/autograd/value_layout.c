@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "primitives/strided.h"
 #include "tensor/strided_matmul_kernels.h"
 
 /* ---- layouts ---------------------------------------------------------------------------------------------------------- */
@@ -50,19 +51,7 @@ int st_layout_span(const st_layout *layout, int64_t span[2]) {
     return 1;
 }
 
-static int64_t magnitude(int64_t stride) { return stride < 0 ? -stride : stride; }
-
-/* No two elements meet if each stride is larger than the reach of all smaller ones together. */
-int st_layout_may_overlap(const st_layout *layout) {
-    for (int32_t axis = 0; axis < layout->axes; axis++) {
-        int64_t reach = 0;
-        for (int32_t other = 0; other < layout->axes; other++)
-            if (other != axis && magnitude(layout->strides[other]) <= magnitude(layout->strides[axis]))
-                reach += (layout->shape[other] - 1) * magnitude(layout->strides[other]);
-        if (layout->shape[axis] > 1 && magnitude(layout->strides[axis]) <= reach) return 1;
-    }
-    return 0;
-}
+int st_layout_may_overlap(const st_layout *layout) { return st_strides_may_repeat(layout->axes, layout->shape, layout->strides); }
 
 int64_t st_layout_offset(const st_layout *layout, int64_t index) {
     int64_t offset = layout->first;

@@ -67,14 +67,13 @@ int st_strided_may_overlap(const st_ndarray *a, const st_ndarray *b) {
 }
 
 /* Elements are distinct if each stride exceeds the reach of all smaller strides together. */
-int st_strided_may_repeat(const st_ndarray *array) {
-    for (int32_t axis = 0; axis < array->axes; axis++) {
-        if (array->shape[axis] < 2) continue;
-        const int64_t stride = llabs(array->strides[axis]);
+int st_strides_may_repeat(int32_t axes, const int64_t *shape, const int64_t *strides) {
+    for (int32_t axis = 0; axis < axes; axis++) {
+        if (shape[axis] < 2) continue;
+        const int64_t stride = llabs(strides[axis]);
         int64_t reach = 0;
-        for (int32_t other = 0; other < array->axes; other++)
-            if (other != axis && array->shape[other] > 1 && llabs(array->strides[other]) <= stride)
-                reach += (array->shape[other] - 1) * llabs(array->strides[other]);
+        for (int32_t other = 0; other < axes; other++)
+            if (other != axis && shape[other] > 1 && llabs(strides[other]) <= stride) reach += (shape[other] - 1) * llabs(strides[other]);
         if (stride <= reach) return 1;
     }
     return 0;

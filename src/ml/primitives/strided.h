@@ -51,7 +51,8 @@ int st_broadcast_shapes(int32_t *axes, int64_t *shape, int32_t other_axes, const
 int st_strided_may_overlap(const st_ndarray *a, const st_ndarray *b);
 
 /* Whether two positions of an array may refer to the same element. */
-int st_strided_may_repeat(const st_ndarray *array);
+int st_strides_may_repeat(int32_t axes, const int64_t *shape, const int64_t *strides);
+static inline int st_strided_may_repeat(const st_ndarray *x) { return st_strides_may_repeat(x->axes, x->shape, x->strides); }
 
 /* Whether both arrays have the same dtype, and the same element at every position. */
 int st_strided_is_same(const st_ndarray *a, const st_ndarray *b);
