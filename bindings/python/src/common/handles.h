@@ -15,6 +15,11 @@ PyObject *st_py_handle_new(const char *type, void *object, void (*destroy)(void 
 /* Returns the object in a handle of this type, or NULL with an exception. */
 void *st_py_handle_object(PyObject *handle, const char *type);
 
+/* Returns None, or raises a status. */
+static inline PyObject *st_py_none_if_ok(PyObject *module, st_status status) {
+    return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
+}
+
 enum { ST_PY_MOST_VIEWS = 6 };
 
 /* The buffers of a call, opened one by one and released together. Zero-initialize it. */

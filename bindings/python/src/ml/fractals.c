@@ -49,8 +49,7 @@ static PyObject *push(PyObject *module, PyObject *arguments) {
     st_tensor_destroy(patch.relation);
     st_py_views_close(&views);
     if (!is_ready) return NULL;
-    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
-    Py_RETURN_NONE;
+    return st_py_none_if_ok(module, status);
 }
 
 /* fractal_take(scheduler, relation, folds): the oldest patch, or the fold of all: (coherence, tension, depth); None: there is none. */
@@ -139,8 +138,7 @@ static PyObject *draw(PyObject *module, PyObject *arguments) {
     if (pixels != NULL && status == ST_OK) memcpy(pixels, drawn, (size_t)bytes);
     st_py_views_close(&views);
     if (pixels == NULL) return NULL;
-    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
-    Py_RETURN_NONE;
+    return st_py_none_if_ok(module, status);
 }
 
 PyMethodDef st_py_fractal_functions[] = {

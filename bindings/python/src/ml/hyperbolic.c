@@ -94,8 +94,7 @@ static PyObject *geometry(PyObject *module, PyObject *arguments) {
     }
     st_py_views_close(&views);
     if (!is_ready) return NULL;
-    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
-    Py_RETURN_NONE;
+    return st_py_none_if_ok(module, status);
 }
 
 /* midpoint(rows, cols, curvature, x, weights or None, out), all of double. */
@@ -113,8 +112,7 @@ static PyObject *midpoint(PyObject *module, PyObject *arguments) {
     if (is_ready) status = st_poincare_midpoint_f64(rows, cols, curvature, x, weights, out);
     st_py_views_close(&views);
     if (!is_ready) return NULL;
-    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
-    Py_RETURN_NONE;
+    return st_py_none_if_ok(module, status);
 }
 
 /* ---- rankings --------------------------------------------------------------------------------------------------------- */

@@ -31,10 +31,6 @@ static int read_agent(PyObject *handle, void *agent) {
     return 1;
 }
 
-static PyObject *none_if_ok(PyObject *module, st_status status) {
-    return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
-}
-
 static st_agent_info info_of(const st_agent *agent) {
     st_agent_info info = {.struct_size = sizeof info};
     (void)st_agent_get_info(agent, &info);
@@ -114,7 +110,7 @@ static PyObject *create(PyObject *module, PyObject *arguments) {
 static PyObject *connect_to(PyObject *module, PyObject *arguments) {
     st_agent *agent;
     unsigned long long id;
-    return PyArg_ParseTuple(arguments, "O&K", read_agent, &agent, &id) ? none_if_ok(module, st_agent_connect(agent, id)) : NULL;
+    return PyArg_ParseTuple(arguments, "O&K", read_agent, &agent, &id) ? st_py_none_if_ok(module, st_agent_connect(agent, id)) : NULL;
 }
 
 static PyObject *drop(PyObject *module, PyObject *arguments) {
@@ -122,7 +118,7 @@ static PyObject *drop(PyObject *module, PyObject *arguments) {
     unsigned long long id;
     int take_back;
     if (!PyArg_ParseTuple(arguments, "O&Kp", read_agent, &agent, &id, &take_back)) return NULL;
-    return none_if_ok(module, st_agent_drop(agent, id, take_back));
+    return st_py_none_if_ok(module, st_agent_drop(agent, id, take_back));
 }
 
 static PyObject *begin_step(PyObject *module, PyObject *arguments) {
@@ -133,7 +129,7 @@ static PyObject *begin_step(PyObject *module, PyObject *arguments) {
     if (!PyArg_ParseTuple(arguments, "O&O!Ld", read_holder, &held, &PyList_Type, &buffers, &updates, &now)) return NULL;
     const st_status status = open_buffers(held, buffers) ? st_agent_begin_step(held->agent, held->data, updates, now) : ST_E_ARGUMENT;
     close_buffers(held);
-    return none_if_ok(module, status);
+    return st_py_none_if_ok(module, status);
 }
 
 static PyObject *end_step(PyObject *module, PyObject *arguments) {
@@ -142,7 +138,7 @@ static PyObject *end_step(PyObject *module, PyObject *arguments) {
     if (!PyArg_ParseTuple(arguments, "O&O!", read_holder, &held, &PyList_Type, &buffers)) return NULL;
     const st_status status = open_buffers(held, buffers) ? st_agent_end_step(held->agent, held->data) : ST_E_ARGUMENT;
     close_buffers(held);
-    return none_if_ok(module, status);
+    return st_py_none_if_ok(module, status);
 }
 
 static PyObject *wants(PyObject *module, PyObject *arguments) {
@@ -169,7 +165,7 @@ static PyObject *read_message(PyObject *module, PyObject *arguments) {
     if (!PyArg_ParseTuple(arguments, "O&y*", read_agent, &agent, &message)) return NULL;
     const st_status status = st_agent_read(agent, message.buf, message.len);
     PyBuffer_Release(&message);
-    return none_if_ok(module, status);
+    return st_py_none_if_ok(module, status);
 }
 
 static PyObject *sender(PyObject *module, PyObject *given) {
@@ -178,13 +174,13 @@ static PyObject *sender(PyObject *module, PyObject *given) {
     if (PyObject_GetBuffer(given, &message, PyBUF_SIMPLE) < 0) return NULL;
     const st_status status = st_agent_sender(message.buf, message.len, &id, &life);
     PyBuffer_Release(&message);
-    return status == ST_OK ? Py_BuildValue("KK", (unsigned long long)id, (unsigned long long)life) : none_if_ok(module, status);
+    return status == ST_OK ? Py_BuildValue("KK", (unsigned long long)id, (unsigned long long)life) : st_py_none_if_ok(module, status);
 }
 
 static PyObject *settle(PyObject *module, PyObject *arguments) {
     st_agent *agent;
     double tolerance;
-    return PyArg_ParseTuple(arguments, "O&d", read_agent, &agent, &tolerance) ? none_if_ok(module, st_agent_settle(agent, tolerance))
+    return PyArg_ParseTuple(arguments, "O&d", read_agent, &agent, &tolerance) ? st_py_none_if_ok(module, st_agent_settle(agent, tolerance))
                                                                               : NULL;
 }
 

@@ -11,12 +11,6 @@ static void destroy_topos(void *object) { st_topos_destroy(object); }
 static void destroy_encoder(void *object) { st_wave_encoder_destroy(object); }
 static void destroy_tape(void *object) { st_hypergrad_destroy(object); }
 
-/* What a call answers that gives nothing back. */
-static PyObject *answer(PyObject *module, st_status status) {
-    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
-    Py_RETURN_NONE;
-}
-
 /* ---- bounds ----------------------------------------------------------------------------------------------------------- */
 
 /* topos(curvature, tolerance, saturation, max_depth, max_volume): a handle. */
@@ -45,7 +39,7 @@ static PyObject *topos_check(PyObject *module, PyObject *arguments) {
                              : rewrites ? st_topos_rewrite_slice(topos, label, count, values)
                                         : st_topos_guard_slice(topos, label, count, values);
     st_py_views_close(&views);
-    return is_ready ? answer(module, status) : NULL;
+    return is_ready ? st_py_none_if_ok(module, status) : NULL;
 }
 
 /* topos_allows(topos, label, depth, volume): guards both. */
@@ -58,7 +52,7 @@ static PyObject *topos_allows(PyObject *module, PyObject *arguments) {
     if (topos == NULL) return NULL;
     st_status status = st_topos_guard_depth(topos, label, depth);
     if (status == ST_OK) status = st_topos_guard_volume(topos, label, volume);
-    return answer(module, status);
+    return st_py_none_if_ok(module, status);
 }
 
 /* ---- text as waves ---------------------------------------------------------------------------------------------------- */
@@ -166,7 +160,7 @@ static PyObject *tape_run(PyObject *module, PyObject *arguments) {
     st_tensor_destroy(first);
     st_tensor_destroy(second);
     st_py_views_close(&views);
-    return is_ready ? answer(module, status) : NULL;
+    return is_ready ? st_py_none_if_ok(module, status) : NULL;
 }
 
 /* hypergrad_add_rows(tape, count, rows, gradients) */
@@ -181,7 +175,7 @@ static PyObject *tape_add_rows(PyObject *module, PyObject *arguments) {
         rows == NULL ? NULL : st_py_views_open(&views, of_gradients, "gradients", count * st_hypergrad_cols(tape), sizeof(float), 0);
     const st_status status = gradients == NULL ? ST_OK : st_hypergrad_accumulate_rows(tape, count, rows, gradients);
     st_py_views_close(&views);
-    return gradients == NULL ? NULL : answer(module, status);
+    return gradients == NULL ? NULL : st_py_none_if_ok(module, status);
 }
 
 /* hypergrad_add_text(tape, encoder, text) */
@@ -192,7 +186,7 @@ static PyObject *tape_add_text(PyObject *module, PyObject *arguments) {
     if (!PyArg_ParseTuple(arguments, "OOs#:hypergrad_add_text", &handle, &of_encoder, &text, &length)) return NULL;
     st_hypergrad *tape = st_py_handle_object(handle, TAPE);
     const st_wave_encoder *encoder = tape == NULL ? NULL : st_py_handle_object(of_encoder, ENCODER);
-    return encoder == NULL ? NULL : answer(module, st_hypergrad_absorb_text(tape, encoder, text, length));
+    return encoder == NULL ? NULL : st_py_none_if_ok(module, st_hypergrad_absorb_text(tape, encoder, text, length));
 }
 
 /* hypergrad_set(tape, rate or None): the rate from now on; None: forgets the gradients. */
@@ -202,7 +196,7 @@ static PyObject *tape_set(PyObject *module, PyObject *arguments) {
     st_hypergrad *tape = st_py_handle_object(handle, TAPE);
     const double number = tape == NULL || rate == Py_None ? 0 : PyFloat_AsDouble(rate);
     if (PyErr_Occurred()) return NULL;
-    return answer(module, rate == Py_None ? st_hypergrad_reset(tape) : st_hypergrad_set_rate(tape, number));
+    return st_py_none_if_ok(module, rate == Py_None ? st_hypergrad_reset(tape) : st_hypergrad_set_rate(tape, number));
 }
 
 /* hypergrad_state(tape, part, count, values, is_set): copies a part of the state to or from `values`. */
@@ -218,7 +212,7 @@ static PyObject *tape_state(PyObject *module, PyObject *arguments) {
                              : is_set       ? st_hypergrad_set_state(tape, part, count, values)
                                             : st_hypergrad_get_state(tape, part, count, values);
     st_py_views_close(&views);
-    return values == NULL ? NULL : answer(module, status);
+    return values == NULL ? NULL : st_py_none_if_ok(module, status);
 }
 
 PyMethodDef st_py_zspace_functions[] = {

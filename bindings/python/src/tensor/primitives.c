@@ -457,13 +457,11 @@ static PyObject *searchsorted(PyObject *module, PyObject *const *arguments, Py_s
     return st_py_finish(&call, st_value_searchsorted(all.values[0], all.values[1], right));
 }
 
-static PyObject *finish_with_indices(const inputs *all, st_py_call *call, st_value *selected, st_value *positions) {
-    if (st_py_end(call, selected) < 0) return NULL;
-    PyObject *values = st_py_wrap(all->state, selected), *indices = st_py_wrap(all->state, positions);
-    PyObject *both = values != NULL && indices != NULL ? PyTuple_Pack(2, values, indices) : NULL;
-    Py_XDECREF(values);
-    Py_XDECREF(indices);
-    return both;
+/* Ends a call with two results. The second may be NULL, which gives None. */
+static PyObject *finish_pair(const inputs *all, st_py_call *call, st_value *first, st_value *second) {
+    if (st_py_end(call, first) < 0) return NULL;
+    PyObject *one = st_py_wrap(all->state, first), *other = second != NULL ? st_py_wrap(all->state, second) : Py_NewRef(Py_None);
+    return Py_BuildValue("NN", one, other);
 }
 
 static PyObject *sort(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
@@ -476,7 +474,7 @@ static PyObject *sort(PyObject *module, PyObject *const *arguments, Py_ssize_t c
         begin(&call, &all, all.largest) < 0)
         return NULL;
     st_value *positions, *sorted = st_value_sort(all.values[0], axis, descending, lo, hi, &positions);
-    return finish_with_indices(&all, &call, sorted, positions);
+    return finish_pair(&all, &call, sorted, positions);
 }
 
 static PyObject *select_along(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
@@ -494,7 +492,7 @@ static PyObject *select_along(PyObject *module, PyObject *const *arguments, Py_s
         return NULL;
     request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
     st_value *positions, *selected = st_value_select_along(all.values[0], axis, &request, &positions);
-    return finish_with_indices(&all, &call, selected, positions);
+    return finish_pair(&all, &call, selected, positions);
 }
 
 static PyObject *sort_windows(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
@@ -524,12 +522,7 @@ static PyObject *quantile_indices(PyObject *module, PyObject *const *arguments, 
     }
     if (read_tensor(&all, arguments[0]) < 0 || begin(&call, &all, all.largest) < 0) return NULL;
     st_value *shares, *found = st_value_quantile_indices(all.values[0], axis, count - 4, q, method, flags, &shares);
-    if (st_py_end(&call, found) < 0) return NULL;
-    PyObject *indices = st_py_wrap(all.state, found), *weights = shares != NULL ? st_py_wrap(all.state, shares) : Py_NewRef(Py_None);
-    PyObject *both = indices != NULL && weights != NULL ? PyTuple_Pack(2, indices, weights) : NULL;
-    Py_XDECREF(indices);
-    Py_XDECREF(weights);
-    return both;
+    return finish_pair(&all, &call, found, shares);
 }
 
 /* ---- the module ---- */

@@ -255,9 +255,5 @@ PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t
     if (made != NULL && is_view && operation != FUSED_reshape && !state->has_views)
         st_py_mark_copy(st_py_own(made), st_py_own(PyTuple_GetItem(arguments[1], 0)));
     if (second == NULL) return is_view ? st_py_link_view(made, PyTuple_GetItem(arguments[1], 0)) : made;
-    PyObject *other = st_py_wrap(state, second);
-    PyObject *both = made == NULL || other == NULL ? NULL : PyTuple_Pack(2, made, other);
-    Py_XDECREF(other);
-    Py_XDECREF(made);
-    return both;
+    return Py_BuildValue("NN", made, st_py_wrap(state, second));
 }
