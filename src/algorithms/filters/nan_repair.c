@@ -13,8 +13,6 @@
  *   7 NaN 1  4  9     1 4 7 9   2             7 max 1  4  9    7
  *   7 NaN 1 NaN 9     1 7 9     1             7 max 1 min 9    7
  */
-#include <string.h>
-
 #include "base/bit_select.h"
 #include "base/fast_paths.h"
 #include "base/invariant.h"

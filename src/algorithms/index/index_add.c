@@ -6,7 +6,6 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/hash64.h"
-#include "base/memory.h"
 #include "base/struct_compat.h"
 #include "index/index_convert.h"
 #include "index/index_state.h"

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/fail.h"
-#include "base/memory.h"
 #include "spiraltorch/sample.h"
 
 /* A rewrite keeps the stamps of this many most recent writers, in 64 KiB. The format has no such limit. */

@@ -6,7 +6,6 @@
 #include "base/fail.h"
 #include "base/hash64.h"
 #include "base/invariant.h"
-#include "base/memory.h"
 #include "index/index_state.h"
 
 /* ---- by number ------------------------------------------------------------------------------------------------------------------ */

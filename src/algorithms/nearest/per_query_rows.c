@@ -3,7 +3,6 @@
  * per_query_rows.c - per-query row filters. A query that is restricted to few rows compares each of them exactly. The other queries scan
  * the database together, and each drops its excluded rows from its shortlist.
  */
-#include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
 #include "nearest/search_state.h"

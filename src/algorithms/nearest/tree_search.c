@@ -20,7 +20,6 @@
  * for each group of queries. A group that falls behind the scan hands its remaining queries over to it.
  */
 #include <math.h>
-#include <string.h>
 
 #include "base/memory.h"
 #include "base/method_switches.h"

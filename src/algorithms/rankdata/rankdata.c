@@ -3,7 +3,6 @@
 #include <math.h>
 
 #include "base/bisect.h"
-#include "base/checked.h"
 #include "base/dispatch.h"
 #include "base/fail.h"
 #include "base/fast_paths.h"

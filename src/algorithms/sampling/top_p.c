@@ -11,7 +11,6 @@
  */
 #include <math.h>
 
-#include "base/fail.h"
 #include "base/lane_math.h"
 #include "sampling/row.h"
 

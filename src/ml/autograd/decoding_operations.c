@@ -4,7 +4,6 @@
 
 #include "autograd/device/task.h"
 #include "autograd/primitive_support.h"
-#include "autograd/storage.h"
 #include "base/fp_env.h"
 #include "spiraltorch/decoding.h"
 

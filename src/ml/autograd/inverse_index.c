@@ -2,8 +2,6 @@
 /* inverse_index.c - builds the inverse of an index list, and computes weighted sums of rows. */
 #include "autograd/inverse_index.h"
 
-#include <string.h>
-
 /* ---- turning a list round --------------------------------------------------------------------------------------------- */
 
 typedef struct use {

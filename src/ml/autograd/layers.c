@@ -2,7 +2,6 @@
 /* layers.c - layers that create their own parameters, with PyTorch's names, shapes and initialization. */
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "autograd/parameters.h"
 #include "base/fp_env.h"

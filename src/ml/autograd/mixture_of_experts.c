@@ -8,7 +8,6 @@
 #include "autograd/higher_order.h"
 #include "autograd/inverse_index.h"
 #include "base/fp_env.h"
-#include "base/memory.h"
 #include "spiraltorch/selection.h"
 
 /* What a pass works on: places are those of the indices, `share` of them for each row of x. */

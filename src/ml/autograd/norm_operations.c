@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* norm_operations.c - softmax, layer and RMS normalization, and dropout. */
-#include <math.h>
 #include <string.h>
 
 #include "autograd/device/placement.h"

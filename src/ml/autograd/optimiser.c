@@ -3,7 +3,6 @@
 #include "autograd/optimiser.h"
 
 #include <math.h>
-#include <string.h>
 
 #include "autograd/device/mirror.h"
 #include "autograd/locks.h"

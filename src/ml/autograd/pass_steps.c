@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* pass_steps.c - what a backward pass does at one node: it runs a kernel, a rule or a decomposition, and delivers gradients. */
-#include <string.h>
-
 #include "autograd/device/mirror.h"
 #include "autograd/locks.h"
 #include "autograd/pass.h"

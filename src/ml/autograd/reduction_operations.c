@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* reduction_operations.c - sums, means and maxima over one axis or all. */
-#include <string.h>
-
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 

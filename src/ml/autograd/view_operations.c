@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* view_operations.c - views with arbitrary strides or another dtype. Their gradients are those of regions (region.h). */
-#include <string.h>
-
 #include "autograd/region.h"
 #include "autograd/storage.h"
 #include "spiraltorch/value_views.h"

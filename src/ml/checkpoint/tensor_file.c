@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* tensor_file.c - single tensors as .npy files. */
-#include <string.h>
-
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/show_text.h"

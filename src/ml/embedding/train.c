@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* train.c - st_embedding_train: validates arguments, checks available memory, and runs the training stages. */
-#include <math.h>
 #include <string.h>
 
 #include "base/fail.h"

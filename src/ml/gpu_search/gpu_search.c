@@ -2,8 +2,6 @@
 /* gpu_search.c - the public calls of spiraltorch/gpu_search.h: uploading a matrix for one search, and keeping up with an index. */
 #include "spiraltorch/gpu_search.h"
 
-#include <string.h>
-
 #include "base/fail.h"
 #include "base/fork_detection.h"
 #include "base/fp_env.h"

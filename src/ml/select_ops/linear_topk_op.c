@@ -5,7 +5,6 @@
 #include "autograd/higher_order.h"
 #include "autograd/inverse_index.h"
 #include "base/fp_env.h"
-#include "base/memory.h"
 #include "nearest/nearest_request.h"
 #include "select_ops/topk_op.h"
 #include "spiraltorch/selection.h"

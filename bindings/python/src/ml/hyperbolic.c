@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* hyperbolic.c - stateless bindings: Poincare and Lorentz geometry, ranking losses, and the conjugate gradient solver. */
-#include <math.h>
 #include <string.h>
 
 #include "common/handles.h"

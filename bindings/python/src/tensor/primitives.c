@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/arguments.h"
-#include "tensor/tensor_errors.h"
 #include "tensor/value_object.h"
 #include "tensor/values.h"
 

@@ -5,8 +5,6 @@
  * A product with only a few rows or columns is bound by memory. It runs as few_rows.wgsl if its layout allows wide loads, and otherwise
  * as a reduction. Many terms are cut into pieces. None of this depends on the tile, so the tile changes no bit.
  */
-#include <string.h>
-
 #include "device/gpu_matmul_model.h"
 #include "engine/planning.h"
 #include "primitives/cursor.h"
