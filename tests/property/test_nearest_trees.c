@@ -179,6 +179,23 @@ static void test_a_tree_gives_the_bits_of_the_scan(void **state) {
     assert_true(handovers > CASES / 50 && blocks > CASES / 50);
 }
 
+/* A forced tree has no trial. This radius fills the shortlists of the trial, so that it finds matches, which must not count twice. */
+static void test_the_matches_of_a_trial_are_discarded(void **state) {
+    enum { QUERIES = 3000, ROWS = 8000, REACH = 400 };
+    static int64_t counts[QUERIES];
+    st_within *matches;
+    (void)state;
+    st_nearest_request_init(&request, QUERIES, ROWS, 1, 1);
+    request.dtype = ST_F64;
+    for (int row = 0; row < ROWS; row++) database[row] = row;
+    begin("");
+    assert_int_equal(st_within_open(NULL, &request, NULL, database + REACH, database, REACH * REACH, counts, &matches), ST_OK);
+    st_trace_end();
+    st_within_close(matches);
+    assert_true(took("nearest/tree_trial"));
+    for (int query = 0; query < QUERIES; query++) assert_int_equal(counts[query], 2 * REACH + 1);
+}
+
 /* The outputs carry the results from block to block, here with padding. */
 static void test_blocks_with_fewer_rows_than_k(void **state) {
     (void)state;
@@ -255,7 +272,8 @@ static int free_contexts(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_tree_gives_the_bits_of_the_scan), cmocka_unit_test(test_blocks_with_fewer_rows_than_k),
-        cmocka_unit_test(test_a_failed_allocation_leads_to_the_scan), cmocka_unit_test(test_a_large_database_goes_in_blocks)};
+        cmocka_unit_test(test_a_tree_gives_the_bits_of_the_scan), cmocka_unit_test(test_the_matches_of_a_trial_are_discarded),
+        cmocka_unit_test(test_blocks_with_fewer_rows_than_k), cmocka_unit_test(test_a_failed_allocation_leads_to_the_scan),
+        cmocka_unit_test(test_a_large_database_goes_in_blocks)};
     return cmocka_run_group_tests(tests, make_contexts, free_contexts);
 }
