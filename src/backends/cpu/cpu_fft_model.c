@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "device/normalise.h"
 #include "spectral/fft_1d.h"
 
 enum { LEAST_TILE = 64, MOST_TILE = 1 << 20, USUAL_TILE = 8192 };
@@ -27,16 +28,14 @@ static int goes_by_halves(const st_rank_request *request, const st_choice *choic
     return choice->mk != ST_MK_WARP && length_of(request) > choice->tile_cols;
 }
 
-static int32_t clamp(int32_t value, int32_t low, int32_t high) { return value < low ? low : value > high ? high : value; }
-
 void st_transform_normalise(const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
     const int32_t workers = caps->max_workgroup < request->threads ? caps->max_workgroup : request->threads;
-    const int32_t wanted = clamp(choice->tile_cols == 0 ? USUAL_TILE : choice->tile_cols, LEAST_TILE, MOST_TILE);
+    const int32_t wanted = st_clamp(choice->tile_cols == 0 ? USUAL_TILE : choice->tile_cols, LEAST_TILE, MOST_TILE);
     if (request->rows < 2 || !st_line_is_smooth((size_t)request->cols)) choice->mk = ST_MK_SHARED;
     if (choice->radix != 2) choice->radix = 4;
-    for (choice->tile_cols = LEAST_TILE; choice->tile_cols <= wanted / 2;) choice->tile_cols *= 2;
+    choice->tile_cols = st_power_at_most(wanted);
     if (!goes_by_halves(request, choice)) choice->wg = 1;
-    choice->wg = clamp(choice->wg == 0 ? workers : choice->wg, 1, workers < 1 ? 1 : workers);
+    choice->wg = st_clamp(choice->wg == 0 ? workers : choice->wg, 1, workers < 1 ? 1 : workers);
     choice->segments = choice->wg > 1 || choice->segments < 1 ? 1 : choice->segments;
 }
 

@@ -118,11 +118,8 @@ static st_status record_and_submit(st_gpu_self *self, const st_gpu_opened *opene
     void *commands;
     st_status status = self->calls->begin(self->device, &commands);
     if (status != ST_OK) return status;
-    if ((status = record(self, opened, execution, commands)) != ST_OK) {
-        self->calls->drop(self->device, commands);
-        return status;
-    }
-    status = self->calls->submit(self->device, commands, "a run", &execution->ticket);
+    status = record(self, opened, execution, commands);
+    status = st_gpu_submit_or_drop(self->calls, self->device, commands, status, "a run", &execution->ticket);
     if (status == ST_OK) give_commands_buffers(self, execution);
     return status;
 }

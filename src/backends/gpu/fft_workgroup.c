@@ -6,19 +6,9 @@
 
 enum { NUMBER_BYTES = ST_TRANSFORM_NUMBER, MOST_HELD = ST_TRANSFORM_MOST_HELD };
 
-static uint32_t power_at_most(uint32_t value) {
-    uint32_t power = 1;
-    while (power <= value / 2) power *= 2;
-    return power;
-}
+static uint32_t power_at_most(uint32_t value) { return 1U << st_gpu_levels_of(value); }
 
 static uint32_t clamp(uint32_t value, uint32_t low, uint32_t high) { return value < low ? low : value > high ? high : value; }
-
-static uint32_t levels_of(uint32_t power) {
-    uint32_t levels = 0;
-    while (power >> levels > 1) levels++;
-    return levels;
-}
 
 st_gpu_team st_gpu_team_of(const st_choice *choice, const st_gpu_limits *limits) {
     const uint32_t tile = power_at_most(clamp((uint32_t)choice->tile_cols, 1, UINT32_MAX));
@@ -28,11 +18,11 @@ st_gpu_team st_gpu_team_of(const st_choice *choice, const st_gpu_limits *limits)
         return (st_gpu_team){.threads = threads < limits->lanes ? limits->lanes : threads,
                              .lanes = limits->lanes,
                              .held = held,
-                             .levels = levels_of(held * limits->lanes)};
+                             .levels = st_gpu_levels_of(held * limits->lanes)};
     }
     const uint32_t room = power_at_most(limits->shared_bytes / NUMBER_BYTES), most = power_at_most(limits->invocations) * MOST_HELD;
     const uint32_t fitted = clamp(tile, 2, room < most ? room : most), fewest = (fitted + MOST_HELD - 1) / MOST_HELD;
-    st_gpu_team team = {.threads = clamp(threads, fewest, fitted / 2), .held = 2, .levels = levels_of(fitted)};
+    st_gpu_team team = {.threads = clamp(threads, fewest, fitted / 2), .held = 2, .levels = st_gpu_levels_of(fitted)};
     while (team.threads * team.held < fitted) team.held *= 2;
     return team;
 }

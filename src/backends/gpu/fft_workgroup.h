@@ -16,4 +16,11 @@ typedef struct st_gpu_team {
 /* Accepts any Choice and limits. Unsupported values are replaced by the nearest supported ones. */
 st_gpu_team st_gpu_team_of(const st_choice *choice, const st_gpu_limits *limits);
 
+/* 2^levels is what is counted, a power of two, or 0 for none. */
+static inline uint32_t st_gpu_levels_of(uint32_t count) {
+    uint32_t levels = 0;
+    while (count >> levels > 1) levels++;
+    return levels;
+}
+
 #endif

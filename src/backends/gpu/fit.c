@@ -66,3 +66,15 @@ st_status st_gpu_state_take(st_gpu_self *self, st_gpu_buffer **state) {
 st_status st_gpu_cut_loop(void) {
     return st_fail(ST_E_UNSUPPORTED, "this device's driver cut a kernel's loops short, even with the most threads; a smaller window or shorter rows may run");
 }
+
+st_status st_gpu_submit_program(const st_gpu_self *self, const st_gpu_program *program, const st_gpu_bindings *bindings, const char *what,
+                                st_gpu_ticket *ticket) {
+    void *commands;
+    st_gpu_buffer *numbers = NULL;
+    st_status status = self->calls->begin(self->device, &commands);
+    if (status != ST_OK) return status;
+    status = self->calls->record(self->device, program, bindings, commands, &numbers);
+    status = st_gpu_submit_or_drop(self->calls, self->device, commands, status, what, ticket);
+    self->calls->give(self->device, numbers);
+    return status;
+}

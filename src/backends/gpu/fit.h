@@ -32,4 +32,8 @@ st_status st_gpu_state_take(st_gpu_self *self, st_gpu_buffer **state);
 /* What a run fails with whose state has ST_GPU_FLAG_LOOPS although it was avoided. */
 st_status st_gpu_cut_loop(void);
 
+/* Records one program and submits it. `what` prefixes an error's message; ticket may be NULL. */
+st_status st_gpu_submit_program(const st_gpu_self *self, const st_gpu_program *program, const st_gpu_bindings *bindings, const char *what,
+                                st_gpu_ticket *ticket);
+
 #endif

@@ -4,46 +4,11 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_model.h"
-#include "device/gpu_rules.h"
+#include "device/registry.h"
 #include "gpu/self_check.h"
 #include "gpu/twiddle_cache.h"
 
-static st_status gpu_device(void *self, st_device_info *info) {
-    const st_gpu_self *gpu = self;
-    if (gpu->device == NULL) return st_fail(ST_E_DEVICE, "no such device is present");
-    gpu->calls->info(gpu->device, info);
-    return ST_OK;
-}
-
-static int32_t gpu_legal(void *self, int32_t kind, int32_t mk, int32_t mkd) {
-    (void)self;
-    return st_gpu_legal(kind, mk, mkd);
-}
-
-static void gpu_describe(void *self, const st_rank_request *request, const st_choice *choice, const st_device_caps *caps, char name[64]) {
-    (void)self;
-    st_gpu_describe(request, choice, caps, name);
-}
-
-static double gpu_estimate(void *self, const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
-    (void)self;
-    return st_gpu_estimate(request, choice, caps);
-}
-
-static int32_t gpu_candidates(void *self, const st_rank_request *request, const st_device_caps *caps, st_choice *choices,
-                              int32_t capacity) {
-    (void)self;
-    return st_gpu_candidates(request, caps, choices, capacity);
-}
-
 static uint64_t gpu_kernel_hash(void *self) { return ((const st_gpu_self *)self)->kernel_hash; }
-
-static void gpu_normalise(void *self, const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
-    (void)self;
-    st_gpu_normalise(request, caps, choice, NULL);
-}
 
 static uint64_t gpu_workspace(void *self, const st_plan *plan, const st_backend_services *services) {
     (void)self;
@@ -54,22 +19,19 @@ static uint64_t gpu_workspace(void *self, const st_plan *plan, const st_backend_
 
 #ifdef ST_BROWSER /* where plans are made here, and JavaScript runs them */
 
-static st_status gpu_run(void *self, const st_plan *plan, const st_rank_buffers *buffers, const st_backend_services *services) {
-    (void)self;
-    (void)buffers;
-    (void)services;
-    return st_fail(ST_E_DEVICE, "%.31s: no such device is present", plan->device);
-}
-
 static void close_device(const st_gpu_self *gpu) { (void)gpu; }
 
 #else
 
+static st_status gpu_device(void *self, st_device_info *info) {
+    const st_gpu_self *gpu = self;
+    gpu->calls->info(gpu->device, info);
+    return ST_OK;
+}
+
 static st_status gpu_run(void *self, const st_plan *plan, const st_rank_buffers *buffers, const st_backend_services *services) {
-    st_gpu_self *gpu = self;
     (void)services;
-    if (gpu->device == NULL) return st_fail(ST_E_DEVICE, "%.31s: no such device is present", plan->device);
-    return st_gpu_run(gpu, plan, buffers);
+    return st_gpu_run_with(self, plan, NULL, buffers);
 }
 
 static st_status gpu_band(void *self, const st_band_request *request, const st_band_buffers *buffers, const st_backend_services *services) {
@@ -107,21 +69,15 @@ st_status st_gpu_backend_open(const st_host *host, const char *name, uint64_t ke
     self->kernel_hash = kernel_hash;
     pthread_mutex_init(&self->patches, NULL);
     pthread_mutex_init(&self->tables_lock, NULL);
-    *backend = (st_backend){.struct_size = sizeof *backend,
-                            .name = name,
-                            .self = self,
-                            .device = gpu_device,
-                            .legal = gpu_legal,
-                            .describe = gpu_describe,
-                            .estimate = gpu_estimate,
-                            .candidates = gpu_candidates,
-                            .kernel_hash = gpu_kernel_hash,
-                            .normalise = gpu_normalise,
-                            .workspace = gpu_workspace,
-                            .run = gpu_run,
-                            .close = gpu_close};
+    *backend = st_absent_gpu_backend(name);
+    backend->self = self;
+    backend->kernel_hash = gpu_kernel_hash;
+    backend->workspace = gpu_workspace;
+    backend->close = gpu_close;
 #ifndef ST_BROWSER
     if (device != NULL) {
+        backend->device = gpu_device;
+        backend->run = gpu_run;
         backend->band = gpu_band;
         backend->memory = &st_gpu_memory_calls;
         self->run_timed = st_gpu_run_timed;

@@ -136,4 +136,22 @@ typedef struct st_gpu_calls {
     void (*end_background)(void *device);
 } st_gpu_calls;
 
+/* Submits commands if `recorded`, the status of recording them, is ST_OK. Otherwise drops them, and returns that status. */
+static inline st_status st_gpu_submit_or_drop(const st_gpu_calls *calls, void *device, void *commands, st_status recorded, const char *what,
+                                              st_gpu_ticket *ticket) {
+    if (recorded == ST_OK) return calls->submit(device, commands, what, ticket);
+    calls->drop(device, commands);
+    return recorded;
+}
+
+/* Which slice of a binding a step asks for; NULL: the whole. */
+static inline const st_gpu_slice *st_gpu_slice_of(const st_gpu_step *step, int binding) {
+    switch (binding) {
+        case ST_GPU_INPUT: return &step->input;
+        case ST_GPU_VALUES: return &step->values;
+        case ST_GPU_INDICES: return &step->indices;
+        default: return NULL;
+    }
+}
+
 #endif

@@ -53,8 +53,7 @@ typedef struct st_gpu_workspace {
     uint64_t pack[ST_GPU_PACK_BYTES / sizeof(uint64_t)];
 } st_gpu_workspace;
 
-/* A plan, a band, or a transform, on checked host memory; a band, a view and a transform on the device's; and its memory for memory.h. */
-st_status st_gpu_run(st_gpu_self *self, const st_plan *plan, const st_rank_buffers *buffers);
+/* A band or a transform on checked host memory; a band, a view and a transform on the device's; and its memory for memory.h. */
 st_status st_gpu_band(st_gpu_self *self, const st_band_request *request, const st_band_buffers *buffers);
 st_status st_gpu_band_on(void *self, const st_band_request *request, const st_backend_band *band);
 st_status st_gpu_view_on(void *self, const st_view *view, int64_t first, int64_t count, int64_t segment_length,
@@ -65,7 +64,7 @@ st_status st_gpu_transform_on(void *self, const st_fft_request *request, const s
 st_status st_gpu_run_timed(void *self, const st_plan *plan, const st_backend_buffers *buffers, st_gpu_timer *timer, void **fence);
 extern const st_backend_memory st_gpu_memory_calls;
 
-/* st_gpu_run for several windows in place of the plan's (window_run.h), unless they are NULL. */
+/* Runs a plan on checked host memory. Unless `windows` is NULL, they take the place of the plan's window (window_run.h). */
 st_status st_gpu_run_with(st_gpu_self *self, const st_plan *plan, const st_gpu_windows *windows, const st_rank_buffers *buffers);
 
 /*

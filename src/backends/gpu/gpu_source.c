@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "device/gpu_filter_sizes.h"
+#include "gpu/fft_workgroup.h"
 #include "gpu/gpu_kernels.h"
 #include "gpu/gpu_program.h"
 #include "gpu/wgsl_origin.h"
@@ -222,17 +223,10 @@ static void put_sink(struct writer *writer, const st_gpu_variant *variant) {
     }
 }
 
-/* 2^levels is what is counted, a power of two, or 0 for none. */
-static uint32_t levels_of(uint32_t count) {
-    uint32_t levels = 0;
-    while (count >> levels > 1) levels++;
-    return levels;
-}
-
 static void put_transform(struct writer *writer, const st_gpu_variant *variant) {
-    put_constant(writer, "WG_LEVELS", levels_of(variant->workgroup));
-    put_constant(writer, "LEVELS", levels_of(variant->unroll));
-    put_constant(writer, "LANE_LEVELS", levels_of(variant->lanes));
+    put_constant(writer, "WG_LEVELS", st_gpu_levels_of(variant->workgroup));
+    put_constant(writer, "LEVELS", st_gpu_levels_of(variant->unroll));
+    put_constant(writer, "LANE_LEVELS", st_gpu_levels_of(variant->lanes));
     put_constant(writer, "HELD", variant->workgroup * variant->unroll);
     put_constant(writer, "RADIX", variant->radix);
     put_constant(writer, "SOURCE", variant->source);

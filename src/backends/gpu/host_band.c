@@ -5,13 +5,14 @@
  */
 #include <string.h>
 
+#include "base/cancellation.h"
+#include "base/fail.h"
+#include "base/memory.h"
 #include "gpu/band_program.h"
+#include "gpu/device_memory.h"
 #include "gpu/fit.h"
 #include "gpu/self_check.h"
 #include "gpu/upload_rows.h"
-#include "base/fail.h"
-#include "base/memory.h"
-#include "base/cancellation.h"
 #include "spiraltorch/device.h"
 
 /* Rows, or columns of a row that is longer than a chunk. */
@@ -36,7 +37,7 @@ struct sweep {
 
 /* What a chunk takes on the device. */
 struct cargo {
-    st_gpu_buffer *input, *values, *indices, *scratch, *state, *numbers;
+    st_gpu_buffer *input, *values, *indices, *scratch, *state;
     int64_t capacity; /* elements that values and indices have room for */
 };
 
@@ -129,13 +130,7 @@ static st_status submit(const struct sweep *sweep, const struct chunk *chunk, st
                  [ST_GPU_INDICES] = span_of(cargo->indices, room * (uint64_t)sweep->index_size),
                  [ST_GPU_SCRATCH] = span_of(cargo->scratch, sweep->workspace->program.scratch_bytes),
                  [ST_GPU_STATE] = span_of(cargo->state, ST_GPU_STATE_WORDS * 4)}};
-    void *commands = NULL;
-    st_status status = sweep->self->calls->begin(sweep->self->device, &commands);
-    if (status != ST_OK) return status;
-    status = sweep->self->calls->record(sweep->self->device, &sweep->workspace->program, &bindings, commands, &cargo->numbers);
-    if (status == ST_OK) return sweep->self->calls->submit(sweep->self->device, commands, "a band", NULL);
-    sweep->self->calls->drop(sweep->self->device, commands);
-    return status;
+    return st_gpu_submit_program(sweep->self, &sweep->workspace->program, &bindings, "a band", NULL);
 }
 
 /* Adds what each row has to its count; *total is what the chunk has. */
@@ -156,13 +151,8 @@ static st_status fetch_counts(const struct sweep *sweep, const struct chunk *chu
 }
 
 static st_status fetch(const struct sweep *sweep, const st_gpu_buffer *buffer, uint64_t bytes, char *target) {
-    const uint64_t whole = bytes / 4 * 4;
-    char last[4];
-    st_status status = whole > 0 ? sweep->self->calls->download(sweep->self->device, buffer->handle, 0, target, whole) : ST_OK;
-    if (status != ST_OK || whole == bytes) return status;
-    status = sweep->self->calls->download(sweep->self->device, buffer->handle, whole, last, sizeof last);
-    if (status == ST_OK) memcpy(target + whole, last, (size_t)(bytes - whole));
-    return status;
+    st_gpu_memory memory = {.buffer = buffer->handle};
+    return st_gpu_memory_download(sweep->self, &memory, 0, target, bytes);
 }
 
 /* Columns of a chunk are counted from its first. */
@@ -224,7 +214,7 @@ static st_status serve(struct sweep *sweep, struct chunk *chunk, int *done) {
     if (status == ST_OK) status = load(sweep, chunk, &cargo);
     if (status == ST_OK) status = submit(sweep, chunk, &cargo);
     if (status == ST_OK) status = receive(sweep, chunk, &cargo, done);
-    st_gpu_buffer *const held[] = {cargo.input, cargo.values, cargo.indices, cargo.scratch, cargo.state, cargo.numbers};
+    st_gpu_buffer *const held[] = {cargo.input, cargo.values, cargo.indices, cargo.scratch, cargo.state};
     for (size_t i = 0; i < sizeof held / sizeof held[0]; i++) sweep->self->calls->give(sweep->self->device, held[i]);
     return status;
 }

@@ -74,9 +74,7 @@ static st_status submit(const st_gpu_self *self, const st_gpu_tables *tables, co
     if (status == ST_OK) status = self->calls->copy(self->device, commands, "download", &values, cargo->readback->handle, 0);
     if (status == ST_OK)
         status = self->calls->copy(self->device, commands, "download", &state, cargo->readback->handle, freight->output_bytes);
-    if (status == ST_OK) return self->calls->submit(self->device, commands, "a transform", ticket);
-    self->calls->drop(self->device, commands);
-    return status;
+    return st_gpu_submit_or_drop(self->calls, self->device, commands, status, "a transform", ticket);
 }
 
 /* Waits for a part; *flags are its state's, and its results are written where there are none. */

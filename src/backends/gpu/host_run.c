@@ -121,9 +121,7 @@ static st_status submit(const struct run *run, const st_gpu_rows *rows, struct f
     if (!run->is_long)
         status = run->self->calls->record(run->self->device, &run->workspace->program, &bindings, commands, &cargo->numbers);
     if (status == ST_OK) status = record_return(run, flight, cargo, commands);
-    if (status == ST_OK) return run->self->calls->submit(run->self->device, commands, "a run", &flight->ticket);
-    run->self->calls->drop(run->self->device, commands);
-    return status;
+    return st_gpu_submit_or_drop(run->self->calls, run->self->device, commands, status, "a run", &flight->ticket);
 }
 
 static st_gpu_layout layout_of(const struct run *run, int64_t count) {
@@ -238,8 +236,4 @@ st_status st_gpu_run_with(st_gpu_self *self, const st_plan *plan, const st_gpu_w
     } while (status == ST_OK && run.met != 0);
     if (status != ST_OK) self->calls->end_uploads(self->device);
     return status;
-}
-
-st_status st_gpu_run(st_gpu_self *self, const st_plan *plan, const st_rank_buffers *buffers) {
-    return st_gpu_run_with(self, plan, NULL, buffers);
 }

@@ -21,24 +21,13 @@ static st_status bring(st_gpu_self *self, const st_gpu_rows *rows, const st_gpu_
     return status == ST_OK ? st_gpu_upload_rows(self, &columns, 1, pack, (*input)->handle) : status;
 }
 
-static st_status submit(st_gpu_self *self, const st_gpu_program *step, const st_gpu_bindings *bindings,
-                        st_gpu_buffer **numbers) {
-    void *commands;
-    st_status status = self->calls->begin(self->device, &commands);
-    if (status != ST_OK) return status;
-    status = self->calls->record(self->device, step, bindings, commands, numbers);
-    if (status == ST_OK) return self->calls->submit(self->device, commands, "a run", NULL);
-    self->calls->drop(self->device, commands);
-    return status;
-}
-
 st_status st_gpu_submit_long_row(st_gpu_self *self, const st_gpu_rows *rows, const st_gpu_program *program,
                                  const st_gpu_bindings *bindings, void *pack) {
     st_gpu_program one = {.count = 1};
     st_status status = ST_OK;
     for (uint32_t i = 0; i < program->count && status == ST_OK; i++) {
         st_gpu_bindings here = *bindings;
-        st_gpu_buffer *input = NULL, *numbers = NULL;
+        st_gpu_buffer *input = NULL;
         st_gpu_slice *slice = &one.steps[0].input;
         one.steps[0] = program->steps[i];
         if (slice->bytes > 0) {
@@ -46,9 +35,8 @@ st_status st_gpu_submit_long_row(st_gpu_self *self, const st_gpu_rows *rows, con
             if (status == ST_OK) here.span[ST_GPU_INPUT] = (st_gpu_span){input->handle, 0, slice->bytes};
             slice->offset = 0;
         }
-        if (status == ST_OK) status = submit(self, &one, &here, &numbers);
+        if (status == ST_OK) status = st_gpu_submit_program(self, &one, &here, "a run", NULL);
         self->calls->give(self->device, input);
-        self->calls->give(self->device, numbers);
     }
     return status;
 }

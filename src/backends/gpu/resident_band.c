@@ -49,9 +49,7 @@ static st_status submit(st_gpu_self *self, int64_t rows, const st_backend_band *
     const st_gpu_span starts = {cargo->scratch->handle, 0, ((uint64_t)rows + 1) * 4};
     if (status == ST_OK)
         status = self->calls->copy(self->device, commands, "starts", &starts, st_gpu_place_span(&band->starts).buffer, st_gpu_place_offset(&band->starts));
-    if (status == ST_OK) return self->calls->submit(self->device, commands, "a band", NULL);
-    self->calls->drop(self->device, commands);
-    return status;
+    return st_gpu_submit_or_drop(self->calls, self->device, commands, status, "a band", NULL);
 }
 
 /* *flags is what the device met, *found how much it found. */

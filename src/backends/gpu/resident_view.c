@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* resident_view.c - elements and segments of a view's positions, written where they are wanted on the device. */
 #include "gpu/device_memory.h"
+#include "gpu/fit.h"
 #include "gpu/self_check.h"
 #include "gpu/view_program.h"
 
@@ -14,29 +15,14 @@ static void aim(const st_backend_place *place, uint64_t skipped, int64_t count, 
     slice->bytes = (*base + (uint64_t)count) * 4;
 }
 
-static st_status submit(st_gpu_self *self, const st_gpu_program *program, const st_backend_place *elements,
-                        const st_backend_place *segments) {
-    const st_gpu_bindings bindings = {
-        .span = {[ST_GPU_INDICES] = st_gpu_place_span(elements), [ST_GPU_VALUES] = st_gpu_place_span(segments)}};
-    void *commands;
-    st_gpu_buffer *numbers = NULL;
-    st_status status = self->calls->begin(self->device, &commands);
-    if (status != ST_OK) return status;
-    status = self->calls->record(self->device, program, &bindings, commands, &numbers);
-    if (status == ST_OK)
-        status = self->calls->submit(self->device, commands, "a view", NULL);
-    else
-        self->calls->drop(self->device, commands);
-    self->calls->give(self->device, numbers);
-    return status;
-}
-
 st_status st_gpu_view_on(void *argument, const st_view *view, int64_t first, int64_t count, int64_t segment_length,
                          const st_backend_place *elements, const st_backend_place *segments) {
     st_gpu_self *self = argument;
     st_gpu_opened opened;
     const int32_t outputs =
         (elements->memory != NULL ? ST_OUT_INDICES : 0) | (segments->memory != NULL ? ST_OUT_VALUES : 0);
+    const st_gpu_bindings bindings = {
+        .span = {[ST_GPU_INDICES] = st_gpu_place_span(elements), [ST_GPU_VALUES] = st_gpu_place_span(segments)}};
     st_gpu_program program;
     st_status status = st_gpu_open(self, &opened);
     if (status != ST_OK) return status;
@@ -49,7 +35,7 @@ st_status st_gpu_view_on(void *argument, const st_view *view, int64_t first, int
         st_gpu_step *step = &program.steps[0];
         aim(elements, (uint64_t)done, some, alignment, &step->indices, &step->numbers.indices_base);
         aim(segments, (uint64_t)done, some, alignment, &step->values, &step->numbers.values_base);
-        status = submit(self, &program, elements, segments);
+        status = st_gpu_submit_program(self, &program, &bindings, "a view", NULL);
     }
     return status;
 }

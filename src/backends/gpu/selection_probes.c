@@ -94,21 +94,6 @@ static void fill_input(const st_program_probe *probe, uint64_t seed, int mislead
     }
 }
 
-static st_status submit_program(st_gpu_self *gpu, const st_gpu_program *program, const st_gpu_bindings *bindings) {
-    st_gpu_buffer *numbers = NULL;
-    st_gpu_ticket ticket;
-    void *commands;
-    st_status status = gpu->calls->begin(gpu->device, &commands);
-    if (status != ST_OK) return status;
-    status = gpu->calls->record(gpu->device, program, bindings, commands, &numbers);
-    if (status == ST_OK)
-        status = gpu->calls->submit(gpu->device, commands, "a run", &ticket);
-    else
-        gpu->calls->drop(gpu->device, commands);
-    gpu->calls->give(gpu->device, numbers);
-    return status == ST_OK ? gpu->calls->finish(gpu->device, ticket, "a run") : status;
-}
-
 /* `outputs` is laid out as by buffers_for. *flags receives the ST_GPU_FLAG_* that the kernels report. */
 static st_status run_program(st_gpu_self *gpu, const st_gpu_program *program, const st_gpu_layout *layout, const char *input, char *outputs,
                              uint32_t *flags) {
@@ -120,13 +105,15 @@ static st_status run_program(st_gpu_self *gpu, const st_gpu_program *program, co
     void *const targets[ST_GPU_BINDINGS] = {[ST_GPU_VALUES] = outputs + layout->indices_bytes, [ST_GPU_INDICES] = outputs};
     st_gpu_buffer *buffers[ST_GPU_BINDINGS] = {0};
     st_gpu_bindings bindings = {0};
+    st_gpu_ticket ticket = 0;
     st_status status = st_gpu_state_take(gpu, &buffers[ST_GPU_STATE]);
     for (int i = 0; i < ST_GPU_BINDINGS && status == ST_OK; i++) {
         if (sizes[i] > 0 && buffers[i] == NULL) status = gpu->calls->take(gpu->device, ST_GPU_USE_STORAGE, sizes[i], &buffers[i]);
         if (buffers[i] != NULL) bindings.span[i] = (st_gpu_span){buffers[i]->handle, 0, sizes[i]};
     }
     if (status == ST_OK) status = gpu->calls->upload(gpu->device, bindings.span[ST_GPU_INPUT].buffer, 0, input, layout->input_bytes);
-    if (status == ST_OK) status = submit_program(gpu, program, &bindings);
+    if (status == ST_OK) status = st_gpu_submit_program(gpu, program, &bindings, "a run", &ticket);
+    if (status == ST_OK) status = gpu->calls->finish(gpu->device, ticket, "a run");
     if (status == ST_OK) status = gpu->calls->download(gpu->device, bindings.span[ST_GPU_STATE].buffer, 0, flags, sizeof *flags);
     for (int i = 0; i < ST_GPU_BINDINGS; i++) {
         if (status == ST_OK && targets[i] != NULL) status = gpu->calls->download(gpu->device, buffers[i]->handle, 0, targets[i], sizes[i]);

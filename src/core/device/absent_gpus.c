@@ -13,7 +13,7 @@
 static st_status absent_device(void *self, st_device_info *info) {
     (void)self;
     (void)info;
-    return st_fail(ST_E_DEVICE, "this build has no such device");
+    return st_fail(ST_E_DEVICE, "no such device is present");
 }
 
 static int32_t absent_legal(void *self, int32_t kind, int32_t mk, int32_t mkd) {
@@ -38,29 +38,30 @@ static int32_t absent_candidates(void *self, const st_rank_request *request, con
     return st_gpu_candidates(request, caps, choices, capacity);
 }
 
-/* No kernels, so none that could change. */
-static uint64_t absent_kernel_hash(void *self) {
-    (void)self;
-    return 0;
-}
-
 static void absent_normalise(void *self, const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
     (void)self;
     st_gpu_normalise(request, caps, choice, NULL);
-}
-
-static uint64_t absent_workspace(void *self, const st_plan *plan, const st_backend_services *services) {
-    (void)self;
-    (void)plan;
-    (void)services;
-    return 0;
 }
 
 static st_status absent_run(void *self, const st_plan *plan, const st_rank_buffers *buffers, const st_backend_services *services) {
     (void)self;
     (void)buffers;
     (void)services;
-    return st_fail(ST_E_DEVICE, "%.31s: this build has no kernels for it", plan->device);
+    return st_fail(ST_E_DEVICE, "%.31s: no such device is present", plan->device);
+}
+
+st_backend st_absent_gpu_backend(const char *name) {
+    st_backend backend = {.struct_size = sizeof backend,
+                          .name = name,
+                          .device = absent_device,
+                          .legal = absent_legal,
+                          .describe = absent_describe,
+                          .estimate = absent_estimate,
+                          .candidates = absent_candidates,
+                          .normalise = absent_normalise,
+                          .run = absent_run};
+    st_backend_fill_defaults(&backend);
+    return backend;
 }
 
 void st_registry_reset_gpus(st_registry *registry) {
@@ -70,17 +71,7 @@ void st_registry_reset_gpus(st_registry *registry) {
     for (int32_t number = ST_BACKEND_WGPU; number <= ST_BACKEND_MPS; number++) {
         st_registered *item = &registry->items[number - 1];
         const char *name = st_backend_name(number);
-        item->backend = (st_backend){.struct_size = sizeof item->backend,
-                                     .name = name,
-                                     .device = absent_device,
-                                     .legal = absent_legal,
-                                     .describe = absent_describe,
-                                     .estimate = absent_estimate,
-                                     .candidates = absent_candidates,
-                                     .kernel_hash = absent_kernel_hash,
-                                     .normalise = absent_normalise,
-                                     .workspace = absent_workspace,
-                                     .run = absent_run};
+        item->backend = st_absent_gpu_backend(name);
         item->info.struct_size = sizeof item->info;
         item->info.caps.struct_size = sizeof item->info.caps;
         item->info.caps.backend = number; /* the rest 0: not known */

@@ -3,6 +3,8 @@
 #ifndef ST_DEVICE_CHOICE_FIELDS_H
 #define ST_DEVICE_CHOICE_FIELDS_H
 
+#include <string.h>
+
 #include "spiraltorch/choice.h"
 #include "spiraltorch/status.h"
 
@@ -25,6 +27,8 @@ enum {
 
 int32_t st_choice_get(const st_choice *choice, int32_t field);
 void st_choice_set(st_choice *choice, int32_t field, int32_t value);
+
+static inline int st_choice_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
 
 /* Checks every field against its bounds. ST_E_ARGUMENT names the first that is outside. */
 st_status st_choice_check(const st_choice *choice);

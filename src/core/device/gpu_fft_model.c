@@ -21,18 +21,10 @@ int st_gpu_has_small_factors(int64_t length) {
     return length == 1;
 }
 
-static int32_t clamp(int64_t value, int32_t low, int32_t high) { return value < low ? low : value > high ? high : (int32_t)value; }
-
-static int32_t power_at_most(int64_t value) {
-    int32_t power = 1;
-    while (power <= value / 2 && power < 1 << 30) power *= 2;
-    return power;
-}
-
 /* ---- fitting a Choice to a device -------------------------------------------------------------------------------------- */
 
 static int has_lanes(const st_device_caps *caps) {
-    return caps->subgroup && caps->lanes >= 4 && power_at_most(caps->lanes) == caps->lanes && caps->lanes <= caps->max_workgroup;
+    return caps->subgroup && caps->lanes >= 4 && st_power_at_most(caps->lanes) == caps->lanes && caps->lanes <= caps->max_workgroup;
 }
 
 /* Numbers on chip, at least and at most: those that a subgroup's registers hold, or those of shared memory and of the largest workgroup. */
@@ -42,8 +34,8 @@ static void tiles_of(const st_device_caps *caps, int32_t mk, int32_t *least, int
         *most = ST_TRANSFORM_MOST_HELD * caps->lanes;
         return;
     }
-    const int64_t held = (int64_t)power_at_most(caps->max_workgroup) * ST_TRANSFORM_MOST_HELD;
-    const int64_t shared = power_at_most(st_caps_shared_budget(caps) / ST_TRANSFORM_NUMBER);
+    const int64_t held = (int64_t)st_power_at_most(caps->max_workgroup) * ST_TRANSFORM_MOST_HELD;
+    const int64_t shared = st_power_at_most(st_caps_shared_budget(caps) / ST_TRANSFORM_NUMBER);
     *most = (int32_t)(held < shared ? held : shared);
     *least = LEAST_TILE < *most ? LEAST_TILE : *most;
 }
@@ -53,22 +45,23 @@ void st_gpu_transform_normalise(const st_rank_request *request, const st_device_
     if (choice->mk == ST_MK_WARP && !has_lanes(caps))
         st_change_field(choice, ST_FIELD_MK, ST_MK_SHARED, changes, "this device has no subgroups, or their size is not a power of two");
     tiles_of(caps, choice->mk, &least, &most);
-    if (choice->tile_cols == 0) st_change_field(choice, ST_FIELD_TILE_COLS, clamp(USUAL_TILE, least, most), changes, "it was not decided");
-    st_change_field(choice, ST_FIELD_TILE_COLS, power_at_most(clamp(choice->tile_cols, least, most)), changes,
+    if (choice->tile_cols == 0)
+        st_change_field(choice, ST_FIELD_TILE_COLS, st_clamp(USUAL_TILE, least, most), changes, "it was not decided");
+    st_change_field(choice, ST_FIELD_TILE_COLS, st_power_at_most(st_clamp(choice->tile_cols, least, most)), changes,
                     "a power of two from %d to %d numbers fits on chip", least, most);
     /* By registers a workgroup is any number of subgroups; by memory its threads hold 2 to 8 numbers each. */
     const int warp = choice->mk == ST_MK_WARP;
     const int32_t fewest = warp ? caps->lanes : (choice->tile_cols + ST_TRANSFORM_MOST_HELD - 1) / ST_TRANSFORM_MOST_HELD;
-    const int32_t largest = power_at_most(caps->max_workgroup),
+    const int32_t largest = st_power_at_most(caps->max_workgroup),
                   all = warp || choice->tile_cols / 2 > largest ? largest : choice->tile_cols / 2;
-    if (choice->wg == 0) st_change_field(choice, ST_FIELD_WG, warp ? clamp(256, fewest, all) : fewest, changes, "it was not decided");
-    st_change_field(choice, ST_FIELD_WG, power_at_most(clamp(choice->wg, fewest, all)), changes,
+    if (choice->wg == 0) st_change_field(choice, ST_FIELD_WG, warp ? st_clamp(256, fewest, all) : fewest, changes, "it was not decided");
+    st_change_field(choice, ST_FIELD_WG, st_power_at_most(st_clamp(choice->wg, fewest, all)), changes,
                     "%d numbers need a power of two from %d to %d threads", choice->tile_cols, fewest, all);
     if (choice->radix != 2) st_change_field(choice, ST_FIELD_RADIX, 4, changes, "it was not decided");
-    const int32_t lines = clamp(request->rows, 1, MOST_SEGMENTS);
+    const int32_t lines = st_clamp(request->rows, 1, MOST_SEGMENTS);
     if (choice->segments == 0) st_change_field(choice, ST_FIELD_SEGMENTS, 1, changes, "it was not decided");
-    st_change_field(choice, ST_FIELD_SEGMENTS, clamp(choice->segments, 1, lines), changes, "this batch is split into at most %d dispatches",
-                    lines);
+    st_change_field(choice, ST_FIELD_SEGMENTS, st_clamp(choice->segments, 1, lines), changes,
+                    "this batch is split into at most %d dispatches", lines);
 }
 
 /* ---- what a Choice means ------------------------------------------------------------------------------------------------ */

@@ -113,13 +113,6 @@ int64_t st_gpu_shared_need(const st_rank_request *request, const st_choice *choi
 }
 
 #ifndef ST_SMALL /* gpu_model_stubs.c stands in */
-static int32_t clamp(int32_t value, int32_t low, int32_t high) { return value < low ? low : value > high ? high : value; }
-
-static int32_t power_of_two_at_most(int64_t value) {
-    int32_t power = 1;
-    while (power <= value / 2 && power < 1 << 30) power *= 2;
-    return power;
-}
 
 static void fit_family(const st_rank_request *request, const st_device_caps *caps, st_choice *choice, st_changes *changes) {
     const int64_t kept = st_gpu_kept(request);
@@ -145,7 +138,7 @@ static void fit_workgroup(const st_rank_request *request, const st_device_caps *
     const int32_t least = caps->lanes < most ? caps->lanes : most;
     if (choice->wg == 0)
         st_change_field(choice, ST_FIELD_WG, st_caps_recommended_workgroup(caps, request->rows), changes, "it was not decided");
-    const int32_t fitted = clamp(choice->wg, least, most);
+    const int32_t fitted = st_clamp(choice->wg, least, most);
     st_change_field(choice, ST_FIELD_WG, fitted, changes, "a workgroup has %d to %d threads on this device", least, most);
     if (fitted % least != 0)
         st_change_field(choice, ST_FIELD_WG, fitted - fitted % least, changes, "a workgroup is a multiple of %d lanes", least);
@@ -171,7 +164,7 @@ static void fit_queue(const st_rank_request *request, const st_device_caps *caps
     const int64_t kept = st_gpu_kept(request);
     if (choice->kl == 0)
         st_change_field(choice, ST_FIELD_KL, st_caps_preferred_k_loop(caps, kept), changes, "it was not decided");
-    st_change_field(choice, ST_FIELD_KL, clamp(choice->kl, 1, ST_MOST_KL), changes, "a lane's queue holds 1 to %d", ST_MOST_KL);
+    st_change_field(choice, ST_FIELD_KL, st_clamp(choice->kl, 1, ST_MOST_KL), changes, "a lane's queue holds 1 to %d", ST_MOST_KL);
     /* fit_family left warp queues only where ST_MOST_KL is deep enough. */
     const int32_t least = kept < 1 ? 1 : (int32_t)((kept - 1) / caps->lanes + 1 < ST_MOST_KL ? (kept - 1) / caps->lanes + 1 : ST_MOST_KL);
     if (choice->mk == ST_MK_WARP && choice->kl < least)
@@ -183,13 +176,13 @@ static void fit_tiles(const st_rank_request *request, const st_device_caps *caps
     st_caps_recommended_tiles(caps, request->cols, &tile, &ctile);
     if (choice->tile == 0) st_change_field(choice, ST_FIELD_TILE, tile, changes, "it was not decided");
     if (choice->ctile == 0) st_change_field(choice, ST_FIELD_CTILE, ctile, changes, "it was not decided");
-    const int32_t holds = power_of_two_at_most(st_caps_shared_budget(caps) / st_gpu_entry_size(request));
+    const int32_t holds = st_power_at_most(st_caps_shared_budget(caps) / st_gpu_entry_size(request));
     /* The filter's steps are in registers. */
-    const int32_t most = st_gpu_uses_filter(choice) ? ST_MOST_TILE : clamp(holds, ST_LEAST_TILE, ST_MOST_TILE);
+    const int32_t most = st_gpu_uses_filter(choice) ? ST_MOST_TILE : st_clamp(holds, ST_LEAST_TILE, ST_MOST_TILE);
     const int32_t fields[] = {ST_FIELD_TILE, ST_FIELD_CTILE};
     for (int i = 0; i < 2; i++) {
         const int32_t value = st_choice_get(choice, fields[i]);
-        st_change_field(choice, fields[i], power_of_two_at_most(clamp(value, ST_LEAST_TILE, most)), changes,
+        st_change_field(choice, fields[i], st_power_at_most(st_clamp(value, ST_LEAST_TILE, most)), changes,
                         "a tile is a power of two from %d to %d here", ST_LEAST_TILE, most);
     }
     if (choice->ch >= request->cols && choice->ch > 0)

@@ -5,6 +5,7 @@
 #include <stddef.h>
 
 #include "base/fp_env.h"
+#include "device/normalise.h"
 
 enum { MOST_K_LOOP = 32, ENTRY_BYTES = 8 };
 
@@ -14,15 +15,13 @@ static int64_t power_of_two_at_least(int64_t value) {
     return power;
 }
 
-static int64_t clamp(int64_t value, int64_t low, int64_t high) { return value < low ? low : value > high ? high : value; }
-
 static int32_t at_least_one(int32_t value) { return value < 1 ? 1 : value; }
 
 int32_t st_caps_recommended_workgroup(const st_device_caps *caps, int64_t rows) {
     ST_PLAIN_FLOATS;
     if (caps == NULL) return 1;
     const int32_t most = at_least_one(caps->max_workgroup), lanes = at_least_one(caps->lanes);
-    if (caps->backend == ST_BACKEND_CPU) return (int32_t)clamp(most / (rows < 1 ? 1 : rows), 1, most);
+    if (caps->backend == ST_BACKEND_CPU) return st_clamp(most / (rows < 1 ? 1 : rows), 1, most);
     if (st_caps_takes_turns(caps)) return lanes < most ? lanes : most;
     /* Few rows leave the device idle unless each brings more threads; many rows fill it with smaller groups. */
     const int32_t wanted = rows <= 16 ? 512 : rows < 4096 ? 256 : 128;
@@ -37,7 +36,7 @@ int32_t st_caps_recommended_sweep_tile(const st_device_caps *caps, int64_t cols)
     int64_t tile = power_of_two_at_least(budget / 2 / ENTRY_BYTES + 1) / 2;
     const int64_t row = power_of_two_at_least(cols);
     if (tile > row) tile = row;
-    return (int32_t)clamp(tile, ST_LEAST_TILE, ST_MOST_TILE);
+    return st_clamp(tile, ST_LEAST_TILE, ST_MOST_TILE);
 }
 
 int32_t st_caps_recommended_compaction_tile(const st_device_caps *caps, int64_t cols) {
@@ -46,7 +45,7 @@ int32_t st_caps_recommended_compaction_tile(const st_device_caps *caps, int64_t 
     const int64_t group = st_caps_recommended_workgroup(caps, 1), row = power_of_two_at_least(cols);
     int64_t tile = caps != NULL && caps->backend == ST_BACKEND_CPU ? 256 : power_of_two_at_least(group * 4);
     if (tile > row) tile = row;
-    return (int32_t)clamp(tile, ST_LEAST_TILE, ST_MOST_TILE);
+    return st_clamp(tile, ST_LEAST_TILE, ST_MOST_TILE);
 }
 
 void st_caps_recommended_tiles(const st_device_caps *caps, int64_t cols, int32_t *tile, int32_t *ctile) {
@@ -59,7 +58,7 @@ int32_t st_caps_preferred_k_loop(const st_device_caps *caps, int64_t k) {
     ST_PLAIN_FLOATS;
     const int64_t lanes = caps == NULL ? 1 : at_least_one(caps->lanes);
     if (k < 1) return 1;
-    return (int32_t)clamp(power_of_two_at_least((k - 1) / lanes + 1), 1, MOST_K_LOOP);
+    return st_clamp(power_of_two_at_least((k - 1) / lanes + 1), 1, MOST_K_LOOP);
 }
 
 int32_t st_caps_prefers_two_stage(const st_device_caps *caps, int64_t rows, int64_t cols, int64_t k) {

@@ -26,7 +26,7 @@ static void into_bounds(st_choice *choice, st_changes *changes) {
     for (int32_t field = 0; field < ST_FIELDS; field++) {
         const st_choice_field *bounds = st_choice_field_at(field);
         const int32_t value = st_choice_get(choice, field);
-        const int32_t inside = value < bounds->low ? bounds->low : value > bounds->high ? bounds->high : value;
+        const int32_t inside = st_clamp(value, bounds->low, bounds->high);
         st_change_field(choice, field, inside, changes, "%s must be in [%d, %d]", bounds->name, bounds->low, bounds->high);
     }
     if (choice->radix == 1 || choice->radix == 3)

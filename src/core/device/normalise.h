@@ -37,4 +37,16 @@ void st_choice_fit(const st_backend *backend, const st_rank_request *request, co
 /* The first step of both, which is the same for all backends. */
 void st_choice_apply_common_rules(const st_rank_request *request, st_choice *choice, st_changes *changes);
 
+static inline int32_t st_clamp(int64_t value, int32_t low, int32_t high) {
+    if (value < low) return low;
+    return value > high ? high : (int32_t)value;
+}
+
+/* The greatest power of two from 1 to 2^30 that does not exceed the value; 1 if there is none. */
+static inline int32_t st_power_at_most(int64_t value) {
+    int32_t power = 1;
+    while (power <= value / 2 && power < 1 << 30) power *= 2;
+    return power;
+}
+
 #endif

@@ -112,8 +112,7 @@ static uint64_t no_workspace(void *self, const st_plan *plan, const st_backend_s
 }
 
 /* `device` stays NULL, because its default needs the backend's name. */
-static st_status complete_calls(st_backend *backend) {
-    if (backend->run == NULL) return st_fail(ST_E_ARGUMENT, "backend.run is NULL; a backend needs a name and run");
+void st_backend_fill_defaults(st_backend *backend) {
     if (backend->legal == NULL) backend->legal = always_legal;
     if (backend->describe == NULL) backend->describe = describe_as_custom;
     if (backend->estimate == NULL) backend->estimate = no_estimate;
@@ -121,7 +120,6 @@ static st_status complete_calls(st_backend *backend) {
     if (backend->kernel_hash == NULL) backend->kernel_hash = no_kernel_hash;
     if (backend->normalise == NULL) backend->normalise = keep_choice;
     if (backend->workspace == NULL) backend->workspace = no_workspace;
-    return ST_OK;
 }
 
 static st_status default_device(const char *name, st_device_info *info) {
@@ -163,8 +161,10 @@ static st_status ask_device(const st_backend *backend, st_device_info *info) {
 static st_status read_backend(const st_backend *given, st_backend *backend, st_backend_memory *memory) {
     if (given == NULL) return st_fail(ST_E_ARGUMENT, "backend is NULL");
     st_status status = ST_SIZED_READ(st_backend, backend, given, "backend");
-    if (status == ST_OK) status = complete_calls(backend);
-    if (status != ST_OK || backend->memory == NULL) return status;
+    if (status != ST_OK) return status;
+    if (backend->run == NULL) return st_fail(ST_E_ARGUMENT, "backend.run is NULL; a backend needs a name and run");
+    st_backend_fill_defaults(backend);
+    if (backend->memory == NULL) return ST_OK;
     status = ST_SIZED_READ(st_backend_memory, memory, backend->memory, "(*backend.memory)");
     return status == ST_OK ? check_memory_calls(memory) : status;
 }

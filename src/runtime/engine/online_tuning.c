@@ -11,6 +11,7 @@
 #include "base/fast_paths.h"
 #include "base/memory.h"
 #include "base/poison.h"
+#include "device/choice_fields.h"
 #include "device/gpu_substitutes.h"
 #include "engine/planning.h"
 #include "engine/resident_tuning.h"
@@ -25,8 +26,6 @@
 #include "table/table.h"
 
 /* ---- checking winners ------------------------------------------------------------------------------------------------- */
-
-static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
 
 static st_status time_unless_stopped(void *user, st_trial *trial, const st_plan *plan, int64_t repetitions, double *ns) {
     (void)user;
@@ -50,8 +49,8 @@ static void check_winner(void *user, const st_plan *winner, const st_choice *unl
     reason[0] = '\0';
     if (winner->caps.backend != ST_BACKEND_CPU) return;
     st_status status = st_plan_fallback(user, &winner->request, winner->device, &fallback);
-    if (status == ST_OK && !is_same(&winner->choice, &fallback.choice)) status = st_check_robustness(&check, reason);
-    if (status == ST_OK && reason[0] != '\0' && !is_same(unlearned, &fallback.choice)) {
+    if (status == ST_OK && !st_choice_same(&winner->choice, &fallback.choice)) status = st_check_robustness(&check, reason);
+    if (status == ST_OK && reason[0] != '\0' && !st_choice_same(unlearned, &fallback.choice)) {
         char second_reason[ST_REASON_BYTES];
         check.baseline = unlearned;
         status = st_check_robustness(&check, second_reason);
@@ -363,11 +362,11 @@ st_status st_learning_amend(const st_context *context, int32_t position, const s
     if (!has_tuned_request(plan) || (!st_learner_look(context->learner, plan, position, form | ST_FORM_RESIDENT, &view) &&
                                      !st_learner_look(context->learner, plan, position, form, &view)))
         return ST_OK;
-    if (!is_same(&view.runner, &planned.choice) && view.is_learned) {
+    if (!st_choice_same(&view.runner, &planned.choice) && view.is_learned) {
         status = st_decide(device, &planned.caps, &planned.request, sources, &view.runner, plan, NULL);
         plan->source = planned.source == ST_SOURCE_DSL ? ST_SOURCE_DSL : ST_SOURCE_SOFTLOGIC;
         if (status == ST_OK && decision != NULL) propose_adopted(plan, view.gain, decision);
-    } else if (!is_same(&view.runner, &planned.choice)) { /* the rule was withdrawn, but is still in the context's rule book */
+    } else if (!st_choice_same(&view.runner, &planned.choice)) { /* the rule was withdrawn, but is still in the context's rule book */
         st_sources unlearned = *sources;
         unlearned.learned_from = ST_LEARNED_NONE;
         status = st_decide(device, &planned.caps, &planned.request, &unlearned, NULL, plan, decision);

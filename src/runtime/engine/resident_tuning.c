@@ -16,6 +16,7 @@
 #include "base/fork_detection.h"
 #include "base/hash64.h"
 #include "base/memory.h"
+#include "device/choice_fields.h"
 #include "device/gpu_rules.h"
 #include "engine/online_tuning.h"
 #include "engine/planning.h"
@@ -61,8 +62,6 @@ struct st_resident_tuning {
     trial_tools tools[ST_REGISTRY_MOST];
     alternative alternatives[MAX_ALTERNATIVES]; /* the one after the last is asked for */
 };
-
-static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
 
 static const st_backend *backend_at(const st_context *context, int32_t position) { return &context->registry.items[position].backend; }
 
@@ -161,7 +160,7 @@ void st_resident_prepare(void *user) {
     if (made->outcome == ST_CHECK_SAME && made->preparer != NULL && !prepare(backend, tools, made)) made->outcome = ST_CHECK_FAILED;
     for (alternative *each = self->alternatives; each < made; each++) { /* a rule covers many shapes, so one wrong answer counts for all */
         const int is_wrong = each->outcome == ST_CHECK_DIFFERENT || made->outcome == ST_CHECK_DIFFERENT;
-        if (is_wrong && each->position == made->position && is_same(&each->asked, &made->asked))
+        if (is_wrong && each->position == made->position && st_choice_same(&each->asked, &made->asked))
             each->outcome = made->outcome = ST_CHECK_DIFFERENT;
     }
     self->count++;
@@ -215,7 +214,7 @@ static const alternative *find(const st_context *context, const st_resident_call
     const st_resident_tuning *self = context->resident;
     for (int32_t i = self->count - 1; i >= 0; i--) {
         const alternative *each = &self->alternatives[i];
-        if (st_is_same_request(&each->plan.request, &call->plan->request) && is_same(&each->asked, choice) &&
+        if (st_is_same_request(&each->plan.request, &call->plan->request) && st_choice_same(&each->asked, choice) &&
             each->position == call->position && each->has_lengths == call->has_lengths && each->preparer == call->preparer)
             return each;
     }
@@ -242,7 +241,7 @@ static void poll_timers(const st_context *context, const st_resident_call *call)
 /* Fills *launch with the call's own plan, or the turn's if that is ready. Returns 0 if it is not. */
 static int choose(const st_context *context, st_resident_call *call, st_turn *turn, int is_trial, st_resident_launch *launch) {
     *launch = (st_resident_launch){.plan = call->plan};
-    if (is_same(&turn->choice, &call->plan->choice)) return 1;
+    if (st_choice_same(&turn->choice, &call->plan->choice)) return 1;
     const alternative *found = find(context, call, &turn->choice);
     if (found == NULL) return 0;
     const int32_t outcome = found->outcome;
@@ -266,7 +265,7 @@ static int launch_timed(const st_context *context, st_resident_call *call, st_tu
     st_resident_tuning *self = context->resident;
     trial_tools *tools = &self->tools[call->position];
     st_resident_launch launch;
-    if (!choose(context, call, turn, !is_same(&turn->choice, &turn->runner), &launch) || tools->has_timers <= 0) return 0;
+    if (!choose(context, call, turn, !st_choice_same(&turn->choice, &turn->runner), &launch) || tools->has_timers <= 0) return 0;
     if (is_capturing(context, call) || pthread_mutex_trylock(&self->lock) != 0) return 0;
     const int32_t at = self->begun;
     int is_launched = at == 0 || (at == 1 && self->runs[0].turn.number == turn->number);

@@ -212,9 +212,7 @@ static st_status check_adoption(const replay *all, const st_arm *arm, int32_t *a
     const st_registered *device = device_of(all->context, arm, &position);
     st_status status = st_rule_file_list(&all->host, find_active_rule, &search);
     if (status != ST_OK || device == NULL || !search.found) return status;
-    for (int32_t field = 0; field < ST_FIELDS; field++)
-        if ((search.rule.fields >> field & 1) && st_choice_get(&search.rule.choice, field) != st_choice_get(&arm->challenger, field))
-            return ST_OK;
+    if (!st_learned_matches(&search.rule, &arm->challenger)) return ST_OK;
     /* A rule names only some fields, so it also matches variations of its plan. The planner tells them apart. */
     st_sources sources = sources_for(all->context, arm, position);
     sources.learned_from = ST_LEARNED_GIVEN;

@@ -250,9 +250,8 @@ static st_status flush_cache(const st_trial *trial, st_gpu_ticket *ticket) {
     if (status == ST_OK) status = calls->begin(device, &commands);
     if (status == ST_OK) {
         status = calls->copy(device, commands, "a flush", &(st_gpu_span){source->handle, 0, trial->cache_bytes}, target->handle, 0);
-        if (status != ST_OK) calls->drop(device, commands);
+        status = st_gpu_submit_or_drop(calls, device, commands, status, "a flush", ticket);
     }
-    if (status == ST_OK) status = calls->submit(device, commands, "a flush", ticket);
     calls->give(device, source);
     calls->give(device, target);
     return status;

@@ -10,6 +10,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "device/choice_fields.h"
 #include "device/gpu_substitutes.h"
 #include "engine/measuring.h"
 #include "engine/planning.h"
@@ -24,8 +25,6 @@ static const double sample_ns = 100e3, cell_ns = 0.25e9;
 /* As in a race, code placement alone can explain a smaller gain. */
 static const double least_speedup = 1.01;
 
-static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
-
 static st_status make_plans(const st_tuner *tuner, const st_survey_cell *cell, const st_choice *winner, st_plan plans[ST_SIDES]) {
     st_status status = st_tuner_current_plan(tuner, cell, &plans[ST_BEFORE]);
     if (status != ST_OK) return status;
@@ -37,7 +36,7 @@ static st_status make_plans(const st_tuner *tuner, const st_survey_cell *cell, c
 
 /* Estimates ln(time before / time after). A plan that the finding does not list was slower than all that it does. */
 static double expected_gain(const st_survey_finding *finding, const st_plan plans[ST_SIDES]) {
-    if (is_same(&plans[ST_BEFORE].choice, &plans[ST_AFTER].choice)) return -1;
+    if (st_choice_same(&plans[ST_BEFORE].choice, &plans[ST_AFTER].choice)) return -1;
     const double behind = st_survey_behind(finding, &plans[ST_BEFORE].choice);
     if (behind >= 0) return behind;
     const double worst = finding->rival_count > 0 ? finding->rivals[finding->rival_count - 1].behind : 0;
@@ -129,11 +128,6 @@ st_status st_tuner_compare(const st_tuner *tuner, const st_duel *duel, st_tuner_
     return ST_OK;
 }
 
-static int is_same_cell(const st_survey_cell *a, const st_survey_cell *b) {
-    return a->kind == b->kind && a->dtype == b->dtype && a->threads == b->threads && a->rows == b->rows && a->cols == b->cols &&
-           a->k == b->k;
-}
-
 /* If the winner is the current plan, the race has already timed it. */
 static st_status keep_current(const st_tuner *tuner, st_tuner_gain *gain) {
     st_rank_request request;
@@ -142,10 +136,10 @@ static st_status keep_current(const st_tuner *tuner, st_tuner_gain *gain) {
     request.order = tuner->order;
     const st_status status = st_plan_fallback(tuner->context, &request, tuner->device, &fallback);
     if (status == ST_OK) st_tuner_fit(tuner, &fallback);
-    gain->verdict = status == ST_OK && is_same(&fallback.choice, &gain->before) ? ST_GAIN_DEFAULT : ST_GAIN_CURRENT;
+    gain->verdict = status == ST_OK && st_choice_same(&fallback.choice, &gain->before) ? ST_GAIN_DEFAULT : ST_GAIN_CURRENT;
     for (size_t i = 0; i < tuner->confirmed_count; i++) {
         const st_tuner_gain *known = &tuner->confirmed[i];
-        if (known->verdict == ST_GAIN_UNCLEAR && is_same_cell(&known->cell, &gain->cell)) gain->verdict = ST_GAIN_UNCLEAR;
+        if (known->verdict == ST_GAIN_UNCLEAR && st_cell_same(&known->cell, &gain->cell)) gain->verdict = ST_GAIN_UNCLEAR;
     }
     gain->before_ns = gain->after_ns;
     gain->speedup = gain->low = gain->high = 1;
@@ -156,7 +150,8 @@ static st_status keep_current(const st_tuner *tuner, st_tuner_gain *gain) {
 static int recall(const st_tuner *tuner, st_tuner_gain *gain) {
     for (size_t i = tuner->confirmed_count; i-- > 0;) {
         st_tuner_gain known = tuner->confirmed[i];
-        if (!is_same_cell(&known.cell, &gain->cell) || !is_same(&known.before, &gain->before) || !is_same(&known.after, &gain->after))
+        if (!st_cell_same(&known.cell, &gain->cell) || !st_choice_same(&known.before, &gain->before) ||
+            !st_choice_same(&known.after, &gain->after))
             continue;
         known.source = gain->source;
         *gain = known;
@@ -171,7 +166,7 @@ static st_status compare(st_tuner *tuner, st_tuner_gain *gain, int32_t *stopped)
     st_status status = make_plans(tuner, &gain->cell, &gain->after, duel.plans);
     if (status != ST_OK) return status;
     name_plans(duel.plans, gain);
-    if (is_same(&gain->before, &gain->after)) return keep_current(tuner, gain);
+    if (st_choice_same(&gain->before, &gain->after)) return keep_current(tuner, gain);
     if (recall(tuner, gain)) return ST_OK;
     if (st_has_kernel_trial(&gain->cell)) {
         status = st_tuner_open_kernel_trial(tuner, &gain->cell, &duel.kernel);

@@ -45,8 +45,6 @@ typedef struct teacher {
     st_decision decision;
 } teacher;
 
-static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
-
 static void warn(const teacher *self, const char *what) {
     char text[ST_MESSAGE_BYTES + 64];
     const st_host *host = &self->learner->host;
@@ -118,10 +116,7 @@ static void write_log(teacher *self, int32_t count) {
 static int is_barred(const teacher *self, const st_bucket *bucket, const st_choice *choice) {
     for (int32_t i = 0; i < self->barred_count; i++) {
         const st_learned_line *rule = &self->barred[i];
-        int same = st_bucket_compare(&rule->bucket, bucket) == 0;
-        for (int32_t field = 0; field < ST_FIELDS && same; field++)
-            same = !(rule->fields >> field & 1) || st_choice_get(&rule->choice, field) == st_choice_get(choice, field);
-        if (same) return 1;
+        if (st_bucket_compare(&rule->bucket, bucket) == 0 && st_learned_matches(rule, choice)) return 1;
     }
     return 0;
 }
@@ -146,7 +141,7 @@ static int is_known(const teacher *self, const st_contest *contest, const st_cha
     const int is_fft = contest->kind == ST_FFT;
     for (int32_t i = 0; i < contest->count; i++) {
         const st_challenger *one = &contest->challengers[i];
-        if (is_same(&one->choice, &made->choice) || (is_fft && one->predicted_ns == made->predicted_ns)) return 1;
+        if (st_choice_same(&one->choice, &made->choice) || (is_fft && one->predicted_ns == made->predicted_ns)) return 1;
     }
     return is_fft && made->predicted_ns == st_predict(device_at(self, contest->position), &plan->caps, &plan->request, &contest->runner);
 }
@@ -160,7 +155,7 @@ static void add(const teacher *self, st_contest *contest, const st_bucket *bucke
     for (int32_t field = 0; field < ST_FIELDS; field++)
         if (fixed >> field & 1) st_choice_set(&made.choice, field, st_choice_get(&plan->choice, field));
     st_choice_normalise(&device->backend, &plan->request, &plan->caps, &made.choice, NULL);
-    if (contest->count == ST_CHALLENGERS || is_same(&made.choice, &contest->runner)) return;
+    if (contest->count == ST_CHALLENGERS || st_choice_same(&made.choice, &contest->runner)) return;
     if (!device->backend.legal(device->backend.self, plan->request.kind, made.choice.mk, made.choice.mkd)) return;
     made.predicted_ns = st_predict(device, &plan->caps, &plan->request, &made.choice);
     if (!withdraws && (is_barred(self, bucket, &made.choice) || is_known(self, contest, &made))) return;
@@ -274,7 +269,7 @@ static void find_challengers(teacher *self, st_contest *contest) {
     sources.wishes = &self->learner->wishes; /* as the contest's plan was made */
     if (st_decide(device, &contest->plan.caps, &contest->plan.request, &sources, NULL, &plan, &self->decision) != ST_OK) return;
     contest->unlearned = plan.choice;
-    if (!is_same(&contest->runner, &plan.choice)) add(self, contest, &bucket, &plan.choice, 1, ST_CHALLENGER_FAMILY);
+    if (!st_choice_same(&contest->runner, &plan.choice)) add(self, contest, &bucket, &plan.choice, 1, ST_CHALLENGER_FAMILY);
     add_proposals(self, contest, &bucket);
     add_hearsay(self, contest, &bucket);
     add_candidates(self, contest, &bucket);
@@ -295,7 +290,7 @@ static int32_t list_requests(const teacher *self, const st_contest *contest, con
     requests[0] = contest->plan.request;
     for (size_t i = 0; i < self->arms.count && count == 1; i++) {
         const st_arm *arm = &self->arms.items[i];
-        if (st_bucket_compare(&arm->bucket, bucket) != 0 || !is_same(&arm->challenger, &contest->runner)) continue;
+        if (st_bucket_compare(&arm->bucket, bucket) != 0 || !st_choice_same(&arm->challenger, &contest->runner)) continue;
         for (int32_t j = 0; j < arm->request_count; j++) requests[count++] = arm->requests[j];
     }
     return count;
@@ -406,7 +401,7 @@ static int serve(teacher *self, st_contest *contest) {
     if (copy.state == ST_CONTEST_OPENING) find_challengers(self, &copy);
     if (copy.state == ST_CONTEST_CONFIRMING) check_winner(self, &copy, setback);
     pthread_mutex_lock(&learner->mutex);
-    if (!is_same(&contest->runner, &copy.runner)) return 0;
+    if (!st_choice_same(&contest->runner, &copy.runner)) return 0;
     if (is_written) contest->writes = ST_WRITE_NOTHING;
     if (outcome == ST_EDIT_BARRED) { /* a person undid this rule while the program ran */
         contest->runner = contest->plan.choice;

@@ -13,6 +13,7 @@
 #include "base/fork_detection.h"
 #include "base/memory.h"
 #include "base/splitmix.h"
+#include "device/choice_fields.h"
 #include "online/learner_state.h"
 #include "online/learning_settings.h"
 #include "online/trial_order.h"
@@ -33,13 +34,15 @@ static uintptr_t this_thread(void) {
     return (uintptr_t)&own;
 }
 
-static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
-
 /* Whether calls run another Choice than the plan's. A transform's do in the next context: in this one its results keep their bits. */
-static int is_replaced(const st_contest *contest) { return contest->kind != ST_FFT && !is_same(&contest->runner, &contest->plan.choice); }
+static int is_replaced(const st_contest *contest) {
+    return contest->kind != ST_FFT && !st_choice_same(&contest->runner, &contest->plan.choice);
+}
 
 /* Whether calls run a learned plan. The time of an FFT does not depend on the data, so it needs no watching. */
-static int is_watched(const st_contest *contest) { return contest->kind != ST_FFT && !is_same(&contest->runner, &contest->unlearned); }
+static int is_watched(const st_contest *contest) {
+    return contest->kind != ST_FFT && !st_choice_same(&contest->runner, &contest->unlearned);
+}
 
 /* What a pair's runs take beyond the calls that they are; a transform's are none. */
 static double lost_by(const st_contest *contest, double runner_ns, double challenger_ns) {
@@ -125,7 +128,7 @@ static int32_t role_of_pair(const st_contest *contest) { return contest->kind ==
 
 static void run_by(st_turn *turn, const st_contest *contest, const st_choice *choice) {
     turn->choice = *choice;
-    turn->has_choice = !is_same(choice, &contest->plan.choice);
+    turn->has_choice = !st_choice_same(choice, &contest->plan.choice);
 }
 
 static void begin_pair(st_learner *learner, const st_plan *plan, const st_contest *contest, st_turn *turn) {
@@ -187,7 +190,7 @@ static void choose_turn(st_learner *learner, const st_plan *plan, int32_t positi
         ask_thread(learner, contest);
         return;
     }
-    if (!is_same(&plan->choice, &contest->plan.choice) || is_second(learner, plan, contest, turn)) return;
+    if (!st_choice_same(&plan->choice, &contest->plan.choice) || is_second(learner, plan, contest, turn)) return;
     run_by(turn, contest, &contest->runner);
     if (contest->state == ST_CONTEST_RESTING && st_clock_ns() >= contest->resume_ns) ask_thread(learner, contest);
     if (may_begin && st_contest_is_resident(contest)) { /* such calls are not timed, so this one stands for eight at the last known time */
@@ -319,7 +322,7 @@ static void end_of_pair(st_learner *learner, const st_turn *turn, double ns) {
         return;
     }
     st_contest *contest = &learner->contests[pair->contest];
-    if (contest->state != ST_CONTEST_ON || !is_same(&contest->challengers[contest->at].choice, &pair->challenger)) {
+    if (contest->state != ST_CONTEST_ON || !st_choice_same(&contest->challengers[contest->at].choice, &pair->challenger)) {
         drop_pair(learner); /* a check that ended meanwhile sent the challenger away */
         return;
     }
@@ -335,7 +338,7 @@ static void end_of_pair(st_learner *learner, const st_turn *turn, double ns) {
 /* The contest of a watched turn; NULL if another call has changed its runner in the meantime. */
 static st_contest *watched_contest(st_learner *learner, const st_turn *turn) {
     st_contest *contest = &learner->contests[turn->contest];
-    return is_same(&contest->runner, &turn->choice) ? contest : NULL;
+    return st_choice_same(&contest->runner, &turn->choice) ? contest : NULL;
 }
 
 static int watch_call(st_learner *learner, const st_turn *turn, double ns) {
@@ -390,14 +393,14 @@ void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_
     st_contest *contest = &learner->contests[turn->contest];
     st_challenger *challenger = &contest->challengers[contest->at];
     learner->lost_ns += turn->lost_ns > 0 ? turn->lost_ns : challenger_ns;
-    if (contest->state == ST_CONTEST_ON && is_same(&challenger->choice, &turn->challenger)) {
+    if (contest->state == ST_CONTEST_ON && st_choice_same(&challenger->choice, &turn->challenger)) {
         challenger->is_checked = 1;
         challenger->extra_ns = lost_by(contest, runner_ns, challenger_ns);
         challenger->is_out = outcome != ST_CHECK_SAME || st_is_far_slower(challenger_ns, runner_ns);
         if (runner_ns > 0 && challenger_ns > 0) challenger->best_gain = log(runner_ns / challenger_ns);
         st_contest_go_on(learner, contest);
     }
-    if (outcome == ST_CHECK_DIFFERENT && is_watched(contest) && is_same(&contest->runner, &turn->challenger)) {
+    if (outcome == ST_CHECK_DIFFERENT && is_watched(contest) && st_choice_same(&contest->runner, &turn->challenger)) {
         snprintf(contest->setback, sizeof contest->setback, "online autotuning withdrew the learned rule: its plan gave a wrong answer");
         switch_runner(learner, contest, &contest->unlearned, ST_WRITE_WITHDRAWAL);
     }
@@ -415,7 +418,7 @@ int st_learner_look(st_learner *learner, const st_plan *plan, int32_t position, 
     if (learner->forks != st_forks() || plan->request.kind > ST_WINDOW) return 0;
     pthread_mutex_lock(&learner->mutex);
     const st_contest *contest = find(learner, plan, position, form);
-    const int is_known = contest != NULL && contest->state != ST_CONTEST_FREE && is_same(&plan->choice, &contest->plan.choice);
+    const int is_known = contest != NULL && contest->state != ST_CONTEST_FREE && st_choice_same(&plan->choice, &contest->plan.choice);
     if (is_known) {
         *view = (st_learner_view){.runner = contest->runner, .is_learned = is_watched(contest), .gain = st_evidence_gain(&contest->won)};
         memcpy(view->setback, contest->setback, sizeof view->setback);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "device/choice_fields.h"
 #include "plan/consensus.h"
 #include "spiraltorch/spiralk.h"
 
@@ -27,8 +28,6 @@ typedef struct winner {
     double gain;
 } winner;
 
-static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
-
 static const st_choice *side_of(const st_tally *tally, int side) { return side == 0 ? &tally->choice : &tally->rival; }
 
 static st_evidence evidence_of(const st_tally *tally, int side) {
@@ -39,7 +38,7 @@ static st_evidence evidence_of(const st_tally *tally, int side) {
 
 static int has_lost(const st_tally *pairs, int32_t count, const st_choice *choice) {
     for (int32_t i = 0; i < 2 * count; i++) {
-        if (!is_same(side_of(&pairs[i / 2], i % 2), choice)) continue;
+        if (!st_choice_same(side_of(&pairs[i / 2], i % 2), choice)) continue;
         const st_evidence evidence = evidence_of(&pairs[i / 2], i % 2);
         if (st_evidence_has_lost(&evidence)) return 1;
     }
@@ -71,7 +70,7 @@ static int32_t find_winners(const st_tally *heard, int32_t count, int32_t first,
     }
     for (int32_t i = 0; i < found; i++) {
         int is_new = 1;
-        for (int32_t j = 0; j < kept; j++) is_new &= !is_same(winners[j].choice, winners[i].choice);
+        for (int32_t j = 0; j < kept; j++) is_new &= !st_choice_same(winners[j].choice, winners[i].choice);
         if (is_new && !has_lost(pairs, paired, winners[i].choice)) winners[kept++] = winners[i];
     }
     return kept;
@@ -192,7 +191,7 @@ int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest 
     const st_tally *heard = st_redis_sync_heard(learner->unison, &count, NULL);
     while (first < count && st_tally_compare_buckets(&heard[first], &key) != 0) first++;
     const int32_t won = first < count ? find_winners(heard, count, first, &next, winners) : 0;
-    for (; found < won && found < ST_HEARSAY && !is_same(winners[found].choice, &contest->runner); found++)
+    for (; found < won && found < ST_HEARSAY && !st_choice_same(winners[found].choice, &contest->runner); found++)
         choices[found] = *winners[found].choice;
     return found;
 }

@@ -77,10 +77,7 @@ static void expire(lines *all, const st_rule_limits *limits, int64_t now) {
 static int is_barred(const lines *all, const st_learned_line *rule) {
     for (size_t i = 0; i < all->count; i++) {
         const st_learned_line *undone = &all->items[i].rule;
-        int same = undone->undone != 0 && is_of(&all->items[i], &rule->bucket);
-        for (int32_t field = 0; field < ST_FIELDS && same; field++)
-            same = !(undone->fields >> field & 1) || st_choice_get(&undone->choice, field) == st_choice_get(&rule->choice, field);
-        if (same) return 1;
+        if (undone->undone != 0 && is_of(&all->items[i], &rule->bucket) && st_learned_matches(undone, &rule->choice)) return 1;
     }
     return 0;
 }

@@ -11,8 +11,6 @@
 /* In hundredths. More than a person's rule of that weight is not overruled. */
 enum { MOST_WEIGHT = 10000 };
 
-static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
-
 static uint32_t differing(const st_choice *a, const st_choice *b) {
     uint32_t fields = 0;
     for (int32_t field = 0; field < ST_FIELDS; field++)
@@ -33,7 +31,7 @@ static st_status picks(const st_registered *device, const st_device_caps *caps, 
         const st_status status = st_decide(device, caps, request, &given, NULL, &plan, NULL);
         if (status != ST_OK) return status;
         st_choice_normalise(&device->backend, request, caps, &wanted, NULL);
-        if (!is_same(&plan.choice, &wanted)) return ST_OK;
+        if (!st_choice_same(&plan.choice, &wanted)) return ST_OK;
     }
     return ST_OK;
 }
@@ -45,7 +43,7 @@ st_status st_rule_weigh(const st_registered *device, const st_device_caps *caps,
     st_fallback_choice(device, caps, &requests[0], &fallback);
     st_choice_normalise(&device->backend, &requests[0], caps, &fallback, NULL);
     line->choice = *winner;
-    line->fields = differing(winner, is_same(winner, &fallback) ? loser : &fallback);
+    line->fields = differing(winner, st_choice_same(winner, &fallback) ? loser : &fallback);
     line->weight = MOST_WEIGHT;
     st_status status = picks(device, caps, sources, requests, request_count, line, &failed);
     if (status == ST_OK && failed < request_count) { /* other rules may move a field in which the winner agrees with the fallback */

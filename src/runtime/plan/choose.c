@@ -81,14 +81,8 @@ int st_built_in_find(const st_rank_request *resolved, const char *backend, const
 }
 #endif
 
-static void normalise(void *self, const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
-    (void)self;
-    st_gpu_normalise(request, caps, choice, NULL);
-}
-
 static st_status choose(int32_t kind, int64_t rows, int64_t cols, int64_t k, int32_t sg, st_choice *choice) {
     ST_PLAIN_FLOATS;
-    static const st_backend generic = {.struct_size = sizeof generic, .name = "wgpu", .normalise = normalise};
     st_rank_request request, resolved;
     if (choice == NULL) return st_fail(ST_E_ARGUMENT, "choice is NULL");
     if (sg != 0 && sg != 1) return st_fail(ST_E_ARGUMENT, "sg is %d; use 0 or 1", sg);
@@ -97,7 +91,8 @@ static st_status choose(int32_t kind, int64_t rows, int64_t cols, int64_t k, int
     if (status != ST_OK) return status;
     const st_device_caps caps = st_caps_wgpu(32, sg, 256);
     if (!built_in(kind, rows, cols, k, sg, choice)) st_gpu_fallback(&resolved, &caps, choice);
-    st_choice_normalise(&generic, &resolved, &caps, choice, NULL);
+    st_choice_apply_common_rules(&resolved, choice, NULL);
+    st_gpu_normalise(&resolved, &caps, choice, NULL);
     return ST_OK;
 }
 

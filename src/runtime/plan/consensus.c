@@ -103,14 +103,12 @@ static double time_of(const struct scene *scene, const st_choice *choice) {
     return st_predict(scene->device, scene->caps, scene->request, choice);
 }
 
-static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
-
 /* F: the fallback under the hard statements, over which all gains are. */
 static int ask_fallback(struct scene *scene, struct voice *voice) {
     voice->raw = scene->fallback;
     if (!settle(scene, voice, NULL)) return 0;
     voice->judged = scene->base = voice->proposal.choice;
-    scene->base_ns = is_same(&scene->base, &scene->fallback) ? scene->fallback_ns : time_of(scene, &scene->base);
+    scene->base_ns = st_choice_same(&scene->base, &scene->fallback) ? scene->fallback_ns : time_of(scene, &scene->base);
     return 1;
 }
 
@@ -146,10 +144,11 @@ static void ask_table(const struct scene *scene, struct voice *voice, st_decisio
     }
     voice->judged = voice->proposal.choice;
     mark_entry(scene, entry, &voice->proposal);
-    if (is_same(&voice->judged, &scene->base)) return;
+    if (st_choice_same(&voice->judged, &scene->base)) return;
     const st_choice measured = as_measured(scene, entry, voice);
     voice->gain = entry->gain;
-    if (!is_same(&measured, &voice->judged)) voice->gain += st_model_score(time_of(scene, &measured), time_of(scene, &voice->judged));
+    if (!st_choice_same(&measured, &voice->judged))
+        voice->gain += st_model_score(time_of(scene, &measured), time_of(scene, &voice->judged));
 }
 
 /* ---- the soft rules ---------------------------------------------------------------------------------------------- */
@@ -219,8 +218,8 @@ static int weigh(const struct scene *scene, struct court *court, const struct vo
     voice->judged = voice->raw;
     for (int32_t field = 0; field < ST_FIELDS; field++)
         if (FAMILY >> field & 1) st_choice_set(&voice->judged, field, st_choice_get(choice, field));
-    voice->gain = is_same(choice, &scene->base)                                                       ? 0
-                  : table->proposal.mark_count > 0 && is_same(choice, &table->proposal.choice) ? table->gain
+    voice->gain = st_choice_same(choice, &scene->base)                                                       ? 0
+                  : table->proposal.mark_count > 0 && st_choice_same(choice, &table->proposal.choice) ? table->gain
                                                                                                : st_model_score(scene->base_ns, time_of(scene, choice));
     if (!judge(scene, court, like, voice)) return 0;
     voice->proposal.score = voice->gain + voice->proposal.rules;
@@ -264,7 +263,7 @@ static void put_back(const struct scene *scene, struct court *court, const struc
             trial.raw = voice->raw;
             st_choice_set(&trial.raw, field, st_choice_get(&scene->base, field));
             if (field == ST_FIELD_MK) trial.raw.mkd = scene->base.mkd;
-            if (is_same(&trial.raw, &voice->raw) || !weigh(scene, court, table, voice, &trial)) continue;
+            if (st_choice_same(&trial.raw, &voice->raw) || !weigh(scene, court, table, voice, &trial)) continue;
             if (trial.proposal.score <= voice->proposal.score) continue;
             take(voice, &trial);
             has_risen = 1;
@@ -324,7 +323,7 @@ static void adopt_family(const struct scene *scene, struct voice *voice) {
 static void ask_rules(const struct scene *scene, struct court *court, const struct voice *fallback, const struct voice *table,
                       struct voice *voice, st_decision *decision) {
     const st_soft_answer *answer = &court->answer;
-    if (is_same(&answer->choice, &scene->base)) return;
+    if (st_choice_same(&answer->choice, &scene->base)) return;
     voice->raw = answer->choice;
     voice->decided = fields_of(scene, court, answer->is_true);
     for (int32_t field = 0; field < ST_FIELDS; field++)
@@ -341,7 +340,7 @@ static void ask_rules(const struct scene *scene, struct court *court, const stru
     mark_reasons(scene, court, voice);
     const struct voice liked = *voice;
     put_back(scene, court, table, voice);
-    if (is_same(&voice->raw, &scene->base))
+    if (st_choice_same(&voice->raw, &scene->base))
         *voice = liked;
     else
         mark_reasons(scene, court, voice);
@@ -355,8 +354,8 @@ static void ask_others(const struct scene *scene, struct court *court, const str
     const st_choice *won = &scene->shared.choice;
     struct voice voice = {
         .proposal.source = ST_SOURCE_SOFTLOGIC, .raw = *won, .judged = *won, .decided = (1u << ST_FIELDS) - 1, .verdict = ST_SOFT_OF_OTHER};
-    if (scene->shared.weight <= 0 || is_same(won, &scene->base)) return;
-    if (!settle(scene, &voice, NULL) || !is_same(&voice.proposal.choice, won)) return;
+    if (scene->shared.weight <= 0 || st_choice_same(won, &scene->base)) return;
+    if (!settle(scene, &voice, NULL) || !st_choice_same(&voice.proposal.choice, won)) return;
     if (court->is_open && !judge(scene, court, fallback, &voice)) return;
     voice.gain = st_model_score(scene->base_ns, time_of(scene, won));
     voice.proposal.rules += scene->shared.weight;

@@ -12,6 +12,7 @@
 #include "device/gpu_filter_sizes.h"
 #include "device/gpu_held_row.h"
 #include "device/gpu_matmul_model.h"
+#include "device/gpu_rules.h"
 #include "device/gpu_substitutes.h"
 #include "rank/kinds.h"
 #include "rank/request.h"
@@ -48,10 +49,6 @@ static const char *gpu_family(const st_choice *choice) {
     return "threshold filter: bounds from a sample, one sweep, and a bucket sort";
 }
 
-static int is_filter(const st_choice *choice) {
-    return choice->mk == ST_MK_SHARED && (choice->mkd == ST_MKD_AUTO || choice->mkd == ST_MKD_FILTER);
-}
-
 /* Fields that mean the same everywhere; 0 where the backend has the word. */
 static int shared_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
     const int middle = plan->request.kind == ST_MIDK || plan->request.kind == ST_WINDOW;
@@ -81,7 +78,7 @@ static int shared_effect(const st_plan *plan, int32_t field, char line[96], int3
 
 static void cpu_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
     const st_choice *choice = &plan->choice;
-    const int collects = is_filter(choice) || choice->mk == ST_MK_WARP;
+    const int collects = st_gpu_uses_filter(choice) || choice->mk == ST_MK_WARP;
     const int blocks = collects || (choice->mk == ST_MK_SHARED && choice->mkd == ST_MKD_HEAP);
     *active = 1;
     switch (field) {
@@ -155,7 +152,7 @@ static int gpu_held_row_effect(const st_plan *plan, int32_t field, char line[96]
 /* 0 for other kernels and fields. */
 static int gpu_filter_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
     const st_choice *choice = &plan->choice;
-    if (!is_filter(choice) || st_request_width(&plan->request) == 0 || plan->request.rows == 0) return 0;
+    if (!st_gpu_uses_filter(choice) || st_request_width(&plan->request) == 0 || plan->request.rows == 0) return 0;
     const st_gpu_filter_split split = st_gpu_filter_split_of(&plan->request, choice, plan->caps.compute_units, 0);
     switch (field) {
         case ST_FIELD_USE_2CE:
@@ -210,7 +207,7 @@ static void gpu_effect(const st_plan *plan, int32_t field, char line[96], int32_
             else if (choice->mk == ST_MK_RADIX)
                 say(line, "columns per compaction step");
             else
-                say(line, is_filter(choice) ? "candidates per step of the bucket sort" : "elements of a sorted run");
+                say(line, st_gpu_uses_filter(choice) ? "candidates per step of the bucket sort" : "elements of a sorted run");
             return;
     }
 }

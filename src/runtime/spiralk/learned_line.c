@@ -42,6 +42,12 @@ int st_bucket_compare(const st_bucket *a, const st_bucket *b) {
     return strcmp(a->device, b->device);
 }
 
+int st_learned_matches(const st_learned_line *rule, const st_choice *choice) {
+    for (int32_t field = 0; field < ST_FIELDS; field++)
+        if ((rule->fields >> field & 1) && st_choice_get(&rule->choice, field) != st_choice_get(choice, field)) return 0;
+    return 1;
+}
+
 /* ---- writing ---------------------------------------------------------------------------------------------------------- */
 
 static const char *const kinds[] = {[ST_TOPK] = "topk",

@@ -54,6 +54,9 @@ st_bucket st_bucket_of(const st_rank_request *resolved, const char *identity, ui
 /* Three-way comparison of buckets. */
 int st_bucket_compare(const st_bucket *a, const st_bucket *b);
 
+/* Whether a Choice has the values of all fields that a rule sets. */
+int st_learned_matches(const st_learned_line *rule, const st_choice *choice);
+
 /* Writes the line, without a line break, NUL-terminated; returns its length. */
 enum { ST_LEARNED_BYTES = 1024 };
 size_t st_learned_write(const st_learned_line *line, char text[ST_LEARNED_BYTES]);

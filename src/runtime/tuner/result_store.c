@@ -100,11 +100,6 @@ static int read_device(const char *line, size_t length, st_survey_device *device
 
 /* ---- findings ------------------------------------------------------------------------------------------------------- */
 
-static int same_cell(const st_survey_cell *one, const st_survey_cell *other) {
-    return one->rows == other->rows && one->cols == other->cols && one->k == other->k && one->kind == other->kind &&
-           one->dtype == other->dtype && one->threads == other->threads;
-}
-
 static st_status append(st_finding_store *store, int32_t device, const st_survey_finding *finding) {
     void *items = store->items;
     const st_status status = st_grow(&store->host, &items, &store->item_bytes, ((size_t)store->count + 1) * sizeof *store->items);
@@ -130,7 +125,7 @@ st_status st_finding_store_add(st_finding_store *store, const st_survey_device *
         }
     }
     for (int64_t i = 0; i < store->count; i++) {
-        if (store->items[i].device == position && same_cell(&store->items[i].finding.cell, &finding->cell)) {
+        if (store->items[i].device == position && st_cell_same(&store->items[i].finding.cell, &finding->cell)) {
             if (!is_blind_to(finding, &store->items[i].finding)) {
                 store->items[i].finding = *finding;
             }
@@ -323,7 +318,7 @@ st_status st_find_stored(const st_host *host, const st_survey_device *device, co
     const int32_t position = status == ST_OK ? st_finding_store_device(&store, device) : -1;
     finding->n = 0;
     for (int64_t i = 0; i < store.count; i++) {
-        if (store.items[i].device == position && same_cell(&store.items[i].finding.cell, cell)) {
+        if (store.items[i].device == position && st_cell_same(&store.items[i].finding.cell, cell)) {
             *finding = store.items[i].finding;
         }
     }

@@ -7,6 +7,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
+#include "device/choice_fields.h"
 #include "rank/kinds.h"
 #include "tuner/tuner_statistics.h"
 #include "tuner/tuner_survey.h"

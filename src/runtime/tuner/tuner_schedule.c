@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "device/choice_fields.h"
 #include "tuner/tuner_survey.h"
 
 /* Steps of 2^8 and 2^4 are walked before anything is made finer; then 2^2 and 2^1, each once nothing is left between. */

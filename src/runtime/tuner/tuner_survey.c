@@ -18,8 +18,6 @@
 /* The grid: powers of two, of which tuner_schedule.c takes coarse steps first. */
 enum { MOST_ROWS_BITS = 16, LEAST_COLS_BITS = 4, MOST_COLS_BITS = 24, MOST_K_BITS = 22 };
 
-int st_choice_same(const st_choice *one, const st_choice *other) { return memcmp(one, other, sizeof *one) == 0; }
-
 size_t st_survey_index(const st_survey *survey, const st_place *place) {
     size_t index = (size_t)place->series;
     for (int axis = 0; axis < ST_AXES; axis++) index = index * (size_t)survey->axes[axis].count + (size_t)place->at[axis];
@@ -319,4 +317,9 @@ st_status st_survey_at(const st_survey *survey, int64_t position, st_survey_find
         return st_fail(ST_E_ARGUMENT, "position is %lld; there are %lld findings", (long long)position, (long long)survey->count);
     *finding = survey->findings[position];
     return ST_OK;
+}
+
+int st_cell_same(const st_survey_cell *one, const st_survey_cell *other) {
+    return one->rows == other->rows && one->cols == other->cols && one->k == other->k && one->kind == other->kind &&
+           one->dtype == other->dtype && one->threads == other->threads;
 }

@@ -66,7 +66,7 @@ st_survey_cell st_survey_cell_of(const st_survey *survey, const st_place *place)
 /* The finding at a place; NULL where there is none. */
 const st_survey_finding *st_survey_found(const st_survey *survey, const st_place *place);
 
-int st_choice_same(const st_choice *one, const st_choice *other);
+int st_cell_same(const st_survey_cell *one, const st_survey_cell *other);
 
 /* How far a Choice was behind the winner of a cell: 0 for the winner; below 0 where that is not known. */
 double st_survey_behind(const st_survey_finding *finding, const st_choice *choice);

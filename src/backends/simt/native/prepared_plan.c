@@ -8,6 +8,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "gpu/device_memory.h"
+#include "gpu/fit.h"
 #include "gpu/gpu_kernels.h"
 #include "gpu/self_check.h"
 #include "rank/request.h"
@@ -71,8 +72,6 @@ static st_status add_steps(st_simt_prepared *prepared, const st_gpu_program *pro
     return status;
 }
 
-static uint64_t words(uint64_t bytes) { return (bytes + 3) / 4 * 4; }
-
 /* Which windows of each row a plan selects, if not only its own. */
 struct windowing {
     uint32_t count;                       /* side by side in an output row */
@@ -94,8 +93,8 @@ static st_status compose(st_simt_prepared *prepared, const st_gpu_opened *opened
     if (!st_request_extent(request, &low, &high)) return st_fail(ST_E_ARGUMENT, "input: the strides reach outside the address space");
     prepared->low = low;
     st_gpu_layout layout = {
-        .input_bytes = words((uint64_t)(high - low) + ALIGNMENT),
-        .values_bytes = request->outputs & ST_OUT_VALUES ? words((windowing.base + rows * width) * size + ALIGNMENT) : 0,
+        .input_bytes = st_gpu_words((uint64_t)(high - low) + ALIGNMENT),
+        .values_bytes = request->outputs & ST_OUT_VALUES ? st_gpu_words((windowing.base + rows * width) * size + ALIGNMENT) : 0,
         .indices_bytes = request->outputs & ST_OUT_INDICES ? (windowing.base + rows * width) * index_size + ALIGNMENT : 0,
         .input_base = (uint64_t)-low / size,
         .row_stride = request->row_stride,

@@ -119,16 +119,6 @@ void st_simt_kernel_give(st_simt_device *device, st_simt_kernel *kernel) {
     pthread_mutex_unlock(&device->loading);
 }
 
-/* Which slice of a binding a step asks for; NULL: the whole. */
-static const st_gpu_slice *slice_of(const st_gpu_step *step, int binding) {
-    switch (binding) {
-        case ST_GPU_INPUT: return &step->input;
-        case ST_GPU_VALUES: return &step->values;
-        case ST_GPU_INDICES: return &step->indices;
-        default: return NULL;
-    }
-}
-
 int st_simt_launch(const st_simt_device *device, const st_simt_kernel *kernel, const st_gpu_step *step, const st_gpu_bindings *bindings,
                    void *stream) {
     uint64_t addresses[ST_GPU_BINDINGS];
@@ -137,7 +127,7 @@ int st_simt_launch(const st_simt_device *device, const st_simt_kernel *kernel, c
     st_gpu_note_filter_path(&step->variant);
     st_dump_step(step);
     for (int i = 0; i < ST_GPU_BINDINGS; i++) {
-        const st_gpu_slice *slice = slice_of(step, i);
+        const st_gpu_slice *slice = st_gpu_slice_of(step, i);
         const st_gpu_span *span = &bindings->span[i];
         const int bound = span->buffer != NULL && (slice == NULL || slice->bytes > 0);
         addresses[i] = bound ? (uint64_t)(uintptr_t)span->buffer + span->offset + (slice == NULL ? 0 : slice->offset) : 0;

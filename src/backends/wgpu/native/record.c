@@ -44,22 +44,12 @@ static st_gpu_span stand_in(const st_wgpu_device *device, int binding) {
     return (st_gpu_span){device->nothing[1], (uint64_t)(binding - ST_GPU_VALUES) * 256, 256};
 }
 
-/* Which slice of a binding a step asks for; NULL: the whole. */
-static const st_gpu_slice *slice_of(const st_gpu_step *step, int binding) {
-    switch (binding) {
-        case ST_GPU_INPUT: return &step->input;
-        case ST_GPU_VALUES: return &step->values;
-        case ST_GPU_INDICES: return &step->indices;
-        default: return NULL;
-    }
-}
-
 /* In a scope. The bind group of one step: NULL where wgpu-native refuses it. */
 static WGPUBindGroup bind(st_wgpu_device *device, const st_gpu_step *step, const st_gpu_bindings *bindings, WGPUBuffer numbers) {
     WGPUBindGroupEntry entries[ST_GPU_BINDINGS];
     memset(entries, 0, sizeof entries);
     for (int i = 0; i < ST_GPU_BINDINGS; i++) {
-        const st_gpu_slice *slice = slice_of(step, i);
+        const st_gpu_slice *slice = st_gpu_slice_of(step, i);
         st_gpu_span span = bindings->span[i];
         if (i == ST_GPU_NUMBERS)
             span = (st_gpu_span){numbers, 0, NUMBERS_BYTES};

@@ -19,13 +19,7 @@ static void info_of(const void *device, st_device_info *info) { st_wgpu_device_i
 
 static void close_device(void *device) { st_wgpu_device_close(device); }
 
-static st_status make(void *device, uint64_t bytes, void **buffer) {
-    WGPUBuffer made;
-    const st_status status =
-        st_wgpu_buffer_make(device, WGPUBufferUsage_Storage | WGPUBufferUsage_CopySrc | WGPUBufferUsage_CopyDst, bytes, &made);
-    *buffer = made;
-    return status;
-}
+static st_status make(void *device, uint64_t bytes, void **buffer) { return st_wgpu_maker.make(device, ST_GPU_USE_STORAGE, bytes, buffer); }
 
 static void free_buffer(void *device, void *buffer) { st_wgpu_buffer_free(device, buffer); }
 

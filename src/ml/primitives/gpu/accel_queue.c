@@ -105,10 +105,7 @@ static st_status submit(st_accelerator *device, const st_gpu_span *span, void *r
     if (status == ST_OK) status = calls->begin(device->driver, &commands);
     if (status != ST_OK) return status;
     status = record(device, commands, span, readback, &uniforms);
-    if (status == ST_OK)
-        status = calls->submit(device->driver, commands, "tensor operations", ticket);
-    else
-        calls->drop(device->driver, commands);
+    status = st_gpu_submit_or_drop(calls, device->driver, commands, status, "tensor operations", ticket);
     calls->give(device->driver, uniforms);
     if (status == ST_E_MEMORY || status == ST_E_DEVICE) return status;
     if (status != ST_OK) { /* Earlier calls have already reported success, so nothing on the device can be trusted any more. */
