@@ -29,13 +29,9 @@ st_status st_gpu_memory_create(void *argument, uint64_t bytes, void **memory) {
     st_gpu_self *self = argument;
     st_gpu_memory made = {.users = 1, .bytes = st_gpu_words(bytes)};
     st_gpu_opened opened;
-    char reason[ST_MESSAGE_BYTES];
     st_status status = st_gpu_open(self, &opened);
     if (status == ST_OK) status = self->calls->make(self->device, made.bytes, &made.buffer);
-    if (status == ST_E_CAPACITY) {
-        st_message_copy(reason);
-        return st_fail(ST_E_MEMORY, "%s", reason);
-    }
+    if (status == ST_E_CAPACITY) return st_fail(ST_E_MEMORY, "%s", st_last_message());
     if (status != ST_OK) return status;
     if (st_is_poisoning())
         status = st_poison_buffer(&self->host, self->calls->upload, self->device, made.buffer, made.bytes, ST_POISON_WORD);

@@ -65,7 +65,6 @@ void st_gpu_transform_bind(const st_fft_request *part, const uint64_t places[2],
 st_status st_gpu_transform_compose(st_gpu_transform_run *run, st_gpu_transform_place *place, const void *argument,
                                    st_gpu_program *program) {
     uint64_t most = st_gpu_most_bound(&run->limits);
-    char reason[ST_MESSAGE_BYTES];
     for (;;) {
         st_fft_request part, placed;
         st_gpu_transform_layout layout;
@@ -81,7 +80,6 @@ st_status st_gpu_transform_compose(st_gpu_transform_run *run, st_gpu_transform_p
         }
         run->is_cut = 1;
         if (status != ST_E_CAPACITY) return status;
-        st_message_copy(reason);
-        return st_fail(ST_E_UNSUPPORTED, "%s; transform one axis after the other, or on the device \"cpu\"", reason);
+        return st_fail(ST_E_UNSUPPORTED, "%s; transform one axis after the other, or on the device \"cpu\"", st_last_message());
     }
 }

@@ -34,7 +34,6 @@ static void size_packed(const st_rank_request *request, st_gpu_layout *layout) {
 
 st_status st_gpu_compose_some(const st_rank_request *request, const st_choice *choice, const st_gpu_opened *opened, int packed,
                               st_gpu_layout *layout, st_gpu_program *program) {
-    char reason[ST_MESSAGE_BYTES];
     if (layout->output_rows > 1)
         layout->output_rows = (uint64_t)st_gpu_rows_within_watchdog(request, choice, opened->limits.units, (int64_t)layout->output_rows);
     for (;;) {
@@ -49,8 +48,7 @@ st_status st_gpu_compose_some(const st_rank_request *request, const st_choice *c
         if (layout->output_rows == 1) break;
         layout->output_rows = (layout->output_rows + 1) / 2;
     }
-    st_message_copy(reason);
-    return st_fail(ST_E_UNSUPPORTED, "%s", reason);
+    return st_fail(ST_E_UNSUPPORTED, "%s", st_last_message());
 }
 
 st_status st_gpu_state_take(st_gpu_self *self, st_gpu_buffer **state) {

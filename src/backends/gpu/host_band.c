@@ -83,7 +83,6 @@ static st_status compose(const struct sweep *sweep, const struct chunk *chunk, i
 
 /* Cuts a chunk that the device takes, and makes its program. */
 static st_status compose_some(struct sweep *sweep, struct chunk *chunk, int64_t *capacity) {
-    char reason[ST_MESSAGE_BYTES];
     for (;;) {
         cut(sweep, chunk);
         const int64_t elements = chunk->rows * chunk->cols, left = sweep->buffers->capacity - sweep->found;
@@ -93,8 +92,7 @@ static st_status compose_some(struct sweep *sweep, struct chunk *chunk, int64_t 
         if (elements == 1) break;
         sweep->most = elements / 2;
     }
-    st_message_copy(reason);
-    return st_fail(ST_E_UNSUPPORTED, "%s", reason);
+    return st_fail(ST_E_UNSUPPORTED, "%s", st_last_message());
 }
 
 static st_status take(const struct sweep *sweep, int wanted, uint64_t bytes, st_gpu_buffer **buffer) {

@@ -107,10 +107,8 @@ static st_status run_part(st_gpu_self *self, st_gpu_transform_run *run, const vo
 
 /* Where some of an array was written over that is input as well, nobody can begin anew. */
 static st_status fail_midway(st_status status) {
-    char reason[ST_MESSAGE_BYTES];
     if (status == ST_E_DEVICE) return status;
-    st_message_copy(reason);
-    return st_fail(ST_E_DEVICE, "%s; part of the array was already transformed in place", reason);
+    return st_fail(ST_E_DEVICE, "%s; part of the array was already transformed in place", st_last_message());
 }
 
 /* Begins anew where the device does not run kernels as it said it would, with what is left. */

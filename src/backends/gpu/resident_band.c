@@ -24,12 +24,10 @@ static st_status compose(const st_gpu_opened *opened, const st_band_request *req
                                   .values_base = st_gpu_place_offset(&band->values) / size,
                                   .indices_base = st_gpu_place_offset(&band->indices) / index_size,
                                   .output_rows = (uint64_t)request->rows};
-    char reason[ST_MESSAGE_BYTES];
     const st_status status =
         st_gpu_compose_band(request, two_passes, &opened->limits, &layout, (uint64_t)band->capacity, program);
     if (status != ST_E_CAPACITY) return status;
-    st_message_copy(reason);
-    return st_fail(ST_E_UNSUPPORTED, "%s; pass fewer rows at a time", reason);
+    return st_fail(ST_E_UNSUPPORTED, "%s; pass fewer rows at a time", st_last_message());
 }
 
 /* Records the program, and the copy of where rows start, and submits both. */
