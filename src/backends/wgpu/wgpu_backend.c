@@ -16,11 +16,6 @@ st_status st_wgpu_backend_open(const st_host *host, st_wgpu_device *device, st_b
     return st_gpu_backend_open(host, info.caps.backend == ST_BACKEND_MPS ? "mps" : "wgpu", KERNELS, &st_wgpu_calls, device, backend);
 }
 
-st_status st_wgpu_backend_record(const st_backend *backend, const st_plan *plan, const st_backend_buffers *buffers, void *encoder,
-                                 void **recording) {
-    return st_gpu_record_on(backend->self, plan, buffers, encoder, recording);
-}
-
 #else
 
 static st_status no_wgpu(void) { return st_fail(ST_E_UNSUPPORTED, ST_NO_WGPU_TEXT); }
@@ -47,20 +42,4 @@ st_status st_wgpu_backend_wrap(const st_backend *backend, void *buffer, void **m
     return no_wgpu();
 }
 
-st_status st_wgpu_backend_record(const st_backend *backend, const st_plan *plan, const st_backend_buffers *buffers, void *encoder,
-                                 void **recording) {
-    (void)backend;
-    (void)plan;
-    (void)buffers;
-    (void)encoder;
-    (void)recording;
-    return no_wgpu();
-}
-
 #endif
-
-st_status st_wgpu_backend_recorded(const st_backend *backend, void *recording, uint64_t timeout_ns, int32_t *done) {
-    return st_gpu_memory_calls.wait(backend->self, recording, timeout_ns, done);
-}
-
-void st_wgpu_backend_forget(const st_backend *backend, void *recording) { st_gpu_memory_calls.release(backend->self, recording); }

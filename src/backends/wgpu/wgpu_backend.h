@@ -30,10 +30,4 @@ st_status st_wgpu_backend_adopt(const st_host *host, const st_wgpu_settings *set
 /* A caller's WGPUBuffer as memory of a backend; errors as st_wgpu_wrap_buffer. */
 st_status st_wgpu_backend_wrap(const st_backend *backend, void *buffer, void **memory, uint64_t *bytes);
 
-/* Records a plan on checked places into a caller's WGPUCommandEncoder; for the next two. Errors as st_wgpu_record_rank. */
-st_status st_wgpu_backend_record(const st_backend *backend, const st_plan *plan, const st_backend_buffers *buffers, void *encoder,
-                                 void **recording);
-st_status st_wgpu_backend_recorded(const st_backend *backend, void *recording, uint64_t timeout_ns, int32_t *done);
-void st_wgpu_backend_forget(const st_backend *backend, void *recording);
-
 #endif

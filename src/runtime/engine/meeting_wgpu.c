@@ -9,15 +9,15 @@
 #include "device/caps.h"
 #include "engine/memories.h"
 #include "engine/planning.h"
+#include "gpu/gpu_run.h"
 #include "rank/request.h"
 #include "spiraltorch/wgpu.h"
 #include "wgpu/wgpu_backend.h"
 #include "wgpu/wgpu_probe.h"
 
+/* A recording is the fence of an execution that the caller submits. */
 struct st_wgpu_recording {
-    st_context *context;
-    int32_t position;
-    void *handle; /* NULL: there was nothing to record */
+    st_fence fence;
 };
 
 /* Whether a device's backend is the library's own for WebGPU, so that its handles are known. */
@@ -84,9 +84,7 @@ st_status st_wgpu_wrap_buffer(st_context *context, const char *device, void *buf
     if (status != ST_OK) return status;
     const st_backend *backend = &context->registry.items[position].backend;
     if ((status = st_wgpu_backend_wrap(backend, buffer, &handle, &bytes)) != ST_OK) return status;
-    status = st_memory_open(context, position, handle, bytes, memory);
-    if (status != ST_OK) backend->memory->destroy(backend->self, handle);
-    return status;
+    return st_memory_open(context, position, handle, bytes, memory);
 }
 
 /* auto may have picked the GPU by its CUDA name, or another device: then the plan is made anew for where the data lies. */
@@ -114,33 +112,24 @@ st_status st_wgpu_record_rank(st_context *context, const st_plan *plan, const st
     if (status == ST_OK) status = check_wgpu(context, position);
     if (status == ST_OK) status = st_memory_buffers_check(context, position, &revised.request, buffers, &checked);
     if (status != ST_OK) return status;
-    st_wgpu_recording *made = st_allocate(&context->resources.host, sizeof *made);
-    if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for a recording");
-    *made = (st_wgpu_recording){.context = context, .position = position};
+    st_fence *made;
+    if ((status = st_fence_open(context, position, &made)) != ST_OK) return status;
     if (checked.output_rows > 0 && st_request_width(&revised.request) > 0)
-        status = st_wgpu_backend_record(&context->registry.items[position].backend, &revised, &checked, encoder, &made->handle);
+        status = st_gpu_record_on(context->registry.items[position].backend.self, &revised, &checked, encoder, &made->handle);
     if (status != ST_OK) {
-        st_release(&context->resources.host, made, sizeof *made);
+        st_fence_destroy(made);
         return status;
     }
-    st_context_hold(context);
-    *recording = made;
+    *recording = (st_wgpu_recording *)made;
     return ST_OK;
 }
 
 st_status st_wgpu_recording_wait(st_wgpu_recording *recording, uint64_t timeout_ns, int32_t *done) {
     ST_PLAIN_FLOATS;
     if (recording == NULL) return st_fail(ST_E_ARGUMENT, "recording is NULL");
-    if (done == NULL) return st_fail(ST_E_ARGUMENT, "done is NULL");
-    *done = recording->handle == NULL;
-    if (*done) return ST_OK;
-    return st_wgpu_backend_recorded(&recording->context->registry.items[recording->position].backend, recording->handle, timeout_ns, done);
+    return st_fence_wait(&recording->fence, timeout_ns, done);
 }
 
 void st_wgpu_recording_destroy(st_wgpu_recording *recording) {
-    if (recording == NULL) return;
-    st_context *context = recording->context;
-    if (recording->handle != NULL) st_wgpu_backend_forget(&context->registry.items[recording->position].backend, recording->handle);
-    st_release(&context->resources.host, recording, sizeof *recording);
-    st_context_drop(context);
+    if (recording != NULL) st_fence_destroy(&recording->fence);
 }

@@ -10,7 +10,11 @@ static const st_backend *backend_at(const st_context *context, int32_t position)
 
 st_status st_memory_open(st_context *context, int32_t position, void *handle, uint64_t bytes, st_memory **memory) {
     st_memory *made = st_allocate(&context->resources.host, sizeof *made);
-    if (made == NULL) return st_fail(ST_E_MEMORY, "no memory to keep track of device memory");
+    if (made == NULL) {
+        const st_backend *backend = backend_at(context, position);
+        backend->memory->destroy(backend->self, handle);
+        return st_fail(ST_E_MEMORY, "no memory to keep track of device memory");
+    }
     *made = (st_memory){.context = context, .position = position, .handle = handle, .bytes = bytes};
     st_context_hold(context);
     *memory = made;
@@ -33,9 +37,7 @@ st_status st_memory_create(st_context *context, const char *device, uint64_t byt
         return st_fail(ST_E_UNSUPPORTED, "device %s has no memory of its own; plans on it run on the host's",
                        context->registry.items[position].info.id);
     if ((status = backend->memory->create(backend->self, bytes, &handle)) != ST_OK) return status;
-    status = st_memory_open(context, position, handle, bytes, memory);
-    if (status != ST_OK) backend->memory->destroy(backend->self, handle);
-    return status;
+    return st_memory_open(context, position, handle, bytes, memory);
 }
 
 void st_memory_destroy(st_memory *memory) {

@@ -22,7 +22,7 @@ struct st_fence {
     const st_backend_memory *calls; /* that wait for the handle, and release it */
 };
 
-/* Wraps a backend's handle; on failure the handle stays the caller's. ST_E_MEMORY. */
+/* Wraps a backend's handle, or on failure destroys it. ST_E_MEMORY. */
 st_status st_memory_open(st_context *context, int32_t position, void *handle, uint64_t bytes, st_memory **memory);
 
 /* Makes the fence of an execution that is to begin; without a handle it is one that had nothing to do. ST_E_MEMORY. */

@@ -8,20 +8,14 @@
 #include "engine/memories.h"
 #include "rank/request.h"
 
-struct claim {
-    const st_context *context;
-    int32_t position;
-};
-
-/* Bytes [low, high) from a place on, in elements of `size` bytes. */
-static st_status check_place(const struct claim *claim, const char *name, const st_memory_place *place, int64_t low, int64_t high,
-                             int64_t size, st_backend_place *checked) {
+st_status st_memory_place_check(const st_context *context, int32_t position, const char *name, const st_memory_place *place, int64_t low,
+                                int64_t high, int64_t size, st_backend_place *checked) {
     const st_memory *memory = place->memory;
     if (memory == NULL) return st_fail(ST_E_ARGUMENT, "%s.memory is NULL", name);
-    if (memory->context != claim->context) return st_fail(ST_E_ARGUMENT, "%s is memory of another context; make it with this one", name);
-    if (memory->position != claim->position)
+    if (memory->context != context) return st_fail(ST_E_ARGUMENT, "%s is memory of another context; make it with this one", name);
+    if (memory->position != position)
         return st_fail(ST_E_ARGUMENT, "%s is memory of %s; give memory of %s, where this runs", name,
-                       claim->context->registry.items[memory->position].info.id, claim->context->registry.items[claim->position].info.id);
+                       context->registry.items[memory->position].info.id, context->registry.items[position].info.id);
     if (place->offset % (uint64_t)size != 0)
         return st_fail(ST_E_ARGUMENT, "%s.offset is %llu, which is not aligned to its %lld-byte element", name,
                        (unsigned long long)place->offset, (long long)size);
@@ -33,8 +27,8 @@ static st_status check_place(const struct claim *claim, const char *name, const 
     return ST_OK;
 }
 
-static st_status check_output(const struct claim *claim, const char *name, const st_memory_place *place, int64_t stride, int64_t rows,
-                              int64_t width, int64_t size, st_backend_place *checked, int64_t *resolved_stride) {
+static st_status check_output(const st_context *context, int32_t position, const char *name, const st_memory_place *place, int64_t stride,
+                              int64_t rows, int64_t width, int64_t size, st_backend_place *checked, int64_t *resolved_stride) {
     int64_t bytes;
     *resolved_stride = stride == 0 ? width : stride;
     if (*resolved_stride < width)
@@ -42,15 +36,14 @@ static st_status check_output(const struct claim *claim, const char *name, const
                        (long long)stride, (long long)width);
     if (!st_multiply_i64(rows - 1, *resolved_stride, &bytes) || !st_add_i64(bytes, width, &bytes) || !st_multiply_i64(bytes, size, &bytes))
         return st_fail(ST_E_ARGUMENT, "%s_stride is %lld; %lld rows of it are too large", name, (long long)stride, (long long)rows);
-    return check_place(claim, name, place, 0, bytes, size, checked);
+    return st_memory_place_check(context, position, name, place, 0, bytes, size, checked);
 }
 
 st_status st_memory_list_check(const st_context *context, int32_t position, const char *name, const st_memory_place *place, int64_t count,
                                st_backend_place *checked) {
-    const struct claim claim = {context, position};
     int64_t bytes;
     if (!st_multiply_i64(count, 4, &bytes)) return st_fail(ST_E_ARGUMENT, "%s: %lld entries are too many", name, (long long)count);
-    return check_place(&claim, name, place, 0, bytes, 4, checked);
+    return st_memory_place_check(context, position, name, place, 0, bytes, 4, checked);
 }
 
 /* What is written, the first places, must be alone in its memory. */
@@ -65,7 +58,6 @@ static st_status check_apart(const st_backend_place *const *places, const char *
 
 st_status st_memory_buffers_check(const st_context *context, int32_t position, const st_rank_request *resolved,
                                   const st_memory_buffers *buffers, st_backend_buffers *checked) {
-    const struct claim claim = {context, position};
     int64_t low, high;
     st_status status = ST_OK;
     if (buffers == NULL) return st_fail(ST_E_ARGUMENT, "buffers is NULL");
@@ -82,14 +74,15 @@ st_status st_memory_buffers_check(const st_context *context, int32_t position, c
     if (checked->output_rows == 0 || width == 0) return ST_OK;
     if (listed && resolved->rows == 0) return st_fail(ST_E_ARGUMENT, "row_list names rows, but rows is 0");
     if (resolved->outputs & ST_OUT_VALUES)
-        status = check_output(&claim, "values", &buffers->values, buffers->values_stride, checked->output_rows, width, size,
+        status = check_output(context, position, "values", &buffers->values, buffers->values_stride, checked->output_rows, width, size,
                               &checked->values, &checked->values_stride);
     if (status == ST_OK && (resolved->outputs & ST_OUT_INDICES))
-        status = check_output(&claim, "indices", &buffers->indices, buffers->indices_stride, checked->output_rows, width,
+        status = check_output(context, position, "indices", &buffers->indices, buffers->indices_stride, checked->output_rows, width,
                               resolved->index_dtype == ST_I32 ? 4 : 8, &checked->indices, &checked->indices_stride);
     if (status != ST_OK) return status;
     if (!st_request_extent(resolved, &low, &high)) return st_fail(ST_E_ARGUMENT, "input: the strides reach outside the address space");
-    if ((status = check_place(&claim, "input", &buffers->input, low, high, size, &checked->input)) != ST_OK) return status;
+    status = st_memory_place_check(context, position, "input", &buffers->input, low, high, size, &checked->input);
+    if (status != ST_OK) return status;
     if (listed) status = st_memory_list_check(context, position, "row_list", &buffers->row_list, buffers->row_list_count, &checked->row_list);
     if (status == ST_OK && buffers->lengths.memory != NULL)
         status = st_memory_list_check(context, position, "lengths", &buffers->lengths, resolved->rows, &checked->lengths);
@@ -98,15 +91,8 @@ st_status st_memory_buffers_check(const st_context *context, int32_t position, c
     return status == ST_OK ? check_apart(lie, names, 2, 5) : status;
 }
 
-st_status st_memory_place_check(const st_context *context, int32_t position, const char *name, const st_memory_place *place, int64_t low,
-                                int64_t high, int64_t size, st_backend_place *checked) {
-    const struct claim claim = {context, position};
-    return check_place(&claim, name, place, low, high, size, checked);
-}
-
 st_status st_band_places_check(const st_context *context, int32_t position, const st_band_request *resolved,
                                const st_band_places *places, st_backend_band *checked) {
-    const struct claim claim = {context, position};
     const int64_t elements = resolved->rows * resolved->cols, size = st_dtype_size(resolved->dtype);
     int64_t low, high;
     st_rank_request lie;
@@ -117,17 +103,18 @@ st_status st_band_places_check(const st_context *context, int32_t position, cons
     if (status == ST_OK && checked->capacity < 0 && (places->values.memory != NULL || places->indices.memory != NULL))
         return st_fail(ST_E_ARGUMENT, "capacity is %lld; it must be at least 0", (long long)places->capacity);
     if (status == ST_OK && places->values.memory != NULL)
-        status = check_place(&claim, "values", &places->values, 0, checked->capacity * size, size, &checked->values);
+        status = st_memory_place_check(context, position, "values", &places->values, 0, checked->capacity * size, size, &checked->values);
     const int64_t index_size = resolved->index_dtype == ST_I32 ? 4 : 8;
     if (status == ST_OK && places->indices.memory != NULL)
-        status = check_place(&claim, "indices", &places->indices, 0, checked->capacity * index_size, index_size, &checked->indices);
+        status = st_memory_place_check(context, position, "indices", &places->indices, 0, checked->capacity * index_size, index_size,
+                                       &checked->indices);
     if (status != ST_OK) return status;
     st_rank_request_init(&lie, ST_BOTTOMK, resolved->rows, resolved->cols, 0);
     lie.dtype = resolved->dtype;
     lie.row_stride = resolved->row_stride;
     lie.col_stride = resolved->col_stride;
     if (!st_request_extent(&lie, &low, &high)) return st_fail(ST_E_ARGUMENT, "input: the strides reach outside the address space");
-    if (elements > 0) status = check_place(&claim, "input", &places->input, low, high, size, &checked->input);
+    if (elements > 0) status = st_memory_place_check(context, position, "input", &places->input, low, high, size, &checked->input);
     const st_backend_place *const apart[] = {&checked->starts, &checked->values, &checked->indices, &checked->input};
     static const char *const names[] = {"starts", "values", "indices", "input"};
     return status == ST_OK ? check_apart(apart, names, 3, 4) : status;

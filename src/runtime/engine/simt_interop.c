@@ -65,9 +65,7 @@ static st_status wrap(st_context *context, const char *device, void *pointer, ui
     if (status != ST_OK) return status;
     const st_backend *backend = backend_at(context, position);
     if ((status = st_simt_wrap(backend, pointer, bytes, is_trusted, &handle)) != ST_OK) return status;
-    status = st_memory_open(context, position, handle, bytes, memory);
-    if (status != ST_OK) backend->memory->destroy(backend->self, handle);
-    return status;
+    return st_memory_open(context, position, handle, bytes, memory);
 }
 
 uint64_t st_gpu_address(const st_memory *memory) {

@@ -131,13 +131,8 @@ void st_trial_close(st_trial *trial) {
 
 /* ---- running ---------------------------------------------------------------------------------------------------------- */
 
-static st_status finish(st_fence *fence) {
-    int32_t done = 0;
-    st_status status = ST_OK;
-    while (fence != NULL && status == ST_OK && !done) status = st_fence_wait(fence, UINT64_MAX, &done);
-    st_fence_destroy(fence);
-    return status;
-}
+/* Waits for a fence, and destroys it. */
+static st_status finish(st_fence *fence) { return fence == NULL ? ST_OK : st_fence_hand_over(fence, ST_OK, NULL); }
 
 static st_status run_there(st_trial *trial, const st_plan *plan, int64_t repetitions, st_gpu_timer *timer) {
     const st_memory_buffers buffers = {.struct_size = sizeof buffers,
