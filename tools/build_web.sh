@@ -40,7 +40,8 @@ fast='/backends/cpu/|/rank/entry\.c|/spectral/fft_kernels_' # optimized for spee
 planning='/cpu/([a-z]+/)?(cpu_backend|cpu_fft_model|model|row_history|run_room|run_statistics|switch_report)\.c$' # also for size
 quantiles='/(run_quantiles|quantile_kernels_[a-z0-9]+)\.c$'
 # Sources that differ by module. ST_BROWSER omits file access, ST_SMALL keeps only CPU selection, and ST_JANSSON enables tuning tables.
-differing=$(grep -rlE 'ST_(BROWSER|SMALL|JANSSON)\b' src --include='*.c' | sort)
+# st_variable is an inline function that depends on ST_BROWSER.
+differing=$(grep -rlE '(ST_(BROWSER|SMALL|JANSSON)|st_variable)\b' src --include='*.c' | sort)
 kernels=$(echo "$library" | grep -E "$fast" | grep -vE "$planning")
 common=$(echo "$library" | grep -vxF "$kernels
 $differing")

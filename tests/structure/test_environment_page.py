@@ -6,7 +6,7 @@ from project_paths import ROOT
 
 PAGE = ROOT / "docs/reference/environment-variables.md"
 FOLDERS = ("src", "cli", "bindings", "mpi")
-READS_ENVIRONMENT = re.compile(r"\b(?:getenv|secure_getenv|st_path_variable)\(|\bos\.environ")
+READS_ENVIRONMENT = re.compile(r"\b(?:getenv|secure_getenv|st_variable|st_path_variable|st_switch_variable)\(|\bos\.environ")
 # Names often reach getenv through a helper, so every "UPPER_CASE" literal in a file that reads the environment counts.
 WITH_UNDERSCORE = re.compile(r'"([A-Z]+(?:_[A-Z0-9]+)+)"')
 # A single word such as "HOME" counts only as a first argument or a macro, which excludes the placeholders of help texts.

@@ -41,10 +41,8 @@ static st_status keep_list(const char *variable, char text[TEXT_BYTES], const ch
 }
 
 static st_status read_cache(settings *all) {
-    const char *cache = getenv("ST_KERNEL_CACHE");
-    const int kept = cache == NULL || cache[0] == '\0' ? ST_SWITCH_ON : st_switch_of(cache);
-    if (kept == ST_SWITCH_UNKNOWN)
-        return st_fail(ST_E_ARGUMENT, "ST_KERNEL_CACHE is \"%.40s\"; set it to on or off (or 1 or 0), or unset it", cache);
+    int32_t kept;
+    if (st_switch_variable("ST_KERNEL_CACHE", ST_SWITCH_ON, &kept) != ST_OK) return ST_E_ARGUMENT;
     if (kept == ST_SWITCH_ON && st_state_path("kernels", all->cache) == ST_OK) all->read.cache = all->cache;
     return ST_OK;
 }
@@ -59,17 +57,12 @@ static st_status read_settings(const st_context_options *options, void *memory) 
     return status == ST_OK ? read_cache(all) : status;
 }
 
-static int is_filled(const char *variable) {
-    const char *text = getenv(variable);
-    return text != NULL && text[0] != '\0';
-}
-
 /* HIP takes an empty list for none at all, and then heeds CUDA's variable, likewise. ROCR_VISIBLE_DEVICES is read by a library below it. */
 static st_status read_hip_settings(const st_context_options *options, void *memory) {
     settings *all = memory;
-    const char *own = is_filled("HIP_VISIBLE_DEVICES") ? "HIP_VISIBLE_DEVICES" : "CUDA_VISIBLE_DEVICES";
+    const char *own = st_variable("HIP_VISIBLE_DEVICES") != NULL ? "HIP_VISIBLE_DEVICES" : "CUDA_VISIBLE_DEVICES";
     st_status status = keep_library(options->hip_library, "ST_HIP_LIBRARY", all->library, &all->read.hip_library);
-    if (status == ST_OK && is_filled(own)) status = keep_list(own, all->visible, &all->read.visible);
+    if (status == ST_OK && st_variable(own) != NULL) status = keep_list(own, all->visible, &all->read.visible);
     if (status == ST_OK) status = keep_list("ROCR_VISIBLE_DEVICES", all->visible_first, &all->read.visible_first);
     return status == ST_OK ? read_cache(all) : status;
 }

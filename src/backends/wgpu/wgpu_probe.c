@@ -19,15 +19,10 @@ typedef struct settings {
     char library[4096];
 } settings;
 
-static const char *variable(const char *name) {
-    const char *text = getenv(name);
-    return text != NULL && text[0] != '\0' ? text : NULL;
-}
-
 static st_status read_settings(const st_context_options *options, void *memory) {
     settings *all = memory;
     st_wgpu_settings *wgpu = &all->read;
-    const char *limits = variable("ST_WGPU_LIMITS"), *subgroups = variable("ST_WGPU_SUBGROUPS"), *timeout = variable("ST_WGPU_TIMEOUT");
+    const char *limits = st_variable("ST_WGPU_LIMITS"), *timeout = st_variable("ST_WGPU_TIMEOUT");
     const char *library = options->wgpu_library != NULL ? options->wgpu_library : st_path_variable("ST_WGPU_LIBRARY");
     if (library != NULL) {
         if (strlen(library) >= sizeof all->library)
@@ -38,9 +33,8 @@ static st_status read_settings(const st_context_options *options, void *memory) 
     if (limits != NULL && strcmp(limits, "floor") != 0)
         return st_fail(ST_E_ARGUMENT, "ST_WGPU_LIMITS is \"%.40s\"; set it to floor, or unset it", limits);
     wgpu->floor_limits = limits != NULL;
-    const int with_subgroups = subgroups == NULL ? ST_SWITCH_ON : st_switch_of(subgroups);
-    if (with_subgroups == ST_SWITCH_UNKNOWN)
-        return st_fail(ST_E_ARGUMENT, "ST_WGPU_SUBGROUPS is \"%.40s\"; set it to on or off (or 1 or 0), or unset it", subgroups);
+    int32_t with_subgroups;
+    if (st_switch_variable("ST_WGPU_SUBGROUPS", ST_SWITCH_ON, &with_subgroups) != ST_OK) return ST_E_ARGUMENT;
     wgpu->no_subgroups = with_subgroups == ST_SWITCH_OFF;
     if (timeout == NULL) return ST_OK;
     if (st_parse_element(timeout, ST_F64, &wgpu->timeout) != ST_OK || !(wgpu->timeout > 0 && wgpu->timeout <= 1e6))

@@ -4,6 +4,9 @@
 
 #include <stddef.h>
 
+#include "base/environment.h"
+#include "base/fail.h"
+
 /* Letters of ASCII alone: no locale has a say. */
 static int is_word(const char *text, const char *word) {
     while (*text != '\0' && (*text == *word || (*text >= 'A' && *text <= 'Z' && *text + ('a' - 'A') == *word))) {
@@ -20,4 +23,12 @@ int st_switch_of(const char *text) {
         if (is_word(text, words[i][1])) return ST_SWITCH_ON;
     }
     return ST_SWITCH_UNKNOWN;
+}
+
+st_status st_switch_variable(const char *name, int32_t by_default, int32_t *is_on) {
+    const char *text = st_variable(name);
+    const int value = text == NULL ? by_default : st_switch_of(text);
+    *is_on = value == ST_SWITCH_UNKNOWN ? by_default : value;
+    if (value != ST_SWITCH_UNKNOWN) return ST_OK;
+    return st_fail(ST_E_ARGUMENT, "%s is \"%.40s\"; set it to on or off (or 1 or 0), or unset it", name, text);
 }

@@ -3,18 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/environment.h"
 #include "base/fail.h"
 #include "base/struct_compat.h"
 #include "engine/settings.h"
-
-#ifdef ST_BROWSER /* which have no environment */
-#define variable(name) ((const char *)NULL)
-#else
-static const char *variable(const char *name) {
-    const char *text = getenv(name);
-    return text != NULL && text[0] != '\0' ? text : NULL;
-}
-#endif
 
 /* Digits alone: no sign, no locale, no hexadecimal. */
 static st_status read_threads(const char *text, int32_t *threads) {
@@ -33,7 +25,7 @@ static st_status read_warnings(st_settings *settings) {
     const char *name = "options.warnings", *text = settings->options.warnings;
     if (text == NULL) {
         name = "ST_WARNINGS";
-        text = variable(name);
+        text = st_variable(name);
     }
     if (text == NULL || strcmp(text, "none") == 0) return ST_OK;
     if (strcmp(text, "stderr") != 0) return st_fail(ST_E_ARGUMENT, "%s is \"%.40s\"; use \"stderr\" or \"none\"", name, text);
@@ -55,12 +47,12 @@ st_status st_cpu_settings_read(const st_context_options *options, st_settings *s
         settings->heuristics = given->heuristics;
         settings->cpu_disable = given->cpu_disable;
     }
-    const char *threads = variable("ST_NUM_THREADS");
+    const char *threads = st_variable("ST_NUM_THREADS");
     if (settings->threads == 0 && threads != NULL) {
         const st_status status = read_threads(threads, &settings->threads);
         if (status != ST_OK) return status;
     }
-    if (settings->cpu_disable == NULL) settings->cpu_disable = variable("ST_CPU_DISABLE");
+    if (settings->cpu_disable == NULL) settings->cpu_disable = st_variable("ST_CPU_DISABLE");
     if (settings->cpu_disable == NULL) settings->cpu_disable = "";
     return read_warnings(settings);
 }

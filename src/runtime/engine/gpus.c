@@ -22,11 +22,7 @@ static const st_probe *const probes[ST_PROBES] = {&st_wgpu_probe, &st_simt_probe
 enum { HERE = sizeof probes / sizeof probes[0] };
 
 st_status st_gpus_open(const st_host *host, const st_context_options *options, st_gpus *gpus) {
-    const char *checks = getenv("ST_SELF_CHECK");
-    gpus->self_checks = checks == NULL || checks[0] == '\0' ? ST_SWITCH_ON : st_switch_of(checks);
-    if (gpus->self_checks == ST_SWITCH_UNKNOWN)
-        return st_fail(ST_E_ARGUMENT, "ST_SELF_CHECK is \"%.40s\"; set it to on or off (or 1 or 0), or unset it", checks);
-    st_status status = ST_OK;
+    st_status status = st_switch_variable("ST_SELF_CHECK", ST_SWITCH_ON, &gpus->self_checks);
     for (int i = 0; i < HERE && status == ST_OK; i++) {
         gpus->settings[i] = st_allocate_zeroed(host, probes[i]->settings_bytes);
         if (gpus->settings[i] == NULL) return st_fail(ST_E_MEMORY, "no memory for the settings of a backend");

@@ -7,20 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/environment.h"
 #include "base/fail.h"
 #include "base/parse_boolean.h"
 #include "device/caps.h"
 #include "spiralk/softlogic.h"
 #include "spiraltorch/number.h"
-
-#ifdef ST_BROWSER /* which have no environment */
-#define variable(name) ((const char *)NULL)
-#else
-static const char *variable(const char *name) {
-    const char *text = getenv(name);
-    return text != NULL && text[0] != '\0' ? text : NULL;
-}
-#endif
 
 static int32_t backend_of(const char *name, size_t length) {
     for (int32_t backend = ST_BACKEND_CPU; backend <= ST_BACKEND_MPS; backend++) {
@@ -49,7 +41,7 @@ static st_status read_priorities(const char *text, st_priorities *priorities) {
 }
 
 static st_status read_weight(const char *name, double *weight) {
-    const char *text = variable(name);
+    const char *text = st_variable(name);
     double read = 0;
     if (text == NULL) return ST_OK;
     if (st_parse_element(text, ST_F64, &read) != ST_OK || !(fabs(read) <= 1e6))
@@ -60,11 +52,11 @@ static st_status read_weight(const char *name, double *weight) {
 
 /* What decides between rules, for a context that hears any. */
 static st_status read_rules(st_settings *settings) {
-    settings->rules_all = variable("SPIRAL_HEUR_K");
-    settings->rules_over_all = variable("SPIRAL_HEUR_K_LAB");
-    settings->rules_midk = variable("SPIRAL_HEUR_MIDK");
-    settings->rules_bottomk = variable("SPIRAL_HEUR_BOTTOMK");
-    const char *soft = variable("SPIRAL_HEUR_SOFT"), *mode = variable("SPIRAL_HEUR_MODE");
+    settings->rules_all = st_variable("SPIRAL_HEUR_K");
+    settings->rules_over_all = st_variable("SPIRAL_HEUR_K_LAB");
+    settings->rules_midk = st_variable("SPIRAL_HEUR_MIDK");
+    settings->rules_bottomk = st_variable("SPIRAL_HEUR_BOTTOMK");
+    const char *soft = st_variable("SPIRAL_HEUR_SOFT"), *mode = st_variable("SPIRAL_HEUR_MODE");
     const int switched = soft == NULL ? ST_SWITCH_ON : st_switch_of(soft);
     settings->soft_rules = switched != ST_SWITCH_OFF;
     settings->odd_soft = switched == ST_SWITCH_UNKNOWN ? soft : NULL;
@@ -96,7 +88,7 @@ st_status st_settings_read(const st_context_options *options, st_settings *setti
     if (settings->heuristics == ST_HEURISTICS_ALL) status = read_rules(settings);
     if (status == ST_OK && settings->heuristics != ST_HEURISTICS_NONE) status = read_table_weights(settings);
     if (status != ST_OK) return status;
-    const char *priorities = variable("ST_DEVICE_AUTO_PRIORITIES");
+    const char *priorities = st_variable("ST_DEVICE_AUTO_PRIORITIES");
     settings->priorities.are_named = priorities != NULL;
     return read_priorities(priorities != NULL ? priorities : "wgpu,cuda,hip,mps,cpu", &settings->priorities);
 }

@@ -5,30 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/environment.h"
 #include "base/fail.h"
+#include "base/parse_boolean.h"
 #include "spiraltorch/number.h"
 
-/* A variable that is set but empty counts as not set. */
-static const char *variable(const char *name) {
-    const char *text = getenv(name);
-    return text != NULL && text[0] != '\0' ? text : NULL;
-}
-
-static st_status read_switch(const char *name, int32_t *is_on) {
-    static const char *const words[] = {"0", "1", "off", "on", "no", "yes", "false", "true"};
-    const char *text = variable(name);
-    *is_on = 0;
-    if (text == NULL) return ST_OK;
-    for (int32_t i = 0; i < 8; i++) {
-        if (strcmp(text, words[i]) != 0) continue;
-        *is_on = i % 2;
-        return ST_OK;
-    }
-    return st_fail(ST_E_ARGUMENT, "%s is \"%.40s\"; set it to 1 or 0, or unset it", name, text);
-}
-
 static st_status read_number(const char *name, double low, double high, double *number) {
-    const char *text = variable(name);
+    const char *text = st_variable(name);
     double read = 0;
     char ends[2][32];
     if (text == NULL) return ST_OK;
@@ -46,11 +29,11 @@ static st_status read_whole(const char *name, int64_t low, int64_t high, int64_t
     const st_status status = read_number(name, (double)low, (double)high, &read);
     *number = (int64_t)read;
     if (status == ST_OK && (double)*number != read)
-        return st_fail(ST_E_ARGUMENT, "%s is \"%.40s\"; set it to an integer, or unset it", name, variable(name));
+        return st_fail(ST_E_ARGUMENT, "%s is \"%.40s\"; set it to an integer, or unset it", name, st_variable(name));
     return status;
 }
 
-st_status st_learning_asked(int32_t *is_on) { return read_switch("ST_SELF_REWRITE", is_on); }
+st_status st_learning_asked(int32_t *is_on) { return st_switch_variable("ST_SELF_REWRITE", ST_SWITCH_OFF, is_on); }
 
 st_status st_learning_read(st_learning *learning) {
     int64_t days = 30, lines = 2000;
@@ -66,8 +49,8 @@ st_status st_learning_read(st_learning *learning) {
 }
 
 const char *st_sharing_variable(void) {
-    const char *name = variable("ST_REDIS_URL") != NULL ? "ST_REDIS_URL" : "REDIS_URL";
-    const char *url = variable(name);
+    const char *name = st_variable("ST_REDIS_URL") != NULL ? "ST_REDIS_URL" : "REDIS_URL";
+    const char *url = st_variable(name);
     return url == NULL || strcmp(url, "none") == 0 ? NULL : name;
 }
 
@@ -75,21 +58,21 @@ int st_sharing_is_explicit(void) {
     static const char *const switches[] = {"ST_KV_BROADCAST", "ST_SELF_REWRITE"};
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
         int32_t is_on = 0;
-        if (read_switch(switches[i], &is_on) != ST_OK || is_on) return 1;
+        if (st_switch_variable(switches[i], ST_SWITCH_OFF, &is_on) != ST_OK || is_on) return 1;
     }
-    return variable("ST_REDIS_URL") != NULL || variable("ST_KV_TTL_SEC") != NULL;
+    return st_variable("ST_REDIS_URL") != NULL || st_variable("ST_KV_TTL_SEC") != NULL;
 }
 
 st_status st_sharing_read(st_sharing *sharing) {
     memset(sharing, 0, sizeof *sharing);
     sharing->ttl = 600;
-    const st_status status = read_switch("ST_KV_BROADCAST", &sharing->publishes);
+    const st_status status = st_switch_variable("ST_KV_BROADCAST", ST_SWITCH_OFF, &sharing->publishes);
     return status == ST_OK ? read_whole("ST_KV_TTL_SEC", 2, 10000000, &sharing->ttl) : status;
 }
 
 st_status st_sharing_read_address(st_sharing *sharing) {
     const char *name = st_sharing_variable();
-    const st_status status = name == NULL ? ST_OK : st_redis_address_read(name, variable(name), &sharing->address);
+    const st_status status = name == NULL ? ST_OK : st_redis_address_read(name, st_variable(name), &sharing->address);
     sharing->is_on = name != NULL && status == ST_OK;
     sharing->publishes = sharing->publishes && sharing->is_on;
     return status;
