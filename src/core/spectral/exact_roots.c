@@ -9,17 +9,13 @@
 
 static const long double pi = 3.14159265358979323846264338327950288L;
 
-static st_exact_root product(st_exact_root a, st_exact_root b) {
-    return (st_exact_root){a.re * b.re - a.im * b.im, a.re * b.im + a.im * b.re};
-}
-
 /* The roots of the indices 0, step, 2 step ...: each the product of those of its number's bits, since a sine takes as long as many. */
 static void fill_products(size_t step, size_t order, size_t count, st_exact_root *table) {
     table[0] = (st_exact_root){1, 0};
     for (size_t bit = 1; bit < count; bit *= 2) {
         const long double angle = 2 * pi * ((long double)(bit * step) / (long double)order);
         const st_exact_root root = {cosl(angle), -sinl(angle)};
-        for (size_t i = 0; i < bit && bit + i < count; i++) table[bit + i] = product(table[i], root);
+        for (size_t i = 0; i < bit && bit + i < count; i++) table[bit + i] = st_exact_product(table[i], root);
     }
 }
 
@@ -48,7 +44,7 @@ st_exact_root st_exact_root_at(const st_exact_roots *roots, size_t index) {
     if (2 * index == order) return (st_exact_root){-1, 0};
     if (4 * index == order) return (st_exact_root){0, -1};
     if (4 * (order - index) == order) return (st_exact_root){0, 1};
-    return product(roots->table[index & (step - 1)], roots->table[step + (index >> roots->shift)]);
+    return st_exact_product(roots->table[index & (step - 1)], roots->table[step + (index >> roots->shift)]);
 }
 
 void st_exact_root_write(st_exact_root root, int conjugated, int is_double, size_t place, void *table) {
@@ -77,16 +73,6 @@ typedef struct near_root {
     pair re, im;
 } near_root;
 
-static void write_pair(pair root, int is_double, size_t place, void *numbers) {
-    if (is_double) {
-        ((double *)numbers)[2 * place] = root[0];
-        ((double *)numbers)[2 * place + 1] = root[1];
-    } else {
-        ((float *)numbers)[2 * place] = (float)root[0];
-        ((float *)numbers)[2 * place + 1] = (float)root[1];
-    }
-}
-
 /* A series of whole blocks, its first roots' tables in `near`. */
 static void write_blocks(const st_exact_roots *roots, size_t step, size_t blocks, const near_root *near, const st_root_table *table) {
     const double sign = table->conjugated ? -1 : 1;
@@ -94,9 +80,10 @@ static void write_blocks(const st_exact_roots *roots, size_t step, size_t blocks
         const st_exact_root exact = st_exact_root_at(roots, j * BLOCK * step);
         const double re = (double)exact.re, im = sign * (double)exact.im;
         const pair a = {re, im}, turned = {im, re}, rest = {(double)(exact.re - re), (double)(sign * exact.im - im)};
-        for (size_t q = 0; q < BLOCK; q++)
-            write_pair(a + (rest + (a * near[q].re + turned * near[q].im)), table->is_double, (j * BLOCK + q) * table->pitch,
-                       table->numbers);
+        for (size_t q = 0; q < BLOCK; q++) {
+            const pair root = a + (rest + (a * near[q].re + turned * near[q].im));
+            st_put_complex(table->is_double, table->numbers, (j * BLOCK + q) * table->pitch, root[0], root[1]);
+        }
     }
 }
 

@@ -44,4 +44,19 @@ typedef struct st_root_table {
 /* Writes the `count` roots with indices 0, step, 2 step, ... For large counts, this is ten times as fast as separate calls. */
 void st_exact_roots_write(const st_exact_roots *roots, size_t step, size_t count, const st_root_table *table);
 
+static inline st_exact_root st_exact_product(st_exact_root a, st_exact_root b) {
+    return (st_exact_root){a.re * b.re - a.im * b.im, a.re * b.im + a.im * b.re};
+}
+
+/* Writes a complex number to entry `place` of a float or double table. */
+static inline void st_put_complex(int is_double, void *table, size_t place, double re, double im) {
+    if (is_double) {
+        ((double *)table)[2 * place] = re;
+        ((double *)table)[2 * place + 1] = im;
+    } else {
+        ((float *)table)[2 * place] = (float)re;
+        ((float *)table)[2 * place + 1] = (float)im;
+    }
+}
+
 #endif

@@ -31,22 +31,12 @@ typedef struct chirp_tables {
     void *chirp, *opposite, *filter;
 } chirp_tables;
 
-static void put(int is_double, void *table, size_t place, double re, double im) {
-    if (is_double) {
-        ((double *)table)[2 * place] = re;
-        ((double *)table)[2 * place + 1] = im;
-    } else {
-        ((float *)table)[2 * place] = (float)re;
-        ((float *)table)[2 * place + 1] = (float)im;
-    }
-}
-
 static void put_all(const chirp_tables *tables, size_t n, double re, double im) {
     const double turned = tables->direction * im, scaled = tables->scale * re, scaled_im = -tables->scale * turned;
-    put(tables->is_double, tables->chirp, n, re, turned);
-    put(tables->is_double, tables->opposite, n, re, -turned);
-    put(tables->is_double, tables->filter, n, scaled, scaled_im);
-    if (n > 0) put(tables->is_double, tables->filter, tables->padded - n, scaled, scaled_im);
+    st_put_complex(tables->is_double, tables->chirp, n, re, turned);
+    st_put_complex(tables->is_double, tables->opposite, n, re, -turned);
+    st_put_complex(tables->is_double, tables->filter, n, scaled, scaled_im);
+    if (n > 0) st_put_complex(tables->is_double, tables->filter, tables->padded - n, scaled, scaled_im);
 }
 
 /* roots: of order 2 N. Since (N - n)^2 = n^2 + N^2 - 2 N n, c_(N - n) is c_n for an even N and -c_n for an odd one. */

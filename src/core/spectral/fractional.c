@@ -27,10 +27,6 @@ static st_exact_root chirp(long double factor, long double square, size_t length
     return (st_exact_root){cosl(pi * phase), -sinl(pi * phase)};
 }
 
-static st_exact_root product(st_exact_root a, st_exact_root b) {
-    return (st_exact_root){a.re * b.re - a.im * b.im, a.re * b.im + a.im * b.re};
-}
-
 static void fill_tables(st_ordered *ordered, long double left) {
     const size_t length = ordered->length, middle = length / 2;
     const long double angle = pi * left / 2, tangent = tanl(angle / 2), sine = sinl(angle);
@@ -40,7 +36,8 @@ static void fill_tables(st_ordered *ordered, long double left) {
         const long double n = i < length - middle ? (long double)i : (long double)i - (long double)length;
         const int odd = length % 2 == 1;
         const st_exact_root own = chirp(tangent, n * n, length), moved = odd ? chirp(1, n, length) : (st_exact_root){1, 0};
-        const st_exact_root first = product(own, moved), last = product(product(own, (st_exact_root){moved.re, -moved.im}), constant);
+        const st_exact_root first = st_exact_product(own, moved),
+                            last = st_exact_product(st_exact_product(own, (st_exact_root){moved.re, -moved.im}), constant);
         const st_exact_root frequency = odd ? chirp(sine / 4, (2 * n + 1) * (2 * n + 1), length) : chirp(sine, n * n, length);
         st_exact_root_write(first, 0, ordered->is_double, i, ordered->table);
         st_exact_root_write(frequency, 0, ordered->is_double, length + i, ordered->table);

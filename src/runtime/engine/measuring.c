@@ -115,10 +115,7 @@ st_status st_tuner_set_form(st_tuner *tuner, int32_t order, const int64_t *lengt
     if (tuner == NULL || device == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", tuner == NULL ? "tuner" : "device");
     if (order != ST_SORTED && order != ST_UNSORTED) return st_fail(ST_E_ARGUMENT, "order is %d; use ST_SORTED or ST_UNSORTED", order);
     if (lengths != NULL && !has_callers_data(tuner)) return st_fail(ST_E_ARGUMENT, "lengths need data; call st_tuner_set_data first");
-    for (int64_t row = 0; lengths != NULL && row < tuner->rows; row++)
-        if (lengths[row] < 0 || lengths[row] > tuner->cols)
-            return st_fail(ST_E_ARGUMENT, "lengths[%lld] is %lld; it must be from 0 to %lld", (long long)row, (long long)lengths[row],
-                           (long long)tuner->cols);
+    if (lengths != NULL && st_lengths_check(lengths, tuner->rows, tuner->cols) != ST_OK) return ST_E_ARGUMENT;
     const st_status status = st_survey_device_of(tuner->context, tuner->device, device);
     if (status != ST_OK) return status;
     tuner->order = order;

@@ -28,7 +28,7 @@ struct age {
 typedef struct lines {
     const st_host *host;
     line *items;
-    size_t count, room;
+    size_t count;
     size_t bytes;     /* of items */
     struct age *ages; /* the learned ones, oldest first */
     size_t age_count;
@@ -38,7 +38,6 @@ typedef struct lines {
 static st_status cut(lines *all, const char *text, size_t bytes) {
     size_t breaks = 2;
     for (size_t i = 0; i < bytes; i++) breaks += text[i] == '\n';
-    all->room = breaks;
     all->bytes = breaks * (sizeof *all->items + sizeof *all->ages);
     all->items = st_allocate(all->host, all->bytes);
     if (all->items == NULL) return st_fail(ST_E_MEMORY, "no memory for the learned rules");

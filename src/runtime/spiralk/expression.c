@@ -109,15 +109,11 @@ st_status st_parser_kept(st_parser *parser, int32_t value, int32_t before, int32
     return add_node(parser, &(st_node){.operation = ST_OP_KEPT, .a = value, .b = before}, node); /* never folded: `value` is the statement's */
 }
 
-static int is_comparison(const st_token *token) {
-    return token->kind == ST_TOKEN_OPERATOR && token->operation >= ST_OP_EQUAL && token->operation <= ST_OP_GREATER_EQUAL;
-}
-
 /* The field that the present name is compared with, as in warp == mk; -1: none. */
 static int32_t compared_field(const st_parser *parser) {
     st_lexer ahead = parser->lexer;
     const st_token comparison = st_lexer_next(&ahead);
-    if (!is_comparison(&comparison)) return -1;
+    if (!st_is_comparison(&comparison)) return -1;
     const st_token other = st_lexer_next(&ahead);
     return other.kind == ST_TOKEN_NAME ? st_field_of_name(ahead.text + other.start, other.length) : -1;
 }
@@ -351,7 +347,7 @@ static st_status read_operand(st_parser *parser, int32_t *node) {
 /* What stands on the right of an operator: a comparison with a field is with a value of that field. */
 static st_status read_right(st_parser *parser, const st_token *operator, int32_t binds, int32_t *node) {
     const int32_t wanted = parser->wanted, keeps = parser->keeps;
-    parser->wanted = is_comparison(operator) ? parser->bare : -1;
+    parser->wanted = st_is_comparison(operator) ? parser->bare : -1;
     parser->keeps = 0;
     st_parser_advance(parser);
     const st_status status = binds == TIGHTEST ? read_operand(parser, node) : read_binary(parser, binds + 1, node);
@@ -388,7 +384,7 @@ static st_status read_binary(st_parser *parser, int32_t least, int32_t *node) {
         const int32_t left = *node, joins = binds <= 1; /* && and || */
         if (parser->keep_at != SIZE_MAX && parser->keep_at >= chain.start)
             return st_parser_refuse(parser, parser->keep_at, operand_words, NULL, "%s", keep_words);
-        if (is_comparison(&operator)) add_to_chain(&chain, &operator);
+        if (st_is_comparison(&operator)) add_to_chain(&chain, &operator);
         if (joins) status = end_chain(parser, &chain);
         if (joins && status == ST_OK) status = st_parser_warn_of_truth(parser);
         if (status == ST_OK) status = read_right(parser, &operator, binds, &right);

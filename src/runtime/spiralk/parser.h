@@ -78,4 +78,8 @@ st_status st_parser_kept(st_parser *parser, int32_t value, int32_t before, int32
 /* Adds a node; operations on numbers alone become their result. */
 st_status st_parser_emit(st_parser *parser, int32_t operation, int32_t a, int32_t b, int32_t c, int32_t *node);
 
+static inline int st_is_comparison(const st_token *token) {
+    return token->kind == ST_TOKEN_OPERATOR && token->operation >= ST_OP_EQUAL && token->operation <= ST_OP_GREATER_EQUAL;
+}
+
 #endif

@@ -457,7 +457,7 @@ st_status st_soft_solve(const st_soft_problem *problem, void *workspace, size_t 
     lay_out(problem, workspace, &table, &scratch);
     gather_items(&table);
     answer->choice = problem->incumbent;
-    answer->is_true = answer->was_true = scratch.verdicts[ST_SOFT_OF_INCUMBENT];
+    answer->is_true = scratch.verdicts[ST_SOFT_OF_INCUMBENT];
     answer->gave_up = least_work(&table) > problem->work;
     if (!answer->gave_up) {
         weigh_items(&table);

@@ -69,7 +69,7 @@ typedef struct st_soft_answer {
     int32_t gave_up;  /* 1: the work ran out; the incumbent, and no rule is known to be true */
     int64_t work;
     int32_t count;    /* rules that count, the programs' in their order, then the wishes */
-    const uint8_t *is_true, *was_true; /* of each of them, for the answer and for the incumbent; in the workspace */
+    const uint8_t *is_true; /* of each of them, for the answer; in the workspace */
 } st_soft_answer;
 
 /* Bytes that st_soft_solve needs, of any alignment. */

@@ -50,10 +50,6 @@ static void put(struct words *words, const char *text, size_t length) {
     words->text[words->length] = '\0';
 }
 
-static int is_comparison(const st_token *token) {
-    return token->kind == ST_TOKEN_OPERATOR && token->operation >= ST_OP_EQUAL && token->operation <= ST_OP_GREATER_EQUAL;
-}
-
 /* "a < b && b < c": every operand between two comparisons stands in both. Blanks are as the program has them. */
 static void spread_chain(const st_parser *parser, size_t start, size_t end, struct words *words) {
     struct words operand = {.length = 0};
@@ -65,7 +61,7 @@ static void spread_chain(const st_parser *parser, size_t start, size_t end, stru
         const st_token token = st_lexer_next(&lexer);
         if (token.start >= end || token.kind == ST_TOKEN_END) break;
         if (token.kind == ST_TOKEN_COMMENT || token.kind == ST_TOKEN_NEWLINE) continue;
-        const int splits = depth == 0 && is_comparison(&token);
+        const int splits = depth == 0 && st_is_comparison(&token);
         if (splits && comparisons++ > 0) {
             put(words, " && ", 4);
             put(words, operand.text, operand.length);

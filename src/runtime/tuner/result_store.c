@@ -137,12 +137,8 @@ st_status st_finding_store_add(st_finding_store *store, const st_survey_device *
 
 void st_finding_store_clear(st_finding_store *store) {
     const st_host host = store->host;
-    if (store->device_bytes > 0) {
-        st_release(&host, store->devices, store->device_bytes);
-    }
-    if (store->item_bytes > 0) {
-        st_release(&host, store->items, store->item_bytes);
-    }
+    st_release(&host, store->devices, store->device_bytes);
+    st_release(&host, store->items, store->item_bytes);
     *store = (st_finding_store){.host = host};
 }
 

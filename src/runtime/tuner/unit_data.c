@@ -7,6 +7,8 @@
 #include "base/fp_env.h"
 #include "base/narrow_float.h"
 #include "base/splitmix.h"
+#include "rank/element_bits.h"
+#include "rank/element_number.h"
 #include "spiraltorch/measure.h"
 
 /* Offset by half of the range, so that integers with and without sign are clamped and rounded in one way. */
@@ -20,26 +22,14 @@ static uint64_t scaled_integer(double number, int width, int has_sign) {
 void st_unit_store(st_dtype dtype, double number, void *element) {
     ST_PLAIN_FLOATS;
     if (element == NULL) return;
-    const float single = (float)number;
-    uint16_t narrow;
-    switch (dtype) {
-        case ST_F32: memcpy(element, &single, sizeof single); return;
-        case ST_F64: memcpy(element, &number, sizeof number); return;
-        case ST_F16:
-        case ST_BF16:
-            narrow = st_narrow_round(number, dtype == ST_F16 ? &st_binary16 : &st_bfloat16);
-            memcpy(element, &narrow, sizeof narrow);
-            return;
-        default: break;
+    if (st_is_float(dtype)) {
+        st_element_store(dtype, element, number);
+        return;
     }
     const int64_t size = st_dtype_size(dtype);
     if (size == 0) return;
     const uint64_t bits = scaled_integer(number, 8 * (int)size, dtype == ST_I8 || dtype == ST_I16 || dtype == ST_I32 || dtype == ST_I64);
-    const uint8_t one = (uint8_t)bits;
-    const uint16_t two = (uint16_t)bits;
-    const uint32_t four = (uint32_t)bits;
-    const void *sources[] = {&one, &two, NULL, &four};
-    memcpy(element, size == 8 ? (const void *)&bits : sources[size - 1], (size_t)size);
+    st_store_bits((size_t)size, bits, element);
 }
 
 /* In (0, 1): never 0, so that its logarithm is finite. */
