@@ -4,9 +4,8 @@
  *   REAL            float or double
  *   F(name)         a name with the type's suffix: tile becomes tile_f32
  *   KERNELS         the name of the kernel table
- *   LANES           elements per register
+ *   LANES           elements per register, as a plain number
  *   WHOLE           a signed integer type of the same size as REAL
- *   LOW, HIGH, EVEN, ODD   the shuffles of shuffles.h for LANES elements
  *   ROWS            rows of the largest tile whose accumulators and operands fit in registers
  *   EACH_ROWS(do)   do(1) to do(ROWS)
  *   MULTIPLY_ADD    (a, b, c): a * b + c
@@ -182,7 +181,8 @@ INLINE F(mask) F(goes_before)(F(vector) b, F(vector) a) { return (b > a) | ((b !
 
 INLINE void F(pool_lanes)(const REAL *above, const REAL *below, REAL *y, uint8_t *places) {
     const F(loose_vector) *const up = (const F(loose_vector) *)above, *const down = (const F(loose_vector) *)below;
-    const F(vector) a = EVEN(up[0], up[1]), b = ODD(up[0], up[1]), c = EVEN(down[0], down[1]), d = ODD(down[0], down[1]);
+    const F(vector) a = EVEN(LANES, up[0], up[1]), b = ODD(LANES, up[0], up[1]);
+    const F(vector) c = EVEN(LANES, down[0], down[1]), d = ODD(LANES, down[0], down[1]);
     const F(mask) second = F(goes_before)(b, a), fourth = F(goes_before)(d, c);
     const F(vector) upper = F(choose)(second, b, a), lower = F(choose)(fourth, d, c);
     const F(mask) is_lower = F(goes_before)(lower, upper);
@@ -221,8 +221,8 @@ INLINE void F(unpool_lanes)(const REAL *from, const uint8_t *places, int first, 
     memcpy(&bytes, places, LANES);
     const F(mask) place = __builtin_convertvector(bytes, F(mask)), dy = (F(mask)) * (const F(loose_vector) *)from;
     const F(vector) a = (F(vector))((place == first) & dy), b = (F(vector))((place == first + 1) & dy);
-    ((F(loose_vector) *)dx)[0] = LOW(a, b);
-    ((F(loose_vector) *)dx)[1] = HIGH(a, b);
+    ((F(loose_vector) *)dx)[0] = LOW(LANES, a, b);
+    ((F(loose_vector) *)dx)[1] = HIGH(LANES, a, b);
 }
 
 static void F(unpool)(size_t rows, size_t cols, const void *from, const uint8_t *places, void *to, int add) {
@@ -259,10 +259,6 @@ const st_image_kernels KERNELS = {.rows = ROWS,
 
 #undef REAL
 #undef WHOLE
-#undef LOW
-#undef HIGH
-#undef EVEN
-#undef ODD
 #undef F
 #undef KERNELS
 #undef LANES

@@ -17,10 +17,6 @@
 #define F(name) name##_f32
 #define KERNELS st_image_kernels_f32_avx2
 #define LANES 8
-#define LOW LOW_8
-#define HIGH HIGH_8
-#define EVEN EVEN_8
-#define ODD ODD_8
 #define MULTIPLY_ADD _mm256_fmadd_ps
 #include "tensor/conv_kernels.inc"
 
@@ -29,10 +25,6 @@
 #define F(name) name##_f64
 #define KERNELS st_image_kernels_f64_avx2
 #define LANES 4
-#define LOW LOW_4
-#define HIGH HIGH_4
-#define EVEN EVEN_4
-#define ODD ODD_4
 #define MULTIPLY_ADD _mm256_fmadd_pd
 #include "tensor/conv_kernels.inc"
 #endif

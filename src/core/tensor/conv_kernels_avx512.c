@@ -17,10 +17,6 @@
 #define F(name) name##_f32
 #define KERNELS st_image_kernels_f32_avx512
 #define LANES 16
-#define LOW LOW_16
-#define HIGH HIGH_16
-#define EVEN EVEN_16
-#define ODD ODD_16
 #define MULTIPLY_ADD _mm512_fmadd_ps
 #include "tensor/conv_kernels.inc"
 
@@ -29,10 +25,6 @@
 #define F(name) name##_f64
 #define KERNELS st_image_kernels_f64_avx512
 #define LANES 8
-#define LOW LOW_8
-#define HIGH HIGH_8
-#define EVEN EVEN_8
-#define ODD ODD_8
 #define MULTIPLY_ADD _mm512_fmadd_pd
 #include "tensor/conv_kernels.inc"
 #endif

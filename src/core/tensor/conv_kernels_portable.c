@@ -15,10 +15,6 @@
 #define F(name) name##_f32
 #define KERNELS st_image_kernels_f32_portable
 #define LANES 4
-#define LOW LOW_4
-#define HIGH HIGH_4
-#define EVEN EVEN_4
-#define ODD ODD_4
 #define MULTIPLY_ADD(a, b, c) ((a) * (b) + (c))
 #include "tensor/conv_kernels.inc"
 
@@ -27,9 +23,5 @@
 #define F(name) name##_f64
 #define KERNELS st_image_kernels_f64_portable
 #define LANES 2
-#define LOW LOW_2
-#define HIGH HIGH_2
-#define EVEN EVEN_2
-#define ODD ODD_2
 #define MULTIPLY_ADD(a, b, c) ((a) * (b) + (c))
 #include "tensor/conv_kernels.inc"

@@ -35,4 +35,11 @@
 #define EVEN_16(a, b) SHUFFLE_LANES(a, b, 0, 2, 4, 6, 8, 10, 12, 14, 16, 18, 20, 22, 24, 26, 28, 30)
 #define ODD_16(a, b) SHUFFLE_LANES(a, b, 1, 3, 5, 7, 9, 11, 13, 15, 17, 19, 21, 23, 25, 27, 29, 31)
 
+/* The same for a number of lanes that is a macro. */
+#define SHUFFLE_OF(prefix, lanes) prefix##lanes
+#define LOW(lanes, a, b) SHUFFLE_OF(LOW_, lanes)(a, b)
+#define HIGH(lanes, a, b) SHUFFLE_OF(HIGH_, lanes)(a, b)
+#define EVEN(lanes, a, b) SHUFFLE_OF(EVEN_, lanes)(a, b)
+#define ODD(lanes, a, b) SHUFFLE_OF(ODD_, lanes)(a, b)
+
 #endif
