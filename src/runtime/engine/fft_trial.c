@@ -16,6 +16,7 @@
 #include "base/memory.h"
 #include "base/poison.h"
 #include "engine/context_state.h"
+#include "engine/kernel_trial.h"
 #include "spectral/exact_roots.h"
 #include "spiraltorch/fft.h"
 #include "spiraltorch/measure.h"
@@ -24,7 +25,7 @@
 /* Runs that are under way at once: more would only fill the driver's queue. */
 enum { IN_FLIGHT = 16 };
 
-struct st_transform_trial {
+typedef struct st_transform_trial {
     st_context *context;
     const char *device;
     st_fft_request request;
@@ -36,7 +37,7 @@ struct st_transform_trial {
     st_fft *fft;
     void *workspace;
     size_t workspace_bytes;
-};
+} st_transform_trial;
 
 static st_status place_on_device(st_transform_trial *made) {
     st_status status = st_memory_create(made->context, made->device, made->bytes, &made->input_there);
@@ -45,7 +46,21 @@ static st_status place_on_device(st_transform_trial *made) {
     return status == ST_OK ? st_memory_upload(made->input_there, 0, made->input, made->bytes) : status;
 }
 
-st_status st_transform_trial_open(st_context *context, const char *device, const st_survey_cell *cell, st_transform_trial **trial) {
+static void close_trial(void *state) {
+    st_transform_trial *trial = state;
+    const st_host *host = &trial->context->resources.host;
+    st_fft_destroy(trial->fft);
+    st_memory_destroy(trial->input_there);
+    st_memory_destroy(trial->output_there);
+    st_release(host, trial->workspace, trial->workspace_bytes);
+    st_release(host, trial->input, trial->bytes);
+    st_release(host, trial->output, trial->bytes);
+    st_release(host, trial->right, trial->bytes);
+    st_release(host, trial, sizeof *trial);
+}
+
+/* Creates contiguous complex lines of normally distributed values, in device memory if the device has any. */
+static st_status open_trial(st_context *context, const char *device, const st_survey_cell *cell, void **trial) {
     const int64_t extents[] = {cell->rows, cell->cols};
     const st_host *host = &context->resources.host;
     *trial = NULL;
@@ -69,21 +84,8 @@ st_status st_transform_trial_open(st_context *context, const char *device, const
     if (status == ST_OK)
         *trial = made;
     else
-        st_transform_trial_close(made);
+        close_trial(made);
     return status;
-}
-
-void st_transform_trial_close(st_transform_trial *trial) {
-    if (trial == NULL) return;
-    const st_host *host = &trial->context->resources.host;
-    st_fft_destroy(trial->fft);
-    st_memory_destroy(trial->input_there);
-    st_memory_destroy(trial->output_there);
-    st_release(host, trial->workspace, trial->workspace_bytes);
-    st_release(host, trial->input, trial->bytes);
-    st_release(host, trial->output, trial->bytes);
-    st_release(host, trial->right, trial->bytes);
-    st_release(host, trial, sizeof *trial);
 }
 
 /* The transform by a Choice, and room for it to work in. */
@@ -116,7 +118,8 @@ static st_status poison(const st_transform_trial *trial) {
     return trial->output_there != NULL ? st_memory_upload(trial->output_there, 0, trial->output, trial->bytes) : ST_OK;
 }
 
-st_status st_transform_trial_run(st_transform_trial *trial, const st_choice *choice, int64_t repetitions, double *ns) {
+static st_status run_trial(void *state, const st_choice *choice, int64_t repetitions, double *ns) {
+    st_transform_trial *trial = state;
     st_status status = make(trial, choice);
     if (status == ST_OK && st_is_poisoning()) status = poison(trial);
     const int64_t start = st_clock_ns();
@@ -210,7 +213,8 @@ static void compare_with_right(const st_transform_trial *trial, char *where, siz
     if (line < trial->lines) snprintf(where, bytes, "in line %zu", line);
 }
 
-st_status st_transform_trial_check(st_transform_trial *trial, char *where, size_t bytes) {
+static st_status check_trial(void *state, char *where, size_t bytes) {
+    st_transform_trial *trial = state;
     where[0] = '\0';
     if (trial->output_there != NULL) {
         const st_status status = st_memory_download(trial->output_there, 0, trial->output, trial->bytes);
@@ -228,3 +232,5 @@ st_status st_transform_trial_check(st_transform_trial *trial, char *where, size_
     trial->has_right = 1;
     return ST_OK;
 }
+
+const st_kernel_trial_calls st_fft_trial_calls = {open_trial, run_trial, check_trial, close_trial};

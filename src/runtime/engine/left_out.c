@@ -7,9 +7,9 @@
 
 #include "base/fail.h"
 #include "engine/fft_online_tuning.h"
-#include "engine/fft_trial.h"
 #include "engine/gpu_verdicts.h"
 #include "engine/gpus.h"
+#include "engine/kernel_trial.h"
 #include "engine/online_tuning.h"
 #include "engine/resident_tuning.h"
 #include "gpu/fft_calls.h"
@@ -20,14 +20,12 @@
 
 #ifdef ST_WITHOUT_FFT
 
-st_status st_transform_trial_open(st_context *context, const char *device, const st_survey_cell *cell, st_transform_trial **trial) {
+static st_status open_fft_trial(st_context *context, const char *device, const st_survey_cell *cell, void **state) {
     return st_fail(ST_E_UNSUPPORTED, "FFTs are " ST_WITHOUT_FFT);
 }
 
 /* No trial is ever open. */
-st_status st_transform_trial_run(st_transform_trial *trial, const st_choice *choice, int64_t repetitions, double *ns) { return ST_E_STATE; }
-st_status st_transform_trial_check(st_transform_trial *trial, char *where, size_t bytes) { return ST_E_STATE; }
-void st_transform_trial_close(st_transform_trial *trial) {}
+const st_kernel_trial_calls st_fft_trial_calls = {.open = open_fft_trial};
 
 #endif
 
