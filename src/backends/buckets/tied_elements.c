@@ -5,7 +5,6 @@
 #include "base/memory.h"
 #include "buckets/bucket_select.h"
 #include "rank/element_bits.h"
-#include "spiraltorch/rank.h"
 
 enum { CHUNK = 1 << 13 };
 

@@ -3,7 +3,6 @@
 #include "gpu/dispatches.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/fail.h"
 #include "base/fp_env.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* fft_dispatches.c - exposes FFT dispatches to callers that drive the device themselves. */
-#include <string.h>
 
 #include "base/fail.h"
 #include "base/fp_env.h"

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "gpu/gpu_kernels.h"
-#include "rank/element_number.h"
 #include "rank/quantile_math.h"
 
 enum { THREADS = 256, QUANTILES_PER_DISPATCH = 8 };

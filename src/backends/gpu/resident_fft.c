@@ -2,7 +2,6 @@
 /* resident_fft.c - FFTs of device-resident arrays. */
 #include <string.h>
 
-#include "base/fail.h"
 #include "gpu/execution.h"
 #include "gpu/fft_parts.h"
 #include "gpu/self_check.h"

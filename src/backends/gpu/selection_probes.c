@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "base/fail.h"
-#include "base/hash64.h"
 #include "base/memory.h"
 #include "device/gpu_model.h"
 #include "device/gpu_rules.h"

@@ -2,7 +2,6 @@
 /* wgsl_origin.c - follows the comments that name the files of a composed kernel. */
 #include "gpu/wgsl_origin.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #include "wgpu/wgpu_probe.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/environment.h"

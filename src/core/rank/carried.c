@@ -2,8 +2,6 @@
 /* carried.c - window, order and output of carried entries. */
 #include "rank/carried.h"
 
-#include <string.h>
-
 #include "rank/element_bits.h"
 
 void st_carried_window(st_carried *entries, size_t count, size_t lo, size_t hi, int unsorted, uint64_t mask) {

@@ -8,8 +8,6 @@
  * `chunk` columns are transformed at once and stored transposed, so the row FFTs also work on `chunk` interleaved lines. The twiddle of
  * column i = g chunk + q is steps[k][q] * starts[g][k].
  */
-#include "base/fail.h"
-#include "base/memory.h"
 #include "spectral/fft_1d.h"
 
 /* The divisor next below the root, of those that leave both sides whole registers where there are any. */

@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/fail.h"
 #include "spectral/fractional_1d.h"
 
 static const long double pi = 3.14159265358979323846264338327950288L;

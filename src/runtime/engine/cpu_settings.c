@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* cpu_settings.c - the options of a context, and the environment variables for its threads, instruction sets and warnings. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/environment.h"

@@ -4,7 +4,6 @@
 
 #include "base/fail.h"
 #include "device/normalise.h"
-#include "engine/fft_choices.h"
 #include "engine/memories.h"
 #include "engine/planning.h"
 #include "gpu/fft_calls.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* gpu_merge.c - merges device-resident top-k results. The request is validated once, and the buffers on every run. */
-#include <string.h>
 
 #include "base/fail.h"
 #include "base/fp_env.h"

@@ -3,7 +3,6 @@
 #include "engine/gpus.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fail.h"

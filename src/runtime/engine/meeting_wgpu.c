@@ -5,8 +5,6 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/memory.h"
-#include "device/caps.h"
 #include "engine/memories.h"
 #include "engine/planning.h"
 #include "gpu/gpu_run.h"

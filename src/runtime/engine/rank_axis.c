@@ -5,7 +5,6 @@
 #include "base/fp_env.h"
 #include "cpu/cpu_backend.h"
 #include "engine/cpu_context.h"
-#include "engine/planning.h"
 #include "engine/scratch.h"
 #include "rank/tracing.h"
 

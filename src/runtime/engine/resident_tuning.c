@@ -11,15 +11,12 @@
  */
 #include "engine/resident_tuning.h"
 
-#include <string.h>
-
 #include "base/fork_detection.h"
 #include "base/hash64.h"
 #include "base/memory.h"
 #include "device/choice_fields.h"
 #include "device/gpu_rules.h"
 #include "engine/online_tuning.h"
-#include "engine/planning.h"
 #include "engine/verification.h"
 #include "rank/request.h"
 

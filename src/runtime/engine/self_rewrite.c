@@ -8,7 +8,6 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "device/choice_fields.h"
 #include "engine/planning.h"
 #include "engine/self_rewrite.h"
 #include "online/learning_settings.h"

@@ -2,7 +2,6 @@
 /* learning_settings.c - environment variables and defaults for online autotuning. */
 #include "online/learning_settings.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/environment.h"

@@ -2,7 +2,6 @@
 /* observation.c - formats and parses a timed pair as a line of JSON. */
 #include "online/observation.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "device/choice_fields.h"

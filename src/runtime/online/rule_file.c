@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/fail.h"
 #include "base/memory.h"
 #include "io/lock_file.h"
 #include "io/state_folder.h"

@@ -5,7 +5,6 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "device/choice_fields.h"
 #include "online/rule_file.h"
 #include "plan/rule_book.h"
 

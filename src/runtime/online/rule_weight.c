@@ -2,8 +2,6 @@
 /* rule_weight.c - searches for a rule's weight by running the planner with trial weights. */
 #include "online/rule_weight.h"
 
-#include <string.h>
-
 #include "base/fail.h"
 #include "device/choice_fields.h"
 #include "plan/fallback.h"

@@ -4,11 +4,9 @@
 
 #include <math.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fail.h"
-#include "base/memory.h"
 #include "device/choice_fields.h"
 #include "device/gpu_substitutes.h"
 #include "plan/choose.h"

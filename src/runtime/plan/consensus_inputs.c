@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "base/fail.h"
 #include "device/choice_fields.h"
 
 st_status st_scene_prepare(struct scene *scene, st_decision *decision) {

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/decimal.h"
-#include "base/fail.h"
 #include "base/memory.h"
 #include "spiralk/operate.h"
 #include "spiralk/parser.h"

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* unit_data.c - numbers of about unit size for every dtype: what is measured on. */
 #include <math.h>
-#include <string.h>
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/narrow_float.h"
 #include "base/splitmix.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"

@@ -27,7 +27,6 @@
 #include "rank/element_number.h"
 #include "rank/formula_steps.h"
 #include "rank/order.h"
-#include "spiraltorch/quantile.h"
 
 /* A batch's tiles should fit the L1 cache, but it also reads enough of each plane to use whole bursts of memory. */
 enum { BATCH_BYTES = 12 << 10, MIN_PLANE_BYTES = 8 * ST_NETWORK_MIN_BATCH, MAX_PLANE_BYTES = 1024 };

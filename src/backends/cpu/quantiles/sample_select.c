@@ -32,7 +32,6 @@
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
 #include "rank/formula_steps.h"
-#include "spiraltorch/quantile.h"
 
 /* Up to FEW elements are compared with each other. */
 enum { FEW = 48, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
