@@ -23,10 +23,10 @@
 #include "temporary_file.h"
 #include "tuner/result_store.h"
 
-enum { ROWS = 2, COLS = 300, K = 5 };
+enum { ROWS = 4, COLS = 300, K = 5 };
 
 static const double seconds = 0.01;
-static const int64_t lengths[ROWS] = {COLS, 40};
+static const int64_t lengths[ROWS] = {COLS, 40, 7, 100};
 static float x[ROWS * COLS], values[ROWS * K];
 static int64_t indices[ROWS * K];
 static st_rank_request request;
@@ -146,8 +146,10 @@ static void test_the_context_plans_with_the_winner(void **state) {
     assert_string_equal(plan.kernel, winner.kernel);
     assert_int_equal(st_context_set_rules(context, "none", NULL, 0), ST_OK);
     assert_string_equal(plan_on(context, NULL).kernel, winner.kernel);
-    request.cols = request.row_stride = COLS - 1;
-    assert_int_equal(plan_on(context, NULL).source, ST_SOURCE_FALLBACK);
+    for (int axis = 0; axis < 3; axis++) {
+        st_rank_request_init(&request, ST_TOPK, ROWS + (axis == 0), COLS - (axis == 1), K - (axis == 2));
+        assert_int_equal(plan_on(context, NULL).source, ST_SOURCE_FALLBACK);
+    }
 }
 
 static const char *kernel_that_runs(void) {
@@ -170,6 +172,21 @@ static void test_lengths_have_their_own_winner(void **state) {
     assert_string_equal(kernel_that_runs(), of_lengths.kernel);
     buffers.lengths = NULL;
     assert_string_equal(kernel_that_runs(), of_whole_rows.kernel);
+}
+
+static void test_whole_rows_hide_no_installed_result_for_lengths(void **state) {
+    (void)state;
+    buffers.lengths = lengths;
+    const st_plan of_lengths = tuned_on(context, NULL);
+    assert_int_equal(st_context_reload(context), ST_OK);
+    (void)tuned_on(context, NULL); /* a build without a JSON parser has installed no table */
+    buffers.lengths = NULL;
+    const st_plan of_whole_rows = store_winner(of_lengths.kernel);
+    assert_string_equal(tuned_on(context, NULL).kernel, of_whole_rows.kernel);
+    buffers.lengths = lengths;
+    assert_string_equal(kernel_that_runs(), of_lengths.kernel);
+    const st_survey_finding finding = stored();
+    assert_memory_equal(&finding.choice, &of_lengths.choice, sizeof finding.choice);
 }
 
 static void test_rules_and_tables_are_kept(void **state) {
@@ -226,7 +243,7 @@ static st_status run_own(void *self, const st_plan *plan, const st_rank_buffers 
 
 static void test_wrong_kernels_of_another_device(void **state) {
     (void)state;
-    const st_backend backend = {.struct_size = sizeof backend, .name = "own", .candidates = two_candidates, .run = run_own};
+    st_backend backend = {.struct_size = sizeof backend, .name = "own", .candidates = two_candidates, .run = run_own};
     assert_int_equal(st_register_backend(context, &backend), ST_OK);
     st_plan plan = plan_on(context, "own");
     wrong_wg = plan.choice.wg;
@@ -236,6 +253,9 @@ static void test_wrong_kernels_of_another_device(void **state) {
     assert_true(plan.source == ST_SOURCE_TABLE && plan.choice.wg != wrong_wg && strcmp(plan.device, "own") == 0);
     assert_int_equal(st_count_files(home), 0);
     assert_int_equal(plan_on(context, "cpu").source, ST_SOURCE_FALLBACK);
+    backend.name = "twin"; /* with the same caps */
+    assert_int_equal(st_register_backend(context, &backend), ST_OK);
+    assert_int_equal(plan_on(context, "twin").source, ST_SOURCE_FALLBACK);
 }
 
 /* ---- Threads and errors ---- */
@@ -321,10 +341,11 @@ static void test_failed_allocations_leak_nothing(void **state) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void) {
-    const struct CMUnitTest tests[] = {TEST(test_each_form_is_measured_once_and_stored),  TEST(test_the_context_plans_with_the_winner),
-                                       TEST(test_lengths_have_their_own_winner),          TEST(test_rules_and_tables_are_kept),
-                                       TEST(test_a_result_that_cannot_be_stored_is_used), TEST(test_wrong_kernels_of_another_device),
-                                       TEST(test_other_threads_may_use_the_context),      TEST(test_errors_name_the_argument),
-                                       TEST(test_failed_allocations_leak_nothing)};
+    const struct CMUnitTest tests[] = {
+        TEST(test_each_form_is_measured_once_and_stored),  TEST(test_the_context_plans_with_the_winner),
+        TEST(test_lengths_have_their_own_winner),          TEST(test_rules_and_tables_are_kept),
+        TEST(test_a_result_that_cannot_be_stored_is_used), TEST(test_wrong_kernels_of_another_device),
+        TEST(test_other_threads_may_use_the_context),      TEST(test_errors_name_the_argument),
+        TEST(test_failed_allocations_leak_nothing),        TEST(test_whole_rows_hide_no_installed_result_for_lengths)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
