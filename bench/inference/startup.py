@@ -24,7 +24,7 @@ import report
 
 BUILD = Path(os.environ.get("ST_BUILD") or report.ROOT / "build/release")
 FOLDER = Path(os.environ.get("ST_BENCH_DATA") or Path.home() / ".cache/spiraltorch/bench-data") / "startup"
-PYTHON, PYTORCH = "python=3.11", "pytorch=2.13.0"
+PYTHON, PYTORCH = "python=3.12", "pytorch=2.13.0"
 TOKENIZERS, ONNX_RUNTIME = "tokenizers==0.23.3", "onnxruntime==1.32.0"
 LIBRARIES = ("sentence-transformers==6.3.0", "transformers==5.27.1", TOKENIZERS)
 TEXT = "The harbor was quiet before the fishing boats returned with the morning tide."
@@ -152,7 +152,7 @@ def main() -> None:
     if not error < 1e-5:
         sys.exit(f"the embeddings differ by {error}")
     peers = [pin.replace("==", " ") for pin in (*LIBRARIES[:2], ONNX_RUNTIME)]
-    report.print_versions(others=[f"conda-forge's CPU builds of {PYTORCH.replace('=', ' ')}", *peers])
+    report.print_versions(others=[PYTHON.replace("=", " "), f"conda-forge's CPU builds of {PYTORCH.replace('=', ' ')}", *peers])
     rows: list[list[report.Cell]] = []
     for deployment, prefix, (_, *runs) in zip(DEPLOYMENTS, prefixes, results, strict=True):
         size, peak = installed_bytes(prefix) - interpreter, min(each["peak"] for each in runs)
