@@ -56,21 +56,6 @@ double st_model_score(double fallback_ns, double predicted_ns) {
     return fallback_ns > 0 && predicted_ns > 0 ? log(fallback_ns / predicted_ns) : 0;
 }
 
-/* A caller's Choice, beside what the fallback would have been. */
-static void propose_callers(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,
-                            const st_choice *choice, st_decision *decision) {
-    st_choice fallback;
-    st_fallback_choice(device, caps, resolved, &fallback);
-    st_choice_normalise(&device->backend, resolved, caps, &fallback, NULL);
-    const double fallback_ns = st_predict(device, caps, resolved, &fallback);
-    decision->proposals[0] = (st_proposal){.source = ST_SOURCE_FALLBACK, .choice = fallback};
-    decision->proposals[1] = (st_proposal){.source = ST_SOURCE_CALLER,
-                                           .choice = *choice,
-                                           .score = st_model_score(fallback_ns, st_predict(device, caps, resolved, choice))};
-    decision->proposal_count = 2;
-    decision->winner = 1;
-}
-
 #ifdef ST_SMALL /* for browsers: without rules and tables the fallback holds */
 static st_status agree(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved, const st_sources *sources,
                        st_agreement *agreed, const st_decision *decision) {
@@ -96,9 +81,8 @@ st_status st_decide(const st_registered *device, const st_device_caps *caps, con
     if (chosen != NULL) {
         if ((status = st_choice_legal(device, resolved->kind, chosen)) != ST_OK) return status;
         agreed.choice = *chosen;
-        st_choice_normalise(&device->backend, resolved, caps, &agreed.choice, decision == NULL ? NULL : &decision->changes);
+        st_choice_normalise(&device->backend, resolved, caps, &agreed.choice, NULL);
         agreed.running = agreed.choice;
-        if (decision != NULL) propose_callers(device, caps, resolved, &agreed.choice, decision);
     } else if ((status = agree(device, caps, resolved, sources, &agreed, decision)) != ST_OK) {
         return status;
     }
