@@ -138,11 +138,10 @@ static void take(void *argument, const st_observation *pair) {
 static const st_registered *device_of(const st_context *context, const st_arm *arm, int32_t *position) {
     for (*position = 0; *position < context->registry.count; ++*position) {
         const st_registered *device = &context->registry.items[*position];
-        char identity[256];
-        if (!device->info.available || st_spiralk_identity(&device->info, identity) != ST_OK) continue;
-        st_bucket bucket = st_bucket_of(&arm->requests[0], identity, device->backend.kernel_hash(device->backend.self));
-        st_append_form(bucket.device, sizeof bucket.device, st_form_in(arm->bucket.device));
-        if (strcmp(bucket.device, arm->bucket.device) == 0) return device;
+        char key[ST_BUCKET_DEVICE_BYTES];
+        if (!device->info.available) continue;
+        st_own_device_key(device, st_form_in(arm->bucket.device), key);
+        if (strcmp(key, arm->bucket.device) == 0) return device;
     }
     return NULL;
 }

@@ -9,20 +9,16 @@
 #include "engine/self_rewrite.h"
 #include "online/learning_settings.h"
 #include "online/peer_recommendations.h"
-#include "spiraltorch/spiralk.h"
+#include "plan/decide.h"
 
 static st_learned_for where_of(const st_context *context, const st_tally *tally) {
-    const st_registered *device = &context->registry.items[tally->position];
-    char identity[256] = "";
     st_bucket bucket = {.kind = tally->kind & ~ST_FORM_FLAGS,
                         .bytes = tally->bytes,
                         .threads = tally->threads,
                         .rows = tally->rows,
                         .cols = tally->cols,
                         .kept = tally->kept};
-    (void)st_spiralk_identity(&device->info, identity);
-    st_learned_device(identity, device->backend.kernel_hash(device->backend.self), bucket.device);
-    st_append_form(bucket.device, sizeof bucket.device, tally->kind);
+    st_own_device_key(&context->registry.items[tally->position], tally->kind, bucket.device);
     return st_learned_for_of(&bucket);
 }
 

@@ -61,11 +61,8 @@ static void warn_once(teacher *self, const char *what) {
 static const st_registered *device_at(const teacher *self, int32_t position) { return &self->learner->setup.registry->items[position]; }
 
 static st_bucket bucket_of(const teacher *self, const st_rank_request *request, int32_t position, int32_t form) {
-    const st_registered *device = device_at(self, position);
-    char identity[256] = "";
-    (void)st_spiralk_identity(&device->info, identity);
-    st_bucket bucket = st_bucket_of(request, identity, device->backend.kernel_hash(device->backend.self));
-    st_append_form(bucket.device, sizeof bucket.device, form);
+    st_bucket bucket = st_bucket_of(request, "", 0);
+    st_own_device_key(device_at(self, position), form, bucket.device);
     return bucket;
 }
 
@@ -103,8 +100,7 @@ static void write_log(teacher *self, int32_t count) {
         st_observation *pair = &self->pairs[i];
         const int32_t position = (int32_t)pair->request.struct_size; /* learner.c's keep_pair */
         pair->request.struct_size = sizeof pair->request;
-        const st_bucket bucket = bucket_of(self, &pair->request, position, pair->form);
-        memcpy(pair->device, bucket.device, sizeof pair->device);
+        st_own_device_key(device_at(self, position), pair->form, pair->device);
         (void)st_arms_add(&self->arms, pair, NULL);
         used += st_observation_write(pair, self->lines + used);
     }

@@ -7,7 +7,6 @@
 #include "base/memory.h"
 #include "device/choice_fields.h"
 #include "plan/consensus.h"
-#include "spiraltorch/spiralk.h"
 
 /* ---- winners ---------------------------------------------------------------------------------------------------------- */
 
@@ -95,14 +94,10 @@ static int has_contest(const st_learner *learner, const st_shared_wish *wish) {
 }
 
 static int has_evidence(const st_learner *learner, const st_arms *arms, const st_shared_wish *wish) {
-    const st_registered *device = &learner->setup.registry->items[wish->position];
-    char identity[256] = "";
     st_bucket bucket;
     memset(&bucket, 0, sizeof bucket);
     memcpy(&bucket, &wish->kind, 6 * sizeof(int32_t));
-    (void)st_spiralk_identity(&device->info, identity);
-    st_learned_device(identity, device->backend.kernel_hash(device->backend.self), bucket.device);
-    st_append_form(bucket.device, sizeof bucket.device, wish->kind);
+    st_own_device_key(&learner->setup.registry->items[wish->position], wish->kind, bucket.device);
     bucket.kind &= ~ST_FORM_FLAGS;
     for (size_t i = 0; i < arms->count; i++)
         if (st_bucket_compare(&arms->items[i].bucket, &bucket) == 0) return 1;

@@ -14,8 +14,7 @@
 #include "base/memory.h"
 #include "base/splitmix.h"
 #include "online/redis_link.h"
-#include "spiralk/learned_line.h"
-#include "spiraltorch/spiralk.h"
+#include "plan/decide.h"
 
 static const int64_t second_ns = 1000000000, answer_ns = 1000000000, parting_ns = 30000000, longest_pause_ns = 300 * (int64_t)1000000000;
 
@@ -70,10 +69,9 @@ struct st_redis_sync {
 void st_redis_sync_subscribe(st_redis_sync *unison, const st_registry *registry, int32_t count) {
     for (; unison->device_count < count; unison->device_count++) {
         const st_registered *device = &registry->items[unison->device_count];
-        char identity[256] = "", name[ST_BUCKET_DEVICE_BYTES];
+        char name[ST_BUCKET_DEVICE_BYTES];
         if (!device->info.available || device->info.caps.backend == ST_BACKEND_CALLER) continue;
-        (void)st_spiralk_identity(&device->info, identity);
-        st_learned_device(identity, device->backend.kernel_hash(device->backend.self), name);
+        st_own_device_key(device, 0, name);
         snprintf(unison->keys[unison->device_count], KEY_BYTES, "spiraltorch:1:%s", name);
         unison->due_ns = 0;
     }

@@ -9,6 +9,7 @@
 
 #include "plan/consensus.h"
 #include "plan/fallback.h"
+#include "rank/call_form.h"
 #include "table/identity.h"
 
 const char *st_source_name(int32_t source) {
@@ -29,6 +30,13 @@ void st_note(st_decision *decision, const char *format, ...) {
     va_start(arguments, format);
     vsnprintf(decision->notes[decision->note_count++], ST_NOTE_BYTES, format, arguments);
     va_end(arguments);
+}
+
+void st_own_device_key(const st_registered *device, int32_t form, char key[ST_BUCKET_DEVICE_BYTES]) {
+    char identity[256] = "";
+    (void)st_spiralk_identity(&device->info, identity); /* which refuses no registered device */
+    st_learned_device(identity, device->backend.kernel_hash(device->backend.self), key);
+    st_append_form(key, ST_BUCKET_DEVICE_BYTES, form);
 }
 
 st_status st_device_key(const st_registered *device, const st_device_caps *caps, const char *identity, char key[256]) {
