@@ -108,8 +108,6 @@ typedef struct replay {
     st_learning rules;
     st_arms arms;
     int64_t pairs;
-    int64_t *decided; /* of each arm: the pair at which it was; below 0: it lost there */
-    size_t decided_bytes;
     st_status status;
 } replay;
 
@@ -118,20 +116,11 @@ static void take(void *argument, const st_observation *pair) {
     st_arm *arm;
     all->pairs++;
     if (all->status == ST_OK) all->status = st_arms_add(&all->arms, pair, &arm);
-    if (all->status != ST_OK || arm == NULL) return;
-    const size_t at = (size_t)(arm - all->arms.items), needed = (at + 1) * sizeof *all->decided, before = all->decided_bytes;
-    void *decided = all->decided;
-    if (needed > before) {
-        all->status = st_grow(&all->host, &decided, &all->decided_bytes, needed);
-        if (all->status != ST_OK) return;
-        memset((char *)decided + before, 0, all->decided_bytes - before);
-        all->decided = decided;
-    }
-    if (all->decided[at] != 0) return;
+    if (all->status != ST_OK || arm == NULL || arm->decided != 0) return;
     const st_evidence_rules needs = {
         .least_pairs = all->rules.least_pairs, .least_gain = all->rules.least_gain, .challengers = st_arms_tried(&all->arms, &arm->bucket)};
     const int verdict = st_evidence_judge(&arm->evidence, &needs);
-    if (verdict != ST_EVIDENCE_OPEN) all->decided[at] = verdict == ST_EVIDENCE_ADOPT ? all->pairs : -all->pairs;
+    if (verdict != ST_EVIDENCE_OPEN) arm->decided = verdict == ST_EVIDENCE_ADOPT ? all->pairs : -all->pairs;
 }
 
 /* The device that a bucket speaks of; NULL: it is not here. */
@@ -255,7 +244,7 @@ static st_status replay_log(st_context *context, const char *path, int32_t apply
     if (status == ST_OK && all.arms.count > 0) status = st_gpus_discover(context);
     for (size_t i = 0; i < all.arms.count && status == ST_OK; i++) {
         const st_arm *arm = &all.arms.items[i];
-        const int64_t decided = all.decided[i];
+        const int64_t decided = arm->decided;
         char text[ST_LEARNED_BYTES], why[ST_MESSAGE_BYTES] = "";
         st_trials trials = {.struct_size = sizeof trials,
                             .where = st_learned_for_of(&arm->bucket),
@@ -273,7 +262,6 @@ static st_status replay_log(st_context *context, const char *path, int32_t apply
         if (status == ST_OK) status = show_to(to, &all, arm, &trials);
     }
     st_arms_clear(&all.arms);
-    st_release(&all.host, all.decided, all.decided_bytes);
     if (broken != NULL && status == ST_OK) *broken = ears.broken;
     return status;
 }

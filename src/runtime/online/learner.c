@@ -249,10 +249,7 @@ void st_learner_ask(st_learner *learner) {
 /* ---- after a call ----------------------------------------------------------------------------------------------------- */
 
 static void keep_pair(st_learner *learner, const st_contest *contest, double runner_ns, double challenger_ns) {
-    if (learner->pair_count == ST_PAIRS_KEPT) {
-        learner->dropped++;
-        return;
-    }
+    if (learner->pair_count == ST_PAIRS_KEPT) return;
     if (learner->pair_count == 0) pthread_cond_signal(&learner->wake);
     st_observation *pair = &learner->pairs[learner->pair_count++];
     *pair = (st_observation){.time = (int64_t)time(NULL),

@@ -91,8 +91,7 @@ struct st_learner {
     uint64_t random;
     st_open_pair pair;
     st_contest contests[ST_CONTESTS];
-    int32_t pair_count; /* pairs waiting to be logged; the thread counts the rest */
-    int64_t dropped;
+    int32_t pair_count; /* pairs waiting to be logged; any that do not fit are dropped */
     st_observation pairs[ST_PAIRS_KEPT];
     st_redis_sync *unison;    /* owned by the thread; NULL if sharing is off */
     _Atomic int32_t meetings; /* successful Redis reads; their data is valid until the next */

@@ -46,7 +46,6 @@ st_status st_arms_add(st_arms *arms, const st_observation *pair, st_arm **out) {
         arm->challenger = pair->challenger;
     }
     st_evidence_add(&arm->evidence, pair->incumbent_ns, pair->challenger_ns);
-    if (pair->time > arm->last) arm->last = pair->time;
     if (arm->request_count < ST_ARM_REQUESTS && !has_request(arm, &pair->request)) arm->requests[arm->request_count++] = pair->request;
     if (out != NULL) *out = arm;
     return ST_OK;

@@ -12,7 +12,7 @@ typedef struct st_arm {
     st_bucket bucket;
     st_choice incumbent, challenger;
     st_evidence evidence;
-    int64_t last;          /* when its last pair ran, in seconds since 1970 */
+    int64_t decided;       /* in a replay of the log, the pair at which it won; below 0: it lost there */
     int32_t request_count; /* distinct requests; only the first few are kept */
     st_rank_request requests[ST_ARM_REQUESTS];
 } st_arm;
