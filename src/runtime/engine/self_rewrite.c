@@ -70,14 +70,16 @@ static st_status note(int64_t now, int32_t event, const st_learned_line *rule) {
 }
 
 struct search {
+    const st_bucket *bucket; /* NULL: the rule is looked for by its line */
     int64_t line;
     int found;
     st_learned_line rule;
 };
 
-static void find_line(void *argument, const st_learned_line *line, int64_t number) {
+static void find_active_rule(void *argument, const st_learned_line *line, int64_t number) {
     struct search *search = argument;
-    if (number != search->line || line->undone != 0) return;
+    const int matches = search->bucket != NULL ? st_bucket_compare(&line->bucket, search->bucket) == 0 : number == search->line;
+    if (!matches || line->undone != 0) return;
     search->found = 1;
     search->rule = *line;
 }
@@ -90,7 +92,7 @@ st_status st_learned_undo(const st_host *host, int64_t line) {
     struct search search = {.line = line};
     st_status status = st_host_resolve(host, &resolved);
     if (status == ST_OK) status = st_learning_read(&learning);
-    if (status == ST_OK) status = st_rule_file_list(&resolved, find_line, &search);
+    if (status == ST_OK) status = st_rule_file_list(&resolved, find_active_rule, &search);
     if (status != ST_OK) return status;
     if (!search.found) return st_fail(ST_E_ARGUMENT, "line: %lld of heur.kdsl has no active learned rule", (long long)line);
     const st_rule_edit edit = {.undo = &search.rule.bucket};
@@ -165,12 +167,10 @@ static st_status conclude(const replay *all, const st_arm *arm, int apply, char 
     if (status == ST_OK) {
         st_learned_write(&line, text);
         trials->rule = text;
-        trials->why = NULL;
         if (apply) status = st_rule_file_edit(&all->host, &(st_rule_edit){.add = &line}, &all->rules.limits, now, &outcome);
         trials->written = apply && status == ST_OK && outcome == ST_EDIT_DONE;
         if (trials->written) status = note(now, ST_EVENT_LEARNED, &line);
-        if (refusals[outcome] != NULL) snprintf(why, ST_MESSAGE_BYTES, "%s", refusals[outcome]);
-        if (refusals[outcome] != NULL) trials->why = why;
+        trials->why = refusals[outcome];
     } else if (status == ST_E_RANGE) {
         snprintf(why, ST_MESSAGE_BYTES, "%s", st_last_message());
         status = ST_OK;
@@ -178,23 +178,9 @@ static st_status conclude(const replay *all, const st_arm *arm, int apply, char 
     return status;
 }
 
-struct bucket_search {
-    const st_bucket *bucket;
-    int found;
-    st_learned_line rule;
-};
-
-static void find_active_rule(void *argument, const st_learned_line *line, int64_t number) {
-    struct bucket_search *search = argument;
-    (void)number;
-    if (line->undone != 0 || st_bucket_compare(&line->bucket, search->bucket) != 0) return;
-    search->found = 1;
-    search->rule = *line;
-}
-
 /* Finds out whether the bucket's rule in heur.kdsl selects the challenger. The log cannot tell, because it has no rejections. */
 static st_status check_adoption(const replay *all, const st_arm *arm, int32_t *adopted) {
-    struct bucket_search search = {.bucket = &arm->bucket};
+    struct search search = {.bucket = &arm->bucket};
     int32_t position;
     const st_registered *device = device_of(all->context, arm, &position);
     st_status status = st_rule_file_list(&all->host, find_active_rule, &search);
