@@ -63,12 +63,6 @@ st_status st_learned_rules(const st_host *host, void (*show)(void *user, const s
     return status == ST_OK ? st_rule_file_list(&resolved, show_rule, &showing) : status;
 }
 
-static st_status note(int64_t now, int32_t event, const st_learned_line *rule) {
-    char text[ST_LEARNED_BYTES], line[ST_OBSERVATION_BYTES];
-    st_learned_write(rule, text);
-    return st_log_append(line, st_event_write(now, event, text, line));
-}
-
 struct search {
     const st_bucket *bucket; /* NULL: the rule is looked for by its line */
     int64_t line;
@@ -99,7 +93,7 @@ st_status st_learned_undo(const st_host *host, int64_t line) {
     const int64_t now = (int64_t)time(NULL);
     status = st_rule_file_edit(&resolved, &edit, &learning.limits, now, &outcome);
     if (status == ST_OK && outcome == ST_EDIT_BUSY) return st_fail(ST_E_STATE, "another program is writing heur.kdsl; try again");
-    return status == ST_OK ? note(now, ST_EVENT_UNDONE, &search.rule) : status;
+    return status == ST_OK ? st_log_event(now, ST_EVENT_UNDONE, &search.rule) : status;
 }
 
 /* ---- the log ---------------------------------------------------------------------------------------------------------- */
@@ -169,7 +163,7 @@ static st_status conclude(const replay *all, const st_arm *arm, int apply, char 
         trials->rule = text;
         if (apply) status = st_rule_file_edit(&all->host, &(st_rule_edit){.add = &line}, &all->rules.limits, now, &outcome);
         trials->written = apply && status == ST_OK && outcome == ST_EDIT_DONE;
-        if (trials->written) status = note(now, ST_EVENT_LEARNED, &line);
+        if (trials->written) status = st_log_event(now, ST_EVENT_LEARNED, &line);
         trials->why = refusals[outcome];
     } else if (status == ST_E_RANGE) {
         snprintf(why, ST_MESSAGE_BYTES, "%s", st_last_message());

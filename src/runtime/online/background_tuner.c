@@ -316,11 +316,8 @@ static int write_rule(teacher *self, const st_contest *contest, int *outcome) {
     }
     if (status == ST_OK) status = st_rule_file_edit(&self->learner->host, &edit, &setup->rules.limits, now, outcome);
     if (status != ST_OK) warn_once(self, "learned rules cannot be saved");
-    if (status == ST_OK && *outcome == ST_EDIT_DONE) {
-        char text[ST_LEARNED_BYTES], event[ST_OBSERVATION_BYTES];
-        st_learned_write(edit.add != NULL ? &rule : &withdrawn, text);
-        (void)st_log_append(event, st_event_write(now, edit.add != NULL ? ST_EVENT_LEARNED : ST_EVENT_WITHDRAWN, text, event));
-    }
+    const int32_t event = edit.add != NULL ? ST_EVENT_LEARNED : ST_EVENT_WITHDRAWN;
+    if (status == ST_OK && *outcome == ST_EDIT_DONE) (void)st_log_event(now, event, edit.add != NULL ? &rule : &withdrawn);
     return status != ST_OK || *outcome != ST_EDIT_BUSY;
 }
 

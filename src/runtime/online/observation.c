@@ -193,7 +193,9 @@ int st_observation_read(const st_json_parser *parser, const char *line, size_t l
 
 static const char *const events[] = {"", "learned", "withdrawn", "undone"};
 
-size_t st_event_write(int64_t time, int32_t event, const char *rule, char line[ST_OBSERVATION_BYTES]) {
+st_status st_log_event(int64_t time, int32_t event, const st_learned_line *rule) {
+    char text[ST_LEARNED_BYTES], line[ST_OBSERVATION_BYTES];
+    st_learned_write(rule, text);
     st_text_page page = {.text = line, .capacity = ST_OBSERVATION_BYTES};
     st_json_writer json;
     st_json_start(&json, st_text_page_append, &page);
@@ -201,10 +203,10 @@ size_t st_event_write(int64_t time, int32_t event, const char *rule, char line[S
     st_json_member_integer(&json, "schema", 1);
     st_json_member_integer(&json, "time", time);
     st_json_member_string(&json, "event", events[event]);
-    st_json_member_string(&json, "rule", rule);
+    st_json_member_string(&json, "rule", text);
     st_json_end_object(&json);
     st_text_page_append(&page, "\n", 1);
-    return (size_t)page.length;
+    return st_log_append(line, (size_t)page.length);
 }
 
 int32_t st_event_read(const st_json_parser *parser, const char *line, size_t length, int64_t *time, char *rule) {

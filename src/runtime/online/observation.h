@@ -38,7 +38,9 @@ int st_observation_read(const st_json_parser *parser, const char *line, size_t l
 
 /* Changes to a rule, which are also logged. */
 enum { ST_EVENT_LEARNED = 1, ST_EVENT_WITHDRAWN, ST_EVENT_UNDONE };
-size_t st_event_write(int64_t time, int32_t event, const char *rule, char line[ST_OBSERVATION_BYTES]);
+
+/* Appends an event to the log. Errors as for st_log_append. */
+st_status st_log_event(int64_t time, int32_t event, const st_learned_line *rule);
 
 /* Returns 0 if the line is not an event. `rule` must have ST_LEARNED_BYTES. */
 int32_t st_event_read(const st_json_parser *parser, const char *line, size_t length, int64_t *time, char *rule);
