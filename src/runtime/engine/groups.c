@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/bisect.h"
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
@@ -110,16 +111,9 @@ static st_status refuse_nan(const st_context *context, const extent *all, st_dty
     if (!st_pool_run_stoppable(context->resources.pool, threads, parts, search_part, &search)) return st_stopped();
     const int64_t at = atomic_load(&search.found);
     if (at == rows->end) return ST_OK;
-    int64_t low = 0, high = rows->count - 1; /* the first group that ends behind it */
-    while (low < high) {
-        const int64_t middle = low + (high - low) / 2;
-        if (rows->offsets[middle + 1] > at)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return st_fail(ST_E_NAN, "group %lld, element %lld is NaN, and the NaN policy is error", (long long)low,
-                   (long long)(at - rows->offsets[low]));
+    const int64_t group = st_bisect(rows->offsets + 1, 0, rows->count - 1, at + 1); /* the first that ends behind it */
+    return st_fail(ST_E_NAN, "group %lld, element %lld is NaN, and the NaN policy is error", (long long)group,
+                   (long long)(at - rows->offsets[group]));
 }
 
 /* ---- ranking --------------------------------------------------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/bisect.h"
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
@@ -20,28 +21,14 @@ static void values_of(const st_survey_finding *finding, int64_t values[ST_AXES])
     values[ST_AXIS_K] = cell->kind == ST_FFT ? 1 : cell->k; /* a transform has none */
 }
 
-/* Where a value is, or would be, among an axis' rising values. */
-static int32_t place_on(const st_axis *axis, int64_t value) {
-    int32_t low = 0, high = axis->count;
-    while (low < high) {
-        const int32_t middle = (low + high) / 2;
-        if (axis->values[middle] < value) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
 static void take_out(st_axis *axis, int32_t at) {
     axis->count--;
     memmove(&axis->values[at], &axis->values[at + 1], (size_t)(axis->count - at) * sizeof axis->values[0]);
 }
 
-/* Adds a value. Of more than an axis can have, the one goes that is nearest to the one below it, by ratio: it says least. */
-static void add_value(st_axis *axis, int64_t value) {
-    const int32_t at = place_on(axis, value);
+/* Of more values than an axis can have, the one goes that is nearest to the one below it, by ratio: it says least. */
+void st_axis_add(st_axis *axis, int64_t value) {
+    const int32_t at = (int32_t)st_bisect(axis->values, 0, axis->count, value);
     if (at < axis->count && axis->values[at] == value) {
         return;
     }
@@ -56,7 +43,7 @@ static void add_value(st_axis *axis, int64_t value) {
             }
         }
         take_out(axis, nearest);
-        add_value(axis, value);
+        st_axis_add(axis, value);
         return;
     }
     memmove(&axis->values[at + 1], &axis->values[at], (size_t)(axis->count - at) * sizeof axis->values[0]);
@@ -94,7 +81,7 @@ static void put_findings(st_survey *survey, const st_survey_finding *const *find
         values_of(findings[i], values);
         for (int axis = 0; axis < ST_AXES; axis++) {
             const st_axis *of = &survey->axes[axis];
-            place.at[axis] = place_on(of, values[axis]);
+            place.at[axis] = (int32_t)st_bisect(of->values, 0, of->count, values[axis]);
             is_there = is_there && place.at[axis] < of->count && of->values[place.at[axis]] == values[axis];
         }
         if (is_there) {
@@ -115,7 +102,7 @@ st_status st_survey_gather(const st_host *host, const st_survey_finding *const *
         int64_t values[ST_AXES];
         values_of(findings[i], values);
         for (int axis = 0; axis < ST_AXES; axis++) {
-            add_value(&made->axes[axis], values[axis]);
+            st_axis_add(&made->axes[axis], values[axis]);
         }
     }
     const st_status status = open_memory(made, count);

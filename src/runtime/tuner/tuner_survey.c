@@ -3,7 +3,6 @@
 #include "tuner/tuner_survey.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/checked.h"
@@ -56,20 +55,6 @@ double st_survey_behind(const st_survey_finding *finding, const st_choice *choic
 
 /* ---- setting up ----------------------------------------------------------------------------------------------------- */
 
-static int compare_numbers(const void *left, const void *right) {
-    const int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
-    return (a > b) - (a < b);
-}
-
-/* Sorted, without doubles. */
-static void settle_axis(st_axis *axis) {
-    int32_t kept = 0;
-    qsort(axis->values, (size_t)axis->count, sizeof axis->values[0], compare_numbers);
-    for (int32_t i = 0; i < axis->count; i++)
-        if (i == 0 || axis->values[i] != axis->values[i - 1]) axis->values[kept++] = axis->values[i];
-    axis->count = kept;
-}
-
 static void fill_grid(st_axis *axis, int least_bits, int most_bits) {
     axis->is_grid = 1;
     for (int bits = least_bits; bits <= most_bits; bits++) axis->values[axis->count++] = (int64_t)1 << bits;
@@ -115,14 +100,13 @@ static st_status read_options(const st_survey_options *given, st_survey_options 
 static void fill_axes(st_survey *survey, const st_survey_options *options) {
     st_axis *rows = &survey->axes[ST_AXIS_ROWS], *cols = &survey->axes[ST_AXIS_COLS], *k = &survey->axes[ST_AXIS_K];
     for (int32_t i = 0; i < options->shape_count; i++) {
-        rows->values[rows->count++] = options->shapes[2 * i];
-        cols->values[cols->count++] = options->shapes[2 * i + 1];
+        st_axis_add(rows, options->shapes[2 * i]);
+        st_axis_add(cols, options->shapes[2 * i + 1]);
     }
-    for (int32_t i = 0; i < options->k_count; i++) k->values[k->count++] = options->k[i];
+    for (int32_t i = 0; i < options->k_count; i++) st_axis_add(k, options->k[i]);
     if (options->shape_count == 0) fill_grid(rows, 0, MOST_ROWS_BITS);
     if (options->shape_count == 0) fill_grid(cols, LEAST_COLS_BITS, MOST_COLS_BITS);
     if (options->k_count == 0) fill_grid(k, 0, MOST_K_BITS);
-    for (int axis = 0; axis < ST_AXES; axis++) settle_axis(&survey->axes[axis]);
 }
 
 /* Series without doubles. */

@@ -18,6 +18,9 @@ typedef struct st_axis {
     int64_t values[ST_AXIS_MOST];
 } st_axis;
 
+/* Inserts a value in order, unless the axis has it. */
+void st_axis_add(st_axis *axis, int64_t value);
+
 typedef struct st_series {
     int32_t kind;
     st_dtype dtype;
