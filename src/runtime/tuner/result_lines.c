@@ -81,14 +81,24 @@ static int finding_of(const uint64_t *numbers, int count, st_survey_finding *fin
     return 1;
 }
 
-int st_finding_line(const st_survey_finding *finding, char line[ST_MOST_LINE]) {
+st_status st_finding_write(const st_whole_file *file, int64_t *size, const st_survey_finding *finding) {
+    char line[ST_MOST_LINE];
     uint64_t numbers[MOST_NUMBERS];
     const int count = numbers_of(finding, numbers);
     int length = 0;
     for (int i = 0; i < count; i++) {
         length += snprintf(line + length, (size_t)(ST_MOST_LINE - length), i == 0 ? "%" PRIx64 : " %" PRIx64, numbers[i]);
     }
-    return length;
+    return st_line_write(file, size, line, (size_t)length);
+}
+
+st_status st_lines_finish(const st_host *host, st_whole_file *file, int64_t size, int64_t count, st_status status) {
+    char end[32];
+    const int length = snprintf(end, sizeof end, "end %" PRId64, count);
+    if (status == ST_OK) status = st_line_write(file, &size, end, (size_t)length);
+    if (status == ST_OK) return st_whole_file_commit(host, file, size);
+    st_whole_file_discard(host, file);
+    return status;
 }
 
 /* ---- lines ---------------------------------------------------------------------------------------------------------- */

@@ -20,11 +20,14 @@ enum { ST_MOST_LINE = 8192, ST_MOST_FINDING_BYTES = 256 << 20 };
 /* Appends a line to a file of *size bytes, and updates *size. Errors: ST_E_IO. */
 st_status st_line_write(const st_whole_file *file, int64_t *size, const char *text, size_t bytes);
 
+/* Ends a file with its count of results and commits it. Discards it if that fails, or if `status` reports an earlier failure. */
+st_status st_lines_finish(const st_host *host, st_whole_file *file, int64_t size, int64_t count, st_status status);
+
 /* Returns the line at *at without its checksum, and advances *at. Returns NULL if the line is truncated or its checksum is wrong. */
 const char *st_line_at(const char *text, size_t bytes, size_t *at, size_t *length);
 
-/* Format a result as a line (returns the length) and parse it (returns 0 if malformed). st_finding_is_sound validates the values. */
-int st_finding_line(const st_survey_finding *finding, char line[ST_MOST_LINE]);
+/* Append a result as a line, and parse it (returns 0 if malformed). st_finding_is_sound validates the values. */
+st_status st_finding_write(const st_whole_file *file, int64_t *size, const st_survey_finding *finding);
 int st_finding_read(const char *line, size_t length, st_survey_finding *finding);
 
 #endif

@@ -157,7 +157,7 @@ static int is_cell(const st_survey_cell *cell) {
 }
 
 /* A line between the heading and the end; *device is that of the findings that follow. */
-static st_status read_line(st_finding_store *store, const char *line, size_t length, int32_t *device, const char **what) {
+static st_status read_line(st_finding_store *store, const char *line, size_t length, int32_t *device, const char *name, int64_t number) {
     st_survey_device found;
     st_survey_finding finding;
     if (read_device(line, length, &found)) {
@@ -165,8 +165,7 @@ static st_status read_line(st_finding_store *store, const char *line, size_t len
     }
     if (*device < 0 || !st_finding_read(line, length, &finding) || !is_cell(&finding.cell) || finding.n < 1 ||
         !st_finding_is_sound(&finding)) {
-        *what = "is not a valid result";
-        return ST_OK;
+        return bad_line(name, number, "is not a valid result");
     }
     return append(store, *device, &finding);
 }
@@ -175,7 +174,6 @@ static st_status read_line(st_finding_store *store, const char *line, size_t len
 static st_status read_lines(st_finding_store *store, const char *text, size_t bytes, size_t at, int32_t device, const char *name) {
     size_t length = 0;
     for (int64_t number = 2; at < bytes; number++) {
-        const char *what = NULL;
         const char *line = st_line_at(text, bytes, &at, &length);
         if (line == NULL) {
             return bad_line(name, number, "is truncated or modified");
@@ -186,12 +184,9 @@ static st_status read_lines(st_finding_store *store, const char *text, size_t by
             const int is_end = length == (size_t)expected && memcmp(line, end, length) == 0;
             return is_end ? ST_OK : bad_line(name, number, "is not the end that was written");
         }
-        const st_status status = read_line(store, line, length, &device, &what);
+        const st_status status = read_line(store, line, length, &device, name, number);
         if (status != ST_OK) {
             return status;
-        }
-        if (what != NULL) {
-            return bad_line(name, number, what);
         }
     }
     return bad_line(name, 2, "is missing");
@@ -271,13 +266,12 @@ st_status st_finding_store_read(const st_host *host, st_finding_store *store) {
 static st_status write_device(const st_finding_store *store, int32_t position, const st_whole_file *file, int64_t *size) {
     const st_survey_device *device = &store->devices[position];
     char line[ST_MOST_LINE];
-    int length = snprintf(line, sizeof line, "device\t%d\t%s\t%s\t%s\t%s\t%s", device->sg != 0, device->backend, device->isa,
-                          device->kernel_hash, device->driver, device->device);
+    const int length = snprintf(line, sizeof line, "device\t%d\t%s\t%s\t%s\t%s\t%s", device->sg != 0, device->backend, device->isa,
+                                device->kernel_hash, device->driver, device->device);
     st_status status = st_line_write(file, size, line, (size_t)length);
     for (int64_t i = 0; i < store->count && status == ST_OK; i++) {
         if (store->items[i].device == position) {
-            length = st_finding_line(&store->items[i].finding, line);
-            status = st_line_write(file, size, line, (size_t)length);
+            status = st_finding_write(file, size, &store->items[i].finding);
         }
     }
     return status;
@@ -285,7 +279,6 @@ static st_status write_device(const st_finding_store *store, int32_t position, c
 
 st_status st_finding_store_save(const st_finding_store *store, const char *path) {
     st_whole_file file;
-    char end[32];
     int64_t size = 0;
     st_status status = st_whole_file_create(&store->host, path, 1, &file);
     if (status != ST_OK) {
@@ -295,15 +288,7 @@ st_status st_finding_store_save(const st_finding_store *store, const char *path)
     for (int32_t i = 0; i < store->device_count && status == ST_OK; i++) {
         status = write_device(store, i, &file, &size);
     }
-    const int length = snprintf(end, sizeof end, "end %" PRId64, store->count);
-    if (status == ST_OK) {
-        status = st_line_write(&file, &size, end, (size_t)length);
-    }
-    if (status == ST_OK) {
-        return st_whole_file_commit(&store->host, &file, size);
-    }
-    st_whole_file_discard(&store->host, &file);
-    return status;
+    return st_lines_finish(&store->host, &file, size, store->count, status);
 }
 
 /* ---- single results ------------------------------------------------------------------------------------------------- */

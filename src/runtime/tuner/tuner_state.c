@@ -3,7 +3,6 @@
  * tuner_state.c - a survey's findings in a file, to go on with later. Lines of text, each led by a checksum of the rest:
  * a signature, a finding each, and the number of findings, so that a file that was cut is known.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,18 +20,6 @@ static const char heading[] = ST_CHECKPOINT_HEADING;
 
 /* ---- writing -------------------------------------------------------------------------------------------------------- */
 
-static st_status write_findings(const st_survey *survey, const st_whole_file *file, const char *signature, int64_t *size) {
-    char line[ST_MOST_LINE];
-    int length = snprintf(line, sizeof line, "%s%s", heading, signature);
-    st_status status = st_line_write(file, size, line, (size_t)length);
-    for (int64_t i = 0; i < survey->count && status == ST_OK; i++) {
-        length = st_finding_line(&survey->findings[i], line);
-        status = st_line_write(file, size, line, (size_t)length);
-    }
-    length = snprintf(line, sizeof line, "end %" PRId64, survey->count);
-    return status == ST_OK ? st_line_write(file, size, line, (size_t)length) : status;
-}
-
 /* A signature that could not be read back is refused before anything is written. */
 static st_status check_names(const st_survey *survey, const char *path, const char *signature) {
     if (survey == NULL || path == NULL || signature == NULL)
@@ -49,10 +36,11 @@ st_status st_survey_save(const st_survey *survey, const char *path, const char *
     st_status status = check_names(survey, path, signature);
     if (status == ST_OK) status = st_whole_file_create(&survey->host, path, 1, &file);
     if (status != ST_OK) return status;
-    status = write_findings(survey, &file, signature, &size);
-    if (status == ST_OK) return st_whole_file_commit(&survey->host, &file, size);
-    st_whole_file_discard(&survey->host, &file);
-    return status;
+    char line[ST_MOST_LINE];
+    const int length = snprintf(line, sizeof line, "%s%s", heading, signature);
+    status = st_line_write(&file, &size, line, (size_t)length);
+    for (int64_t i = 0; i < survey->count && status == ST_OK; i++) status = st_finding_write(&file, &size, &survey->findings[i]);
+    return st_lines_finish(&survey->host, &file, size, survey->count, status);
 }
 
 /* ---- reading -------------------------------------------------------------------------------------------------------- */
