@@ -12,18 +12,6 @@ enum { LOOSEST = 0, TIGHTEST = 4 };
 
 /* ---- nodes ---- */
 
-static st_status add_number(st_parser *parser, double value, int32_t *position) {
-    st_spiralk *program = parser->program;
-    void *numbers = program->numbers;
-    const st_status status =
-        st_grow(&program->host, &numbers, &program->number_bytes, ((size_t)program->number_count + 1) * sizeof(double));
-    program->numbers = numbers;
-    if (status != ST_OK) return status;
-    *position = program->number_count++;
-    program->numbers[*position] = value;
-    return ST_OK;
-}
-
 static st_status add_node(st_parser *parser, const st_node *made, int32_t *node) {
     st_spiralk *program = parser->program;
     void *nodes = program->nodes;
@@ -34,6 +22,18 @@ static st_status add_node(st_parser *parser, const st_node *made, int32_t *node)
     *node = program->node_count++;
     program->nodes[*node] = *made;
     return ST_OK;
+}
+
+static st_status add_number(st_parser *parser, double value, int32_t *node) {
+    st_spiralk *program = parser->program;
+    void *numbers = program->numbers;
+    const st_status status =
+        st_grow(&program->host, &numbers, &program->number_bytes, ((size_t)program->number_count + 1) * sizeof(double));
+    program->numbers = numbers;
+    if (status != ST_OK) return status;
+    const int32_t position = program->number_count++;
+    program->numbers[position] = value;
+    return add_node(parser, &(st_node){.operation = ST_OP_NUMBER, .a = position}, node);
 }
 
 /*
@@ -70,11 +70,8 @@ static const char *const operand_words = "a number, a name, a function or '('";
 
 /* Puts a number in the place of the present token. */
 static st_status put_number(st_parser *parser, double value, int32_t *node) {
-    int32_t position;
-    const st_status status = add_number(parser, value, &position);
-    if (status != ST_OK) return status;
     st_parser_advance(parser);
-    return add_node(parser, &(st_node){.operation = ST_OP_NUMBER, .a = position}, node);
+    return add_number(parser, value, node);
 }
 
 static st_status read_number(st_parser *parser, int32_t *node) {
@@ -99,10 +96,8 @@ static st_status read_keep(st_parser *parser, int32_t *node) {
 }
 
 st_status st_parser_kept(st_parser *parser, int32_t value, int32_t before, int32_t *node) {
-    int32_t position;
     if (before < 0) {
-        st_status status = add_number(parser, -1, &position);
-        if (status == ST_OK) status = add_node(parser, &(st_node){.operation = ST_OP_NUMBER, .a = position}, &before);
+        const st_status status = add_number(parser, -1, &before);
         if (status != ST_OK) return status;
     }
     return add_node(parser, &(st_node){.operation = ST_OP_KEPT, .a = value, .b = before}, node); /* never folded: `value` is the statement's */
@@ -393,8 +388,6 @@ static st_status read_binary(st_parser *parser, int32_t least, int32_t *node) {
     }
     return status == ST_OK ? end_chain(parser, &chain) : status;
 }
-
-st_status st_parser_expression(st_parser *parser, int32_t *node) { return st_parser_value(parser, -1, 0, node); }
 
 st_status st_parser_value(st_parser *parser, int32_t field, int32_t keeps, int32_t *node) {
     const int32_t wanted = parser->wanted, kept = parser->keeps;

@@ -207,13 +207,13 @@ static st_status read_comma(st_parser *parser, const char *form) {
 
 static st_status read_weight(st_parser *parser, st_statement *made) {
     parser->scope = ST_SCOPE_REQUEST;
-    return st_parser_expression(parser, &made->weight);
+    return st_parser_value(parser, -1, 0, &made->weight);
 }
 
 static st_status read_condition(st_parser *parser, st_statement *made) {
     parser->scope = ST_SCOPE_CANDIDATE;
     made->first = parser->program->node_count;
-    st_status status = st_parser_expression(parser, &made->condition);
+    st_status status = st_parser_value(parser, -1, 0, &made->condition);
     if (status == ST_OK) status = st_parser_warn_of_truth(parser);
     made->end = parser->program->node_count;
     parser->program->condition_nodes += made->end - made->first;
@@ -313,18 +313,10 @@ static st_status read_statement(st_parser *parser) {
     return add_statement(parser, &made);
 }
 
-/* The facts are the first nodes, so that reading one costs nothing. */
-static st_status add_facts(st_parser *parser) {
-    int32_t node;
-    for (int32_t fact = 0; fact < ST_FACTS; fact++) {
-        const st_status status = st_parser_emit(parser, ST_OP_FACT, fact, 0, 0, &node);
-        if (status != ST_OK) return status;
-    }
-    return ST_OK;
-}
-
 static st_status read_program(st_parser *parser) {
-    st_status status = add_facts(parser);
+    st_status status = ST_OK;
+    /* The facts are the first nodes, so that reading one costs nothing. */
+    for (int32_t fact = 0, node; fact < ST_FACTS && status == ST_OK; fact++) status = st_parser_emit(parser, ST_OP_FACT, fact, 0, 0, &node);
     if (status != ST_OK) return status;
     for (int32_t field = 0; field < ST_LANGUAGE_FIELDS; field++) parser->given[field] = -1;
     st_parser_advance(parser);

@@ -66,10 +66,7 @@ st_status st_parser_warn_of_chain(st_parser *parser, size_t start, size_t end, s
 /* Where the condition that was just read is midk or bottomk alone, warns that the kind of the request has another name. */
 st_status st_parser_warn_of_truth(st_parser *parser);
 
-/* Compiles an expression; *node computes its value. */
-st_status st_parser_expression(st_parser *parser, int32_t *node);
-
-/* The same for the value of a field (-1: none in particular), whose names may stand in it; keeps 1: keep may, too. */
+/* Compiles an expression into *node: the value of a field (-1: none in particular), whose names may stand in it; keeps 1: keep may, too. */
 st_status st_parser_value(st_parser *parser, int32_t field, int32_t keeps, int32_t *node);
 
 /* Adds the node that statements below read where a value may be keep: `before`, which holds then, or -1, which no field has. */
