@@ -14,18 +14,15 @@
 
 enum { INDENT = 4 };
 
-/* The page so far. Only what fits is kept, all is counted. */
+/* The page so far. It is counted first, with out NULL, and written once it is known to fit. */
 struct page {
     char *out;
-    uint64_t capacity, length;
+    uint64_t length;
     int at_line_start; /* nothing on the line yet */
 };
 
 static void put(struct page *page, const char *text, size_t bytes) {
-    if (page->length < page->capacity) {
-        const uint64_t room = page->capacity - page->length;
-        memcpy(page->out + page->length, text, (size_t)(bytes < room ? bytes : room));
-    }
+    if (page->out != NULL) memcpy(page->out + page->length, text, bytes);
     page->length += bytes;
     page->at_line_start = 0;
 }
@@ -187,7 +184,6 @@ st_status st_spiralk_format(const st_host *host, const char *text, uint64_t byte
         return st_fail(ST_E_CAPACITY, "capacity is %llu; the program needs %llu bytes", (unsigned long long)capacity,
                        (unsigned long long)*length);
     layout.page.out = out;
-    layout.page.capacity = capacity;
     lay_out(&layout);
     return ST_OK;
 }
