@@ -31,10 +31,9 @@ st_status st_hear_learned(const st_registered *device, const st_device_caps *cap
 
 /* A line that nobody wrote down: compiled for this plan alone. */
 static st_status hear_given(const st_sources *sources, st_rule_text *learned) {
-    st_spiralk_error error = {.struct_size = sizeof error};
     char text[ST_LEARNED_BYTES];
     const size_t length = st_learned_write(sources->learned, text);
-    return st_spiralk_compile(sources->host, text, length, &learned->program, &error);
+    return st_spiralk_compile(sources->host, text, length, &learned->program, NULL);
 }
 
 st_status st_hear_learned(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,

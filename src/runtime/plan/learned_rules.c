@@ -115,9 +115,8 @@ st_status st_learned_index_hear(const st_learned_index *rules, int32_t place, co
         if (!names(line, key)) continue;
         *number = rules->places[place].number;
         st_spiralk *known = atomic_load(&rules->programs[place]), *made;
-        st_spiralk_error error = {.struct_size = sizeof error};
         if (known == NULL) {
-            const st_status status = st_spiralk_compile(&rules->host, line, rules->places[place].length, &made, &error);
+            const st_status status = st_spiralk_compile(&rules->host, line, rules->places[place].length, &made, NULL);
             if (status != ST_OK) return status;
             if (atomic_compare_exchange_strong(&rules->programs[place], &known, made))
                 known = made;

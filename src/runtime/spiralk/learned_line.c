@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/min_max.h"
 #include "device/choice_fields.h"
 #include "rank/request.h"
 #include "spiraltorch/number.h"
@@ -128,12 +129,9 @@ static int64_t integer(reading *text, int64_t most) {
 /* What strtod reads in the C locale, as it was written: digits, a point, an exponent. */
 static double real(reading *text) {
     char digits[32];
-    size_t count = 0;
     if (text->at == NULL) return 0;
-    while (count < sizeof digits - 1 && text->at[count] != '\0' && strchr("0123456789.e+-inf", text->at[count]) != NULL) {
-        digits[count] = text->at[count];
-        count++;
-    }
+    const size_t count = st_min(strspn(text->at, "0123456789.e+-inf"), sizeof digits - 1);
+    memcpy(digits, text->at, count);
     digits[count] = '\0';
     double value = 0;
     text->at = st_parse_element(digits, ST_F64, &value) == ST_OK ? text->at + count : NULL;

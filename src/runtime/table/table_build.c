@@ -9,19 +9,17 @@
 
 static int compare(int64_t a, int64_t b) { return (a > b) - (a < b); }
 
-static int same_source(const st_table_entry *a, const st_table_entry *b) {
-    return strcmp(a->backend, b->backend) == 0 && strcmp(a->device, b->device) == 0 && strcmp(a->driver, b->driver) == 0 &&
-           strcmp(a->isa, b->isa) == 0 && strcmp(a->kernel_hash, b->kernel_hash) == 0;
-}
-
-static int by_source(const void *items, int32_t left, int32_t right) {
-    const st_table_entry *entries = items;
-    const st_table_entry *a = &entries[left], *b = &entries[right];
+static int compare_sources(const st_table_entry *a, const st_table_entry *b) {
     int order = strcmp(a->backend, b->backend);
     if (order == 0) order = strcmp(a->device, b->device);
     if (order == 0) order = strcmp(a->driver, b->driver);
     if (order == 0) order = strcmp(a->isa, b->isa);
-    if (order == 0) order = strcmp(a->kernel_hash, b->kernel_hash);
+    return order != 0 ? order : strcmp(a->kernel_hash, b->kernel_hash);
+}
+
+static int by_source(const void *items, int32_t left, int32_t right) {
+    const st_table_entry *entries = items;
+    const int order = compare_sources(&entries[left], &entries[right]);
     return order != 0 ? compare(order, 0) : compare(left, right);
 }
 
@@ -47,7 +45,7 @@ static void number_sources(st_table *table, int32_t *order, int32_t *run_of, int
     st_sort_positions(order, table->count, by_source, table->entries);
     int32_t run = -1;
     for (int32_t i = 0; i < table->count; i++) {
-        if (i == 0 || !same_source(&table->entries[order[i - 1]], &table->entries[order[i]])) source_of_run[++run] = -1;
+        if (i == 0 || compare_sources(&table->entries[order[i - 1]], &table->entries[order[i]]) != 0) source_of_run[++run] = -1;
         run_of[order[i]] = run;
     }
     for (int32_t entry = 0; entry < table->count; entry++) {
