@@ -87,14 +87,19 @@ size_t st_learned_write(const st_learned_line *line, char text[ST_LEARNED_BYTES]
     write_time(line->undone, undone);
     if (bucket->kind != ST_FFT)
         snprintf(kept, sizeof kept, " && band(k, %lld, %lld)", (long long)octave_from(bucket->kept), (long long)octave_to(bucket->kept));
-    return (size_t)snprintf(text, ST_LEARNED_BYTES,
-                            "%s%s%ssoft(%s, %d, %d.%02d, %s && eb == %d && threads == %d && band(r, %lld, %lld) && band(c, %lld, %lld)"
-                            "%s && device(\"%s\")%s) # learned %s n %lld gain %.2f e %.3g",
-                            line->undone != 0 ? "# undone " : "", line->undone != 0 ? undone : "", line->undone != 0 ? " " : "",
-                            st_choice_field_at(first)->spelling, st_choice_get(&line->choice, first), line->weight / 100,
-                            line->weight % 100, kinds[bucket->kind], bucket->bytes, bucket->threads, (long long)octave_from(bucket->rows),
-                            (long long)octave_to(bucket->rows), (long long)octave_from(bucket->cols), (long long)octave_to(bucket->cols),
-                            kept, bucket->device, others, learned, (long long)line->pairs, line->gain, line->bet);
+    const int length =
+        snprintf(text, ST_LEARNED_BYTES,
+                 "%s%s%ssoft(%s, %d, %d.%02d, %s && eb == %d && threads == %d && band(r, %lld, %lld) && band(c, %lld, %lld)"
+                 "%s && device(\"%s\")%s) # learned %s n %lld gain %.2f e %.3g",
+                 line->undone != 0 ? "# undone " : "", line->undone != 0 ? undone : "", line->undone != 0 ? " " : "",
+                 st_choice_field_at(first)->spelling, st_choice_get(&line->choice, first), line->weight / 100, line->weight % 100,
+                 kinds[bucket->kind], bucket->bytes, bucket->threads, (long long)octave_from(bucket->rows),
+                 (long long)octave_to(bucket->rows), (long long)octave_from(bucket->cols), (long long)octave_to(bucket->cols), kept,
+                 bucket->device, others, learned, (long long)line->pairs, line->gain, line->bet);
+    /* The program's locale may have a decimal comma, with which the line would not be read as a learned one. */
+    for (char *at = strrchr(text, '#'); at != NULL && *at != '\0'; at++)
+        if (*at == ',') *at = '.';
+    return (size_t)length;
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_learned_line.c - learned rules are valid SpiralK, read back what they were, and nothing else is taken for one. */
+#include <locale.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -122,6 +123,18 @@ static void octaves(void **state) {
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) assert_int_equal(st_octave(sizes[i]), wanted[i]);
 }
 
+static void a_decimal_comma_changes_nothing(void **state) {
+    (void)state;
+    st_learned_line line;
+    if (setlocale(LC_ALL, "de_DE.UTF-8") == NULL && setlocale(LC_ALL, "fr_FR.UTF-8") == NULL) {
+        print_message("skipped: no locale with a decimal comma is installed here\n");
+        skip();
+    }
+    const int is_read = st_learned_read(example, strlen(example), &line); /* which writes it again, and compares */
+    setlocale(LC_ALL, "C");
+    assert_true(is_read);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_known_line),
@@ -129,6 +142,7 @@ int main(void) {
         cmocka_unit_test(lines_come_back_as_they_were),
         cmocka_unit_test(changed_lines_are_not_learned_ones),
         cmocka_unit_test(octaves),
+        cmocka_unit_test(a_decimal_comma_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
