@@ -60,11 +60,10 @@ static st_status open_memory(st_survey *survey, int64_t count) {
     if (!st_multiply_size((size_t)count, sizeof *survey->findings, &bytes)) {
         return st_fail(ST_E_MEMORY, "too many findings");
     }
-    survey->series = st_allocate(&survey->host, ST_SERIES_BYTES);
     survey->places = st_allocate(&survey->host, survey->place_count * sizeof *survey->places);
     survey->findings = st_allocate(&survey->host, bytes);
     survey->findings_bytes = survey->findings == NULL ? 0 : bytes;
-    if (survey->series != NULL && survey->places != NULL && survey->findings != NULL) {
+    if (survey->places != NULL && survey->findings != NULL) {
         return ST_OK;
     }
     return st_fail(ST_E_MEMORY, "no memory for %lld findings", (long long)count);

@@ -131,7 +131,7 @@ static int is_listed(const st_survey *survey, const st_survey_cell *cell) {
 /* A grid leaves out products that are smaller than half a tile, and those whose three matrices take too much memory. */
 static int is_matmul_cell(const st_survey *survey, const st_survey_cell *cell) {
     enum { LEAST_SIZE = 16 };
-    const int has_shapes = survey->shapes != NULL, has_k = !survey->axes[ST_AXIS_K].is_grid;
+    const int has_shapes = survey->shape_count > 0, has_k = !survey->axes[ST_AXIS_K].is_grid;
     const double rows = (double)cell->rows, cols = (double)cell->cols, k = (double)cell->k;
     if (cell->dtype != ST_F32 || (has_shapes ? !is_listed(survey, cell) : rows < LEAST_SIZE) || (!has_k && k < LEAST_SIZE)) return 0;
     return (has_shapes && has_k) || sizeof(float) * (rows * k + k * cols + rows * cols) <= (double)survey->most_bytes;
@@ -143,7 +143,7 @@ static int is_cell(const st_survey *survey, const st_place *place) {
     const int is_fft = cell.kind == ST_FFT;
     if (st_is_matmul(cell.kind)) return is_matmul_cell(survey, &cell);
     if (cell.k > cell.cols || (is_fft && (place->at[ST_AXIS_K] > 0 || (cell.dtype != ST_F32 && cell.dtype != ST_F64)))) return 0;
-    if (survey->shapes == NULL) {
+    if (survey->shape_count == 0) {
         /* A grid's rows and columns are below 2^31, and k is at most 2^31 here: nothing of this overflows. */
         const int64_t size = st_dtype_size(cell.dtype), row_bytes = cell.cols * size * (is_fft ? 6 : 1) + 2 * cell.k * (size + 8);
         return row_bytes <= survey->most_bytes / cell.rows;
@@ -198,18 +198,9 @@ st_status st_survey_create(const st_host *host, const st_survey_options *options
     made->step = ST_SURVEY_FIRST_STEP;
     made->shape_count = options->shape_count;
     fill_axes(made, options);
-    if (options->shape_count > 0) {
-        const size_t bytes = 2 * (size_t)options->shape_count * sizeof *made->shapes;
-        made->shapes = st_allocate(&resolved, bytes);
-        if (made->shapes != NULL) memcpy(made->shapes, options->shapes, bytes);
-    }
-    made->series = st_allocate(&resolved, ST_SERIES_BYTES);
-    if (made->series == NULL || (options->shape_count > 0 && made->shapes == NULL))
-        status = st_fail(ST_E_MEMORY, "no memory for a survey's lists");
-    if (status == ST_OK) {
-        fill_series(made, options);
-        status = open_places(made);
-    }
+    for (int32_t i = 0; i < 2 * options->shape_count; i++) made->shapes[i] = options->shapes[i];
+    fill_series(made, options);
+    status = open_places(made);
     if (status == ST_OK)
         *survey = made;
     else
@@ -222,8 +213,6 @@ void st_survey_destroy(st_survey *survey) {
     const st_host host = survey->host;
     st_release(&host, survey->findings, survey->findings_bytes);
     st_release(&host, survey->places, survey->place_count * sizeof *survey->places);
-    st_release(&host, survey->series, ST_SERIES_BYTES);
-    st_release(&host, survey->shapes, 2 * (size_t)survey->shape_count * sizeof *survey->shapes);
     st_release(&host, survey, sizeof *survey);
 }
 

@@ -28,7 +28,7 @@ typedef struct st_series {
 } st_series;
 
 /* A survey has room for as many series as its lists can make. */
-enum { ST_SERIES_BYTES = ST_SURVEY_MOST_LIST * ST_SURVEY_MOST_LIST * ST_SURVEY_MOST_LIST * sizeof(st_series) };
+enum { ST_MAX_SERIES = ST_SURVEY_MOST_LIST * ST_SURVEY_MOST_LIST * ST_SURVEY_MOST_LIST };
 
 /* A cell by position: its series, and its place on each axis. */
 typedef struct st_place {
@@ -48,8 +48,8 @@ struct st_survey {
     st_host host;
     st_axis axes[ST_AXES];
     int32_t series_count, shape_count;
-    st_series *series;
-    int64_t *shapes; /* pairs, where shapes are given */
+    st_series series[ST_MAX_SERIES];
+    int64_t shapes[2 * ST_SURVEY_MOST_ENTRIES]; /* pairs, where shapes are given */
     int64_t most_bytes;
     size_t place_count;
     int32_t *places; /* by place: a position in findings, or ST_PLACE_* (closed: no cell, or nothing to be found) */
