@@ -27,10 +27,8 @@ static st_status no_kernels(const st_registered *registered) {
 
 static st_status plan_axis(const st_context *context, int32_t position, const st_fft_request *request, int32_t number, st_plan *plan) {
     st_rank_request asked = st_transform_axis_request(request, number);
-    st_target target = {.has_lengths = 0};
     asked.threads = request->threads;
-    const st_status status = st_target_find(context, &asked, registered_at(context, position)->info.id, NULL, &target);
-    return status == ST_OK ? st_target_plan(context, &target, plan, NULL) : status;
+    return st_request_plan(context, &asked, registered_at(context, position)->info.id, NULL, plan, &position, NULL);
 }
 
 st_status st_transform_device_choices(const st_context *context, int32_t position, const st_fft_request *request, const st_choice *chosen,

@@ -54,14 +54,12 @@ st_status st_wgpu_add_device(st_context *context, void *instance, void *device, 
     snprintf(info.id, sizeof info.id, "wgpu:%d", next_number(&context->registry));
     snprintf(info.reason, sizeof info.reason, "the application's own, which auto never picks");
     if (status == ST_OK) status = st_registry_place_further(&context->registry, &backend, &info, &position);
-    if (status != ST_OK) {
-        backend.close(backend.self);
-        return status;
+    if (status == ST_OK) {
+        status = st_tables_see(&context->tables, &context->registry, position);
+        if (status != ST_OK) context->registry.count--;
     }
-    status = st_tables_see(&context->tables, &context->registry, position);
     if (status != ST_OK) {
         backend.close(backend.self);
-        context->registry.count--;
         return status;
     }
     memcpy(id, info.id, sizeof info.id);
