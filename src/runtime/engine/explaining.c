@@ -13,7 +13,6 @@
 #include "engine/planning.h"
 #include "engine/tuned_results.h"
 #include "plan/explain.h"
-#include "plan/skipped_rules.h"
 #include "spiraltorch/plan.h"
 
 /* ---- for a place ------------------------------------------------------------------------------------------------- */

@@ -6,6 +6,12 @@
 #include "plan/decide.h"
 #include "table/text_page.h"
 
+/*
+ * Adds notes to a decision for disabled soft rules, programs with rules for other devices, and a table without a matching entry. Sources
+ * that were rejected or exceeded their budget are noted where that happens.
+ */
+void st_note_unheard(const st_registered *device, const st_plan *plan, const st_sources *sources, st_decision *decision);
+
 /* The text ends with a newline; the JSON is one object without one. */
 void st_explain_text(const st_registered *device, const st_plan *plan, const st_decision *decision, st_text_page *page);
 st_status st_explain_json(const st_plan *plan, const st_decision *decision, st_text_page *page);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* skipped_rules.c - notes the rules that would have applied with a different request, device or environment variable. */
-#include "plan/skipped_rules.h"
-
 #include <stdio.h>
 #include <string.h>
 
+#include "plan/explain.h"
 #include "rank/kinds.h"
 #include "spiralk/program.h"
 
