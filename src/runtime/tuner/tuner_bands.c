@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
 #include "device/choice_fields.h"
@@ -283,8 +282,7 @@ static int same_slices(const struct column *one, const struct column *other) {
 }
 
 static st_status put_band(struct builder *builder, const st_survey_band *band) {
-    size_t needed;
-    if (!st_multiply_size((size_t)builder->count + 1, sizeof *band, &needed)) return st_fail(ST_E_MEMORY, "too many bands");
+    const size_t needed = ((size_t)builder->count + 1) * sizeof *band;
     const st_status status = st_grow(&builder->survey->host, (void **)&builder->bands, &builder->bytes, needed);
     if (status == ST_OK) builder->bands[builder->count++] = *band;
     return status;

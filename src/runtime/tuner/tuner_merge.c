@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/bisect.h"
-#include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
 #include "spiraltorch/rank.h"
@@ -52,17 +51,13 @@ void st_axis_add(st_axis *axis, int64_t value) {
 }
 
 static st_status open_memory(st_survey *survey, int64_t count) {
-    size_t bytes;
     survey->place_count = 1;
     for (int axis = 0; axis < ST_AXES; axis++) {
         survey->place_count *= (size_t)survey->axes[axis].count; /* at most ST_AXIS_MOST cubed */
     }
-    if (!st_multiply_size((size_t)count, sizeof *survey->findings, &bytes)) {
-        return st_fail(ST_E_MEMORY, "too many findings");
-    }
+    survey->findings_bytes = (size_t)count * sizeof *survey->findings; /* they are in memory already, so this fits */
     survey->places = st_allocate(&survey->host, survey->place_count * sizeof *survey->places);
-    survey->findings = st_allocate(&survey->host, bytes);
-    survey->findings_bytes = survey->findings == NULL ? 0 : bytes;
+    survey->findings = st_allocate(&survey->host, survey->findings_bytes);
     if (survey->places != NULL && survey->findings != NULL) {
         return ST_OK;
     }

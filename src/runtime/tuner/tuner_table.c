@@ -315,7 +315,6 @@ static st_status put_together(struct installing *at) {
     const int64_t count = st_table_drop_hidden(entries, lay_out(at, entries));
     /* Findings first: a table without its last findings is one that was tuned less, and the other way round they would be lost. */
     st_status status = st_state_path(ST_FINDINGS_FILE, path);
-    if (status == ST_OK) status = st_state_folder_make();
     if (status == ST_OK) status = st_finding_store_save(&at->store, path);
     if (status == ST_OK) status = save_table(at, entries, count);
     st_release(at->host, entries, bytes);
