@@ -7,9 +7,11 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/min_max.h"
 #include "base/output_strides.h"
 #include "base/overlap.h"
 #include "base/request_size.h"
+#include "base/tasks.h"
 #include "clipping/clip_job.h"
 #include "engine/default_context.h"
 #include "rank/request.h"
@@ -111,12 +113,8 @@ static st_status check_arrays(const st_clip_job *job, const st_rank_request *mat
 
 /* What a worker reports. Its algorithm's scratch memory follows. */
 typedef union worker_header {
-    struct {
-        st_clip_summary summary;
-        st_status status;
-        char message[ST_MESSAGE_BYTES];
-    };
-    char padding[ST_MESSAGE_BYTES + 64];
+    st_clip_summary summary;
+    char padding[64];
 } worker_header;
 
 typedef struct shared_rows {
@@ -130,29 +128,22 @@ static worker_header *header_of(const shared_rows *shared, int32_t worker) {
     return (worker_header *)(void *)(shared->scratch + (size_t)worker * shared->worker_bytes);
 }
 
-static void run_item(void *argument, int64_t item, int32_t worker) {
+static st_status run_item(void *argument, int64_t item, int32_t worker) {
     const shared_rows *shared = argument;
     worker_header *header = header_of(shared, worker);
     const size_t first = (size_t)item * shared->item_rows, rest = (size_t)shared->job->request.rows - first;
-    if (header->status != ST_OK) return;
-    header->status =
-        shared->algorithm(shared->job, first, rest < shared->item_rows ? rest : shared->item_rows, (char *)(header + 1), &header->summary);
-    if (header->status != ST_OK) st_message_copy(header->message);
+    return shared->algorithm(shared->job, first, st_min(rest, shared->item_rows), (char *)(header + 1), &header->summary);
 }
 
 static st_status run_workers(shared_rows *shared, int32_t workers, int64_t items, st_clip_summary *summary) {
-    for (int32_t i = 0; i < workers; i++) *header_of(shared, i) = (worker_header){.status = ST_OK};
-    if (items == 1)
-        run_item(shared, 0, 0);
-    else if (!st_pool_run_stoppable(shared->job->resources->pool, workers, items, run_item, shared))
-        return st_stopped();
+    for (int32_t i = 0; i < workers; i++) header_of(shared, i)->summary = (st_clip_summary){0, 0};
+    const st_status status = st_run_tasks((st_workers){shared->job->resources->pool, workers}, items, run_item, shared);
     for (int32_t i = 0; i < workers; i++) {
         const worker_header *header = header_of(shared, i);
-        if (header->status != ST_OK) return st_message_set(header->status, header->message);
         if (header->summary.iterations > summary->iterations) summary->iterations = header->summary.iterations;
         summary->non_finite += header->summary.non_finite;
     }
-    return ST_OK;
+    return status;
 }
 
 /* Threads take whole rows, unless there are few and long ones. */
