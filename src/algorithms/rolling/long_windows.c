@@ -15,11 +15,10 @@
  * independent, so threads share them, and all quantiles share the sort. If very long windows leave too few blocks, all threads sort each
  * block together, and then slide over a segment of it each.
  */
-#include <stdatomic.h>
-
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/invariant.h"
+#include "base/tasks.h"
 #include "engine/scratch.h"
 #include "rolling/sorted_block.h"
 
@@ -45,7 +44,6 @@ struct blocks {
     int32_t sharers;  /* the threads that work on each block */
     uint64_t workspace_bytes, slider_bytes;
     st_block_scratch scratch;
-    _Atomic st_status status;
 };
 
 struct block {
@@ -210,8 +208,8 @@ static st_status run_shared_block(const struct blocks *all, int64_t number) {
 
 /* ---- the job ------------------------------------------------------------------------------------------------------------- */
 
-static void run_batch(void *argument, int64_t item, int32_t worker) {
-    struct blocks *all = argument;
+static st_status run_batch(void *argument, int64_t item, int32_t worker) {
+    const struct blocks *all = argument;
     const st_rolling_job *job = all->job;
     const int64_t planned = st_rolling_min(all->batch, all->total - item * all->batch);
     struct block batch[MAX_BATCH];
@@ -226,19 +224,11 @@ static void run_batch(void *argument, int64_t item, int32_t worker) {
         slots[count] = count;
         batch[count++] = block;
     }
-    if (count == 0) return;
+    if (count == 0) return ST_OK;
     const st_status status = sort_blocks(all, &buffers, &all->plans[planned < all->batch], count < planned ? slots : NULL, count);
-    if (status != ST_OK) {
-        atomic_store(&all->status, status);
-        return;
-    }
+    if (status != ST_OK) return st_fail(status, "sorting a block of %lld elements failed", (long long)all->length);
     for (int64_t i = 0; i < count; i++) finish_block(all, &buffers, &batch[i]);
-}
-
-static st_status run_batches(struct blocks *all, int32_t workers, int64_t items) {
-    if (!st_pool_run_stoppable(all->job->resources->pool, workers, items, run_batch, all)) return st_stopped();
-    const st_status status = atomic_load(&all->status);
-    return status == ST_OK ? ST_OK : st_fail(status, "sorting a block of %lld elements failed", (long long)all->length);
+    return ST_OK;
 }
 
 st_status st_rolling_long_windows(const st_rolling_job *job) {
@@ -253,8 +243,8 @@ st_status st_rolling_long_windows(const st_rolling_job *job) {
         status = st_plan_shared_sort(job, last_batch, all.length, all.sharers, &all.plans[1], &all.workspace_bytes);
     if (status == ST_OK) status = st_block_scratch_acquire(job, workers, lay_out(&all, NULL, &unused), &all.scratch);
     if (status != ST_OK) return status;
-    if (all.sharers == 1) status = run_batches(&all, workers, items);
+    if (all.sharers == 1) status = st_run_tasks((st_workers){job->resources->pool, workers}, items, run_batch, &all);
     for (int64_t i = 0; all.sharers > 1 && i < all.total && status == ST_OK; i++) status = run_shared_block(&all, i);
     st_scratch_release(st_context_of(job->resources), all.scratch.workers);
-    return status;
+    return st_is_stopped() ? st_stopped() : status;
 }

@@ -9,11 +9,10 @@
  * A sample of each tile estimates how many of a window's elements lie between these two. That is a third for noise, and all for a trend.
  * The heaps count their moves too, and leave the tile to the other algorithms if the sample was misleading.
  */
-#include <stdatomic.h>
-
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/min_max.h"
+#include "base/tasks.h"
 #include "engine/scratch.h"
 #include "rank/element_bits.h"
 #include "rolling/double_heap.h"
@@ -31,7 +30,6 @@ struct tiles {
     st_plan plan;
     uint64_t workspace_bytes;
     st_block_scratch scratch;
-    _Atomic st_status status;
 };
 
 /* The columns of a chunk at which the roots may have changed. The first is always among them. */
@@ -266,32 +264,31 @@ static int slide_tile(const struct tiles *all, struct window *window, st_row_spa
 
 /* ---- The job ---- */
 
-static void run_tile(void *argument, int64_t item, int32_t worker) {
-    struct tiles *all = argument;
+static st_status run_tile(void *argument, int64_t item, int32_t worker) {
+    const struct tiles *all = argument;
     const st_row_span tile = st_tile_span(all->job, all->finished, item);
-    if (!has_close_pairs(all, tile)) return;
+    if (!has_close_pairs(all, tile)) return ST_OK;
     struct window window;
     lay_out(all, all->scratch.workers + (uint64_t)worker * all->scratch.worker_bytes, &window);
     for (uint32_t i = 0; i < 2 * ST_SLIDE_CHUNK; i++) window.changes->identity[i] = i;
     for (int64_t i = 0; i < all->job->request.count; i++) {
         const st_status status = begin_tile(all, &window, tile, &all->scratch.places[i]);
-        if (status != ST_OK) atomic_store(&all->status, status);
-        if (status != ST_OK || !slide_tile(all, &window, tile, i)) return;
+        if (status != ST_OK || !slide_tile(all, &window, tile, i)) return status;
     }
     *st_tile_flag(all->finished, tile) = 1;
+    return ST_OK;
 }
 
 static st_status run_tiles(struct tiles *all, int64_t tiles) {
     const st_rolling_job *job = all->job;
     const int32_t workers = (int32_t)st_rolling_min(job->request.threads, tiles);
     struct window unused;
-    st_status status = st_plan_block_sort(job, 1, job->window, &all->plan, &all->workspace_bytes);
+    st_status status = st_plan_shared_sort(job, 1, job->window, 1, &all->plan, &all->workspace_bytes);
     if (status == ST_OK) status = st_block_scratch_acquire(job, workers, lay_out(all, NULL, &unused), &all->scratch);
     if (status != ST_OK) return status;
-    const int is_done = st_pool_run_stoppable(job->resources->pool, workers, tiles, run_tile, all);
+    status = st_run_tasks((st_workers){job->resources->pool, workers}, tiles, run_tile, all);
     st_scratch_release(st_context_of(job->resources), all->scratch.workers);
-    if (!is_done || st_is_stopped()) return st_stopped();
-    status = atomic_load(&all->status);
+    if (st_is_stopped()) return st_stopped();
     return status == ST_OK ? ST_OK : st_fail(status, "sorting a window of %lld elements failed", (long long)job->window);
 }
 

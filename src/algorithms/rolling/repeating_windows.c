@@ -16,12 +16,12 @@
  * Rows are cut into tiles, and a sample of each tile estimates its share of steps. Tiles with too many are left to the other algorithms.
  * So are those with zeros of both signs, whose order in the window decides the sign of a result.
  */
-#include <stdatomic.h>
 #include <string.h>
 
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/inline.h"
+#include "base/tasks.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
 #include "rank/element_bits.h"
@@ -46,7 +46,6 @@ struct tiles {
     st_plan plan;
     uint64_t workspace_bytes;
     st_block_scratch scratch;
-    _Atomic st_status status;
 };
 
 /* A part of a tile that is sorted at once, and the memory for it. Its first column is a step. */
@@ -265,21 +264,20 @@ static st_status run_block(const struct tiles *all, const struct block *block) {
 
 /* ---- The job ---- */
 
-static void run_tile(void *argument, int64_t item, int32_t worker) {
-    struct tiles *all = argument;
+static st_status run_tile(void *argument, int64_t item, int32_t worker) {
+    const struct tiles *all = argument;
     const st_row_span tile = st_tile_span(all->job, all->finished, item);
-    if (!has_few_steps(all, tile)) return;
+    if (!has_few_steps(all, tile)) return ST_OK;
     struct block block;
     lay_out(all, all->scratch.workers + (uint64_t)worker * all->scratch.worker_bytes, &block);
     for (int64_t col = tile.first; col < tile.end; col = block.span.end) {
         block.span = (st_row_span){tile.row, col, tile.end};
-        if (!read_block(all, &block)) return;
+        if (!read_block(all, &block)) return ST_OK;
         const st_status status = run_block(all, &block);
-        if (status == ST_OK) continue;
-        atomic_store(&all->status, status);
-        return;
+        if (status != ST_OK) return status;
     }
     *st_tile_flag(all->finished, tile) = 1;
+    return ST_OK;
 }
 
 static st_status run_tiles(struct tiles *all, int64_t tiles) {
@@ -287,13 +285,12 @@ static st_status run_tiles(struct tiles *all, int64_t tiles) {
     const int32_t workers = (int32_t)st_rolling_min(job->request.threads, tiles);
     struct block unused;
     all->capacity = job->window + st_rolling_min(st_rolling_max(MIN_STEPS, 5 * job->window) + SCAN, all->finished->cols);
-    st_status status = st_plan_block_sort(job, 1, all->capacity, &all->plan, &all->workspace_bytes);
+    st_status status = st_plan_shared_sort(job, 1, all->capacity, 1, &all->plan, &all->workspace_bytes);
     if (status == ST_OK) status = st_block_scratch_acquire(job, workers, lay_out(all, NULL, &unused), &all->scratch);
     if (status != ST_OK) return status;
-    const int is_done = st_pool_run_stoppable(job->resources->pool, workers, tiles, run_tile, all);
+    status = st_run_tasks((st_workers){job->resources->pool, workers}, tiles, run_tile, all);
     st_scratch_release(st_context_of(job->resources), all->scratch.workers);
-    if (!is_done || st_is_stopped()) return st_stopped();
-    status = atomic_load(&all->status);
+    if (st_is_stopped()) return st_stopped();
     return status == ST_OK ? ST_OK : st_fail(status, "sorting a block of up to %lld elements failed", (long long)all->capacity);
 }
 

@@ -63,12 +63,6 @@ st_status st_block_scratch_acquire(const st_rolling_job *job, int32_t workers, u
 st_status st_plan_shared_sort(const st_rolling_job *job, int64_t blocks, int64_t length, int32_t threads, st_plan *plan,
                               uint64_t *workspace_bytes);
 
-/* The same for one thread. */
-static inline st_status st_plan_block_sort(const st_rolling_job *job, int64_t blocks, int64_t length, st_plan *plan,
-                                           uint64_t *workspace_bytes) {
-    return st_plan_shared_sort(job, blocks, length, 1, plan, workspace_bytes);
-}
-
 const st_slide_kernels *st_slide_kernels_for(st_isa isa);
 
 /* Returns the count of the elements that are not NaN. */
