@@ -120,12 +120,7 @@ st_status st_keyed_sigma_clip(st_context *context, const st_clip_request *reques
     keyed_clip job = {.request = *request, .bounds = {lower, upper}, .clipped = clipped, .kernels = st_clip_kernels_for(resources->isa)};
     job.request.cols = job.request.row_stride = job.request.clipped_row_stride = 0;
     job.request.col_stride = job.request.clipped_col_stride = 1;
-    st_keyed_rows rows = {.host = &resources->host,
-                          .workers = st_workers_of(resources, request->threads),
-                          .chunks = chunks,
-                          .chunk_count = chunk_count,
-                          .codes = codes,
-                          .dtype = request->dtype};
+    st_keyed_rows rows = st_keyed_rows_of(resources, request->threads, request->dtype, chunks, chunk_count, codes);
     st_status status = st_sigma_clip(context, &job.request, NULL, lower, upper, NULL, NULL); /* on empty rows, it only validates */
     if (status == ST_OK) status = st_keyed_rows_check(&rows, request->rows);
     if (status != ST_OK) return status;

@@ -148,13 +148,8 @@ static st_status check_and_compute(st_context *context, const st_quantile_reques
     st_status status = st_group_quantiles_check(context, &resolved, &resolved /* any input: the chunks are checked below */, q, values);
     if (status != ST_OK) return status;
     const st_resources *resources = st_resources_of(context);
-    st_keyed_rows rows = {.host = &resources->host,
-                          .workers = st_workers_of(resources, request->threads),
-                          .chunks = chunks,
-                          .chunk_count = chunk_count,
-                          .codes = codes,
-                          .dtype = request->dtype,
-                          .rejects_nan = request->nan == ST_QUANTILE_NAN_REFUSED};
+    st_keyed_rows rows = st_keyed_rows_of(resources, request->threads, request->dtype, chunks, chunk_count, codes);
+    rows.rejects_nan = request->nan == ST_QUANTILE_NAN_REFUSED;
     if ((status = st_keyed_rows_check(&rows, request->rows)) != ST_OK) return status;
     if (grouping != NULL && (rows.count != grouping->length || request->rows != grouping->groups))
         return st_fail(ST_E_ARGUMENT, "the call has %lld rows in %lld groups, but the grouping has %lld in %lld", (long long)rows.count,

@@ -180,13 +180,8 @@ st_status st_keyed_rank(st_context *context, const st_rank_request *request, con
     const st_resources *resources = st_resources_of(context);
     st_status status = check_request(request, resources->threads, &resolved);
     if (status != ST_OK) return status;
-    st_keyed_rows rows = {.host = &resources->host,
-                          .workers = st_workers_of(resources, resolved.threads),
-                          .chunks = chunks,
-                          .chunk_count = chunk_count,
-                          .codes = codes,
-                          .dtype = resolved.dtype,
-                          .rejects_nan = resolved.nan_rule == ST_NAN_ERROR};
+    st_keyed_rows rows = st_keyed_rows_of(resources, resolved.threads, resolved.dtype, chunks, chunk_count, codes);
+    rows.rejects_nan = resolved.nan_rule == ST_NAN_ERROR;
     if ((status = st_keyed_rows_check(&rows, resolved.rows)) != ST_OK || resolved.rows == 0 || st_request_width(&resolved) == 0)
         return status;
     if (indices == NULL) return st_fail(ST_E_ARGUMENT, "indices is NULL");

@@ -34,6 +34,12 @@ typedef struct st_keyed_rows {
     size_t later_groups; /* so many codes from `groups` on are valid too. Their rows are checked, and then count as code -1 */
 } st_keyed_rows;
 
+/* The rows of a call, before st_keyed_rows_check. `threads` is as in st_workers_of. */
+static inline st_keyed_rows st_keyed_rows_of(const st_resources *resources, int32_t threads, st_dtype dtype, const st_chunk *chunks,
+                                             int64_t chunk_count, const int32_t *codes) {
+    return (st_keyed_rows){&resources->host, st_workers_of(resources, threads), chunks, chunk_count, codes, .dtype = dtype};
+}
+
 enum { ST_NULL_TAG = 1 << 15 };
 
 /* The rows that make another thread worthwhile. */

@@ -178,12 +178,7 @@ static st_status rank_by_groups(slices *all, st_context *context, int32_t thread
     static const uint8_t zero = 0;
     const st_rankdata_request *request = &all->job->request;
     const st_chunk zeros = {.data = &zero, .length = request->cols}; /* only the columns are wanted, since all rows share them */
-    st_keyed_rows keyed = {.host = &st_resources_of(context)->host,
-                           .workers = {all->job->pool, threads},
-                           .chunks = &zeros,
-                           .chunk_count = 1,
-                           .codes = request->groups,
-                           .dtype = ST_U8};
+    st_keyed_rows keyed = st_keyed_rows_of(st_resources_of(context), threads, ST_U8, &zeros, 1, request->groups);
     st_partition partition;
     st_status status = st_keyed_rows_check(&keyed, request->group_count);
     if (status != ST_OK) return status;

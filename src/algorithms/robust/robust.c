@@ -204,13 +204,8 @@ static st_status run_on_keys(call *all, const st_chunk *chunks, int64_t chunk_co
     layout->cols = layout->col_stride = 1;
     layout->row_stride = 0;
     layout->device = "cpu";
-    st_keyed_rows rows = {.host = &resources->host,
-                          .workers = st_workers_of(resources, layout->threads),
-                          .chunks = chunks,
-                          .chunk_count = chunk_count,
-                          .codes = codes,
-                          .dtype = layout->dtype,
-                          .rejects_nan = layout->nan == ST_QUANTILE_NAN_REFUSED};
+    st_keyed_rows rows = st_keyed_rows_of(resources, layout->threads, layout->dtype, chunks, chunk_count, codes);
+    rows.rejects_nan = layout->nan == ST_QUANTILE_NAN_REFUSED;
     st_status status = check_output_strides(all, 0);
     if (status == ST_OK) status = st_quantiles_check(all->context, layout, layout /* any input */, all->robust.q, all->robust.values);
     if (status == ST_OK) status = st_keyed_rows_check(&rows, layout->rows);

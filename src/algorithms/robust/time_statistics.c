@@ -488,13 +488,8 @@ st_status st_keyed_time_statistic(st_context *context, const st_time_request *re
     job.request.cols = job.request.col_stride = 1;
     job.request.row_stride = 0;
     job.request.device = "cpu";
-    st_keyed_rows rows = {.host = &st_resources_of(context)->host,
-                          .workers = job.workers,
-                          .chunks = chunks,
-                          .chunk_count = chunk_count,
-                          .codes = codes,
-                          .dtype = ST_I64,
-                          .rejects_nan = job.request.nan == ST_QUANTILE_NAN_REFUSED};
+    st_keyed_rows rows = st_keyed_rows_of(st_resources_of(job.context), job.request.threads, ST_I64, chunks, chunk_count, codes);
+    rows.rejects_nan = job.request.nan == ST_QUANTILE_NAN_REFUSED;
     status = check_as_quantiles(&job, &job /* any input: the chunks are checked next */, 0);
     if (status == ST_OK) status = st_keyed_rows_check(&rows, job.request.rows);
     if (status != ST_OK || job.request.rows == 0 || job.request.count == 0) return status;
