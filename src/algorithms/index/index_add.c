@@ -187,9 +187,9 @@ st_status st_index_reserve_rows(const st_host *host, st_index_state *next, int64
     }
     const int64_t spare = kept > 0 ? kept : next->rows / 2;
     st_index_block *made;
-    st_status status =
-        st_index_block_create(host, &next->shape, kept + (count > spare ? count : spare),
-                              kept_text + (text > kept_text ? text : kept_text) + text, kept > 0 ? last->block->codes.runs : 0, &made);
+    st_status status = st_index_block_create(host, &next->shape, kept + (count > spare ? count : spare),
+                                             kept_text + (text > kept_text ? text : kept_text) + text,
+                                             kept > 0 ? last->block->codes.runs : 0, NULL, &made);
     if (status != ST_OK) return status;
     if (kept > 0 && (status = move_rows(host, &next->shape, last, made)) != ST_OK) {
         st_index_block_release(host, made);

@@ -17,9 +17,8 @@ static int add_part(size_t count, size_t size, size_t *bytes, size_t *at) {
            st_add_size(*bytes, more / CACHE_LINE * CACHE_LINE, bytes);
 }
 
-/* With a mapping, the block is scattered. */
-static st_status create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
-                        st_index_mapping *mapping, st_index_block **block) {
+st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
+                                st_index_mapping *mapping, st_index_block **block) {
     const size_t row_bytes = mapping != NULL ? sizeof(const char *) : shape->row_bytes;
     const size_t rows = (size_t)room, has_squares = shape->metric == ST_NEAREST_COSINE;
     const size_t has_codes = (size_t)st_index_has_codes(shape), run_room = has_codes * (size_t)(runs + st_index_most_runs(room));
@@ -35,7 +34,7 @@ static st_status create(const st_host *host, const st_row_shape *shape, int64_t 
         return st_fail(ST_E_MEMORY, "no memory for %lld vectors of %zu bytes in an index", (long long)room, shape->row_bytes);
     char *const aligned = memory + (CACHE_LINE - ((uintptr_t)memory + sizeof **block) % CACHE_LINE) % CACHE_LINE;
     st_index_block *made = *block = (st_index_block *)(void *)memory;
-    *made = (st_index_block){.holders = 1, .room = room, .text_room = text_room, .mapping = mapping, .memory = memory, .bytes = bytes};
+    *made = (st_index_block){.holders = 1, .room = room, .text_room = text_room, .mapping = mapping, .bytes = bytes};
     if (mapping != NULL) {
         atomic_fetch_add(&mapping->holders, 1);
         made->table = (const char **)(void *)(aligned + vectors);
@@ -54,16 +53,6 @@ static st_status create(const st_host *host, const st_row_shape *shape, int64_t 
     return ST_OK;
 }
 
-st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
-                                st_index_block **block) {
-    return create(host, shape, room, text_room, runs, NULL, block);
-}
-
-st_status st_index_block_create_scattered(const st_host *host, const st_row_shape *shape, int64_t rows, size_t text_bytes, int64_t runs,
-                                          st_index_mapping *mapping, st_index_block **block) {
-    return create(host, shape, rows, text_bytes, runs, mapping, block);
-}
-
 static size_t bytes_of_marks(const st_index_block *block) { return (size_t)block->room * sizeof(st_mark); }
 
 void st_index_block_release(const st_host *host, st_index_block *block) {
@@ -71,7 +60,7 @@ void st_index_block_release(const st_host *host, st_index_block *block) {
     st_release(host, block->marks, bytes_of_marks(block));
     st_index_mapping_release(host, block->mapping);
     st_index_block_release(host, block->owner);
-    st_release(host, block->memory, block->bytes);
+    st_release(host, block, block->bytes);
 }
 
 st_status st_index_block_need_marks(const st_host *host, st_index_block *block) {
@@ -98,7 +87,6 @@ st_status st_index_block_create_view(const st_host *host, const st_index_span *s
                              .codes = source->codes,
                              .mapping = source->mapping,
                              .owner = source->owner != NULL ? source->owner : source,
-                             .memory = made,
                              .bytes = sizeof *made};
     atomic_fetch_add(&made->owner->holders, 1);
     if (made->mapping != NULL) atomic_fetch_add(&made->mapping->holders, 1);

@@ -53,7 +53,7 @@ static int64_t pack_span(const st_index_state *state, int32_t number, st_index_b
 /* Appends the rows of neighbouring spans, up to before `end`, as one block. */
 static st_status pack_spans(const st_host *host, const st_index_state *state, int32_t first, int32_t end, st_index_state *next,
                             int64_t before, int64_t *known) {
-    st_index_block *block;
+    st_index_block *block = NULL; /* without rows, nothing is copied */
     int64_t rows = 0, runs = 0, to = 0;
     size_t text = 0;
     for (int32_t i = first; i < end; i++) {
@@ -62,11 +62,9 @@ static st_status pack_spans(const st_host *host, const st_index_state *state, in
         runs += state->spans[i].block->codes.runs;
     }
     if (rows > 0) {
-        const st_status status = st_index_block_create(host, &next->shape, rows + rows / 4, text, runs, &block);
+        const st_status status = st_index_block_create(host, &next->shape, rows + rows / 4, text, runs, NULL, &block);
         if (status != ST_OK) return status;
         next->spans[next->span_count++] = (st_index_span){.block = block, .first = next->rows, .count = rows};
-    } else {
-        block = NULL; /* nothing is copied */
     }
     for (int32_t i = first; i < end; i++) to = pack_span(state, i, block, to, before, known);
     next->rows += rows;

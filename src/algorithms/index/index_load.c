@@ -187,7 +187,6 @@ static st_status add_large(const loading *of, placed_part *part, st_index_state 
     watch_part(&part->view, of->mapping);
     *block = describe(of, &part->view);
     block->holders = 1;
-    block->memory = block;
     block->bytes = sizeof *block;
     block->mapping = of->mapping;
     atomic_fetch_add(&of->mapping->holders, 1);
@@ -210,9 +209,8 @@ static st_status add_small(const loading *of, int32_t first, int32_t *end, st_in
     }
     if (rows == 0) return ST_OK;
     if (!of->file->format.has_codes) stored.wants_codes = 0; /* loading computes none */
-    const st_status status = of->small_bytes < of->large
-                                 ? st_index_block_create(of->host, &stored, rows, text, runs, &block)
-                                 : st_index_block_create_scattered(of->host, &stored, rows, text, runs, of->mapping, &block);
+    st_index_mapping *mapping = of->small_bytes < of->large ? NULL : of->mapping;
+    const st_status status = st_index_block_create(of->host, &stored, rows, text, runs, mapping, &block);
     if (status != ST_OK) return status;
     if (block->mapping != NULL) watch_part(&of->parts[*end - 1].view, of->mapping);
     int64_t to = 0;

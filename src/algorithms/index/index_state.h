@@ -80,8 +80,7 @@ typedef struct st_index_block {
     _Atomic(st_mark *) marks;     /* one per row; NULL until a row is removed */
     st_index_mapping *mapping;    /* NULL if it owns its vectors; otherwise it is read-only and full */
     struct st_index_block *owner; /* of the rows of a view, which is also read-only and full; otherwise NULL */
-    void *memory;
-    size_t bytes;
+    size_t bytes;                 /* of the allocation, which begins with this struct */
 } st_index_block;
 
 static inline const char *st_index_vector(const st_row_shape *shape, const st_index_block *block, int64_t row) {
@@ -232,13 +231,11 @@ struct st_index {
 /*
  * Creates a block for this many rows and bytes of names. `runs` is the number of runs in the blocks that will be copied to it. The caller
  * holds one reference. Can return ST_E_MEMORY.
+ *
+ * Unless `mapping` is NULL, the block is scattered, and takes a reference to it. Copying rows to it leaves their vectors where they are.
  */
 st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
-                                st_index_block **block);
-
-/* The same for a scattered block, which takes a reference to the mapping. Copying rows to it leaves their vectors where they are. */
-st_status st_index_block_create_scattered(const st_host *host, const st_row_shape *shape, int64_t rows, size_t text_bytes, int64_t runs,
-                                          st_index_mapping *mapping, st_index_block **block);
+                                st_index_mapping *mapping, st_index_block **block);
 void st_index_block_release(const st_host *host, st_index_block *block); /* NULL is allowed */
 
 /* Creates a view of a span's rows, with a copy of their marks up to a change. Can return ST_E_MEMORY. */
