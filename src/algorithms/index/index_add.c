@@ -256,10 +256,7 @@ static void join(addition *of, int64_t *ids) {
     st_index_state *next = of->next;
     st_index_place place = {0, 0};
     for (int64_t i = 0; of->known > 0 && i < vectors->count; i++)
-        if (find_known(of, i, &place)) {
-            st_index_drop(of->index, next, place);
-            st_index_mark(next, place);
-        }
+        if (find_known(of, i, &place)) st_index_drop(of->index, next, place);
     for (int64_t i = 0; i < vectors->count; i++) {
         const int64_t id = vectors->ids == NULL ? next->next_id + i : vectors->ids[i];
         of->block->ids[of->at + i] = id;

@@ -22,9 +22,10 @@ st_status st_index_expect_dropped(st_index *index, int64_t count) {
     return status;
 }
 
-void st_index_drop(st_index *index, const st_index_state *state, st_index_place place) {
+void st_index_drop(st_index *index, st_index_state *state, st_index_place place) {
     const st_index_span *span = &state->spans[place.span];
     st_index_file *file = &index->file;
+    st_index_mark(state, place);
     if (file->path.name == NULL || span->first + place.at >= file->known) return;
     file->dropped[file->dropped_count++] = span->block->ids[place.at];
     if (file->base != NULL) return;

@@ -156,11 +156,8 @@ static st_status prepare(st_index *index, const removal *request, st_index_state
 static int64_t apply(st_index *index, const removal *request, st_index_state *next) {
     st_index_place place = {0, 0};
     next->change++;
-    for (int64_t i = 0; i < request->count; i++) {
-        if (!find(next, request, i, &place)) continue;
-        st_index_drop(index, next, place);
-        st_index_mark(next, place);
-    }
+    for (int64_t i = 0; i < request->count; i++)
+        if (find(next, request, i, &place)) st_index_drop(index, next, place);
     const int64_t count = next->gone - index->state->gone;
     st_index_set_state(index, next);
     st_index_compact_rows(index);

@@ -197,8 +197,7 @@ static st_status check_request(const st_index_state *state, const st_nearest_req
                        (long long)request->k);
     if (ids != NULL) (void)st_range_of(ids, 0, bytes, &pieces[0].range);
     if (values != NULL) (void)st_range_of(values, 0, bytes, &pieces[1].range);
-    if (state->shape.dtype == 0) return st_check_apart(pieces, 1, 2);
-    if (request->cols != state->shape.cols)
+    if (state->shape.dtype != 0 && request->cols != state->shape.cols)
         return st_fail(ST_E_ARGUMENT, "queries: have %lld numbers each, and the index has vectors of %lld numbers",
                        (long long)request->cols, (long long)state->shape.cols);
     return st_check_apart(pieces, 1, 2);

@@ -114,16 +114,8 @@ void st_index_set_state(st_index *index, st_index_state *state) {
 
 /* ---- changes --------------------------------------------------------------------------------------------------------------------- */
 
-void st_index_set_in_transaction(st_index *index, int is_open) { index->transaction_thread = is_open ? st_this_thread() : NULL; }
-
 int st_index_is_in_transaction(const st_index *index) {
     return index->transaction_thread == st_this_thread() && index->forks == st_forks();
-}
-
-int st_index_claim_transaction(st_index *index) {
-    const void *suspended = index;
-    if (index->forks != st_forks()) return 0; /* it is the parent process's */
-    return atomic_compare_exchange_strong(&index->transaction_thread, &suspended, st_this_thread());
 }
 
 /* Replaces the state by an equal one that shares nothing writable with abandoned states; see index_state.h. */

@@ -310,10 +310,8 @@ st_status st_index_begin_change(st_index *index);
 st_status st_index_begin_reload(st_index *index); /* the same without that check */
 void st_index_end_change(st_index *index);
 
-/* During a change, makes this thread keep the writer lock after st_index_end_change, or ends that. */
-void st_index_set_in_transaction(st_index *index, int is_open);
-int st_index_is_in_transaction(const st_index *index); /* whether this thread is */
-int st_index_claim_transaction(st_index *index);       /* gives this thread the suspended transaction; 0 if there is none */
+/* Whether this thread has a transaction, and so keeps the writer lock after st_index_end_change. */
+int st_index_is_in_transaction(const st_index *index);
 
 /* In a child that was forked during a transaction, makes searches see the state from before it. Elsewhere, does nothing. */
 void st_index_leave_parents_transaction(st_index *index);
@@ -374,8 +372,8 @@ void st_index_mark(st_index_state *state, st_index_place place);
 /* Before removing `count` rows, reserves space to record those that are in the index's file. Can return ST_E_MEMORY. */
 st_status st_index_expect_dropped(st_index *index, int64_t count);
 
-/* Records a row that is about to be marked, if it is in the file. */
-void st_index_drop(st_index *index, const st_index_state *state, st_index_place place);
+/* Marks a row of the index's next state, and records it if it is in the file. */
+void st_index_drop(st_index *index, st_index_state *state, st_index_place place);
 
 /* At the end of a change, compacts the index if a quarter of its rows are removed. Does nothing if out of memory. */
 void st_index_compact_rows(st_index *index);

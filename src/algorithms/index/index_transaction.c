@@ -37,7 +37,7 @@ static void finish(st_index *index, int is_saved) {
     if (transaction->forks == st_forks()) {
         if (!is_saved) restore(index, transaction);
         index->committed = NULL;
-        st_index_set_in_transaction(index, 0);
+        index->transaction_thread = NULL;
         st_index_lock_release(index, lock, 1);
     } else {
         /* A forked child is closing the index. Unlocking would take the lock from its parent. */
@@ -64,7 +64,7 @@ static st_status start(st_index *index, st_index_lock *lock) {
                                                  .dropped_count = index->file.dropped_count,
                                                  .removals = index->removals.used};
     index->abort_transaction = abort_transaction;
-    st_index_set_in_transaction(index, 1);
+    index->transaction_thread = st_this_thread();
     index->committed = index->transaction->state;
     return ST_OK;
 }
@@ -105,6 +105,8 @@ void st_index_suspend(st_index *index) {
 
 st_status st_index_resume(st_index *index) {
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
-    if (st_index_claim_transaction(index)) return ST_OK;
+    const void *suspended = index;
+    const int is_parents = index->forks != st_forks();
+    if (!is_parents && atomic_compare_exchange_strong(&index->transaction_thread, &suspended, st_this_thread())) return ST_OK;
     return st_fail(ST_E_STATE, "the index has no suspended transaction in this process; call st_index_suspend in the thread that has one");
 }

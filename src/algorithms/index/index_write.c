@@ -58,7 +58,6 @@ static void align(part_writer *writer) {
 /* Rows side by side in a block. */
 typedef struct row_run {
     const st_index_block *block;
-    int32_t span;
     int64_t at, count;
 } row_run;
 
@@ -68,7 +67,7 @@ static int next_run(const st_index_state *state, int64_t *row, row_run *run) {
         st_index_place place = st_index_place_of(state, *row);
         const st_index_span *span = &state->spans[place.span];
         if (st_index_is_gone(state, place)) continue;
-        *run = (row_run){.block = span->block, .span = place.span, .at = place.at};
+        *run = (row_run){.block = span->block, .at = place.at};
         while (place.at < span->count && !st_index_is_gone(state, place)) place.at++;
         run->count = place.at - run->at;
         *row += run->count;
