@@ -12,12 +12,11 @@
  *
  * Ranges that are close together, such as those of the quantiles 0.9 and 0.99, read only what one run over all of them leaves of a block.
  */
-#include "columns/column_filter.h"
-
 #include <math.h>
 #include <stdatomic.h>
 
 #include "base/fast_paths.h"
+#include "columns/column_input.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"

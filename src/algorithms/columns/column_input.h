@@ -42,4 +42,12 @@ st_status st_column_copy(const st_column *column, char *to);
 /* Returns ST_E_NAN with the message of st_rank for this row. */
 st_status st_column_refuse_row(size_t row);
 
+/*
+ * Defined in column_filter.c. Places the ranks of `count` ascending quantiles, and writes their elements to values, with either sign for a
+ * zero. Null integers must read as the least one. The column has at least ST_MIN_SAMPLED_ROWS rows.
+ *
+ * Returns ST_E_UNSUPPORTED, without a message, if the quantiles are too many or the sample has misled. Errors: ST_E_MEMORY, ST_E_STATE.
+ */
+st_status st_column_filter(const st_column *column, const double *q, size_t count, st_wanted_ranks *wanted, char *values);
+
 #endif

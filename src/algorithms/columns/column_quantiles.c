@@ -18,7 +18,7 @@
 #include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/request_size.h"
-#include "columns/column_filter.h"
+#include "columns/column_input.h"
 #include "engine/cpu_context.h"
 #include "engine/quantiles.h"
 #include "rank/element_bits.h"

@@ -18,7 +18,6 @@
 #include "delimited/field_text.h"
 #include "delimited/log_chunk.h"
 #include "delimited/name_encodings.h"
-#include "delimited/record_errors.h"
 #include "delimited/unit_affixes.h"
 #include "io/open_data.h"
 #include "io/unsupported_formats.h"

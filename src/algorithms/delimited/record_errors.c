@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* record_errors.c - builds the error messages for malformed records. */
-#include "delimited/record_errors.h"
-
 #include <stdio.h>
 #include <string.h>
 
@@ -11,6 +9,7 @@
 #include "delimited/dates.h"
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
+#include "delimited/text_chunk.h"
 #include "delimited/time_format.h"
 #include "delimited/unit_affixes.h"
 #include "delimited/unquote.h"

@@ -142,6 +142,9 @@ st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules
 /* Records an error. The numbers before it are not returned either. */
 void st_text_chunk_stop(st_text_chunk *piece, int trouble, size_t at, size_t length);
 
+/* Reports a chunk's recorded error, and returns its status. first_line is the line number of the chunk's first record. */
+st_status st_text_chunk_fail(const st_text_chunk *piece, const st_record_rules *rules, const char *file, int64_t first_line);
+
 /*
  * Handles a record at offset `at` whose cell has no number, but is `kind` (ST_CELL_*): counts it as missing and returns 1, or records an
  * error and returns 0.

@@ -7,7 +7,6 @@
 #include "base/fp_env.h"
 #include "base/hash64.h"
 #include "base/struct_compat.h"
-#include "index/index_convert.h"
 #include "index/index_state.h"
 #include "nearest/nearest_request.h"
 #include "nearest/row_norms.h"

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* index_convert.c - converts vectors to the dtype of an index, by way of doubles, which hold every supported dtype exactly. */
-#include "index/index_convert.h"
-
 #include <math.h>
 
 #include "base/fail.h"
 #include "base/narrow_float.h"
+#include "index/index_state.h"
 #include "nearest/exact_kernels.h"
 
 enum { AT_ONCE = 64 };

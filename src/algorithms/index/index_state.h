@@ -364,6 +364,14 @@ st_status st_index_reserve_rows(const st_host *host, st_index_state *next, int64
 /* Adds the `count` rows that were written after the last span to the state and its lookup table, and computes their codes. */
 void st_index_commit_rows(st_index_state *next, int64_t count);
 
+/* ---- index_convert.c ---- */
+
+/*
+ * Writes validated vectors contiguously, in another dtype. Floats are rounded once, to nearest even. Returns ST_E_ARGUMENT, naming the
+ * element, if a finite number would become infinite or an integer dtype cannot hold a number exactly.
+ */
+st_status st_index_convert(const st_resources *resources, const st_index_vectors *vectors, st_dtype dtype, char *to);
+
 /* ---- index_compact.c ------------------------------------------------------------------------------------------------------------ */
 
 /* Marks a live row as removed by its state's change. The row's block must have marks. */

@@ -3,8 +3,6 @@
  * gap_selection.c - selects by key with st_order_statistics. The elements below and equal to each selected key are counted afterward. With
  * remainders, only the elements that have such a key are then sorted.
  */
-#include "streaming/gap_selection.h"
-
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +12,7 @@
 #include "cpu/kernels.h"
 #include "spiraltorch/order_statistics.h"
 #include "spiraltorch/rank.h"
+#include "streaming/splitters.h"
 
 /* Up to this many keys are counted faster by two SIMD scans each than by a lookup of each element. */
 enum { MAX_SCANNED_KEYS = 6 };

@@ -3,7 +3,7 @@
 #ifndef ST_STREAMING_SAMPLED_SELECTION_H
 #define ST_STREAMING_SAMPLED_SELECTION_H
 
-#include "streaming/gap_selection.h"
+#include "streaming/splitters.h"
 
 typedef struct st_wanted_rank {
     int64_t rank;

@@ -92,6 +92,18 @@ st_status st_splitters_add(st_splitters *splitters, st_sampler *sampler, const s
 /* Returns the count of each bucket so far. */
 const int64_t *st_splitters_total(st_splitters *splitters);
 
+typedef struct st_selected_key {
+    st_exact_key element;
+    int64_t smaller, equal; /* counts of elements */
+} st_selected_key;
+
+/*
+ * Finds the elements at `count` nondecreasing ranks of a gap's sample. The counts of smaller and equal elements are within the sample, and
+ * are valid only with needs_counts. Errors: ST_E_MEMORY, ST_E_STATE (stopped). Defined in gap_selection.c.
+ */
+st_status st_gap_select(const st_splitters *splitters, size_t gap, const int64_t *ranks, size_t count, int needs_counts,
+                        st_selected_key *selected);
+
 /* Safe on a zeroed struct. */
 void st_splitters_close(st_splitters *splitters);
 
