@@ -48,13 +48,6 @@ size_t st_quoted_word_end(const char *text, size_t length, size_t open) {
 
 static int ends_field(const st_dialect *dialect, char c) { return c == dialect->line_end || (c == dialect->delimiter && c != '\0'); }
 
-/* Skips carriage returns if they are part of a line break. */
-static size_t skip_returns(const st_dialect *dialect, const char *text, size_t length, size_t at) {
-    size_t after = at;
-    while (dialect->line_end == '\n' && after < length && text[after] == '\r') after++;
-    return after == length || text[after] == '\n' ? after : at;
-}
-
 static parsed_record parse_record(const st_dialect *dialect, const char *text, size_t length, int is_final, int uses_escapes) {
     parsed_record record = {.status = VALID};
     for (size_t at = 0;; at++) {
@@ -68,7 +61,7 @@ static parsed_record parse_record(const st_dialect *dialect, const char *text, s
             if (close == length) return (parsed_record){.status = is_final ? INVALID : INCOMPLETE, .end = length};
             record.has_inner_quote |= memchr(text + at + 1, '"', close - at - 1) != NULL;
             const size_t after = dialect->quotes == ST_QUOTES_CSV ? st_skip_closing_quote(text, length, close) : close + 1;
-            at = skip_returns(dialect, text, length, after);
+            at = st_skip_returns(dialect->line_end, text, length, after);
             if (at < length && !ends_field(dialect, text[at])) return (parsed_record){.status = INVALID, .end = at};
         }
         for (; at < length && !ends_field(dialect, text[at]); at++)

@@ -50,13 +50,6 @@ static size_t find_closing(const st_cursor *cursor, size_t at, size_t end) {
     }
 }
 
-/* Past the carriage returns that belong to a line end, if there they are; `at` where not. cursor->end: that is still open. */
-static size_t skip_returns(const st_cursor *cursor, size_t at) {
-    size_t after = at;
-    while (cursor->line_end == '\n' && after < cursor->end && cursor->text[after] == '\r') after++;
-    return after == cursor->end || cursor->text[after] == '\n' ? after : at;
-}
-
 static int end_plain(const st_cursor *cursor, size_t at, size_t *stop) {
     while (at < cursor->end && !is_mark(cursor, cursor->text[at])) at++;
     *stop = at;
@@ -69,7 +62,8 @@ static int end_csv_field(const st_cursor *cursor, size_t at, size_t *stop) {
     const size_t closing = find_closing(cursor, at + 1, cursor->end);
     *stop = at;
     if (closing == cursor->end) return cursor->is_last ? NEVER_CLOSES : NEEDS_MORE;
-    const size_t after = skip_returns(cursor, st_skip_closing_quote(cursor->text, cursor->end, closing));
+    const size_t after =
+        st_skip_returns(cursor->line_end, cursor->text, cursor->end, st_skip_closing_quote(cursor->text, cursor->end, closing));
     if (after == cursor->end) return NEEDS_MORE;
     *stop = after;
     return is_mark(cursor, cursor->text[after]) ? ENDS : TEXT_AFTER;
@@ -87,7 +81,7 @@ static int has_all_fields(const st_cursor *cursor, size_t at, size_t end) {
         size_t stop = find_byte(cursor, at, end, cursor->separator);
         if (at < end && cursor->text[at] == '"') {
             const size_t closing = find_closing(cursor, at + 1, end);
-            const size_t after = closing < end ? skip_returns(cursor, closing + 1) : end;
+            const size_t after = closing < end ? st_skip_returns(cursor->line_end, cursor->text, cursor->end, closing + 1) : end;
             if (closing < end && (after == end || is_mark(cursor, cursor->text[after]))) stop = after;
         }
         count++;
@@ -116,7 +110,7 @@ static int end_tsv_field(const st_cursor *cursor, size_t at, size_t *stop) {
     const size_t closing = find_closing(cursor, at + 1, reach);
     *stop = at;
     if (closing == reach) return sees_all ? end_plain(cursor, at, stop) : NEEDS_MORE;
-    const size_t after = skip_returns(cursor, closing + 1);
+    const size_t after = st_skip_returns(cursor->line_end, cursor->text, cursor->end, closing + 1);
     if (after == cursor->end) return NEEDS_MORE;
     if (!is_mark(cursor, cursor->text[after])) return end_plain(cursor, at, stop);
     if (find_byte(cursor, at, closing, cursor->line_end) < closing) {

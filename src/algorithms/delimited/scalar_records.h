@@ -54,6 +54,13 @@ int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text);
 /* Returns the position of the first undoubled quote from `at` on, or `length`. */
 size_t st_closing_quote(const char *text, size_t length, size_t at);
 
+/* Skips carriage returns if they are part of a line break. Returns `length` if they reach the end of the text, which leaves that open. */
+static inline size_t st_skip_returns(char line_end, const char *text, size_t length, size_t at) {
+    size_t after = at;
+    while (line_end == '\n' && after < length && text[after] == '\r') after++;
+    return after == length || text[after] == '\n' ? after : at;
+}
+
 /* Returns the position after a closing quote, and after the spaces that may pad a CSV field, as in: "a" ; 14. */
 static inline size_t st_skip_closing_quote(const char *text, size_t length, size_t close) {
     size_t at = close + 1;
