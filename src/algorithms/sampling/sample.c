@@ -229,6 +229,7 @@ static st_status do_row(const struct call *call, int64_t number, st_row_room *ro
 
 static void work(void *argument, int64_t item, int32_t worker) {
     struct call *call = argument;
+    if (item > atomic_load_explicit(&call->failed, memory_order_relaxed)) return;
     const st_status status = do_row(call, item, &call->rooms[worker]);
     if (status == ST_OK) return;
     if (status == ST_E_MEMORY) atomic_store(&call->lacks_memory, 1);
@@ -255,16 +256,8 @@ static size_t lay_out(char *memory, size_t cols, st_row_room *room) {
 
 /* Goes through all rows; the message is that of the lowest one that failed, which is done again for it. */
 static st_status run(struct call *call) {
-    const int64_t rows = call->request->rows;
     atomic_store(&call->failed, INT64_MAX);
-    if (call->workers > 1) {
-        if (!st_pool_run_stoppable(call->resources->pool, call->workers, rows, work, call)) return st_stopped();
-    } else {
-        for (int64_t row = 0; row < rows && call->failed == INT64_MAX; row++) {
-            work(call, row, 0);
-            if (row + 1 < rows && st_is_stopped()) return st_stopped();
-        }
-    }
+    if (!st_pool_run_stoppable(call->resources->pool, call->workers, call->request->rows, work, call)) return st_stopped();
     if (call->failed == INT64_MAX) return ST_OK;
     const st_status status = do_row(call, call->failed, &call->rooms[0]);
     if (status != ST_OK) return status;
