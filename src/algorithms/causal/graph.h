@@ -13,6 +13,7 @@
 #include <stddef.h>
 
 #include "base/fail.h"
+#include "base/min_max.h"
 #include "base/resources.h"
 #include "causal/schedule.h"
 
@@ -121,9 +122,7 @@ struct st_causal {
     st_worker workers[];
 };
 
-static inline size_t st_run_aligned(size_t bytes) {
-    return (bytes + _Alignof(max_align_t) - 1) / _Alignof(max_align_t) * _Alignof(max_align_t);
-}
+static inline size_t st_run_aligned(size_t bytes) { return st_round_up(bytes, _Alignof(max_align_t)); }
 static inline void *st_run_at(st_run *run, size_t offset) { return (char *)run + offset; }
 
 /* graph.c. In a forked child, locking first takes over the graph. */

@@ -84,8 +84,7 @@ st_status st_sketch_open(st_context *context, double error, st_sketch **sketch) 
 
 void st_sketch_close(st_sketch *sketch) {
     if (sketch == NULL) return;
-    for (int64_t page = 0; page < sketch->page_count; page++)
-        if (sketch->pages[page] != NULL) st_release(&sketch->resources->host, sketch->pages[page], page_bytes);
+    for (int64_t page = 0; page < sketch->page_count; page++) st_release(&sketch->resources->host, sketch->pages[page], page_bytes);
     st_release(&sketch->resources->host, sketch->pages, (size_t)sketch->page_count * sizeof *sketch->pages);
     st_release(&sketch->resources->host, sketch, sizeof *sketch);
 }

@@ -38,10 +38,9 @@ st_status st_splitters_open(const st_resources *resources, size_t max_count, st_
     const size_t bytes = slots * (sizeof(uint64_t) + sizeof(uint32_t)) + (max_count + 1) * sizeof(st_gap) +
                          workers * stride * sizeof(int64_t) + buckets * sizeof(uint32_t);
     *splitters = (st_splitters){.resources = resources, .padded = 1, .workers = workers, .count_stride = stride};
-    splitters->tables = st_allocate_zeroed(&resources->host, bytes);
-    if (splitters->tables == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu splitters", max_count);
+    splitters->keys = st_allocate_zeroed(&resources->host, bytes);
+    if (splitters->keys == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu splitters", max_count);
     splitters->table_bytes = bytes;
-    splitters->keys = splitters->tables;
     splitters->counts = (int64_t *)(splitters->keys + slots);
     splitters->gaps = (st_gap *)(void *)(splitters->counts + workers * stride);
     splitters->remainders = (uint32_t *)(void *)(splitters->gaps + max_count + 1);
@@ -88,7 +87,7 @@ void st_splitters_close(st_splitters *splitters) {
     if (splitters->resources == NULL) return;
     const st_host *host = &splitters->resources->host;
     st_radix_table_close(host, &splitters->radix);
-    st_release(host, splitters->tables, splitters->table_bytes);
+    st_release(host, splitters->keys, splitters->table_bytes);
     st_release(host, splitters->sample_keys, splitters->key_bytes);
     st_release(host, splitters->sample_remainders, splitters->remainder_bytes);
     *splitters = (st_splitters){.resources = NULL};

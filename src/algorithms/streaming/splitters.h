@@ -39,8 +39,7 @@ typedef struct st_splitters {
     uint32_t *thresholds; /* by bucket: an element is kept if its 31 random bits are less */
     int64_t *counts;      /* by worker and bucket; st_splitters_total adds them up in the first row */
     size_t workers, count_stride;
-    void *tables; /* the memory of all of these */
-    size_t table_bytes;
+    size_t table_bytes;                    /* of all of these, in one allocation that begins with the keys */
     void *sample_keys, *sample_remainders; /* the latter is NULL while all remainders are 0 */
     size_t key_bytes, remainder_bytes, sample_end;
     st_radix_table radix; /* of the keys, from the first batch on */
