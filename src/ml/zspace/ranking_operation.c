@@ -6,6 +6,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/device/placement.h"
 #include "autograd/inverse_index.h"
 #include "base/fp_env.h"
 #include "spiraltorch/hyperbolic.h"
@@ -152,6 +153,7 @@ st_value *st_value_ranking_loss(st_tape *tape, st_value *points, double curvatur
                                  st_dtype_name(tape->options.dtype));
     st_status status = st_ranking_read(given, points->tensor.rows, &lists);
     if (status != ST_OK) return st_tape_adopt_error(tape, "ranking_loss", status);
+    if (!st_fall_back(tape, "ranking_loss", 1, &points, 1)) return st_error_value(tape);
     const size_t count = lists.count == 0 ? 0 : (size_t)lists.starts[lists.count], cols = points->tensor.cols;
     st_value *result = st_record(tape, &ranking_loss_operation, 1, &points, 0, 0, NULL);
     if (st_is_error_value(result)) return result;

@@ -143,11 +143,33 @@ static void test_what_does_not_fit_is_refused(void **state) {
     st_model_destroy(model);
 }
 
+static void test_points_may_be_a_strided_view(void **state) {
+    (void)state;
+    st_model *model;
+    st_tape *tape;
+    st_tape_options options;
+    double losses[2];
+    st_tape_options_init(&options);
+    options.dtype = ST_F64;
+    assert_int_equal(st_model_create(NULL, 2, &model), ST_OK);
+    assert_int_equal(st_tape_create(NULL, &options, &tape), ST_OK);
+    st_value *wide = st_tape_use(tape, make_points(model, COLS + 1, ST_F64));
+    for (int views = 0; views < 2; views++) {
+        st_tape_set_views(tape, views);
+        st_value *loss = st_value_ranking_loss(tape, st_value_slice(wide, 1, 0, COLS), -1, &lists);
+        assert_int_equal(st_value_number(loss, &losses[views]), ST_OK);
+    }
+    assert_memory_equal(&losses[0], &losses[1], sizeof(double));
+    st_tape_destroy(tape);
+    st_model_destroy(model);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_points_learn_a_tree),
         cmocka_unit_test(test_a_topos_rewrites),
         cmocka_unit_test(test_what_does_not_fit_is_refused),
+        cmocka_unit_test(test_points_may_be_a_strided_view),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
