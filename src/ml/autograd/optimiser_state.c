@@ -174,7 +174,8 @@ st_status st_optimiser_save(const st_optimiser *optimiser, const char *path) {
     for (size_t i = 0; i < optimiser->count && status == ST_OK; i++) {
         const st_remembered *memory = &optimiser->memories[i];
         const st_tensor *const parts[] = {NULL, &memory->mean, &memory->square};
-        if (memory->steps == 0) continue;
+        /* After a change from PLAIN to MOMENTUM, a parameter has no buffer until its next step, like one that never moved. */
+        if (memory->steps == 0 || (optimiser->options.kind == ST_OPTIMISER_MOMENTUM && memory->mean.dtype == 0)) continue;
         status = fetch(memory);
         steps[i] = (double)memory->steps;
         add_number(&tensors[count++], name_of(optimiser, i, 0, name), &steps[i]);

@@ -162,6 +162,27 @@ static void test_options_change(void **state) {
     end(&t);
 }
 
+static void test_saving_before_the_first_step_with_momentum(void **state) {
+    (void)state;
+    char folder[256], path[300];
+    st_optimiser_options options;
+    st_temporary_folder(folder);
+    snprintf(path, sizeof path, "%s/optimiser.npz", folder);
+    st_optimiser_options_init(&options, ST_OPTIMISER_MOMENTUM);
+    training runs[2];
+    for (int i = 0; i < 2; i++) {
+        runs[i] = begin(NULL, ST_OPTIMISER_PLAIN, 0.1);
+        train(&runs[i], 1, 2);
+        assert_int_equal(st_optimiser_set_options(runs[i].optimiser, &options), ST_OK);
+    }
+    assert_int_equal(st_optimiser_save(runs[0].optimiser, path), ST_OK);
+    assert_int_equal(st_optimiser_load(runs[1].optimiser, path), ST_OK);
+    for (int i = 0; i < 2; i++) train(&runs[i], 3, 5);
+    assert_same(runs[0].model, runs[1].model);
+    for (int i = 0; i < 2; i++) end(&runs[i]);
+    st_remove_folder(folder);
+}
+
 /* ---- what is wrong ---------------------------------------------------------------------------------------------------- */
 
 static void test_wrong_files(void **state) {
@@ -235,8 +256,9 @@ static void test_no_memory(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_training_goes_on), cmocka_unit_test(test_state_by_hand),
-                                       cmocka_unit_test(test_options_change), cmocka_unit_test(test_wrong_files),
-                                       cmocka_unit_test(test_no_memory)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_training_goes_on), cmocka_unit_test(test_state_by_hand),
+        cmocka_unit_test(test_options_change),   cmocka_unit_test(test_wrong_files),
+        cmocka_unit_test(test_no_memory),        cmocka_unit_test(test_saving_before_the_first_step_with_momentum)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
