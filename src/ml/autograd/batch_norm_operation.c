@@ -162,7 +162,7 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
     result->params.batch_norm.momentum = momentum;
     if (result->device != NULL && st_run_on_device(&st_device_batch_norm, result, 5, all)) return st_result_or_error(result);
     double *means = result->kept = st_tape_alloc(tape, "batch_norm", 3 * (size_t)x->tensor.shape[1] * sizeof(double));
-    if (means == NULL) return st_error_value(tape);
+    if (means == NULL) return st_abandon_result(result);
     channels c = channels_of(tape, x, means);
     find_statistics(tape, &c, running_mean, running_variance, momentum, epsilon);
     for (int i = 1; i < 3 && st_tape_is_training(tape); i++) st_write_back(all[i]);

@@ -73,5 +73,5 @@ st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value
     result->params.convolution = params;
     const st_convolution c = convolution_behind(image, dy, result);
     st_convolve_for_weights(tape, &c, result->tensor.elements, 0, NULL, 0);
-    return !st_tape_failed(tape) ? result : st_error_value(tape);
+    return !st_tape_failed(tape) ? result : st_abandon_result(result);
 }

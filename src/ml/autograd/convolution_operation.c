@@ -513,7 +513,7 @@ st_value *st_value_grouped_conv2d(st_value *x, st_value *weight, st_value *bias,
     if (result->device != NULL && st_run_on_device(&st_device_conv2d, result, 3, inputs)) return st_result_or_error(result);
     const st_convolution c = st_convolution_of(tape, x, weight, result, result->params.convolution);
     return st_convolve(tape, &c, bias != NULL ? bias->tensor.elements : NULL, result->tensor.elements) ? st_finish(result)
-                                                                                                       : st_error_value(tape);
+                                                                                                       : st_abandon_result(result);
 }
 
 st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding) {

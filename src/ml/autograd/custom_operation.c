@@ -84,5 +84,5 @@ st_value *st_value_apply(const st_apply *given, int32_t count, st_value *const *
     const st_status status = apply->forward(apply->user, count, tensors, &result->tensor);
     if (status == ST_OK) return st_finish(result);
     st_tape_adopt_error(tape, apply->name, status);
-    return st_error_value(tape);
+    return tape->options.held ? st_abandon_result(result) : st_error_value(tape);
 }

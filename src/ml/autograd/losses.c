@@ -94,7 +94,7 @@ st_value *st_value_cross_entropy(st_value *scores, st_value *labels) {
         return st_value_cross_entropy(scores, labels);
     }
     result->kept = st_tape_alloc(tape, "cross_entropy", st_count_of(scores) * tape->size);
-    if (result->kept == NULL && rows > 0) return st_error_value(tape);
+    if (result->kept == NULL && rows > 0) return st_abandon_result(result);
     rows_forward r = {.tape = tape, .cols = cols, .x = scores->tensor.elements, .logs = result->kept};
     st_tape_parallel_for(tape, rows, 3 * (double)cols, take_logs, &r);
     double sum = 0;

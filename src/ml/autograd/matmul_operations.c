@@ -127,7 +127,7 @@ st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32
         product.rows *= product.batches;
         product.batches = 1;
     }
-    return st_multiply(tape, "matmul", &product) ? st_finish(result) : st_error_value(tape);
+    return st_multiply(tape, "matmul", &product) ? st_finish(result) : st_abandon_result(result);
 }
 
 st_value *st_value_matmul(st_value *a, st_value *b) { return st_value_matmul_turned(a, 0, b, 0); }
@@ -227,5 +227,5 @@ st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
                                 .b = {weight->tensor.elements, 1, x->tensor.cols, 0},
                                 .out = result->tensor.elements,
                                 .out_row = outputs};
-    return st_multiply(tape, "linear", &product) ? st_finish(result) : st_error_value(tape);
+    return st_multiply(tape, "linear", &product) ? st_finish(result) : st_abandon_result(result);
 }

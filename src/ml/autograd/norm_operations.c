@@ -240,7 +240,7 @@ static st_value *norm_over_rows(const st_operation *operation, int centred, st_v
     result->params.norm.epsilon = epsilon;
     if (result->device != NULL && st_run_on_device(&st_device_norm, result, 3, inputs)) return st_result_or_error(result);
     result->kept = st_tape_alloc(tape, operation->name, x->tensor.rows * sizeof(st_row_statistics));
-    if (result->kept == NULL) return st_error_value(tape);
+    if (result->kept == NULL) return st_abandon_result(result);
     norm n = {.tape = tape,
               .cols = x->tensor.cols,
               .centred = centred,

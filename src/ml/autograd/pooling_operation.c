@@ -146,7 +146,7 @@ st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride
     pooling p = pooling_of(x, result);
     p.places = result->kept =
         st_tape_alloc(tape, "max_pool2d", st_count_of(result) * (is_of_fours(&p) ? sizeof(uint8_t) : sizeof(int32_t)));
-    if (result->kept == NULL) return st_error_value(tape);
+    if (result->kept == NULL) return st_abandon_result(result);
     p.x = x->tensor.elements;
     p.y = result->tensor.elements;
     const size_t places = p.out_height * p.out_width;

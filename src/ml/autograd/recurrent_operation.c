@@ -299,8 +299,8 @@ st_value *st_value_recurrent(st_value *x, st_value *weight, st_value *bias, st_v
     result->params.recurrent.is_reversed = is_turned;
     layer_run r = run_of(x, weight, state, result, kind, is_turned);
     const size_t kept = r.steps * r.batch * r.step.kept_width * tape->size;
-    if (kept > 0 && (result->kept = st_tape_alloc(tape, "recurrent", kept)) == NULL) return st_error_value(tape);
-    if (!run_forward(&r, bias)) return st_error_value(tape);
+    if (kept > 0 && (result->kept = st_tape_alloc(tape, "recurrent", kept)) == NULL) return st_abandon_result(result);
+    if (!run_forward(&r, bias)) return st_abandon_result(result);
     if (!result->wants_gradient) { /* nothing will ask for it */
         st_tape_free(tape, result->kept);
         result->kept = NULL;

@@ -106,8 +106,9 @@ static void back_max(st_value *value) { st_gather_back(value, 1, st_count_of(val
 
 static const st_operation max_operation = {.name = "max", .back = back_max, .rule = st_max_rule}, argmax_operation = {.name = "argmax"};
 
-static st_value *refuse_empty(st_tape *tape, const char *name) {
-    return st_tape_set_error(tape, name, ST_E_ARGUMENT, "the axis is empty, and has no largest element");
+static st_value *refuse_empty(st_value *result) {
+    st_tape_set_error(result->tape, result->operation->name, ST_E_ARGUMENT, "the axis is empty, and has no largest element");
+    return st_abandon_result(result);
 }
 
 st_value *st_value_max(st_value *x, int32_t axis) {
@@ -116,9 +117,9 @@ st_value *st_value_max(st_value *x, int32_t axis) {
     st_axis_cut by = {0, 0, 0};
     st_value *result = begin(&max_operation, x, axis, 0, &tape, &by);
     if (result == NULL || st_is_error_value(result) || st_count_of(result) == 0) return result;
-    if (by.size == 0) return refuse_empty(tape, "max");
+    if (by.size == 0) return refuse_empty(result);
     result->kept = st_tape_alloc(tape, "max", st_count_of(result) * sizeof(int64_t));
-    if (result->kept == NULL) return st_error_value(tape);
+    if (result->kept == NULL) return st_abandon_result(result);
     find_largest(tape, &by, &x->tensor, result->kept);
     st_gather_elements(result, x, 1, st_count_of(x), st_count_of(result), result->kept);
     return st_finish(result);
@@ -131,7 +132,7 @@ st_value *st_value_argmax(st_value *x, int32_t axis) {
     st_axis_cut by = {0, 0, 0};
     st_value *result = begin(&argmax_operation, x, axis, ST_I64, &tape, &by);
     if (result == NULL || st_is_error_value(result) || st_count_of(result) == 0) return result;
-    if (by.size == 0) return refuse_empty(tape, "argmax");
+    if (by.size == 0) return refuse_empty(result);
     int64_t *places = result->tensor.elements;
     find_largest(tape, &by, &x->tensor, places);
     for (size_t i = 0; i < st_count_of(result); i++) places[i] = (int64_t)((size_t)places[i] / by.inner % by.size);

@@ -74,7 +74,7 @@ st_value *st_value_grouped_conv_transpose2d(st_value *x, st_value *weight, st_va
             memcpy(y + (i * plane + place) * c.size, (const char *)bias->tensor.elements + i % c.channels * c.size, c.size);
     c.dy = x->tensor.elements;
     st_convolve_back(tape, &c, y, bias != NULL);
-    return !st_tape_failed(tape) ? st_finish(result) : st_error_value(tape);
+    return !st_tape_failed(tape) ? st_finish(result) : st_abandon_result(result);
 }
 
 st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t more) {
