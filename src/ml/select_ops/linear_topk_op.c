@@ -21,8 +21,8 @@ static void *reallocate(void *user, void *pointer, uint64_t old_size, uint64_t n
     return made;
 }
 
-static int find_f32(const st_value *x, const st_value *weight, const st_value *bias, int64_t k, float *values, int64_t *indices) {
-    st_tape *tape = x->tape;
+static int find_f32(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, int64_t k, float *values,
+                    int64_t *indices) {
     const size_t count = x->tensor.rows * (size_t)k;
     st_resources resources = *st_tape_workers(tape);
     st_nearest_request request;
@@ -43,8 +43,8 @@ static int find_f32(const st_value *x, const st_value *weight, const st_value *b
 enum { BLOCK_NUMBERS = 1 << 19 }; /* of a product that is there at a time */
 
 /* Some rows of the product, and what is selected from them. */
-static int find_block(const st_value *x, const st_value *weight, const st_value *bias, size_t first, size_t rows, double *block,
-                      const st_rank_request *asked, double *values, int64_t *indices) {
+static int find_block(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, size_t first, size_t rows,
+                      double *block, const st_rank_request *asked, double *values, int64_t *indices) {
     const size_t outputs = weight->tensor.rows, inputs = x->tensor.cols, k = (size_t)asked->k;
     for (size_t row = 0; bias != NULL && row < rows; row++) memcpy(block + row * outputs, bias->tensor.elements, outputs * sizeof *block);
     const st_product product = {.dtype = ST_F64,
@@ -57,18 +57,19 @@ static int find_block(const st_value *x, const st_value *weight, const st_value 
                                 .b = {weight->tensor.elements, 1, inputs, 0},
                                 .out = block,
                                 .out_row = outputs};
-    if (!st_multiply(x->tape, "linear_topk", &product)) return 0;
-    if (!st_selection_run(x->tape, "linear_topk", asked, block, NULL, indices)) return 0;
+    if (!st_multiply(tape, "linear_topk", &product)) return 0;
+    if (!st_selection_run(tape, "linear_topk", asked, block, NULL, indices)) return 0;
     for (size_t i = 0; i < rows * k; i++) values[i] = block[i / k * outputs + (size_t)indices[i]];
     return 1;
 }
 
-static int find_f64(const st_value *x, const st_value *weight, const st_value *bias, int64_t k, double *values, int64_t *indices) {
+static int find_f64(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, int64_t k, double *values,
+                    int64_t *indices) {
     const size_t rows = x->tensor.rows, outputs = weight->tensor.rows;
     size_t most = BLOCK_NUMBERS / outputs + 1;
     int is_done = 1;
     if (most > rows) most = rows;
-    double *block = st_tape_alloc(x->tape, "linear_topk", most * outputs * sizeof *block);
+    double *block = st_tape_alloc(tape, "linear_topk", most * outputs * sizeof *block);
     if (block == NULL) return 0;
     for (size_t first = 0; first < rows && is_done; first += most) {
         const size_t here = rows - first < most ? rows - first : most;
@@ -77,9 +78,9 @@ static int find_f64(const st_value *x, const st_value *weight, const st_value *b
         asked.dtype = ST_F64;
         asked.nan_rule = ST_NAN_LAST;
         asked.outputs = ST_OUT_INDICES;
-        is_done = find_block(x, weight, bias, first, here, block, &asked, values + first * (size_t)k, indices + first * (size_t)k);
+        is_done = find_block(tape, x, weight, bias, first, here, block, &asked, values + first * (size_t)k, indices + first * (size_t)k);
     }
-    st_tape_free(x->tape, block);
+    st_tape_free(tape, block);
     return is_done;
 }
 
@@ -146,8 +147,8 @@ st_value *st_value_linear_topk(st_value *x, st_value *weight, st_value *bias, in
     result = st_record(tape, &linear_topk_operation, 4, inputs, 0, x->tensor.axes, shape);
     int is_done = !st_is_error_value(result);
     if (is_done && st_count_of(result) > 0)
-        is_done = tape->size == sizeof(float) ? find_f32(x, weight, bias, k, result->tensor.elements, places->tensor.elements)
-                                              : find_f64(x, weight, bias, k, result->tensor.elements, places->tensor.elements);
+        is_done = tape->size == sizeof(float) ? find_f32(tape, x, weight, bias, k, result->tensor.elements, places->tensor.elements)
+                                              : find_f64(tape, x, weight, bias, k, result->tensor.elements, places->tensor.elements);
     if (!is_done && !st_is_error_value(result)) result = st_abandon_result(result);
     if (indices != NULL && is_done)
         *indices = places;
