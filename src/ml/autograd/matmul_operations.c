@@ -4,6 +4,7 @@
 
 #include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
+#include "autograd/matrix.h"
 #include "base/fp_env.h"
 
 /* ---- inputs ----------------------------------------------------------------------------------------------------------- */
@@ -30,48 +31,31 @@ static int check_factors(const char *name, int32_t count, st_value *const *input
 /* ---- matmul ----------------------------------------------------------------------------------------------------------- */
 
 /* A value as a batch of matrices, optionally transposed. A single matrix is broadcast over the batch. */
-static st_strided matrices(const st_tensor *tensor, const void *elements, int transposed) {
-    const size_t cols = tensor->cols, rows = tensor->axes > 1 ? (size_t)tensor->shape[tensor->axes - 2] : 1;
-    return (st_strided){elements, transposed ? 1 : cols, transposed ? cols : 1, tensor->axes > 2 ? rows * cols : 0};
+static st_matrix matrices(const st_tensor *tensor, int transposed) {
+    st_matrix x = st_matrix_at(tensor->elements, (size_t)tensor->shape[tensor->axes - 2], tensor->cols);
+    if (tensor->axes > 2) x.at.batch = x.rows * x.cols;
+    return transposed ? st_transposed(x) : x;
 }
 
 static void back_matmul(st_value *value) {
     st_tape *tape = value->tape;
     const int transposed[2] = {value->params.matmul.is_transposed[0], value->params.matmul.is_transposed[1]};
-    const size_t rows = (size_t)value->params.matmul.rows, cols = (size_t)value->params.matmul.cols,
-                 terms = (size_t)value->params.matmul.terms;
-    const st_value *a = value->inputs[0], *b = value->inputs[1];
-    const size_t batches = rows * cols > 0 ? st_count_of(value) / (rows * cols) : 0;
-    const st_strided dy = matrices(&value->tensor, value->gradient.elements, 0),
-                     dy_transposed = matrices(&value->tensor, value->gradient.elements, 1);
+    const st_matrix dy = matrices(&value->gradient, 0);
+    const size_t batches = dy.rows * dy.cols > 0 ? st_count_of(value) / (dy.rows * dy.cols) : 0;
     /* d op(a) = dy op(b)^T and d op(b) = op(a)^T dy. For a transposed input, the product is transposed too. */
     for (int side = 0; side < 2; side++) {
-        const st_value *input = side == 0 ? a : b;
+        const st_value *input = value->inputs[side];
         int add;
         char *to = st_gradient_of(value, side, &add);
         if (to == NULL) continue;
         const int alone = input->tensor.axes == 2 && batches > 1; /* one matrix for all: its gradients are added up */
-        st_product product = {.dtype = value->tensor.dtype, .batches = 1};
-        if (side == 0) {
-            const st_strided by = matrices(&b->tensor, b->tensor.elements, !transposed[1]);
-            product.a = transposed[0] ? matrices(&b->tensor, b->tensor.elements, transposed[1]) : dy;
-            product.b = transposed[0] ? dy_transposed : by;
-            product.rows = transposed[0] ? terms : rows;
-            product.cols = transposed[0] ? rows : terms;
-            product.terms = cols;
-        } else {
-            const st_strided by = matrices(&a->tensor, a->tensor.elements, !transposed[0]);
-            product.a = transposed[1] ? dy_transposed : by;
-            product.b = transposed[1] ? matrices(&a->tensor, a->tensor.elements, transposed[0]) : dy;
-            product.rows = transposed[1] ? cols : terms;
-            product.cols = transposed[1] ? terms : cols;
-            product.terms = rows;
-        }
-        product.out_row = product.cols;
-        product.out_batch = product.rows * product.cols;
+        const st_matrix other = matrices(&value->inputs[1 - side]->tensor, !transposed[1 - side]);
+        const st_matrix left = side == 0 ? dy : other;
+        const st_matrix right = side == 0 ? other : dy;
+        const st_product product = transposed[side] ? st_product_of(tape, st_transposed(right), st_transposed(left), to, add)
+                                                    : st_product_of(tape, left, right, to, add);
         for (size_t i = 0; i < (alone ? batches : 1); i++) {
             st_product part = product;
-            part.out = to;
             part.add = add || i > 0;
             part.batches = alone ? 1 : batches;
             if (alone) {
@@ -107,20 +91,10 @@ st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32
     result = st_record(tape, &matmul_operation, 2, inputs, 0, batch->axes, shape);
     result->reads = ST_READS_FACTORS;
     if (st_is_error_value(result)) return result;
-    const int64_t terms = st_tensor_size(left, turn_a ? -2 : -1);
-    result->params =
-        (st_operation_params){.matmul = {.is_transposed = {turn_a != 0, turn_b != 0}, .rows = rows, .cols = cols, .terms = terms}};
+    result->params = (st_operation_params){.matmul = {.is_transposed = {turn_a != 0, turn_b != 0}}};
     if (result->device != NULL && st_run_on_device(&st_device_matmul, result, 2, inputs)) return st_result_or_error(result);
-    st_product product = {.dtype = result->tensor.dtype,
-                          .b_dtype = narrow,
-                          .rows = (size_t)rows,
-                          .cols = (size_t)cols,
-                          .terms = (size_t)terms,
-                          .a = matrices(left, left->elements, turn_a),
-                          .b = matrices(right, right->elements, turn_b),
-                          .out = result->tensor.elements,
-                          .out_row = (size_t)cols,
-                          .out_batch = (size_t)(rows * cols)};
+    st_product product = st_product_of(tape, matrices(left, turn_a), matrices(right, turn_b), result->tensor.elements, 0);
+    product.b_dtype = narrow;
     product.batches = rows * cols > 0 ? st_count_of(result) / (size_t)(rows * cols) : 0;
     /* A stack of matrices by one matrix is one tall product. */
     if (product.batches > 1 && right->axes == 2 && !turn_a) {
@@ -153,35 +127,17 @@ void st_column_sums(st_tape *tape, const char *name, size_t rows, size_t cols, c
 static void back_linear(st_value *value) {
     st_tape *tape = value->tape;
     const st_value *x = value->inputs[0], *weight = value->inputs[1];
-    const size_t rows = value->tensor.rows, outputs = value->tensor.cols, inputs = x->tensor.cols;
+    const size_t rows = value->tensor.rows, outputs = value->tensor.cols;
     int add;
     void *to = st_gradient_of(value, 0, &add);
-    const st_strided dy = {value->gradient.elements, outputs, 1, 0}, dy_transposed = {value->gradient.elements, 1, outputs, 0};
+    const st_matrix dy = st_matrix_at(value->gradient.elements, rows, outputs);
     if (to != NULL) {
-        const st_product by_x = {.dtype = value->tensor.dtype,
-                                 .add = add,
-                                 .batches = 1,
-                                 .rows = rows,
-                                 .cols = inputs,
-                                 .terms = outputs,
-                                 .a = dy,
-                                 .b = {weight->tensor.elements, inputs, 1, 0},
-                                 .out = to,
-                                 .out_row = inputs};
+        const st_product by_x = st_product_of(tape, dy, st_matrix_of(weight), to, add);
         if (!st_multiply(tape, "linear", &by_x)) return;
     }
     to = st_gradient_of(value, 1, &add);
     if (to != NULL) {
-        const st_product by_weight = {.dtype = value->tensor.dtype,
-                                      .add = add,
-                                      .batches = 1,
-                                      .rows = outputs,
-                                      .cols = inputs,
-                                      .terms = rows,
-                                      .a = dy_transposed,
-                                      .b = {x->tensor.elements, inputs, 1, 0},
-                                      .out = to,
-                                      .out_row = inputs};
+        const st_product by_weight = st_product_of(tape, st_transposed(dy), st_matrix_of(x), to, add);
         if (!st_multiply(tape, "linear", &by_weight)) return;
     }
     to = st_gradient_of(value, 2, &add);
@@ -215,17 +171,8 @@ st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
         weight->keepers++;
     }
     if (result->device != NULL && st_run_on_device(&st_device_linear, result, 3, inputs)) return st_result_or_error(result);
-    const st_product product = {.dtype = result->tensor.dtype,
-                                .b_dtype = narrow,
-                                .add = bias != NULL,
-                                .bias = bias != NULL ? bias->tensor.elements : NULL,
-                                .batches = 1,
-                                .rows = result->tensor.rows,
-                                .cols = outputs,
-                                .terms = x->tensor.cols,
-                                .a = {x->tensor.elements, x->tensor.cols, 1, 0},
-                                .b = {weight->tensor.elements, 1, x->tensor.cols, 0},
-                                .out = result->tensor.elements,
-                                .out_row = outputs};
+    st_product product = st_product_of(tape, st_matrix_of(x), st_transposed(st_matrix_of(weight)), result->tensor.elements, bias != NULL);
+    product.b_dtype = narrow;
+    product.bias = bias != NULL ? bias->tensor.elements : NULL;
     return st_multiply(tape, "linear", &product) ? st_finish(result) : st_abandon_result(result);
 }

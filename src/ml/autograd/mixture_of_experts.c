@@ -7,6 +7,7 @@
 
 #include "autograd/higher_order.h"
 #include "autograd/inverse_index.h"
+#include "autograd/matrix.h"
 #include "base/fp_env.h"
 #include "spiraltorch/selection.h"
 
@@ -60,39 +61,11 @@ static st_product product_of(const passing *p, size_t user, int kind) {
     const size_t size = p->tape->size, first = (size_t)p->users.starts[user], rows = (size_t)p->users.starts[user + 1] - first;
     const size_t matrix = (size_t)p->users.rows[user] * p->outputs * p->inputs * size;
     char *xs = p->xs + first * p->inputs * size, *ys = p->ys + first * p->outputs * size;
-    const char *weight = (const char *)p->weight->tensor.elements + matrix;
-    const st_dtype dtype = p->x->tensor.dtype;
-    if (kind == 0)
-        return (st_product){.dtype = dtype,
-                            .add = p->bias != NULL,
-                            .batches = 1,
-                            .rows = rows,
-                            .cols = p->outputs,
-                            .terms = p->inputs,
-                            .a = {xs, p->inputs, 1, 0},
-                            .b = {weight, 1, p->inputs, 0},
-                            .out = ys,
-                            .out_row = p->outputs};
-    if (kind == 1)
-        return (st_product){.dtype = dtype,
-                            .add = 1,
-                            .batches = 1,
-                            .rows = p->outputs,
-                            .cols = p->inputs,
-                            .terms = rows,
-                            .a = {ys, 1, p->outputs, 0},
-                            .b = {xs, p->inputs, 1, 0},
-                            .out = p->by_weight == NULL ? NULL : p->by_weight + matrix,
-                            .out_row = p->inputs};
-    return (st_product){.dtype = dtype,
-                        .batches = 1,
-                        .rows = rows,
-                        .cols = p->inputs,
-                        .terms = p->outputs,
-                        .a = {ys, p->outputs, 1, 0},
-                        .b = {weight, p->inputs, 1, 0},
-                        .out = p->by_xs == NULL ? NULL : p->by_xs + first * p->inputs * size,
-                        .out_row = p->inputs};
+    const st_matrix x = st_matrix_at(xs, rows, p->inputs), dy = st_matrix_at(ys, rows, p->outputs);
+    const st_matrix weight = st_matrix_at((const char *)p->weight->tensor.elements + matrix, p->outputs, p->inputs);
+    if (kind == 0) return st_product_of(p->tape, x, st_transposed(weight), ys, p->bias != NULL);
+    if (kind == 1) return st_product_of(p->tape, st_transposed(dy), x, p->by_weight == NULL ? NULL : p->by_weight + matrix, 1);
+    return st_product_of(p->tape, dy, weight, p->by_xs == NULL ? NULL : p->by_xs + first * p->inputs * size, 0);
 }
 
 static void add_bias(const passing *p, size_t user) {

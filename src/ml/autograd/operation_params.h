@@ -57,7 +57,6 @@ typedef union st_operation_params {
     /* ---- layers and losses ---- */
     struct {
         int32_t is_transposed[2]; /* for each factor */
-        int64_t rows, cols, terms;
     } matmul;
     struct st_convolution_params {
         int64_t stride, padding, groups;

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "autograd/higher_order.h"
+#include "autograd/matrix.h"
 #include "base/fp_env.h"
 #include "primitives/typed_kernels.h"
 
@@ -189,16 +190,8 @@ static int run_forward(layer_run *r, const st_value *bias) {
     for (size_t number = 0; number < r->steps && made; number++) {
         go_to(r, number);
         for (size_t row = 0; bias != NULL && row < r->batch; row++) memcpy(s->sums + row * row_bytes, bias->tensor.elements, row_bytes);
-        const st_product product = {.dtype = r->y->tensor.dtype,
-                                    .add = bias != NULL,
-                                    .batches = 1,
-                                    .rows = r->batch,
-                                    .cols = s->gates,
-                                    .terms = s->size,
-                                    .a = {s->before, s->width, 1, 0},
-                                    .b = {r->weight->tensor.elements, 1, s->size, 0},
-                                    .out = s->sums,
-                                    .out_row = s->gates};
+        const st_matrix hidden = {r->batch, s->size, {s->before, s->width, 1, 0}};
+        const st_product product = st_product_of(r->tape, hidden, st_transposed(st_matrix_of(r->weight)), s->sums, bias != NULL);
         made = st_multiply(r->tape, "recurrent", &product);
         if (made) st_tape_parallel_for(r->tape, r->batch, 4 * (double)s->gates, step_rows, s);
     }
@@ -209,16 +202,8 @@ static int run_forward(layer_run *r, const st_value *bias) {
 /* The weight gradient: by_sums^T times the previous states, for `steps` steps that are contiguous in memory. */
 static int add_by_weight(const layer_run *r, size_t steps, const char *by_sums, const void *before, char *dw, int add) {
     const one_step *s = &r->step;
-    const st_product product = {.dtype = r->y->tensor.dtype,
-                                .add = add,
-                                .batches = 1,
-                                .rows = s->gates,
-                                .cols = s->size,
-                                .terms = steps * r->batch,
-                                .a = {by_sums, 1, s->gates, 0},
-                                .b = {before, s->width, 1, 0},
-                                .out = dw,
-                                .out_row = s->size};
+    const st_matrix hidden = {steps * r->batch, s->size, {before, s->width, 1, 0}};
+    const st_product product = st_product_of(r->tape, st_transposed(st_matrix_at(by_sums, hidden.rows, s->gates)), hidden, dw, add);
     return st_multiply(r->tape, "recurrent", &product);
 }
 
@@ -232,16 +217,9 @@ static int backward_through_time(layer_run *r, char *by_sums, char *by_x) {
         s->by_sums = by_sums + at * step_bytes;
         s->by_x = by_x + at * step_bytes;
         st_tape_parallel_for(r->tape, r->batch, 2 * (double)s->gates, back_rows, s);
-        const st_product product = {.dtype = r->y->tensor.dtype,
-                                    .add = s->kind == ST_RECURRENT_GRU, /* part of its state goes on as it is */
-                                    .batches = 1,
-                                    .rows = r->batch,
-                                    .cols = s->size,
-                                    .terms = s->gates,
-                                    .a = {s->by_sums, s->gates, 1, 0},
-                                    .b = {r->weight->tensor.elements, s->size, 1, 0},
-                                    .out = s->carried,
-                                    .out_row = s->width};
+        const int add = s->kind == ST_RECURRENT_GRU; /* part of its state goes on as it is */
+        st_product product = st_product_of(r->tape, st_matrix_at(s->by_sums, r->batch, s->gates), st_matrix_of(r->weight), s->carried, add);
+        product.out_row = s->width;
         if (!st_multiply(r->tape, "recurrent", &product)) return 0;
     }
     return 1;

@@ -4,6 +4,7 @@
 
 #include "autograd/higher_order.h"
 #include "autograd/inverse_index.h"
+#include "autograd/matrix.h"
 #include "base/fp_env.h"
 #include "nearest/nearest_request.h"
 #include "select_ops/topk_op.h"
@@ -47,16 +48,8 @@ static int find_block(st_tape *tape, const st_value *x, const st_value *weight, 
                       double *block, const st_rank_request *asked, double *values, int64_t *indices) {
     const size_t outputs = weight->tensor.rows, inputs = x->tensor.cols, k = (size_t)asked->k;
     for (size_t row = 0; bias != NULL && row < rows; row++) memcpy(block + row * outputs, bias->tensor.elements, outputs * sizeof *block);
-    const st_product product = {.dtype = ST_F64,
-                                .add = bias != NULL,
-                                .batches = 1,
-                                .rows = rows,
-                                .cols = outputs,
-                                .terms = inputs,
-                                .a = {(const double *)x->tensor.elements + first * inputs, inputs, 1, 0},
-                                .b = {weight->tensor.elements, 1, inputs, 0},
-                                .out = block,
-                                .out_row = outputs};
+    const st_matrix part = st_matrix_at((const double *)x->tensor.elements + first * inputs, rows, inputs);
+    const st_product product = st_product_of(tape, part, st_transposed(st_matrix_of(weight)), block, bias != NULL);
     if (!st_multiply(tape, "linear_topk", &product)) return 0;
     if (!st_selection_run(tape, "linear_topk", asked, block, NULL, indices)) return 0;
     for (size_t i = 0; i < rows * k; i++) values[i] = block[i / k * outputs + (size_t)indices[i]];
