@@ -249,11 +249,7 @@ static void run(st_tape *tape, attention *a, size_t count, void (*item)(void *ar
 static void back_attention(st_value *y) {
     attention a = attention_of(y, y->inputs, y->input_count > ST_ATTENTION_MASK ? y->inputs[ST_ATTENTION_MASK] : NULL);
     operand *const gradients[] = {&a.dq, &a.dk, &a.dv};
-    for (int32_t i = 0; i < 3; i++) {
-        int add;
-        *gradients[i] = operand_of(y, y->inputs[i], st_gradient_of(y, i, &add), NULL);
-        if (gradients[i]->data != NULL && !add) memset(gradients[i]->data, 0, st_bytes_of(y->inputs[i]));
-    }
+    for (int32_t i = 0; i < 3; i++) *gradients[i] = operand_of(y, y->inputs[i], st_gradient_to_add_to(y, i), NULL);
     a.dy = operand_of(y, y, y->gradient.elements, NULL);
     if (!st_tape_failed(y->tape)) run(y->tape, &a, (size_t)(a.k.shape[0] * a.k.shape[1]), backward_through_group);
 }

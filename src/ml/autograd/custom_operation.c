@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* custom_operation.c - custom operations (st_value_apply), defined by users or by higher layers of the library. */
-#include <string.h>
-
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
 #include "base/struct_compat.h"
@@ -18,12 +16,10 @@ static void back_apply(st_value *value) {
     const st_tensor *inputs[ST_APPLY_INPUTS] = {NULL};
     st_tensor headers[ST_APPLY_INPUTS], *gradients[ST_APPLY_INPUTS] = {NULL};
     for (int32_t i = 0; i < value->input_count; i++) {
-        int add;
         st_value *input = value->inputs[i];
         inputs[i] = &input->tensor;
-        void *to = st_gradient_of(value, i, &add);
+        void *to = st_gradient_to_add_to(value, i);
         if (to == NULL) continue;
-        if (!add) memset(to, 0, st_bytes_of(input));
         gradients[i] = &headers[i];
         st_shape_tensor(gradients[i], inputs[i]->resources, inputs[i]->dtype, inputs[i]->axes, inputs[i]->shape, to);
     }

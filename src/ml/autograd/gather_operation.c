@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* gather_operation.c - gather along the last axis. */
-#include <string.h>
-
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 #include "spiraltorch/selection.h"
@@ -33,10 +31,8 @@ void st_gather_elements(st_value *result, const st_value *x, size_t rows, size_t
 }
 
 void st_gather_back(st_value *value, size_t rows, size_t cols, size_t picked, const int64_t *indices) {
-    int add;
-    void *to = st_gradient_of(value, 0, &add);
+    void *to = st_gradient_to_add_to(value, 0);
     if (to == NULL) return;
-    if (!add) memset(to, 0, rows * cols * value->tape->size);
     if (value->tape->size == sizeof(float))
         scatter_f32(rows, cols, picked, value->gradient.elements, indices, to);
     else

@@ -103,6 +103,13 @@ void *st_gradient_for(st_tape *tape, st_value *input, int *add) {
     return node != NULL ? st_host_gradient(tape, node, add) : NULL;
 }
 
+void *st_gradient_to_add_to(st_value *value, int32_t input) {
+    int add;
+    void *memory = st_gradient_of(value, input, &add);
+    if (memory != NULL && !add) memset(memory, 0, st_bytes_of(value->inputs[input]));
+    return memory;
+}
+
 int st_gradient_array(st_value *value, int32_t input, st_ndarray *gradient, int *add) {
     st_node *node = input < value->input_count ? st_pass_find(st_call_of(value->tape)->mode.pass, value->inputs[input]) : NULL;
     void *memory = node != NULL ? st_node_gradient(value->tape, node, add) : NULL;

@@ -85,10 +85,8 @@ static void add_at_places(const st_value *places, size_t size, void *few, void *
 }
 
 static void back_put(st_value *value) {
-    int add;
-    void *to = st_gradient_of(value, 0, &add);
+    void *to = st_gradient_to_add_to(value, 0);
     if (to == NULL) return;
-    if (!add) memset(to, 0, st_count_of(value->inputs[0]) * value->tape->size);
     add_at_places(value->inputs[1], value->tape->size, to, value->gradient.elements, 1);
 }
 

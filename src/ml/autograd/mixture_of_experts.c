@@ -146,12 +146,10 @@ static void back_expert_linear(st_value *value) {
     st_value *x = value->inputs[0], *weight = value->inputs[1], *bias = value->inputs[2];
     st_tape *tape = value->tape;
     passing p;
-    int add;
     if (open_passing(tape, x, weight, NULL, value->inputs[3], &p)) {
         p.xs = value->kept;
         gather_rows(&p, value->gradient.elements, 1, p.outputs, p.ys);
-        char *by_x = st_gradient_of(value, 0, &add);
-        if (by_x != NULL && !add) memset(by_x, 0, st_count_of(x) * tape->size);
+        char *by_x = st_gradient_to_add_to(value, 0);
         if (by_x != NULL) p.by_xs = take_inputs(&p);
         p.by_weight = st_gradient_rows(tape, weight);
         p.by_bias = bias == NULL ? NULL : st_gradient_rows(tape, bias);

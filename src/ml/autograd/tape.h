@@ -365,6 +365,9 @@ static inline void *st_gradient_of(st_value *value, int32_t input, int *add) {
     *add = 0;
     return input < value->input_count ? st_gradient_for(value->tape, value->inputs[input], add) : NULL;
 }
+/* Like st_gradient_of, for a kernel that always accumulates: a new buffer is cleared. */
+void *st_gradient_to_add_to(st_value *value, int32_t input);
+
 /* Like st_gradient_for, but sparse. Always accumulate, and call st_touch on each row first. */
 void *st_gradient_rows(st_tape *tape, st_value *input);
 static inline void st_touch(st_value *input, int64_t row) {

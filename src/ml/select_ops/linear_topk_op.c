@@ -88,8 +88,7 @@ static void back_linear_topk(st_value *value) {
     int add;
     char *to = st_gradient_of(value, 0, &add);
     if (to != NULL) st_rows_combine(tape, rows, k, outputs, value->gradient.elements, &weight->tensor, to, add);
-    to = st_gradient_of(value, 2, &add);
-    if (to != NULL && !add) memset(to, 0, weight->tensor.rows * tape->size);
+    to = st_gradient_to_add_to(value, 2);
     for (size_t i = 0; to != NULL && i < rows * k; i++)
         if ((uint64_t)outputs[i] < weight->tensor.rows)
             tape->kernels->fill(1, st_number_at(tape, value->gradient.elements, i), to + (size_t)outputs[i] * tape->size, 1);

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* ball_operations.c - differentiable Poincare ball operations. The forward pass uses poincare.h, and the backward pass ball_gradients.h. */
-#include <string.h>
-
 #include "autograd/tape.h"
 #include "base/fp_env.h"
 #include "spiraltorch/hyperbolic.h"
@@ -54,11 +52,7 @@ static void back_map(st_value *value) {
     const st_ball_map map = (st_ball_map)value->params.ball.map;
     char *to[2];
     st_ball ball;
-    for (int i = 0; i < 2; i++) {
-        int add;
-        to[i] = st_gradient_of(value, i, &add);
-        if (to[i] != NULL && !add) memset(to[i], 0, st_count_of(value->inputs[i]) * size);
-    }
+    for (int i = 0; i < 2; i++) to[i] = st_gradient_to_add_to(value, i);
     if (st_tape_failed(value->tape) ||
         st_ball_of(value->params.ball.curvature, size == 4 ? ST_BALL_MARGIN_F32 : ST_BALL_MARGIN_F64(cols), &ball) != ST_OK)
         return;
