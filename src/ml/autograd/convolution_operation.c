@@ -202,11 +202,9 @@ static void open_filter(forward *f, char *memory) {
 /* A 1 x 1 convolution is a matrix product with the image as channels x pixels, and needs no copy. */
 static int multiply_images(st_tape *tape, const st_convolution *c, const char *bias, char *y) {
     const size_t places = c->height * c->width;
-    for (size_t plane = 0; bias != NULL && plane < c->images * c->outputs; plane++) {
-        const void *number = bias + plane % c->outputs * c->size;
-        tape->kernels->fill(places, c->size == sizeof(float) ? (double)*(const float *)number : *(const double *)number,
+    for (size_t plane = 0; bias != NULL && plane < c->images * c->outputs; plane++)
+        tape->kernels->fill(places, st_number_at(tape, bias, plane % c->outputs),
                             y + (plane / c->outputs * c->y_image + plane % c->outputs * places) * c->size, 0);
-    }
     const st_product product = {.dtype = tape->options.dtype,
                                 .add = bias != NULL,
                                 .batches = c->images,

@@ -31,11 +31,6 @@ int st_inverse_index_find(st_tape *tape, const char *name, size_t count, const i
 void st_inverse_index_add(const st_value *value, const st_inverse_index *users, size_t cols, const void *weights, const void *from,
                           size_t share, st_value *table, void *to);
 
-/* Reads element i of an array of the tape's dtype. */
-static inline double st_number_at(const st_tape *tape, const void *numbers, size_t i) {
-    return tape->size == sizeof(float) ? (double)((const float *)numbers)[i] : ((const double *)numbers)[i];
-}
-
 /* out[i] (+)= the sum of weights[i k + j] * table[indices[i k + j]] over j < k, for i < count. Indices out of range are skipped. */
 void st_rows_combine(const st_tape *tape, size_t count, size_t k, const int64_t *indices, const void *weights, const st_tensor *table,
                      void *out, int add);

@@ -8,10 +8,6 @@
 #include "base/fp_env.h"
 #include "primitives/real_functions.h"
 
-static double number_of(const st_tape *tape, const void *element) {
-    return tape->size == sizeof(float) ? (double)*(const float *)element : *(const double *)element;
-}
-
 /* ---- cross entropy ---------------------------------------------------------------------------------------------------- */
 
 typedef struct rows_back {
@@ -44,7 +40,7 @@ static void back_cross_entropy(st_value *value) {
                    .cols = scores->tensor.cols,
                    .labels = value->inputs[1]->tensor.elements,
                    .logs = value->kept,
-                   .share = number_of(value->tape, value->gradient.elements) * value->params.cross_entropy.share};
+                   .share = st_number_at(value->tape, value->gradient.elements, 0) * value->params.cross_entropy.share};
     r.dx = st_gradient_of(value, 0, &r.add);
     if (r.dx != NULL) st_tape_parallel_for(value->tape, scores->tensor.rows, 3 * (double)r.cols, back_cross_entropy_rows, &r);
 }
@@ -99,7 +95,7 @@ st_value *st_value_cross_entropy(st_value *scores, st_value *labels) {
     st_tape_parallel_for(tape, rows, 3 * (double)cols, take_logs, &r);
     double sum = 0;
     for (size_t row = 0; row < rows; row++)
-        if (label[row] >= 0) sum -= number_of(tape, r.logs + (row * cols + (size_t)label[row]) * tape->size);
+        if (label[row] >= 0) sum -= st_number_at(tape, r.logs, row * cols + (size_t)label[row]);
     tape->kernels->fill(1, sum / (double)counted, result->tensor.elements, 0);
     return result;
 }
@@ -150,7 +146,7 @@ typedef void slopes(size_t count, const void *x, const void *y, double share, vo
 /* `side` is 0 for the first input. Only a symmetric loss may pass 1. */
 static void back_to_input(st_value *value, int side, slopes *single, slopes *twice) {
     const st_value *x = value->inputs[side], *y = value->inputs[1 - side];
-    const double share = number_of(value->tape, value->gradient.elements) / (double)st_count_of(x);
+    const double share = st_number_at(value->tape, value->gradient.elements, 0) / (double)st_count_of(x);
     int add;
     void *to = st_gradient_of(value, side, &add);
     if (to != NULL)
@@ -161,11 +157,11 @@ static void back_to_input(st_value *value, int side, slopes *single, slopes *twi
 static void back_to_targets(st_value *value, int of_scores) {
     const st_tape *tape = value->tape;
     const st_value *x = value->inputs[0];
-    const double share = number_of(tape, value->gradient.elements) / (double)st_count_of(x);
+    const double share = st_number_at(tape, value->gradient.elements, 0) / (double)st_count_of(x);
     int add;
     char *to = st_gradient_of(value, 1, &add);
     for (size_t i = 0; to != NULL && i < st_count_of(x); i++) {
-        const double number = number_of(tape, (const char *)x->tensor.elements + i * tape->size);
+        const double number = st_number_at(tape, x->tensor.elements, i);
         tape->kernels->fill(1, share * (of_scores ? -number : short_log_f64(1 - number) - short_log_f64(number)), to + i * tape->size, add);
     }
 }

@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/higher_order.h"
 #include "base/fnv.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
@@ -61,14 +62,8 @@ static double first_value(const st_parameter_options *options, uint64_t seed, ui
 
 static void fill(const st_model *model, const st_parameter_options *options, st_parameter *parameter) {
     const uint64_t seed = seed_of(model, parameter->name);
-    const st_tensor *tensor = &parameter->value.tensor;
-    for (size_t i = 0; i < tensor->rows * tensor->cols && options->initial != ST_INITIAL_ZEROS; i++) {
-        const double value = first_value(options, seed, i);
-        if (tensor->dtype == ST_F32)
-            tensor->data[i] = (float)value;
-        else
-            ((double *)tensor->elements)[i] = value;
-    }
+    for (size_t i = 0; i < st_count_of(&parameter->value) && options->initial != ST_INITIAL_ZEROS; i++)
+        st_set_number(&parameter->value, i, first_value(options, seed, i));
 }
 
 /* ---- parameters ------------------------------------------------------------------------------------------------------- */

@@ -227,6 +227,11 @@ static inline st_dtype st_real_dtype(st_dtype dtype) { return dtype == ST_C64 ? 
 double st_load_number(st_dtype dtype, const void *element);
 void st_store_number(st_dtype dtype, void *element, double number);
 
+/* Reads element i of an array of the tape's dtype. */
+static inline double st_number_at(const st_tape *tape, const void *numbers, size_t i) {
+    return tape->size == sizeof(float) ? (double)((const float *)numbers)[i] : ((const double *)numbers)[i];
+}
+
 /* Copies `count` contiguous elements of a dtype that has a gradient or, with `add`, adds them to `to`. */
 void st_accumulate(const st_tape *tape, st_dtype dtype, size_t count, const void *from, void *to, int add);
 

@@ -3,7 +3,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "autograd/inverse_index.h"
 #include "autograd/pass.h"
 #include "base/fp_env.h"
 #include "base/struct_compat.h"

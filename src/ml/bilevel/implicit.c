@@ -12,7 +12,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "autograd/inverse_index.h"
 #include "base/resources.h"
 #include "bilevel/problem.h"
 #include "bilevel/settling.h"
