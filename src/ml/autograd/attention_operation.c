@@ -14,6 +14,7 @@
 #include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
+#include "base/min_max.h"
 #include "spiraltorch/attention.h"
 
 enum { BLOCK = 64 };
@@ -231,12 +232,10 @@ static void backward_through_group(void *argument, int64_t group, int32_t worker
 
 /* ---- the operation ---- */
 
-static size_t max_of(size_t a, size_t b) { return a > b ? a : b; }
-
 /* Runs `count` items with a workspace for each thread. A lack of memory is stored on the tape. */
 static void run(st_tape *tape, attention *a, size_t count, void (*item)(void *argument, int64_t item, int32_t worker)) {
     const size_t rows = a->queries < BLOCK ? a->queries : BLOCK;
-    const size_t longest = max_of(max_of(a->keys, BLOCK), max_of((size_t)a->k.shape[3], (size_t)a->v.shape[3]));
+    const size_t longest = st_max(st_max(a->keys, BLOCK), st_max((size_t)a->k.shape[3], (size_t)a->v.shape[3]));
     const size_t product_bytes = st_product_workspace_up_to(tape->resources, tape->options.dtype, longest);
     a->scores_bytes = (rows * a->keys * tape->size + 63) / 64 * 64;
     a->workspace = (2 * a->scores_bytes + BLOCK * sizeof(double) + product_bytes + 63) / 64 * 64;

@@ -2,8 +2,7 @@
 /* norm_operations.c - softmax, layer and RMS normalization, and dropout. */
 #include <string.h>
 
-#include "autograd/device/placement.h"
-#include "autograd/higher_order.h"
+#include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 #include "base/splitmix.h"
 
@@ -91,16 +90,10 @@ static void softmax_strips(void *argument, size_t first, size_t end) {
     }
 }
 
-static size_t elements_after(const st_value *x, int32_t axis) {
-    size_t count = 1;
-    while (++axis < x->tensor.axes) count *= (size_t)x->tensor.shape[axis];
-    return count;
-}
-
 static void run_strips(column_pass *p) {
     const int32_t axis = p->y->params.softmax.axis;
     p->rows = (size_t)p->y->tensor.shape[axis];
-    p->cols = elements_after(p->y, axis);
+    p->cols = st_cut_at_axis(p->y, axis).inner;
     p->strips = (p->cols + ST_SOFTMAX_COLUMNS - 1) / ST_SOFTMAX_COLUMNS;
     const size_t items = st_count_of(p->y) / (p->rows * p->cols) * p->strips;
     st_tape_parallel_for(p->y->tape, items, 3 * (double)st_count_of(p->y) / (double)items, softmax_strips, p);
@@ -139,7 +132,7 @@ st_value *st_value_softmax_along(st_value *x, int32_t axis, int32_t is_log) {
     if (axis == x->tensor.axes - 1) return logs ? st_value_log_softmax(x) : st_value_softmax(x);
     st_strides_of(x, strides);
     /* A contiguous axis, as in the channels-last layout, is transposed without a copy. GPUs and f64 have only kernels for rows. */
-    if (x->device != NULL || x->tensor.dtype != ST_F32 || strides[axis] == 1 || elements_after(x, axis) < MIN_SOFTMAX_COLUMNS ||
+    if (x->device != NULL || x->tensor.dtype != ST_F32 || strides[axis] == 1 || st_cut_at_axis(x, axis).inner < MIN_SOFTMAX_COLUMNS ||
         st_count_of(x) == 0)
         return softmax_by_transposing(tape, x, axis, logs);
     if (!st_inputs_ready(operation->name, 1, 1, &x, 0, &tape, &result)) return result;

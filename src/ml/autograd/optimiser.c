@@ -164,8 +164,7 @@ static int open_tensor(const st_host *host, const st_value *value, st_tensor *te
     void *elements = st_block_allocate(host, bytes);
     if (elements == NULL && bytes > 0) return 0;
     *tensor = value->tensor;
-    tensor->elements = elements;
-    tensor->data = tensor->dtype == ST_F32 ? elements : NULL;
+    st_point_tensor(tensor, elements);
     tensor->owned = bytes;
     return 1;
 }
@@ -214,7 +213,6 @@ typedef struct one_step {
     const st_remembered *of;
     st_adam adam;
     size_t count, size;
-    double factor; /* of gradients that are shortened */
 } one_step;
 
 static void move(const one_step *s, size_t first, size_t count) {

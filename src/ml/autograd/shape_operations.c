@@ -10,17 +10,6 @@
 
 /* ---- copies ------------------------------------------------------------------------------------------------------------ */
 
-/* The strides of a copy whose axis i is axis order[i] of a tensor of this shape; *sizes are its own. */
-static void permute_strides(int32_t axes, const int64_t *shape, const int32_t *order, int64_t strides[ST_TENSOR_AXES],
-                            int64_t sizes[ST_TENSOR_AXES]) {
-    int64_t old[ST_TENSOR_AXES];
-    st_dense_strides(axes, shape, old);
-    for (int32_t axis = 0; axis < axes; axis++) {
-        strides[axis] = old[order[axis]];
-        sizes[axis] = shape[order[axis]];
-    }
-}
-
 /* Fills a new value on a device with strided elements of x, from number `first` on. */
 static st_value *copy_on_device(st_value *result, const st_value *x, const int64_t *shape, const int64_t *strides, int64_t first) {
     st_ndarray from, to;
@@ -96,13 +85,15 @@ st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
 static void back_permute(st_value *value) {
     st_tape *tape = value->tape;
     const int32_t axes = value->tensor.axes;
-    int32_t back[ST_TENSOR_AXES] = {0};
-    st_ndarray from, gradient;
+    st_ndarray dy, gradient;
     int add;
     if (!st_gradient_array(value, 0, &gradient, &add)) return;
-    for (int32_t axis = 0; axis < axes; axis++) back[value->params.permute.order[axis]] = axis;
-    st_block_like(value, value->gradient.elements, &from);
-    permute_strides(axes, value->tensor.shape, back, from.strides, from.shape);
+    st_block_like(value, value->gradient.elements, &dy);
+    st_ndarray from = dy; /* with its axes in the order of the input */
+    for (int32_t axis = 0; axis < axes; axis++) {
+        from.shape[value->params.permute.order[axis]] = dy.shape[axis];
+        from.strides[value->params.permute.order[axis]] = dy.strides[axis];
+    }
     if (st_either_is_placed(&from, &gradient) && st_device_copy(tape, "permute", &from, &gradient, add)) return;
     void *to = gradient.data, *turned = add ? st_tape_alloc(tape, "permute", st_bytes_of(value)) : to;
     if (turned == NULL) return;

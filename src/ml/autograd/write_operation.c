@@ -80,23 +80,15 @@ static int find_offsets(writing *w, st_value *places) {
     return 1;
 }
 
-/* The first address of a nonempty value's memory, and the one after the last. Borrowed storages may overlap each other. */
-static void find_bounds(const st_value *value, uintptr_t bounds[2]) {
-    const st_layout layout = st_layout_of(value);
-    int64_t span[2];
-    st_layout_span(&layout, span);
-    for (int i = 0; i < 2; i++) bounds[i] = (uintptr_t)st_elements_of(value) + (uintptr_t)((span[i] + i) * (int64_t)st_size_of(value));
-}
-
 static int stage_source(writing *w) {
-    uintptr_t from[2], to[2];
+    st_ndarray from, to;
     if (w->count == 0) return 1;
-    find_bounds(w->source, from);
-    find_bounds(w->target, to);
-    if ((from[1] <= to[0] || to[1] <= from[0]) && (w->offsets == NULL || w->source->gaps == NULL)) return 1;
-    const st_layout layout = st_layout_of(w->source);
+    st_strided_of(w->source, &from);
+    st_strided_of(w->target, &to);
+    /* Addresses are compared, because borrowed storages may overlap each other. */
+    if (!st_strided_may_overlap(&from, &to) && (w->offsets == NULL || w->source->gaps == NULL)) return 1;
     if ((w->staged = st_tape_alloc(w->tape, "write", st_bytes_of(w->source))) == NULL) return 0;
-    st_copy_strided(w->tape, st_size_of(w->source), layout.axes, layout.shape, layout.strides, st_elements_of(w->source), w->staged);
+    st_copy_strided(w->tape, st_size_of(w->source), from.axes, from.shape, from.strides, from.data, w->staged);
     return 1;
 }
 
