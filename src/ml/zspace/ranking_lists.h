@@ -25,10 +25,6 @@ st_status st_ranking_open(st_context *context, const st_tensor *points, double c
 st_status st_ranking_begin(st_context *context, const st_tensor *points, double curvature, const st_ranking_lists *lists,
                            st_ranking_call *call);
 
-/* st_ranking_loss where positives count differently: importance has a float, 1 being the usual, beside each row that is a positive. */
-st_status st_ranking_weighted_loss(st_context *context, const st_tensor *points, double curvature, const st_ranking_lists *lists,
-                                   const float *importance, float *gradients, float *losses);
-
 /*
  * st_ranking_evaluate that also writes each positive's rank beside its row in ranks (starts[count]; 0 where it was left out, and
  * beside other rows nothing of use).

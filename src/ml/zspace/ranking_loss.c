@@ -6,7 +6,6 @@
 
 typedef struct grading {
     st_ranking_call call;
-    const float *importance;
     float *gradients, *losses;
 } grading;
 
@@ -17,23 +16,18 @@ static void grade_item(void *argument, int64_t item, int32_t worker) {
     const int64_t negatives = lists->starts[item + 1] - start - positives - 1;
     (void)worker;
     const float loss = all->call.kernels->grade(&all->call.points, lists->rows + start, (size_t)positives, (size_t)negatives,
-                                                all->importance == NULL ? NULL : all->importance + start + 1, all->gradients + (size_t)start * all->call.points.cols);
+                                                NULL, all->gradients + (size_t)start * all->call.points.cols);
     if (all->losses != NULL) all->losses[item] = loss;
 }
 
-st_status st_ranking_weighted_loss(st_context *context, const st_tensor *points, double curvature, const st_ranking_lists *lists,
-                                   const float *importance, float *gradients, float *losses) {
-    grading all = {.importance = importance, .gradients = gradients, .losses = losses};
+st_status st_ranking_loss(st_context *context, const st_tensor *points, double curvature, const st_ranking_lists *lists,
+                          float *gradients, float *losses) {
+    ST_PLAIN_FLOATS;
+    grading all = {.gradients = gradients, .losses = losses};
     const st_status status = st_ranking_begin(context, points, curvature, lists, &all.call);
     if (status != ST_OK || lists->count == 0) return status;
     if (all.call.points.cols == 0) return st_fail(ST_E_ARGUMENT, "points has no columns");
     if (gradients == NULL) return st_fail(ST_E_ARGUMENT, "gradients is NULL; give room for a row of floats for each of the lists'");
     st_resources_run(all.call.resources, lists->count, grade_item, &all);
     return ST_OK;
-}
-
-st_status st_ranking_loss(st_context *context, const st_tensor *points, double curvature, const st_ranking_lists *lists,
-                          float *gradients, float *losses) {
-    ST_PLAIN_FLOATS;
-    return st_ranking_weighted_loss(context, points, curvature, lists, NULL, gradients, losses);
 }
