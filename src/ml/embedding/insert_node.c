@@ -9,7 +9,6 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "embedding/distance_keys.h"
-#include "embedding/options.h"
 #include "embedding/scoped_arrays.h"
 #include "embedding/training.h"
 #include "spiraltorch/hypergrad.h"
@@ -61,8 +60,7 @@ static st_status move(const placing *of, const st_embedding_options *options) {
         if (status == ST_OK) status = st_hypergrad_set_rate(tape, rate * (1 - (double)i / (double)options->epochs));
         if (status == ST_OK) status = st_ranking_loss(of->context, of->list, of->curvature, &lists, of->gradients, NULL);
         if (status == ST_OK) status = st_hypergrad_accumulate_rows(tape, 1, &first, of->gradients);
-        if (status == ST_OK) status = st_hypergrad_apply(tape, of->place);
-        if (status == ST_OK) status = st_hypergrad_reset(tape);
+        if (status == ST_OK) status = st_hypergrad_apply_and_reset(tape, of->place);
     }
     st_hypergrad_destroy(tape);
     return status;

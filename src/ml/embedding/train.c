@@ -5,7 +5,6 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/struct_compat.h"
-#include "embedding/options.h"
 #include "embedding/training.h"
 #include "spiraltorch/measure.h"
 

@@ -127,8 +127,7 @@ static st_status run_epoch(training *of, double *loss) {
             lists += of->places[i].lists;
         }
         st_hypergrad_accumulate_all(of->tape, of->count, of->graded);
-        status = st_hypergrad_apply(of->tape, of->points);
-        if (status == ST_OK) status = st_hypergrad_reset(of->tape);
+        status = st_hypergrad_apply_and_reset(of->tape, of->points);
         if (status != ST_OK) break;
     }
     *loss = lists > 0 ? sum / (double)lists : 0;

@@ -57,6 +57,9 @@ st_status st_training_next(st_training *training, double *loss);
 st_status st_training_shrink(const st_training *training);
 void st_training_close(st_training *training);
 
+/* ST_E_ARGUMENT names the option. */
+st_status st_embedding_check_options(const st_embedding_options *options);
+
 /* Validates the arguments, builds the hierarchy and allocates the points. After ST_OK, call st_hierarchy_release. */
 st_status st_embedding_prepare(st_context *context, int64_t nodes, int64_t pair_count, const st_embedding_pair *pairs,
                                const st_embedding_options *options, st_hierarchy *hierarchy, st_tensor **points);
