@@ -220,6 +220,15 @@ void st_npz_close(st_npz *archive) {
 
 /* ---- writing ---------------------------------------------------------------------------------------------------------- */
 
+typedef struct zip_writer {
+    const st_host *host;
+    const st_whole_file *whole;
+    int64_t at; /* bytes written so far */
+    void *list; /* the zip central directory, which is written last */
+    size_t list_length, list_bytes;
+    size_t count;
+} zip_writer;
+
 typedef struct record {
     unsigned char bytes[64];
     size_t count;
@@ -242,7 +251,7 @@ static void put_facts(record *to, uint32_t checked, uint64_t bytes, size_t name)
     put(to, 0, 2);
 }
 
-static st_status list_file(st_npz_writer *writer, const record *entry, const char *name, size_t length) {
+static st_status list_file(zip_writer *writer, const record *entry, const char *name, size_t length) {
     const size_t at = writer->list_length;
     const st_status status = st_grow(writer->host, &writer->list, &writer->list_bytes, at + entry->count + length);
     if (status != ST_OK) return status;
@@ -253,7 +262,7 @@ static st_status list_file(st_npz_writer *writer, const record *entry, const cha
     return ST_OK;
 }
 
-st_status st_npz_add(st_npz_writer *writer, const st_stored_tensor *tensor) {
+static st_status write_member(zip_writer *writer, const st_stored_tensor *tensor) {
     char name[ST_STORED_NAME_BYTES + 4], header[ST_NPY_WRITTEN_LIMIT];
     const size_t length = (size_t)snprintf(name, sizeof name, "%s.npy", tensor->name);
     const st_stored_type *type = st_stored_type_named(tensor->type);
@@ -289,7 +298,7 @@ st_status st_npz_add(st_npz_writer *writer, const st_stored_tensor *tensor) {
     return status;
 }
 
-st_status st_npz_finish(st_npz_writer *writer) {
+static st_status write_directory(zip_writer *writer) {
     record end = {.count = 0};
     put(&end, 0x06054b50, 4);
     put(&end, 0, 2 + 2); /* one disk */
@@ -305,7 +314,12 @@ st_status st_npz_finish(st_npz_writer *writer) {
     return status;
 }
 
-void st_npz_end(st_npz_writer *writer) {
-    if (writer->list != NULL) st_release(writer->host, writer->list, writer->list_bytes);
-    writer->list = NULL;
+st_status st_npz_write(const st_host *host, st_stored_tensor *tensors, size_t count, const st_whole_file *whole, int64_t *size) {
+    zip_writer writer = {.host = host, .whole = whole};
+    st_status status = ST_OK;
+    for (size_t i = 0; i < count && status == ST_OK; i++) status = write_member(&writer, &tensors[i]);
+    if (status == ST_OK) status = write_directory(&writer);
+    *size = writer.at;
+    st_release(host, writer.list, writer.list_bytes);
+    return status;
 }

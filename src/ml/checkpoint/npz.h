@@ -34,21 +34,10 @@ void st_npz_close(st_npz *archive);
 
 /* ---- writing ---------------------------------------------------------------------------------------------------------- */
 
-/* To initialize, zero it and set the host and file. */
-typedef struct st_npz_writer {
-    const st_host *host;
-    const st_whole_file *whole;
-    int64_t at; /* bytes written so far */
-    void *list; /* the zip central directory, which is written last */
-    size_t list_length, list_bytes;
-    size_t count;
-} st_npz_writer;
-
-/* Adds a tensor. Errors: ST_E_ARGUMENT (NumPy lacks the dtype, or the archive would exceed zip's 32-bit limits), ST_E_IO, ST_E_MEMORY. */
-st_status st_npz_add(st_npz_writer *writer, const st_stored_tensor *tensor);
-/* Writes the central directory. */
-st_status st_npz_finish(st_npz_writer *writer);
-/* Frees the writer's memory. Call it even after a failure. */
-void st_npz_end(st_npz_writer *writer);
+/*
+ * Writes an archive, and sets *size to its bytes.
+ * Errors: ST_E_ARGUMENT (NumPy lacks a dtype, or the archive would exceed zip's 32-bit limits), ST_E_IO, ST_E_MEMORY.
+ */
+st_status st_npz_write(const st_host *host, st_stored_tensor *tensors, size_t count, const st_whole_file *whole, int64_t *size);
 
 #endif

@@ -20,7 +20,7 @@ static int ends_in(const char *path, const char *ending) {
     return length >= wanted && strcmp(path + length - wanted, ending) == 0;
 }
 
-st_status st_tensor_archive_check(const char *path) {
+static st_status check_path(const char *path) {
     if (path == NULL || path[0] == '\0') return st_fail(ST_E_ARGUMENT, "path is %s; name a file", path == NULL ? "NULL" : "empty");
     if (!ends_in(path, ".safetensors") && !ends_in(path, ".npz"))
         return st_fail(ST_E_ARGUMENT, "path: the name must end in .safetensors or .npz");
@@ -71,16 +71,6 @@ static st_status write_safetensors(const st_host *host, st_stored_tensor *tensor
     return status;
 }
 
-static st_status write_npz(const st_host *host, st_stored_tensor *tensors, size_t count, const st_whole_file *whole, int64_t *size) {
-    st_npz_writer writer = {.host = host, .whole = whole};
-    st_status status = ST_OK;
-    for (size_t i = 0; i < count && status == ST_OK; i++) status = st_npz_add(&writer, &tensors[i]);
-    if (status == ST_OK) status = st_npz_finish(&writer);
-    *size = writer.at;
-    st_npz_end(&writer);
-    return status;
-}
-
 /* A .safetensors file must give a name back unchanged: its header is UTF-8, and reserves one name. */
 static st_status check_name(const char *name) {
     char shown[ST_SHOWN_PATH_BYTES];
@@ -98,11 +88,11 @@ static st_status check_name(const char *name) {
 st_status st_tensor_archive_write(const st_host *host, const char *path, st_stored_tensor *tensors, size_t count) {
     st_whole_file whole;
     int64_t size = 0;
-    st_status status = st_tensor_archive_check(path);
+    st_status status = check_path(path);
     for (size_t i = 0; i < count && status == ST_OK && !ends_in(path, ".npz"); i++) status = check_name(tensors[i].name);
     if (status == ST_OK) status = st_whole_file_create(host, path, 1, &whole);
     if (status != ST_OK) return status;
-    status = (ends_in(path, ".npz") ? write_npz : write_safetensors)(host, tensors, count, &whole, &size);
+    status = (ends_in(path, ".npz") ? st_npz_write : write_safetensors)(host, tensors, count, &whole, &size);
     if (status == ST_OK) return st_whole_file_commit(host, &whole, size);
     st_whole_file_discard(host, &whole);
     return status;
@@ -152,7 +142,7 @@ static st_status open_npz(st_tensor_archive *archive) {
 
 st_status st_tensor_archive_open(const st_host *host, const char *path, st_tensor_archive *archive) {
     *archive = (st_tensor_archive){.host = host};
-    st_status status = st_tensor_archive_check(path);
+    st_status status = check_path(path);
     if (status == ST_OK) status = st_source_open_file(path, &archive->source);
     if (status != ST_OK) return status;
     status = ends_in(path, ".npz") ? open_npz(archive) : open_safetensors(archive);

@@ -7,9 +7,6 @@
 #include "checkpoint/stored_tensor.h"
 #include "io/source.h"
 
-/* Returns ST_E_ARGUMENT if the path is NULL or empty, or has neither extension. */
-st_status st_tensor_archive_check(const char *path);
-
 /* ---- writing ---------------------------------------------------------------------------------------------------------- */
 
 /* Describes a tensor to write. The name must be shorter than ST_STORED_NAME_BYTES. elements (`bytes` bytes) is not copied. */
