@@ -1,18 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* real_kernels_avx2.c - the inner loops of operations, for x86-64 with AVX2. */
 #if defined(__x86_64__)
-#include "autograd/real_kernels.h"
-
-#include "base/inline.h"
-#include "primitives/real_functions.h"
-
 #define REAL float
 #define F(name) name##_f32
 #define KERNELS st_real_kernels_f32_avx2
 #include "autograd/real_kernels.inc"
-#undef REAL
-#undef F
-#undef KERNELS
 
 #define REAL double
 #define F(name) name##_f64

@@ -1,17 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* real_kernels_portable.c - the inner loops of operations, for any processor. */
-#include "autograd/real_kernels.h"
-
-#include "base/inline.h"
-#include "primitives/real_functions.h"
-
 #define REAL float
 #define F(name) name##_f32
 #define KERNELS st_real_kernels_f32_portable
 #include "autograd/real_kernels.inc"
-#undef REAL
-#undef F
-#undef KERNELS
 
 #define REAL double
 #define F(name) name##_f64
