@@ -150,11 +150,31 @@ static void test_many_outputs_take_little_memory(void **state) {
     close_fixture(&f);
 }
 
+/* A parameter belongs to no tape, so the operation must take the tape from another input. */
+static void test_the_rows_may_be_a_parameter(void **state) {
+    static fixture f;
+    st_parameter_options options;
+    st_value *rows;
+    double found, expected;
+    (void)state;
+    st_parameter_options_init(&options);
+    options.initial = ST_INITIAL_UNIFORM;
+    options.spread = 1;
+    assert_int_equal(open_fixture(&f, 1, ST_OPTIMISER_PLAIN, 0), ST_OK);
+    assert_int_equal(st_model_add(f.model, "rows", &options, 2, (int64_t[]){1, INPUTS}, &rows), ST_OK);
+    st_value *table = st_tape_input(f.tape, f.x);
+    assert_int_equal(st_value_number(st_value_linear_topk(rows, table, NULL, 1, NULL), &found), ST_OK);
+    assert_int_equal(st_value_number(st_value_max(st_value_linear(rows, table, NULL), 1), &expected), ST_OK);
+    assert_true(expected > 0 && fabs(found - expected) < 1e-5);
+    close_fixture(&f);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_same_on_any_number_of_threads),
         cmocka_unit_test(test_no_memory),
         cmocka_unit_test(test_many_outputs_take_little_memory),
+        cmocka_unit_test(test_the_rows_may_be_a_parameter),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
