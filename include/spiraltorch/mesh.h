@@ -88,7 +88,7 @@ ST_API st_status st_agent_drop(st_agent *agent, uint64_t neighbour, int32_t take
  * that value to the parameters. For an agent without a model, call st_agent_add instead; change has as many elements as `start`. Errors:
  * - ST_E_RANGE: a change is not finite, or makes an element too large. Nothing is modified.
  * - ST_E_STATE: the model has gained parameters, or the agent needs the other of these two functions.
- * - ST_E_ARGUMENT, ST_E_MEMORY.
+ * - ST_E_ARGUMENT, ST_E_MEMORY, and ST_E_DEVICE for a model on a GPU, whose parameters each step downloads.
  */
 ST_API st_status st_agent_step(st_agent *agent);
 ST_API st_status st_agent_add(st_agent *agent, const st_tensor *change);

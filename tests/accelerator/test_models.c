@@ -130,12 +130,63 @@ static void mistakes_are_named(void **state) {
     st_model_destroy(model);
 }
 
+static void deliver(st_agent *sender, uint64_t id, st_agent *recipient) {
+    char message[1024];
+    int64_t size;
+    OK(st_agent_write(sender, id, message, sizeof message, &size));
+    OK(st_agent_read(recipient, message, size));
+}
+
+/* A step on the GPU takes a parameter from 0 to -1, and a neighbor that is still at 0 takes it halfway back. */
+static void an_agent_reads_and_writes_parameters_on_the_gpu(void **state) {
+    st_tape *tape;
+    st_model *models[2];
+    st_value *weights[2];
+    st_agent *agents[2];
+    st_optimiser *optimizer;
+    st_optimiser_options plain;
+    st_parameter_options zeros;
+    double sum;
+    (void)state;
+    st_parameter_options_init(&zeros);
+    zeros.initial = ST_INITIAL_ZEROS;
+    for (int i = 0; i < 2; i++) {
+        st_agent_options options;
+        st_agent_options_init(&options, (uint64_t)i + 1);
+        OK(st_model_create(context, 1, &models[i]));
+        OK(st_model_add(models[i], "weight", &zeros, SHAPE(4), &weights[i]));
+        OK(st_agent_create_for(models[i], &options, &agents[i]));
+    }
+    st_optimiser_options_init(&plain, ST_OPTIMISER_PLAIN);
+    plain.rate = 1;
+    OK(st_model_to(models[0], device()));
+    OK(st_optimiser_create(models[0], &plain, &optimizer));
+    OK(st_tape_create(context, NULL, &tape));
+    OK(st_value_backward(st_value_sum(st_tape_use(tape, weights[0]), ST_ALL_AXES)));
+    OK(st_optimiser_step(optimizer));
+    st_tape_clear(tape);
+    for (int i = 0; i < 2; i++) OK(st_agent_step(agents[i]));
+    OK(st_agent_connect(agents[0], 2));
+    deliver(agents[0], 2, agents[1]);
+    deliver(agents[1], 1, agents[0]);
+    OK(st_agent_step(agents[0]));
+    OK(st_value_number(st_value_sum(st_tape_use(tape, weights[0]), ST_ALL_AXES), &sum));
+    assert_true(sum == -2);
+    st_tape_destroy(tape);
+    st_optimiser_destroy(optimizer);
+    for (int i = 0; i < 2; i++) {
+        st_agent_destroy(agents[i]);
+        st_model_destroy(models[i]);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         DEVICE_TEST(a_model_trains_as_on_the_cpu_and_moves_between_steps),
         DEVICE_TEST(reading_downloads_and_writing_uploads),
         DEVICE_TEST(fallbacks_are_counted_or_forbidden),
         DEVICE_TEST(mistakes_are_named),
+        DEVICE_TEST(an_agent_reads_and_writes_parameters_on_the_gpu),
     };
     return run_on_device(tests, sizeof tests / sizeof *tests);
 }

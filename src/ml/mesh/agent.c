@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/device/mirror.h"
 #include "autograd/parameters.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
@@ -184,6 +185,9 @@ st_status st_agent_step(st_agent *agent) {
     if (!is_first && count != agent->count)
         return st_fail(ST_E_STATE, "the model has %zu numbers, and had %zu at the first step", count, agent->count);
     st_status status = is_first ? st_agent_allocate_totals(agent, count, 0) : ST_OK;
+    /* The agent reads and writes host memory, so parameters on a GPU are downloaded, and uploaded again at their next use. */
+    for (size_t i = 0; i < agent->model->count && status == ST_OK; i++)
+        status = st_mirror_claim(agent->model->parameters[i]->value.tensor.elements, 1);
     if (status == ST_OK) status = add_model(agent, is_first ? NULL : agent->options.topos);
     if (status != ST_OK && is_first) free_numbers(agent);
     for (size_t i = 0, at = 0; i < agent->model->count && status == ST_OK && agent->last != NULL; i++) {
