@@ -61,6 +61,36 @@ st_status st_gpu_state_take(st_gpu_self *self, st_gpu_buffer **state) {
     return status;
 }
 
+st_status st_gpu_cargo_take(st_gpu_self *self, const uint64_t bytes[ST_GPU_BINDINGS], st_gpu_cargo *cargo) {
+    *cargo = (st_gpu_cargo){0};
+    for (int i = 0; i < ST_GPU_STATE; i++) {
+        if (bytes[i] == 0) continue;
+        const st_status status = self->calls->take(self->device, ST_GPU_USE_STORAGE, bytes[i], &cargo->buffers[i]);
+        if (status != ST_OK) return status;
+        cargo->bindings.span[i] = (st_gpu_span){cargo->buffers[i]->handle, 0, bytes[i]};
+    }
+    st_gpu_buffer **state = &cargo->buffers[ST_GPU_STATE];
+    const st_status status = st_gpu_state_take(self, state);
+    if (status == ST_OK) cargo->bindings.span[ST_GPU_STATE] = (st_gpu_span){(*state)->handle, 0, ST_GPU_STATE_WORDS * 4};
+    return status;
+}
+
+void st_gpu_cargo_give(const st_gpu_self *self, const st_gpu_cargo *cargo) {
+    for (int i = 0; i < ST_GPU_BINDINGS; i++) self->calls->give(self->device, cargo->buffers[i]);
+}
+
+st_status st_gpu_cargo_read_back(const st_gpu_self *self, const st_gpu_cargo *cargo, void *commands, const st_gpu_buffer *readback) {
+    static const int results[] = {ST_GPU_VALUES, ST_GPU_INDICES, ST_GPU_STATE};
+    st_status status = ST_OK;
+    uint64_t at = 0;
+    for (size_t i = 0; i < sizeof results / sizeof results[0] && status == ST_OK; i++) {
+        const st_gpu_span *span = &cargo->bindings.span[results[i]];
+        if (span->bytes > 0) status = self->calls->copy(self->device, commands, "download", span, readback->handle, at);
+        at += span->bytes;
+    }
+    return status;
+}
+
 st_status st_gpu_cut_loop(void) {
     return st_fail(ST_E_UNSUPPORTED, "this device's driver cut a kernel's loops short, even with the most threads; a smaller window or shorter rows may run");
 }

@@ -29,6 +29,19 @@ st_status st_gpu_compose_some(const st_rank_request *request, const st_choice *c
 /* Takes a pool's buffer for ST_GPU_STATE and fills it for a new execution. */
 st_status st_gpu_state_take(st_gpu_self *self, st_gpu_buffer **state);
 
+/* The pooled buffers of one submission, by binding number. That of ST_GPU_NUMBERS is for calls->record to fill. */
+typedef struct st_gpu_cargo {
+    st_gpu_buffer *buffers[ST_GPU_BINDINGS];
+    st_gpu_bindings bindings;
+} st_gpu_cargo;
+
+/* Takes and binds a buffer for each nonzero size (a multiple of 4), and a new state. Give them back even after a failure. */
+st_status st_gpu_cargo_take(st_gpu_self *self, const uint64_t bytes[ST_GPU_BINDINGS], st_gpu_cargo *cargo);
+void st_gpu_cargo_give(const st_gpu_self *self, const st_gpu_cargo *cargo);
+
+/* Records copies of the values, the indices and the state, one after the other, into a readback. */
+st_status st_gpu_cargo_read_back(const st_gpu_self *self, const st_gpu_cargo *cargo, void *commands, const st_gpu_buffer *readback);
+
 /* What a run fails with whose state has ST_GPU_FLAG_LOOPS although it was avoided. */
 st_status st_gpu_cut_loop(void);
 

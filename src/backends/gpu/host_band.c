@@ -18,6 +18,7 @@
 /* Rows, or columns of a row that is longer than a chunk. */
 struct chunk {
     int64_t row, rows, column, cols;
+    int64_t capacity; /* elements that its values and indices have room for on the device */
 };
 
 struct sweep {
@@ -33,12 +34,6 @@ struct sweep {
     int32_t passes; /* as in the request */
     int64_t most;   /* elements of a chunk */
     int64_t found;  /* in the chunks so far */
-};
-
-/* What a chunk takes on the device. */
-struct cargo {
-    st_gpu_buffer *input, *values, *indices, *scratch, *state;
-    int64_t capacity; /* elements that values and indices have room for */
 };
 
 /* Elements that fill a chunk, of what goes in and of what comes out. */
@@ -63,9 +58,9 @@ static void advance(const struct sweep *sweep, struct chunk *chunk) {
     chunk->row += chunk->rows;
 }
 
-static st_status compose(const struct sweep *sweep, const struct chunk *chunk, int64_t capacity) {
+static st_status compose(const struct sweep *sweep, const struct chunk *chunk) {
     st_band_request request = *sweep->request;
-    const uint64_t room = sweep->writes ? (uint64_t)capacity : 0;
+    const uint64_t room = (uint64_t)chunk->capacity;
     request.rows = chunk->rows;
     request.cols = chunk->cols;
     const st_gpu_layout layout = {
@@ -82,12 +77,12 @@ static st_status compose(const struct sweep *sweep, const struct chunk *chunk, i
 }
 
 /* Cuts a chunk that the device takes, and makes its program. */
-static st_status compose_some(struct sweep *sweep, struct chunk *chunk, int64_t *capacity) {
+static st_status compose_some(struct sweep *sweep, struct chunk *chunk) {
     for (;;) {
         cut(sweep, chunk);
         const int64_t elements = chunk->rows * chunk->cols, left = sweep->buffers->capacity - sweep->found;
-        *capacity = !sweep->writes || left < 0 ? 0 : left < elements ? left : elements;
-        const st_status status = compose(sweep, chunk, *capacity);
+        chunk->capacity = !sweep->writes || left < 0 ? 0 : left < elements ? left : elements;
+        const st_status status = compose(sweep, chunk);
         if (status != ST_E_CAPACITY) return status;
         if (elements == 1) break;
         sweep->most = elements / 2;
@@ -95,51 +90,32 @@ static st_status compose_some(struct sweep *sweep, struct chunk *chunk, int64_t 
     return st_fail(ST_E_UNSUPPORTED, "%s", st_last_message());
 }
 
-static st_status take(const struct sweep *sweep, int wanted, uint64_t bytes, st_gpu_buffer **buffer) {
-    return wanted && bytes > 0 ? sweep->self->calls->take(sweep->self->device, ST_GPU_USE_STORAGE, st_gpu_words(bytes), buffer) : ST_OK;
-}
-
-static st_status load(const struct sweep *sweep, const struct chunk *chunk, struct cargo *cargo) {
+static st_status load(const struct sweep *sweep, const struct chunk *chunk, st_gpu_cargo *cargo) {
     const st_band_request *request = sweep->request;
     const int64_t first = chunk->row * request->row_stride + chunk->column * request->col_stride;
     const st_rank_request lie = {.dtype = request->dtype, .rows = chunk->rows, .cols = chunk->cols, .row_stride = request->row_stride,
                                  .col_stride = request->col_stride};
     const st_rank_buffers from = {.input = (const char *)sweep->buffers->input + first * sweep->size, .row_list_count = chunk->rows};
     const st_gpu_rows rows = {&lie, &from, 0};
-    const uint64_t room = (uint64_t)cargo->capacity;
-    st_status status = take(sweep, 1, (uint64_t)(chunk->rows * chunk->cols * sweep->size), &cargo->input);
-    if (status == ST_OK) status = take(sweep, sweep->buffers->values != NULL, room * (uint64_t)sweep->size, &cargo->values);
-    if (status == ST_OK) status = take(sweep, sweep->buffers->indices != NULL, room * (uint64_t)sweep->index_size, &cargo->indices);
-    if (status == ST_OK) status = take(sweep, 1, sweep->workspace->program.scratch_bytes, &cargo->scratch);
-    if (status == ST_OK) status = st_gpu_state_take(sweep->self, &cargo->state);
+    const uint64_t room = (uint64_t)chunk->capacity;
+    uint64_t bytes[ST_GPU_BINDINGS] = {[ST_GPU_INPUT] = st_gpu_words((uint64_t)(chunk->rows * chunk->cols * sweep->size)),
+                                       [ST_GPU_SCRATCH] = sweep->workspace->program.scratch_bytes};
+    if (sweep->buffers->values != NULL) bytes[ST_GPU_VALUES] = st_gpu_words(room * (uint64_t)sweep->size);
+    if (sweep->buffers->indices != NULL) bytes[ST_GPU_INDICES] = room * (uint64_t)sweep->index_size;
+    const st_status status = st_gpu_cargo_take(sweep->self, bytes, cargo);
     if (status != ST_OK) return status;
-    return st_gpu_upload_rows(sweep->self, &rows, chunk->rows, sweep->workspace->pack, cargo->input->handle);
-}
-
-static st_gpu_span span_of(const st_gpu_buffer *buffer, uint64_t bytes) {
-    return buffer == NULL ? (st_gpu_span){0} : (st_gpu_span){buffer->handle, 0, st_gpu_words(bytes)};
-}
-
-static st_status submit(const struct sweep *sweep, const struct chunk *chunk, struct cargo *cargo) {
-    const uint64_t room = (uint64_t)cargo->capacity;
-    const st_gpu_bindings bindings = {
-        .span = {[ST_GPU_INPUT] = span_of(cargo->input, (uint64_t)(chunk->rows * chunk->cols * sweep->size)),
-                 [ST_GPU_VALUES] = span_of(cargo->values, room * (uint64_t)sweep->size),
-                 [ST_GPU_INDICES] = span_of(cargo->indices, room * (uint64_t)sweep->index_size),
-                 [ST_GPU_SCRATCH] = span_of(cargo->scratch, sweep->workspace->program.scratch_bytes),
-                 [ST_GPU_STATE] = span_of(cargo->state, ST_GPU_STATE_WORDS * 4)}};
-    return st_gpu_submit_program(sweep->self, &sweep->workspace->program, &bindings, "a band", NULL);
+    return st_gpu_upload_rows(sweep->self, &rows, chunk->rows, sweep->workspace->pack, cargo->buffers[ST_GPU_INPUT]->handle);
 }
 
 /* Adds what each row has to its count; *total is what the chunk has. */
-static st_status fetch_counts(const struct sweep *sweep, const struct chunk *chunk, const struct cargo *cargo, int64_t *total) {
+static st_status fetch_counts(const struct sweep *sweep, const struct chunk *chunk, void *scratch, int64_t *total) {
     enum { SPAN = ST_GPU_PACK_BYTES / 4 };
     uint32_t *starts = (uint32_t *)(void *)sweep->workspace->pack, start = 0;
     int64_t *counts = sweep->buffers->counts + chunk->row;
     if (chunk->column == 0) memset(counts, 0, (size_t)chunk->rows * sizeof *counts);
     for (int64_t from = 0; from <= chunk->rows; from += SPAN) {
         const int64_t some = chunk->rows + 1 - from < SPAN ? chunk->rows + 1 - from : SPAN;
-        const st_status status = sweep->self->calls->download(sweep->self->device, cargo->scratch->handle, (uint64_t)from * 4, starts, (uint64_t)some * 4);
+        const st_status status = sweep->self->calls->download(sweep->self->device, scratch, (uint64_t)from * 4, starts, (uint64_t)some * 4);
         if (status != ST_OK) return status;
         for (int64_t i = from == 0; i < some; i++) counts[from + i - 1] += starts[i] - (i == 0 ? start : starts[i - 1]);
         start = starts[some - 1];
@@ -161,13 +137,14 @@ static void shift_indices(const struct sweep *sweep, int64_t column, char *indic
         for (int64_t i = 0; i < count; i++) ((int64_t *)(void *)indices)[i] += column;
 }
 
-static st_status fetch_found(const struct sweep *sweep, const struct chunk *chunk, const struct cargo *cargo, int64_t count) {
+static st_status fetch_found(const struct sweep *sweep, const struct chunk *chunk, const st_gpu_cargo *cargo, int64_t count) {
     st_status status = ST_OK;
-    if (cargo->values != NULL)
-        status = fetch(sweep, cargo->values, (uint64_t)(count * sweep->size), (char *)sweep->buffers->values + sweep->found * sweep->size);
-    if (status != ST_OK || cargo->indices == NULL) return status;
+    const st_gpu_buffer *values = cargo->buffers[ST_GPU_VALUES];
+    if (values != NULL)
+        status = fetch(sweep, values, (uint64_t)(count * sweep->size), (char *)sweep->buffers->values + sweep->found * sweep->size);
+    if (status != ST_OK || cargo->buffers[ST_GPU_INDICES] == NULL) return status;
     char *indices = (char *)sweep->buffers->indices + sweep->found * sweep->index_size;
-    status = fetch(sweep, cargo->indices, (uint64_t)(count * sweep->index_size), indices);
+    status = fetch(sweep, cargo->buffers[ST_GPU_INDICES], (uint64_t)(count * sweep->index_size), indices);
     if (status == ST_OK && chunk->column > 0) shift_indices(sweep, chunk->column, indices, count);
     return status;
 }
@@ -188,32 +165,31 @@ static int shorten_loops(struct sweep *sweep, const struct chunk *chunk) {
 }
 
 /* *done is 0 where the chunk is to be cut again. */
-static st_status receive(struct sweep *sweep, const struct chunk *chunk, const struct cargo *cargo, int *done) {
+static st_status receive(struct sweep *sweep, const struct chunk *chunk, const st_gpu_cargo *cargo, int *done) {
     uint32_t state[ST_GPU_STATE_WORDS];
     int64_t count = 0;
-    st_status status = sweep->self->calls->download(sweep->self->device, cargo->state->handle, 0, state, sizeof state);
+    st_status status = sweep->self->calls->download(sweep->self->device, cargo->buffers[ST_GPU_STATE]->handle, 0, state, sizeof state);
     if (status != ST_OK) return status;
     *done = state[ST_GPU_STATE_FLAGS] == 0;
     if (!*done) return shorten_loops(sweep, chunk) ? ST_OK : st_gpu_cut_loop();
-    status = fetch_counts(sweep, chunk, cargo, &count);
-    if (status == ST_OK && count > 0 && count <= cargo->capacity) status = fetch_found(sweep, chunk, cargo, count);
+    status = fetch_counts(sweep, chunk, cargo->buffers[ST_GPU_SCRATCH]->handle, &count);
+    if (status == ST_OK && count > 0 && count <= chunk->capacity) status = fetch_found(sweep, chunk, cargo, count);
     sweep->found += count;
     return status;
 }
 
 static st_status serve(struct sweep *sweep, struct chunk *chunk, int *done) {
-    struct cargo cargo = {0};
-    st_status status = compose_some(sweep, chunk, &cargo.capacity);
+    st_gpu_cargo cargo = {0};
+    st_status status = compose_some(sweep, chunk);
     /* A program writes nothing where there is no room for all that it finds; of several, each would have to know of the others. */
     if (status == ST_OK && sweep->writes && !sweep->sure && chunk->rows * chunk->cols < sweep->request->rows * sweep->request->cols) {
         sweep->writes = 0;
-        status = compose_some(sweep, chunk, &cargo.capacity);
+        status = compose_some(sweep, chunk);
     }
     if (status == ST_OK) status = load(sweep, chunk, &cargo);
-    if (status == ST_OK) status = submit(sweep, chunk, &cargo);
+    if (status == ST_OK) status = st_gpu_submit_program(sweep->self, &sweep->workspace->program, &cargo.bindings, "a band", NULL);
     if (status == ST_OK) status = receive(sweep, chunk, &cargo, done);
-    st_gpu_buffer *const held[] = {cargo.input, cargo.values, cargo.indices, cargo.scratch, cargo.state};
-    for (size_t i = 0; i < sizeof held / sizeof held[0]; i++) sweep->self->calls->give(sweep->self->device, held[i]);
+    st_gpu_cargo_give(sweep->self, &cargo);
     return status;
 }
 

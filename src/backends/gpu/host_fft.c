@@ -20,11 +20,6 @@ struct freight {
     uint64_t input_bytes, output_bytes;
 };
 
-/* What a part takes on the device. */
-struct cargo {
-    st_gpu_buffer *input, *values, *scratch, *state, *numbers, *readback;
-};
-
 static void place_part(const void *argument, const st_fft_request *part, st_fft_request *placed, st_gpu_transform_layout *layout) {
     struct freight *freight = *(struct freight *const *)argument;
     *placed = *part;
@@ -49,59 +44,48 @@ static st_status upload(const st_gpu_self *self, const struct freight *freight, 
     return ST_OK;
 }
 
-static st_status take(st_gpu_self *self, const struct freight *freight, uint64_t scratch_bytes, struct cargo *cargo) {
-    const st_gpu_calls *calls = self->calls;
-    st_status status = calls->take(self->device, ST_GPU_USE_STORAGE, freight->input_bytes, &cargo->input);
-    if (status == ST_OK) status = calls->take(self->device, ST_GPU_USE_STORAGE, freight->output_bytes, &cargo->values);
-    if (status == ST_OK && scratch_bytes > 0) status = calls->take(self->device, ST_GPU_USE_STORAGE, scratch_bytes, &cargo->scratch);
-    if (status == ST_OK)
-        status = calls->take(self->device, ST_GPU_USE_READBACK, freight->output_bytes + ST_GPU_STATE_WORDS * 4, &cargo->readback);
-    return status == ST_OK ? st_gpu_state_take(self, &cargo->state) : status;
-}
-
-static st_status submit(const st_gpu_self *self, const st_gpu_tables *tables, const struct freight *freight, const st_gpu_program *program,
-                        struct cargo *cargo, st_gpu_ticket *ticket) {
-    const st_gpu_span values = {cargo->values->handle, 0, freight->output_bytes}, state = {cargo->state->handle, 0, ST_GPU_STATE_WORDS * 4};
-    st_gpu_bindings bindings = {.span = {[ST_GPU_INPUT] = {cargo->input->handle, 0, freight->input_bytes},
-                                         [ST_GPU_LISTS] = {tables->buffer->handle, 0, tables->bytes},
-                                         [ST_GPU_VALUES] = values,
-                                         [ST_GPU_STATE] = state}};
-    if (cargo->scratch != NULL) bindings.span[ST_GPU_SCRATCH] = (st_gpu_span){cargo->scratch->handle, 0, program->scratch_bytes};
+static st_status submit(const st_gpu_self *self, const st_gpu_program *program, st_gpu_cargo *cargo, const st_gpu_buffer *readback,
+                        st_gpu_ticket *ticket) {
     void *commands;
     st_status status = self->calls->begin(self->device, &commands);
     if (status != ST_OK) return status;
-    status = self->calls->record(self->device, program, &bindings, commands, &cargo->numbers);
-    if (status == ST_OK) status = self->calls->copy(self->device, commands, "download", &values, cargo->readback->handle, 0);
-    if (status == ST_OK)
-        status = self->calls->copy(self->device, commands, "download", &state, cargo->readback->handle, freight->output_bytes);
+    status = self->calls->record(self->device, program, &cargo->bindings, commands, &cargo->buffers[ST_GPU_NUMBERS]);
+    if (status == ST_OK) status = st_gpu_cargo_read_back(self, cargo, commands, readback);
     return st_gpu_submit_or_drop(self->calls, self->device, commands, status, "a transform", ticket);
 }
 
 /* Waits for a part; *flags are its state's, and its results are written where there are none. */
-static st_status receive(const st_gpu_self *self, const struct freight *freight, const struct cargo *cargo, st_gpu_ticket ticket,
+static st_status receive(const st_gpu_self *self, const struct freight *freight, st_gpu_buffer *readback, st_gpu_ticket ticket,
                          void *output, uint32_t *flags) {
     const void *back;
     st_status status = self->calls->finish(self->device, ticket, "a transform");
-    if (status == ST_OK) status = self->calls->map(self->device, cargo->readback, freight->output_bytes + ST_GPU_STATE_WORDS * 4, &back);
+    if (status == ST_OK) status = self->calls->map(self->device, readback, freight->output_bytes + ST_GPU_STATE_WORDS * 4, &back);
     if (status != ST_OK) return status;
     memcpy(flags, (const char *)back + freight->output_bytes + ST_GPU_STATE_FLAGS * 4, sizeof *flags);
     if (*flags == 0) st_packed_view_write(&freight->output, output, 0, freight->output.count, back);
-    self->calls->unmap(self->device, cargo->readback);
+    self->calls->unmap(self->device, readback);
     return ST_OK;
 }
 
 static st_status run_part(st_gpu_self *self, st_gpu_transform_run *run, const void *input, void *output, st_gpu_workspace *workspace,
                           uint32_t *flags) {
     struct freight freight, *const argument = &freight;
-    struct cargo cargo = {0};
+    st_gpu_cargo cargo;
+    st_gpu_buffer *readback = NULL;
     st_gpu_ticket ticket;
     st_status status = st_gpu_transform_compose(run, place_part, &argument, &workspace->program);
-    if (status == ST_OK) status = take(self, &freight, workspace->program.scratch_bytes, &cargo);
-    if (status == ST_OK) status = upload(self, &freight, input, workspace, cargo.input);
-    if (status == ST_OK) status = submit(self, run->tables, &freight, &workspace->program, &cargo, &ticket);
-    if (status == ST_OK) status = receive(self, &freight, &cargo, ticket, output, flags);
-    st_gpu_buffer *const held[] = {cargo.input, cargo.values, cargo.scratch, cargo.state, cargo.numbers, cargo.readback};
-    for (size_t i = 0; i < sizeof held / sizeof held[0]; i++) self->calls->give(self->device, held[i]);
+    if (status != ST_OK) return status;
+    const uint64_t bytes[ST_GPU_BINDINGS] = {
+        [ST_GPU_INPUT] = freight.input_bytes, [ST_GPU_VALUES] = freight.output_bytes, [ST_GPU_SCRATCH] = workspace->program.scratch_bytes};
+    status = st_gpu_cargo_take(self, bytes, &cargo);
+    cargo.bindings.span[ST_GPU_LISTS] = (st_gpu_span){run->tables->buffer->handle, 0, run->tables->bytes};
+    if (status == ST_OK)
+        status = self->calls->take(self->device, ST_GPU_USE_READBACK, freight.output_bytes + ST_GPU_STATE_WORDS * 4, &readback);
+    if (status == ST_OK) status = upload(self, &freight, input, workspace, cargo.buffers[ST_GPU_INPUT]);
+    if (status == ST_OK) status = submit(self, &workspace->program, &cargo, readback, &ticket);
+    if (status == ST_OK) status = receive(self, &freight, readback, ticket, output, flags);
+    st_gpu_cargo_give(self, &cargo);
+    self->calls->give(self->device, readback);
     return status;
 }
 

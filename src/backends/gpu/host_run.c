@@ -38,11 +38,6 @@ struct run {
     uint32_t avoided, met; /* ST_GPU_FLAG_*: what the Choice avoids, and what a flight came back with all the same */
 };
 
-/* What a chunk takes on the device until it is submitted. */
-struct cargo {
-    st_gpu_buffer *input, *lengths, *values, *indices, *scratch, *state, *numbers;
-};
-
 /* Rows that fill a chunk, of what goes in and of what comes out; one at least. */
 static int64_t rows_of_chunk(const struct run *run) {
     const uint64_t binding = run->opened.limits.binding_bytes, most = binding < ST_GPU_CHUNK_BYTES ? binding : ST_GPU_CHUNK_BYTES;
@@ -63,64 +58,32 @@ static st_status upload_lengths(const struct run *run, const st_gpu_rows *rows, 
     return ST_OK;
 }
 
-static st_status take(const struct run *run, int wanted, uint64_t bytes, st_gpu_buffer **buffer) {
-    return wanted && bytes > 0 ? run->self->calls->take(run->self->device, ST_GPU_USE_STORAGE, st_gpu_words(bytes), buffer) : ST_OK;
-}
-
-static st_gpu_span span_of(const st_gpu_buffer *buffer, uint64_t bytes) {
-    return buffer == NULL ? (st_gpu_span){0} : (st_gpu_span){buffer->handle, 0, st_gpu_words(bytes)};
-}
-
 /* Takes the chunk's buffers, and fills those that the device reads. */
-static st_status load(const struct run *run, const st_gpu_rows *rows, const struct flight *flight, struct cargo *cargo) {
-    const int has_lengths = run->buffers->lengths != NULL;
-    st_status status;
-    if ((status = take(run, !run->is_long, (uint64_t)(flight->count * run->request->cols * run->size), &cargo->input)) != ST_OK) return status;
-    if ((status = take(run, has_lengths, (uint64_t)flight->count * 4, &cargo->lengths)) != ST_OK) return status;
-    if ((status = take(run, 1, flight->values_bytes, &cargo->values)) != ST_OK) return status;
-    if ((status = take(run, 1, flight->indices_bytes, &cargo->indices)) != ST_OK) return status;
-    if ((status = take(run, 1, run->workspace->program.scratch_bytes, &cargo->scratch)) != ST_OK) return status;
-    if ((status = st_gpu_state_take(run->self, &cargo->state)) != ST_OK) return status;
-    if (!run->is_long) status = st_gpu_upload_rows(run->self, rows, flight->count, run->workspace->pack, cargo->input->handle);
-    if (status != ST_OK) return status;
-    return has_lengths ? upload_lengths(run, rows, flight->count, cargo->lengths->handle) : ST_OK;
+static st_status load(const struct run *run, const st_gpu_rows *rows, const st_gpu_layout *layout, st_gpu_cargo *cargo) {
+    const int64_t count = (int64_t)layout->output_rows;
+    const uint64_t bytes[ST_GPU_BINDINGS] = {[ST_GPU_INPUT] = run->is_long ? 0 : layout->input_bytes,
+                                             [ST_GPU_LISTS] = layout->has_lengths ? layout->output_rows * 4 : 0,
+                                             [ST_GPU_VALUES] = layout->values_bytes,
+                                             [ST_GPU_INDICES] = layout->indices_bytes,
+                                             [ST_GPU_SCRATCH] = run->workspace->program.scratch_bytes};
+    st_status status = st_gpu_cargo_take(run->self, bytes, cargo);
+    if (status == ST_OK && !run->is_long)
+        status = st_gpu_upload_rows(run->self, rows, count, run->workspace->pack, cargo->buffers[ST_GPU_INPUT]->handle);
+    return status == ST_OK && layout->has_lengths ? upload_lengths(run, rows, count, cargo->buffers[ST_GPU_LISTS]->handle) : status;
 }
 
-/* Copies what comes back into the readback. */
-static st_status record_return(const struct run *run, const struct flight *flight, const struct cargo *cargo, void *commands) {
-    const struct {
-        const st_gpu_buffer *from;
-        uint64_t bytes;
-    } parts[] = {{cargo->values, flight->values_bytes}, {cargo->indices, flight->indices_bytes}, {cargo->state, ST_GPU_STATE_WORDS * 4}};
-    uint64_t at = 0;
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        if (parts[i].from == NULL) continue;
-        const st_gpu_span span = {parts[i].from->handle, 0, parts[i].bytes};
-        const st_status status = run->self->calls->copy(run->self->device, commands, "download", &span, flight->readback->handle, at);
-        if (status != ST_OK) return status;
-        at += parts[i].bytes;
-    }
-    return ST_OK;
-}
-
-static st_status submit(const struct run *run, const st_gpu_rows *rows, struct flight *flight, struct cargo *cargo) {
+static st_status submit(const struct run *run, const st_gpu_rows *rows, struct flight *flight, st_gpu_cargo *cargo) {
     const uint64_t back = flight->values_bytes + flight->indices_bytes + ST_GPU_STATE_WORDS * 4;
-    const st_gpu_bindings bindings = {
-        .span = {[ST_GPU_INPUT] = span_of(cargo->input, (uint64_t)(flight->count * run->request->cols * run->size)),
-                 [ST_GPU_LISTS] = span_of(cargo->lengths, (uint64_t)flight->count * 4),
-                 [ST_GPU_VALUES] = span_of(cargo->values, flight->values_bytes),
-                 [ST_GPU_INDICES] = span_of(cargo->indices, flight->indices_bytes),
-                 [ST_GPU_SCRATCH] = span_of(cargo->scratch, run->workspace->program.scratch_bytes),
-                 [ST_GPU_STATE] = span_of(cargo->state, ST_GPU_STATE_WORDS * 4)}};
+    const st_gpu_program *program = &run->workspace->program;
     void *commands = NULL;
     st_status status = run->self->calls->take(run->self->device, ST_GPU_USE_READBACK, back, &flight->readback);
     if (status == ST_OK && run->is_long)
-        status = st_gpu_submit_long_row(run->self, rows, &run->workspace->program, &bindings, run->workspace->pack);
+        status = st_gpu_submit_long_row(run->self, rows, program, &cargo->bindings, run->workspace->pack);
     if (status == ST_OK) status = run->self->calls->begin(run->self->device, &commands);
     if (status != ST_OK) return status;
     if (!run->is_long)
-        status = run->self->calls->record(run->self->device, &run->workspace->program, &bindings, commands, &cargo->numbers);
-    if (status == ST_OK) status = record_return(run, flight, cargo, commands);
+        status = run->self->calls->record(run->self->device, program, &cargo->bindings, commands, &cargo->buffers[ST_GPU_NUMBERS]);
+    if (status == ST_OK) status = st_gpu_cargo_read_back(run->self, cargo, commands, flight->readback);
     return st_gpu_submit_or_drop(run->self->calls, run->self->device, commands, status, "a run", &flight->ticket);
 }
 
@@ -146,11 +109,10 @@ static st_status send(struct run *run, int64_t first, struct flight *flight) {
                               .values_bytes = layout.values_bytes,
                               .indices_bytes = layout.indices_bytes};
     const st_gpu_rows rows = {run->request, run->buffers, first};
-    struct cargo cargo = {0};
-    status = load(run, &rows, flight, &cargo);
+    st_gpu_cargo cargo;
+    status = load(run, &rows, &layout, &cargo);
     if (status == ST_OK) status = submit(run, &rows, flight, &cargo);
-    st_gpu_buffer *const held[] = {cargo.input, cargo.lengths, cargo.values, cargo.indices, cargo.scratch, cargo.state, cargo.numbers};
-    for (size_t i = 0; i < sizeof held / sizeof held[0]; i++) run->self->calls->give(run->self->device, held[i]);
+    st_gpu_cargo_give(run->self, &cargo);
     if (status != ST_OK) {
         run->self->calls->give(run->self->device, flight->readback);
         flight->readback = NULL;

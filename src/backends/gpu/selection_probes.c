@@ -99,25 +99,19 @@ static st_status run_program(st_gpu_self *gpu, const st_gpu_program *program, co
     const uint64_t sizes[ST_GPU_BINDINGS] = {[ST_GPU_INPUT] = layout->input_bytes,
                                              [ST_GPU_VALUES] = layout->values_bytes,
                                              [ST_GPU_INDICES] = layout->indices_bytes,
-                                             [ST_GPU_SCRATCH] = program->scratch_bytes,
-                                             [ST_GPU_STATE] = ST_GPU_STATE_WORDS * sizeof(uint32_t)};
-    void *const targets[ST_GPU_BINDINGS] = {[ST_GPU_VALUES] = outputs + layout->indices_bytes, [ST_GPU_INDICES] = outputs};
-    st_gpu_buffer *buffers[ST_GPU_BINDINGS] = {0};
-    st_gpu_bindings bindings = {0};
+                                             [ST_GPU_SCRATCH] = program->scratch_bytes};
+    char *values = outputs + layout->indices_bytes;
+    st_gpu_cargo cargo;
+    const st_gpu_span *spans = cargo.bindings.span;
     st_gpu_ticket ticket = 0;
-    st_status status = st_gpu_state_take(gpu, &buffers[ST_GPU_STATE]);
-    for (int i = 0; i < ST_GPU_BINDINGS && status == ST_OK; i++) {
-        if (sizes[i] > 0 && buffers[i] == NULL) status = gpu->calls->take(gpu->device, ST_GPU_USE_STORAGE, sizes[i], &buffers[i]);
-        if (buffers[i] != NULL) bindings.span[i] = (st_gpu_span){buffers[i]->handle, 0, sizes[i]};
-    }
-    if (status == ST_OK) status = gpu->calls->upload(gpu->device, bindings.span[ST_GPU_INPUT].buffer, 0, input, layout->input_bytes);
-    if (status == ST_OK) status = st_gpu_submit_program(gpu, program, &bindings, "a run", &ticket);
+    st_status status = st_gpu_cargo_take(gpu, sizes, &cargo);
+    if (status == ST_OK) status = gpu->calls->upload(gpu->device, spans[ST_GPU_INPUT].buffer, 0, input, layout->input_bytes);
+    if (status == ST_OK) status = st_gpu_submit_program(gpu, program, &cargo.bindings, "a run", &ticket);
     if (status == ST_OK) status = gpu->calls->finish(gpu->device, ticket, "a run");
-    if (status == ST_OK) status = gpu->calls->download(gpu->device, bindings.span[ST_GPU_STATE].buffer, 0, flags, sizeof *flags);
-    for (int i = 0; i < ST_GPU_BINDINGS; i++) {
-        if (status == ST_OK && targets[i] != NULL) status = gpu->calls->download(gpu->device, buffers[i]->handle, 0, targets[i], sizes[i]);
-        gpu->calls->give(gpu->device, buffers[i]);
-    }
+    if (status == ST_OK) status = gpu->calls->download(gpu->device, spans[ST_GPU_STATE].buffer, 0, flags, sizeof *flags);
+    if (status == ST_OK) status = gpu->calls->download(gpu->device, spans[ST_GPU_VALUES].buffer, 0, values, layout->values_bytes);
+    if (status == ST_OK) status = gpu->calls->download(gpu->device, spans[ST_GPU_INDICES].buffer, 0, outputs, layout->indices_bytes);
+    st_gpu_cargo_give(gpu, &cargo);
     return status;
 }
 
