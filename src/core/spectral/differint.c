@@ -159,9 +159,5 @@ st_status st_ordered_differint(const st_host *host, st_isa isa, int is_double, s
         made->workspace_bytes = (2 * half + 1 + st_line_workspace(made->forward, 1, 1)) * NUMBER;
         status = fill_tables(made, order, step);
     }
-    if (status != ST_OK) {
-        st_ordered_destroy(made);
-        *ordered = NULL;
-    }
     return status;
 }

@@ -139,9 +139,5 @@ st_status st_ordered_discrete(const st_host *host, const st_line_kernels *kernel
         if (status == ST_OK) fill_values(made, order);
         st_release(host, scratch, scratch_bytes);
     }
-    if (status != ST_OK) {
-        st_ordered_destroy(made);
-        *ordered = NULL;
-    }
     return status;
 }

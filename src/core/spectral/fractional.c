@@ -90,11 +90,7 @@ st_status st_ordered_fractional(const st_host *host, const st_line_kernels *kern
     made->run = run;
     status = st_ordered_line(made, kernels, length, 0, 1, &made->forward);
     if (status == ST_OK) status = st_ordered_line(made, kernels, length, 1, 1 / (double)length, &made->back);
-    if (status != ST_OK) {
-        st_ordered_destroy(made);
-        *ordered = NULL;
-        return status;
-    }
+    if (status != ST_OK) return status;
     /* Exact: four quarters change nothing. */
     double left = remainder(order, 4);
     while (fabs(left) >= 1) {

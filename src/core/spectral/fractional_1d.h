@@ -20,7 +20,7 @@ typedef struct st_ordered {
 
 enum { ST_DISCRETE_MOST = 4096 };
 
-/* `kernels` must match the line's precision. Free *ordered with st_ordered_destroy. Errors: ST_E_MEMORY. */
+/* `kernels` must match the line's precision. Free *ordered with st_ordered_destroy, even after a failure. Errors: ST_E_MEMORY. */
 st_status st_ordered_fractional(const st_host *host, const st_line_kernels *kernels, size_t length, double order, st_ordered **ordered);
 st_status st_ordered_discrete(const st_host *host, const st_line_kernels *kernels, size_t length, double order, st_ordered **ordered);
 st_status st_ordered_differint(const st_host *host, st_isa isa, int is_double, size_t length, double order, double step,

@@ -45,8 +45,7 @@ static void fill_table(const st_real_lines *lines, const st_exact_roots *roots) 
 
 st_status st_real_lines_create(const st_host *host, const st_line_kernels *kernels, const st_line_request *request, st_real_lines **lines) {
     st_exact_roots roots = {.table = NULL};
-    st_real_lines *made = st_allocate_zeroed(host, sizeof *made);
-    *lines = NULL;
+    st_real_lines *made = *lines = st_allocate_zeroed(host, sizeof *made);
     if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for a transform of %zu numbers", request->length);
     made->host = *host;
     made->kernels = *kernels;
@@ -68,10 +67,6 @@ st_status st_real_lines_create(const st_host *host, const st_line_kernels *kerne
         rest.scale = 1;
         status = st_line_create(host, kernels, &rest, &made->rest);
     }
-    if (status == ST_OK)
-        *lines = made;
-    else
-        st_real_lines_destroy(made);
     return status;
 }
 

@@ -20,7 +20,7 @@ typedef struct st_real_lines st_real_lines;
 
 /*
  * The request gives the real length, which must have only small prime factors. Inverse means complex to real. Free *lines with
- * st_real_lines_destroy. Errors: ST_E_MEMORY.
+ * st_real_lines_destroy, even after a failure. Errors: ST_E_MEMORY.
  */
 st_status st_real_lines_create(const st_host *host, const st_line_kernels *kernels, const st_line_request *request, st_real_lines **lines);
 void st_real_lines_destroy(st_real_lines *lines);

@@ -50,11 +50,7 @@ st_status st_short_lines_create(const st_host *host, const st_line_kernels *kern
     made->pass.scale = request->scale;
     made->pass.inverse = request->inverse;
     const st_status status = st_exact_roots_create(host, length, &roots);
-    if (status != ST_OK) {
-        st_short_lines_destroy(made);
-        *lines = NULL;
-        return status;
-    }
+    if (status != ST_OK) return status;
     fill_tables(&roots, is_halved ? 2 : 1, kernels->is_double || is_odd, &made->pass);
     st_exact_roots_destroy(&roots);
     return ST_OK;

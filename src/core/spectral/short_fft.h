@@ -16,7 +16,7 @@ int st_short_lines_serve(const st_line_kernels *kernels, size_t length);
 
 /*
  * The request must have a supported length. Set is_real for any real FFT, and `several` if runs have enough lines to fill wide registers.
- * Free *lines with st_short_lines_destroy. Errors: ST_E_MEMORY.
+ * Free *lines with st_short_lines_destroy, even after a failure. Errors: ST_E_MEMORY.
  */
 st_status st_short_lines_create(const st_host *host, const st_line_kernels *kernels, const st_line_request *request,
                                 st_short_lines **lines);

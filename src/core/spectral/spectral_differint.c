@@ -57,11 +57,7 @@ st_status st_ordered_spectral_differint(const st_host *host, st_isa isa, int is_
     made->run = run;
     status = fill_table(made, order, step);
     if (status == ST_OK) status = st_ordered_line(made, &kernels, length, 0, 1, &made->forward);
-    if (status != ST_OK) {
-        st_ordered_destroy(made);
-        *ordered = NULL;
-        return status;
-    }
+    if (status != ST_OK) return status;
     made->workspace_bytes = (length + st_line_workspace(made->forward, 1, 1)) * NUMBER;
     return ST_OK;
 }
