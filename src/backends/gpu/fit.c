@@ -9,11 +9,6 @@
 _Static_assert((int)ST_GPU_FLAG_LANES == ST_GPU_AVOID_LANES && (int)ST_GPU_FLAG_LOOPS == ST_GPU_AVOID_LONG_LOOPS,
                "a kernel's flag names the hazard to avoid");
 
-st_choice st_gpu_fit(const st_gpu_self *self, const st_gpu_opened *opened, const st_plan *plan, uint32_t *avoided) {
-    *avoided = atomic_load(&self->met);
-    return st_gpu_fit_to(plan, &opened->limits, *avoided);
-}
-
 st_choice st_gpu_fit_to(const st_plan *plan, const st_gpu_limits *limits, uint32_t avoided) {
     st_choice choice = st_gpu_running_choice(plan);
     st_device_caps caps = plan->caps;

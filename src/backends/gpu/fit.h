@@ -10,12 +10,9 @@ static inline uint64_t st_gpu_words(uint64_t bytes) { return (bytes + 3) / 4 * 4
 
 /*
  * A plan's Choice, fitted to the opened device: its subgroups may be none, or of another width than the list of devices said. It
- * avoids what runs met before, and *avoided says which of ST_GPU_FLAG_* that is: a run that comes back with another is
+ * avoids what runs met before, and `avoided` says which of ST_GPU_FLAG_* that is: a run that comes back with another is
  * worth a second try.
  */
-st_choice st_gpu_fit(const st_gpu_self *self, const st_gpu_opened *opened, const st_plan *plan, uint32_t *avoided);
-
-/* The same for a device of such limits, with the ST_GPU_FLAG_* that it is to avoid. */
 st_choice st_gpu_fit_to(const st_plan *plan, const st_gpu_limits *limits, uint32_t avoided);
 
 /*

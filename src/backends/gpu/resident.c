@@ -80,7 +80,8 @@ static uint64_t rows_of_binding(const st_rank_request *request, const st_gpu_lim
 /* Appends the whole plan to the commands, in as many programs as it takes. */
 static st_status record(st_gpu_self *self, const st_gpu_opened *opened, st_gpu_execution *execution, void *commands) {
     struct selection *selection = (struct selection *)(void *)execution;
-    const st_choice choice = st_gpu_fit(self, opened, &selection->plan, &execution->avoided);
+    execution->avoided = atomic_load(&self->met);
+    const st_choice choice = st_gpu_fit_to(&selection->plan, &opened->limits, execution->avoided);
     const uint64_t rows = (uint64_t)selection->buffers.output_rows;
     uint64_t list_bytes = 0;
     st_status status = record_lists(self, opened, selection, commands, &list_bytes);

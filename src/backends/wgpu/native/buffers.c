@@ -125,7 +125,7 @@ static st_status read_piece(st_wgpu_device *device, WGPUBuffer buffer, uint64_t 
     return ST_OK;
 }
 
-st_status st_wgpu_download(st_wgpu_device *device, WGPUBuffer buffer, uint64_t offset, void *memory, uint64_t bytes) {
+st_status st_wgpu_download(void *device, void *buffer, uint64_t offset, void *memory, uint64_t bytes) {
     st_gpu_buffer *readback;
     char *to = memory;
     st_status status = st_wgpu_buffer_take(device, ST_GPU_USE_READBACK, bytes < PIECE ? bytes : PIECE, &readback);
@@ -173,7 +173,7 @@ int st_wgpu_readback_is_ready(st_wgpu_device *device, st_gpu_buffer *readback) {
     return st_wgpu_await(device, &readback->mapping, MAP_THERE, 0, 0) || st_wgpu_device_check(device) != ST_OK;
 }
 
-st_status st_wgpu_readback_map(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {
+st_status st_wgpu_readback_map(void *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {
     *memory = NULL;
     const st_status status = st_wgpu_readback_ask(device, readback, bytes);
     return status == ST_OK ? st_wgpu_readback_get(device, readback, bytes, memory) : status;

@@ -33,13 +33,13 @@ void st_wgpu_buffer_give(st_wgpu_device *device, st_gpu_buffer *buffer);
 st_status st_wgpu_upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes);
 
 /* Copies a buffer (usage CopySrc) into host memory, after what was submitted so far; waits for it. */
-st_status st_wgpu_download(st_wgpu_device *device, WGPUBuffer buffer, uint64_t offset, void *memory, uint64_t bytes);
+st_status st_wgpu_download(void *device, void *buffer, uint64_t offset, void *memory, uint64_t bytes);
 
 /*
  * A readback's first bytes, to be read until st_wgpu_readback_unmap. Only after the commands that fill it are done
  * (st_wgpu_finish).
  */
-st_status st_wgpu_readback_map(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory);
+st_status st_wgpu_readback_map(void *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory);
 void st_wgpu_readback_unmap(st_wgpu_device *device, st_gpu_buffer *readback);
 
 /* st_wgpu_readback_map in two steps. The second does not wait if the readback is ready. */

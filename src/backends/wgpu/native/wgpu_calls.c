@@ -32,10 +32,6 @@ static void give(void *device, st_gpu_buffer *buffer) { st_wgpu_buffer_give(devi
 /* WebGPU has read the memory when it returns. */
 static void end_uploads(void *device) { (void)device; }
 
-static st_status download(void *device, void *buffer, uint64_t offset, void *memory, uint64_t bytes) {
-    return st_wgpu_download(device, buffer, offset, memory, bytes);
-}
-
 static st_status begin(void *device, void **commands) {
     WGPUCommandEncoder encoder;
     const st_status status = st_wgpu_encoder(device, &encoder);
@@ -69,10 +65,6 @@ static st_status wait_for(void *device, st_gpu_ticket ticket, double seconds, in
 
 static st_status finish(void *device, st_gpu_ticket ticket, const char *what) { return st_wgpu_finish(device, ticket, what); }
 
-static st_status map(void *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {
-    return st_wgpu_readback_map(device, readback, bytes, memory);
-}
-
 static void unmap(void *device, st_gpu_buffer *readback) { st_wgpu_readback_unmap(device, readback); }
 
 const st_gpu_calls st_wgpu_calls = {.open = open_device,
@@ -86,7 +78,7 @@ const st_gpu_calls st_wgpu_calls = {.open = open_device,
                                     .upload = st_wgpu_upload,
                                     .begin_upload = st_wgpu_upload,
                                     .end_uploads = end_uploads,
-                                    .download = download,
+                                    .download = st_wgpu_download,
                                     .begin = begin,
                                     .record = record,
                                     .copy = copy,
@@ -95,7 +87,7 @@ const st_gpu_calls st_wgpu_calls = {.open = open_device,
                                     .mark = mark,
                                     .wait = wait_for,
                                     .finish = finish,
-                                    .map = map,
+                                    .map = st_wgpu_readback_map,
                                     .unmap = unmap,
                                     .open_timer = st_wgpu_open_timer,
                                     .read_timer = st_wgpu_read_timer,
