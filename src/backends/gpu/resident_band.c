@@ -7,11 +7,6 @@
 #include "gpu/self_check.h"
 #include "spiraltorch/device.h"
 
-/* What a run takes from the pool. */
-struct cargo {
-    st_gpu_buffer *scratch, *state, *numbers;
-};
-
 static st_status compose(const st_gpu_opened *opened, const st_band_request *request, const st_backend_band *band,
                          int two_passes, st_gpu_program *program) {
     const uint64_t size = (uint64_t)st_dtype_size(request->dtype), index_size = request->index_dtype == ST_I32 ? 4 : 8;
@@ -32,19 +27,17 @@ static st_status compose(const st_gpu_opened *opened, const st_band_request *req
 
 /* Records the program, and the copy of where rows start, and submits both. */
 static st_status submit(st_gpu_self *self, int64_t rows, const st_backend_band *band,
-                        const st_gpu_program *program, struct cargo *cargo) {
+                        const st_gpu_program *program, st_gpu_cargo *cargo) {
     void *commands = NULL;
-    st_status status = self->calls->take(self->device, ST_GPU_USE_STORAGE, program->scratch_bytes, &cargo->scratch);
-    if (status == ST_OK) status = st_gpu_state_take(self, &cargo->state);
+    const uint64_t bytes[ST_GPU_BINDINGS] = {[ST_GPU_SCRATCH] = program->scratch_bytes};
+    st_status status = st_gpu_cargo_take(self, bytes, cargo);
     if (status == ST_OK) status = self->calls->begin(self->device, &commands);
     if (status != ST_OK) return status;
-    const st_gpu_bindings bindings = {.span = {[ST_GPU_INPUT] = st_gpu_place_span(&band->input),
-                                               [ST_GPU_VALUES] = st_gpu_place_span(&band->values),
-                                               [ST_GPU_INDICES] = st_gpu_place_span(&band->indices),
-                                               [ST_GPU_SCRATCH] = {cargo->scratch->handle, 0, program->scratch_bytes},
-                                               [ST_GPU_STATE] = {cargo->state->handle, 0, ST_GPU_STATE_WORDS * 4}}};
-    status = self->calls->record(self->device, program, &bindings, commands, &cargo->numbers);
-    const st_gpu_span starts = {cargo->scratch->handle, 0, ((uint64_t)rows + 1) * 4};
+    cargo->bindings.span[ST_GPU_INPUT] = st_gpu_place_span(&band->input);
+    cargo->bindings.span[ST_GPU_VALUES] = st_gpu_place_span(&band->values);
+    cargo->bindings.span[ST_GPU_INDICES] = st_gpu_place_span(&band->indices);
+    status = self->calls->record(self->device, program, &cargo->bindings, commands, &cargo->buffers[ST_GPU_NUMBERS]);
+    const st_gpu_span starts = {cargo->buffers[ST_GPU_SCRATCH]->handle, 0, ((uint64_t)rows + 1) * 4};
     if (status == ST_OK)
         status = self->calls->copy(self->device, commands, "starts", &starts, st_gpu_place_span(&band->starts).buffer, st_gpu_place_offset(&band->starts));
     return st_gpu_submit_or_drop(self->calls, self->device, commands, status, "a band", NULL);
@@ -55,17 +48,15 @@ static st_status run(st_gpu_self *self, const st_gpu_opened *opened, const st_ba
                      const st_backend_band *band, int two_passes, uint32_t *flags, uint32_t *found) {
     st_gpu_program program;
     uint32_t state[ST_GPU_STATE_WORDS];
-    struct cargo cargo = {0};
+    st_gpu_cargo cargo = {0};
     st_status status = compose(opened, request, band, two_passes, &program);
     if (status == ST_OK) status = submit(self, request->rows, band, &program, &cargo);
-    if (status == ST_OK) status = self->calls->download(self->device, cargo.state->handle, 0, state, sizeof state);
+    if (status == ST_OK) status = self->calls->download(self->device, cargo.buffers[ST_GPU_STATE]->handle, 0, state, sizeof state);
     if (status == ST_OK) *flags = state[ST_GPU_STATE_FLAGS];
     if (status == ST_OK)
         status =
-            self->calls->download(self->device, cargo.scratch->handle, (uint64_t)request->rows * 4, found, sizeof *found);
-    self->calls->give(self->device, cargo.scratch);
-    self->calls->give(self->device, cargo.state);
-    self->calls->give(self->device, cargo.numbers);
+            self->calls->download(self->device, cargo.buffers[ST_GPU_SCRATCH]->handle, (uint64_t)request->rows * 4, found, sizeof *found);
+    st_gpu_cargo_give(self, &cargo);
     return status;
 }
 
