@@ -266,6 +266,13 @@ uint32_t st_gpu_unroll(const st_gpu_composer *composer, int32_t step, uint32_t m
     return unroll < 1 ? 1 : unroll > fits ? fits : unroll;
 }
 
+st_gpu_variant st_gpu_sweep_variant(const st_gpu_composer *composer, uint32_t kernel, uint32_t max_unroll) {
+    st_gpu_variant variant = st_gpu_variant_of(composer, kernel);
+    variant.unroll = st_gpu_unroll(composer, composer->choice->tile, max_unroll);
+    variant.count_reads = (uint32_t)composer->layout->count_reads;
+    return variant;
+}
+
 int st_gpu_cut_row(st_gpu_composer *composer, uint32_t most, uint32_t least, st_gpu_numbers *numbers) {
     const uint32_t cols = composer->cols, range = composer->range_cols, chosen = (uint32_t)composer->choice->ch;
     if (!composer->choice->use_2ce && range == cols) return 0;

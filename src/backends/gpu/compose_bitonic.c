@@ -5,10 +5,8 @@
 #include "gpu/composer.h"
 
 static st_gpu_variant variant_of(const st_gpu_composer *composer, uint32_t kernel, uint32_t capacity) {
-    st_gpu_variant variant = st_gpu_variant_of(composer, kernel);
-    variant.unroll = st_gpu_unroll(composer, composer->choice->tile, ST_GPU_MOST_UNROLL);
+    st_gpu_variant variant = st_gpu_sweep_variant(composer, kernel, ST_GPU_MOST_UNROLL);
     variant.capacity = capacity;
-    variant.count_reads = (uint32_t)composer->layout->count_reads;
     return variant;
 }
 

@@ -5,18 +5,11 @@
 /* Registers for loads are taken from those of queues; a few loads side by side hide what one costs. */
 enum { MOST_LOADS = 8, MOST_RUN = 1024 };
 
-static st_gpu_variant variant_of(const st_gpu_composer *composer, uint32_t kernel, int32_t step) {
-    st_gpu_variant variant = st_gpu_variant_of(composer, kernel);
-    variant.unroll = st_gpu_unroll(composer, step, MOST_LOADS);
-    variant.count_reads = (uint32_t)composer->layout->count_reads;
-    return variant;
-}
-
 /* 0: the queues do not hold what is kept, or there are no subgroups. */
 static int queue_variant(const st_gpu_composer *composer, st_gpu_variant *variant) {
     const uint32_t lanes = composer->limits->lanes, depth = (uint32_t)composer->choice->kl;
     const int bitonic = composer->choice->mkd == ST_MKD_WARP_BITONIC;
-    *variant = variant_of(composer, bitonic ? ST_GPU_KERNEL_QUEUE_BITONIC : ST_GPU_KERNEL_QUEUE_HEAP, composer->choice->tile);
+    *variant = st_gpu_sweep_variant(composer, bitonic ? ST_GPU_KERNEL_QUEUE_BITONIC : ST_GPU_KERNEL_QUEUE_HEAP, MOST_LOADS);
     if (lanes == 0 || variant->workgroup % lanes != 0 || (uint64_t)lanes * depth < composer->numbers.kept) return 0;
     variant->lanes = lanes;
     variant->queue = depth;
@@ -34,7 +27,7 @@ static int queue_variant(const st_gpu_composer *composer, st_gpu_variant *varian
  */
 static int heap_variant(const st_gpu_composer *composer, uint32_t room, st_gpu_variant *variant) {
     enum { USUAL_LANES = 32 };
-    *variant = variant_of(composer, ST_GPU_KERNEL_HEAP, composer->choice->tile);
+    *variant = st_gpu_sweep_variant(composer, ST_GPU_KERNEL_HEAP, MOST_LOADS);
     const uint32_t threads = variant->workgroup, kept = composer->numbers.kept;
     variant->lanes = composer->limits->lanes > 0 ? composer->limits->lanes : USUAL_LANES;
     while (threads % variant->lanes != 0) variant->lanes /= 2;
@@ -58,7 +51,7 @@ static int heap_variant(const st_gpu_composer *composer, uint32_t room, st_gpu_v
 /* Runs are as long as tiles of a compaction, up to what is worth sorting. 0: there is no room behind what is kept. */
 static int kway_variant(const st_gpu_composer *composer, uint32_t room, st_gpu_variant *variant) {
     enum { CAPACITY_STEP = 256 };
-    *variant = variant_of(composer, ST_GPU_KERNEL_KWAY, composer->choice->tile);
+    *variant = st_gpu_sweep_variant(composer, ST_GPU_KERNEL_KWAY, MOST_LOADS);
     const uint32_t fits = room / (st_gpu_entry_bytes(composer->bits) + ST_GPU_PLACE_BYTES), kept = composer->numbers.kept;
     const uint64_t wanted = 2 * (uint64_t)kept + (uint64_t)variant->workgroup * variant->unroll;
     const uint64_t rounded = (wanted + CAPACITY_STEP - 1) / CAPACITY_STEP * CAPACITY_STEP;

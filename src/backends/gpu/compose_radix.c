@@ -15,19 +15,12 @@ struct radix {
     st_gpu_variant last;    /* what leaves the window's entries, or the outputs */
 };
 
-static st_gpu_variant variant_of(const st_gpu_composer *composer, uint32_t kernel) {
-    st_gpu_variant variant = st_gpu_variant_of(composer, kernel);
-    variant.unroll = st_gpu_unroll(composer, composer->choice->tile, ST_GPU_MOST_UNROLL);
-    variant.count_reads = (uint32_t)composer->layout->count_reads;
-    return variant;
-}
-
 /* Where the window goes from its collection: to the outputs as it comes, through workgroup memory, or through scratch. */
 static void set_sink(struct radix *radix) {
     const st_gpu_composer *composer = radix->composer;
     const uint32_t width = composer->numbers.width;
     const uint32_t fits = (composer->limits->shared_bytes - ST_GPU_RADIX_BYTES) / st_gpu_entry_bytes(composer->bits);
-    radix->last = variant_of(composer, ST_GPU_KERNEL_RADIX);
+    radix->last = st_gpu_sweep_variant(composer, ST_GPU_KERNEL_RADIX, ST_GPU_MOST_UNROLL);
     radix->last.compact = st_gpu_unroll(composer, composer->choice->ctile, ST_GPU_MOST_UNROLL);
     while (radix->last.compact > 1 && radix->last.compact * radix->last.workgroup > MOST_COLLECTED) radix->last.compact--;
     if (composer->numbers.flags & ST_GPU_NUMBERS_UNSORTED) {
@@ -67,7 +60,7 @@ static uint32_t batch_size(const st_gpu_composer *composer) {
 static st_status add_digits(const struct radix *radix) {
     enum { MAX_LOADS = 4 };
     st_gpu_composer *composer = radix->composer;
-    st_gpu_variant variant = variant_of(composer, ST_GPU_KERNEL_WIDE_DIGITS);
+    st_gpu_variant variant = st_gpu_sweep_variant(composer, ST_GPU_KERNEL_WIDE_DIGITS, ST_GPU_MOST_UNROLL);
     if (composer->windows == 0) return st_gpu_add_ranges(composer, &variant, &radix->numbers);
     variant.kernel = ST_GPU_KERNEL_WIDE_WINDOWS;
     variant.capacity = batch_size(composer);

@@ -50,6 +50,9 @@ uint32_t st_gpu_power_from(uint32_t value);
 uint32_t st_gpu_unroll(const st_gpu_composer *composer, int32_t step, uint32_t most);
 enum { ST_GPU_MOST_UNROLL = 16 };
 
+/* The variant of a kernel that sweeps rows by the Choice's tiles, with up to max_unroll elements for each thread. */
+st_gpu_variant st_gpu_sweep_variant(const st_gpu_composer *composer, uint32_t kernel, uint32_t max_unroll);
+
 /*
  * 1 where a row is served by several workgroups: the Choice says so, or no binding holds it. Sets the pieces in numbers: enough
  * to keep a large device busy, at most `most` and at least 2, of at least `least` columns and of the Choice's ch.

@@ -116,7 +116,7 @@ static st_gpu_layout layout_of(const st_rank_request *request, const st_dispatch
                            .has_lengths = given->has_lengths != 0};
 }
 
-static st_gpu_limits limits_of(const st_dispatch_limits *limits, int32_t compute_units) {
+st_gpu_limits st_dispatches_limits(const st_dispatch_limits *limits, int32_t compute_units) {
     return (st_gpu_limits){.binding_bytes = limits->binding_bytes & ~(uint64_t)3,
                            .invocations = limits->invocations,
                            .shared_bytes = limits->shared_bytes,
@@ -127,7 +127,7 @@ static st_gpu_limits limits_of(const st_dispatch_limits *limits, int32_t compute
 }
 
 static st_status compose(const st_plan *plan, st_gpu_layout layout, const st_dispatch_limits *limits, st_dispatches *made) {
-    const st_gpu_opened opened = {.limits = limits_of(limits, plan->caps.compute_units)};
+    const st_gpu_opened opened = {.limits = st_dispatches_limits(limits, plan->caps.compute_units)};
     const st_choice choice = st_gpu_fit_to(plan, &opened.limits, limits->avoid);
     const st_status status = st_gpu_compose_some(&plan->request, &choice, &opened, 0, &layout, &made->program);
     made->rows = (int64_t)layout.output_rows;
@@ -210,7 +210,7 @@ st_status st_dispatches_view(const st_host *host, const st_view *view, int64_t s
     st_dispatches *made = NULL;
     st_status status = st_dispatches_begin(host, limits, &made);
     if (made != NULL) {
-        const st_gpu_limits own = limits_of(limits, 0);
+        const st_gpu_limits own = st_dispatches_limits(limits, 0);
         status = fill_view(view, segment_length, outputs, &own, first, made);
     }
     return st_dispatches_finish(status, made, dispatches);

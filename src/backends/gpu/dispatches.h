@@ -16,6 +16,9 @@ struct st_dispatches {
 /* Checks the host and the limits, and allocates an empty list. On failure, *made is unchanged. */
 st_status st_dispatches_begin(const st_host *host, const st_dispatch_limits *limits, st_dispatches **made);
 
+/* Converts checked limits for the composers. compute_units is 0 if it is unknown. */
+st_gpu_limits st_dispatches_limits(const st_dispatch_limits *limits, int32_t compute_units);
+
 /* Hands the list to a public function's caller if `status` is ST_OK, and frees it otherwise. Returns that function's status. */
 st_status st_dispatches_finish(st_status status, st_dispatches *made, st_dispatches **dispatches);
 

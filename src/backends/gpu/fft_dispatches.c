@@ -70,14 +70,8 @@ static st_choice choice_for(const st_fft_request *request, int32_t number, const
 
 static st_status fill(const st_fft_request *request, const st_choice *given, const st_dispatch_limits *limits, st_dispatches *made) {
     st_choice choices[ST_VIEW_DIMENSIONS];
-    st_gpu_transform_run run = {.request = request,
-                                .choices = choices,
-                                .limits = {.binding_bytes = limits->binding_bytes & ~(uint64_t)3,
-                                           .invocations = limits->invocations,
-                                           .shared_bytes = limits->shared_bytes,
-                                           .groups = limits->groups,
-                                           .lanes = limits->avoid & ST_AVOID_LANES ? 0 : limits->lanes,
-                                           .offset_alignment = limits->offset_alignment}};
+    st_gpu_transform_run run = {.request = request, .choices = choices, .limits = st_dispatches_limits(limits, 0)};
+    if (limits->avoid & ST_AVOID_LANES) run.limits.lanes = 0;
     for (int32_t i = 0; i < request->axis_count; i++) choices[i] = given != NULL ? given[i] : choice_for(request, i, &run.limits);
     st_status status = st_gpu_transform_shape_of(request, choices, &run.limits, &made->shape);
     if (status != ST_OK) return status;
