@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "wgpu/native/device_state.h"
+#include "wgpu/wgpu_backend.h"
 
 static const uint64_t PIECE = (uint64_t)64 << 20; /* of a copy: what wgpu-native holds of it in host memory */
 
@@ -109,14 +110,8 @@ static st_status read_piece(st_wgpu_device *device, WGPUBuffer buffer, uint64_t 
     const void *mapped;
     st_status status = st_wgpu_encoder(device, &encoder);
     if (status != ST_OK) return status;
-    st_wgpu_scope_enter(device);
-    device->opened.call->CommandEncoderCopyBufferToBuffer(encoder, buffer, offset, readback->handle, 0, bytes);
-    status = st_wgpu_scope_leave(device, "download");
-    if (status != ST_OK) {
-        st_wgpu_encoder_drop(device, encoder);
-        return status;
-    }
-    status = st_wgpu_submit(device, encoder, "download", &ticket);
+    status = st_wgpu_calls.copy(device, encoder, "download", &(st_gpu_span){buffer, offset, bytes}, readback->handle, 0);
+    status = st_gpu_submit_or_drop(&st_wgpu_calls, device, encoder, status, "download", &ticket);
     if (status == ST_OK) status = st_wgpu_finish(device, ticket, "download");
     if (status == ST_OK) status = st_wgpu_readback_map(device, readback, bytes, &mapped);
     if (status != ST_OK) return status;

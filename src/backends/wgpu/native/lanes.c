@@ -4,6 +4,7 @@
 
 #include "base/fail.h"
 #include "wgpu/native/device_state.h"
+#include "wgpu/wgpu_backend.h"
 
 enum { THREADS = 128, LARGEST = 1, SMALLEST = 2 }; /* words of the state: the second starts at ~0 */
 
@@ -24,13 +25,10 @@ st_status st_wgpu_lanes_measure(st_wgpu_device *device, uint32_t *lanes) {
     const uint32_t before[ST_GPU_STATE_WORDS] = {[SMALLEST] = UINT32_MAX};
     uint32_t after[ST_GPU_STATE_WORDS];
     const st_gpu_step step = {.variant = {.kernel = UINT32_MAX, .workgroup = THREADS}, .groups = {4, 1}};
-    st_gpu_program program;
+    st_gpu_program program = {.count = 1, .steps = {step}};
     st_gpu_buffer *state, *numbers = NULL;
     WGPUCommandEncoder encoder = NULL;
     *lanes = 0;
-    memset(&program, 0, sizeof program);
-    program.count = 1;
-    program.steps[0] = step;
     st_status status = st_wgpu_buffer_take(device, ST_GPU_USE_STORAGE, sizeof before, &state);
     if (status != ST_OK) return status;
     const st_gpu_bindings bindings = {.span = {[ST_GPU_STATE] = {state->handle, 0, state->bytes}}};
@@ -38,10 +36,7 @@ st_status st_wgpu_lanes_measure(st_wgpu_device *device, uint32_t *lanes) {
     if (status == ST_OK) status = st_wgpu_encoder(device, &encoder);
     if (status == ST_OK) {
         status = st_wgpu_record(device, &program, &bindings, write_text, encoder, &numbers);
-        if (status == ST_OK)
-            status = st_wgpu_submit(device, encoder, "measuring subgroups", NULL);
-        else
-            st_wgpu_encoder_drop(device, encoder);
+        status = st_gpu_submit_or_drop(&st_wgpu_calls, device, encoder, status, "measuring subgroups", NULL);
     }
     if (status == ST_OK) status = st_wgpu_download(device, state->handle, 0, after, sizeof after);
     if (status == ST_OK && after[LARGEST] == after[SMALLEST]) *lanes = after[LARGEST];

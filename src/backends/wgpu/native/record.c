@@ -25,16 +25,10 @@ static st_status upload_numbers(st_wgpu_device *device, const st_gpu_program *pr
     st_status status = st_wgpu_buffer_take(device, ST_GPU_USE_UNIFORM, bytes, numbers);
     if (status != ST_OK) return status;
     char *all = st_allocate_zeroed(&device->host, bytes);
-    if (all == NULL) {
-        status = st_fail(ST_E_MEMORY, "no memory for the numbers of %u steps", program->count);
-    } else {
-        for (uint32_t i = 0; i < program->count; i++) memcpy(all + i * stride, &program->steps[i].numbers, sizeof(st_gpu_numbers));
-        status = st_wgpu_upload(device, (*numbers)->handle, 0, all, bytes);
-        st_release(&device->host, all, bytes);
-    }
-    if (status == ST_OK) return ST_OK;
-    st_wgpu_buffer_give(device, *numbers);
-    *numbers = NULL;
+    if (all == NULL) return st_fail(ST_E_MEMORY, "no memory for the numbers of %u steps", program->count);
+    for (uint32_t i = 0; i < program->count; i++) memcpy(all + i * stride, &program->steps[i].numbers, sizeof(st_gpu_numbers));
+    status = st_wgpu_upload(device, (*numbers)->handle, 0, all, bytes);
+    st_release(&device->host, all, bytes);
     return status;
 }
 
