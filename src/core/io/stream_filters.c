@@ -10,22 +10,29 @@
 
 enum { INPUT_BYTES = 64 << 10, PUT_BACK_BYTES = 512 };
 
+/* What every stage begins with. */
+typedef struct filter {
+    st_stage stage;
+    st_host host;
+    size_t bytes; /* of the whole stage */
+    st_source below;
+} filter;
+
 /* Bytes of the source below, read into a block. */
 typedef struct input_block {
-    st_source below;
     int64_t offset; /* of the next read */
     size_t at, end; /* what is left of `bytes` */
     int is_over;    /* the source below has no more */
     unsigned char bytes[INPUT_BYTES];
 } input_block;
 
-static st_status fill_input(input_block *input, int stop_file) {
+static st_status fill_input(const st_source *below, input_block *input, int stop_file) {
     size_t got = 0;
     const size_t kept = input->end - input->at;
     memmove(input->bytes, input->bytes + input->at, kept);
     input->at = 0;
     input->end = kept;
-    const st_status status = st_source_read(&input->below, input->offset, input->bytes + kept, INPUT_BYTES - kept, stop_file, &got);
+    const st_status status = st_source_read(below, input->offset, input->bytes + kept, INPUT_BYTES - kept, stop_file, &got);
     input->is_over = got < INPUT_BYTES - kept;
     input->offset += (int64_t)got;
     input->end += got;
@@ -38,23 +45,32 @@ static void restart_input(input_block *input) {
     input->is_over = 0;
 }
 
-/* The stage goes on top: what was in *source moves below it. */
-static void put_on_top(st_stage *stage, st_source *below, st_source *source) {
-    *below = *source;
+/* A new, zeroed stage goes on top: what was in *source moves below it. Returns NULL if out of memory. */
+static void *put_on_top(const st_host *host, size_t bytes, st_stage stage, st_source *source) {
+    filter *self = st_allocate_zeroed(host, bytes);
+    if (self == NULL) return NULL;
+    *self = (filter){stage, *host, bytes, *source};
     source->file = -1;
     source->owned = 0;
-    source->can_restart = below->seekable || below->can_restart;
+    source->can_restart = source->seekable || source->can_restart;
     source->seekable = 0;
     source->base = 0;
     source->size = -1;
-    source->stage = stage;
+    source->stage = &self->stage;
+    return self;
+}
+
+static void close_filter(st_stage *stage) {
+    filter *self = (filter *)stage;
+    st_source_close(&self->below);
+    const st_host host = self->host;
+    st_release(&host, self, self->bytes);
 }
 
 /* ---- compressed data ---- */
 
 typedef struct unpack_stage {
-    st_stage stage;
-    st_host host;
+    filter base;
     st_decompressor *unpacker;
     int packed;
     uint32_t check;
@@ -89,17 +105,18 @@ static st_status read_unpacked(st_stage *stage, void *buffer, size_t bytes, int 
             self->is_inside = !is_end;
             self->is_done = is_end && self->packed == ST_PACKED_DEFLATE;
             if (self->is_done && st_decompressor_check(self->unpacker) != self->check)
-                return st_fail(ST_E_FORMAT, "%s: its compressed data is damaged (checksum mismatch)", input->below.name);
+                return st_fail(ST_E_FORMAT, "%s: its compressed data is damaged (checksum mismatch)", self->base.below.name);
             if (used > 0 || made > 0 || is_end) continue;
-            if (input->end - input->at == INPUT_BYTES) return st_fail(ST_E_FORMAT, "%s: its compressed data is damaged", input->below.name);
+            if (input->end - input->at == INPUT_BYTES)
+                return st_fail(ST_E_FORMAT, "%s: its compressed data is damaged", self->base.below.name);
         } else {
             begin_next(self);
             if (self->is_inside) continue;
         }
         if (input->is_over && self->is_inside)
-            return st_fail(ST_E_FORMAT, "%s: ends within its compressed data; it is truncated", input->below.name);
+            return st_fail(ST_E_FORMAT, "%s: ends within its compressed data; it is truncated", self->base.below.name);
         if (input->is_over) return ST_OK;
-        status = fill_input(input, stop_file);
+        status = fill_input(&self->base.below, input, stop_file);
         if (status != ST_OK) return status;
     }
     return ST_OK;
@@ -113,34 +130,30 @@ static void restart_unpacked(st_stage *stage) {
 }
 
 static void close_unpacked(st_stage *stage) {
-    unpack_stage *self = (unpack_stage *)stage;
-    st_decompressor_close(self->unpacker);
-    st_source_close(&self->input.below);
-    const st_host host = self->host;
-    st_release(&host, self, sizeof *self);
+    st_decompressor_close(((unpack_stage *)stage)->unpacker);
+    close_filter(stage);
 }
 
 st_status st_source_decompress(const st_host *host, int packed, uint32_t check, st_source *source) {
-    unpack_stage *self = st_allocate_zeroed(host, sizeof *self);
-    if (self == NULL) return st_fail(ST_E_MEMORY, "no memory to unpack %s", source->name);
-    const st_status status = st_decompressor_open(host, packed, source->name, &self->unpacker);
-    if (status != ST_OK) {
-        st_release(host, self, sizeof *self);
-        return status;
+    static const st_stage stage = {.read = read_unpacked, .restart = restart_unpacked, .close = close_unpacked};
+    st_decompressor *unpacker;
+    const st_status status = st_decompressor_open(host, packed, source->name, &unpacker);
+    if (status != ST_OK) return status;
+    unpack_stage *self = put_on_top(host, sizeof *self, stage, source);
+    if (self == NULL) {
+        st_decompressor_close(unpacker);
+        return st_fail(ST_E_MEMORY, "no memory to unpack %s", source->name);
     }
-    self->stage = (st_stage){.read = read_unpacked, .restart = restart_unpacked, .close = close_unpacked};
-    self->host = *host;
+    self->unpacker = unpacker;
     self->packed = packed;
     self->check = check;
-    put_on_top(&self->stage, &self->input.below, source);
     return ST_OK;
 }
 
 /* ---- UTF-16 ---- */
 
 typedef struct utf16_stage {
-    st_stage stage;
-    st_host host;
+    filter base;
     int is_big_endian;
     unsigned char rest[4]; /* of a character that did not fit into the buffer */
     size_t rest_at, rest_end;
@@ -185,14 +198,14 @@ static st_status read_utf16(st_stage *stage, void *buffer, size_t bytes, int sto
         }
         const size_t left = input->end - input->at;
         if (left < 4 && !input->is_over) {
-            const st_status status = fill_input(input, stop_file);
+            const st_status status = fill_input(&self->base.below, input, stop_file);
             if (status != ST_OK) return status;
             continue;
         }
         if (left == 0) return ST_OK;
         const unsigned first = left >= 2 ? unit_at(self, input->at) : 0;
         if (left == 1 || (left == 2 && first >= 0xd800 && first < 0xdc00))
-            return st_fail(ST_E_FORMAT, "%s: is UTF-16 that ends within a character; it is truncated", input->below.name);
+            return st_fail(ST_E_FORMAT, "%s: is UTF-16 that ends within a character; it is truncated", self->base.below.name);
         if (first < 0x80) { /* most of any table */
             out[(*got)++] = (unsigned char)first;
             input->at += 2;
@@ -210,29 +223,18 @@ static void restart_utf16(st_stage *stage) {
     self->rest_at = self->rest_end = 0;
 }
 
-static void close_utf16(st_stage *stage) {
-    utf16_stage *self = (utf16_stage *)stage;
-    st_source_close(&self->input.below);
-    const st_host host = self->host;
-    st_release(&host, self, sizeof *self);
-}
-
 st_status st_source_from_utf16(const st_host *host, int is_big_endian, st_source *source) {
-    utf16_stage *self = st_allocate_zeroed(host, sizeof *self);
+    static const st_stage stage = {.read = read_utf16, .restart = restart_utf16, .close = close_filter};
+    utf16_stage *self = put_on_top(host, sizeof *self, stage, source);
     if (self == NULL) return st_fail(ST_E_MEMORY, "no memory to read %s", source->name);
-    self->stage = (st_stage){.read = read_utf16, .restart = restart_utf16, .close = close_utf16};
-    self->host = *host;
     self->is_big_endian = is_big_endian;
-    put_on_top(&self->stage, &self->input.below, source);
     return ST_OK;
 }
 
 /* ---- bytes put back ---- */
 
 typedef struct put_back_stage {
-    st_stage stage;
-    st_host host;
-    st_source below;
+    filter base;
     size_t at, end;
     char bytes[PUT_BACK_BYTES];
 } put_back_stage;
@@ -242,25 +244,15 @@ static st_status read_put_back(st_stage *stage, void *buffer, size_t bytes, int 
     const size_t left = self->end - self->at, count = left < bytes ? left : bytes;
     memcpy(buffer, self->bytes + self->at, count);
     self->at += count;
-    const st_status status = st_source_read(&self->below, 0, (char *)buffer + count, bytes - count, stop_file, got);
+    const st_status status = st_source_read(&self->base.below, 0, (char *)buffer + count, bytes - count, stop_file, got);
     *got += count;
     return status;
 }
 
-static void close_put_back(st_stage *stage) {
-    put_back_stage *self = (put_back_stage *)stage;
-    st_source_close(&self->below);
-    const st_host host = self->host;
-    st_release(&host, self, sizeof *self);
-}
-
 st_status st_source_put_back(const st_host *host, const void *bytes, size_t count, st_source *source) {
-    put_back_stage *self = st_allocate_zeroed(host, sizeof *self);
+    put_back_stage *self = put_on_top(host, sizeof *self, (st_stage){.read = read_put_back, .close = close_filter}, source);
     if (self == NULL) return st_fail(ST_E_MEMORY, "no memory to read %s", source->name);
-    self->stage = (st_stage){.read = read_put_back, .close = close_put_back};
-    self->host = *host;
     self->end = count < PUT_BACK_BYTES ? count : PUT_BACK_BYTES;
     memcpy(self->bytes, bytes, self->end);
-    put_on_top(&self->stage, &self->below, source);
     return ST_OK;
 }
