@@ -204,6 +204,27 @@ static st_status open_format(st_array_reader *reader, const st_array_options *op
     return open_raw(reader, options);
 }
 
+/* Takes the source over, whatever comes of it. */
+static st_status open_reader(const st_host *host, st_source *source, const st_array_options *options, int takes, int takes_numbers,
+                             st_array_reader **out) {
+    st_array_reader *reader = *out = st_allocate_zeroed(host, sizeof *reader);
+    if (reader == NULL) {
+        st_source_close(source);
+        return st_fail(ST_E_MEMORY, "no memory for an array reader");
+    }
+    reader->host = *host;
+    reader->source = *source;
+    reader->takes_numbers = takes_numbers;
+    reader->takes = takes;
+    reader->info.struct_size = sizeof reader->info;
+    reader->info.seekable = source->seekable;
+    const st_status status = open_format(reader, options);
+    if (status == ST_OK) return ST_OK;
+    st_array_close(reader);
+    *out = NULL;
+    return status;
+}
+
 st_status st_array_open(const st_host *host, const char *path, const st_array_options *options, st_array_reader **out) {
     st_host resolved;
     st_array_options own = {.struct_size = sizeof own};
@@ -213,45 +234,18 @@ st_status st_array_open(const st_host *host, const char *path, const st_array_op
     if (status == ST_OK && options != NULL) status = ST_SIZED_READ(st_array_options, &own, options, "options");
     if (status == ST_OK) status = check_options(&own);
     if (status != ST_OK) return status;
-    st_array_reader *reader = st_allocate_zeroed(&resolved, sizeof *reader);
-    if (reader == NULL) return st_fail(ST_E_MEMORY, "no memory for an array reader");
-    reader->host = resolved;
-    reader->takes = own.takes_complex ? ST_NPY_COMPLEX : 0;
-    reader->source.file = -1;
-    reader->info.struct_size = sizeof reader->info;
+    st_source source;
     /* Raw data may begin with any bytes: these say nothing about it. */
     if (own.format == ST_FORMAT_RAW || (own.format == ST_FORMAT_AUTO && own.cols != 0))
-        status = st_source_open(path, &reader->source);
+        status = st_source_open(path, &source);
     else
-        status = st_source_open_data(&reader->host, path, ST_DATA_ARRAY, &reader->source);
-    if (status == ST_OK) status = open_format(reader, &own);
-    if (status != ST_OK) {
-        st_array_close(reader);
-        return status;
-    }
-    reader->info.seekable = reader->source.seekable;
-    *out = reader;
-    return ST_OK;
+        status = st_source_open_data(&resolved, path, ST_DATA_ARRAY, &source);
+    return status == ST_OK ? open_reader(&resolved, &source, &own, own.takes_complex ? ST_NPY_COMPLEX : 0, 0, out) : status;
 }
 
 st_status st_array_open_source(const st_host *host, st_source *source, st_dtype dtype, st_array_reader **out) {
     const st_array_options options = {.struct_size = sizeof options, .format = ST_FORMAT_NPY, .dtype = dtype};
-    st_array_reader *reader = *out = st_allocate_zeroed(host, sizeof *reader);
-    if (reader == NULL) {
-        st_source_close(source);
-        return st_fail(ST_E_MEMORY, "no memory for an array reader");
-    }
-    reader->host = *host;
-    reader->source = *source;
-    reader->takes_numbers = 1;
-    reader->takes = ST_NPY_COMPLEX | ST_NPY_BOOL;
-    reader->info.struct_size = sizeof reader->info;
-    const st_status status = open_format(reader, &options);
-    reader->info.seekable = reader->source.seekable;
-    if (status == ST_OK) return ST_OK;
-    st_array_close(reader);
-    *out = NULL;
-    return status;
+    return open_reader(host, source, &options, ST_NPY_COMPLEX | ST_NPY_BOOL, 1, out);
 }
 
 st_status st_array_get_info(const st_array_reader *reader, st_array_info *info) {

@@ -66,13 +66,9 @@ static st_status create(const st_host *host, const char *path, st_dtype dtype, i
     writer->element_bytes = st_dtype_size(dtype) * (1 + is_complex);
     writer->elements = elements;
     status = st_whole_file_create(&writer->host, path, 1, &writer->whole);
-    if (status != ST_OK) {
-        st_release(&resolved, writer, sizeof *writer);
-        return status;
-    }
     char header[ST_NPY_WRITTEN_LIMIT];
     writer->header_bytes = (int64_t)(is_complex ? st_npy_print_complex : st_npy_print)(dtype, dims, shape, header);
-    status = st_whole_file_write(&writer->whole, 0, header, (size_t)writer->header_bytes);
+    if (status == ST_OK) status = st_whole_file_write(&writer->whole, 0, header, (size_t)writer->header_bytes);
     if (status != ST_OK) {
         st_npy_discard(writer);
         return status;
