@@ -20,16 +20,16 @@
 /* Bytes of the host's memory. */
 struct block {
     char *bytes;
-    size_t size, allocated;
+    size_t size;
 };
 
 static st_status allocate(const st_simt_device *device, size_t size, const char *what, struct block *block) {
-    *block = (struct block){st_allocate(&device->host, size), size, size};
+    *block = (struct block){st_allocate(&device->host, size), size};
     return block->bytes != NULL ? ST_OK : st_fail(ST_E_MEMORY, "no memory for %s of a kernel", what);
 }
 
 static void release(const st_simt_device *device, struct block *block) {
-    st_release(&device->host, block->bytes, block->allocated);
+    st_release(&device->host, block->bytes, block->size);
     *block = (struct block){0};
 }
 
@@ -169,7 +169,6 @@ static st_status build(st_simt_device *device, const char *name, const st_gpu_va
                  device->compiler->minor, device->library->version);
         st_kernel_key(text.bytes, made_by, key);
         if (st_kernel_cache_find(&device->host, device->library->cache, key, &code.bytes, &code.size)) {
-            code.allocated = code.size;
             error = load(device, entry, &code, module, function);
             if (error != ST_CUDA_SUCCESS) release(device, &code);
         }

@@ -130,7 +130,6 @@ static void describe(st_simt_device *device, void *handle, const char *driver, i
         info->caps.compute_units = (int32_t)ask(call->cores, handle) / cores_of_unit(device->major, device->minor);
     if (call->most_clock(handle, CLOCK_MEMORY, &clock) == 0) /* two transfers a clock */
         info->caps.bandwidth = 2e6 * clock * ask(call->bus_bits, handle) / 8;
-    device->link = link_of(call, handle);
 }
 
 static st_status list(const st_host *host, const st_simt_settings *settings, st_simt_library *library, st_simt_found *found,
@@ -154,8 +153,7 @@ static st_status list(const st_host *host, const st_simt_settings *settings, st_
         if (status != ST_OK) break;
         found->devices[i]->number = i;
         describe(found->devices[i], handles[i], driver, *cuda_version);
-        found->infos[i] = found->devices[i]->info;
-        found->links[i] = found->devices[i]->link;
+        found->links[i] = link_of(call, handles[i]);
         found->count++;
     }
     return status;

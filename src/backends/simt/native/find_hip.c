@@ -43,7 +43,6 @@ static void describe(st_simt_device *device, const st_kfd_gpu *gpu) {
     info->caps.compute_units = gpu->units;
     info->caps.bandwidth = gpu->bandwidth;
     if (gpu->uuid[0] != '\0') memcpy(device->uuid, gpu->uuid + 4, sizeof device->uuid); /* HIP has its digits as text */
-    device->link = USUAL_LINK;
 }
 
 static st_status add(const st_host *host, st_simt_library *library, const st_kfd_gpu *gpus, int32_t count, st_simt_found *found) {
@@ -55,7 +54,7 @@ static st_status add(const st_host *host, st_simt_library *library, const st_kfd
         found->devices[i]->number = i;
         describe(found->devices[i], &gpus[i]);
         found->infos[i] = found->devices[i]->info;
-        found->links[i] = found->devices[i]->link;
+        found->links[i] = USUAL_LINK;
         found->pci[i] = gpus[i].pci;
         found->count++;
     }

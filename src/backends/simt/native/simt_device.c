@@ -293,8 +293,6 @@ void st_simt_device_close(st_simt_device *device) {
         st_simt_kernels_close(device, 0);
     } else {
         close_context(device);
-    }
-    if (!left_behind) {
         pthread_mutex_destroy(&device->opening);
         pthread_mutex_destroy(&device->calls);
         pthread_mutex_destroy(&device->using);

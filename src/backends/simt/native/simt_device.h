@@ -35,7 +35,6 @@ struct st_simt_device {
     st_device_info info;
     unsigned char uuid[16];
     int32_t number; /* N of cuda:N, hip:N */
-    double link;    /* expected bus bandwidth in bytes per second; 0: unknown */
 
     pthread_mutex_t opening;
     _Atomic int32_t state; /* ST_SIMT_CLOSED... */
