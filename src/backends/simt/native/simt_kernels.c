@@ -48,7 +48,11 @@ static st_simt_kernel *evict(st_simt_device *device) {
 /* It may still run: the streams are waited for. */
 static void unload_later(st_simt_device *device, st_simt_kernel *kernel) {
     st_simt_visit visit;
-    if (kernel == NULL || st_simt_enter(device, &visit) != ST_CUDA_SUCCESS) return;
+    if (kernel == NULL) return;
+    if (st_simt_enter(device, &visit) != ST_CUDA_SUCCESS) {
+        st_release(&device->host, kernel, sizeof *kernel); /* its module goes with the context */
+        return;
+    }
     device->library->cuda.stream_finish(device->stream);
     if (device->background != NULL) device->library->cuda.stream_finish(device->background->stream);
     st_simt_finish_callers(device);
