@@ -39,10 +39,8 @@ static st_status count_rows(const st_rank_arrays *arrays, int64_t *rows) {
 
 /* The checks of request.h speak of a matrix. This adds to their message which of the caller's arguments is meant. */
 static st_status explain_cols(st_status status, int axis) {
-    if (status == ST_OK) return ST_OK;
-    char message[ST_MESSAGE_BYTES];
-    st_message_copy(message);
-    return strstr(message, "cols") == NULL ? status : st_fail(status, "%s (cols means shape[%d])", message, axis);
+    if (status == ST_OK || strstr(st_last_message(), "cols") == NULL) return status;
+    return st_fail(status, "%s (cols means shape[%d])", st_last_message(), axis);
 }
 
 /* Sets the shape, with `length` along the selection's axis, and the strides. */
