@@ -69,22 +69,18 @@ void st_gpu_rows_lengths(const st_gpu_rows *rows, int64_t count, uint32_t *targe
         target[i] = (uint32_t)length_of(rows->request, rows->buffers, row_number(rows->request, rows->buffers, rows->first + i));
 }
 
-static void put(const st_gpu_rows *rows, int64_t from, int64_t count, const char *source, char *output, int64_t stride, size_t size) {
-    const int64_t width = st_request_width(rows->request);
-    int64_t row = from / width, column = from % width;
-    for (int64_t done = 0; done < count; row++, column = 0) {
-        const int64_t rest = stride == width ? count - done : width - column, some = rest < count - done ? rest : count - done;
-        memcpy(output + ((rows->first + row) * stride + column) * (int64_t)size, source + (size_t)done * size, (size_t)some * size);
-        done += some;
-    }
+static void put(const st_gpu_rows *rows, int64_t count, const char *source, char *output, int64_t stride, int64_t size) {
+    const int64_t width = st_request_width(rows->request), together = stride == width ? count : 1;
+    for (int64_t row = 0; row < count; row += together)
+        memcpy(output + (rows->first + row) * stride * size, source + row * width * size, (size_t)(together * width * size));
 }
 
-void st_gpu_rows_put_values(const st_gpu_rows *rows, int64_t from, int64_t count, const void *source) {
-    put(rows, from, count, source, rows->buffers->values, rows->buffers->values_stride, (size_t)st_dtype_size(rows->request->dtype));
+void st_gpu_rows_put_values(const st_gpu_rows *rows, int64_t count, const void *source) {
+    put(rows, count, source, rows->buffers->values, rows->buffers->values_stride, st_dtype_size(rows->request->dtype));
 }
 
-void st_gpu_rows_put_indices(const st_gpu_rows *rows, int64_t from, int64_t count, const void *source) {
-    put(rows, from, count, source, rows->buffers->indices, rows->buffers->indices_stride, rows->request->index_dtype == ST_I32 ? 4 : 8);
+void st_gpu_rows_put_indices(const st_gpu_rows *rows, int64_t count, const void *source) {
+    put(rows, count, source, rows->buffers->indices, rows->buffers->indices_stride, rows->request->index_dtype == ST_I32 ? 4 : 8);
 }
 
 int st_gpu_rows_find_nan(const st_rank_request *request, const st_rank_buffers *buffers, int64_t *row, int64_t *column) {

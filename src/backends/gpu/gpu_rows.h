@@ -27,9 +27,9 @@ void st_gpu_rows_pack(const st_gpu_rows *rows, int64_t from, int64_t count, void
 /* The lengths of `count` rows; cols where there are none. */
 void st_gpu_rows_lengths(const st_gpu_rows *rows, int64_t count, uint32_t *target);
 
-/* Copies elements [from, from + count) of the packed output rows to where the caller wants them: values, or indices. */
-void st_gpu_rows_put_values(const st_gpu_rows *rows, int64_t from, int64_t count, const void *source);
-void st_gpu_rows_put_indices(const st_gpu_rows *rows, int64_t from, int64_t count, const void *source);
+/* Copies `count` packed output rows to where the caller wants them: values, or indices. */
+void st_gpu_rows_put_values(const st_gpu_rows *rows, int64_t count, const void *source);
+void st_gpu_rows_put_indices(const st_gpu_rows *rows, int64_t count, const void *source);
 
 /*
  * The lowest input row with a NaN among all rows of the execution, and its lowest column; 0 where there is none (another

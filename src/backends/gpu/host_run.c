@@ -134,8 +134,8 @@ static st_status unpack(struct run *run, const struct flight *flight, const char
         st_gpu_rows_find_nan(run->request, run->buffers, &row, &column))
         return st_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the NaN policy is error", (long long)row, (long long)column);
     const st_gpu_rows rows = {run->request, run->buffers, flight->first};
-    if (flight->values_bytes > 0) st_gpu_rows_put_values(&rows, 0, flight->count * run->width, back);
-    if (flight->indices_bytes > 0) st_gpu_rows_put_indices(&rows, 0, flight->count * run->width, back + flight->values_bytes);
+    if (flight->values_bytes > 0) st_gpu_rows_put_values(&rows, flight->count, back);
+    if (flight->indices_bytes > 0) st_gpu_rows_put_indices(&rows, flight->count, back + flight->values_bytes);
     return ST_OK;
 }
 

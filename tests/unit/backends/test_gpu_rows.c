@@ -100,7 +100,7 @@ static void test_outputs_go_to_their_places_alone(void **state) {
     (void)state;
     enum { WIDTH = 3, COUNT = ROWS - 2 };
     for (int64_t stride = WIDTH; stride < WIDTH + 3; stride++)
-        for (int64_t span = 1; span <= COUNT * WIDTH; span++) {
+        for (int64_t span = 1; span <= COUNT; span++) {
             uint16_t packed[COUNT * WIDTH], values[ROWS * (WIDTH + 2)];
             int64_t wide[COUNT * WIDTH], indices[ROWS * (WIDTH + 2)];
             for (int i = 0; i < COUNT * WIDTH; i++) packed[i] = (uint16_t)(wide[i] = i + 1);
@@ -110,11 +110,11 @@ static void test_outputs_go_to_their_places_alone(void **state) {
             st_rank_request_init(&request, ST_TOPK, ROWS, COLS, WIDTH);
             request.dtype = ST_U16;
             const st_rank_buffers buffers = {.values = values, .values_stride = stride, .indices = indices, .indices_stride = stride};
-            const st_gpu_rows rows = {&request, &buffers, 2};
-            for (int64_t from = 0; from < COUNT * WIDTH; from += span) {
-                const int64_t some = span < COUNT * WIDTH - from ? span : COUNT * WIDTH - from;
-                st_gpu_rows_put_values(&rows, from, some, packed + from);
-                st_gpu_rows_put_indices(&rows, from, some, wide + from);
+            for (int64_t from = 0; from < COUNT; from += span) {
+                const st_gpu_rows rows = {&request, &buffers, 2 + from};
+                const int64_t some = span < COUNT - from ? span : COUNT - from;
+                st_gpu_rows_put_values(&rows, some, packed + from * WIDTH);
+                st_gpu_rows_put_indices(&rows, some, wide + from * WIDTH);
             }
             for (int64_t i = 0; i < ROWS * (WIDTH + 2); i++) {
                 const int64_t row = i / stride - 2, column = i % stride;
