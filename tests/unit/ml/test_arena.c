@@ -191,6 +191,18 @@ static void test_a_tape_borrows_threads(void **state) {
     close_fixture(&own);
 }
 
+static void test_a_failed_operation_frees_its_result(void **state) {
+    fixture f;
+    (void)state;
+    open_fixture(&f, 1, 1);
+    st_value *empty = st_tape_space(f.tape, 0, 2, (int64_t[]){64 * MIB, 0}, 0);
+    st_value_release(st_value_max(empty, 1));
+    assert_int_equal(st_tape_status(f.tape), ST_E_ARGUMENT);
+    st_value_release(empty);
+    assert_in_range(taken(&f), 0, ST_ARENA_MIN_CACHE + MIB);
+    close_fixture(&f);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_freed_memory_returns_to_the_host),
@@ -202,6 +214,7 @@ int main(void) {
         cmocka_unit_test(test_a_tape_without_held_values_keeps_a_step),
         cmocka_unit_test(test_growing_steps_do_not_add_up),
         cmocka_unit_test(test_a_tape_borrows_threads),
+        cmocka_unit_test(test_a_failed_operation_frees_its_result),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
