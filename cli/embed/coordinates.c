@@ -161,10 +161,7 @@ int st_coordinates_read(const st_input_options *options, st_names *names, st_ten
     while (status == ST_CLI_OK && (status = st_input_next(&input, &block)) == ST_CLI_OK && block.count > 0)
         for (int64_t i = 0; i < block.count && status == ST_CLI_OK; i++) status = read_line(&input, i, block.records[i], names, &all);
     st_input_close(&input);
-    if (status == ST_CLI_OK) {
-        const st_status made = st_tensor_from_data(NULL, names->count, all.cols, all.data, points);
-        if (made != ST_OK) status = st_input_fail(own.command, made);
-    }
+    if (status == ST_CLI_OK) status = st_exit_status(own.command, st_tensor_from_data(NULL, names->count, all.cols, all.data, points));
     free(all.data);
     return status;
 }

@@ -87,7 +87,7 @@ static int train(const wish *want, const st_edge_list *table, st_context *contex
     const st_status status = st_embedding_train(context, table->names.count, table->count, table->pairs, &options, points, quality);
     st_progress_hide(&progress);
     if (st_cli_interrupted()) return ST_CLI_INTERRUPTED;
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(name, status);
+    return st_exit_status(name, status);
 }
 
 static int create_context(const wish *want, st_context **context) {
@@ -96,8 +96,7 @@ static int create_context(const wish *want, st_context **context) {
                                         .wgpu_library = "none",
                                         .cuda_library = "none",
                                         .hip_library = "none"}; /* the CPU's alone */
-    const st_status status = st_context_create(&options, context);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(name, status);
+    return st_exit_status(name, st_context_create(&options, context));
 }
 
 /* A picture has two dimensions: places of more are made anew for it. */

@@ -36,8 +36,7 @@ static int open_spectrum(const st_signal *signal, st_context *context, int64_t k
     of->order = malloc(kept * sizeof(int64_t));
     if (!of->waves || !of->amplitudes || !of->places || !of->strongest || !of->order) return st_signal_no_memory(signal);
     st_fft_request_init(&request, ST_FFT_REAL, ST_F64, 1, &signal->cols);
-    const st_status status = st_fft_create(context, &request, NULL, NULL, &of->fft);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(signal->command, status);
+    return st_exit_status(signal->command, st_fft_create(context, &request, NULL, NULL, &of->fft));
 }
 
 static void close_spectrum(spectrum *of) {

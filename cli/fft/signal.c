@@ -172,7 +172,7 @@ int st_signal_transform(st_signal *signal, st_context *context, const st_signal_
     st_status status = st_fft_create(context, &request, change->device, NULL, &fft);
     if (status == ST_OK) status = st_fft_run(fft, signal->numbers, signal->numbers, NULL, 0);
     st_fft_destroy(fft);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(signal->command, status);
+    return st_exit_status(signal->command, status);
 }
 
 void st_signal_keep_real(st_signal *signal) {

@@ -26,8 +26,7 @@ int st_segments_open(st_segments *of, const st_signal *signal, st_context *conte
     }
     of->scale = 1 / (st_signal_rate(signal) * squares);
     st_fft_request_init(&request, ST_FFT_REAL, ST_F64, 1, &length);
-    const st_status status = st_fft_create(context, &request, "cpu", NULL, &of->fft);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(signal->command, status);
+    return st_exit_status(signal->command, st_fft_create(context, &request, "cpu", NULL, &of->fft));
 }
 
 void st_segments_close(st_segments *of) {

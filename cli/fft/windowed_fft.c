@@ -32,8 +32,7 @@ int st_windowed_open(st_windowed *of, const st_signal *signal, st_context *conte
     if (of->weights == NULL || of->grid == NULL) return st_signal_no_memory(signal);
     for (int64_t i = 0; i < of->count; i++) of->weights[i] = st_hann(i, of->count);
     st_fft_request_init(&request, ST_FFT_REAL, ST_F64, 1, &of->grid_count);
-    const st_status status = st_fft_create(context, &request, "cpu", NULL, &of->fft);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(signal->command, status);
+    return st_exit_status(signal->command, st_fft_create(context, &request, "cpu", NULL, &of->fft));
 }
 
 void st_windowed_close(st_windowed *of) {

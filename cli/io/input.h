@@ -11,6 +11,7 @@
 
 #include "spiraltorch/delimited.h"
 #include "spiraltorch/spiraltorch.h"
+#include "support/options.h"
 #include "support/progress.h"
 
 typedef struct st_input_options {
@@ -122,6 +123,11 @@ int st_input_copy_pipe(const st_input *input);
 
 /* Prints the library's last message and returns the exit status for it: 2 for an argument, else 1. */
 int st_input_fail(const char *command, st_status status);
+
+/* The same, but ST_OK prints nothing and gives ST_CLI_OK. */
+static inline int st_exit_status(const char *command, st_status status) {
+    return status == ST_OK ? ST_CLI_OK : st_input_fail(command, status);
+}
 
 /* The position of the first NaN of `count` elements `stride` apart; -1: none. */
 int64_t st_input_first_nan(st_dtype dtype, const void *elements, int64_t count, int64_t stride);

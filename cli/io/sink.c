@@ -45,8 +45,7 @@ int st_result_file_finish(const char *command, st_npy_writer *writer, int status
         st_npy_discard(writer);
         return status;
     }
-    const st_status committed = st_npy_commit(writer);
-    return committed == ST_OK ? ST_CLI_OK : st_input_fail(command, committed);
+    return st_exit_status(command, st_npy_commit(writer));
 }
 
 static int create_writer(st_sink *sink, const char *what, st_dtype dtype, int32_t dims, const int64_t *shape, st_npy_writer **writer) {
@@ -170,7 +169,7 @@ static int write_rows(st_sink *sink, int64_t rows, const void *values, const int
     if (status == ST_OK) {
         status = st_npy_append(sink->indices_writer, indices, count);
     }
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(sink->options.command, status);
+    return st_exit_status(sink->options.command, status);
 }
 
 /* ---- taking ------------------------------------------------------------------------------------------------------ */

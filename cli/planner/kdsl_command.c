@@ -194,8 +194,7 @@ static int write_layout(const char *name, const char *path, int in_place, const 
     if (length == text->length && memcmp(out, text->bytes, text->length) == 0) {
         return ST_CLI_OK;
     }
-    st_status status = st_file_write(NULL, path, out, length);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail(name, status);
+    return st_exit_status(name, st_file_write(NULL, path, out, length));
 }
 
 static int lay_out(int argc, char **argv) {

@@ -167,8 +167,7 @@ static int find_device(const wish *want, st_device_caps *caps, char identity[256
         /* A plan, however small, names the device that auto means. */
         st_rank_request request;
         st_rank_request_init(&request, ST_TOPK, 1, 1, 1);
-        st_status planned = st_plan_request(context, &request, want->device, NULL, &plan);
-        status = planned == ST_OK ? ST_CLI_OK : st_input_fail(name, planned);
+        status = st_exit_status(name, st_plan_request(context, &request, want->device, NULL, &plan));
     }
     /* The CPU comes first, and is found without loading the GPU drivers. */
     for (int32_t i = 0; status == ST_CLI_OK && (i == 0 || i < st_device_count(context)); i++) {
@@ -203,7 +202,7 @@ static int learn_facts(const wish *want, st_plan_target *target, st_spiralk_fact
     }
     facts->struct_size = sizeof *facts;
     st_status learned = st_spiralk_facts_of(&request, &target->caps, want->identity ? want->identity : target->identity, facts);
-    return learned == ST_OK ? ST_CLI_OK : st_input_fail(name, learned);
+    return st_exit_status(name, learned);
 }
 
 int st_kdsl_eval(int argc, char **argv) {

@@ -38,7 +38,7 @@ static int print_explanation(st_context *context, const st_rank_request *request
         }
     }
     free(text);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail("plan", status);
+    return st_exit_status("plan", status);
 }
 
 static void print_choice(const st_choice *choice) {
@@ -97,7 +97,7 @@ static int print_families(st_context *context, const st_rank_request *request, c
     int32_t count = 0;
     st_plan_family *families = calloc(MOST, sizeof *families);
     st_status status = families ? st_plan_families(context, request, place, families, MOST, &count) : ST_E_MEMORY;
-    int result = status == ST_OK ? ST_CLI_OK : st_input_fail("plan", status);
+    int result = st_exit_status("plan", status);
     if (status == ST_OK && json) {
         result = print_families_json(families, count);
     }

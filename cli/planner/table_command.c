@@ -55,8 +55,7 @@ static int print_to(const char *path, const char *text, uint64_t length) {
         fwrite(text, 1, (size_t)length, stdout);
         return ST_CLI_OK;
     }
-    st_status status = st_file_write(NULL, path, text, length);
-    return status == ST_OK ? ST_CLI_OK : st_input_fail("table", status);
+    return st_exit_status("table", st_file_write(NULL, path, text, length));
 }
 
 /* The text that `write` makes of a table, which tells its length first. */
@@ -136,13 +135,10 @@ static int work_on(const st_table *table, const wish *want, const char *path) {
     }
     if (want->install) {
         st_status status = st_table_install(table, want->trust);
-        if (status != ST_OK) {
-            return st_input_fail("table", status);
-        }
         done.installed = path;
         /* How the entries stand depends on the trust that they were just installed with. */
         st_table *installed = NULL;
-        status = st_table_read_installed(NULL, &installed, NULL);
+        if (status == ST_OK) status = st_table_read_installed(NULL, &installed, NULL);
         int shown = status == ST_OK ? st_table_print(installed, &done, want->json) : st_input_fail("table", status);
         st_table_close(installed);
         return shown;
@@ -216,15 +212,13 @@ int st_cli_table(int argc, char **argv) {
         .operands_high = MOST_FILES,
     };
     int status = st_options_read(&command, argc, argv, want.files);
-    if (status != ST_CLI_OK || (status = check(&want)) != ST_CLI_OK) {
-        return status;
-    }
+    status = status == ST_CLI_OK ? check(&want) : status;
     char path[4096] = "";
-    if (want.install || want.installed || want.removes) {
-        st_status placed = st_table_installed_path(path);
-        if (placed != ST_OK) {
-            return st_input_fail("table", placed);
-        }
+    if (status == ST_CLI_OK && (want.install || want.installed || want.removes)) {
+        status = st_exit_status("table", st_table_installed_path(path));
+    }
+    if (status != ST_CLI_OK) {
+        return status;
     }
     if (want.removes) {
         return remove_installed(path, want.json);

@@ -108,10 +108,7 @@ static int write_text(st_quantile_out *out) {
                     out->input->options.command, out->options.prefix, dtype == ST_U64 ? "uint64" : "int64");
         status = st_result_file_create(out->input->options.command, out->options.prefix, "values", dtype, 1, &length, &writer);
     }
-    if (status == ST_CLI_OK) {
-        const st_status written = st_npy_append(writer, values, count);
-        if (written != ST_OK) status = st_input_fail(out->input->options.command, written);
-    }
+    if (status == ST_CLI_OK) status = st_exit_status(out->input->options.command, st_npy_append(writer, values, count));
     free(values);
     free(rests);
     return st_result_file_finish(out->input->options.command, writer, status);

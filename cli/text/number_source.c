@@ -28,13 +28,11 @@ double st_ranked_value(const st_ranked_element *element) {
     return value;
 }
 
-static int exit_status(const char *command, st_status status) { return status == ST_OK ? ST_CLI_OK : st_input_fail(command, status); }
-
 static int read_pass(const st_number_source *source, const char *command, st_quantile_stream *stream, int32_t *more) {
     int status = source->begin(source->argument);
     for (st_number_block block; status == ST_CLI_OK && (status = source->next(source->argument, &block)) == ST_CLI_OK && block.count > 0;)
-        status = exit_status(command, st_quantile_stream_push(stream, block.values, block.rests, block.count));
-    return status == ST_CLI_OK ? exit_status(command, st_quantile_stream_next(stream, more)) : status;
+        status = st_exit_status(command, st_quantile_stream_push(stream, block.values, block.rests, block.count));
+    return status == ST_CLI_OK ? st_exit_status(command, st_quantile_stream_next(stream, more)) : status;
 }
 
 int st_number_source_select(const st_number_source *source, const char *command, st_context *context, st_quantile_stream_options options,
@@ -43,9 +41,9 @@ int st_number_source_select(const st_number_source *source, const char *command,
     options.struct_size = sizeof options;
     options.dtype = ST_F64;
     options.merges_zeros = 1;
-    int status = exit_status(command, st_quantile_stream_open(context, &options, &stream));
+    int status = st_exit_status(command, st_quantile_stream_open(context, &options, &stream));
     for (int32_t more = 1; more && status == ST_CLI_OK;) status = read_pass(source, command, stream, &more);
-    if (status == ST_CLI_OK) status = exit_status(command, st_quantile_stream_finish(stream, NULL, neighbors, numbers, nans));
+    if (status == ST_CLI_OK) status = st_exit_status(command, st_quantile_stream_finish(stream, NULL, neighbors, numbers, nans));
     st_quantile_stream_close(stream);
     return status;
 }
