@@ -11,7 +11,7 @@
 #include "embed/edge_list.h"
 #include "embed/embedding_plot.h"
 #include "io/text_options.h"
-#include "spiraltorch/context.h"
+#include "rank/rank_setup.h"
 #include "spiraltorch/embedding.h"
 #include "support/clock.h"
 #include "support/interrupt.h"
@@ -91,12 +91,7 @@ static int train(const wish *want, const st_edge_list *table, st_context *contex
 }
 
 static int create_context(const wish *want, st_context **context) {
-    const st_context_options options = {.struct_size = sizeof options,
-                                        .threads = (int32_t)want->threads,
-                                        .wgpu_library = "none",
-                                        .cuda_library = "none",
-                                        .hip_library = "none"}; /* the CPU's alone */
-    return st_exit_status(name, st_context_create(&options, context));
+    return st_setup_context(name, st_setup_context_options(want->threads, NULL, 1), NULL, context); /* the CPU's alone */
 }
 
 /* A picture has two dimensions: places of more are made anew for it. */

@@ -134,24 +134,12 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
 
 /* ---- the work -------------------------------------------------------------------------------------------------------------- */
 
-static void print_warning(void *user, const char *text) {
-    const wish *want = user;
-    if (!want->quiet) fprintf(stderr, "spiraltorch %s: %s\n", name, text);
-}
-
 /* Where the CPU is asked for, or is done sooner, no GPU is looked for. */
 static int create_context(const wish *want, const st_input *input, st_context **context) {
     const int is_auto = want->device == NULL || strcmp(want->device, "auto") == 0;
-    const char *library = (is_auto ? st_setup_is_sooner_here(input) : strcmp(want->device, "cpu") == 0) ? "none" : NULL;
-    const st_host host = {.struct_size = sizeof host, .user = (void *)(uintptr_t)want, .warn = print_warning};
-    const st_context_options options = {.struct_size = sizeof options,
-                                        .threads = (int32_t)want->threads,
-                                        .host = &host,
-                                        .wgpu_library = library,
-                                        .cuda_library = library,
-                                        .hip_library = library};
-    const st_status status = st_context_create(&options, context);
-    return status != ST_OK ? st_input_fail(name, status) : st_setup_device(name, *context, want->device);
+    const int on_cpu = is_auto ? st_setup_is_sooner_here(input) : strcmp(want->device, "cpu") == 0;
+    const st_host host = st_setup_host(name, want->quiet);
+    return st_setup_context(name, st_setup_context_options(want->threads, &host, on_cpu), want->device, context);
 }
 
 static int analyse(const wish *want, const st_signal *signal, st_context *context) {

@@ -8,6 +8,7 @@
 #include "commands.h"
 #include "io/input.h"
 #include "io/sink.h"
+#include "rank/rank_setup.h"
 #include "spiraltorch/index.h"
 #include "support/interrupt.h"
 #include "support/options.h"
@@ -194,11 +195,7 @@ static int write_found(const wish *want, st_input *database, st_nearest_search *
 static int search_database(const wish *given, const char *queries, st_dtype dtype, int64_t count, st_input *database) {
     const wish adjusted = with_rows(given, rows_of(database)), *want = &adjusted;
     const st_nearest_options more = {.struct_size = sizeof more, .query_dtype = dtype};
-    const st_context_options options = {.struct_size = sizeof options,
-                                        .threads = (int32_t)want->threads,
-                                        .wgpu_library = "none",
-                                        .cuda_library = "none",
-                                        .hip_library = "none"}; /* the CPU's alone */
+    const st_context_options options = st_setup_context_options(want->threads, NULL, 1); /* the CPU's alone */
     st_context *context = NULL;
     st_nearest_search *search = NULL;
     st_nearest_request request;
@@ -271,11 +268,7 @@ static int search_index(const wish *given, st_context *context, st_index *index,
 }
 
 static int execute_index(const wish *want, st_input *queries) {
-    const st_context_options options = {.struct_size = sizeof options,
-                                        .threads = (int32_t)want->threads,
-                                        .wgpu_library = "none",
-                                        .cuda_library = "none",
-                                        .hip_library = "none"};
+    const st_context_options options = st_setup_context_options(want->threads, NULL, 1);
     const st_index_options from = {.struct_size = sizeof from, .path = want->database};
     st_context *context = NULL;
     st_index *index = NULL;

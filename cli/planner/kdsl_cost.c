@@ -25,27 +25,17 @@ int st_cost_check(const char *command, st_cost_wish *want) {
     return status == ST_CLI_OK ? st_options_dtype(command, "--dtype", want->dtype, &want->request.dtype) : status;
 }
 
-/* Warnings of the program have been printed already. */
-static void say_nothing(void *user, const char *text) {
-    (void)user;
-    (void)text;
-}
-
 int st_cost_find(const char *command, const st_cost_wish *want, const st_program_text *text, st_rules_cost *cost) {
     *cost = (st_rules_cost){.struct_size = sizeof *cost, .factor = 1};
     if (!is_asked(want)) {
         return ST_CLI_OK;
     }
-    const st_host host = {.struct_size = sizeof host, .warn = say_nothing};
+    const st_host host = st_setup_host(command, 1); /* the caller prints the warnings of the program */
     const st_context_options options = {.struct_size = sizeof options, .host = &host, .heuristics = ST_HEURISTICS_NONE};
     st_context *context = NULL;
-    st_status found = st_context_create(&options, &context);
-    int status = found == ST_OK ? st_setup_device(command, context, want->device) : ST_CLI_OK;
-    if (found == ST_OK && status == ST_CLI_OK) {
-        found = st_context_set_rules(context, text->name, text->bytes, text->length);
-        found = found == ST_OK ? st_plan_rules_cost(context, &want->request, &want->target.place, cost) : found;
-    }
-    status = found == ST_OK ? status : st_input_fail(command, found);
+    int status = st_setup_context(command, options, want->device, &context);
+    if (status == ST_CLI_OK) status = st_exit_status(command, st_context_set_rules(context, text->name, text->bytes, text->length));
+    if (status == ST_CLI_OK) status = st_exit_status(command, st_plan_rules_cost(context, &want->request, &want->target.place, cost));
     st_context_destroy(context);
     return status;
 }

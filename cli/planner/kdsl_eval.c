@@ -156,12 +156,7 @@ static int check(const wish *want) {
 /* The caps and the identity of --device, or of the device that auto means. */
 static int find_device(const wish *want, st_device_caps *caps, char identity[256]) {
     st_context *context = NULL;
-    st_context_options settings = {.struct_size = sizeof settings, .threads = (int32_t)want->threads};
-    st_status created = st_context_create(&settings, &context);
-    if (created != ST_OK) {
-        return st_input_fail(name, created);
-    }
-    int status = st_setup_device(name, context, want->device);
+    int status = st_setup_context(name, st_setup_context_options(want->threads, NULL, 0), want->device, &context);
     st_plan plan;
     if (status == ST_CLI_OK) {
         /* A plan, however small, names the device that auto means. */

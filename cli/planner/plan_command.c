@@ -129,11 +129,6 @@ static int print_shaders(st_context *context, const st_rank_request *request, co
     return status == ST_OK ? st_plan_shaders_print(&plan) : st_input_fail("plan", status);
 }
 
-static void print_warning(void *user, const char *text) {
-    (void)user;
-    fprintf(stderr, "spiraltorch plan: %s\n", text);
-}
-
 /* ---- the command ------------------------------------------------------------------------------------------------- */
 
 typedef struct wish {
@@ -317,13 +312,9 @@ int st_cli_plan(int argc, char **argv) {
     }
     st_context *context = NULL;
     /* What is wrong with rules and tables the explanation says itself, and the JSON. */
-    st_host host = {.struct_size = sizeof host, .warn = want.explain || want.json ? NULL : print_warning};
-    st_context_options settings = {.struct_size = sizeof settings, .threads = (int32_t)want.threads, .host = &host};
-    st_status created = st_context_create(&settings, &context);
-    if (created != ST_OK) {
-        return st_input_fail("plan", created);
-    }
-    status = st_setup_device("plan", context, want.device);
+    st_host host = st_setup_host("plan", 0);
+    if (want.explain || want.json) host.warn = NULL;
+    status = st_setup_context("plan", st_setup_context_options(want.threads, &host, 0), want.device, &context);
     status = status == ST_CLI_OK ? answer(&want, context, &request, &target.place) : status;
     st_context_destroy(context);
     return status;

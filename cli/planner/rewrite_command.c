@@ -10,6 +10,7 @@
 #include "commands.h"
 #include "io/input.h"
 #include "io/sink_forms.h"
+#include "rank/rank_setup.h"
 #include "spiraltorch/spiraltorch.h"
 #include "support/choice_json.h"
 #include "support/options.h"
@@ -215,14 +216,8 @@ static int undo(const wish *want) {
     return ST_CLI_OK;
 }
 
-/* Why nothing is learned, perhaps: rules that are not heard. */
-static void print_warning(void *user, const char *text) {
-    (void)user;
-    fprintf(stderr, "spiraltorch rewrite: %s\n", text);
-}
-
 static st_status show_log(const wish *want, page *to, int64_t *broken) {
-    const st_host host = {.struct_size = sizeof host, .warn = print_warning};
+    const st_host host = st_setup_host(name, 0); /* a warning about the rules may explain why nothing is learned */
     st_context *context = NULL;
     to->with_rules = want->dry_run || want->apply;
     st_status status = st_context_create(&(st_context_options){.struct_size = sizeof(st_context_options), .host = &host}, &context);

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <unistd.h>
 
 #include "support/paths.h"
 
@@ -144,26 +143,23 @@ int st_setup_check(st_setup *setup) {
     return ST_CLI_OK;
 }
 
-static void print_warning(void *user, const char *text) {
-    const st_setup *setup = user;
-    if (!setup->input.quiet) {
-        fprintf(stderr, "spiraltorch %s: %s\n", setup->command, text);
+static void print_warning(void *command, const char *text) {
+    if (command) {
+        fprintf(stderr, "spiraltorch %s: %s\n", (const char *)command, text);
     }
 }
 
-static int make_context(const st_setup *setup, const char *command, int on_cpu, st_context **context) {
-    st_host host = {.struct_size = sizeof host, .user = (void *)(uintptr_t)setup, .warn = print_warning};
-    st_context_options options = {.struct_size = sizeof options, .threads = (int32_t)setup->threads, .host = &host};
+st_host st_setup_host(const char *command, int quiet) {
+    return (st_host){.struct_size = sizeof(st_host), .user = quiet ? NULL : (void *)(uintptr_t)command, .warn = print_warning};
+}
+
+st_context_options st_setup_context_options(int64_t threads, const st_host *host, int on_cpu) {
+    st_context_options options = {.struct_size = sizeof options, .threads = (int32_t)threads, .host = host};
     options.wgpu_library = options.cuda_library = options.hip_library = on_cpu ? "none" : NULL;
-    st_status status = st_context_create(&options, context);
-    if (status != ST_OK) {
-        *context = NULL;
-        return st_input_fail(command, status);
-    }
-    return ST_CLI_OK;
+    return options;
 }
 
-int st_setup_device(const char *command, const st_context *context, const char *device) {
+static int check_device(const char *command, const st_context *context, const char *device) {
     if (!device || strcmp(device, "auto") == 0 || strcmp(device, "cpu") == 0) { /* listing devices loads the GPU drivers */
         return ST_CLI_OK;
     }
@@ -185,6 +181,11 @@ int st_setup_device(const char *command, const st_context *context, const char *
                         list);
 }
 
+int st_setup_context(const char *command, st_context_options options, const char *device, st_context **context) {
+    const st_status status = st_context_create(&options, context);
+    return status == ST_OK ? check_device(command, *context, device) : st_input_fail(command, status);
+}
+
 /* Starting a GPU's driver takes some 50 ms, in which a CPU ranks so many bytes, and most often far more. */
 enum { LEAST_FOR_GPU = 64 << 20 };
 
@@ -198,14 +199,14 @@ int st_setup_is_sooner_here(const st_input *input) {
 }
 
 int st_setup_open(const st_setup *setup, const char *command, const char *device, st_input *input, st_context **context) {
+    const st_host host = st_setup_host(setup->command, setup->input.quiet);
     if (!device || strcmp(device, "auto") == 0) {
         int status = st_input_open(input, &setup->input);
-        return status == ST_CLI_OK ? make_context(setup, command, st_setup_is_sooner_here(input), context) : status;
+        if (status != ST_CLI_OK) return status;
+        return st_setup_context(command, st_setup_context_options(setup->threads, &host, st_setup_is_sooner_here(input)), NULL, context);
     }
-    int status = make_context(setup, command, strcmp(device, "cpu") == 0, context);
-    if (status == ST_CLI_OK) { /* before a pipe is waited for */
-        status = st_setup_device(command, *context, device);
-    }
+    /* The device is checked before a pipe is waited for. */
+    int status = st_setup_context(command, st_setup_context_options(setup->threads, &host, strcmp(device, "cpu") == 0), device, context);
     return status == ST_CLI_OK ? st_input_open(input, &setup->input) : status;
 }
 

@@ -50,8 +50,17 @@ int st_setup_open(const st_setup *setup, const char *command, const char *device
 /* 1: under auto the CPU is done with an open input before a GPU's driver has started. */
 int st_setup_is_sooner_here(const st_input *input);
 
-/* The device of --device (NULL: not given) must be in the list and able to run. Prints; exit status or ST_CLI_OK. */
-int st_setup_device(const char *command, const st_context *context, const char *device);
+/* A host that prints the library's warnings under the command's name, or drops them if `quiet` is set. */
+st_host st_setup_host(const char *command, int quiet);
+
+/* The options of a context. If `on_cpu` is set, it looks for no GPU. host may be NULL. */
+st_context_options st_setup_context_options(int64_t threads, const st_host *host, int on_cpu);
+
+/*
+ * Creates a context, which the caller destroys even on failure. The device of --device (NULL: not given) must be in its list and able to
+ * run. Prints; exit status or ST_CLI_OK.
+ */
+int st_setup_context(const char *command, st_context_options options, const char *device, st_context **context);
 
 /* An array as outer x cols x inner, around one axis; outer and rows are -1 where they are not known. */
 typedef struct st_setup_axes {
