@@ -233,12 +233,10 @@ int st_bench_json_regret(const st_bench_regret *regret, const char *with) {
     st_json_member_integer(&writer, "points", regret->count);
     write_summary(&writer, regret->count, regret->geomean, regret->p95, regret->worst);
     st_json_member_number(&writer, "worst_bound", regret->worst_bound);
-    st_json_key(&writer, "noise");
-    st_json_begin_object(&writer);
+    st_sink_member_object(&writer, "noise");
     write_summary(&writer, regret->count, regret->noise_geomean, regret->noise_p95, regret->noise_worst);
     st_json_end_object(&writer);
-    st_json_key(&writer, "cases");
-    st_json_begin_array(&writer);
+    st_sink_member_array(&writer, "cases");
     for (int64_t r = 0; r < regret->count; r++) {
         const st_bench_regret_case *one = &regret->list[r];
         st_json_begin_object(&writer);

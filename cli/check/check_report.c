@@ -218,19 +218,16 @@ static void write_members(st_json_writer *json, const st_check_report *report, c
     st_json_key(json, "device");
     st_device_write_json(json, &report->device);
     write_positive(json, "copy_gb_s", copy_bandwidth(report));
-    st_json_key(json, "settings");
-    st_json_begin_object(json);
+    st_sink_member_object(json, "settings");
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         if (getenv(settings[i]) != NULL) st_json_member_string(json, settings[i], getenv(settings[i]));
     st_json_end_object(json);
     if (advice_of(report) != NULL) st_json_member_string(json, "advice", advice_of(report));
     st_json_member_string(json, "auto", report->auto_status);
-    st_json_key(json, "notes");
-    st_json_begin_array(json);
+    st_sink_member_array(json, "notes");
     for (int i = 0; i < report->note_count; i++) st_json_string(json, report->notes[i]);
     st_json_end_array(json);
-    st_json_key(json, "cases");
-    st_json_begin_array(json);
+    st_sink_member_array(json, "cases");
     for (int i = 0; i < report->count; i++) write_result(json, report, &report->results[i]);
     st_json_end_array(json);
 }
@@ -239,8 +236,7 @@ void st_check_print_json(const st_check_report *const *reports, int count) {
     st_json_writer json;
     st_sink_json_object(&json);
     write_members(&json, reports[0], summary_of(reports, count));
-    st_json_key(&json, "other_devices");
-    st_json_begin_array(&json);
+    st_sink_member_array(&json, "other_devices");
     for (int i = 1; i < count; i++) {
         st_json_begin_object(&json);
         write_members(&json, reports[i], summary_of(&reports[i], 1));

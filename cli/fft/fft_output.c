@@ -124,8 +124,7 @@ static const char *frequency_unit(const results *all, char unit[ST_HEADING_BYTES
 /* ---- the ways out ---------------------------------------------------------------------------------------------------------- */
 
 static void write_part(st_json_writer *json, const results *all, const char *key, int is_imaginary) {
-    st_json_key(json, key);
-    st_json_begin_array(json);
+    st_sink_member_array(json, key);
     for (int64_t row = 0; row < all->rows; row++) {
         st_json_begin_array(json);
         for (int64_t place = 0; place < all->signal->cols; place++) {
@@ -144,8 +143,7 @@ static int print_json(const results *all) {
     st_sink_json_object(&json);
     st_json_member_integer(&json, "rows", all->rows);
     if (all->how->segment > 0) {
-        st_json_key(&json, "frequencies");
-        st_json_begin_array(&json);
+        st_sink_member_array(&json, "frequencies");
         for (int64_t place = 0; place < all->signal->cols; place++) st_json_element(&json, ST_F64, &(double){frequency_at(all, place)});
         st_json_end_array(&json);
     }
@@ -159,8 +157,7 @@ static int print_peaks_json(const results *all) {
     st_json_writer json;
     st_sink_json_object(&json);
     st_json_member_integer(&json, "rows", all->rows);
-    st_json_key(&json, "peaks");
-    st_json_begin_array(&json);
+    st_sink_member_array(&json, "peaks");
     for (int64_t row = 0; row < all->rows; row++) {
         st_json_begin_array(&json);
         for (int64_t i = 0; i < all->found->counts[row]; i++) {

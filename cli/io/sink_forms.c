@@ -148,6 +148,16 @@ void st_sink_json_object(st_json_writer *json) {
     st_json_begin_object(json);
 }
 
+void st_sink_member_array(st_json_writer *json, const char *key) {
+    st_json_key(json, key);
+    st_json_begin_array(json);
+}
+
+void st_sink_member_object(st_json_writer *json, const char *key) {
+    st_json_key(json, key);
+    st_json_begin_object(json);
+}
+
 int st_sink_json_finish(const char *command, st_json_writer *json) {
     putchar('\n');
     if (ferror(stdout)) st_cli_output_failed(errno);
@@ -159,8 +169,7 @@ int st_sink_json_finish(const char *command, st_json_writer *json) {
 static int write_matrix(st_sink *sink, st_json_writer *json, const char *key,
                         int (*write)(st_sink *sink, st_json_writer *json)) {
     sink->counts.read = 0;
-    st_json_key(json, key);
-    st_json_begin_array(json);
+    st_sink_member_array(json, key);
     for (int64_t row = 0; row < sink->row; row++) {
         int64_t count = sink->options.width;
         if (count < 0 && st_spill_read(&sink->counts, &count, sizeof count) != 0) {
@@ -204,8 +213,7 @@ static int write_value(st_sink *sink, st_json_writer *json) {
 }
 
 static int write_counts(st_sink *sink, st_json_writer *json) {
-    st_json_key(json, "counts");
-    st_json_begin_array(json);
+    st_sink_member_array(json, "counts");
     for (int64_t row = 0; row < sink->row && !json->failed; row++) {
         int64_t count = 0;
         if (st_spill_read(&sink->counts, &count, sizeof count) != 0) {

@@ -22,6 +22,10 @@ int32_t st_sink_json_print(void *user, const char *text, uint64_t bytes);
 /* Starts a JSON object on standard output. */
 void st_sink_json_object(st_json_writer *json);
 
+/* These begin a member of the open JSON object whose value is an array, or an object. */
+void st_sink_member_array(st_json_writer *json, const char *key);
+void st_sink_member_object(st_json_writer *json, const char *key);
+
 /* Ends the line after a complete JSON value on standard output. A failed write is no error here, because main reports it. */
 int st_sink_json_finish(const char *command, st_json_writer *json);
 

@@ -58,8 +58,7 @@ void st_kdsl_warn_json(st_json_writer *json, const st_spiralk *program) {
     if (st_spiralk_warning_count(program) == 0) {
         return;
     }
-    st_json_key(json, "warnings");
-    st_json_begin_array(json);
+    st_sink_member_array(json, "warnings");
     for (int32_t i = 0; i < st_spiralk_warning_count(program); i++) {
         st_spiralk_error warning = {.struct_size = sizeof warning};
         if (st_spiralk_warning_at(program, i, &warning) == ST_OK) {
@@ -87,8 +86,7 @@ static int print_json(const st_spiralk *program, const st_spiralk_counts *counts
         st_json_member_integer(&json, "penalties", counts->penalties);
         st_kdsl_warn_json(&json, program);
         if (cost->factor > 1) {
-            st_json_key(&json, "slows");
-            st_json_begin_object(&json);
+            st_sink_member_object(&json, "slows");
             st_json_member_integer(&json, "line", cost->line);
             st_json_member_number(&json, "factor", cost->factor);
             st_json_end_object(&json);

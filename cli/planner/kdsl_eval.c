@@ -32,16 +32,14 @@ typedef struct verdict {
 static int print_json(const verdict *says) {
     st_json_writer json;
     st_sink_json_object(&json);
-    st_json_key(&json, "hard");
-    st_json_begin_object(&json);
+    st_sink_member_object(&json, "hard");
     for (int32_t i = 0; i < st_choice_field_count(); i++) {
         if (says->hard[i].line) {
             st_json_member_number(&json, st_choice_field_at(i)->name, says->hard[i].given);
         }
     }
     st_json_end_object(&json);
-    st_json_key(&json, "soft");
-    st_json_begin_array(&json);
+    st_sink_member_array(&json, "soft");
     for (int32_t i = 0; i < says->count; i++) {
         if (says->soft[i].field >= 0) {
             st_json_begin_object(&json);

@@ -54,8 +54,7 @@ static void print_report(const char *file, const struct outcome *outcome) {
 }
 
 static void write_regret(st_json_writer *json, const char *key, const st_rule_regret *regret) {
-    st_json_key(json, key);
-    st_json_begin_object(json);
+    st_sink_member_object(json, key);
     st_json_member_number(json, "regret", regret->regret);
     st_json_member_integer(json, "unmeasured", regret->unmeasured);
     st_json_end_object(json);
@@ -72,8 +71,7 @@ static int print_json(const struct outcome *outcome) {
     write_regret(&json, "before", &fit->before);
     write_regret(&json, "after", &fit->after);
     write_regret(&json, "without_rules", &fit->without_rules);
-    st_json_key(&json, "rules");
-    st_json_begin_array(&json);
+    st_sink_member_array(&json, "rules");
     for (int32_t i = 0; i < outcome->count; i++) {
         const st_fitted_rule *rule = &outcome->rules[i];
         st_json_begin_object(&json);

@@ -178,8 +178,7 @@ static void show_event(void *user, const st_learned_event *event) {
 static void begin_times(const page *to) {
     if (to->json == NULL || to->shown > 0) return;
     st_sink_json_object(to->json);
-    st_json_key(to->json, "times");
-    st_json_begin_array(to->json);
+    st_sink_member_array(to->json, "times");
 }
 
 static void show_time(void *user, const st_shared_time *time) {
@@ -259,15 +258,13 @@ static int show(const wish *want) {
         st_sink_json_object(&json);
     }
     if (rules) {
-        if (want->json) st_json_key(&json, "rules");
-        if (want->json) st_json_begin_array(&json);
+        if (want->json) st_sink_member_array(&json, "rules");
         status = st_learned_rules(NULL, show_rule, &to);
         if (want->json) st_json_end_array(&json);
         if (!want->json && status == ST_OK) printf(to.shown == 0 ? "no learned rules\n" : "\n");
     }
     if (status == ST_OK) {
-        if (want->json) st_json_key(&json, want->history ? "events" : "trials");
-        if (want->json) st_json_begin_array(&json);
+        if (want->json) st_sink_member_array(&json, want->history ? "events" : "trials");
         to.shown = 0;
         status = want->history ? st_learned_history(NULL, show_event, &to) : show_log(want, &to, &broken);
         if (want->json) st_json_end_array(&json);

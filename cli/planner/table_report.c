@@ -225,8 +225,7 @@ static void write_device(st_json_writer *json, const look *report, const st_tabl
 }
 
 static void write_sort(st_json_writer *json, const look *report, const char *key, int32_t what) {
-    st_json_key(json, key);
-    st_json_begin_array(json);
+    st_sink_member_array(json, key);
     for (int64_t i = 0; i < report->held; i++) {
         const st_table_finding *finding = &report->findings[i];
         if (finding->what != what) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/sink_forms.h"
 #include "support/choice_json.h"
 #include "support/options.h"
 
@@ -85,8 +86,7 @@ int st_tune_gains_print(const st_tune_gains *gains, int64_t cells) {
 }
 
 static void write_side(st_json_writer *json, const char *name, const char *kernel, const st_choice *choice, double ns) {
-    st_json_key(json, name);
-    st_json_begin_object(json);
+    st_sink_member_object(json, name);
     st_json_member_string(json, "kernel", kernel);
     st_json_member_number(json, "ns", ns);
     st_choice_json(json, "choice", choice);
@@ -95,12 +95,10 @@ static void write_side(st_json_writer *json, const char *name, const char *kerne
 
 void st_tune_gains_json(const st_tune_gains *gains, st_json_writer *json) {
     static const char *const verdicts[] = {"default", "current", "faster", "unclear"};
-    st_json_key(json, "rejected");
-    st_json_begin_array(json);
+    st_sink_member_array(json, "rejected");
     for (int64_t i = 0; i < gains->rejection_count; i++) st_json_string(json, gains->rejections[i]);
     st_json_end_array(json);
-    st_json_key(json, "gains");
-    st_json_begin_array(json);
+    st_sink_member_array(json, "gains");
     for (int32_t i = 0; i < gains->count; i++) {
         const st_tuner_gain *gain = &gains->list[i];
         st_json_begin_object(json);
