@@ -68,6 +68,11 @@ static st_status list_choices(const st_bench_lab *lab, const st_rank_request *re
     return status;
 }
 
+static void add(st_bench_lineup *lineup, const char *name, st_bench_contender contender) {
+    snprintf(contender.name, sizeof contender.name, "%s", name);
+    lineup->list[lineup->count++] = contender;
+}
+
 int st_bench_gather(const st_bench_lab *lab, const st_bench_case *point, const st_bench_against *against,
                     st_bench_lineup *lineup) {
     st_rank_request request;
@@ -100,61 +105,41 @@ int st_bench_gather(const st_bench_lab *lab, const st_bench_case *point, const s
         free(choices);
         return st_bench_fail(lab, point, "not enough memory for the list of implementations");
     }
-    st_bench_contender *next = lineup->list;
-    snprintf(next->name, sizeof next->name, "spiraltorch");
-    next->plan = picked;
-    next->plans = against != NULL;
-    lineup->count = 1;
+    add(lineup, "spiraltorch", (st_bench_contender){.plan = picked, .plans = against != NULL});
     if (lab->ruled) {
-        next = &lineup->list[lineup->count++];
-        *next = lineup->list[0];
-        snprintf(next->name, sizeof next->name, "spiraltorch:rules");
-        next->planner = lab->ruled;
-        if (st_plan_request(lab->ruled, &request, lab->device, NULL, &next->plan) != ST_OK) {
-            free(choices);
-            return st_bench_fail(lab, point, "%s", st_last_message());
-        }
+        st_bench_contender ruled = {.planner = lab->ruled, .plans = against != NULL};
+        status = st_plan_request(lab->ruled, &request, lab->device, NULL, &ruled.plan);
+        add(lineup, "spiraltorch:rules", ruled);
     }
-    for (int32_t i = 0; i < candidates; i++) {
-        next = &lineup->list[lineup->count];
-        if (st_plan_with_choice(lab->context, &request, lab->device, &choices[i], &next->plan) != ST_OK) {
-            free(choices);
-            return st_bench_fail(lab, point, "%s", st_last_message());
-        }
-        name_family(next->plan.kernel, next->name, sizeof next->name);
-        next->keeps_kernel = lab->keeps_kernels;
-        if (!is_known(lineup, &next->plan, !against) && (!against || is_wanted(against, next->name))) {
-            lineup->count++;
+    for (int32_t i = 0; i < candidates && status == ST_OK; i++) {
+        st_bench_contender forced = {.keeps_kernel = lab->keeps_kernels};
+        status = st_plan_with_choice(lab->context, &request, lab->device, &choices[i], &forced.plan);
+        if (status != ST_OK) break;
+        name_family(forced.plan.kernel, forced.name, sizeof forced.name);
+        if (!is_known(lineup, &forced.plan, !against) && (!against || is_wanted(against, forced.name))) {
+            lineup->list[lineup->count++] = forced;
         }
     }
     free(choices);
+    if (status != ST_OK) {
+        return st_bench_fail(lab, point, "%s", st_last_message());
+    }
     for (int32_t i = 0; against && i < peers; i++) {
         const st_bench_peer *peer = st_bench_peer_at(i);
         if (peer->takes(point->kind) && (st_bench_is_named(against, peer->name) || (against->all && !peer->only_by_name))) {
-            next = &lineup->list[lineup->count++];
-            memset(next, 0, sizeof *next);
-            snprintf(next->name, sizeof next->name, "%s", peer->name);
-            next->peer = peer;
+            add(lineup, peer->name, (st_bench_contender){.peer = peer});
         }
     }
     for (int32_t i = 0; against && i < remotes; i++) {
         const st_bench_remote *remote = st_bench_remote_at(lab->worker, i);
         if (is_wanted(against, remote->name)) {
-            next = &lineup->list[lineup->count++];
-            memset(next, 0, sizeof *next);
-            snprintf(next->name, sizeof next->name, "%s", remote->name);
-            next->remote = remote;
+            add(lineup, remote->name, (st_bench_contender){.remote = remote});
         }
     }
     if (against && st_bench_apart_takes(point) && is_wanted(against, "spiraltorch:apart")) {
-        next = &lineup->list[lineup->count++];
-        *next = lineup->list[0];
-        snprintf(next->name, sizeof next->name, "spiraltorch:apart");
-        next->apart = 1;
+        add(lineup, "spiraltorch:apart", (st_bench_contender){.plan = picked, .plans = 1, .apart = 1});
     }
-    next = &lineup->list[lineup->count++];
-    *next = lineup->list[0];
-    snprintf(next->name, sizeof next->name, "spiraltorch, timed again");
+    add(lineup, "spiraltorch, timed again", lineup->list[0]);
     return 0;
 }
 

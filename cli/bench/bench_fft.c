@@ -114,14 +114,8 @@ int st_bench_gather_transforms(const st_bench_lab *lab, const st_bench_case *poi
     if (!lineup->list) {
         return st_cli_fail("bench", "not enough memory for a case");
     }
-    for (int32_t i = 0; i < lineup->count; i++) {
-        st_bench_contender *contender = &lineup->list[i];
-        contender->peer = i == 1 && with_fftw ? &fftw_peer : NULL;
-        snprintf(contender->name, sizeof contender->name, "%s", contender->peer ? fftw_peer.name : "spiraltorch");
-        if (!contender->peer) {
-            contender->plan = plan;
-        }
-    }
+    lineup->list[0] = lineup->list[lineup->count - 1] = (st_bench_contender){.name = "spiraltorch", .plan = plan};
+    if (with_fftw) lineup->list[1] = (st_bench_contender){.name = "fftw", .peer = &fftw_peer};
     return 0;
 }
 
