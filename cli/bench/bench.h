@@ -155,7 +155,7 @@ int st_bench_measure(st_bench_lab *lab, const st_bench_case *point, const struct
                      const st_bench_contender *contenders, int32_t count, st_bench_samples *samples,
                      st_bench_finding *findings);
 
-/* The median; sorts the values. 0 for none. */
+/* The median of at least one value; sorts the values. */
 double st_bench_median(double *values, int64_t count);
 
 /* ---- who takes part (bench_contenders.c) ------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 /* bench_apart.c - independent runs of one thread each, side by side on shares of a case. */
 #include "bench/bench_apart.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -112,10 +113,8 @@ static void run_part(void *argument, int32_t worker, int32_t workers) {
     part *one = &job->lab->apart->parts[worker];
     const int of_row = point->rows == 1;
     const int64_t skipped = of_row ? one->first : one->first * point->cols;
-    st_rank_buffers buffers;
+    st_rank_buffers buffers = {.struct_size = sizeof buffers};
     (void)workers;
-    memset(&buffers, 0, sizeof buffers);
-    buffers.struct_size = sizeof buffers;
     buffers.input = (const unsigned char *)job->arrays->input + (size_t)skipped * size;
     buffers.values = of_row ? one->values : (unsigned char *)job->arrays->values + (size_t)(one->first * point->k) * size;
     buffers.indices = of_row ? one->indices : job->arrays->indices + one->first * point->k;
@@ -130,8 +129,7 @@ static void run_part(void *argument, int32_t worker, int32_t workers) {
         }
     }
     if (one->status != ST_OK) { /* messages are a thread's own */
-        strncpy(one->message, st_last_message(), sizeof one->message - 1);
-        one->message[sizeof one->message - 1] = '\0';
+        snprintf(one->message, sizeof one->message, "%s", st_last_message());
     }
 }
 

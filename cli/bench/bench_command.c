@@ -217,8 +217,7 @@ static int settle(settings *chosen) {
         lists->kinds = lists->kinds ? lists->kinds : "topk";
     }
     if (!chosen->worker && !chosen->regret) {
-        const char *set = getenv("ST_BENCH_WORKER");
-        chosen->worker = set;
+        chosen->worker = getenv("ST_BENCH_WORKER");
     }
     if (chosen->worker && !*chosen->worker) { /* "" is no worker, whatever the environment names */
         chosen->worker = NULL;
@@ -268,8 +267,7 @@ static int run_matrix(st_bench_lab *lab, const st_bench_matrix *matrix, const se
 }
 
 static int run_regret(st_bench_lab *lab, const st_bench_matrix *matrix, const settings *chosen) {
-    st_bench_regret regret;
-    memset(&regret, 0, sizeof regret);
+    st_bench_regret regret = {0};
     const int inspected = st_bench_inspect(lab, matrix, NULL);
     int status = inspected;
     if (inspected == 0) {
@@ -361,10 +359,7 @@ static int run(const settings *chosen) {
 int st_cli_bench(int argc, char **argv) {
     settings chosen = {.with = WITH_RULES, .reps = 7, .give_up = 3, .patience = 300, .seed = 1};
     int status = read_settings(argc, argv, &chosen);
-    if (status != ST_CLI_OK) {
-        return status;
-    }
-    status = take_file(&chosen);
+    status = status != 0 ? status : take_file(&chosen);
     status = status != 0 ? status : settle(&chosen);
     status = status != 0 ? status : run(&chosen);
     free(chosen.file.elements);

@@ -114,9 +114,7 @@ static int run(st_bench_lab *lab, const st_bench_case *point, const st_bench_con
     if (contender->apart) {
         return st_bench_apart_run(lab, point, arrays, repeats, ns);
     }
-    st_rank_buffers buffers;
-    memset(&buffers, 0, sizeof buffers);
-    buffers.struct_size = sizeof buffers;
+    st_rank_buffers buffers = {.struct_size = sizeof buffers};
     buffers.input = arrays->input;
     buffers.values = arrays->values;
     buffers.indices = arrays->indices;
@@ -282,15 +280,12 @@ static int check(st_bench_lab *lab, const st_bench_case *point, const st_bench_c
         judge_time(lab, i == 0 || i == count - 1 || lab->give_up <= 0, ns, &findings[i]);
         if (ns < COLD_NS && !contender->remote) {
             failed = time_again(lab, point, contender, space, &ns);
-            if (failed) {
-                return failed;
-            }
         }
-        if (lab->give_up <= 0 && i > 0 && i < count - 1) {
+        if (!failed && lab->give_up <= 0 && i > 0 && i < count - 1) {
             failed = judge_candidate(lab, point, contender, space, first_ns, ns, &findings[i]);
-            if (failed) {
-                return failed;
-            }
+        }
+        if (failed) {
+            return failed;
         }
         first_ns = i == 0 ? ns : first_ns;
         const int is_plan = !contender->peer && !contender->remote && i > 0;
@@ -422,9 +417,6 @@ int st_bench_measure(st_bench_lab *lab, const st_bench_case *point, const st_ben
 }
 
 double st_bench_median(double *values, int64_t count) {
-    if (count <= 0) {
-        return 0;
-    }
     qsort(values, (size_t)count, sizeof *values, st_cli_compare_doubles);
     return count % 2 ? values[count / 2] : (values[count / 2 - 1] + values[count / 2]) / 2;
 }

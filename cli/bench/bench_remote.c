@@ -32,12 +32,6 @@ static int is_name(const char *text) {
 }
 
 static int is_taken(const st_bench_roster *roster, const char *name) {
-    static const char *const own[] = {"all", "none", "spiraltorch"};
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-        if (strcmp(own[i], name) == 0) {
-            return 1;
-        }
-    }
     for (int32_t i = 0; st_bench_peer_at(i); i++) {
         if (strcmp(st_bench_peer_at(i)->name, name) == 0) {
             return 1;
@@ -48,7 +42,7 @@ static int is_taken(const st_bench_roster *roster, const char *name) {
             return 1;
         }
     }
-    return 0;
+    return strcmp(name, "all") == 0 || strcmp(name, "none") == 0 || strcmp(name, "spiraltorch") == 0;
 }
 
 int st_bench_remote_meet(st_bench_worker *worker) {

@@ -116,15 +116,18 @@ int st_bench_worker_start(const char *command, int64_t seconds, st_progress *pro
     return 0;
 }
 
-static void sleep_ms(long ms) {
-    const struct timespec pause = {ms / 1000, ms % 1000 * 1000000};
-    nanosleep(&pause, NULL);
-}
-
 /* 1 once the process has ended; it is not waited for yet, so that its group still has its number. */
 static int has_ended(const st_bench_worker *worker, siginfo_t *how) {
     memset(how, 0, sizeof *how);
     return waitid(P_PID, (id_t)worker->process, how, WEXITED | WNOHANG | WNOWAIT) == 0 && how->si_pid == worker->process;
+}
+
+/* The same, after waiting up to GRACE_MS for it. */
+static int ends_soon(const st_bench_worker *worker, siginfo_t *how) {
+    for (int waited = 0; waited < GRACE_MS && !has_ended(worker, how); waited += 10) {
+        nanosleep(&(struct timespec){.tv_nsec = 10 * 1000000}, NULL);
+    }
+    return has_ended(worker, how);
 }
 
 void st_bench_worker_stop(st_bench_worker *worker) {
@@ -136,9 +139,7 @@ void st_bench_worker_stop(st_bench_worker *worker) {
         (void)!write(worker->to, "quit\n", 5);
     }
     close(worker->to);
-    for (int waited = 0; !worker->broken && waited < GRACE_MS && !has_ended(worker, &how); waited += 10) {
-        sleep_ms(10);
-    }
+    if (!worker->broken) (void)ends_soon(worker, &how);
     kill(-worker->process, SIGKILL); /* and whatever it left behind */
     while (waitpid(worker->process, NULL, 0) < 0 && errno == EINTR) {
     }
@@ -165,11 +166,8 @@ int st_bench_worker_nonsense(st_bench_worker *worker, const char *what) {
 /* It closed its output: how it ended tells more than that. */
 static int gone(st_bench_worker *worker) {
     siginfo_t how;
-    for (int waited = 0; waited < GRACE_MS && !has_ended(worker, &how); waited += 10) {
-        sleep_ms(10);
-    }
     char end[64] = "closed its output";
-    if (has_ended(worker, &how)) {
+    if (ends_soon(worker, &how)) {
         snprintf(end, sizeof end, how.si_code == CLD_EXITED ? "ended with exit status %d" : "was killed by signal %d",
                  how.si_status);
     }
