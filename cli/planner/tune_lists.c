@@ -10,33 +10,27 @@
 /* A cell's input and outputs: the grid stays with what a few caches hold; a shape from the command line may take more. */
 enum { GRID_BYTES = 128 << 20, MOST_BYTES = 256 << 20 };
 
-static int read_narrow(const char *option, int what, const char *text, int32_t *numbers, int32_t *count) {
-    st_list list;
-    int status = st_list_read("tune", option, what, text, &list);
-    if (status == ST_CLI_OK && list.count > MOST_SERIES) {
-        status = st_cli_usage("tune", "%s: %lld entries are too many; give up to %d", option, (long long)list.count, (int)MOST_SERIES);
+/* Fills the array for `what`, unless text is NULL. */
+static int read_list(const char *option, int what, const char *text, plan_lists *lists) {
+    const int most = what == ST_LIST_K || what == ST_LIST_SHAPES ? MOST_ENTRIES : MOST_SERIES;
+    st_survey_options *options = &lists->options;
+    st_list list = {NULL, 0};
+    int status = text ? st_list_read("tune", option, what, text, &list) : ST_CLI_OK;
+    if (status == ST_CLI_OK && list.count > most) {
+        status = st_cli_usage("tune", "%s: %lld entries are too many; give up to %d", option, (long long)list.count, most);
     }
     for (int64_t i = 0; status == ST_CLI_OK && i < list.count; i++) {
-        numbers[(*count)++] = (int32_t)list.entries[i].first;
-    }
-    free(list.entries);
-    return status;
-}
-
-static int read_wide(const char *option, int what, const char *text, int64_t *numbers, int32_t *count) {
-    st_list list;
-    int status = st_list_read("tune", option, what, text, &list);
-    if (status == ST_CLI_OK && list.count > MOST_ENTRIES) {
-        status = st_cli_usage("tune", "%s: %lld entries are too many; give up to %d", option, (long long)list.count, (int)MOST_ENTRIES);
-    }
-    for (int64_t i = 0; status == ST_CLI_OK && i < list.count; i++) {
-        if (what == ST_LIST_SHAPES) {
-            numbers[2 * i] = list.entries[i].first;
-            numbers[2 * i + 1] = list.entries[i].second;
-        } else {
-            numbers[i] = list.entries[i].first;
+        const st_list_entry entry = list.entries[i];
+        switch (what) {
+        case ST_LIST_TUNED_KINDS: lists->kinds[options->kind_count++] = (int32_t)entry.first; break;
+        case ST_LIST_DTYPES: lists->dtypes[options->dtype_count++] = (st_dtype)entry.first; break;
+        case ST_LIST_THREADS: lists->threads[options->thread_count++] = (int32_t)entry.first; break;
+        case ST_LIST_K: lists->k[options->k_count++] = entry.first; break;
+        default:
+            lists->shapes[2 * i] = entry.first;
+            lists->shapes[2 * i + 1] = entry.second;
+            options->shape_count++;
         }
-        *count = (int32_t)i + 1;
     }
     free(list.entries);
     return status;
@@ -118,23 +112,12 @@ int st_tune_read_lists(const settings *chosen, const char *threads, plan_lists *
     st_survey_options *options = &lists->options;
     *options = (st_survey_options){.struct_size = sizeof *options, .most_bytes = GRID_BYTES, .kinds = lists->kinds,
                                    .dtypes = lists->dtypes, .threads = lists->threads, .shapes = lists->shapes, .k = lists->k};
-    int status = read_narrow("--kinds", ST_LIST_TUNED_KINDS, chosen->kinds ? chosen->kinds : "topk,midk,bottomk", lists->kinds,
-                             &options->kind_count);
-    if (status == ST_CLI_OK) {
-        status = read_narrow("--dtypes", ST_LIST_DTYPES, chosen->dtypes ? chosen->dtypes : "f32,f64,f16,u8", lists->dtypes,
-                             &options->dtype_count);
-    }
-    if (status == ST_CLI_OK && threads) {
-        status = read_narrow("--threads", ST_LIST_THREADS, threads, lists->threads, &options->thread_count);
-    } else if (status == ST_CLI_OK) {
-        options->thread_count = 1; /* one series, for any number of them */
-    }
-    if (status == ST_CLI_OK && chosen->k) {
-        status = read_wide("-k", ST_LIST_K, chosen->k, lists->k, &options->k_count);
-    }
-    if (status == ST_CLI_OK && chosen->shapes) {
-        status = read_wide("--shapes", ST_LIST_SHAPES, chosen->shapes, lists->shapes, &options->shape_count);
-    }
+    int status = read_list("--kinds", ST_LIST_TUNED_KINDS, chosen->kinds ? chosen->kinds : "topk,midk,bottomk", lists);
+    if (status == ST_CLI_OK) status = read_list("--dtypes", ST_LIST_DTYPES, chosen->dtypes ? chosen->dtypes : "f32,f64,f16,u8", lists);
+    if (status == ST_CLI_OK) status = read_list("--threads", ST_LIST_THREADS, threads, lists);
+    if (status == ST_CLI_OK) status = read_list("-k", ST_LIST_K, chosen->k, lists);
+    if (status == ST_CLI_OK) status = read_list("--shapes", ST_LIST_SHAPES, chosen->shapes, lists);
+    if (!threads) options->thread_count = 1; /* one series, for any number of them */
     int selects = 0;
     for (int32_t i = 0; i < options->kind_count; i++) {
         selects |= lists->kinds[i] != ST_FFT;
