@@ -154,14 +154,11 @@ static int check(int argc, char **argv) {
     st_status compiled = st_spiralk_compile(NULL, text.bytes, text.length, &program, &error);
     compiled = compiled == ST_OK ? st_spiralk_count(program, &counts) : compiled;
     status = compiled == ST_OK ? st_cost_find(name, &want, &text, &cost) : status;
-    if (status != ST_CLI_OK) {
-        st_spiralk_free(program);
-        free(text.bytes);
-        return status;
-    }
-    if (json && (compiled == ST_OK || compiled == ST_E_FORMAT)) {
+    if (status == ST_CLI_OK && json && (compiled == ST_OK || compiled == ST_E_FORMAT)) {
         status = print_json(program, compiled == ST_OK ? &counts : NULL, &error, &cost);
-    } else if (compiled == ST_OK) {
+    } else if (compiled != ST_OK) {
+        status = st_kdsl_fail(name, &text, compiled, &error);
+    } else if (status == ST_CLI_OK) {
         printf("%s: %d hard statement%s, %d soft rule%s, %d penalt%s\n", text.name, (int)counts.hard,
                counts.hard == 1 ? "" : "s", (int)counts.soft, counts.soft == 1 ? "" : "s", (int)counts.penalties,
                counts.penalties == 1 ? "y" : "ies");
@@ -171,9 +168,6 @@ static int check(int argc, char **argv) {
             fprintf(stderr, "spiraltorch %s: %s:%d: makes this plan %.1f times as slow as the default, by estimate\n", name,
                     text.name, (int)cost.line, cost.factor);
         }
-        status = ST_CLI_OK;
-    } else {
-        status = st_kdsl_fail(name, &text, compiled, &error);
     }
     st_spiralk_free(program);
     free(text.bytes);

@@ -58,11 +58,14 @@ static int print_to(const char *path, const char *text, uint64_t length) {
     return st_exit_status("table", st_file_write(NULL, path, text, length));
 }
 
-/* The text that `write` makes of a table, which tells its length first. */
-static int write_text(const st_table *table, const wish *want, const char *path,
-                      st_status (*write)(const st_table *, const wish *, char *, uint64_t, uint64_t *)) {
+static st_status make_text(const st_table *table, const wish *want, int is_header, char *text, uint64_t capacity, uint64_t *length) {
+    return is_header ? st_table_header(table, want->name, text, capacity, length) : st_table_json(table, text, capacity, length);
+}
+
+/* Writes a table as a C header or as JSON, after asking for the length. */
+static int write_text(const st_table *table, const wish *want, const char *path, int is_header) {
     uint64_t length = 0;
-    st_status status = write(table, want, NULL, 0, &length);
+    st_status status = make_text(table, want, is_header, NULL, 0, &length);
     if (status != ST_OK) {
         return st_input_fail("table", status);
     }
@@ -70,19 +73,10 @@ static int write_text(const st_table *table, const wish *want, const char *path,
     if (!text) {
         return st_cli_fail("table", "out of memory");
     }
-    status = write(table, want, text, length + 1, &length);
+    status = make_text(table, want, is_header, text, length + 1, &length);
     int done = status == ST_OK ? print_to(path, text, length) : st_input_fail("table", status);
     free(text);
     return done;
-}
-
-static st_status as_header(const st_table *table, const wish *want, char *text, uint64_t capacity, uint64_t *length) {
-    return st_table_header(table, want->name, text, capacity, length);
-}
-
-static st_status as_json(const st_table *table, const wish *want, char *text, uint64_t capacity, uint64_t *length) {
-    (void)want;
-    return st_table_json(table, text, capacity, length);
 }
 
 /* ---- the installed table ----------------------------------------------------------------------------------------- */
@@ -126,9 +120,9 @@ static int work_on(const st_table *table, const wish *want, const char *path) {
                 : want->merges                      ? "merged tables"
                 : strcmp(want->files[0], "-") == 0 ? "standard input"
                                                     : want->files[0];
-    int status_out = want->out ? write_text(table, want, want->out, as_json) : ST_CLI_OK;
+    int status_out = want->out ? write_text(table, want, want->out, 0) : ST_CLI_OK;
     if (status_out == ST_CLI_OK && want->header) {
-        status_out = write_text(table, want, want->header, as_header);
+        status_out = write_text(table, want, want->header, 1);
     }
     if (status_out != ST_CLI_OK || (want->out && strcmp(want->out, "-") == 0) || (want->header && strcmp(want->header, "-") == 0)) {
         return status_out; /* what was asked for on standard output stands there alone */

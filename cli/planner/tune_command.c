@@ -248,15 +248,12 @@ static void summarise(const survey_run *run, summary *found) {
 
 static int print_json(const survey_run *run, const summary *found) {
     st_json_writer writer;
-    const struct {
-        const char *key;
-        int64_t value;
-    } numbers[] = {{"cells", found->cells}, {"changed", found->changed}, {"entries", found->entries}, {"wrong", st_tuner_wrong(run->tuner)}};
     st_sink_json_object(&writer);
     st_json_member_string(&writer, "out", run->chosen->out);
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
-        st_json_member_integer(&writer, numbers[i].key, numbers[i].value);
-    }
+    st_json_member_integer(&writer, "cells", found->cells);
+    st_json_member_integer(&writer, "changed", found->changed);
+    st_json_member_integer(&writer, "entries", found->entries);
+    st_json_member_integer(&writer, "wrong", st_tuner_wrong(run->tuner));
     st_json_member_number(&writer, "gain", exp(found->gain));
     st_json_member_number(&writer, "seconds", found->seconds);
     st_json_member_boolean(&writer, "finished", run->finished);
@@ -436,22 +433,18 @@ static int name_state(survey_run *run) {
     const char *out = run->chosen->out;
     const size_t bytes = strlen(out) + sizeof ".01234567.state";
     uint32_t hash = 2166136261u;
-    char *aside = malloc(bytes);
     run->state = malloc(bytes);
-    if (!run->state || !aside) {
-        free(aside);
+    if (!run->state) {
         return st_cli_fail("tune", "not enough memory");
     }
     for (const char *at = lists_of(run->signature); *at != '\0'; at++) {
         hash = (hash ^ (unsigned char)*at) * 16777619u;
     }
     snprintf(run->state, bytes, "%s.state", out);
-    snprintf(aside, bytes, "%s.%08x.state", out, hash);
     const int owner = owner_of(run, run->state);
-    if (owner != OWN && (access(aside, F_OK) == 0 || (owner == ANOTHERS && !run->chosen->resume))) {
-        memcpy(run->state, aside, bytes);
-    }
-    free(aside);
+    snprintf(run->state, bytes, "%s.%08x.state", out, hash);
+    const int is_aside = owner != OWN && (access(run->state, F_OK) == 0 || (owner == ANOTHERS && !run->chosen->resume));
+    if (!is_aside) snprintf(run->state, bytes, "%s.state", out);
     return 0;
 }
 

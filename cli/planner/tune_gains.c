@@ -13,11 +13,10 @@
 enum { SHOWN_REJECTIONS = 10 };
 
 void st_tune_gains_reject(st_tune_gains *gains, const char *message) {
-    const size_t bytes = strlen(message) + 1;
     char **grown = (char **)realloc((void *)gains->rejections, ((size_t)gains->rejection_count + 1) * sizeof *grown);
-    char *copy = grown != NULL ? malloc(bytes) : NULL;
+    char *copy = grown != NULL ? strdup(message) : NULL;
     if (grown != NULL) gains->rejections = grown;
-    if (copy != NULL) grown[gains->rejection_count++] = memcpy(copy, message, bytes);
+    if (copy != NULL) grown[gains->rejection_count++] = copy;
     gains->is_out_of_memory |= copy == NULL;
 }
 
