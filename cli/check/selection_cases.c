@@ -88,7 +88,7 @@ static void close_arrays(const arrays *a) {
     free(a->sorted);
 }
 
-/* Returns 0 if out of memory. Close the arrays in any case. */
+/* Returns 0 after concluding that the host is out of memory. Close the arrays in any case. */
 static int open_arrays(st_dtype dtype, int64_t rows, int64_t cols, int64_t width, st_check_result *result, arrays *a) {
     *a = (arrays){.format = format_of(dtype), .rows = rows, .cols = cols};
     a->input = malloc((size_t)(rows * cols) * a->format.size);
@@ -96,7 +96,9 @@ static int open_arrays(st_dtype dtype, int64_t rows, int64_t cols, int64_t width
     a->indices = calloc((size_t)(rows * width), sizeof *a->indices);
     a->sorted = malloc((size_t)cols * sizeof *a->sorted);
     snprintf(result->shape, sizeof result->shape, "%lld x %lld", (long long)rows, (long long)cols);
-    return a->input != NULL && a->values != NULL && a->indices != NULL && a->sorted != NULL;
+    if (a->input != NULL && a->values != NULL && a->indices != NULL && a->sorted != NULL) return 1;
+    st_check_no_memory(result);
+    return 0;
 }
 
 static void fill_input(const arrays *a, uint64_t state) {
@@ -253,8 +255,6 @@ static st_status check_selection(const st_check_target *target, const st_check_c
         if (s->flags & LIST_LIMITS) fill_list_limits(&a);
         status = st_execute_rank(target->context, &plan, &buffers);
         if (status == ST_OK) compare_rows(&a, &request, result);
-    } else {
-        st_check_no_memory(result);
     }
     close_arrays(&a);
     return status;
@@ -287,8 +287,6 @@ static st_status check_quantiles(const st_check_target *target, const st_check_c
         fill_input(&a, st_check_seed(self));
         status = st_order_statistics(target->context, &request, a.input, ranks, a.values);
         if (status == ST_OK) compare_ranks(&a, ranks, COUNT, result);
-    } else {
-        st_check_no_memory(result);
     }
     close_arrays(&a);
     return status;
@@ -324,8 +322,6 @@ static st_status check_band(const st_check_target *target, const st_check_case *
         fill_input(&a, st_check_seed(self));
         status = st_band_compact(target->context, &request, &buffers);
         if (status == ST_OK) compare_band(&a, counts, lower, upper, result);
-    } else {
-        st_check_no_memory(result);
     }
     close_arrays(&a);
     return status;
@@ -424,18 +420,17 @@ static void fill_normal(const arrays *a, uint64_t state) {
 static st_status time_request(const st_check_target *target, const st_rank_request *request, st_check_result *result) {
     const int64_t outputs = request->rows * request->k;
     int64_t *expected = calloc((size_t)outputs, sizeof *expected);
+    if (expected == NULL) return st_check_no_memory(result);
     st_status status = ST_OK;
     st_plan plan = {0};
     arrays a;
-    if (open_arrays(request->dtype, request->rows, request->cols, request->k, result, &a) && expected != NULL) {
+    if (open_arrays(request->dtype, request->rows, request->cols, request->k, result, &a)) {
         fill_normal(&a, (uint64_t)outputs);
         status = time_on_cpu(target->context, request, &a, &plan, target->is_cpu ? &result->ns : &result->cpu_ns);
         memcpy(expected, a.indices, (size_t)outputs * sizeof *expected);
         if (status == ST_OK && !target->is_cpu) status = time_plan(target->context, target->device, request, &a, &plan, &result->ns);
         for (int64_t i = 0; i < outputs && status == ST_OK && result->verdict == ST_CHECK_PASSED; i++)
             has_element(&a, i, i / request->k, expected[i], result);
-    } else {
-        st_check_no_memory(result);
     }
     snprintf(result->kernel, sizeof result->kernel, "%s", plan.kernel);
     result->predicted_ns = plan.predicted_ns;

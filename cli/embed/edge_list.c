@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "support/options.h"
 
@@ -102,11 +103,8 @@ static int read_lines(st_edge_list *table, st_input *input, int is_named) {
 
 /* "parent", "Parent ID", "parent_name" */
 static int speaks_of_parents(const char *column) {
-    for (; *column != '\0'; column++) {
-        size_t same = 0;
-        while (same < 6 && tolower((unsigned char)column[same]) == "parent"[same]) same++;
-        if (same == 6) return 1;
-    }
+    for (; *column != '\0'; column++)
+        if (strncasecmp(column, "parent", strlen("parent")) == 0) return 1;
     return 0;
 }
 

@@ -21,22 +21,19 @@ static int64_t find_top(int64_t *above, int64_t node) {
 /* The first parent of each thing that is not below it already; -1: none. */
 static int64_t *choose_parents(const st_edge_list *table) {
     const int64_t count = table->names.count;
-    int64_t *parents = malloc((size_t)count * sizeof *parents), *above = malloc((size_t)count * sizeof *above);
-    for (int64_t i = 0; i < count && parents != NULL && above != NULL; i++) {
+    int64_t *parents = malloc(2 * (size_t)count * sizeof *parents);
+    if (parents == NULL) return NULL;
+    int64_t *above = parents + count;
+    for (int64_t i = 0; i < count; i++) {
         parents[i] = -1;
         above[i] = i;
     }
-    for (int64_t i = 0; i < table->count && parents != NULL && above != NULL; i++) {
+    for (int64_t i = 0; i < table->count; i++) {
         const int64_t child = table->pairs[i].child, parent = table->pairs[i].ancestor;
         if (parents[child] >= 0 || find_top(above, parent) == child) continue;
         parents[child] = parent;
         above[child] = parent;
     }
-    if (above == NULL) {
-        free(parents);
-        parents = NULL;
-    }
-    free(above);
     return parents;
 }
 

@@ -271,12 +271,10 @@ static int check(wish *want) {
 
 /* The text options, except those for dates, which apply to the time column here. */
 static int32_t add_text_options(st_text_setup *text, st_option *options) {
-    static const char *const others[] = {"type", "time-format"};
     int32_t count = 0;
     const int32_t all = st_text_setup_options(text, options);
     for (int32_t i = 0; i < all; i++) {
-        int is_other = 0;
-        for (size_t j = 0; j < sizeof others / sizeof others[0]; j++) is_other |= strcmp(options[i].name, others[j]) == 0;
+        if (strcmp(options[i].name, "type") == 0 || strcmp(options[i].name, "time-format") == 0) continue;
         if (strcmp(options[i].name, "column") == 0) {
             options[i].value = "NAME|N[,...]";
             options[i].about = "text: the columns to transform, by name or 1-based position; each\nis one signal";
@@ -285,7 +283,7 @@ static int32_t add_text_options(st_text_setup *text, st_option *options) {
             options[i].about = "text: how to treat empty cells and NaN. skip: as lost samples, which fitted peaks and plots leave out "
                                "(their default) and other outputs interpolate; error: fail (the default for other outputs); any: as "
                                "skip, for every non-numeric cell";
-        if (!is_other) options[count++] = options[i];
+        options[count++] = options[i];
     }
     return count;
 }

@@ -16,7 +16,6 @@
 
 /* What the plain peaks of one line need. */
 typedef struct spectrum {
-    st_context *context;
     st_fft *fft;
     double *waves;      /* cols / 2 + 1 pairs */
     double *amplitudes; /* of the peaks */
@@ -28,7 +27,6 @@ typedef struct spectrum {
 static int open_spectrum(const st_signal *signal, st_context *context, int64_t k, spectrum *of) {
     const size_t cols = (size_t)signal->cols, most = cols / 2 + 1, kept = (size_t)k < most ? (size_t)k : most;
     st_fft_request request;
-    of->context = context;
     of->waves = malloc(most * 2 * sizeof(double));
     of->amplitudes = malloc(most * sizeof(double));
     of->places = malloc(most * sizeof(int64_t));
@@ -94,7 +92,7 @@ static int find_plain(const st_signal *signal, st_context *context, double *line
         if (status != ST_CLI_OK) break;
         st_status done = st_fft_run(of.fft, line, of.waves, NULL, 0);
         const int64_t found = done == ST_OK ? find_peaks(signal, &of, largest) : 0, count = all->k < found ? all->k : found;
-        if (count > 0) done = st_topk(of.context, ST_F64, of.amplitudes, 1, found, count, of.strongest, of.order);
+        if (count > 0) done = st_topk(context, ST_F64, of.amplitudes, 1, found, count, of.strongest, of.order);
         if (done != ST_OK) status = st_input_fail(signal->command, done);
         for (int64_t i = 0; i < count && done == ST_OK; i++)
             all->peaks[row * all->k + i] = (st_peak){.cycles = (double)of.places[of.order[i]], .amplitude = of.strongest[i]};

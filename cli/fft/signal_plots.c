@@ -220,21 +220,6 @@ static void make_even(const st_signal *signal, const double *numbers, int64_t le
     }
 }
 
-/* A row's densities, in `columns` runs of segments. lines: room for the row, and for `length` even numbers. */
-static int fill_course(const st_signal *signal, const st_segments *segments, int64_t row, double *lines, int64_t length,
-                       const chart_field *field) {
-    const int status = st_signal_line(signal, row, lines);
-    if (status != ST_CLI_OK) return status;
-    if (signal->places != NULL) make_even(signal, lines, length, lines + signal->cols);
-    for (int64_t column = 0; column < field->columns; column++) {
-        const st_status done =
-            st_segments_mean(segments, signal->places != NULL ? lines + signal->cols : lines, column * segments->count / field->columns,
-                             (column + 1) * segments->count / field->columns, field->values + column * field->rows);
-        if (done != ST_OK) return st_input_fail(signal->command, done);
-    }
-    return ST_CLI_OK;
-}
-
 /* The buffers of a spectrogram with one segment length. */
 typedef struct spectrogram {
     st_segments segments;
@@ -269,9 +254,16 @@ static void close_spectrogram(spectrogram *made) {
     free(made->field.values);
 }
 
+/* A row's densities in decibels, in `columns` runs of segments. */
 static int fill_spectrogram(const st_signal *signal, int64_t row, spectrogram *made) {
     chart_field *field = &made->field;
-    const int status = fill_course(signal, &made->segments, row, made->lines, made->length, field);
+    double *const even = signal->places != NULL ? made->lines + signal->cols : made->lines;
+    int status = st_signal_line(signal, row, made->lines);
+    if (status == ST_CLI_OK && signal->places != NULL) make_even(signal, made->lines, made->length, even);
+    for (int64_t column = 0; column < field->columns && status == ST_CLI_OK; column++) {
+        const int64_t first = column * made->segments.count / field->columns, end = (column + 1) * made->segments.count / field->columns;
+        status = st_exit_status(signal->command, st_segments_mean(&made->segments, even, first, end, field->values + column * field->rows));
+    }
     if (status == ST_CLI_OK) make_decibels(field->values, field->columns * field->rows, 10, spectrogram_range, &field->scale);
     return status;
 }
