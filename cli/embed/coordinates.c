@@ -30,17 +30,16 @@ static void put_quoted(FILE *out, const char *name) {
 
 /* The name as one word. Returns whether that changed it, and adds it to those that are there. */
 static int put_word(FILE *out, const char *name, st_names *words) {
-    size_t length = strlen(name);
-    char *word = malloc(length + 1);
+    const size_t length = strlen(name);
+    char *word = strdup(name);
     int is_changed = 0;
-    if (word == NULL) return 0;
-    for (size_t i = 0; i <= length; i++) {
+    for (size_t i = 0; i < length; i++) {
         const int is_blank = name[i] == ' ' || (name[i] >= '\t' && name[i] <= '\r');
-        word[i] = is_blank ? '_' : name[i];
+        putc(is_blank ? '_' : name[i], out);
+        if (is_blank && word != NULL) word[i] = '_';
         is_changed |= is_blank;
     }
-    fputs(word, out);
-    st_names_add(words, word, length);
+    if (word != NULL) st_names_add(words, word, length); /* only a note depends on it */
     free(word);
     return is_changed;
 }

@@ -96,7 +96,8 @@ static int print_families(st_context *context, const st_rank_request *request, c
     enum { MOST = 256 };
     int32_t count = 0;
     st_plan_family *families = calloc(MOST, sizeof *families);
-    st_status status = families ? st_plan_families(context, request, place, families, MOST, &count) : ST_E_MEMORY;
+    if (!families) return st_cli_fail("plan", "out of memory");
+    st_status status = st_plan_families(context, request, place, families, MOST, &count);
     int result = st_exit_status("plan", status);
     if (status == ST_OK && json) {
         result = print_families_json(families, count);
