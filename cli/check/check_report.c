@@ -157,7 +157,7 @@ static void print_timings(const st_check_report *report) {
     for (const st_check_result *result = report->results; result < report->results + report->count; result++) {
         if (!(result->ns > 0) || has_failed(result)) continue;
         if (is_first)
-            puts("\n### Times\n\nThe data is uniformly distributed float32, and already on the device.\n\n"
+            puts("\n### Times\n\nThe data is random, float32 unless the case says otherwise, and already on the device.\n\n"
                  "| Case | Shape | Kernel | Measured (ms) | Predicted (ms) | CPU (ms) | Throughput | Of copy bandwidth |\n"
                  "|---|---|---|--:|--:|--:|--:|--:|");
         is_first = 0;
