@@ -259,12 +259,8 @@ static PyObject *hand_over(const st_py_state *state, PyObject *x, PyObject *made
         PyErr_Clear();
         return made;
     }
-    if (take == NULL) {
-        Py_DECREF(made);
-        return NULL;
-    }
-    PyObject *given = PyObject_CallFunctionObjArgs(take, made, NULL);
-    Py_DECREF(take);
+    PyObject *given = take == NULL ? NULL : PyObject_CallFunctionObjArgs(take, made, NULL);
+    Py_XDECREF(take);
     Py_DECREF(made);
     if (given == NULL || !is_jax) return given;
     PyObject *placed = st_py_forward("spiraltorch._jax_devices", "placed_like", (PyObject *[]){given, x}, 2, NULL);

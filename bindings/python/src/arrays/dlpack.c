@@ -143,29 +143,28 @@ static int take(const st_py_state *state, PyObject *capsule, const char *name, i
     return fill(state, &managed->tensor, managed->flags, name, writable, array);
 }
 
-/* Exporters from before DLPack 1 take no max_version, which is a plain TypeError; one of their own kind says something else. */
-static PyObject *capsule_of(const st_py_state *state, PyObject *object) {
-    PyObject *make = PyObject_GetAttr(object, ST_PY_INTERNED(state, __dlpack__));
-    PyObject *none = PyTuple_New(0), *words = Py_BuildValue("{s:(ii)}", "max_version", 1, 0);
-    PyObject *capsule = make == NULL || none == NULL || words == NULL ? NULL : PyObject_Call(make, none, words);
-    if (capsule == NULL && make != NULL && PyErr_Occurred() == PyExc_TypeError) {
-        PyErr_Clear();
-        capsule = PyObject_CallObject(make, NULL);
-    }
+/* Calls __dlpack__ with keywords, which are taken over, and may be NULL with an exception. */
+static PyObject *call_dlpack(const st_py_state *state, PyObject *object, PyObject *words) {
+    PyObject *make = words == NULL ? NULL : PyObject_GetAttr(object, ST_PY_INTERNED(state, __dlpack__)), *none = PyTuple_New(0);
+    PyObject *capsule = make == NULL || none == NULL ? NULL : PyObject_Call(make, none, words);
     Py_XDECREF(words);
     Py_XDECREF(none);
     Py_XDECREF(make);
     return capsule;
 }
 
+/* Exporters from before DLPack 1 take no max_version, which is a plain TypeError; one of their own kind says something else. */
+static PyObject *capsule_of(const st_py_state *state, PyObject *object) {
+    PyObject *capsule = call_dlpack(state, object, Py_BuildValue("{s:(ii)}", "max_version", 1, 0));
+    if (capsule != NULL || PyErr_Occurred() != PyExc_TypeError) return capsule;
+    PyErr_Clear();
+    return PyObject_CallMethodObjArgs(object, ST_PY_INTERNED(state, __dlpack__), NULL);
+}
+
 /* MLX's memory is the host's as well, and it says so when asked. What else is on Metal has a buffer there, and no address. */
 static PyObject *capsule_on_host(const st_py_state *state, PyObject *object, const char *name) {
-    PyObject *make = PyObject_GetAttr(object, ST_PY_INTERNED(state, __dlpack__)), *none = PyTuple_New(0);
     PyObject *words = Py_BuildValue("{s:(ii),s:(ii),s:O}", "max_version", 1, 0, "dl_device", ST_DL_CPU, 0, "copy", Py_False);
-    PyObject *capsule = make == NULL || none == NULL || words == NULL ? NULL : PyObject_Call(make, none, words);
-    Py_XDECREF(words);
-    Py_XDECREF(none);
-    Py_XDECREF(make);
+    PyObject *capsule = call_dlpack(state, object, words);
     if (capsule != NULL || !(PyErr_ExceptionMatches(PyExc_BufferError) || PyErr_ExceptionMatches(PyExc_TypeError) ||
                              PyErr_ExceptionMatches(PyExc_ValueError)))
         return capsule;
@@ -179,14 +178,10 @@ static int has_another_view(const st_py_state *state, PyObject *type) {
     if (!PyErr_ExceptionMatches(PyExc_TypeError) && !PyErr_ExceptionMatches(PyExc_ValueError) && !PyErr_ExceptionMatches(PyExc_BufferError)) return 0;
     PyObject *error, *value, *trace;
     PyErr_Fetch(&error, &value, &trace);
-    if (!PyObject_HasAttr(type, ST_PY_INTERNED(state, __array__))) {
-        PyErr_Restore(error, value, trace);
-        return 0;
-    }
-    Py_XDECREF(error);
-    Py_XDECREF(value);
-    Py_XDECREF(trace);
-    return 1;
+    const int has_view = PyObject_HasAttr(type, ST_PY_INTERNED(state, __array__));
+    PyErr_Restore(error, value, trace);
+    if (has_view) PyErr_Clear();
+    return has_view;
 }
 
 int st_py_dlpack_import(const st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
@@ -207,12 +202,7 @@ int st_py_dlpack_import(const st_py_state *state, PyObject *object, const char *
 /* A tuple with a number for each axis, or None for the missing strides of an array in C order. */
 static PyObject *numbers_of(const int64_t *numbers, const st_dl_tensor *tensor) {
     if (numbers == NULL && tensor->dims > 0) return Py_NewRef(Py_None);
-    PyObject *tuple = PyTuple_New(tensor->dims);
-    for (int32_t i = 0; i < tensor->dims && tuple != NULL; i++) {
-        PyObject *number = PyLong_FromLongLong(numbers[i]);
-        if (number == NULL || PyTuple_SetItem(tuple, i, number) < 0) Py_CLEAR(tuple);
-    }
-    return tuple;
+    return st_py_shape_tuple(tensor->dims, numbers);
 }
 
 /* (x, stream as DLPack numbers it, name) -> (address, dtype, shape, strides, what holds the memory): ready on that stream. */
@@ -221,11 +211,7 @@ PyObject *st_py_gpu_dlpack(PyObject *module, PyObject *arguments) {
     PyObject *object, *stream;
     const char *name;
     if (!PyArg_ParseTuple(arguments, "OOs", &object, &stream, &name)) return NULL;
-    PyObject *make = PyObject_GetAttr(object, ST_PY_INTERNED(state, __dlpack__)), *none = PyTuple_New(0), *words = Py_BuildValue("{s:O}", "stream", stream);
-    PyObject *capsule = make == NULL || none == NULL || words == NULL ? NULL : PyObject_Call(make, none, words);
-    Py_XDECREF(words);
-    Py_XDECREF(none);
-    Py_XDECREF(make);
+    PyObject *capsule = call_dlpack(state, object, Py_BuildValue("{s:O}", "stream", stream));
     PyObject *holder = capsule == NULL ? NULL : take_over(capsule, name), *result = NULL;
     Py_XDECREF(capsule);
     if (holder == NULL) return NULL;

@@ -271,13 +271,17 @@ PyObject *st_py_numpy_scalar(const st_py_state *state, const st_py_array *like, 
     return scalar;
 }
 
-PyObject *st_py_numpy_make(st_py_state *state, const st_py_array *like, st_dtype dtype, int32_t dims, const int64_t *shape, char **data) {
+/* Returns a new array in C order. It takes over descr, which may be NULL with an exception. */
+static PyObject *new_packed(const st_py_state *state, PyObject *descr, int32_t dims, const int64_t *shape, char **data) {
     Py_ssize_t sizes[ST_PY_MOST_DIMS + 1];
-    PyObject *descr = descr_of(state, like, dtype);
     for (int32_t i = 0; i < dims; i++) sizes[i] = (Py_ssize_t)shape[i];
     PyObject *made = descr == NULL ? NULL : state->numpy.new_from_descr(state->numpy.type, descr, dims, sizes, NULL, NULL, 0, NULL);
     if (made != NULL) *data = ((struct ndarray *)made)->data;
     return made;
+}
+
+PyObject *st_py_numpy_make(st_py_state *state, const st_py_array *like, st_dtype dtype, int32_t dims, const int64_t *shape, char **data) {
+    return new_packed(state, descr_of(state, like, dtype), dims, shape, data);
 }
 
 PyObject *st_py_numpy_descr(const st_py_state *state, st_dtype dtype) { return state->numpy.descr_from_type(number_of(dtype)); }
@@ -304,10 +308,7 @@ PyObject *st_py_numpy_new(const st_py_state *state, PyObject *descr, st_py_array
 }
 
 PyObject *st_py_numpy_vector(const st_py_state *state, PyObject *descr, int64_t length, char **data) {
-    const Py_ssize_t size = (Py_ssize_t)length;
-    PyObject *made = descr == NULL ? NULL : state->numpy.new_from_descr(state->numpy.type, descr, 1, &size, NULL, NULL, 0, NULL);
-    if (made != NULL) *data = ((struct ndarray *)made)->data;
-    return made;
+    return new_packed(state, descr, 1, &length, data);
 }
 
 PyObject *st_py_new_numbers(st_py_state *state, st_py_array *layout) {
@@ -343,10 +344,6 @@ int st_py_numpy_floats(st_py_state *state, PyObject *object, st_py_floats *float
 }
 
 PyObject *st_py_numpy_make_floats(st_py_state *state, st_dtype dtype, int32_t is_complex, int32_t dims, const int64_t *shape, char **data) {
-    Py_ssize_t sizes[ST_PY_MOST_DIMS + 1];
-    for (int32_t i = 0; i < dims; i++) sizes[i] = (Py_ssize_t)shape[i];
     PyObject *descr = state->numpy.descr_from_type((dtype == ST_F64 ? DOUBLE : FLOAT) + (is_complex ? CFLOAT - FLOAT : 0));
-    PyObject *made = descr == NULL ? NULL : state->numpy.new_from_descr(state->numpy.type, descr, dims, sizes, NULL, NULL, 0, NULL);
-    if (made != NULL) *data = ((struct ndarray *)made)->data;
-    return made;
+    return new_packed(state, descr, dims, shape, data);
 }

@@ -57,13 +57,8 @@ static void own_dealloc(PyObject *self) {
 
 static PyObject *own_shape(PyObject *self, void *unused) {
     own_array *array = (own_array *)self;
-    PyObject *shape = PyTuple_New(array->dims);
     (void)unused;
-    for (int32_t i = 0; shape != NULL && i < array->dims; i++) {
-        PyObject *size = PyLong_FromLongLong(array->shape[i]);
-        if (size == NULL || PyTuple_SetItem(shape, i, size) < 0) Py_CLEAR(shape);
-    }
-    return shape;
+    return st_py_shape_tuple(array->dims, array->shape);
 }
 
 /* ---- the buffer protocol ------------------------------------------------------------------------------------------------- */

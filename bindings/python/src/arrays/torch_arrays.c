@@ -345,10 +345,11 @@ PyObject *st_py_shape_tuple(int32_t dims, const int64_t *shape) {
 }
 
 /* By torch's own new_empty. device NULL: that of `like`. */
-static PyObject *new_empty(const st_py_state *state, const st_py_array *like, st_dtype dtype, PyObject *device, PyObject *shape, char **data) {
-    PyObject *make = shape == NULL ? NULL : PyObject_GetAttr(like->object, ST_PY_INTERNED(state, new_empty));
+static PyObject *new_empty(const st_py_state *state, const st_py_array *like, st_dtype dtype, PyObject *device, int32_t dims,
+                           const int64_t *shape, char **data) {
+    PyObject *make = PyObject_GetAttr(like->object, ST_PY_INTERNED(state, new_empty));
     if (make == NULL) return NULL;
-    PyObject *arguments = PyTuple_Size(shape) > 0 ? Py_NewRef(shape) : PyTuple_Pack(1, shape); /* torch reads separate sizes faster */
+    PyObject *arguments = dims > 0 ? st_py_shape_tuple(dims, shape) : Py_BuildValue("(())"); /* torch reads separate sizes faster */
     PyObject *words = PyDict_New(), *made = NULL;
     /* The tensor may have another dtype by now, and lie elsewhere. */
     if (arguments != NULL && words != NULL && PyDict_SetItem(words, ST_PY_INTERNED(state, dtype), state->torch.dtypes[dtype]) == 0 &&
@@ -358,13 +359,6 @@ static PyObject *new_empty(const st_py_state *state, const st_py_array *like, st
     Py_XDECREF(words);
     Py_XDECREF(arguments);
     Py_XDECREF(make);
-    return made;
-}
-
-/* For what torch's from_dlpack does not take. */
-static PyObject *make_empty(const st_py_state *state, const st_py_array *like, st_dtype dtype, int32_t dims, const int64_t *shape, char **data) {
-    PyObject *sizes = st_py_shape_tuple(dims, shape), *made = new_empty(state, like, dtype, ST_PY_INTERNED(state, cpu), sizes, data);
-    Py_XDECREF(sizes);
     return made;
 }
 
@@ -390,15 +384,14 @@ PyObject *st_py_torch_make_on_gpu(const st_py_state *state, int is_result, st_py
         if (capsule == NULL) managed->deleter(managed);
         return capsule;
     }
-    PyObject *sizes = st_py_shape_tuple(array->dims, array->shape), *made = new_empty(state, array, array->dtype, NULL, sizes, &array->data);
-    Py_XDECREF(sizes);
-    return made;
+    return new_empty(state, array, array->dtype, NULL, array->dims, array->shape, &array->data);
 }
 
 /* torch takes memory of ours in a third of the time that it needs to make a tensor itself. */
 PyObject *st_py_torch_make(st_py_state *state, const st_py_array *like, st_dtype dtype, int32_t dims, const int64_t *shape, char **data) {
     /* A subclass has new_empty make what it wants its results to be. */
-    if (state->torch.from_dlpack == NULL || Py_TYPE(like->object) != state->torch.type) return make_empty(state, like, dtype, dims, shape, data);
+    if (state->torch.from_dlpack == NULL || Py_TYPE(like->object) != state->torch.type)
+        return new_empty(state, like, dtype, ST_PY_INTERNED(state, cpu), dims, shape, data);
     if (state->torch.exchange != NULL) {
         PyObject *adopted = st_py_dlpack_adopted(state->torch.exchange, dtype, dims, shape, data);
         if (adopted != NULL || PyErr_ExceptionMatches(PyExc_MemoryError)) return adopted;
@@ -409,5 +402,5 @@ PyObject *st_py_torch_make(st_py_state *state, const st_py_array *like, st_dtype
     Py_XDECREF(capsule);
     if (made != NULL || capsule == NULL || PyErr_ExceptionMatches(PyExc_MemoryError)) return made;
     PyErr_Clear(); /* some torches know unsigned integers, and not in DLPack */
-    return make_empty(state, like, dtype, dims, shape, data);
+    return new_empty(state, like, dtype, ST_PY_INTERNED(state, cpu), dims, shape, data);
 }
