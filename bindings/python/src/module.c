@@ -5,6 +5,7 @@
 #include "arrays/adapter.h"
 #include "arrays/dlpack.h"
 #include "common/arguments.h"
+#include "common/callbacks.h"
 #include "common/grad_mode.h"
 #include "common/handles.h"
 #include "common/hooking.h"
@@ -48,14 +49,12 @@ static struct PyModuleDef definition;
 /* ---- what Python code sees of it ----------------------------------------------------------------------------------------- */
 
 static PyObject *named_tuple_type(const char *name, const char *fields, const char *document) {
-    PyObject *collections = PyImport_ImportModule("collections");
-    PyObject *type = collections == NULL ? NULL : PyObject_CallMethod(collections, "namedtuple", "ss", name, fields);
+    PyObject *type = st_py_call_with("collections", "namedtuple", "(ss)", name, fields);
     PyObject *text = type == NULL ? NULL : PyUnicode_FromString(document), *home = text == NULL ? NULL : PyUnicode_FromString("spiraltorch");
     if (home == NULL || PyObject_SetAttrString(type, "__doc__", text) < 0 || PyObject_SetAttrString(type, "__module__", home) < 0)
         Py_CLEAR(type);
     Py_XDECREF(home);
     Py_XDECREF(text);
-    Py_XDECREF(collections);
     return type;
 }
 

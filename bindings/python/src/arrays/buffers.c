@@ -14,8 +14,7 @@ static char class_of(char letter) {
 
 /* The dtype of a format of one letter, perhaps with the mark of this machine's byte order; 0 for all others. */
 static st_dtype dtype_of(const char *format, Py_ssize_t size) {
-    const uint16_t one = 1;
-    const char here = *(const char *)&one == 1 ? '<' : '>';
+    const char here = PY_LITTLE_ENDIAN ? '<' : '>';
     if (*format == '@' || *format == '=' || *format == here) format++;
     if (*format == '\0' || format[1] != '\0') return 0;
     if (*format == 'B' && size != 1) return 0; /* what ctypes reports for unions and packed structures */

@@ -223,11 +223,8 @@ PyObject *st_py_gpu_dlpack(PyObject *module, PyObject *arguments) {
         refuse_element(name, tensor);
     } else {
         PyObject *shape = numbers_of(tensor->shape, tensor), *strides = shape == NULL ? NULL : numbers_of(tensor->strides, tensor);
-        if (strides != NULL)
-            result = Py_BuildValue("(KsOOO)", (unsigned long long)(uintptr_t)tensor->data + tensor->byte_offset,
-                                   st_py_dtype_name(st_dl_dtype_of(tensor)), shape, strides, holder);
-        Py_XDECREF(strides);
-        Py_XDECREF(shape);
+        result = Py_BuildValue("(KsNNO)", (unsigned long long)(uintptr_t)tensor->data + tensor->byte_offset,
+                               st_py_dtype_name(st_dl_dtype_of(tensor)), shape, strides, holder);
     }
     Py_DECREF(holder);
     return result;

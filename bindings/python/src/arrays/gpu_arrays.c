@@ -13,12 +13,6 @@
 
 enum { SHAPE_FIELD = 5, MEMORY_FIELD = 7 }; /* of a view */
 
-st_dtype st_py_dtype_named(const char *name) {
-    st_dtype dtype = ST_U64;
-    while (dtype > 0 && strcmp(st_py_dtype_name(dtype), name) != 0) dtype--;
-    return dtype;
-}
-
 int st_py_read_integers(PyObject *tuple, const char *name, int64_t *numbers) {
     for (Py_ssize_t i = 0; i < PyTuple_Size(tuple); i++)
         if (st_py_read_integer(PyTuple_GetItem(tuple, i), name, &numbers[i]) < 0) return -1;
@@ -52,7 +46,7 @@ static int read_view(PyObject *view, const char *name, st_py_array *array) {
         array->is_on_gpu = 1;
         array->library = ST_PY_DLPACK;
         array->data = (char *)(uintptr_t)address;
-        array->dtype = st_py_dtype_named(dtype);
+        array->dtype = st_dtype_from_name(dtype);
         array->dims = (int32_t)PyTuple_Size(shape);
         array->stream = (void *)(uintptr_t)stream;
         array->gpu_type = device[0] == 'c' ? ST_DL_CUDA : ST_DL_ROCM;

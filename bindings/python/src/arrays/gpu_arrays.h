@@ -49,8 +49,7 @@ st_py_gpu_id st_py_gpu_id_of(const st_py_array *array);
 /* ValueError unless device= is NULL, auto or that of x. */
 int st_py_gpu_check_device(const st_py_array *x, const char *device);
 
-/* The dtype of a name that a view has, or 0; the integers of a tuple. */
-st_dtype st_py_dtype_named(const char *name);
+/* Reads the integers of a tuple. */
 int st_py_read_integers(PyObject *tuple, const char *name, int64_t *numbers);
 
 #endif

@@ -137,10 +137,7 @@ static int find_dtype(const st_py_state *state, const struct descr *descr, const
     return *dtype == 0 ? st_py_refuse_dtype(name, (PyObject *)descr) : 0;
 }
 
-static int is_swapped(const struct descr *descr) {
-    const uint16_t one = 1;
-    return descr->byteorder == (*(const char *)&one == 1 ? '>' : '<');
-}
+static int is_swapped(const struct descr *descr) { return descr->byteorder == (PY_LITTLE_ENDIAN ? '>' : '<'); }
 
 /* Replaces an imported array by a copy in native byte order. */
 static int make_native(st_py_state *state, st_py_array *array) {
@@ -166,8 +163,7 @@ static int import_elements(st_py_state *state, const struct ndarray *given, cons
         return -1;
     }
     array->library = ST_PY_NUMPY;
-    array->held = (PyObject *)given->descr;
-    Py_INCREF(array->held);
+    array->held = Py_NewRef((PyObject *)given->descr);
     array->data = given->data;
     if (writable && (given->flags & WRITEABLE) == 0) {
         PyErr_Format(PyExc_ValueError, "%s: is read-only", name);

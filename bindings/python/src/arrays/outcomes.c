@@ -62,8 +62,7 @@ int st_py_outcome_take(st_py_state *state, const st_py_array *like, PyObject *gi
     if ((like->is_on_gpu ? st_py_gpu_open_output(state, like, given, name, array) : st_py_array_import(state, given, name, 1, array)) < 0)
         return -1;
     outcome->is_callers = 1;
-    outcome->object = given;
-    Py_INCREF(given);
+    outcome->object = Py_NewRef(given);
     if (array->dtype != dtype && !(dtype == ST_I64 && array->dtype == ST_I32)) {
         PyErr_Format(PyExc_TypeError, "%s: has dtype %s; the result has %s%s", name, st_py_dtype_name(array->dtype), st_py_dtype_name(dtype),
                      dtype == ST_I64 ? " or int32" : "");
@@ -117,10 +116,7 @@ static PyObject *fresh_tuple(PyObject *type, Py_ssize_t count) {
     if (Py_Version < 0x030E0000) return PyType_GenericAlloc((PyTypeObject *)type, count);
     const newfunc make = (newfunc)PyType_GetSlot(&PyTuple_Type, Py_tp_new);
     PyObject *items = PyTuple_New(count), *arguments = NULL, *tuple = NULL;
-    for (Py_ssize_t i = 0; items != NULL && i < count; i++) {
-        Py_INCREF(Py_None);
-        PyTuple_SetItem(items, i, Py_None);
-    }
+    for (Py_ssize_t i = 0; items != NULL && i < count; i++) PyTuple_SetItem(items, i, Py_NewRef(Py_None));
     if (items != NULL) arguments = PyTuple_Pack(1, items);
     if (arguments != NULL) tuple = make((PyTypeObject *)type, arguments, NULL);
     Py_XDECREF(arguments);

@@ -84,8 +84,7 @@ static int own_getbuffer(PyObject *self, Py_buffer *view, int flags) {
     const int has_shape = (flags & PyBUF_ND) == PyBUF_ND;
     memset(view, 0, sizeof *view);
     view->buf = array->data;
-    view->obj = self;
-    Py_INCREF(self);
+    view->obj = Py_NewRef(self);
     view->len = (Py_ssize_t)bytes_of(array);
     view->itemsize = (Py_ssize_t)st_dtype_size(array->dtype);
     view->format = (flags & PyBUF_FORMAT) == PyBUF_FORMAT ? (char *)formats[array->dtype - 1] : NULL;
@@ -124,8 +123,7 @@ static PyObject *lend(PyObject *self, int is_versioned, uint64_t flags) {
     if (loan == NULL) return PyErr_NoMemory();
     own_array *array = (own_array *)self;
     const st_dl_tensor tensor = st_dl_tensor_of(array->dtype, array->dims, array->shape, array->strides, array->data);
-    loan->array = self;
-    Py_INCREF(self);
+    loan->array = Py_NewRef(self);
     if (is_versioned) {
         st_dl_versioned *managed = &loan->managed.versioned;
         managed->version.major = 1;
@@ -183,14 +181,10 @@ static PyObject *own_dlpack_device(PyObject *self, PyObject *unused) {
 static PyObject *own_reduce(PyObject *self, PyObject *unused) {
     const own_array *array = (own_array *)self;
     PyObject *module = PyImport_ImportModule("spiraltorch._engine"), *make = module == NULL ? NULL : PyObject_GetAttrString(module, "_array");
-    PyObject *shape = make == NULL ? NULL : own_shape(self, NULL), *result = NULL;
+    PyObject *shape = make == NULL ? NULL : own_shape(self, NULL);
     (void)unused;
-    if (shape != NULL)
-        result = Py_BuildValue("O(sOy#)", make, st_py_dtype_name(array->dtype), shape, array->data, (Py_ssize_t)bytes_of(array));
-    Py_XDECREF(shape);
-    Py_XDECREF(make);
     Py_XDECREF(module);
-    return result;
+    return Py_BuildValue("N(sNy#)", make, st_py_dtype_name(array->dtype), shape, array->data, (Py_ssize_t)bytes_of(array));
 }
 
 /* A shape as a pickle has it: bytes that somebody may have changed. */

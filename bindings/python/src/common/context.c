@@ -10,6 +10,7 @@
  */
 #include <sched.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -52,9 +53,7 @@ static void keep_warning(void *user, const char *text) {
     while (atomic_flag_test_and_set(&context->busy)) sched_yield();
     const int waiting = atomic_load(&context->waiting);
     if (waiting < WARNINGS) {
-        const size_t length = strlen(text) < WARNING_BYTES ? strlen(text) : WARNING_BYTES - 1;
-        memcpy(context->warnings[waiting], text, length);
-        context->warnings[waiting][length] = '\0';
+        snprintf(context->warnings[waiting], WARNING_BYTES, "%s", text);
         atomic_store(&context->waiting, waiting + 1);
     }
     atomic_flag_clear(&context->busy);

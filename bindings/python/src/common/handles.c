@@ -28,8 +28,7 @@ PyObject *st_py_handle_new(const char *type, void *object, void (*destroy)(void 
     }
     made->object = object;
     made->destroy = destroy;
-    made->kept = kept;
-    Py_XINCREF(kept);
+    made->kept = Py_XNewRef(kept);
     return capsule;
 }
 

@@ -264,14 +264,12 @@ static PyObject *find_output(st_py_state *state, call *of, PyObject *const *valu
         out.is_complex == is_complex && out.dims == of->x.dims && memcmp(out.shape, of->result, bytes) == 0) {
         memcpy(of->request.output.strides, out.strides, bytes);
         of->output = out.data;
-        Py_INCREF(values[OUT]);
-        return values[OUT];
+        return Py_NewRef(values[OUT]);
     }
     if (!overwrites || !may_overwrite(of))
         return st_py_numpy_make_floats(state, of->x.dtype, is_complex, of->x.dims, of->result, &of->output);
     of->output = of->x.data;
-    Py_INCREF(values[X]);
-    return values[X];
+    return Py_NewRef(values[X]);
 }
 
 PyObject *st_py_fourier(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {

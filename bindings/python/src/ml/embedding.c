@@ -88,10 +88,7 @@ static PyObject *train(st_py_state *state, int64_t nodes, int64_t count, const s
     if (!by->failed && status == ST_OK && (array = copy_points(state, points)) != NULL) found = quality_dict(&quality);
     st_tensor_destroy(points);
     if (st_py_context_leave(context) < 0) Py_CLEAR(found);
-    PyObject *answer = found != NULL ? PyTuple_Pack(2, array, found) : NULL;
-    Py_XDECREF(array);
-    Py_XDECREF(found);
-    return answer;
+    return Py_BuildValue("NN", array, found);
 }
 
 PyObject *st_py_embed(PyObject *module, PyObject *arguments) {

@@ -100,16 +100,11 @@ PyObject *st_py_plan_dict(const st_py_state *state, st_context *engine, const st
     st_plan plan;
     const st_status status = st_plan_for(engine, request, place, &plan);
     if (status != ST_OK) return st_py_raise(state, status);
-    PyObject *choice = choice_dict(&plan.choice), *text = NULL, *json = NULL, *dict = NULL;
+    PyObject *choice = choice_dict(&plan.choice), *text = NULL, *json = NULL;
     if (choice != NULL) text = explain(state, engine, request, place, 0);
     if (text != NULL) json = explain(state, engine, request, place, 1);
-    if (json != NULL)
-        dict = Py_BuildValue("{s:s,s:s,s:s,s:d,s:O,s:O,s:O}", "device", plan.device, "kernel", plan.kernel, "source", sources[plan.source],
-                             "predicted_ns", plan.predicted_ns, "choice", choice, "text", text, "json", json);
-    Py_XDECREF(json);
-    Py_XDECREF(text);
-    Py_XDECREF(choice);
-    return dict;
+    return Py_BuildValue("{s:s,s:s,s:s,s:d,s:N,s:N,s:N}", "device", plan.device, "kernel", plan.kernel, "source", sources[plan.source],
+                         "predicted_ns", plan.predicted_ns, "choice", choice, "text", text, "json", json);
 }
 
 PyObject *st_py_plan(PyObject *module, PyObject *arguments, PyObject *words) {

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/arguments.h"
+#include "common/handles.h"
 #include "common/json_parser.h"
 #include "planner/planning.h"
 
@@ -480,8 +481,7 @@ PyObject *st_py_check_install(PyObject *module, PyObject *replace) {
     const int replaces = PyObject_IsTrue(replace);
     if (replaces < 0) return NULL;
     const st_status status = st_survey_check_install(NULL, st_py_json_parser(), replaces);
-    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
-    Py_RETURN_NONE;
+    return st_py_none_if_ok(module, status);
 }
 
 PyObject *st_py_install_table(PyObject *module, PyObject *path) {
@@ -492,6 +492,5 @@ PyObject *st_py_install_table(PyObject *module, PyObject *path) {
     if (status == ST_OK) status = st_table_install(table, 0);
     st_table_close(table);
     Py_DECREF(bytes);
-    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
-    Py_RETURN_NONE;
+    return st_py_none_if_ok(module, status);
 }

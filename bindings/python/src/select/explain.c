@@ -126,10 +126,7 @@ PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const
     const st_plan_place place = {.struct_size = sizeof place, .device = plan.device, .has_lengths = has_lengths};
     PyObject *found = st_py_plan_dict(state, engine, &each, &place);
     PyObject *facts = found == NULL ? NULL : facts_dict(engine, &each, plan.device, rows, &times);
-    PyObject *pair = facts == NULL ? NULL : PyTuple_Pack(2, found, facts);
-    Py_XDECREF(facts);
-    Py_XDECREF(found);
-    return pair;
+    return Py_BuildValue("NN", found, facts);
 }
 
 PyObject *st_py_explain_selection(st_py_state *state, const st_py_selection *selection, int is_copied) {
@@ -145,9 +142,7 @@ PyObject *st_py_explain_selection(st_py_state *state, const st_py_selection *sel
     PyObject *pair = status != ST_OK ? st_py_raise(state, status)
                                      : st_py_explain_rows(state, engine, &request, selection->device, selection->lengths != NULL,
                                                           st_py_rows_count(rows), rows->data);
-    PyObject *truth = PyBool_FromLong(is_copied);
-    if (pair != NULL && PyDict_SetItemString(PyTuple_GetItem(pair, 1), "is_copied", truth) < 0) Py_CLEAR(pair);
-    Py_DECREF(truth);
+    if (pair != NULL && PyDict_SetItemString(PyTuple_GetItem(pair, 1), "is_copied", is_copied ? Py_True : Py_False) < 0) Py_CLEAR(pair);
     if (st_py_context_leave(context) < 0) Py_CLEAR(pair);
     return pair;
 }

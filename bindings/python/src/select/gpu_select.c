@@ -146,7 +146,7 @@ PyObject *st_py_gpu_export(PyObject *module, PyObject *arguments) {
         return NULL;
     }
     st_py_packed_strides(dims, made->shape, strides);
-    made->managed = (st_dl_managed){st_dl_tensor_of(st_py_dtype_named(dtype), dims, made->shape, strides, (char *)(uintptr_t)address),
+    made->managed = (st_dl_managed){st_dl_tensor_of(st_dtype_from_name(dtype), dims, made->shape, strides, (char *)(uintptr_t)address),
                                     Py_NewRef(owner), delete_exported};
     made->managed.tensor.device.type = type;
     made->managed.tensor.device.id = id;
@@ -168,8 +168,8 @@ PyObject *st_py_gpu_prepare_merge(PyObject *module, PyObject *arguments) {
     if (numbers == NULL) return PyErr_NoMemory();
     st_gpu_merge_request request = {.struct_size = sizeof request,
                                     .kind = is_largest ? ST_TOPK : ST_BOTTOMK,
-                                    .dtype = st_py_dtype_named(dtype),
-                                    .index_dtype = st_py_dtype_named(index_dtype),
+                                    .dtype = st_dtype_from_name(dtype),
+                                    .index_dtype = st_dtype_from_name(index_dtype),
                                     .parts = (int32_t)parts,
                                     .rows = rows,
                                     .k = k,
@@ -292,7 +292,7 @@ PyObject *st_py_gpu_band(PyObject *module, PyObject *arguments) {
     if (!PyArg_ParseTuple(arguments, "ssOOLLLLO!O!O!O!L", &device, &dtype, &lower, &upper, &rows, &cols, &row_stride, &col_stride,
                           &PyTuple_Type, &given[INPUT], &PyTuple_Type, &given[COUNTS], &PyTuple_Type, &given[VALUES], &PyTuple_Type,
                           &given[INDICES], &capacity) ||
-        st_py_read_bounds(lower, upper, st_py_dtype_named(dtype), &bounds[0], &bounds[1]) < 0)
+        st_py_read_bounds(lower, upper, st_dtype_from_name(dtype), &bounds[0], &bounds[1]) < 0)
         return NULL;
     if (rows == 0) return PyLong_FromLong(0);
     st_py_context *context = st_py_context_enter_resident(state);
@@ -300,7 +300,7 @@ PyObject *st_py_gpu_band(PyObject *module, PyObject *arguments) {
     st_context *engine = st_py_context_engine(context);
     int64_t *sizes = PyMem_Malloc(((size_t)rows + 1) * (sizeof *sizes + sizeof(uint32_t)));
     st_band_request request;
-    st_band_request_init(&request, st_py_dtype_named(dtype), rows, cols, &bounds[0], &bounds[1]);
+    st_band_request_init(&request, st_dtype_from_name(dtype), rows, cols, &bounds[0], &bounds[1]);
     request.row_stride = row_stride;
     request.col_stride = col_stride;
     st_memory_place places[PLACES] = {{NULL, 0}};
