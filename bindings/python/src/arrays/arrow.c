@@ -14,13 +14,6 @@ enum { FLAG_DICTIONARY_ORDERED = 1 };
 
 static const char owner_name[] = "spiraltorch._engine.arrow", extension_key[] = "ARROW:extension:name";
 
-/* Takes over `item`, which may be NULL with an exception. */
-static int append(PyObject *list, PyObject *item) {
-    const int status = item == NULL ? -1 : PyList_Append(list, item);
-    Py_XDECREF(item);
-    return status;
-}
-
 static int is_consistent(const arrow_schema *schema, const arrow_array *array) {
     if (schema == NULL || schema->format == NULL || (schema->child_count > 0 && schema->children == NULL)) return 0;
     return array == NULL || (array->length >= 0 && array->offset >= 0 && array->child_count == schema->child_count &&
@@ -74,9 +67,9 @@ static PyObject *describe(const arrow_schema *schema, const arrow_array *array) 
     PyObject *addresses = PyList_New(0), *children = PyList_New(0), *dictionary = NULL, *result = NULL;
     int failed = addresses == NULL || children == NULL;
     for (int64_t i = 0; i < shown->buffer_count && !failed; i++)
-        failed = append(addresses, PyLong_FromSize_t((uintptr_t)shown->buffers[i])) < 0;
+        failed = st_py_append(addresses, PyLong_FromSize_t((uintptr_t)shown->buffers[i])) < 0;
     for (int64_t i = 0; i < schema->child_count && !failed; i++)
-        failed = append(children, describe(schema->children[i], array != NULL ? array->children[i] : NULL)) < 0;
+        failed = st_py_append(children, describe(schema->children[i], array != NULL ? array->children[i] : NULL)) < 0;
     if (!failed) dictionary = schema->dictionary != NULL ? describe(schema->dictionary, shown->dictionary) : Py_NewRef(Py_None);
     Py_ssize_t extension_size, metadata_size;
     const char *extension = find_metadata(schema, extension_key, &extension_size);
@@ -199,7 +192,7 @@ PyObject *st_py_arrow_import(PyObject *module, PyObject *arguments) {
     if (owner == NULL || arrow == NULL) return NULL;
     PyObject *chunks = PyList_New(0);
     for (int64_t i = 0; chunks != NULL && i < Py_MAX(arrow->count, 1); i++)
-        if (append(chunks, describe(&arrow->schema, arrow->count > 0 ? &arrow->chunks[i] : NULL)) < 0) Py_CLEAR(chunks);
+        if (st_py_append(chunks, describe(&arrow->schema, arrow->count > 0 ? &arrow->chunks[i] : NULL)) < 0) Py_CLEAR(chunks);
     return Py_BuildValue("NN", owner, chunks);
 }
 

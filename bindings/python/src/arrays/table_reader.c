@@ -111,11 +111,7 @@ PyObject *st_py_validity_of(st_py_state *state, PyObject *pair, PyObject **value
 /* ---- Columns, each of which is a block ---- */
 
 /* Takes over an object, which may be NULL with an exception. */
-static int keep(st_py_table *table, PyObject *owner) {
-    const int failed = owner == NULL || PyList_Append(table->owners, owner) < 0;
-    Py_XDECREF(owner);
-    return failed ? -1 : 1;
-}
+static int keep(st_py_table *table, PyObject *owner) { return st_py_append(table->owners, owner) < 0 ? -1 : 1; }
 
 static int begin_columns(st_py_table *table, int64_t count) {
     if (count < 1) return 0;

@@ -116,6 +116,13 @@ PyObject *st_py_raise_error(const st_py_state *state, st_status status, const ch
 /* A text of the engine's as a string: where it was cut to fit, that may be in the middle of a character. */
 PyObject *st_py_text(const char *text);
 
+/* Appends an item to a list. Takes over `item`, which may be NULL with an exception. */
+static inline int st_py_append(PyObject *list, PyObject *item) {
+    const int status = item == NULL ? -1 : PyList_Append(list, item);
+    Py_XDECREF(item);
+    return status;
+}
+
 /* ---- the context, in context.c ---------------------------------------------------------------------------------------- */
 
 /* The context of calls that begin now, made where there is none. NULL with an exception. Each enter needs its leave. */

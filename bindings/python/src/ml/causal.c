@@ -101,13 +101,6 @@ static PyObject *replay(PyObject *module, PyObject *arguments) {
     return status == ST_OK ? st_py_handle_new(plan_type, plan, destroy_plan, NULL) : number_if_ok(module, status, 0);
 }
 
-/* Appends a new reference to a list. On failure, releases the list and returns NULL. */
-static PyObject *with_item(PyObject *list, PyObject *item) {
-    if (item == NULL || PyList_Append(list, item) < 0) Py_CLEAR(list);
-    Py_XDECREF(item);
-    return list;
-}
-
 static PyObject *advance(PyObject *module, PyObject *arguments) {
     st_causal_plan *plan;
     st_causal_ending ending = {.struct_size = sizeof ending, .number = -1};
@@ -123,7 +116,8 @@ static PyObject *advance(PyObject *module, PyObject *arguments) {
     PyObject *starts = PyList_New(0);
     for (uint64_t rest = actions.start; rest != 0 && starts != NULL; rest &= rest - 1) {
         const int i = __builtin_ctzll(rest);
-        starts = with_item(starts, Py_BuildValue("iLL", i, (long long)actions.reserve_ns[i], (long long)actions.min_budget_ns[i]));
+        PyObject *item = Py_BuildValue("iLL", i, (long long)actions.reserve_ns[i], (long long)actions.min_budget_ns[i]);
+        if (st_py_append(starts, item) < 0) Py_CLEAR(starts);
     }
     return Py_BuildValue("NKKK", starts, (unsigned long long)actions.used, (unsigned long long)actions.left_behind,
                          (unsigned long long)actions.failed);
@@ -146,8 +140,9 @@ static PyObject *forecast(PyObject *module, PyObject *handle) {
     PyObject *steps = PyList_New(0);
     for (int32_t i = 0; i < found.count && steps != NULL; i++) {
         const st_causal_step *step = &found.steps[i];
-        steps = with_item(steps, Py_BuildValue("NiiLLd", st_py_text(step->name), step->fate, step->is_final, (long long)step->start_ns,
-                                               (long long)step->end_ns, step->influence));
+        PyObject *item = Py_BuildValue("NiiLLd", st_py_text(step->name), step->fate, step->is_final, (long long)step->start_ns,
+                                       (long long)step->end_ns, step->influence);
+        if (st_py_append(steps, item) < 0) Py_CLEAR(steps);
     }
     return Py_BuildValue("NLLdL", steps, (long long)found.ceiling_ns, (long long)found.latency_ns, found.influence,
                          (long long)found.observations);

@@ -44,8 +44,7 @@ static PyObject *quality_dict(const st_embedding_quality *quality) {
     PyObject *cycle = PyList_New(0);
     for (int64_t i = 0; i < known && cycle != NULL; i++) {
         PyObject *node = PyLong_FromLongLong(quality->cycle[i]);
-        if (node == NULL || PyList_Append(cycle, node) < 0) Py_CLEAR(cycle);
-        Py_XDECREF(node);
+        if (st_py_append(cycle, node) < 0) Py_CLEAR(cycle);
     }
     if (cycle == NULL) return NULL;
     return Py_BuildValue("{s:d,s:d,s:d,s:d,s:d,s:L,s:L,s:L,s:N}", "rank", quality->mean_rank, "map", quality->mean_average_precision, "kin",
@@ -133,8 +132,7 @@ static PyObject *neighbour_list(int64_t k, const int64_t *neighbours, const doub
     PyObject *list = PyList_New(0);
     for (int64_t i = 0; i < k && list != NULL; i++) {
         PyObject *pair = Py_BuildValue("(Ld)", (long long)neighbours[i], distances[i]);
-        if (pair == NULL || PyList_Append(list, pair) < 0) Py_CLEAR(list);
-        Py_XDECREF(pair);
+        if (st_py_append(list, pair) < 0) Py_CLEAR(list);
     }
     return list;
 }

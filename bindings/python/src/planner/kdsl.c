@@ -96,8 +96,7 @@ static PyObject *soft_list(const st_spiralk_soft *soft, int32_t count) {
                                        : Py_BuildValue("{s:z,s:N,s:d,s:i,s:N}", "field", is_rule ? st_choice_field_at(soft[i].field)->name : NULL,
                                                        "value", value, "weight", soft[i].weight, "line", soft[i].line, "conditional",
                                                        PyBool_FromLong(soft[i].conditional));
-        if (rule == NULL || PyList_Append(list, rule) < 0) Py_CLEAR(list);
-        Py_XDECREF(rule);
+        if (st_py_append(list, rule) < 0) Py_CLEAR(list);
     }
     return list;
 }
@@ -182,8 +181,7 @@ static void collect_rule(void *user, const st_fitted_rule *rule) {
     PyObject **list = user;
     const PyGILState_STATE gil = PyGILState_Ensure();
     PyObject *item = *list == NULL ? NULL : Py_BuildValue("(iddz)", rule->line, rule->before, rule->after, rule->kept);
-    if (item == NULL || PyList_Append(*list, item) < 0) Py_CLEAR(*list);
-    Py_XDECREF(item);
+    if (st_py_append(*list, item) < 0) Py_CLEAR(*list);
     PyGILState_Release(gil);
 }
 

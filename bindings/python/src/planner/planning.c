@@ -195,8 +195,7 @@ static PyObject *list_devices(const st_py_state *state, st_py_context *context) 
         st_device_info info = {.struct_size = sizeof info};
         const st_status status = st_device_at(engine, i, &info);
         PyObject *dict = status == ST_OK ? device_dict(&info) : st_py_raise(state, status);
-        if (dict == NULL || PyList_Append(list, dict) < 0) Py_CLEAR(list);
-        Py_XDECREF(dict);
+        if (st_py_append(list, dict) < 0) Py_CLEAR(list);
     }
     if (st_py_context_leave(context) < 0) Py_CLEAR(list);
     return list;

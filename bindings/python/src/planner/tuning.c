@@ -131,8 +131,7 @@ static int32_t is_interrupted(void *user) {
 static void keep_message(survey *made, PyObject *list, const char *message) {
     const PyGILState_STATE gil = PyGILState_Ensure();
     PyObject *text = st_py_text(message);
-    if (text == NULL || PyList_Append(list, text) < 0) made->interrupted = 1;
-    Py_XDECREF(text);
+    if (st_py_append(list, text) < 0) made->interrupted = 1;
     PyGILState_Release(gil);
 }
 
@@ -316,8 +315,7 @@ static PyObject *gains_tuple(const st_py_state *state, const st_tuner_gain *gain
         PyObject *item = Py_BuildValue("(ssLLLisssddddd)", st_kind_name(cell->kind), st_py_dtype_name(cell->dtype), (long long)cell->rows,
                                        (long long)cell->cols, (long long)cell->k, cell->threads, verdicts[gain->verdict], gain->kernel_before,
                                        gain->kernel_after, gain->before_ns, gain->after_ns, gain->speedup, gain->low, gain->high);
-        if (item == NULL || PyList_Append(list, item) < 0) Py_CLEAR(list);
-        Py_XDECREF(item);
+        if (st_py_append(list, item) < 0) Py_CLEAR(list);
     }
     if (list == NULL) return NULL;
     uint64_t length = 0;
@@ -381,8 +379,7 @@ static PyObject *survey_overridden(PyObject *self, PyObject *device) {
         request.order = made->is_sorted ? ST_SORTED : ST_UNSORTED;
         if (finding.n == 0 || !is_overridden(engine, &request, &place, &finding.choice)) continue;
         PyObject *plan = st_py_plan_dict(state, engine, &request, &place);
-        if (plan == NULL || PyList_Append(plans, plan) < 0) Py_CLEAR(plans);
-        Py_XDECREF(plan);
+        if (st_py_append(plans, plan) < 0) Py_CLEAR(plans);
     }
     if (st_py_context_leave(context) < 0) Py_CLEAR(plans);
     return plans;

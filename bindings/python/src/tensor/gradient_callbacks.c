@@ -119,12 +119,8 @@ static st_status append_source(void *user, st_value *source, st_value *gradient)
     const source_list *sources = user;
     const python_call call = enter(0);
     PyObject *tensor = tensor_for(sources->state, source), *found = tensor != NULL ? tensor_for(sources->state, gradient) : NULL;
-    PyObject *item = found != NULL ? Py_BuildValue("KOO", (unsigned long long)(uintptr_t)source, tensor, found) : NULL;
-    const int outcome = item != NULL ? PyList_Append(sources->list, item) : -1;
-    Py_XDECREF(item);
-    Py_XDECREF(found);
-    Py_XDECREF(tensor);
-    return leave(sources->state, call, outcome);
+    PyObject *item = Py_BuildValue("KNN", (unsigned long long)(uintptr_t)source, tensor, found);
+    return leave(sources->state, call, st_py_append(sources->list, item));
 }
 
 PyObject *st_py_value_differentiate_since(PyObject *self, PyObject *arguments) {
