@@ -19,6 +19,18 @@ void st_py_packed_strides(int32_t dims, const int64_t *shape, int64_t *strides) 
     }
 }
 
+int st_py_is_packed(int32_t dims, const int64_t *shape, const int64_t *strides) {
+    int64_t packed[ST_PY_MOST_DIMS];
+    st_py_packed_strides(dims, shape, packed);
+    for (int32_t i = 0; i < dims; i++)
+        if (shape[i] > 1 && strides[i] != packed[i]) return 0;
+    return 1;
+}
+
+int st_py_has_shape(const st_py_array *array, int32_t dims, const int64_t *shape) {
+    return array->dims == dims && memcmp(array->shape, shape, (size_t)dims * sizeof *shape) == 0;
+}
+
 int64_t st_py_array_elements(const st_py_array *array, const char *name) {
     int64_t elements = 1;
     int is_empty = 0;

@@ -113,6 +113,11 @@ PyObject *st_py_shape_tuple(int32_t dims, const int64_t *shape);
 /* Strides of C order, in elements. */
 void st_py_packed_strides(int32_t dims, const int64_t *shape, int64_t *strides);
 
+/* Whether strides are those of C order, apart from axes with at most one element. */
+int st_py_is_packed(int32_t dims, const int64_t *shape, const int64_t *strides);
+
+int st_py_has_shape(const st_py_array *array, int32_t dims, const int64_t *shape);
+
 /* ---- arrays that are made ------------------------------------------------------------------------------------------------ */
 
 /*

@@ -92,15 +92,6 @@ static void widen_line(st_py_copied_axis line, st_dtype dtype, const char *restr
     }
 }
 
-static inline void store_bits(char *to, int64_t size, uint64_t bits) {
-    switch (size) {
-        case 1: *(uint8_t *)to = (uint8_t)bits; break;
-        case 2: *(uint16_t *)(void *)to = (uint16_t)bits; break;
-        case 4: *(uint32_t *)(void *)to = (uint32_t)bits; break;
-        default: *(uint64_t *)(void *)to = bits; break;
-    }
-}
-
 /* Returns a bit for each of up to 64 bytes of a mask. */
 static uint64_t masked_bits(const uint8_t *mask, int64_t step, int64_t count) {
     const uint64_t low_bits = UINT64_C(0x7F7F7F7F7F7F7F7F), gather = UINT64_C(0x0002040810204081);
@@ -131,7 +122,7 @@ static void fill_line(const st_py_conversion *block, st_py_copied_axis line, int
         const int64_t count = Py_MIN(line.length - first, WORD);
         uint64_t missing = mask != NULL ? masked_bits(mask + first * line.mask_step, line.mask_step, count)
                                         : null_bits(block->validity, block->first_bit + first, count);
-        for (; missing != 0; missing &= missing - 1) store_bits(to + (first + __builtin_ctzll(missing)) * line.to_step, size, fill);
+        for (; missing != 0; missing &= missing - 1) st_py_store_bits(to + (first + __builtin_ctzll(missing)) * line.to_step, size, fill);
     }
 }
 

@@ -17,9 +17,7 @@ static int64_t whole(st_dtype dtype, const char *at) {
 }
 
 static int read_array(const st_py_array *given, const st_py_rows *rows, int64_t *lengths) {
-    int same = given->dims == rows->dims;
-    for (int32_t i = 0; i < rows->dims && same; i++) same = given->shape[i] == rows->shape[i];
-    if (!same) {
+    if (!st_py_has_shape(given, rows->dims, rows->shape)) {
         PyErr_SetString(PyExc_ValueError, "lengths: must have the shape of x without the ranked axis");
         return -1;
     }

@@ -47,9 +47,7 @@ static int is_nested(const st_py_array *array) {
 }
 
 static int check_shape(const st_py_array *array, const char *name, int32_t dims, const int64_t *shape) {
-    int same = array->dims == dims;
-    for (int32_t i = 0; i < dims && same; i++) same = array->shape[i] == shape[i];
-    if (same) return 0;
+    if (st_py_has_shape(array, dims, shape)) return 0;
     PyObject *wanted = st_py_shape_tuple(dims, shape);
     if (wanted != NULL) PyErr_Format(PyExc_ValueError, "%s: must have the shape of the result, %R", name, wanted);
     Py_XDECREF(wanted);

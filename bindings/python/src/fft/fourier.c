@@ -169,12 +169,9 @@ static int64_t count_numbers(int32_t dims, const int64_t *extents) {
 
 /* Whether the result may take x's place: it is as large, and lies as a new one would. */
 static int may_overwrite(const call *of) {
-    int64_t packed[ST_PY_MOST_DIMS];
     if (!of->x.is_writable || of->copies || of->request.form != ST_FFT_COMPLEX) return 0;
-    st_py_packed_strides(of->x.dims, of->x.shape, packed);
-    for (int32_t i = 0; i < of->x.dims; i++)
-        if (of->result[i] != of->x.shape[i] || (of->x.shape[i] > 1 && of->x.strides[i] != packed[i])) return 0;
-    return 1;
+    const int has_same_shape = memcmp(of->result, of->x.shape, (size_t)of->x.dims * sizeof *of->result) == 0;
+    return has_same_shape && st_py_is_packed(of->x.dims, of->x.shape, of->x.strides);
 }
 
 /* ---- doing it, without the GIL ------------------------------------------------------------------------------------------- */

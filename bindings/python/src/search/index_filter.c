@@ -112,13 +112,9 @@ static int add_sequence(const st_py_state *state, PyObject *list, const st_py_pi
 static const char *pack(const st_py_array *array, char **copy) {
     const int64_t size = st_dtype_size(array->dtype);
     int64_t strides[ST_PY_MOST_DIMS], elements = 1;
-    int is_packed = 1;
     st_py_packed_strides(array->dims, array->shape, strides);
-    for (int32_t i = 0; i < array->dims; i++) {
-        is_packed = is_packed && (array->shape[i] == 1 || array->strides[i] == strides[i]);
-        elements *= array->shape[i];
-    }
-    if (is_packed || elements == 0) return array->data == NULL ? "" : array->data;
+    for (int32_t i = 0; i < array->dims; i++) elements *= array->shape[i];
+    if (st_py_is_packed(array->dims, array->shape, array->strides) || elements == 0) return array->data == NULL ? "" : array->data;
     *copy = malloc((size_t)(elements * size));
     if (*copy == NULL)
         PyErr_NoMemory();

@@ -139,14 +139,6 @@ static void drop(merging *made) {
 
 /* ---- merging them -------------------------------------------------------------------------------------------------------- */
 
-static int is_packed(const st_py_array *array) {
-    int64_t packed[ST_PY_MOST_DIMS];
-    int same = 1;
-    st_py_packed_strides(array->dims, array->shape, packed);
-    for (int32_t i = 0; i < array->dims && same; i++) same = array->shape[i] <= 1 || array->strides[i] == packed[i];
-    return same;
-}
-
 /* Places that are missing stay so. */
 static st_status add_offset(int64_t offset, int64_t elements, int64_t *indices) {
     for (int64_t i = 0; i < elements; i++) {
@@ -163,7 +155,7 @@ static st_status pack(part *from, int which, int64_t elements) {
     const int64_t size = st_dtype_size(array->dtype), wide = which == INDICES ? 8 : size;
     int64_t strides[ST_PY_MOST_DIMS];
     const int64_t offset = which == INDICES ? from->offset : 0;
-    if (elements == 0 || (is_packed(array) && size == wide && offset == 0)) return ST_OK;
+    if (elements == 0 || (st_py_is_packed(array->dims, array->shape, array->strides) && size == wide && offset == 0)) return ST_OK;
     char *copy = from->copies[which] = malloc((size_t)(elements * wide));
     if (copy == NULL) return st_backend_fail(ST_E_MEMORY, "no memory for a part in one piece");
     st_py_packed_strides(array->dims, array->shape, strides);

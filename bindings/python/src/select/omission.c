@@ -2,8 +2,6 @@
 /* omission.c - see omission.h. */
 #include "select/omission.h"
 
-#include <string.h>
-
 #include "arrays/numpy_arrays.h"
 #include "arrays/reader.h"
 #include "common/arguments.h"
@@ -39,15 +37,6 @@ static inline uint64_t load(int64_t size, const char *element) {
     }
 }
 
-static inline void store(int64_t size, char *element, uint64_t bits) {
-    switch (size) {
-        case 8: *(uint64_t *)(void *)element = bits; break;
-        case 4: *(uint32_t *)(void *)element = (uint32_t)bits; break;
-        case 2: *(uint16_t *)(void *)element = (uint16_t)bits; break;
-        default: *(uint8_t *)element = (uint8_t)bits;
-    }
-}
-
 static void describe_missing(st_dtype dtype, int are_times, ranked_rows *rows) {
     static const uint64_t infinities[] = {[ST_F32] = 0x7f800000, [ST_F64] = UINT64_C(0x7ff) << 52, [ST_F16] = 0x7c00, [ST_BF16] = 0x7f80};
     if (are_times) {
@@ -70,14 +59,14 @@ static void omit_from_row(ranked_rows rows, char *values, char *indices) {
         const uint64_t index = load(rows.index_size, indices + i * rows.index_step);
         if ((index & index_sign) != 0 || (bits >= rows.first_missing && bits <= rows.last_missing)) continue;
         if (kept < i) {
-            store(rows.value_size, values + kept * rows.value_step, value);
-            store(rows.index_size, indices + kept * rows.index_step, index);
+            st_py_store_bits(values + kept * rows.value_step, rows.value_size, value);
+            st_py_store_bits(indices + kept * rows.index_step, rows.index_size, index);
         }
         kept++;
     }
     for (; kept < rows.width; kept++) {
-        store(rows.value_size, values + kept * rows.value_step, rows.padding);
-        store(rows.index_size, indices + kept * rows.index_step, UINT64_MAX);
+        st_py_store_bits(values + kept * rows.value_step, rows.value_size, rows.padding);
+        st_py_store_bits(indices + kept * rows.index_step, rows.index_size, UINT64_MAX);
     }
 }
 
@@ -110,8 +99,7 @@ static int open_item(st_py_state *state, PyObject *result, Py_ssize_t from_end, 
 }
 
 static int are_alike(const st_py_array *values, const st_py_array *indices) {
-    const size_t bytes = (size_t)values->dims * sizeof *values->shape;
-    return indices->dtype == ST_I64 && values->dims == indices->dims && memcmp(values->shape, indices->shape, bytes) == 0;
+    return indices->dtype == ST_I64 && st_py_has_shape(indices, values->dims, values->shape);
 }
 
 PyObject *st_py_without_nan(st_py_state *state, PyObject *result, int32_t axis) {

@@ -138,15 +138,11 @@ static st_py_reading quantile_reading(const st_py_job *work, int is_wider, st_py
     return (st_py_reading){.takes_times = 1, .takes_tensors = 1, .keeps_shards = 1, .column = is_in_place ? column : NULL};
 }
 
-static int has_shape(const st_py_array *array, int32_t dims, const int64_t *shape) {
-    return array->dims == dims && memcmp(array->shape, shape, (size_t)dims * sizeof *shape) == 0;
-}
-
 /* Returns None unless there is a weight for each element, or for each position along a single axis. */
 static PyObject *answer_weighted(st_py_state *state, st_py_job work, const st_py_array *x, const st_py_array *weights, st_py_reduction reduction) {
     st_py_axes axes = reduction.axes;
-    if (!has_shape(weights, x->dims, x->shape)) {
-        if (__builtin_popcount(axes) != 1 || !has_shape(weights, 1, x->shape + __builtin_ctz(axes))) Py_RETURN_NONE;
+    if (!st_py_has_shape(weights, x->dims, x->shape)) {
+        if (__builtin_popcount(axes) != 1 || !st_py_has_shape(weights, 1, x->shape + __builtin_ctz(axes))) Py_RETURN_NONE;
         axes = 1;
     }
     st_py_rows rows;

@@ -134,12 +134,8 @@ static int make_results(st_py_state *state, table_call *call) {
 static void store_number(st_dtype dtype, char *to, double number) {
     if (st_py_is_float(dtype))
         st_py_store(dtype, to, number);
-    else if (st_dtype_size(dtype) == 2)
-        *(uint16_t *)(void *)to = (uint16_t)(int64_t)number;
-    else if (st_dtype_size(dtype) == 4)
-        *(uint32_t *)(void *)to = (uint32_t)(int64_t)number;
     else
-        *(int64_t *)(void *)to = (int64_t)number;
+        st_py_store_bits(to, st_dtype_size(dtype), (uint64_t)(int64_t)number);
 }
 
 /* Returns 0 if that would round an integer. Only a frame has several dtypes, so each block is one column. */
