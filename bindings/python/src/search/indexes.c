@@ -207,12 +207,11 @@ static int run(st_py_state *state, const index_search *of, int64_t *ids, double 
             ? st_gpu_index_search(engine, of->gpu->copy, of->index, &of->request, &of->options, of->queries.data, ids, values, &proved)
             : st_index_search_with(engine, of->index, &of->request, &of->options, of->queries.data, ids, values);
     PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
     if (status == ST_OK && of->gpu != NULL) {
         of->gpu->queries += of->request.queries;
         of->gpu->proved += proved;
     }
-    return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
+    return st_py_end_call(state, context, NULL, status);
 }
 
 static PyObject *answer(st_py_state *state, const index_search *of) {

@@ -115,9 +115,8 @@ int st_py_read_metric(PyObject *given, int32_t *metric) {
 }
 
 int st_py_read_gpu(PyObject *given, const char **device) {
-    *device = NULL;
-    if (given == NULL || given == Py_None) return 0;
     if (st_py_read_device(given, device) < 0) return -1;
+    if (*device == NULL) return 0;
     if (strcmp(*device, "cpu") == 0 || strcmp(*device, "cpu:0") == 0 || strcmp(*device, "auto") == 0) *device = NULL;
     return 0;
 }
@@ -187,14 +186,12 @@ typedef PyObject *answer_function(st_py_state *state, const search *made);
 static PyObject *search_arrays(st_py_state *state, PyObject *const *from, int32_t metric, int64_t k, search *made, answer_function *make) {
     PyObject *result = NULL;
     if (st_py_array_import(state, from[QUERIES], "queries", 0, &made->queries) < 0) return NULL;
-    if (st_py_array_import(state, from[DATABASE], "database", 0, &made->database) == 0) {
-        if (check_matrices(made) == 0) {
-            describe(made, k);
-            made->request.metric = metric;
-            if (pick_rows(state, made, from) == 0) result = make(state, made);
-        }
-        st_py_array_release(&made->database);
+    if (st_py_array_import(state, from[DATABASE], "database", 0, &made->database) == 0 && check_matrices(made) == 0) {
+        describe(made, k);
+        made->request.metric = metric;
+        if (pick_rows(state, made, from) == 0) result = make(state, made);
     }
+    st_py_array_release(&made->database);
     st_py_array_release(&made->queries);
     st_py_picked_free(&made->search);
     st_py_picked_free(&made->leave_out);
@@ -292,20 +289,17 @@ static int check_bias(const search *made) {
 
 static PyObject *product_of_arrays(st_py_state *state, PyObject *x, PyObject *weights, PyObject *wanted, PyObject *bias) {
     PyObject *result = NULL;
-    search made = {.queries_name = "x", .database_name = "weights"};
+    search made = {.queries_name = "x", .database_name = "weights", .has_bias = bias != Py_None};
     int64_t k;
     if (st_py_read_integer(wanted, "k", &k) < 0 || st_py_array_import(state, x, "x", 0, &made.queries) < 0) return NULL;
-    if (st_py_array_import(state, weights, "weights", 0, &made.database) == 0) {
-        made.has_bias = bias != Py_None;
-        if (!made.has_bias || st_py_array_import(state, bias, "bias", 0, &made.bias) == 0) {
-            if (check_matrices(&made) == 0 && check_bias(&made) == 0) {
-                describe(&made, k);
-                result = answer(state, &made);
-            }
-            if (made.has_bias) st_py_array_release(&made.bias);
-        }
-        st_py_array_release(&made.database);
+    const int are_open = st_py_array_import(state, weights, "weights", 0, &made.database) == 0 &&
+                         (!made.has_bias || st_py_array_import(state, bias, "bias", 0, &made.bias) == 0);
+    if (are_open && check_matrices(&made) == 0 && check_bias(&made) == 0) {
+        describe(&made, k);
+        result = answer(state, &made);
     }
+    st_py_array_release(&made.bias);
+    st_py_array_release(&made.database);
     st_py_array_release(&made.queries);
     return result;
 }

@@ -53,11 +53,11 @@ static int compact_released(st_py_state *state, const band *made, int64_t *count
     return st_py_end_call(state, context, NULL, status);
 }
 
-static int prepare(const st_py_state *state, band *made, PyObject *lower, PyObject *upper, PyObject *dim, const char *axis_name, int32_t *axis) {
+static int prepare(const st_py_state *state, band *made, PyObject *lower, PyObject *upper, PyObject *dim, const char *axis_name) {
     static const int64_t zeros[ST_PY_MOST_DIMS];
-    *axis = ST_PY_FLAT;
-    if (dim != Py_None && st_py_read_axis(dim, axis_name, made->x.dims, axis) < 0) return -1;
-    const st_status status = st_py_rows_open(&made->x, *axis, &made->rows); /* which may read x: before the bounds run code */
+    int32_t axis = ST_PY_FLAT;
+    if (dim != Py_None && st_py_read_axis(dim, axis_name, made->x.dims, &axis) < 0) return -1;
+    const st_status status = st_py_rows_open(&made->x, axis, &made->rows); /* which may read x: before the bounds run code */
     if (st_py_check_status(state, status) < 0) return -1;
     if (st_py_read_bounds(lower, upper, made->x.dtype, &made->lower, &made->upper) < 0) return -1;
     st_py_walk_of(&made->rows, zeros, zeros, &made->walk);
@@ -98,8 +98,6 @@ PyObject *st_py_band_compact(PyObject *module, PyObject *arguments, PyObject *wo
     const char *axis_name = "dim";
     st_py_state *state = st_py_state_of(module);
     st_py_outcome values = {.object = NULL}, indices = {.object = NULL}, counts = {.object = NULL};
-    int64_t shape[ST_PY_MOST_DIMS];
-    int32_t axis = 0;
     const char *id;
     band made;
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O$OO:band_compact", names, &given, &lower, &upper, &dim, &device, &other)) return NULL;
@@ -111,11 +109,10 @@ PyObject *st_py_band_compact(PyObject *module, PyObject *arguments, PyObject *wo
         return made.x.is_on_gpu ? st_py_answer_on_gpu(compact_on_gpu, (PyObject *[]){arguments, words}) : NULL;
     made.rows.gathered = NULL;
     made.again = NULL;
-    int failed = prepare(state, &made, lower, upper, dim == NULL && made.x.dims == 0 ? Py_None : dim, axis_name, &axis) < 0;
+    int failed = prepare(state, &made, lower, upper, dim == NULL && made.x.dims == 0 ? Py_None : dim, axis_name) < 0;
     if (!failed) {
         made.request.device = id;
-        memcpy(shape, made.rows.shape, sizeof shape);
-        failed = st_py_outcome_make(state, &made.x, ST_I64, made.rows.dims, shape, &counts) < 0;
+        failed = st_py_outcome_make(state, &made.x, ST_I64, made.rows.dims, made.rows.shape, &counts) < 0;
     }
     if (!failed) {
         int64_t *found = (int64_t *)(void *)counts.array.data;

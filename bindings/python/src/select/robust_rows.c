@@ -200,13 +200,11 @@ PyObject *st_py_weighted_quantiles(PyObject *module, PyObject *arguments) {
     if (!PyArg_ParseTuple(arguments, "OOOOOw*w*:weighted_quantiles", &rows, &weights, &q, &nan, &device, &call.values, &call.indices))
         return NULL;
     if (st_py_read_nan_use(nan, &call.request.nan) == 0 && st_py_read_device(device, &call.request.device) == 0 &&
-        st_py_read_quantiles(q, &call.q, &call.request.count) == 0 && st_py_array_import(state, rows, "x", 0, &call.x) == 0) {
-        if (st_py_array_import(state, weights, "weights", 0, &call.weights) == 0) {
-            result = run_weighted(state, &call);
-            st_py_array_release(&call.weights);
-        }
-        st_py_array_release(&call.x);
-    }
+        st_py_read_quantiles(q, &call.q, &call.request.count) == 0 && st_py_array_import(state, rows, "x", 0, &call.x) == 0 &&
+        st_py_array_import(state, weights, "weights", 0, &call.weights) == 0)
+        result = run_weighted(state, &call);
+    st_py_array_release(&call.weights);
+    st_py_array_release(&call.x);
     free(call.q);
     PyBuffer_Release(&call.values);
     PyBuffer_Release(&call.indices);

@@ -16,27 +16,23 @@ typedef struct streaming {
     int64_t chunks;
 } streaming;
 
-/* The elements of a chunk, in one piece. *copy is for free(). */
-static st_status push(st_stream *stream, const st_py_array *chunk, char **copy) {
+/* The elements of a chunk, in one piece. */
+static st_status push(st_stream *stream, const st_py_array *chunk) {
     const int64_t one = 1, size = st_dtype_size(chunk->dtype);
-    const char *elements = chunk->data;
-    if (chunk->shape[0] > 1 && chunk->strides[0] != 1) {
-        *copy = malloc((size_t)(chunk->shape[0] * size));
-        if (*copy == NULL) return st_backend_fail(ST_E_MEMORY, "no memory for a chunk in one piece");
-        st_py_copy(1, chunk->shape, size, chunk->data, chunk->strides, *copy, &one);
-        elements = *copy;
-    }
-    return st_stream_push(stream, elements, chunk->shape[0]);
+    if (chunk->shape[0] == 1 || chunk->strides[0] == 1) return st_stream_push(stream, chunk->data, chunk->shape[0]);
+    char *copy = malloc((size_t)(chunk->shape[0] * size));
+    if (copy == NULL) return st_backend_fail(ST_E_MEMORY, "no memory for a chunk in one piece");
+    st_py_copy(1, chunk->shape, size, chunk->data, chunk->strides, copy, &one);
+    const st_status status = st_stream_push(stream, copy, chunk->shape[0]);
+    free(copy);
+    return status;
 }
 
 static int push_released(const st_py_state *state, const streaming *made, const st_py_array *chunk) {
-    char *copy = NULL;
-    st_status status;
     if (chunk->shape[0] == 0) return 0;
-    Py_BEGIN_ALLOW_THREADS
-    status = push(made->stream, chunk, &copy);
-    Py_END_ALLOW_THREADS
-    free(copy);
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = push(made->stream, chunk);
+    PyEval_RestoreThread(thread);
     return st_py_check_status(state, status);
 }
 
@@ -46,15 +42,10 @@ static int take(st_py_state *state, streaming *made, st_stream_options *options,
     if (st_py_array_import(state, object, "chunks", 0, chunk) < 0) return -1;
     int failed = 1;
     if (made->chunks == 0) {
-        made->first_object = object;
-        Py_INCREF(object);
+        made->first_object = Py_NewRef(object); /* run releases the first chunk, after a failure too */
         options->dtype = chunk->dtype;
         const st_status status = st_stream_open(st_py_context_engine(made->context), options, &made->stream);
-        if (status != ST_OK) {
-            st_py_array_release(chunk);
-            st_py_raise(state, status);
-            return -1;
-        }
+        if (st_py_check_status(state, status) < 0) return -1;
     }
     if (chunk->dims != 1) PyErr_Format(PyExc_ValueError, "chunks: number %lld has %d axes, not 1", (long long)made->chunks, chunk->dims);
     else if (chunk->dtype != made->first.dtype)
@@ -62,7 +53,7 @@ static int take(st_py_state *state, streaming *made, st_stream_options *options,
                      "columns become float64 in batches that have nulls)", (long long)made->chunks,
                      st_py_dtype_name(chunk->dtype), st_py_dtype_name(made->first.dtype));
     else failed = push_released(state, made, chunk) < 0;
-    if (made->chunks++ > 0 || failed) st_py_array_release(chunk);
+    if (made->chunks++ > 0) st_py_array_release(chunk);
     return failed ? -1 : 0;
 }
 
