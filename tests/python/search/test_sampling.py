@@ -276,3 +276,10 @@ def test_tokens_of_logprobs_are_integers():
     assert np.exp(st.logprobs(logits, np.array([1, 0], "uint64"))).tolist() == pytest.approx([0.75, 0.5])
     with pytest.raises(TypeError, match="tokens: expected integers, got booleans"):
         st.logprobs(logits, [True, False])
+
+
+def test_an_option_that_contains_itself_is_an_error():
+    endless = []
+    endless.append(endless)
+    with pytest.raises(RecursionError, match="sampling option"):
+        st.sample(np.zeros((1, 4)), temperature=endless)

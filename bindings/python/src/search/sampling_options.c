@@ -30,7 +30,11 @@ static int put_each(PyObject *numbers, const field *to, int64_t rows, int64_t *r
         PyObject *item = PySequence_GetItem(numbers, i);
         int failed = item == NULL;
         if (!failed && is_sequence(item)) {
-            failed = put_each(item, to, rows, row) < 0;
+            failed = Py_EnterRecursiveCall(" in the nested lists of a sampling option") != 0; /* a list may contain itself */
+            if (!failed) {
+                failed = put_each(item, to, rows, row) < 0;
+                Py_LeaveRecursiveCall();
+            }
         } else if (!failed) {
             failed = *row < rows && to->put(item, to->name, (char *)to->first + (size_t)*row * to->apart) < 0;
             ++*row;
