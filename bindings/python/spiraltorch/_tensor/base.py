@@ -40,7 +40,7 @@ class Size(tuple[int, ...]):
 
 
 class TensorBase(_engine.Value):
-    """Shape, dtype and conversions. Modules that come before Tensor use this class for isinstance."""
+    """Shape, dtype and conversions."""
 
     is_meta = False
     is_mps = property(lambda self: self.device.type == "mps", doc="Whether the device's type is \"mps\".")
