@@ -2,6 +2,8 @@
 /* kdsl_cost.c - plans with only the given rule program, to estimate the cost of its hard statements. */
 #include "planner/kdsl_cost.h"
 
+#include <stdio.h>
+
 #include "io/input.h"
 #include "rank/rank_setup.h"
 #include "support/options.h"
@@ -10,9 +12,14 @@ static int is_asked(const st_cost_wish *want) { return want->has_rows || want->h
 
 int st_cost_check(const char *command, st_cost_wish *want) {
     if (!is_asked(want)) {
+        if (want->kind != 0 || want->dtype || want->device || want->caps)
+            fprintf(stderr, "spiraltorch %s: --kind, --dtype, --device and --caps have no effect without --rows, --cols and -k\n", command);
         return ST_CLI_OK;
     }
-    const char *missing = !want->has_rows ? "--rows" : !want->has_cols ? "--cols" : !want->has_k ? "-k" : NULL;
+    const char *missing = NULL;
+    if (!want->has_k && ST_TOPK + want->kind != ST_FFT) missing = "-k";
+    if (!want->has_cols) missing = "--cols";
+    if (!want->has_rows) missing = "--rows";
     if (missing) {
         return st_cli_usage(command, "%s: missing; as in spiraltorch kdsl check --rows 8 --cols 65536 -k 64 rules.kdsl", missing);
     }

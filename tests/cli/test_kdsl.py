@@ -205,3 +205,15 @@ def test_a_decimal_comma_changes_nothing():
     assert evaluate("soft(mk, 1, 0.5, 1)")["soft"][0]["weight"] == 0.5
     assert answer("kdsl", "eval", *shape(), "-", input="soft(mk, 1, 0.5, 1)",
                   env={"LC_ALL": "de_DE.UTF-8"})["soft"][0]["weight"] == 0.5
+
+
+@pytest.mark.parametrize("option", [["--kind", "midk"], ["--dtype", "f64"], ["--device", "cpu"], CAPS])
+def test_check_says_that_an_option_needs_a_request(option):
+    alone, with_request = (run("kdsl", "check", *option, *request, "-", input="tile: 256;") for request in ([], shape()))
+    assert alone.returncode == with_request.returncode == 0
+    assert "no effect without --rows" in alone.err
+    assert "no effect without --rows" not in with_request.err
+
+
+def test_check_needs_no_k_for_an_fft():
+    assert run("kdsl", "check", "--kind", "fft", "--rows", 8, "--cols", 256, "-", input="tile: 256;").returncode == 0
