@@ -35,7 +35,8 @@ void st_transform_normalise(const st_rank_request *request, const st_device_caps
     if (choice->radix != 2) choice->radix = 4;
     choice->tile_cols = st_power_at_most(wanted);
     if (!goes_by_halves(request, choice)) choice->wg = 1;
-    choice->wg = st_clamp(choice->wg == 0 ? workers : choice->wg, 1, workers < 1 ? 1 : workers);
+    if (choice->wg == 0) choice->wg = workers;
+    choice->wg = st_clamp(choice->wg, 1, workers < 1 ? 1 : workers);
     choice->segments = choice->wg > 1 || choice->segments < 1 ? 1 : choice->segments;
 }
 

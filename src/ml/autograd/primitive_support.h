@@ -55,7 +55,8 @@ typedef struct st_axis_cut {
 static inline st_axis_cut st_cut_at_axis(const st_value *x, int64_t axis) {
     if (axis == ST_ALL_AXES) return (st_axis_cut){1, st_count_of(x), 1};
     st_axis_cut made = {1, (size_t)x->tensor.shape[axis], 1};
-    for (int32_t i = 0; i < x->tensor.axes; i++) *(i < axis ? &made.outer : &made.inner) *= i == axis ? 1 : (size_t)x->tensor.shape[i];
+    for (int64_t i = 0; i < axis; i++) made.outer *= (size_t)x->tensor.shape[i];
+    for (int64_t i = axis + 1; i < x->tensor.axes; i++) made.inner *= (size_t)x->tensor.shape[i];
     return made;
 }
 
