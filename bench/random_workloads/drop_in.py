@@ -21,6 +21,10 @@ def draw_numpy_input(case: Case, nan_chance: float) -> Input:
     return draw_container(case, values, axis, {"NumPy": 1})
 
 
+def without_infinities(result: Any) -> Any:
+    return np.nan_to_num(to_floats(result), nan=np.nan, posinf=np.nan, neginf=np.nan)
+
+
 def add_numpy_quantile(case: Case, module: Any) -> None:
     data = draw_numpy_input(case, nan_chance=0.4)
     name = case.choose({"median": 3, "quantile": 2, "percentile": 3})
@@ -32,6 +36,10 @@ def add_numpy_quantile(case: Case, module: Any) -> None:
     axis = case.choose([None, None, 0]) if data.values.ndim == 1 else case.choose([data.axis] * 9 + [[data.axis]])
     case.ours = partial(getattr(module, name), data.x, *arguments, axis=axis)
     add_quantile_peers(case, data, q, "linear")
+    if "infinities" in case.traits:
+        # These calls keep NumPy's NaN where faster peers interpolate to an infinity. So NumPy checks them, and the peers still count.
+        case.is_valid = lambda result: np.array_equal(result, getattr(np, name)(data.x, *arguments, axis=axis), equal_nan=True)
+        case.peers = {label: peer._replace(read=without_infinities) for label, peer in case.peers.items()}
 
 
 def numpy_quantile(case: Case) -> None:

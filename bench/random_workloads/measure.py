@@ -73,7 +73,7 @@ def verify(number: int, case: Case) -> Outcome:
     if len(outcome.excluded) == len(case.peers):
         outcome.failure = f"no peer agrees: {outcome.excluded}"
     elif not case.is_valid(ours):
-        outcome.failure = "wrong indices"
+        outcome.failure = "wrong indices or special values"
     return outcome
 
 

@@ -146,7 +146,8 @@ def rankdata(case: Case) -> None:
         case.add_peer("polars", lambda: data.to_polars().select(pl.all().rank(method)))
     tries_slow_peers = case.elements < 200_000 or not case.peers
     if tries_slow_peers or is_narrow:
-        case.add_peer("SciPy", lambda: scipy.stats.rankdata(data.to_numpy(), method, axis=axis, nan_policy=data.nan))
+        convert = data.numpy_forms()["float32 "] if data.values.dtype == "float16" else data.to_numpy  # SciPy would round the ranks
+        case.add_peer("SciPy", lambda: scipy.stats.rankdata(convert(), method, axis=axis, nan_policy=data.nan))
     if tries_slow_peers and data.values.ndim < 3 and data.values.dtype != "float16":
         case.add_peer("pandas", lambda: data.to_pandas().rank(axis=axis, method=method.replace("ordinal", "first")))
 

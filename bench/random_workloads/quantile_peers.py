@@ -84,8 +84,20 @@ def library_functions(case: Case, data: Input, q: list[float], method: Any) -> d
     return functions
 
 
+def in_reducers_without_checks(has_nan: bool, q: list[float], method: str) -> QuantileFunction:
+    """For a vector of floats in native byte order. With `copy`, only a strided one is copied."""
+    suffix = "skip_nan" if has_nan else "valid"
+    if q != [0.5]:
+        quantile = getattr(reducers.lowlevel, f"quantile_{suffix}")
+        return lambda array: quantile(array, q, copy=True)
+    median = getattr(reducers.lowlevel, f"lmedian_{suffix}" if method == "lower" else f"median_{suffix}")
+    return lambda array: [median(array, copy=True)]
+
+
 def in_reducers(data: Input, q: list[float], method: str) -> QuantileFunction:
     """For linear quantiles and the lower median. reducers takes only the first or the last axis, and copies what is not in C order."""
+    if data.values.ndim == 1 and data.to_numpy().dtype in ("float32", "float64"):
+        return in_reducers_without_checks(data.has_nan, q, method)
     prefix = "nan" if data.has_nan else ""
     median = reducers.lmedian if method == "lower" else getattr(reducers, f"{prefix}median")
     quantile = getattr(reducers, f"{prefix}quantile")

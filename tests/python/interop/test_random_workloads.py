@@ -66,7 +66,7 @@ def test_wrong_indices_and_errors_fail(bench):
     case = draw(bench, bench.ordering.sort)
     values, indices = case.ours()
     case.ours = lambda: (values, indices * 0)
-    assert bench.measure.verify(0, case).failure == "wrong indices"
+    assert bench.measure.verify(0, case).failure == "wrong indices or special values"
     case.ours = lambda: 1 / 0
     assert "ZeroDivisionError" in bench.measure.verify(0, case).failure
 
