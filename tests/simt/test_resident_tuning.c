@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_resident_tuning.c - the tuner and Self-Rewrite on device memory, with an emulated GPU whose clock has a favorite (clock.c). */
-#define _GNU_SOURCE /* setenv, usleep */
+#define _GNU_SOURCE                 /* setenv, usleep */
+#include "engine/resident_tuning.h" /* first, because its parameters would shadow the fixture's globals */
+
 #include "ranking_there.h"
 
 #include "base/default_json_parser.h"
@@ -9,7 +11,6 @@
 #include "counts.h"
 #include "engine/context_state.h"
 #include "engine/measuring.h"
-#include "engine/resident_tuning.h"
 #include "engine/verification.h"
 #include "gpu/gpu_run.h"
 #include "resident_loop.h"
