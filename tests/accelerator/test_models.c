@@ -167,11 +167,13 @@ static void an_agent_reads_and_writes_parameters_on_the_gpu(void **state) {
     st_tape_clear(tape);
     for (int i = 0; i < 2; i++) OK(st_agent_step(agents[i]));
     OK(st_agent_connect(agents[0], 2));
-    deliver(agents[0], 2, agents[1]);
-    deliver(agents[1], 1, agents[0]);
+    for (int exchange = 0; exchange < 2; exchange++) { /* the first is a handshake */
+        deliver(agents[0], 2, agents[1]);
+        deliver(agents[1], 1, agents[0]);
+    }
     OK(st_agent_step(agents[0]));
     OK(st_value_number(st_value_sum(st_tape_use(tape, weights[0]), ST_ALL_AXES), &sum));
-    assert_true(sum == -2);
+    if (sum != -2) fail_msg("the sum is %g", sum);
     st_tape_destroy(tape);
     st_optimiser_destroy(optimizer);
     for (int i = 0; i < 2; i++) {
