@@ -2,6 +2,7 @@
 /* value_type.c - Value, the base type of spiraltorch.Tensor: its metadata, gradient and memory. Tensor adds the operations. */
 #include <string.h>
 
+#include "arrays/arrays.h"
 #include "tensor/tensor_errors.h"
 #include "tensor/value_object.h"
 #include "tensor/values.h"
@@ -131,21 +132,19 @@ static int value_getbuffer(PyObject *self, Py_buffer *view, int flags) {
 
 static PyObject *value_shape(PyObject *self, void *unused) {
     const st_py_value *value = st_py_own(self);
-    PyObject *shape = PyTuple_New(value->axes);
+    int64_t shape[ST_TENSOR_AXES];
     (void)unused;
-    for (int32_t axis = 0; shape != NULL && axis < value->axes; axis++)
-        PyTuple_SetItem(shape, axis, PyLong_FromSsize_t(value->sizes[axis]));
-    return shape;
+    for (int32_t axis = 0; axis < value->axes; axis++) shape[axis] = value->sizes[axis];
+    return st_py_shape_tuple(value->axes, shape);
 }
 
 /* In elements, as PyTorch counts them. */
 static PyObject *value_strides(PyObject *self, void *unused) {
     const st_py_value *value = st_py_own(self);
-    PyObject *strides = PyTuple_New(value->axes);
+    int64_t strides[ST_TENSOR_AXES];
     (void)unused;
-    for (int32_t axis = 0; strides != NULL && axis < value->axes; axis++)
-        PyTuple_SetItem(strides, axis, PyLong_FromSsize_t(value->steps[axis] / (Py_ssize_t)st_tensor_dtype_size(value->dtype)));
-    return strides;
+    for (int32_t axis = 0; axis < value->axes; axis++) strides[axis] = value->steps[axis] / (int64_t)st_tensor_dtype_size(value->dtype);
+    return st_py_shape_tuple(value->axes, strides);
 }
 
 static PyObject *value_is_dense(PyObject *self, void *unused) {
