@@ -81,7 +81,8 @@ static st_status compose_some(struct sweep *sweep, struct chunk *chunk) {
     for (;;) {
         cut(sweep, chunk);
         const int64_t elements = chunk->rows * chunk->cols, left = sweep->buffers->capacity - sweep->found;
-        chunk->capacity = !sweep->writes || left < 0 ? 0 : left < elements ? left : elements;
+        chunk->capacity = 0;
+        if (sweep->writes && left > 0) chunk->capacity = left < elements ? left : elements;
         const st_status status = compose(sweep, chunk);
         if (status != ST_E_CAPACITY) return status;
         if (elements == 1) break;

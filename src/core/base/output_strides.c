@@ -13,6 +13,7 @@ st_status st_check_output_strides(const char *init, const st_output_axis *axes, 
         if (lost == NULL && axis->stride == 0 && axis->results > 1 && !axis->repeats_input) lost = axis;
     }
     if (lost == NULL) return ST_OK;
+    const char *const or_start = init != NULL ? ", or start from " : "";
     return st_fail(ST_E_ARGUMENT, "%s is 0, so %lld results would go to one element; set it to the distance between them%s%s", lost->field,
-                   (long long)lost->results, init != NULL ? ", or start from " : "", init != NULL ? init : "");
+                   (long long)lost->results, or_start, init != NULL ? init : "");
 }

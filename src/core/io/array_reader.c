@@ -240,7 +240,8 @@ st_status st_array_open(const st_host *host, const char *path, const st_array_op
         status = st_source_open(path, &source);
     else
         status = st_source_open_data(&resolved, path, ST_DATA_ARRAY, &source);
-    return status == ST_OK ? open_reader(&resolved, &source, &own, own.takes_complex ? ST_NPY_COMPLEX : 0, 0, out) : status;
+    if (status != ST_OK) return status;
+    return open_reader(&resolved, &source, &own, own.takes_complex ? ST_NPY_COMPLEX : 0, 0, out);
 }
 
 st_status st_array_open_source(const st_host *host, st_source *source, st_dtype dtype, st_array_reader **out) {

@@ -70,7 +70,7 @@ static void write_time(int64_t seconds, char text[TIME_BYTES]) {
 
 size_t st_learned_write(const st_learned_line *line, char text[ST_LEARNED_BYTES]) {
     const st_bucket *bucket = &line->bucket;
-    char learned[TIME_BYTES], undone[TIME_BYTES], others[256], kept[64] = "";
+    char learned[TIME_BYTES], undone[TIME_BYTES], prefix[TIME_BYTES + sizeof "# undone "] = "", others[256], kept[64] = "";
     size_t used = 0;
     int32_t first = -1;
     others[0] = '\0';
@@ -85,14 +85,14 @@ size_t st_learned_write(const st_learned_line *line, char text[ST_LEARNED_BYTES]
     if (first < 0) first = 0;
     write_time(line->learned, learned);
     write_time(line->undone, undone);
+    if (line->undone != 0) snprintf(prefix, sizeof prefix, "# undone %s ", undone);
     if (bucket->kind != ST_FFT)
         snprintf(kept, sizeof kept, " && band(k, %lld, %lld)", (long long)octave_from(bucket->kept), (long long)octave_to(bucket->kept));
     const int length =
         snprintf(text, ST_LEARNED_BYTES,
-                 "%s%s%ssoft(%s, %d, %d.%02d, %s && eb == %d && threads == %d && band(r, %lld, %lld) && band(c, %lld, %lld)"
+                 "%ssoft(%s, %d, %d.%02d, %s && eb == %d && threads == %d && band(r, %lld, %lld) && band(c, %lld, %lld)"
                  "%s && device(\"%s\")%s) # learned %s n %lld gain %.2f e %.3g",
-                 line->undone != 0 ? "# undone " : "", line->undone != 0 ? undone : "", line->undone != 0 ? " " : "",
-                 st_choice_field_at(first)->spelling, st_choice_get(&line->choice, first), line->weight / 100, line->weight % 100,
+                 prefix, st_choice_field_at(first)->spelling, st_choice_get(&line->choice, first), line->weight / 100, line->weight % 100,
                  kinds[bucket->kind], bucket->bytes, bucket->threads, (long long)octave_from(bucket->rows),
                  (long long)octave_to(bucket->rows), (long long)octave_from(bucket->cols), (long long)octave_to(bucket->cols), kept,
                  bucket->device, others, learned, (long long)line->pairs, line->gain, line->bet);
