@@ -12,6 +12,7 @@ import gc
 import importlib
 import resource
 import sys
+import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -43,8 +44,12 @@ def load(number: int, rows: int) -> Any:
     return pandas.DataFrame({"host": random.integers(0, HOSTS, rows), "ms": random.random(rows)})
 
 
-def table(partitions: int, rows: int) -> Any:
+def table(partitions: int, rows: int, folder: str | None = None) -> Any:
+    """With a folder, the table is written there as Parquet files, and read from them."""
     frame = dd.from_map(load, range(partitions), rows=rows, meta=load(0, 0))
+    if folder is not None:
+        frame.to_parquet(folder, write_index=False)
+        frame = dd.read_parquet(folder)
     return frame[frame.host.isin(CHOSEN)]
 
 
@@ -82,13 +87,15 @@ def spilled_bytes(dask_worker: Any) -> int:
 def on_workers(name: str, partitions: int, rows: int) -> tuple[list[Any], Any]:
     """Return the CPU time of all processes, the larger worker's peak megabytes and the spilled megabytes, and the result."""
     distributed = importlib.import_module("distributed")
-    with distributed.Client(n_workers=2, threads_per_worker=1, memory_limit="1GB", host="127.0.0.1", dashboard_address=None) as client:
+    with (distributed.Client(n_workers=2, threads_per_worker=1, memory_limit="1GB", host="127.0.0.1", dashboard_address=None) as client,
+          tempfile.TemporaryDirectory() as folder):
         def cpu_seconds() -> float:
             return float(time.process_time() + sum(client.run(time.process_time).values()))
 
         CALLS[name](table(4, rows)).compute()  # imports
+        frame = table(partitions, rows, folder)
         start = cpu_seconds()
-        result = CALLS[name](table(partitions, rows)).compute().sort_index()
+        result = CALLS[name](frame).compute().sort_index()
         peak = max(client.run(lambda: resource.getrusage(resource.RUSAGE_SELF).ru_maxrss).values())  # KiB on Linux
         return [cpu_seconds() - start, peak * 1024 // 10**6, sum(client.run(spilled_bytes).values()) // 10**6], result
 

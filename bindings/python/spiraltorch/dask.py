@@ -21,7 +21,7 @@ from . import _engine
 try:
     import dask.array
     import numpy as np
-    from dask.blockwise import optimize_blockwise
+    from dask.blockwise import Blockwise, optimize_blockwise
 except ImportError as error:
     missing = (error.name or "dask").partition(".")[0]
     raise ImportError(f"spiraltorch.dask needs the package {missing}: pip install 'dask[array]'", name=missing) from error
@@ -100,6 +100,12 @@ def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_t
         """Releases up to 0.8.0 repeated delayed calls only for arrays, and only with a version of Dask that has no task objects."""
         return is_table or any(hasattr(task, "dependencies") for task in lineage.tasks.values())
 
+    def held_before(lineage: Any) -> Any:
+        """They used Dask's `bind`, which does not repeat the inputs of a task object, except in a blockwise layer."""
+        plain = {key for layer in fused.layers.values() if not isinstance(layer, Blockwise) for key in layer}
+        objects = [key for key, task in lineage.tasks.items() if key in plain and hasattr(task, "dependencies")]
+        return lineage.ancestors(each for key in objects for each in lineage.needs[key])
+
     def cells(graph: Any, tasks: dict[Any, Any], results: list[Any], *inputs: str) -> Any:
         """Return an array with one chunk for each block of rows, which has the results of that block's tasks."""
         name, gather = new_name("cells"), shards.task(shards.cells_of)
@@ -122,7 +128,7 @@ def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_t
         needed = fused.cull(set(keys))
     except KeyError:  # Dask 2022.12 cannot cull a fused join with a single partition of from_delayed
         fused, needed = x.dask, x.dask.cull(set(keys))
-    passes = TwoPasses(needed, keys, calls_of_layers(fused), x.nbytes, calls_run_once)
+    passes = TwoPasses(needed, keys, calls_of_layers(fused), x.nbytes, calls_run_once, held_before)
     sketches, counts = new_keys("sketch_of_chunk", len(keys)), new_keys("counts_of_chunk", len(keys))
     first = cells(x.dask, passes.first(shards.task(parts.sketch_of_chunk, axes=axes, q=q), sketches), sketches)
     batch = tuple(one for one in range(x.ndim) if one not in axes)
@@ -179,8 +185,9 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
 
     The first pass bounds each quantile, and the second gathers the elements between the bounds. Each chunk of n elements sends about
     4.5 sqrt(n) per quantile and row. An array of up to 1 GB, the Dask setting spiraltorch.kept-bytes, stays in memory between the passes,
-    as does a table's partition within its equal share of that. The rest is computed twice, except for most dask.delayed calls while the
-    setting is unset. Call persist() on an input that must be read only once. Chunks that are short along dim are joined, and read once.
+    as does a table's partition within its equal share of that. The rest is computed twice, but while the setting is unset, dask.delayed
+    calls and your own functions often run once. Call persist() on an input that must be read only once. Chunks that are short along dim
+    are joined, and read once.
 
     Returns a Dask array, with a leading axis for q if q is a sequence. With by, returns a Dask Series or DataFrame.
 

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Which tasks run once and which twice in the two passes of spiraltorch.dask's quantiles."""
 import collections
+import functools
 import importlib.util
+import io
 
 import numpy as np
 import pytest
@@ -16,7 +18,7 @@ import dask.dataframe as dd  # noqa: E402
 from chunkings import same_bits  # noqa: E402
 from dask.callbacks import Callback  # noqa: E402
 
-from spiraltorch._partitioned import dask_passes  # noqa: E402
+from spiraltorch._partitioned import dask_passes, dask_user_code  # noqa: E402
 
 ROWS, PARTS = 2200, 6
 META = pd.DataFrame({"host": [0], "ms": [0.0]}).iloc[:0]
@@ -129,7 +131,58 @@ def test_delayed_calls_run_as_often_as_in_earlier_releases():
     assert readings(calls().repartition(npartitions=2 * PARTS), True) == each(1)
     assert readings(delayed_blocks()) == each(1 if HAS_TASK_OBJECTS else 2)
     assert readings(calls(), True) == each(2)
-    assert readings(with_join(files()), True) == readings(files()) == each(2)
+
+
+@pytest.mark.usefixtures("large")
+def test_functions_of_the_user_run_as_often_as_in_earlier_releases():
+    assert readings(with_join(files()), True) == readings(files().repartition(npartitions=2 * PARTS), True) == each(1)
+    assert readings(files()) == readings(files(), True) == readings(blocks() * da.ones(3).sum()) == each(2)
+    assert readings(files().repartition(npartitions=PARTS // 2)) == readings(blocks()[5:]) == each(1 if HAS_TASK_OBJECTS else 2)
+
+
+def test_files_are_read_twice_unless_a_function_of_the_user_changes_them(tmp_path, monkeypatch):
+    def is_dropped(frame):
+        kept = results_of("kept", st.dask.median(frame.ms, by=frame.host, method="lower"))
+        return len(kept) == PARTS and all(isinstance(one, list) and one == [] for one in kept)
+
+    monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", 1)
+    for number in range(PARTS):
+        load(number).to_csv(tmp_path / f"{number}.csv", index=False)
+    frame = with_join(with_isin(dd.read_csv(str(tmp_path / "*.csv"))))
+    assert is_dropped(frame)
+    assert not is_dropped(frame.map_partitions(lambda part: part.assign(ms=np.random.default_rng().random(len(part)))))
+
+
+class Source:
+    shape, ndim, dtype = (PARTS * ROWS,), 1, np.dtype("f8")
+
+    def __getitem__(self, index):
+        return numbers(index[0].start // ROWS)[index[0].start % ROWS:]
+
+
+@pytest.mark.skipif(not HAS_TASK_OBJECTS, reason="with this version of Dask, all tasks of an array are repeated")
+@pytest.mark.usefixtures("large")
+def test_a_sliced_source_of_the_user_is_read_once():
+    assert readings(da.from_array(Source(), ROWS, meta=np.empty(0))[5:]) == each(1)
+    tasks = {("mixed", number): (np.zeros, ROWS) for number in range(3)} | {("mixed", 1): (numbers, 1)}
+    assert readings(da.Array(tasks, "mixed", ((ROWS,) * 3,), "f8")[5:]) == {1: 1}
+
+
+@pytest.mark.usefixtures("large")
+def test_a_small_factor_of_the_user_does_not_hold_the_product():
+    product = blocks().rechunk(ROWS * 3 // 2)[:, None] * np.ones(20)
+    assert readings(product.map_blocks(counted("after"), meta=np.empty((0, 0))))["after"] == 2 * product.npartitions
+
+
+@pytest.mark.parametrize("function, expected", [
+    (load, True), (functools.partial(load, 1), True), (np.vectorize(load), True), (np.random.default_rng().normal, True),
+    (pd.read_sql, True), (io.BytesIO(), True), ([].pop, True), (pd.DataFrame.sample, True), (dask.utils.M.sample, True),
+    (Source, True), (Source(), True), (np.frompyfunc(load, 1, 1), True), (functools.wraps(pd.read_csv)(lambda: 0), True),
+    (dask.utils.M.fillna, False), (dd.methods.sample, False), (np.random.MT19937, False), (np.ones(1), False),
+    (np.negative, False), (functools.partial(np.round, decimals=1), False), (pd.read_csv, False), (float, False),
+])
+def test_which_functions_are_the_users(function, expected):
+    assert dask_user_code.has_user_code((dask.utils.apply, [{"function": function}]), set()) == expected
 
 
 @pytest.mark.usefixtures("large")
@@ -158,6 +211,7 @@ def test_delayed_calls_of_an_optimized_table_run_once():
 
 
 def test_a_small_skewed_table_that_earlier_releases_held_is_read_once(monkeypatch):
+    monkeypatch.setattr(dask_user_code, "_REPEATABLE", (*dask_user_code._REPEATABLE, __name__))  # as if `load` were one of Dask's readers
     frame = dd.from_map(load, range(PARTS), [10 * ROWS] * 2 + [ROWS] * 4, meta=META)
     joined, size = with_join(frame), 24 * ROWS * 25  # a row has a key, a value, and in older versions of pandas an index
     monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", size)

@@ -263,7 +263,7 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     table = x.map_partitions(_side_by_side, *keys, meta=_side_by_side(*(each._meta for each in (x, *keys))), align_dataframes=False)
     graph, parts, calls = _optimized(table)
     steps = GroupQuantiles(points.reshape(-1).tolist(), method, nan)
-    passes = TwoPasses(graph, parts, calls, math.nan, _calls_run_once)
+    passes = TwoPasses(graph, parts, calls, math.nan, _calls_run_once, lambda lineage: lineage.tasks)
 
     summaries, counts = new_keys("summarize", len(parts)), new_keys("count", len(parts))
     tasks = passes.first(task(_summarize, key_count=len(keys), steps=steps), summaries)

@@ -3,7 +3,7 @@
 
 A small input is kept in memory between the passes, and a large one is computed again, as dask_lineage.py decides. The size of a table is
 not known in advance, so each partition is kept if it is within its equal share of the limit. Where release 0.8.0 read a table only
-once, each process also has a reserve for larger partitions, so that a small but skewed table may still be random.
+once, each process also has a reserve for larger partitions, so that a small but skewed table is still read once.
 
 Tasks are written as tuples, which all versions of Dask accept. Repeated tasks are hidden in a _Recipe, since Dask would otherwise run them
 once and hold their results. Its own `bind` cannot be used, because it does not rewrite the task objects of current versions.
@@ -154,12 +154,13 @@ class TwoPasses:
     known_calls:    as for Lineage
     size:           the bytes of all chunks, or NaN if that is not known
     calls_run_once: says whether delayed calls must not be repeated while the setting has its default
+    held_before:    if so, returns the tasks that release 0.8.0 did not repeat. The user's code among them runs once too.
 
     Raises ValueError if the setting is not a size.
     """
 
     def __init__(self, graph: Any, chunks: list[Key], known_calls: Collection[Key], size: float,
-                 calls_run_once: Callable[[Lineage], bool]) -> None:
+                 calls_run_once: Callable[[Lineage], bool], held_before: Callable[[Lineage], Iterable[Key]]) -> None:
         setting = _kept_bytes()
         limit = _DEFAULT_KEPT_BYTES if setting is None else setting
         self._name = new_name("kept")
@@ -170,6 +171,8 @@ class TwoPasses:
         self._reserve = limit if runs_once and math.isnan(size) and any(lineage.needs[chunk] for chunk in chunks) else 0
         readers = {layer.output for layer in graph.layers.values() if getattr(layer, "io_deps", None)}
         self._fixed = lineage.not_repeated(self._once, readers)
+        if runs_once and not size <= limit:
+            self._fixed |= lineage.after_user_code(held_before(lineage))
         self._share = limit / len(chunks) if math.isnan(size) else 0.0
         if size <= limit:
             self._share = math.inf
