@@ -60,7 +60,8 @@ def is_left_out(item: pytest.Item) -> bool:
     """Whether a test belongs only to a larger run of test.sh."""
     if os.environ.get("ST_TEST_LONG") == "0" and item.get_closest_marker("long"):
         return True
-    return os.environ.get("ST_TEST_QUICK") == "1" and any(fnmatchcase(item.nodeid, f"tests/{pattern}") for pattern in NOT_QUICK)
+    function = item.nodeid.partition("[")[0]
+    return os.environ.get("ST_TEST_QUICK") == "1" and any(fnmatchcase(function, f"tests/{pattern}") for pattern in NOT_QUICK)
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m deselects

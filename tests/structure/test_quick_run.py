@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Plain `sh ./test.sh` leaves out only tests that `ci` runs, and shows progress without a terminal."""
 import fnmatch
+import os
 import re
 import subprocess
+import sys
 
 from project_paths import BUILD, ROOT
 
@@ -27,6 +29,14 @@ def test_listed_patterns_match_a_function() -> None:
     for file, pattern in (line.split("::") for line in LEFT_OUT if "::" in line):
         functions = re.findall(r"^def (test_\w+)", (ROOT / "tests" / file).read_text(encoding="utf-8"), re.M)
         assert fnmatch.filter(functions, pattern), f"{file}::{pattern}"
+
+
+def test_a_listed_function_is_left_out_with_all_its_parameters() -> None:
+    def collected(is_quick: str) -> str:
+        return subprocess.run([sys.executable, "-m", "pytest", "--collect-only", "--verbosity=-1", "tests/released/test_command_line.py"],
+                              cwd=ROOT, env=os.environ | {"ST_TEST_QUICK": is_quick}, capture_output=True, text=True, timeout=900).stdout
+
+    assert "::test_options[" in collected("0") and "::test_options[" not in collected("1")
 
 
 def test_progress_is_printed_in_lines() -> None:
