@@ -65,6 +65,13 @@ def test_bullets_are_not_signs():
     assert "--column" in error("topk", "-k", 1, "-", input="- 3\n- 5\n", status=2)
 
 
+def test_a_truncated_printout_is_named():
+    for dots in ("..", "...", "…", "·"):
+        text = f"| id | ms |\n|----|----|\n| a | 1 |\n| b | 2 |\n| {dots} | {dots} |\n| z | 3 |\n"
+        said = error("topk", "-k", 1, "-c", "ms", "-", input=text, status=1)
+        assert "export the whole table" in said and "--missing any" in said
+
+
 def test_spaces_do_not_override_a_real_delimiter_silently():
     assert '"< 0.5" is a bound, not a number' in error("topk", "-k", 1, "-c", "ppm", "-", input="id\tppm\na\t< 0.5\nb\t> 9\n", status=1)
     assert '"low" is not a number' in error("topk", "-k", 1, "-c", "level", "-", input="room\tlevel\nlab 1\tlow\nlab 2\thigh\n", status=1)

@@ -58,6 +58,14 @@ static const char *explain_notation(const char *cell, size_t length) {
     return NULL;
 }
 
+/* Whether a cell is what pandas, polars or DuckDB print in place of the rows that they leave out. */
+static int is_ellipsis(const char *cell, size_t length) {
+    static const char *const marks[] = {"..", "...", "…", "·"};
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        if (length == strlen(marks[i]) && memcmp(cell, marks[i], length) == 0) return 1;
+    return 0;
+}
+
 /* What helps where a cell is no number. */
 static const char *advise(const st_record_rules *rules, const char *cell, size_t length) {
     const st_dialect *dialect = rules->dialect;
@@ -94,6 +102,8 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
     const char *const cause = explain_notation(cell, length);
     if (cause != NULL) return cause;
     if (rules->refuses_missing) return "not a number, and missing values are not allowed; fill one in";
+    if (is_ellipsis(cell, length))
+        return "not a number; if it stands for omitted rows, export the whole table; if for a missing value, add --missing any";
     return dialect->cells.decimal == ','
                ? "not a number; write it with a decimal comma, or leave the cell empty; --missing any skips such cells"
                : "not a number; write it in decimal with a point, or leave the cell empty; --missing any skips such cells";
