@@ -68,6 +68,7 @@ static int is_ellipsis(const char *cell, size_t length) {
 
 /* What helps where a cell is no number. */
 static const char *advise(const st_record_rules *rules, const char *cell, size_t length) {
+    st_trim_blanks(&cell, &length);
     const st_dialect *dialect = rules->dialect;
     char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     uint64_t measure;
