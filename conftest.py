@@ -45,6 +45,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     if config.getoption("--hide-optional-packages"):
         hidden_packages.hide(config.getoption("--keep-package"))
+    # Many tests give tables the default arguments on purpose. The category cannot be named, because some tests run without the package.
+    # In pyproject.toml, this filter would be lost in runs with `-o filterwarnings`.
+    config.addinivalue_line("filterwarnings", r"ignore:spiraltorch\..* For the usual result of a data frame library")
     os.environ.update(ST_BUILD=str(BUILD), SPIRALTORCH=str(PROGRAM))
     package = BUILD / "python"
     if package.is_dir() and str(package) not in sys.path:
