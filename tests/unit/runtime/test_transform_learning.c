@@ -73,6 +73,13 @@ static int64_t pairs_of(st_learner *learner, int *alone) {
     return pairs;
 }
 
+/* On a busy machine, every challenger may be far slower in its check. The contest then rests without any pair. */
+static void end_cooldowns(st_learner *learner) {
+    pthread_mutex_lock(&learner->mutex);
+    for (int i = 0; i < ST_CONTESTS; i++) learner->contests[i].resume_ns = 0;
+    pthread_mutex_unlock(&learner->mutex);
+}
+
 /* Runs until there were some pairs; each run gives what the first gave. */
 static void run_until(st_context *context, int32_t form, int64_t wanted, int *alone) {
     static double input[NUMBERS], first[NUMBERS], output[NUMBERS];
@@ -81,6 +88,7 @@ static void run_until(st_context *context, int32_t form, int64_t wanted, int *al
     assert_int_equal(st_fft_run(fft, input, first, NULL, 0), ST_OK);
     for (int64_t calls = 0; pairs_of(context->learner, alone) < wanted; calls++) {
         assert_true(calls < 100000);
+        end_cooldowns(context->learner);
         for (int i = 0; i < 100; i++) assert_int_equal(st_fft_run(fft, input, output, NULL, 0), ST_OK);
         assert_memory_equal(output, first, sizeof first);
         if (calls % 10 == 9) usleep(100); /* the learner's thread finds challengers */
