@@ -4,6 +4,9 @@ import collections
 import functools
 import importlib.util
 import io
+import operator
+import pathlib
+import random
 
 import numpy as np
 import pytest
@@ -15,6 +18,8 @@ pd = pytest.importorskip("pandas", reason="pandas is not installed (Debian: pyth
 
 import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402
+import fsspec  # noqa: E402
+import toolz  # noqa: E402
 from chunkings import same_bits  # noqa: E402
 from dask.callbacks import Callback  # noqa: E402
 
@@ -140,15 +145,21 @@ def test_functions_of_the_user_run_as_often_as_in_earlier_releases():
     assert readings(files().repartition(npartitions=PARTS // 2)) == readings(blocks()[5:]) == each(1 if HAS_TASK_OBJECTS else 2)
 
 
-def test_files_are_read_twice_unless_a_function_of_the_user_changes_them(tmp_path, monkeypatch):
+@pytest.mark.parametrize("kind", ["csv", "parquet"])
+def test_files_are_read_twice_unless_a_function_of_the_user_changes_them(tmp_path, monkeypatch, kind):
     def is_dropped(frame):
         kept = results_of("kept", st.dask.median(frame.ms, by=frame.host, method="lower"))
         return len(kept) == PARTS and all(isinstance(one, list) and one == [] for one in kept)
 
     monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", 1)
+    if kind == "parquet":
+        pytest.importorskip("pyarrow")
     for number in range(PARTS):
-        load(number).to_csv(tmp_path / f"{number}.csv", index=False)
-    frame = with_join(with_isin(dd.read_csv(str(tmp_path / "*.csv"))))
+        getattr(load(number), f"to_{kind}")(tmp_path / f"{number}.{kind}", index=False)
+    table = getattr(dd, f"read_{kind}")(str(tmp_path / f"*.{kind}"))
+    hosts = dd.from_pandas(pd.DataFrame({"host": [0, 1]}), npartitions=2).map_partitions(lambda part: part)
+    assert is_dropped(table.merge(hosts.repartition(npartitions=1), on="host"))
+    frame = with_join(with_isin(table))
     assert is_dropped(frame)
     assert not is_dropped(frame.map_partitions(lambda part: part.assign(ms=np.random.default_rng().random(len(part)))))
 
@@ -168,21 +179,62 @@ def test_a_sliced_source_of_the_user_is_read_once():
     assert readings(da.Array(tasks, "mixed", ((ROWS,) * 3,), "f8")[5:]) == {1: 1}
 
 
+@pytest.mark.skipif(not HAS_TASK_OBJECTS, reason="with this version of Dask, all tasks of an array are repeated")
+@pytest.mark.usefixtures("large")
+def test_a_random_generator_in_a_task_advances_once():
+    def draw():
+        return da.random.default_rng(0).choice(10**6, size=PARTS * ROWS, chunks=ROWS)[5:]
+
+    assert st.dask.median(draw(), method="lower").compute() == np.quantile(draw().compute(), 0.5, method="lower")
+
+
+class Reader:
+    def __init__(self, number):
+        self.number = number
+
+    def read(self):
+        return load(self.number)
+
+
+@pytest.mark.usefixtures("large")
+def test_a_method_of_the_user_that_is_called_by_name_runs_once():
+    frame = dd.from_map(dask.utils.M.read, [Reader(number) for number in range(PARTS)], meta=META)
+    assert readings(with_join(frame), True) == each(1)
+
+
 @pytest.mark.usefixtures("large")
 def test_a_small_factor_of_the_user_does_not_hold_the_product():
     product = blocks().rechunk(ROWS * 3 // 2)[:, None] * np.ones(20)
-    assert readings(product.map_blocks(counted("after"), meta=np.empty((0, 0))))["after"] == 2 * product.npartitions
+    counts = readings(product.map_blocks(counted("after"), meta=np.empty((0, 0))))
+    assert counts.pop("after") == 2 * product.npartitions
+    assert counts == each(1) or not HAS_TASK_OBJECTS
+
+
+class Bucket(fsspec.AbstractFileSystem):
+    pass
 
 
 @pytest.mark.parametrize("function, expected", [
     (load, True), (functools.partial(load, 1), True), (np.vectorize(load), True), (np.random.default_rng().normal, True),
     (pd.read_sql, True), (io.BytesIO(), True), ([].pop, True), (pd.DataFrame.sample, True), (dask.utils.M.sample, True),
     (Source, True), (Source(), True), (np.frompyfunc(load, 1, 1), True), (functools.wraps(pd.read_csv)(lambda: 0), True),
+    (toolz.memoize(load), True), (random.random, True), (collections.deque().popleft, True), (collections.defaultdict(load), True),
+    (dd.io.sql.read_sql_table, True), (operator.methodcaller("sample"), True), (Reader(0), True), (np.random.PCG64(), True),
+    (np.random.default_rng(), True), (np.random.RandomState(), True), (np.random.SeedSequence(), False), (Bucket(), False),
+    (pathlib.Path(), False), (pd.Timestamp(0, tz="dateutil/UTC").tz, False), (toolz.compose(abs, abs), False),
+    (operator.itemgetter(0), False),
     (dask.utils.M.fillna, False), (dd.methods.sample, False), (np.random.MT19937, False), (np.ones(1), False),
     (np.negative, False), (functools.partial(np.round, decimals=1), False), (pd.read_csv, False), (float, False),
 ])
 def test_which_functions_are_the_users(function, expected):
     assert dask_user_code.has_user_code((dask.utils.apply, [{"function": function}]), set()) == expected
+
+
+def test_only_tasks_without_code_of_the_user_are_cleared():
+    cycle, task, cleared = [], [load], set()
+    cycle.append(cycle)
+    assert not dask_user_code.has_user_code(cycle, cleared) and dask_user_code.has_user_code(task, cleared)
+    assert cleared == {id(cycle)}
 
 
 @pytest.mark.usefixtures("large")

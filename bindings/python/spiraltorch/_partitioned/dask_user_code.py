@@ -6,6 +6,8 @@ Running a task again to compare the results would not be safe, because that coul
 from __future__ import annotations
 
 import gc
+import operator
+import sys
 import types
 from typing import Any
 
@@ -15,19 +17,29 @@ import numpy as np
 _WRAPPERS = ("builtins.", "collections.", "functools.", "toolz.", "cytoolz.", "dask.", "dask_expr.", "xarray.", "spiraltorch.")
 _REPEATABLE = (*_WRAPPERS, "_operator.", "operator.", "_io.", "io.", "numpy.", "pandas.", "pyarrow.", "fsspec.", "zarr.", "h5py.",
                "netCDF4.", "h5netcdf.", "scipy.io.")
+_PASSIVE_BASES = ("fsspec.", "datetime.", "distributed.")  # of any package's file systems and time zones, and of locks
 _STATEFUL_MODULES = ("numpy.random.", "pandas.io.sql.", "dask.dataframe.io.sql.")
 _STATEFUL_FUNCTIONS = ("sample", "pop", "popleft")
 _PLAIN = {str, int, float, bool, bytes, type(None), slice, types.ModuleType}
 
 
+def _is_passive(item: Any) -> bool:
+    """Return whether an object that is not callable has neither methods of the user, nor a position as an open file has."""
+    kind = type(item)
+    if hasattr(kind, "__next__") or isinstance(item, (np.random.BitGenerator, np.random.Generator, np.random.RandomState)):
+        return False
+    return (_is_repeatable(kind) or f"{kind.__module__}".partition(".")[0] in sys.stdlib_module_names
+            or any(f"{base.__module__}.".startswith(_PASSIVE_BASES) for base in kind.__mro__))
+
+
 def _is_repeatable(item: Any) -> bool:
     """Judge an object without its contents."""
-    kind = type(item)
     if isinstance(item, type):  # Dask passes the classes of numpy.random together with a seed
         return f"{item.__module__}.".startswith(_REPEATABLE)
     if not callable(item):
-        is_unknown_array = hasattr(kind, "__getitem__") and not _is_repeatable(kind) and hasattr(item, "shape")
-        return not is_unknown_array and not hasattr(kind, "__next__")  # such as an open file
+        return _is_passive(item)
+    if isinstance(item, operator.methodcaller):  # which hides the method's name
+        return False
     if isinstance(item, types.FunctionType):
         module = f"{item.__globals__.get('__name__')}."  # which functools.wraps does not replace
     else:
