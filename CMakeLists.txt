@@ -128,7 +128,7 @@ endif()
 if(program_sources)
     add_executable(spiraltorch ${program_sources})
     target_include_directories(spiraltorch PRIVATE cli)
-    target_link_libraries(spiraltorch PRIVATE spiraltorch_static st_compile)
+    target_link_libraries(spiraltorch PRIVATE spiraltorch_static st_compile ${CMAKE_DL_LIBS}) # for FFTW and plots
     # Who links with the program's name means the library. The program itself shows nothing to others. Nobody does for a wheel, and zig's
     # linker, which makes those, lacks the option.
     if(NOT SKBUILD AND NOT WIN32)
