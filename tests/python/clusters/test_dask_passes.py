@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Which tasks run once and which twice in the two passes of spiraltorch.dask's quantiles."""
 import collections
+import enum
 import functools
 import importlib.util
 import io
@@ -157,8 +158,7 @@ def test_files_are_read_twice_unless_a_function_of_the_user_changes_them(tmp_pat
     for number in range(PARTS):
         getattr(load(number), f"to_{kind}")(tmp_path / f"{number}.{kind}", index=False)
     table = getattr(dd, f"read_{kind}")(str(tmp_path / f"*.{kind}"))
-    hosts = dd.from_pandas(pd.DataFrame({"host": [0, 1]}), npartitions=2).map_partitions(lambda part: part)
-    assert is_dropped(table.merge(hosts.repartition(npartitions=1), on="host"))
+    assert is_dropped(with_isin(table[table.host >= enum.IntEnum("Host", {"FIRST": 0}).FIRST]))
     frame = with_join(with_isin(table))
     assert is_dropped(frame)
     assert not is_dropped(frame.map_partitions(lambda part: part.assign(ms=np.random.default_rng().random(len(part)))))
@@ -203,6 +203,13 @@ def test_a_method_of_the_user_that_is_called_by_name_runs_once():
 
 
 @pytest.mark.usefixtures("large")
+def test_a_function_that_a_shared_delayed_call_returns_runs_once():
+    table = dd.from_pandas(load(0, PARTS * ROWS), npartitions=PARTS)
+    frame = table.map_partitions(dask.utils.M.pipe, dask.delayed(counted)("piped"), meta=META)
+    assert readings(with_join(frame), True) == {"piped": PARTS}
+
+
+@pytest.mark.usefixtures("large")
 def test_a_small_factor_of_the_user_does_not_hold_the_product():
     product = blocks().rechunk(ROWS * 3 // 2)[:, None] * np.ones(20)
     counts = readings(product.map_blocks(counted("after"), meta=np.empty((0, 0))))
@@ -222,7 +229,7 @@ class Bucket(fsspec.AbstractFileSystem):
     (dd.io.sql.read_sql_table, True), (operator.methodcaller("sample"), True), (Reader(0), True), (np.random.PCG64(), True),
     (np.random.default_rng(), True), (np.random.RandomState(), True), (np.random.SeedSequence(), False), (Bucket(), False),
     (pathlib.Path(), False), (pd.Timestamp(0, tz="dateutil/UTC").tz, False), (toolz.compose(abs, abs), False),
-    (operator.itemgetter(0), False),
+    (operator.itemgetter(0), False), (dask.utils.M.predict, True), (dask.utils.M.reshape, False), (dask.utils.M.to_frame, False),
     (dask.utils.M.fillna, False), (dd.methods.sample, False), (np.random.MT19937, False), (np.ones(1), False),
     (np.negative, False), (functools.partial(np.round, decimals=1), False), (pd.read_csv, False), (float, False),
 ])

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 import spiraltorch as st
+from spiraltorch._partitioned.dask_user_code import has_user_code
 
 pytest.importorskip("dask.array", reason="Dask is not installed (Debian: python3-dask)")
 distributed = pytest.importorskip("distributed", reason="Dask has no workers (Debian: python3-distributed)")
@@ -132,3 +133,8 @@ def test_the_reserve_of_a_worker_is_within_its_memory(client):
         return _reserve((str(share), 0), share * distributed.get_worker().memory_manager.memory_limit, float("inf"))
 
     assert client.gather(client.map(fits, [0.1, 0.15])) == [True, False]
+
+
+@pytest.mark.usefixtures("client")
+def test_a_lock_is_not_code_of_the_user():
+    assert not has_user_code([distributed.Lock("file")], set())

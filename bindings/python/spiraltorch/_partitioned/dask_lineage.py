@@ -124,8 +124,11 @@ class Lineage:
         return calls
 
     def after_user_code(self, keys: Iterable[Key]) -> set[Key]:
-        """Return those of the keys whose tasks run the user's code or depend on one that does, apart from delayed calls."""
-        candidates = set(keys) - self.calls - self.futures.keys()
+        """Return those of the keys whose tasks run the user's code or depend on one that does.
+
+        The delayed calls of a single chunk are left out. A shared one counts, since it may return a model or a function that others call.
+        """
+        candidates = set(keys) - {key for key in self.calls if self.owner[key] is not None} - self.futures.keys()
         found: set[Key] = set()
         names: set[str] = set()  # other tasks of the same name need not be searched
         cleared: set[int] = set()

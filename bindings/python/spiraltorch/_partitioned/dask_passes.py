@@ -172,8 +172,7 @@ class TwoPasses:
         readers = {layer.output for layer in graph.layers.values() if getattr(layer, "io_deps", None)}
         self._fixed = lineage.not_repeated(self._once, readers)
         if runs_once and not size <= limit:
-            computed_once = self._fixed - lineage.data  # a constant may be a source that other tasks read
-            self._fixed |= lineage.after_user_code(set(held_before(lineage)) - computed_once)
+            self._fixed |= lineage.after_user_code(held_before(lineage))
         self._share = limit / len(chunks) if math.isnan(size) else 0.0
         if size <= limit:
             self._share = math.inf

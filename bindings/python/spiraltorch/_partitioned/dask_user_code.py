@@ -17,7 +17,7 @@ import numpy as np
 _WRAPPERS = ("builtins.", "collections.", "functools.", "toolz.", "cytoolz.", "dask.", "dask_expr.", "xarray.", "spiraltorch.")
 _REPEATABLE = (*_WRAPPERS, "_operator.", "operator.", "_io.", "io.", "numpy.", "pandas.", "pyarrow.", "fsspec.", "zarr.", "h5py.",
                "netCDF4.", "h5netcdf.", "scipy.io.")
-_PASSIVE_BASES = ("fsspec.", "datetime.", "distributed.")  # of any package's file systems and time zones, and of locks
+_PASSIVE_BASES = ("fsspec.", "datetime.", "enum.", "distributed.")  # of file systems, time zones, constants and locks
 _STATEFUL_MODULES = ("numpy.random.", "pandas.io.sql.", "dask.dataframe.io.sql.")
 _STATEFUL_FUNCTIONS = ("sample", "pop", "popleft")
 _PLAIN = {str, int, float, bool, bytes, type(None), slice, types.ModuleType}
@@ -30,6 +30,12 @@ def _is_passive(item: Any) -> bool:
         return False
     return (_is_repeatable(kind) or f"{kind.__module__}".partition(".")[0] in sys.stdlib_module_names
             or any(f"{base.__module__}.".startswith(_PASSIVE_BASES) for base in kind.__mro__))
+
+
+def _is_method_of_chunks(name: str) -> bool:
+    pandas = sys.modules.get("pandas")
+    kinds = [np.ndarray, pandas.DataFrame, pandas.Series, pandas.Index] if pandas else [np.ndarray]
+    return any(hasattr(kind, name) for kind in kinds)
 
 
 def _is_repeatable(item: Any) -> bool:
@@ -45,6 +51,8 @@ def _is_repeatable(item: Any) -> bool:
     else:
         module = f"{getattr(item, '__module__', None) or type(getattr(item, '__self__', item)).__module__}."
     name = str(getattr(item, "method", None) or getattr(item, "__name__", ""))  # the first is for dask.utils.M
+    if isinstance(item, sys.modules["dask.utils"].methodcaller) and not _is_method_of_chunks(name):
+        return False  # its object may be hidden in a future
     if name in _STATEFUL_FUNCTIONS and module != "dask.dataframe.methods." or name.endswith("(vectorized)"):
         return False  # Dask's own `sample` has a seed, and numpy.frompyfunc hides its function
     return module.startswith(_REPEATABLE) and not module.startswith(_STATEFUL_MODULES)
