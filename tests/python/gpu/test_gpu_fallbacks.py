@@ -135,6 +135,15 @@ def test_a_download_warns_once_and_is_never_refused(device, name, monkeypatch):
     numpy.testing.assert_allclose(results[1], results[0], 1e-5, 1e-6)
 
 
+def test_a_complex_gradient_reaches_a_real_leaf_without_a_fallback(device, monkeypatch):
+    monkeypatch.setattr("spiraltorch._core.placement._warned", set())
+    x = st.ones(2, 2, device=device, requires_grad=True)
+    gradient = st.tensor([1 + 2j, 3 - 4j], dtype=st.complex64).to(device)
+    with st.accelerator.allow_fallback(False), pytest.warns(st.accelerator.DownloadWarning, match="backward of complex64"):
+        st.view_as_complex(x).backward(gradient)
+    assert x.grad.tolist() == [[1, 2], [3, -4]]
+
+
 def test_the_manual_has_the_list():
     assert PAGE.read_text(encoding="utf-8") == updated_page(), f"run {__file__}"
 

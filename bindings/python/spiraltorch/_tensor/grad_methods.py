@@ -134,11 +134,13 @@ class GradMethods(TensorMethods):
         elif create_graph:
             GradMethods._has_grad_graphs = True
             hooks.run_pass(self._backward_recorded, gradient)
-        elif gradient is not None and _is_resident_seed(gradient, self):
+        elif gradient is None or not _is_resident_seed(gradient, self):
+            hooks.run_pass(self._backward, gradient, bool(retain_graph))
+        elif self._kind in placement.HOST_DTYPES:
+            hooks.run_pass(self._backward, placement.downloaded(f"backward of {self._kind}", gradient.data), bool(retain_graph))
+        else:
             root = joined((self,), (gradient.data.reshape(self._shape),))  # _backward would download its argument
             hooks.run_pass(root._backward, None, bool(retain_graph))
-        else:
-            hooks.run_pass(self._backward, gradient, bool(retain_graph))
 
     def _accumulate(self: Tensor, gradient: Tensor) -> None:
         """Add to ``grad`` a gradient that has already passed through the hooks."""

@@ -7,6 +7,7 @@ import warnings
 from typing import Any, Callable, Iterable, Sequence
 
 from .. import _engine
+from .._core import placement
 from .._core.exports import set_module
 from .._core.grad_mode import enable_grad, no_grad, tracks_grad
 from . import hooks, random
@@ -61,7 +62,7 @@ class Recorder:
         if self.obstacle is not None or _thread.is_recording:
             return self._function(*self._inputs)
         for own in self._inputs:
-            if own._kind not in ("float64", "complex64", "complex128"):  # these fall back to the host
+            if own._kind not in placement.HOST_DTYPES:
                 _engine.upload(own)
         if not self._is_confirmed or not _engine.replay_recording(self._recording, self._has_dropout and _next_shift()):
             return self._record()
