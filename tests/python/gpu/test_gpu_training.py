@@ -2,6 +2,7 @@
 """Models train on a GPU as on the CPU, within budgets of dispatches, waits and buffers."""
 import copy
 import functools
+import warnings
 
 import pytest
 
@@ -191,6 +192,32 @@ def test_clipping_downloads_only_the_norm(device, both_semantics, dtype, norm_ty
     assert cost.waits == 1 and cost.downloaded_bytes <= 12
     assert found.item() == pytest.approx(expected.item(), 1e-5)
     assert there[0].grad.tolist() == pytest.approx(here[0].grad.tolist(), 1e-2 if dtype == "bfloat16" else 1e-5)
+
+
+@pytest.mark.parametrize("dtype", ["float32", "bfloat16"])
+@pytest.mark.filterwarnings("ignore:overflow")  # of the returned float32
+def test_clipping_a_norm_beyond_float32(device, dtype, monkeypatch):
+    monkeypatch.setattr("spiraltorch._core.placement._warned", set())
+    x = st.zeros(4, dtype=dtype, device=device, requires_grad=True)
+    x.grad = st.full((4,), float("inf"), dtype=dtype).to(device)
+    with warnings.catch_warnings(action="error"):  # an infinite element is no reason to download
+        assert st.nn.utils.get_total_norm(x.grad).isinf()
+    x.grad = st.full((4,), 3e38, dtype=dtype).to(device)
+    with st.accelerator.allow_fallback(False), pytest.warns(st.accelerator.DownloadWarning):
+        st.nn.utils.clip_grad_norm_(x, 100, error_if_nonfinite=True)
+    assert x.grad.tolist() == pytest.approx([50] * 4, 1e-2)
+
+
+def test_clipping_without_gradients_does_not_read_the_limit(device):
+    x = st.zeros(2, device=device, requires_grad=True)
+    st.nn.utils.clip_grad_value_(x, None)
+    assert x.grad is None
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_a_sparse_argument_of_backward_is_a_type_error(device):
+    with st.accelerator.allow_fallback(True), pytest.raises(TypeError, match="gradient: expected a tensor"):
+        st.ones(2, 2, device=device, requires_grad=True).backward(st.ones(2, 2, device=device).to_sparse())
 
 
 def test_a_total_norm_works_with_numpy_and_with_tensors_on_either_device(device, both_semantics):

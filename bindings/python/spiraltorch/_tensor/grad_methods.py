@@ -32,7 +32,8 @@ class Node:
 
 def _is_resident_seed(gradient: Tensor, x: Tensor) -> bool:
     """Whether an argument of ``x.backward`` is a valid gradient on a GPU."""
-    return getattr(gradient, "_device", None) in placement.opened and (gradient._kind, gradient.numel()) == (x._kind, x.numel())
+    is_resident = isinstance(gradient, Value) and gradient._device in placement.opened
+    return is_resident and (gradient._kind, gradient.numel()) == (x._kind, x.numel())
 
 
 class GradMethods(TensorMethods):

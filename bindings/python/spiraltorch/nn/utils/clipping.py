@@ -55,6 +55,9 @@ def _total_norm(tensors: typing.Sequence[Tensor], norm_type: float, error_if_non
         each = stack([tensor.norm(norm_type) for tensor in resident])
         norms += each.tolist() if norm_type == 0 else [each.norm(norm_type).item()]  # a count of counts cannot be nested
     norm = _wrap(norms, float64).norm(norm_type).item() if norms else 0.0
+    if math.isinf(norm) and norm_type < math.inf and not all(tensor.is_cpu for tensor in tensors):
+        if math.isfinite(_total_norm([tensor for tensor in tensors if tensor.numel()], math.inf, False)):  # float32 has overflowed
+            norm = _total_norm([placement.downloaded("a norm in 64 bits", tensor.data) for tensor in tensors], norm_type, False)
     if error_if_nonfinite and not math.isfinite(norm):
         raise RuntimeError(f"parameters: the norm of their gradients is {norm}; nothing was changed")
     return float(norm)
@@ -75,7 +78,7 @@ def clip_grads_with_norm_(parameters: _Tensors, max_norm: float, total_norm: Ten
 
 def clip_grad_value_(parameters: _Tensors, clip_value: float, foreach: bool | None = None) -> None:
     """Clamp each element of the gradients to within `clip_value` of 0. `foreach` is ignored."""
-    limit = float(clip_value)
     for parameter in _tuple_of(parameters):
         if (gradient := parameter._st_own_grad()) is not None:
-            gradient.clamp_(-limit, limit)
+            clip_value = float(clip_value)  # a GPU tensor is read once
+            gradient.clamp_(-clip_value, clip_value)
