@@ -7,6 +7,7 @@ pyproject.toml has the rest of the configuration.
 import os
 import re
 import shutil
+import signal
 import sys
 import tempfile
 import time
@@ -48,6 +49,8 @@ def pytest_configure(config: pytest.Config) -> None:
     # Many tests give tables the default arguments on purpose. The category cannot be named, because some tests run without the package.
     # In pyproject.toml, this filter would be lost in runs with `-o filterwarnings`.
     config.addinivalue_line("filterwarnings", r"ignore:spiraltorch\..* For the usual result of a data frame library")
+    if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:  # as in a script's background job; the programs under test would inherit that
+        signal.signal(signal.SIGINT, signal.default_int_handler)
     os.environ.update(ST_BUILD=str(BUILD), SPIRALTORCH=str(PROGRAM))
     package = BUILD / "python"
     if package.is_dir() and str(package) not in sys.path:
