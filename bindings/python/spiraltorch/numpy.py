@@ -7,10 +7,13 @@
 
 The engine handles plain arrays and lists of integers or floats, and never modifies them, even with ``overwrite_input``. NumPy itself
 handles subclasses, other dtypes, a float32 or float16 q, empty input, an ``out`` that overlaps the input, and errors. It also gets the
-slices whose result is infinite. GPU arrays of Numba and JAX are downloaded, as by NumPy, with one warning.
+slices that have an infinite result. GPU arrays of Numba and JAX are downloaded, as by NumPy, with one warning.
 
 Results are those of the installed NumPy, with one exception. Where its interpolation overflows, or gives an infinite neighbor the weight 0,
 the result is the correct number instead of NaN or garbage. Its "invalid value" warnings come only from the slices that it gets.
+
+The exception does not cover those slices: if one quantile is infinite, all quantiles of its slice are NumPy's, and may be NaN.
+``spiraltorch.quantile`` has no such limit.
 """
 from __future__ import annotations
 
