@@ -168,11 +168,25 @@ static void test_the_emulator_lists_its_own_gpus(void **state) {
     st_simt_device_close(found.devices[0]);
 }
 
+static void test_a_missing_driver_is_named(void **state) {
+    (void)state;
+    const st_simt_settings settings = {.kfd_nodes = "/nowhere"};
+    st_simt_found found;
+    st_host host;
+    assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
+    assert_int_equal(st_simt_find_hip(&host, &settings, &found), ST_E_DEVICE);
+    assert_non_null(strstr(st_last_message(), "amdkfd, is not loaded"));
+    assert_null(strchr(st_last_message(), '/')); /* the report of `check` removes paths */
+}
+
 int main(int count, char **arguments) {
     (void)arguments;
     if (count > 1) return find_hip();
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_nodes_are_read), cmocka_unit_test(test_some_are_chosen),
-                                       cmocka_unit_test(test_which_variable_counts), cmocka_unit_test(test_the_newest_hip_is_found),
-                                       cmocka_unit_test(test_the_emulator_lists_its_own_gpus)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_nodes_are_read),
+                                       cmocka_unit_test(test_some_are_chosen),
+                                       cmocka_unit_test(test_which_variable_counts),
+                                       cmocka_unit_test(test_the_newest_hip_is_found),
+                                       cmocka_unit_test(test_the_emulator_lists_its_own_gpus),
+                                       cmocka_unit_test(test_a_missing_driver_is_named)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

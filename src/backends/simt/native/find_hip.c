@@ -72,7 +72,7 @@ st_status st_simt_find_hip(const st_host *host, const st_simt_settings *settings
     if (count == 0 && settings->hip_library == NULL)
         return st_fail(ST_E_DEVICE, "%s: a GPU also needs AMD's ROCm (Debian: libamdhip64-5)",
                        there ? "ROCR_VISIBLE_DEVICES and HIP_VISIBLE_DEVICES leave no AMD GPU, or there is none"
-                             : "the amdkfd driver of Linux lists no AMD GPU");
+                             : "Linux's driver for AMD GPUs, amdkfd, is not loaded or not visible");
     if (settings->hip_library == NULL) found->unusable = "an AMD GPU";
     st_status status = st_simt_library_open_hip(host, settings, &library);
     if (status != ST_OK) return status;
