@@ -187,6 +187,13 @@ def test_long_tests_run_unless_they_are_turned_off(run, tmp_path, monkeypatch, s
     assert run(probe)[:2] == (0, f"{passed} passed, 0 failed, 0 skipped")
 
 
+def test_a_background_jobs_programs_can_be_interrupted(run, tmp_path):
+    (tmp_path / "background.py").write_text("import signal\nsignal.signal(signal.SIGINT, signal.SIG_IGN)\n", encoding="utf-8")
+    test = "import signal, subprocess\ndef test_a(): assert subprocess.run(['sh', '-c', 'kill -INT $$']).returncode == -signal.SIGINT\n"
+    probe = pytest_probe(tmp_path, test).replace("-p conftest", "-p background -p conftest")
+    assert run(probe)[:2] == (0, "1 passed, 0 failed, 0 skipped")
+
+
 def test_an_unknown_part_is_a_usage_error():
     done = subprocess.run(["sh", ROOT / "test.sh", "unit", "tsna"], capture_output=True, text=True, timeout=900)
     assert done.returncode == 2 and 'no part is named "tsna"' in done.stderr and "tsan" in done.stderr
