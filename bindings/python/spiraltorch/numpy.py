@@ -12,8 +12,8 @@ slices that have an infinite result. GPU arrays of Numba and JAX are downloaded,
 Results are those of the installed NumPy, with one exception. Where its interpolation overflows, or gives an infinite neighbor the weight 0,
 the result is the correct number instead of NaN or garbage. Its "invalid value" warnings come only from the slices that it gets.
 
-The exception does not cover those slices: if one quantile is infinite, all quantiles of its slice are NumPy's, and may be NaN.
-``spiraltorch.quantile`` has no such limit.
+Two of NumPy's faults remain. If one quantile of a slice is infinite, NumPy computes all of them, and any may be NaN. A float64
+median may overflow if a middle value exceeds half the largest float64. ``spiraltorch.quantile`` has neither fault.
 """
 from __future__ import annotations
 
