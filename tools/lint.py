@@ -7,6 +7,8 @@ usage: tools/lint.py [FILE...]
 C: clang-format, and clang-tidy with the compile commands of build/release. Python: ruff, and mypy except on tests. Shell:
 shellcheck. ruff and mypy come from the environment that tools/get_python_peers.sh creates. A tool that is missing skips its files,
 and says so. A file that passed clang-tidy is not checked again until it, a header, a flag or the tool changes.
+With ST_TEST_LONG=0, as in `sh ./test.sh ci`, and without FILE, clang-tidy checks only the sources that changed since the last release
+was recorded in tests/released.
 The last line is "N passed, N failed, N skipped", in files.
 """
 from __future__ import annotations
@@ -43,12 +45,30 @@ def exempt() -> list[str]:
     return [line for line in lines if line and not line.startswith("#")]
 
 
+def git(*arguments: str) -> str:
+    return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=True).stdout
+
+
 @functools.cache
 def project_files() -> list[str]:
     """Files that git tracks, or would."""
-    listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT, capture_output=True,
-                            text=True, check=True).stdout
+    listed = git("ls-files", "-z", "--cached", "--others", "--exclude-standard")
     return sorted(name for name in listed.split("\0") if (ROOT / name).is_file())
+
+
+def unchanged_since_release() -> set[str]:
+    """The files that are as they were when the last release was recorded; none if the history does not show that."""
+    # The first commit of a shallow clone appears to add every file, including the record.
+    if git("rev-parse", "--is-shallow-repository").strip() == "true":
+        return set()
+    commit = git("log", "-1", "--format=%H", "--", "tests/released/*/SHA256SUMS").strip()
+    if not commit:
+        return set()
+
+    changed = set(git("diff", "-z", "--name-only", "--no-renames", commit).split("\0"))
+    if any(Path(name).name == ".clang-tidy" for name in changed):  # other checks may find faults in any file
+        return set()
+    return set(git("ls-tree", "-z", "-r", "--name-only", commit).split("\0")) - changed
 
 
 def candidates() -> list[str]:
@@ -190,6 +210,10 @@ def main(arguments: Sequence[str]) -> int:
         return 0
     names = [os.path.relpath(Path(name).resolve(), ROOT) for name in arguments] or candidates()
     wanted = checks(names)
+    if not arguments and os.environ.get("ST_TEST_LONG") == "0":
+        unchanged = unchanged_since_release()
+        wanted = [(command, name) for command, name in wanted if CLANG_TIDY not in command or name not in unchanged]
+
     missing = {command[1] for command, _ in wanted if not command[0]}
     runnable = [check for check in wanted if check[0][0]]
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

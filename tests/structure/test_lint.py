@@ -64,6 +64,46 @@ def test_a_header_that_hides_another_outdates_the_cached_result(tmp_path):
     assert not stamp().exists()
 
 
+@pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
+def test_only_files_that_the_last_release_had_count_as_unchanged(tmp_path):
+    def git(*arguments):
+        subprocess.run(["git", "-c", "user.name=A", "-c", "user.email=a@example.org", "-c", "commit.gpgsign=false", *arguments],
+                       cwd=tree, check=True, capture_output=True)
+
+    def commit(*names):
+        for name in names:
+            (tree / name).parent.mkdir(parents=True, exist_ok=True)
+            with open(tree / name, "a", encoding="utf-8") as file:
+                file.write(f"{name}\n")
+        git("add", ".")
+        git("commit", "-m", "Edit")
+
+    def unchanged_sources(root):
+        unchanged = runpy.run_path(str(ROOT / "tools/lint.py"))["unchanged_since_release"]
+        unchanged.__globals__.update(ROOT=root)
+        return {name for name in unchanged() if name.endswith(".c")}
+
+    tree = tmp_path / "tree"
+    tree.mkdir()
+    git("init")
+    commit("old.c", "committed.c", "edited.c")
+    assert unchanged_sources(tree) == set()
+
+    commit("tests/released/9/SHA256SUMS")
+    commit("old.c")
+    commit("tests/released/10/SHA256SUMS")
+    commit("committed.c", "added.c")
+    (tree / "edited.c").write_text("other\n", encoding="utf-8")
+    (tree / "untracked.c").touch()
+    assert unchanged_sources(tree) == {"old.c"}
+
+    git("clone", "--depth=1", tree.as_uri(), tmp_path / "shallow")
+    assert unchanged_sources(tmp_path / "shallow") == set()
+
+    commit(".clang-tidy")
+    assert unchanged_sources(tree) == set()
+
+
 def test_older_files_are_exempt_and_there():
     """A line that names no file would leave a new one of that name unlinted."""
     lines = [line for line in (ROOT / "tools/lint_exempt.txt").read_text(encoding="utf-8").splitlines() if not line.startswith("#")]
