@@ -4,8 +4,8 @@
 set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
-ci_parts="scaling lint syntax asan"
-package_parts="oldest newest examples mpi dask models package web r docs nvrtc minimal"
+ci_parts="scaling dask lint syntax asan"
+package_parts="oldest newest examples mpi models package web r docs nvrtc minimal"
 other_parts="compilers isa swiftshader firefox openmpi spark r-checks windows macos tsan fuzz arm selection avx512 coverage"
 
 usage() {
@@ -44,6 +44,8 @@ all) labels='.*' ;;
     ;;
 esac
 if wanted structure released cli python wgpu gpu-sim examples mpi dask spark models web docs lint; then parts="$parts peers"; fi
+# ASan's Python tests, which `ci` leaves out, use Debian's PyTorch and its like (1.2 GB).
+if wanted oldest || { wanted asan && [ "$labels" != ci ]; }; then parts="$parts debian-peers"; fi
 
 # The variables that tests do not inherit also affect pip, the build and nproc. The progress display needs TERM.
 # shellcheck disable=SC2046 # a list of words
@@ -104,8 +106,8 @@ if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|sele
         "-DST_FETCH_WGPU=$([ -f build/wgpu/VERSION ] && echo ON)" "-DST_TEST_PEERS=$peers" \
         "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON" "-DST_TEST_NEWEST=$newest"
 fi
-[ "$labels" != ci ] || target=ci_tests
-if wanted asan; then run asan -DST_MPI=OFF "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"; fi
+[ "$labels" != ci ] || target=ci_tests isas=portable,native
+if wanted asan; then run asan -DST_MPI=OFF "-DST_ISAS=$isas" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"; fi
 if wanted tsan; then run tsan -DST_MPI=OFF; fi
 if wanted fuzz; then run fuzz $strict; fi
 if wanted arm; then run aarch64 $strict; fi

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # install_deps.sh [PART...] - installs the Debian packages that the build and the quick tests need, and those of the named parts of
-# test.sh. The part `peers` stands for the libraries and data of optional features. Needs no network if nothing is missing.
+# test.sh. The part `peers` stands for the libraries and data of optional features, and `debian-peers` for Debian's PyTorch, SciPy and
+# Dask. Needs no network if nothing is missing.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . tools/packages.sh
@@ -23,7 +24,7 @@ for part in "$@"; do
     case $part in
     peers) more="dataset-fashion-mnist ferret-datasets scid-spell-data libhwy-dev liburing-dev libpng-dev libfreetype-dev fonts-dejavu-core
         wordnet-base libzmq3-dev" ;;
-    oldest | asan) more="python3-torch python3-scipy python3-matplotlib python3-dask python3-distributed python3-xarray
+    debian-peers) more="python3-torch python3-scipy python3-matplotlib python3-dask python3-distributed python3-xarray
         python3-skimage python3-zmq" ;;
     cli) more="valgrind xz-utils zstd" ;;
     scaling) more="valgrind" ;;
