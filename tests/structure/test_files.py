@@ -15,15 +15,21 @@ def sources(tree):
                   if path.suffix in SUFFIXES and "__pycache__" not in path.parts)
 
 
+def lines_of_code(path, text):
+    """Blank lines and comments are free, so that no limit charges for a reason or a paragraph."""
+    comment = r"^[ \t]*/\*.*?\*/" if path.suffix in {".c", ".h", ".inc"} else r"^[ \t]*#[^\n]*"
+    return sum(bool(line.strip()) for line in re.sub(comment, "", text, flags=re.M | re.S).splitlines())
+
+
 def complaints(tree):
     found = []
     seen = {}
     for path in sources(tree):
         relative = path.relative_to(tree)
         text = path.read_text(encoding="utf-8")
-        lines = text.count("\n")
+        lines = lines_of_code(path, text)
         if lines >= LONGEST:
-            found.append(f"{relative} has {lines} lines: {LONGEST} is where a second idea begins")
+            found.append(f"{relative} has {lines} lines of code; split a file before it has {LONGEST}")
         if BANNED.match(path.name):
             found.append(f"{relative}: a name that says nothing")
         if "SPDX-License-Identifier: AGPL-3.0-or-later" not in "\n".join(text.split("\n", 3)[:3]):
@@ -54,6 +60,7 @@ def test_bad_files_are_found(tmp_path):
         path.write_text(text, encoding="utf-8")
 
     write("src/core/base/order.c", good)
+    write("src/core/base/explained.c", good + "/*\n * why\n */\nint x;\n\n" * (LONGEST - 1))
     assert complaints(tmp_path) == []
     write("src/core/rank/order.c", good)
     write("src/core/rank/long.c", good + "int x;\n" * LONGEST)
