@@ -256,6 +256,16 @@ def test_gradients_are_clipped():
         nn.utils.clip_grad_norm_(one, 1.0, error_if_nonfinite=True)
 
 
+@pytest.mark.parametrize("dtype", [torch.complex64, torch.complex128])
+@pytest.mark.parametrize("norm_type, norm", [(2, 13), (1, 17), (math.inf, 12)])
+def test_complex_gradients_are_clipped_by_their_magnitudes(dtype, norm_type, norm):
+    weights, bias = torch.zeros(2, dtype=dtype, requires_grad=True), torch.zeros(1, requires_grad=True)
+    weights.grad, bias.grad = torch.tensor([3 - 4j, 0], dtype=dtype), torch.tensor([12.0])
+    assert nn.utils.get_total_norm([weights.grad, bias.grad], norm_type).item() == norm
+    assert nn.utils.clip_grad_norm_([weights, bias], norm / 2, norm_type).item() == norm
+    numpy.testing.assert_allclose([*weights.grad.tolist(), *bias.grad.tolist()], [1.5 - 2j, 0, 6], rtol=1e-5)
+
+
 def test_first_values():
     torch.manual_seed(2)
     weight = nn.Conv2d(16, 32, 3).weight

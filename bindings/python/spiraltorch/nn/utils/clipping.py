@@ -7,9 +7,9 @@ import typing
 
 from ... import _engine
 from ..._core import placement
-from ..._core.dtypes import float32, float64
+from ..._core.dtypes import complex128, float32, float64
 from ..._tensor.operators.joining import stack
-from ..._tensor.operators.primitives import computing_dtype
+from ..._tensor.operators.primitives import COMPLEX, computing_dtype
 from ..._tensor.ops import _wrap
 from ..._tensor.tensor import Tensor
 
@@ -23,18 +23,19 @@ def _tuple_of(tensors: _Tensors) -> tuple[Tensor, ...]:
 
 
 def _fit_kernel(params: tuple[Tensor, ...]) -> bool:
-    """The kernel takes no halves, and does not see a gradient whose shape differs from its parameter's."""
+    """The kernel takes no halves or complex numbers, and does not see a gradient whose shape differs from its parameter's."""
     if Tensor._has_reshaped_grads and any(isinstance(each, Tensor) and each._st_has_reshaped_grad() for each in params):
         return False
-    return all(getattr(each, "itemsize", 4) > 2 for each in params)
+    return all(getattr(each, "itemsize", 4) > 2 and getattr(each, "_kind", None) not in COMPLEX for each in params)
 
 
 def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.0, error_if_nonfinite: bool = False,
                     foreach: bool | None = None) -> Tensor:
     """Scale the gradients in place so that their total norm is at most `max_norm`. Returns the norm before clipping.
 
-    The norm is that of all gradients concatenated into one vector. With `error_if_nonfinite`, a NaN or infinite norm raises RuntimeError
-    and leaves the gradients unchanged. Unlike in PyTorch, the result is always on the CPU. `foreach` is ignored.
+    The norm is that of all gradients concatenated into one vector, in which a complex element counts with its magnitude. With
+    `error_if_nonfinite`, a NaN or infinite norm raises RuntimeError and leaves the gradients unchanged. Unlike in PyTorch, the result is
+    always on the CPU. `foreach` is ignored.
     """
     params = _tuple_of(parameters)
     max_norm, norm_type = float(max_norm), float(norm_type)
@@ -47,7 +48,16 @@ def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.
     return _wrap(norm, float32)
 
 
+def _magnitudes(x: Tensor) -> Tensor:
+    """Return a real tensor with the norms of a complex one. Only complex64 on a GPU stays there, and in single precision."""
+    x = x.data.reshape(-1)  # the parts need one more axis
+    if x._kind == "complex64" and not x.is_cpu:
+        return x.abs()
+    return typing.cast(Tensor, placement.downloaded("a norm in 64 bits", x).to(complex128).abs())
+
+
 def _total_norm(tensors: typing.Sequence[Tensor], norm_type: float, error_if_nonfinite: bool) -> float:
+    tensors = [_magnitudes(tensor) if tensor._kind in COMPLEX else tensor for tensor in tensors]
     tensors = [placement.downloaded("a norm in 64 bits", tensor.data) if tensor.itemsize > 4 else tensor for tensor in tensors]
     norms = [_wrap(tensor.numpy(), float64).norm(norm_type).item() for tensor in tensors if tensor.is_cpu]
     for device in dict.fromkeys(tensor.device for tensor in tensors if not tensor.is_cpu):  # each GPU is waited for once
