@@ -8,7 +8,7 @@ import typing
 from ..._core import dtypes
 from ..._core.dtypes import dtype_of, float64
 from ..._core.errors import ArgumentError, DtypeError
-from ..creation import arange
+from ..creation import arange, check_placement, finish
 from ..ops import Tensor
 from .complex_numbers import view_as_real
 from .fourier import FFT, IFFT, IRFFT, RFFT, resized, transform
@@ -18,13 +18,16 @@ from .table import op
 
 
 def _window(shape: typing.Callable[[Tensor], Tensor], length: int, periodic: bool, dtype: typing.Any = None, requires_grad: bool = False,
-            **placement: typing.Any) -> Tensor:
+            device: typing.Any = None, **placement: typing.Any) -> Tensor:
     """Sample a function that is defined from 0 to 1. A periodic window leaves out the end point."""
     kind = dtype_of(dtype) or dtypes.default_float
     if length < 0 or not kind.is_floating_point:
         raise ArgumentError(f"a window needs a length of at least 0 and a floating-point dtype, but got {length} and {kind}")
-    steps = arange(length, dtype=float64, **placement)
-    return (shape(steps / (length if periodic else length - 1)) if length > 1 else steps + 1).to(kind).requires_grad_(requires_grad)
+    gpu = check_placement(device, placement)
+
+    steps = arange(length, dtype=float64)  # on the CPU, because GPUs have no float64
+    window = shape(steps / (length if periodic else length - 1)) if length > 1 else steps + 1
+    return finish(window.to(kind), requires_grad, gpu)
 
 
 def _cosines(*weights: float) -> typing.Callable[[Tensor], Tensor]:
