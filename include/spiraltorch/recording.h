@@ -54,7 +54,8 @@ ST_API void st_recording_destroy(st_recording *recording);
 
 /*
  * Uploads the elements of a value on a GPU if only the host has them, as after arithmetic on a few integers. Operations do this by
- * themselves, but a replay does not. Errors: ST_E_ARGUMENT, ST_E_DEVICE, ST_E_MEMORY, ST_E_UNSUPPORTED for f64 and complex numbers.
+ * themselves, but a replay does not. Errors: ST_E_ARGUMENT, ST_E_DEVICE, ST_E_MEMORY, and ST_E_UNSUPPORTED for f64, for complex128
+ * and for complex64 that the GPU has no memory for.
  */
 ST_API st_status st_value_upload(st_value *value);
 

@@ -16,9 +16,10 @@
  * the next wait of the calling thread, and when a value that depends on it is read. st_value_lend, and st_value_view if it is asked for
  * the elements, give ST_E_DEVICE.
  *
- * GPUs compute in f32. An operation that has no GPU kernel, or has f64 or complex operands, falls back to the host: it downloads its
- * inputs, and its result is uploaded at its next use. A GPU that runs out of memory gives ST_E_MEMORY, and one that is lost ST_E_DEVICE.
- * So does a child process that uses a GPU of its parent's shared tape.
+ * GPUs compute in f32, also with complex64. An operation that has no GPU kernel, or has f64 or complex128 operands, falls back to the host:
+ * it downloads its inputs, and its result is uploaded at its next use. So does one whose complex64 arrays do not fit on the GPU. Otherwise
+ * a GPU that runs out of memory gives ST_E_MEMORY. One that is lost gives ST_E_DEVICE, and so does a child process that uses a GPU of its
+ * parent's shared tape.
  */
 #ifndef SPIRALTORCH_VALUE_DEVICES_H
 #define SPIRALTORCH_VALUE_DEVICES_H

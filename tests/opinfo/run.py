@@ -20,7 +20,7 @@ tolerances.py says when values agree. The run fails if an operator is wrong, or 
 With --device, the tensors are on a GPU, where the sharing of memory is not compared. An operator that would be whole is then
 
     host      if a call with float32, int64 or bool fell back to the CPU, which is an error in strict mode. Calls that ask
-              for float64 or complex numbers do not count, since GPUs have neither.
+              for float64 or complex numbers do not count, since many of those fall back.
 """
 import argparse
 import collections
@@ -96,7 +96,7 @@ def brief(x):
 
 
 def names_a_host_dtype(case):
-    """Whether an argument is a dtype that GPUs lack, or a tensor of one, as in x.new_zeros(3, dtype=float64)."""
+    """Whether an argument is a dtype that may fall back, or a tensor of one, as in x.new_zeros(3, dtype=float64)."""
     arguments = [*case.sample[0], *case.sample[1].values()]
     return any(isinstance(each, (Name, Data)) and brief(each).startswith(("float64", "complex")) for each in arguments)
 

@@ -27,9 +27,19 @@ def clipped_in_float64(x):
     return nn.utils.clip_grad_norm_(parameter, 1)
 
 
+def gradient_of_dense_windows(x):
+    signal = x.flatten().repeat(86).requires_grad_()
+    signal.unfold(0, 1025, 1).sum().backward()
+    return signal.grad
+
+
 # Each line of the manual, with calls of a 3 x 8 tensor of positive numbers.
 FALLBACKS = {
-    "any operation on float64 or complex tensors": [lambda x: x.double() + 1, lambda x: x.cfloat() + 1],
+    "any operation on float64 or complex128 tensors, and [some on complex64](#complex-tensors)": [
+        lambda x: x.double() + 1,
+        lambda x: x.cdouble() + 1,
+        lambda x: x.cfloat().sqrt(),
+    ],
     "results whose shape depends on the data, as of `x[mask]`, `masked_select`, `to_sparse` and `repeat_interleave` with GPU counts": [
         lambda x: x[x > 0.5],
         lambda x: x.masked_select(x > 0.5),
@@ -66,6 +76,7 @@ FALLBACKS = {
         lambda x: F.soft_topk(x, 2),
         lambda x: F.embedding_bag(x.argmax(0)[None], x, max_norm=1.0),
     ],
+    "the gradient of `unfold`, if more than 1,024 windows share an element": [gradient_of_dense_windows],
     "`rankdata`, and statistics by group": [st.rankdata, lambda x: st.median(x[0], by=[0, 1] * 4).values],
     "`st.poincare`, `st.lorentz`, `Hypergrad` and `SparseAdam`": [
         lambda x: st.poincare.exp(x),
@@ -135,13 +146,14 @@ def test_a_download_warns_once_and_is_never_refused(device, name, monkeypatch):
     numpy.testing.assert_allclose(results[1], results[0], 1e-5, 1e-6)
 
 
-def test_a_complex_gradient_reaches_a_real_leaf_without_a_fallback(device, monkeypatch):
+def test_a_complex128_gradient_is_downloaded_with_a_warning(device, monkeypatch):
     monkeypatch.setattr("spiraltorch._core.placement._warned", set())
-    x = st.ones(2, 2, device=device, requires_grad=True)
-    gradient = st.tensor([1 + 2j, 3 - 4j], dtype=st.complex64).to(device)
-    with st.accelerator.allow_fallback(False), pytest.warns(st.accelerator.DownloadWarning, match="backward of complex64"):
+    x = st.ones(2, 2, dtype=st.float64).to(device).requires_grad_()
+    gradient = st.tensor([1 + 2j, 3 - 4j], dtype=st.complex128).to(device)
+    with st.accelerator.allow_fallback(False), pytest.warns(st.accelerator.DownloadWarning, match="backward of complex128"):
         st.view_as_complex(x).backward(gradient)
-    assert x.grad.tolist() == [[1, 2], [3, -4]]
+    with st.accelerator.allow_fallback(True), warnings.catch_warnings(action="ignore"):
+        assert x.grad.tolist() == [[1, 2], [3, -4]]
 
 
 def test_the_manual_has_the_list():

@@ -23,7 +23,7 @@ allows_fallback = True
 fallbacks = 0  # those of Python code; the engine counts its own
 _is_cuda_renamed = False  # see call_it_cuda
 _warned: set[str] = set()
-HOST_DTYPES = ("float64", "complex64", "complex128")  # GPUs store these, but have no kernels for them
+HOST_DTYPES = ("float64", "complex128")  # GPUs store these, but have no kernels for them
 
 
 class FallbackWarning(RuntimeWarning):

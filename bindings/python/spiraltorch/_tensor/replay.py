@@ -7,7 +7,6 @@ import warnings
 from typing import Any, Callable, Iterable, Sequence
 
 from .. import _engine
-from .._core import placement
 from .._core.exports import set_module
 from .._core.grad_mode import enable_grad, no_grad, tracks_grad
 from . import hooks, random
@@ -33,6 +32,15 @@ def is_recording() -> bool:
 def _next_shift() -> int:
     """Return the shift of a replay's dropout draws. Seeds may be consecutive, and would give a layer the last mask of the next one."""
     return (random.next_dropout_seed() + 1) * 0x9E3779B97F4A7C15 % 2**63
+
+
+def _upload(x: Tensor) -> None:
+    """Put the elements on the GPU. It cannot hold some dtypes, or a huge complex tensor; operations on those fall back."""
+    try:
+        _engine.upload(x)
+    except _engine.Error as error:
+        if error.status != "ST_E_UNSUPPORTED":
+            raise
 
 
 class Recorder:
@@ -62,8 +70,7 @@ class Recorder:
         if self.obstacle is not None or _thread.is_recording:
             return self._function(*self._inputs)
         for own in self._inputs:
-            if own._kind not in placement.HOST_DTYPES:
-                _engine.upload(own)
+            _upload(own)
         if not self._is_confirmed or not _engine.replay_recording(self._recording, self._has_dropout and _next_shift()):
             return self._record()
         self._attempts = 0

@@ -102,8 +102,9 @@ static int have_same_format(st_dtype a, st_dtype b) {
 }
 
 static st_status acquire(mirror *m, const st_ndarray *array, int access, st_accel_buffer **replaced) {
+    const st_dtype dtype = st_real_dtype(array->dtype);
     st_status status = ST_OK;
-    if (m->buffer != NULL && (m->device != array->device || !have_same_format(m->dtype, array->dtype))) {
+    if (m->buffer != NULL && (m->device != array->device || !have_same_format(m->dtype, dtype))) {
         if ((status = download(m, array->block)) != ST_OK) return status;
         if (m->device == array->device)
             *replaced = m->buffer;
@@ -114,8 +115,8 @@ static st_status acquire(mirror *m, const st_ndarray *array, int access, st_acce
     }
     if (m->buffer == NULL) {
         m->device = array->device;
-        m->dtype = array->dtype;
-        m->count = (int64_t)array->block_bytes / st_tensor_dtype_size(array->dtype);
+        m->dtype = dtype;
+        m->count = (int64_t)array->block_bytes / st_tensor_dtype_size(dtype);
         status = st_accel_take(m->device, m->dtype, m->count, access != ST_OVERWRITE, &m->buffer);
         if (status == ST_OK) st_accel_track_copies(m->buffer, &m->state);
     }

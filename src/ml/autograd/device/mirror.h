@@ -34,6 +34,9 @@ int st_mirror_state(const void *block);
 /* Sets the state of a block that has been acquired. */
 void st_mirror_set(void *block, int state);
 
+/* A device has complex64 as pairs of float32, so that a tensor and its real views share one buffer. */
+static inline int64_t st_parts_per_element(st_dtype dtype) { return st_is_complex_dtype(dtype) ? 2 : 1; }
+
 /* What a buffer is for: a kernel replaces all elements; it needs the current ones; st_accel_upload replaces all. */
 enum { ST_OVERWRITE, ST_KEEP, ST_UPLOAD };
 

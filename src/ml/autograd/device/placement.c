@@ -2,7 +2,7 @@
 /* placement.c - where elements are: checks of devices, host fallbacks, and copies between devices. See placement.h. */
 #include "autograd/device/placement.h"
 
-#include "autograd/device/task.h"
+#include "autograd/device/complex_pairs.h"
 #include "autograd/primitive_support.h"
 #include "autograd/storage.h"
 
@@ -122,9 +122,11 @@ int st_arrays_fall_back(st_tape *tape, const char *name, int32_t count, const st
 
 /* Downloads only the elements of `from`, straight into contiguous host memory. */
 static st_status download(const st_tape *tape, const st_ndarray *from, void *to) {
-    const int64_t count = st_strided_count(from);
+    const int64_t count = st_strided_count(from) * st_parts_per_element(from->dtype);
     st_task task = st_task_open(tape->resources, from->device);
+    task.takes_complex = from->dtype == ST_C64;
     st_accel_array array = st_task_read(&task, from);
+    if (task.takes_complex) array = st_task_pairs(&task, array);
     if (!st_is_dense(array.axes, array.shape, array.strides)) {
         const st_accel_array copy = st_task_scratch(&task, array.dtype, array.axes, array.shape);
         ST_TASK_RUN(&task, st_accel_copy, &array, &copy);
@@ -143,11 +145,14 @@ static st_status upload(const st_tape *tape, const void *from, const st_ndarray 
     return status;
 }
 
-/* Floats are uploaded at once, so that a lack of memory is reported here. Integers keep their host copy, and go at their first use. */
+/*
+ * Floats are uploaded at once, so that a lack of memory is reported here. Integers and complex numbers keep their host copy, and go at
+ * their first use.
+ */
 static st_status transfer(const st_tape *tape, const st_ndarray *from, const st_ndarray *to) {
     const int is_uploaded = to->device != NULL && st_has_gradient(to->dtype) && st_accel_size(to->dtype) > 0;
     if (is_uploaded && st_is_on_host(from) && st_is_dense(from->axes, from->shape, from->strides)) return upload(tape, from->data, to);
-    st_status status = st_is_on_host(from) || st_accel_size(from->dtype) == 0 ? ST_E_UNSUPPORTED : download(tape, from, to->data);
+    st_status status = st_is_on_host(from) || st_real_dtype(from->dtype) == ST_F64 ? ST_E_UNSUPPORTED : download(tape, from, to->data);
     if (status == ST_E_UNSUPPORTED) {
         status = from->device != NULL ? st_mirror_fetch(from->block) : ST_OK;
         if (status == ST_OK) st_strided_copy(st_tape_workers(tape), from, to);

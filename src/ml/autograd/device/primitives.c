@@ -1,14 +1,27 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* primitives.c - runs the primitives, and the gradients of views, on a device. See placement.h. */
+#include <stdlib.h>
 #include <string.h>
 
-#include "autograd/device/task.h"
+#include "autograd/device/complex_pairs.h"
 #include "autograd/primitive_support.h"
+#include "primitives/cursor.h"
 
 /* Opens a task for arrays whose last one is written. It starts as unsupported if they belong on the host. */
 static st_task open_task(const st_tape *tape, int32_t count, const st_ndarray *const *arrays) {
     st_task task = st_task_open(tape->resources, arrays[count - 1]->device);
     if (task.device == NULL || st_is_index_work(count, arrays)) task.status = ST_E_UNSUPPORTED;
+    return task;
+}
+
+/* The same for a primitive that takes complex64. Its parts need an axis, so nothing is uploaded for an array that has none to spare. */
+static st_task open_with_pairs(const st_tape *tape, int32_t count, const st_ndarray *const *arrays) {
+    st_task task = open_task(tape, count, arrays);
+    for (int32_t i = 0; i < count; i++) {
+        if (arrays[i] == NULL || !st_is_complex_dtype(arrays[i]->dtype)) continue;
+        task.takes_complex = 1;
+        if (arrays[i]->axes == ST_TENSOR_AXES) task.status = ST_E_UNSUPPORTED;
+    }
     return task;
 }
 
@@ -18,40 +31,44 @@ static int finish(st_task *task, st_tape *tape, const char *name, int32_t count,
 
 /* ---- elementwise ---- */
 
-int st_device_map(st_tape *tape, const char *name, const st_map_call *call, const st_ndarray *out, int add) {
-    const st_ndarray *arrays[ST_KERNEL_OPERANDS + 1] = {[ST_KERNEL_OPERANDS] = out};
+static void map_reals(st_task *task, const st_map_call *call, const st_ndarray *out, int add) {
     st_accel_array operands[ST_KERNEL_OPERANDS];
-    if (st_strided_count(out) == 0) return 1;
-    memcpy(arrays, call->operands, sizeof call->operands);
-    st_task task = open_task(tape, ST_KERNEL_OPERANDS + 1, arrays);
     st_accel_map_call own = {.op = call->op, .derivative = call->derivative, .type = call->type, .add = add};
-    if (st_accel_size(call->type) == 0) task.status = ST_E_UNSUPPORTED;
+    if (st_accel_size(call->type) == 0) task->status = ST_E_UNSUPPORTED;
     for (int32_t i = 0; i < ST_KERNEL_OPERANDS; i++) {
-        if (arrays[i] == NULL) continue;
-        operands[i] = st_task_operand(&task, arrays[i]);
+        if (call->operands[i] == NULL) continue;
+        operands[i] = st_task_operand(task, call->operands[i]);
         own.operands[i] = &operands[i];
         own.through[i] = call->through[i];
     }
-    const st_accel_array to = st_task_write(&task, out, add);
+
+    const st_accel_array to = st_task_write(task, out, add);
     own.out = &to;
-    ST_TASK_RUN(&task, st_accel_map, &own);
-    return finish(&task, tape, name, ST_KERNEL_OPERANDS + 1, arrays, add);
+    ST_TASK_RUN(task, st_accel_map, &own);
 }
 
-static void copy_or_add(st_task *task, const st_accel_array *from, const st_accel_array *to, int add) {
-    if (add)
-        st_task_map(task, "a", ST_OPERANDS(from), to, 1);
-    else
-        ST_TASK_RUN(task, st_accel_copy, from, to);
+int st_device_map(st_tape *tape, const char *name, const st_map_call *call, const st_ndarray *out, int add) {
+    const st_ndarray *arrays[ST_KERNEL_OPERANDS + 1] = {[ST_KERNEL_OPERANDS] = out};
+    if (st_strided_count(out) == 0) return 1;
+    memcpy(arrays, call->operands, sizeof call->operands);
+
+    const int is_complex = st_is_complex_dtype(call->type);
+    st_task task = (is_complex ? open_with_pairs : open_task)(tape, ST_KERNEL_OPERANDS + 1, arrays);
+    (is_complex ? st_task_complex_map : map_reals)(&task, call, out, add);
+    return finish(&task, tape, name, ST_KERNEL_OPERANDS + 1, arrays, add);
 }
 
 int st_device_copy(st_tape *tape, const char *name, const st_ndarray *from, const st_ndarray *to, int add) {
     const st_ndarray *const arrays[] = {from, to};
     if (st_strided_count(to) == 0) return 1;
-    st_task task = open_task(tape, 2, arrays);
+    st_task task = open_with_pairs(tape, 2, arrays);
     if (st_strided_may_repeat(to)) task.status = ST_E_UNSUPPORTED;
-    const st_accel_array source = st_task_operand(&task, from), target = st_task_write(&task, to, add);
-    copy_or_add(&task, &source, &target, add);
+    if (task.takes_complex) {
+        st_task_complex_copy(&task, from, to, add);
+    } else {
+        const st_accel_array source = st_task_operand(&task, from), target = st_task_write(&task, to, add);
+        st_task_copy(&task, &source, &target, add);
+    }
     return finish(&task, tape, name, 2, arrays, add);
 }
 
@@ -64,7 +81,7 @@ void st_placed_clear(st_tape *tape, const char *name, const st_ndarray *array) {
 }
 
 void st_device_reserve(st_tape *tape, const char *name, const st_ndarray *array) {
-    st_task task = open_task(tape, 1, &array);
+    st_task task = open_with_pairs(tape, 1, &array);
     st_task_write(&task, array, 0);
     st_task_finish(&task, tape, name);
 }
@@ -78,8 +95,13 @@ int st_device_reduce(st_tape *tape, const char *name, int32_t kind, const st_nda
     for (int32_t axis = 0; axis < x->axes; axis++) shape[axis] = axes >> axis & 1 ? 1 : x->shape[axis];
     const int64_t terms = st_strided_count(x) / st_strided_count(out);
     if (terms == 0) return 0; /* the result is a constant */
-    st_task task = open_task(tape, 2, arrays);
-    const st_accel_array from = st_task_read(&task, x), to = st_task_reshape(&task, st_task_write(&task, out, 0), x->axes, shape);
+    const int is_linear = kind == ST_REDUCE_SUM || kind == ST_REDUCE_MEAN;
+    st_task task = (is_linear ? open_with_pairs : open_task)(tape, 2, arrays);
+    st_accel_array from = st_task_read(&task, x), to = st_task_reshape(&task, st_task_write(&task, out, 0), x->axes, shape);
+    if (task.takes_complex) {
+        from = st_task_pairs(&task, from);
+        to = st_task_pairs(&task, to);
+    }
     const st_accel_reduce_call call = {
         .kind = kind, .type = st_has_gradient(x->dtype) ? ST_F32 : ST_I64, .operands = {&from}, .out = &to, .divisor = (double)terms};
     ST_TASK_RUN(&task, st_accel_reduce, &call);
@@ -123,23 +145,31 @@ int st_device_index(st_tape *tape, int32_t kind, const st_ndarray *x, const st_i
     arrays[count] = takes ? x : other;
     arrays[count + 1] = takes ? other : x;
 
-    st_task task = open_task(tape, count + 2, arrays);
+    st_task task = (kind == ST_REDUCE_PROD ? open_task : open_with_pairs)(tape, count + 2, arrays);
     st_accel_indexed indexed = {.count = count, .wraps = !indexing->along};
     if (count > ST_ACCEL_INDICES || st_strided_count(x) == 0 || (!takes && st_strided_may_repeat(x))) task.status = ST_E_UNSUPPORTED;
     for (int32_t i = 0; i < count && task.status == ST_OK; i++) {
         placed[i] = st_task_read(&task, &indices[i]);
         for (int32_t axis = indexing->axis + count; !indexing->along && axis < x->axes; axis++)
             placed[i] = st_task_unsqueeze(&task, placed[i], 0);
+        if (task.takes_complex) placed[i] = st_task_unsqueeze(&task, placed[i], 0);
         indexed.axes[i].index = &placed[i];
         indexed.axes[i].size = x->shape[indexing->axis + i];
-        indexed.axes[i].stride = x->strides[indexing->axis + i];
+        indexed.axes[i].stride = x->strides[indexing->axis + i] * st_parts_per_element(x->dtype);
     }
+
     const st_accel_array from = st_task_read(&task, arrays[count]), to = st_task_write(&task, arrays[count + 1], !takes);
+    st_accel_array elements = takes ? to : from;
     indexed.frame = with_layout(takes ? from : to, frame->axes, frame->shape, frame->strides);
+    if (task.takes_complex) {
+        indexed.frame = st_task_pairs(&task, indexed.frame);
+        elements = st_task_pairs(&task, elements);
+    }
+
     if (takes)
-        ST_TASK_RUN(&task, st_accel_gather, &indexed, &to);
+        ST_TASK_RUN(&task, st_accel_gather, &indexed, &elements);
     else
-        ST_TASK_RUN(&task, st_accel_scatter, kind, &indexed, &from);
+        ST_TASK_RUN(&task, st_accel_scatter, kind, &indexed, &elements);
     return finish(&task, tape, takes ? "take" : "put", count + 2, arrays, !takes);
 }
 
@@ -148,13 +178,28 @@ int st_device_index(st_tape *tape, int32_t kind, const st_ndarray *x, const st_i
 /* Windows that overlap are added in several dispatches. Beyond this many, one pass on the host is faster. */
 enum { MOST_PIECES = 1024 };
 
-/* Opens a task for a region, which must be strided. */
-static st_task open_region(const st_tape *tape, const st_region *region, const st_ndarray *const arrays[2]) {
-    st_task task = open_task(tape, 2, arrays);
-    if (region->listed > 0 || region->layout.axes > ST_TENSOR_AXES || region->dtype != arrays[0]->dtype ||
-        region->dtype != arrays[1]->dtype)
-        task.status = ST_E_UNSUPPORTED;
-    return task;
+/* A region and the two contiguous arrays of a call, in which complex64 has become float32. */
+typedef struct region_task {
+    st_task task;
+    st_layout layout;
+    st_ndarray from, to;
+} region_task;
+
+/* The region must be strided. */
+static region_task open_region(const st_tape *tape, const st_region *region, const st_ndarray *const arrays[2]) {
+    region_task opened = {open_with_pairs(tape, 2, arrays), region->layout, st_flat_pairs(arrays[0]), st_flat_pairs(arrays[1])};
+    st_layout *layout = &opened.layout;
+    const st_dtype unit = region->dtype == ST_C64 ? ST_F32 : region->dtype;
+    if (region->dtype == ST_C64) {
+        for (int32_t axis = 0; axis < layout->axes; axis++) layout->strides[axis] *= 2;
+        layout->first *= 2;
+        layout->shape[layout->axes] = 2;
+        layout->strides[layout->axes++] = 1;
+    }
+
+    if (region->listed > 0 || layout->axes > ST_TENSOR_AXES || unit != opened.from.dtype || unit != opened.to.dtype)
+        opened.task.status = ST_E_UNSUPPORTED;
+    return opened;
 }
 
 static st_accel_array region_of(st_accel_array whole, const st_layout *layout) {
@@ -166,65 +211,83 @@ static st_accel_array part_of(st_task *task, st_accel_array part, const st_layou
     return task->status == ST_OK ? st_task_reshape(task, part, layout->axes, layout->shape) : part;
 }
 
-/* Shortens axes of a layout to 1, the shortest first, until no two positions meet. Returns the number of such pieces. */
-static int64_t cut_overlap(st_layout *layout) {
-    int64_t pieces = 1;
-    while (st_layout_may_overlap(layout)) {
-        int32_t shortest = -1;
+/*
+ * Cuts a layout into pieces in which no two positions meet, and returns their number. A piece has every periods[axis]-th position of each
+ * axis. From the smallest stride up, a period is the least that steps over all that the earlier axes reach. Frames of 512 samples that
+ * start 128 apart have the period 4, however many there are.
+ */
+static int64_t cut_overlap(const st_layout *layout, int64_t periods[ST_LAYOUT_AXES]) {
+    int64_t pieces = 1, reach = 0;
+    memset(periods, 0, ST_LAYOUT_AXES * sizeof *periods);
+    for (int32_t done = 0; done < layout->axes; done++) {
+        int32_t next = -1;
         for (int32_t axis = 0; axis < layout->axes; axis++)
-            if (layout->shape[axis] > 1 && (shortest < 0 || layout->shape[axis] <= layout->shape[shortest])) shortest = axis;
-        pieces *= layout->shape[shortest];
-        layout->shape[shortest] = 1;
+            if (periods[axis] == 0 && (next < 0 || llabs(layout->strides[axis]) < llabs(layout->strides[next]))) next = axis;
+
+        const int64_t size = layout->shape[next], stride = llabs(layout->strides[next]);
+        const int64_t period = size > 1 ? st_least(size, reach / stride + 1) : 1;
+        reach += (size - 1) / period * period * stride;
+        pieces *= period;
+        periods[next] = period;
     }
     return pieces;
 }
 
+/* Restricts an array to piece number `piece` of cut_overlap. */
+static st_accel_array piece_of(st_accel_array array, const int64_t *periods, int64_t piece) {
+    for (int32_t axis = 0; axis < array.axes; piece /= periods[axis++]) {
+        const int64_t period = periods[axis], first = piece % period;
+        array = st_narrow_axis(array, axis, first, (array.shape[axis] - first + period - 1) / period, period);
+    }
+    return array;
+}
+
 int st_device_region_add(st_tape *tape, const st_region *region, const st_ndarray *part, const st_ndarray *whole, int add) {
     const st_ndarray *const arrays[] = {part, whole};
-    st_layout summed = region->layout; /* a map sums the axes of a broadcast by itself */
+    region_task opened = open_region(tape, region, arrays);
+    st_task *task = &opened.task;
+
+    st_layout summed = opened.layout; /* a map sums the axes of a broadcast by itself */
     for (int32_t axis = 0; axis < summed.axes; axis++)
         if (summed.strides[axis] == 0 && summed.shape[axis] > 1) summed.shape[axis] = 1;
-    st_layout piece = summed;
-    const int64_t pieces = st_strided_count(part) > 0 ? cut_overlap(&piece) : 0;
-    const int covers = pieces == 1 && st_layout_count(&piece) == st_strided_count(whole);
+    int64_t periods[ST_LAYOUT_AXES] = {0};
+    const int64_t pieces = st_strided_count(part) > 0 ? cut_overlap(&summed, periods) : 0;
+    const int covers = pieces == 1 && st_layout_count(&summed) == st_strided_count(&opened.to);
+    if (pieces > MOST_PIECES) task->status = ST_E_UNSUPPORTED;
 
-    st_task task = open_region(tape, region, arrays);
-    if (pieces > MOST_PIECES) task.status = ST_E_UNSUPPORTED;
-    const st_accel_array from = part_of(&task, st_task_read(&task, part), &region->layout), all = st_task_write(&task, whole, add);
+    const st_accel_array from = part_of(task, st_task_read(task, &opened.from), &opened.layout);
+    const st_accel_array all = st_task_write(task, &opened.to, add);
     /* 16-bit floats would be rounded after each piece. */
     const int widens = pieces > 1 && (whole->dtype == ST_F16 || whole->dtype == ST_BF16);
-    const st_accel_array sums = widens ? st_task_scratch(&task, ST_F32, whole->axes, whole->shape) : all;
-    if (!add && !covers) st_task_fill(&task, 0, &sums);
-    if (add && widens) copy_or_add(&task, &all, &sums, 0);
-    for (int64_t i = 0; i < pieces && task.status == ST_OK; i++) {
-        st_accel_array source = from, target = region_of(sums, &summed);
-        int64_t rest = i;
-        for (int32_t axis = 0; axis < summed.axes; axis++) {
-            if (piece.shape[axis] == summed.shape[axis]) continue;
-            source = st_narrow_axis(source, axis, rest % summed.shape[axis], 1, 1);
-            target = st_narrow_axis(target, axis, rest % summed.shape[axis], 1, 1);
-            rest /= summed.shape[axis];
-        }
-        st_task_map(&task, "a", ST_OPERANDS(&source), &target, add || !covers);
+    const st_accel_array sums = widens ? st_task_scratch(task, ST_F32, whole->axes, whole->shape) : all;
+    if (!add && !covers) st_task_fill(task, 0, &sums);
+    if (add && widens) st_task_copy(task, &all, &sums, 0);
+    for (int64_t i = 0; i < pieces && task->status == ST_OK; i++) {
+        const st_accel_array source = piece_of(from, periods, i), target = piece_of(region_of(sums, &summed), periods, i);
+        st_task_map(task, "a", ST_OPERANDS(&source), &target, add || !covers);
     }
-    if (widens) copy_or_add(&task, &sums, &all, 0);
-    return finish(&task, tape, "view", 2, arrays, add);
+    if (widens) st_task_copy(task, &sums, &all, 0);
+    return finish(task, tape, "view", 2, arrays, add);
 }
 
 int st_device_region_take(st_tape *tape, const st_region *region, const st_ndarray *whole, const st_ndarray *part, int add) {
     const st_ndarray *const arrays[] = {whole, part};
     if (st_strided_count(part) == 0) return 1;
-    st_task task = open_region(tape, region, arrays);
-    const st_accel_array from = region_of(st_task_read(&task, whole), &region->layout);
-    const st_accel_array to = part_of(&task, st_task_write(&task, part, add), &region->layout);
-    copy_or_add(&task, &from, &to, add);
-    return finish(&task, tape, "view", 2, arrays, add);
+    region_task opened = open_region(tape, region, arrays);
+    st_task *task = &opened.task;
+
+    const st_accel_array from = region_of(st_task_read(task, &opened.from), &opened.layout);
+    const st_accel_array to = part_of(task, st_task_write(task, &opened.to, add), &opened.layout);
+    st_task_copy(task, &from, &to, add);
+    return finish(task, tape, "view", 2, arrays, add);
 }
 
 int st_device_region_clear(st_tape *tape, const st_region *region, const st_ndarray *whole) {
     const st_ndarray *const arrays[] = {whole, whole};
-    st_task task = open_region(tape, region, arrays);
-    const st_accel_array to = region_of(st_task_write(&task, whole, 1), &region->layout);
-    st_task_fill(&task, 0, &to);
-    return finish(&task, tape, "view", 2, arrays, 1);
+    region_task opened = open_region(tape, region, arrays);
+    st_task *task = &opened.task;
+
+    const st_accel_array to = region_of(st_task_write(task, &opened.to, 1), &opened.layout);
+    st_task_fill(task, 0, &to);
+    return finish(task, tape, "view", 2, arrays, 1);
 }

@@ -35,14 +35,21 @@ static st_accel_array layout_of(const st_ndarray *array) {
 
 /* Whether the task can go on with one more buffer of a dtype. */
 static int has_room(st_task *task, st_dtype dtype) {
-    if (st_accel_size(dtype) == 0) fail_unsupported(task, "devices do not compute in f64 or with complex numbers");
+    const int is_pairs = dtype == ST_C64 && task->takes_complex;
+    if (st_accel_size(dtype) == 0 && !is_pairs) fail_unsupported(task, "the device has no kernel for f64 or complex operands");
     if (task->buffer_count == ST_TASK_BUFFERS) fail_unsupported(task, "too many temporary buffers");
     return task->status == ST_OK;
 }
 
+/* Stores the status of getting a buffer. */
+static void note_allocation(st_task *task, st_status status) {
+    task->status = status == ST_E_MEMORY && task->takes_complex ? ST_E_UNSUPPORTED : status;
+}
+
 static st_accel_buffer *take(st_task *task, st_dtype dtype, int64_t count, int for_upload) {
     if (!has_room(task, dtype)) return NULL;
-    ST_TASK_RUN(task, st_accel_take, dtype, count, for_upload, &task->buffers[task->buffer_count]);
+    const int64_t numbers = count * st_parts_per_element(dtype);
+    note_allocation(task, st_accel_take(task->device, st_real_dtype(dtype), numbers, for_upload, &task->buffers[task->buffer_count]));
     return task->status == ST_OK ? task->buffers[task->buffer_count++] : NULL;
 }
 
@@ -63,7 +70,8 @@ static st_accel_array upload(st_task *task, const st_ndarray *array) {
     }
     made.buffer = take(task, array->dtype, count, 1);
     if (count > 0)
-        ST_TASK_RUN(task, st_accel_upload, made.buffer, made.dtype, 0, count, array->data - made.offset * st_tensor_dtype_size(made.dtype));
+        ST_TASK_RUN(task, st_accel_upload, made.buffer, st_real_dtype(made.dtype), 0, count * st_parts_per_element(made.dtype),
+                    array->data - made.offset * st_tensor_dtype_size(made.dtype));
     return made;
 }
 
@@ -73,7 +81,7 @@ static st_accel_array acquire(st_task *task, const st_ndarray *array, int access
     if (array->device != task->device && task->status == ST_OK) task->status = st_fail(ST_E_DEVICE, "the operands are on two devices");
     if (!has_room(task, array->dtype)) return made;
     made.offset = (array->data - (char *)array->block) / st_tensor_dtype_size(array->dtype);
-    task->status = st_mirror_acquire(task->host, array, access, &made.buffer, &replaced);
+    note_allocation(task, st_mirror_acquire(task->host, array, access, &made.buffer, &replaced));
     if (replaced != NULL) task->buffers[task->buffer_count++] = replaced;
     return made;
 }
@@ -223,6 +231,13 @@ void st_task_mean(st_task *task, const char *formula, const st_accel_array *cons
 
 void st_task_norm(st_task *task, const char *formula, const st_accel_array *const *operands, const st_accel_array *out, int add) {
     reduce(task, (st_accel_reduce_call){.kind = ST_ACCEL_NORM, .formula = formula, .out = out, .add = add}, operands);
+}
+
+void st_task_copy(st_task *task, const st_accel_array *from, const st_accel_array *to, int add) {
+    if (add)
+        st_task_map(task, "a", ST_OPERANDS(from), to, 1);
+    else
+        ST_TASK_RUN(task, st_accel_copy, from, to);
 }
 
 void st_task_fill(st_task *task, double number, const st_accel_array *out) {

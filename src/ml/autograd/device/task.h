@@ -22,6 +22,11 @@ typedef struct st_task {
     const st_host *host;
     st_accelerator *device;
     st_status status;
+    /*
+     * Set it to accept complex64 arrays (complex_pairs.h). An array that the device has no memory for then makes the task unsupported,
+     * because the host has always computed such operations at any size. So get all arrays before the first write to an output.
+     */
+    int takes_complex;
     int32_t buffer_count, output_count;
     st_accel_buffer *buffers[ST_TASK_BUFFERS];
     struct {
@@ -99,6 +104,9 @@ void st_task_mean(st_task *task, const char *formula, const st_accel_array *cons
 
 /* out = the Euclidean norm of a formula over those axes. With `add`, the old value of `out` is one more term. */
 void st_task_norm(st_task *task, const char *formula, const st_accel_array *const *operands, const st_accel_array *out, int add);
+
+/* to (+)= from, for real arrays. The dtypes may differ. */
+void st_task_copy(st_task *task, const st_accel_array *from, const st_accel_array *to, int add);
 
 void st_task_fill(st_task *task, double number, const st_accel_array *out);
 

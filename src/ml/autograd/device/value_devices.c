@@ -59,6 +59,7 @@ st_status st_value_upload(st_value *value) {
     if (value == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is NULL, or the result of a failed operation");
     if (value->device == NULL) return ST_OK;
     st_task task = st_task_open(value->tensor.resources, value->device);
+    task.takes_complex = value->tensor.dtype == ST_C64;
     st_task_input(&task, value);
     return st_task_close(&task);
 }

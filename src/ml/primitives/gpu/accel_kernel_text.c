@@ -15,6 +15,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/fail.h"
 #include "gpu/wgsl_origin.h"
@@ -26,7 +27,7 @@ extern const char st_primitives_parameters[], st_primitives_bits[], st_primitive
     st_primitives_scatter[], st_primitives_partials[], st_primitives_partial_norms[], st_primitives_map_pairs[];
 extern const char st_primitives_blocks[], st_primitives_random[], st_primitives_attention_scores[], st_primitives_attention_tiles[],
     st_primitives_attention_pieces[], st_primitives_depthwise[], st_primitives_cache_tokens[], st_primitives_gated_row[];
-extern const char st_primitives_scatter_sorted[], st_primitives_scan[], st_primitives_few_rows[];
+extern const char st_primitives_scatter_sorted[], st_primitives_scan[], st_primitives_few_rows[], st_primitives_complex_parts[];
 
 enum { MOST_FILES = 4 };
 
@@ -182,6 +183,8 @@ st_status st_accel_kernel_text(const st_accel_variant *variant, st_accel_text *t
     st_accel_text_append(text, "const IS_FLAT = %s;\n", variant->is_flat ? "true" : "false");
     st_accel_text_append(text, "%s%s%s", st_primitives_parameters, st_primitives_bits,
                          variant->type == ST_F32 ? st_primitives_reals : st_primitives_integers);
+    if (variant->formula != NULL && strstr(variant->formula, "complex_") != NULL)
+        st_accel_text_append(text, "%s", st_primitives_complex_parts);
     append_slots(text, variant);
     for (int i = 0; i < MOST_FILES && files[i] != NULL; i++)
         st_accel_text_append(text, "%s", i == 1 && st_accel_writes_pairs(variant) ? st_primitives_map_pairs : files[i]);
