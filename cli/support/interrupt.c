@@ -22,6 +22,11 @@ static atomic_int may_cut, has_cut;
 static void (*clean_call)(void *argument);
 static void *clean_argument;
 static sigset_t watched;
+static atomic_int is_watching;
+static pthread_mutex_t signal_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
+static const struct timespec watch_interval = {.tv_nsec = 20L * 1000 * 1000};
 
 static void on_signal(int number) {
     if (caught) {
@@ -34,7 +39,6 @@ static void on_signal(int number) {
 int st_cli_interrupted(void) { return caught != 0; }
 
 void st_interrupt_handle(void) {
-    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
     sigemptyset(&watched);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         struct sigaction action, before;
@@ -66,12 +70,46 @@ static void end_by(int number) {
     end_at_once(number);
 }
 
+static int is_pending(int number) {
+    sigset_t pending;
+    return sigismember(&watched, number) && sigpending(&pending) == 0 && sigismember(&pending, number);
+}
+
+/*
+ * Takes a pending signal, and records it in has_cut or caught.
+ *
+ * Ctrl-C also ends the writer of a pipe, so a reader that finds the end of its input must know whether a signal came before. A thread that
+ * blocked in sigwait would hide a signal from the moment it took it until it recorded it. So no thread blocks there, and both steps hold
+ * one lock: under the lock, a signal is either pending or recorded.
+ */
+static void take_signal(void) {
+    if (!is_watching) {
+        return;
+    }
+
+    pthread_mutex_lock(&signal_lock);
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0] && !caught; i++) {
+        int number = 0;
+        if (!is_pending(numbers[i]) || sigwait(&watched, &number) != 0) {
+            continue;
+        }
+        if (number == SIGINT && may_cut && !has_cut) {
+            has_cut = 1;
+        } else {
+            caught = number;
+        }
+    }
+    pthread_mutex_unlock(&signal_lock);
+}
+
 static void *watch(void *argument) {
     (void)argument;
-    int number = 0;
-    while (sigwait(&watched, &number) != 0 || (number == SIGINT && may_cut && !atomic_exchange(&has_cut, 1))) {
+    while (!caught) {
+        nanosleep(&watch_interval, NULL);
+        take_signal();
     }
-    caught = number;
+
+    const int number = caught;
     for (;;) {
         int expected = WAITING;
         if (atomic_compare_exchange_strong(&state, &expected, ABANDONED)) {
@@ -81,10 +119,8 @@ static void *watch(void *argument) {
             end_by(number);
         }
         /* The main thread may be on its way into a wait, past its look at the flag. */
-        struct timespec pause = {0, 10 * 1000 * 1000};
-        nanosleep(&pause, NULL);
-        sigset_t pending;
-        if (sigpending(&pending) == 0 && sigismember(&pending, number)) {
+        nanosleep(&watch_interval, NULL);
+        if (is_pending(number)) {
             end_at_once(number);
         }
     }
@@ -99,6 +135,7 @@ void st_interrupt_watch(void) {
         return;
     }
     pthread_detach(thread);
+    is_watching = 1;
 }
 
 void st_interrupt_clean(void (*clean)(void *argument), void *argument) {
@@ -109,6 +146,8 @@ void st_interrupt_clean(void (*clean)(void *argument), void *argument) {
 void st_interrupt_wait_begin(void) { atomic_store(&state, WAITING); }
 
 void st_interrupt_wait_end(void) {
+    take_signal(); /* it may be why the wait has ended */
+
     int expected = WAITING;
     if (!atomic_compare_exchange_strong(&state, &expected, WORKING)) {
         for (;;) {
@@ -119,12 +158,8 @@ void st_interrupt_wait_end(void) {
 
 void st_interrupt_allow_cut(int is_on) { may_cut = is_on; }
 
-/* Ctrl-C also ends the writer of a pipe, so the reader may see the end before the watcher has taken the signal. */
 int32_t st_interrupt_has_cut_input(void) {
-    sigset_t pending;
-    while (may_cut && !has_cut && !caught && sigpending(&pending) == 0 && sigismember(&pending, SIGINT)) {
-        nanosleep(&(struct timespec){.tv_nsec = 1000 * 1000}, NULL);
-    }
+    take_signal();
     return has_cut;
 }
 

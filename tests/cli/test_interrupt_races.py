@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Ctrl-C ends the writer of a pipe too. The CLI must notice the signal, even if it finds the end of its input first."""
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+
+import pytest
+from cli_program import SANITIZER
+from patience import wait_until
+from test_faults import hold_back, start
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux" or bool(SANITIZER) or not shutil.which("cc"),
+                                reason="needs LD_PRELOAD, a C compiler, and a build without sanitizers")
+
+
+@pytest.fixture(scope="module")
+def slow_sigwait(tmp_path_factory):
+    library = tmp_path_factory.mktemp("preload") / "slow_sigwait.so"
+    subprocess.run(["cc", "-shared", "-fPIC", pathlib.Path(__file__).with_name("slow_sigwait.c"), "-ldl", "-o", library], check=True)
+    return {**os.environ, "LD_PRELOAD": str(library)}
+
+
+def has_pending_signal(process):
+    status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8")
+    return int(status.partition("ShdPnd:")[2].split()[0], 16) != 0
+
+
+def interrupt(arguments, content, environment, is_taken_first):
+    """Send Ctrl-C and end the input, at once or while the signal is being taken. Return the exit status and the output."""
+    with start(*arguments, env=environment) as process:
+        hold_back(process, content)
+        process.send_signal(signal.SIGINT)
+        if is_taken_first:
+            wait_until(lambda: not has_pending_signal(process))
+        process.stdin.close()
+        return process.wait(timeout=900), process.stdout.read()
+
+
+@pytest.mark.parametrize("is_taken_first", [False, True])
+@pytest.mark.parametrize(("arguments", "expected"), [(["topk", "-k", 1], b"0\t0\t1\t30\n"), (["quantile", "-p", "max"], b"30\n")])
+def test_text_gives_the_result_of_its_complete_lines(slow_sigwait, arguments, expected, is_taken_first):
+    assert interrupt([*arguments, "-"], b"10\n30\n20\n999", slow_sigwait, is_taken_first) == (130, expected)
+
+
+@pytest.mark.parametrize("is_taken_first", [False, True])
+def test_binary_rows_do_not_pass_for_the_whole_input(slow_sigwait, tmp_path, is_taken_first):
+    arguments = ["topk", "-k", 1, "--dtype", "u8", "--cols", 1000, "-", "-o", tmp_path / "out"]
+    assert interrupt(arguments, bytes(300_000), slow_sigwait, is_taken_first) == (130, b"")
+    assert not list(tmp_path.iterdir())
