@@ -111,6 +111,24 @@ class TestEachOrder:
         assert_rows(found, [expected(row, 4, largest, is_sorted) for row in ROWS])
 
 
+@pytest.mark.parametrize("largest", [True, False])
+@pytest.mark.parametrize(("dtype", "unsigned", "infinity"), [("float16", "u2", 0x7C00), ("bfloat16", "u2", 0x7F80),
+                                                             ("float32", "u4", 0xFF << 23), ("float64", "u8", 0x7FF << 52)])
+def test_each_dtype_omits_every_nan_and_no_infinity(dtype, unsigned, infinity, largest):
+    dtype = pytest.importorskip("ml_dtypes").bfloat16 if dtype == "bfloat16" else dtype
+    sign = 1 << (8 * np.dtype(unsigned).itemsize - 1)
+    magnitudes = [infinity + 1, infinity, sign - 1, infinity - 1]  # the first NaN, infinity, the last NaN, the largest number
+    x = np.array([*magnitudes, *(sign | each for each in magnitudes)], unsigned).view(dtype)
+    ascending = [5, 7, 3, 1]
+    wanted = (ascending[::-1] if largest else ascending) + [-1] * 4
+
+    for found in (st.topk(x, 8, 0, largest, nan="omit"), st.merge([(x, np.arange(8))], 8, largest, nan="omit"),
+                  st.stream_topk([x[:3], x[3:]], 8, largest, nan="omit"), st.topk(x, 8, 0, largest, nan="omit", by=np.zeros(8))):
+        assert found.indices.ravel().tolist() == wanted
+        bits = found.values.ravel().view(unsigned).tolist()
+        assert bits[:4] == x.view(unsigned)[wanted[:4]].tolist() and all(each & ~sign > infinity for each in bits[4:])
+
+
 def test_the_other_spellings():
     x, rows = np.array(ROWS), [expected(row, 4, False) for row in ROWS]
     for found in (st.bottomk(x, 4, nan="omit"), st.bottomk2d(x, 4, nan="omit"), st.top_k(x, 4, mode="smallest", nan="omit")):
