@@ -38,10 +38,25 @@ def test_other_names_for_the_nan_policy(name, keyword):
     (lambda x: st.median(x, skipna=True), "and method='linear' for the mean of two middle values"),
     (lambda x: st.nanmedian(x, by=x), r"; use median\(..., by=..., nan='omit'\)"),
     (lambda x: st.nanquantile(x, 0.5, weights=x), r"; use quantile\(..., weights=..., nan='omit'\)"),
-    (lambda x: st.rolling_median(x, 2, skipna=True), "; it always omits NaN"), (lambda x: st.sigma_clip(x, color=1), "'color'$")])
+    (lambda x: st.rolling_median(x, 2, skipna=True), "; pass min_count=1 to skip NaN"), (lambda x: st.sigma_clip(x, color=1), "'color'$")])
 def test_other_keywords_of_peers(call, ending):
     with pytest.raises(TypeError, match=ending):
         call([1.0, 2.0])
+
+
+@pytest.mark.parametrize(("name", "arguments"), [("median", ()), ("quantile", (0.5,)), ("mad", ()), ("rank", ())])
+def test_the_advice_for_nan_in_windows_skips_it(name, arguments):
+    x, function = np.array([1, 2, np.nan, 4, 5]), getattr(st, f"rolling_{name}")
+    for words, error in (({"skipna": True}, TypeError), ({"nan_policy": "omit"}, TypeError), ({"nan": "propagate"}, ValueError)):
+        with pytest.raises(error, match="min_count=1"):
+            function(x, *arguments, 3, **words)
+    assert np.isnan(function(x, *arguments, 3)[3]) and not np.isnan(function(x, *arguments, 3, min_count=1)[3])
+
+
+def test_an_unknown_name_lists_no_packages_for_pytorch():
+    with pytest.raises(AttributeError, match="SpiralTorch does not implement it$") as caught:
+        _ = st.qcut
+    assert (caught.value.name, caught.value.obj) == ("qcut", st)  # from which Python suggests the nearest name
 
 
 @pytest.mark.parametrize("make", [list, np.array, st.tensor])

@@ -199,7 +199,7 @@ def test_a_rolling_method_is_checked_before_the_axis_of_a_frame():
 
 @pytest.mark.parametrize("keyword", ["skipna", "nan_policy", "nan"])
 def test_functions_without_a_nan_policy_say_what_they_do(keyword):
-    for name, *arguments in [("nanmedian",), ("nanquantile", 0.5), ("rolling_median", 2), ("rolling_quantile", 0.5, 2), ("sigma_clip",)]:
+    for name, *arguments in [("nanmedian",), ("nanquantile", 0.5), ("sigma_clip",)]:
         if keyword == "nan" and not name.startswith("nan"):  # which they accept
             continue
         with pytest.raises(TypeError, match=f"{name}.*'{keyword}'; it always omits NaN"):

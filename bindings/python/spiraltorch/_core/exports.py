@@ -48,7 +48,7 @@ def not_implemented(module: object, name: str) -> AttributeError:
     if module_name == "spiraltorch" and name in _ALTERNATIVES:
         advice = f"use {_ALTERNATIVES[name]}"
     else:
-        advice = f"if PyTorch has it, SpiralTorch does not implement it ({package_advice()})"
+        advice = f"if PyTorch has it, SpiralTorch does not implement it{package_advice()}"
     return AttributeError(f"module {module_name!r} has no attribute {name!r}; {advice}", name=name, obj=module)
 
 

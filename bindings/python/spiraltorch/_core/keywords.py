@@ -22,7 +22,9 @@ def _hint(function: str, keyword: str, parameters: list[str]) -> str:
     name = next((each for each in ours if each in parameters and (each != "mode" or function == "top_k")), None)
     if name == "nan" and function == "median":
         return "; use nan='omit' to skip NaN, and method='linear' for the mean of two middle values, as in pandas and NumPy"
-    if ours == ("nan",) and (name is None or function.startswith(("rolling_", "sigma_"))):
+    if ours == ("nan",) and function.startswith("rolling_"):
+        return "; a window with NaN gives NaN, unless min_count allows it; pass min_count=1 to skip NaN"
+    if ours == ("nan",) and (name is None or function.startswith("sigma_")):
         return "; it always omits NaN"
     if name == "nan":
         return f"; use nan=, such as nan={'last' if function.startswith(('midk', 'rank_window')) else 'omit'!r} to skip NaN"

@@ -37,7 +37,7 @@ def _is_import() -> bool:
 
 
 def _no_module(name: str) -> ModuleNotFoundError:
-    return ModuleNotFoundError(f"No module named {name!r}; {_REASON} ({package_advice()})", name=name)
+    return ModuleNotFoundError(f"No module named {name!r}; {_REASON}{package_advice()}", name=name)
 
 
 def _find_unless_hidden(finder: importlib.machinery.FileFinder, name: str, target: types.ModuleType | None = None) -> object:
@@ -88,7 +88,7 @@ def explain(module: types.ModuleType) -> None:
                 raise
         # `from module import name` would replace an AttributeError with a message of its own.
         public_name = module.__name__.removeprefix("spiral")
-        raise ImportError(f"cannot import name {name!r} from {public_name!r}; {_REASON} ({package_advice()})", name=public_name)
+        raise ImportError(f"cannot import name {name!r} from {public_name!r}; {_REASON}{package_advice()}", name=public_name)
 
     vars(module)["__getattr__"] = __getattr__
     vars(module).setdefault("__path__", [])  # many are packages in PyTorch, and no finder is asked below a plain module

@@ -32,7 +32,7 @@ _settings = types.SimpleNamespace(deterministic=False, warn_only=False, precisio
 def unsupported(name: str) -> type:
     """Return a class that raises NotImplementedError when it is called. `name` is its dotted name in PyTorch."""
     def __new__(cls: type, *args: object, **keywords: object) -> typing.NoReturn:
-        raise NotImplementedError(f"{name}: SpiralTorch does not implement this part of PyTorch ({package_advice()})")
+        raise NotImplementedError(f"{name}: SpiralTorch does not implement this part of PyTorch{package_advice()}")
 
     module, _, own = name.rpartition(".")
     return type(own, (), {"__new__": __new__, "__module__": module, "__doc__": "Not implemented: calling it raises NotImplementedError."})

@@ -29,9 +29,15 @@ def _advice_for(package: str) -> str:
 
 
 def package_advice() -> str:
-    """Return the part of an error that names the calling package, its version, and the command that installs the tested one."""
+    """Return the end of an error, which names the calling package, its version, and the command that installs the tested one.
+
+    It is empty unless this package stands in for PyTorch, because only then do other packages call it.
+    """
+    if sys.modules.get("torch") is not sys.modules["spiraltorch"]:
+        return ""
+
     frame, package = sys._getframe(), "spiraltorch"
     while frame.f_back is not None and package in ("spiraltorch", "torch", "importlib"):
         frame = frame.f_back
         package = str(frame.f_globals.get("__name__") or "__main__").partition(".")[0]
-    return _advice_for(package)
+    return f" ({_advice_for(package)})"

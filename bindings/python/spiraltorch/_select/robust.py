@@ -74,9 +74,9 @@ def divisor_of(scale: float | str, normal: float) -> float:
     return float(scale)
 
 
-def only_omit(nan: object) -> ValueError:
+def only_omit(nan: object, advice: str = "") -> ValueError:
     """Return the error for another `nan` than "omit" in a function that has no other policy."""
-    return ValueError(f"nan: got {nan!r}, but this function always omits NaN; pass 'omit', or leave it out")
+    return ValueError(f"nan: got {nan!r}, but this function always omits NaN; pass 'omit', or leave it out{advice}")
 
 
 def interpolates(method: _Method) -> bool:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from .._engine import _Closed, _Method
     from .._inputs.base import Input
 
+_MIN_COUNT_ADVICE = ". A window with fewer than min_count numbers still gives NaN; min_count=1 accepts any window with a number"
 _EXPANDING = 2**62  # elements
 
 
@@ -150,7 +151,7 @@ def rolling_quantile(x: Any, q: Any, window: Any, dim: Any = _LAST_AXIS, *, min_
                      min_periods: int | None = None, nan: object = "omit") -> Any:
     """The implementation of spiraltorch.rolling_quantile, for the calls that the extension declines."""
     if nan != "omit":
-        raise only_omit(nan)
+        raise only_omit(nan, _MIN_COUNT_ADVICE)
     kind = "value" if interpolates(method) else "element"
     return _roll_any(x, dim, axis, _Windows(window, min_count, min_periods, center, closed, times, by), ("quantiles", q, method), kind)
 
@@ -174,7 +175,7 @@ def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Li
     if unknown:
         check_keywords("rolling_mad", unknown)
     if nan != "omit":
-        raise only_omit(nan)
+        raise only_omit(nan, _MIN_COUNT_ADVICE)
     return _roll(x, ("mad", divisor_of(scale, NORMAL_MAD)), "spread", window, dim, axis, min_count, min_periods, center, closed, times, by)
 
 
@@ -200,7 +201,7 @@ def rolling_rank(x: Any, window: Any, dim: int = _LAST_AXIS, *, method: Literal[
     if unknown:
         check_keywords("rolling_rank", unknown)
     if nan != "omit":
-        raise only_omit(nan)
+        raise only_omit(nan, _MIN_COUNT_ADVICE)
     return _roll(x, ("rank", method, not ascending, pct), "plain", window, dim, axis, min_count, min_periods, center, closed, times, by)
 
 

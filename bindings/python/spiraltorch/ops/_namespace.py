@@ -14,7 +14,7 @@ class AbsentOperator:
         self._name = name
 
     def __call__(self, *args: object, **keywords: object) -> typing.NoReturn:
-        raise NotImplementedError(f"{self._name}: SpiralTorch does not implement this compiled operator ({package_advice()})")
+        raise NotImplementedError(f"{self._name}: SpiralTorch does not implement this compiled operator{package_advice()}")
 
     def __getattr__(self, overload: str) -> AbsentOperator:
         if overload.startswith("_"):

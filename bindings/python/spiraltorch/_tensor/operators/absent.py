@@ -25,4 +25,4 @@ class Absent:
         self.name = name
 
     def __get__(self, instance: object, owner: type) -> typing.NoReturn:
-        raise AttributeError(f"Tensor has no attribute {self.name!r}; SpiralTorch does not implement it ({package_advice()})")
+        raise AttributeError(f"Tensor has no attribute {self.name!r}; SpiralTorch does not implement it{package_advice()}")
