@@ -83,12 +83,29 @@ def test_the_two_commands_come_first():
     assert all((ROOT / command.split()[1]).is_file() for command in commands)
 
 
+def link_checkout(folder):
+    """Give a folder the paths that commands for a checkout use."""
+    (folder / "include").symlink_to(ROOT / "include")
+    (folder / "build").mkdir()
+    (folder / "build/release").symlink_to(Path(BUILD).resolve())
+
+
+def test_one_command_builds_every_c_example_without_installing(tmp_path):
+    link_checkout(tmp_path)
+    guide = (ROOT / "docs/guide/c.md").read_text(encoding="utf-8")
+    options = re.search(r"`cc median\.c ([^`]*build/release[^`]*)`", guide)[1]
+    assert f"cc top.c {options} */" in (ROOT / "README.md").read_text(encoding="utf-8")
+
+    page, count = re.subn(r"\$\(pkg-config [^)]*\)", lambda _: options, guide)
+    variables = {name: value for name, value in os.environ.items() if name != "LD_LIBRARY_PATH"}
+    assert count >= 5
+    assert differences(page, tmp_path, {**variables, "SPIRALTORCH_HOME": str(tmp_path / ".state")}) == []
+
+
 def test_the_c_example_builds_and_prints_as_its_comments_say(tmp_path):
     (_, name, code), = [step for step in steps((ROOT / "README.md").read_text(encoding="utf-8")) if step[0] == "file"]
     (tmp_path / name).write_text(code, encoding="utf-8")
-    (tmp_path / "include").symlink_to(ROOT / "include")
-    (tmp_path / "build").mkdir()
-    (tmp_path / "build/release").symlink_to(Path(BUILD).resolve())
+    link_checkout(tmp_path)
     command, printed = re.search(r": (cc .*?) \*/.*/\* prints (.*?) \*/", code, re.S).groups()
     assert differences(f"```console\n$ {command} && ./a.out\n{printed}\n```\n", tmp_path, os.environ) == []
 
