@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 import pytest
+from patience import wait_until
 from project_paths import BUILD, ROOT
 
 EMULATOR = BUILD / "tests/simt/libsimt.so"
@@ -20,7 +21,7 @@ def test_the_cells_report_on_a_cuda_device(tmp_path) -> None:
     code = "\n".join("".join(cell["source"]) for cell in cells)
     changes = {
         "SOURCE = ''": "SOURCE = 'built'",  # as the documentation workflow does
-        r"assert run\('pip'.*": "",  # the build is on the path
+        r"assert install\(.*": "",  # the build is on the path
         "'--gpu-report'": "'version'",  # tests/torch_cuda has its tests, since it needs PyTorch's runtime
         r"OPTIONS = .*": "OPTIONS = ['--only', 'subnormal/copy']",
         r"SHAPES = .*": "SHAPES = [(300, 9)]",
@@ -33,6 +34,21 @@ def test_the_cells_report_on_a_cuda_device(tmp_path) -> None:
     done = subprocess.run([sys.executable, "-c", code], env=variables, capture_output=True, text=True, timeout=600, check=False)
     assert done.returncode == 0 and len(cells) == 3, done.stderr
     assert "## spiraltorch check cuda:0: passed" in done.stdout and done.stdout.count("| right |") == 2, done.stdout
+
+
+def test_the_first_cell_shows_that_it_is_still_building(monkeypatch) -> None:
+    cells = json.loads((ROOT / "examples/gpu_report.ipynb").read_text(encoding="utf-8"))["cells"]
+    definitions = "".join(cells[0]["source"]).partition("assert install(")[0]
+    printed = []
+    names = {"input": str, "print": lambda text, **_: printed.append(text)}
+    exec(definitions, names)
+
+    def slow_pip(*arguments):
+        wait_until(lambda: any("Still building" in line for line in printed))
+        return 0
+
+    monkeypatch.setitem(names, "run", slow_pip)
+    assert names["install"]("package", interval=0.01) == 0 and "11 CPU minutes" in printed[0]
 
 
 LAUNCH = """
