@@ -41,6 +41,9 @@ static int64_t cols_of(const st_input *input) { return input->info.shape[input->
 
 static int64_t rows_of(const st_input *input) { return input->info.dims == 1 ? 1 : input->info.shape[0]; }
 
+/* The engine has no search of 64-bit integers. */
+static st_dtype searched_dtype(const st_input *input) { return input->dtype == ST_I64 || input->dtype == ST_U64 ? ST_F64 : input->dtype; }
+
 /* Opens an array with a row for each vector; one axis is one vector. */
 static int open_matrix(const wish *want, const char *path, st_input *input) {
     const st_input_options options = {.command = name,
@@ -59,10 +62,36 @@ static int open_matrix(const wish *want, const char *path, st_input *input) {
     if (want->cols > 0 && cols_of(input) != want->cols)
         return st_cli_usage(name, "--cols: %lld, but %s is a .npy file with vectors of %lld numbers", (long long)want->cols, input->name,
                             (long long)cols_of(input));
-    if (input->dtype != ST_I64 && input->dtype != ST_U64) return ST_CLI_OK;
-    return st_cli_fail(name,
-                       "%s has dtype %s; expected floats, or integers of up to 32 bits: in NumPy, numpy.save(path, x.astype('int32'))",
-                       input->name, st_dtype_name(input->dtype));
+    if (want->metric == ST_NEAREST_HAMMING && searched_dtype(input) != input->dtype)
+        return st_cli_fail(name, "%s has dtype %s, but hamming takes bits that are packed into u8, as by numpy.packbits", input->name,
+                           st_dtype_name(input->dtype));
+    return ST_CLI_OK;
+}
+
+/* Converts `count` elements to searched_dtype, which has the same size. Fails if that would round one. */
+static int convert_elements(const st_input *input, const void *from, int64_t count, void *to) {
+    if (searched_dtype(input) == input->dtype) {
+        memcpy(to, from, (size_t)(count * st_dtype_size(input->dtype)));
+        return ST_CLI_OK;
+    }
+
+    const int64_t *signed_values = from;
+    const uint64_t *unsigned_values = from;
+    double *converted = to;
+    for (int64_t i = 0; i < count; i++) {
+        int is_exact; /* the largest integers round up to just beyond their type, and cannot be converted back */
+        if (input->dtype == ST_I64) {
+            converted[i] = (double)signed_values[i];
+            is_exact = converted[i] < 0x1p63 && (int64_t)converted[i] == signed_values[i];
+        } else {
+            converted[i] = (double)unsigned_values[i];
+            is_exact = converted[i] < 0x1p64 && (uint64_t)converted[i] == unsigned_values[i];
+        }
+        if (!is_exact)
+            return st_cli_fail(name, "%s has an integer beyond 2^53, which a search in f64 would round; subtract a common offset",
+                               input->name);
+    }
+    return ST_CLI_OK;
 }
 
 /* The next block. The first of raw binary must not be a header, which would pass for vectors. */
@@ -91,7 +120,8 @@ static int read_queries(st_input *input, char **queries, int64_t *rows) {
             if (grown == NULL) return st_cli_fail(name, "%s: out of memory; give fewer queries at a time", input->name);
             *queries = grown;
         }
-        memcpy(*queries + taken * size, block.elements, (size_t)(block.count * size));
+        const int converted = convert_elements(input, block.elements, block.count, *queries + taken * size);
+        if (converted != ST_CLI_OK) return converted;
         taken += block.count;
     }
     *rows = taken / cols;
@@ -122,6 +152,18 @@ static st_status search_block(st_nearest_search *search, const st_input_block *b
     return status;
 }
 
+/* Points a block of 64-bit integers to a converted copy in *buffer, which the caller frees after the last block. */
+static int convert_block(const st_input *input, st_input_block *block, void **buffer) {
+    if (searched_dtype(input) == input->dtype || block->count == 0) return ST_CLI_OK;
+    void *resized = realloc(*buffer, (size_t)block->count * sizeof(double));
+    if (resized == NULL) return st_cli_fail(name, "out of memory");
+    *buffer = resized;
+
+    const int status = convert_elements(input, block->elements, block->count, resized);
+    block->elements = resized;
+    return status;
+}
+
 static int check_rows(const wish *want, const st_input *database, int64_t rows) {
     if (rows == 0) return st_cli_fail(name, "%s has no vectors to search", database->name);
     if (with_rows(want, rows).k <= rows) return ST_CLI_OK;
@@ -134,12 +176,14 @@ static int search_all(const wish *want, st_input *database, st_nearest_search *s
     const int64_t max_rows = (256 << 20) / (cols * size), large = queries < max_rows ? queries : max_rows; /* about one full tree */
     const int64_t rows = want->metric == ST_NEAREST_L2 && cols <= 64 && large * cols * size > 1 << 20 ? large : 1;
     split_row split = {.elements = malloc((size_t)(rows * cols * size)), .rows = rows};
+    void *converted = NULL;
     int64_t done = 0;
     int status = ST_CLI_OK;
     if (split.elements == NULL) return st_cli_fail(name, "out of memory");
     for (int is_last = 0; status == ST_CLI_OK && !is_last;) {
         st_input_block block;
         status = next_block(database, done + split.count == 0, &block);
+        if (status == ST_CLI_OK) status = convert_block(database, &block, &converted);
         if (status != ST_CLI_OK) break;
         is_last = block.count == 0;
         st_interrupt_wait_begin(); /* a large block may take long, and nothing needs cleaning up yet */
@@ -149,6 +193,7 @@ static int search_all(const wish *want, st_input *database, st_nearest_search *s
         if (found != ST_OK) status = st_input_fail(name, found);
         if (st_cli_interrupted()) status = ST_CLI_INTERRUPTED;
     }
+    free(converted);
     free(split.elements);
     return status == ST_CLI_OK ? check_rows(want, database, done + split.count / cols) : status;
 }
@@ -200,7 +245,7 @@ static int search_database(const wish *given, const char *queries, st_dtype dtyp
     st_nearest_search *search = NULL;
     st_nearest_request request;
     st_nearest_request_init(&request, count, 0, cols_of(database), want->k);
-    request.dtype = database->dtype;
+    request.dtype = searched_dtype(database);
     request.metric = want->metric;
     st_status opened = st_context_create(&options, &context);
     if (opened == ST_OK) opened = st_nearest_open_with(context, &request, &more, queries, &search);
@@ -256,7 +301,7 @@ static int search_index(const wish *given, st_context *context, st_index *index,
     }
     if (status == ST_CLI_OK) {
         st_nearest_request_init(&request, count, 0, info.cols, want->k);
-        request.dtype = queries->dtype;
+        request.dtype = searched_dtype(queries);
         const st_status found = st_index_search(context, index, &request, vectors, ids, values);
         status = found != ST_OK ? st_input_fail(name, found)
                                 : write_answers(want, info.count, count, &queries->progress, info.has_names ? index : NULL, ids, values);
@@ -300,7 +345,7 @@ static int execute(const wish *want) {
         status = check_rows(want, &database, database.info.elements / cols_of(&database));
     if (status == ST_CLI_OK) status = read_queries(&queries, &vectors, &count);
     st_input_close(&queries);
-    if (status == ST_CLI_OK) status = search_database(want, vectors, queries.dtype, count, &database);
+    if (status == ST_CLI_OK) status = search_database(want, vectors, searched_dtype(&queries), count, &database);
     st_input_close(&database);
     free(vectors);
     return status;
@@ -316,7 +361,8 @@ static int check(const wish *want) {
     if (strcmp(want->queries, "-") == 0 && strcmp(want->database, "-") == 0)
         return st_cli_usage(name, "QUERIES and DATABASE are both standard input; name a file for one of them");
     if (want->dtype != NULL && !st_dtype_from_name(want->dtype))
-        return st_cli_usage(name, "--dtype: '%s' is not a dtype; give f32, f64, f16, bf16, i8, u8, i16, u16, i32 or u32", want->dtype);
+        return st_cli_usage(name, "--dtype: '%s' is not a dtype; give f32, f64, f16, bf16, i8, u8, i16, u16, i32, u32, i64 or u64",
+                            want->dtype);
     if (want->cols > 0 && want->dtype == NULL)
         return st_cli_usage(name, "--cols: is for raw binary, whose elements --dtype names; add --dtype f32");
     return ST_CLI_OK;
@@ -348,7 +394,7 @@ int st_cli_nearest(int argc, char **argv) {
         .usage = "[-k K] [options] QUERIES DATABASE",
         .about = "Finds the exact K nearest neighbors in DATABASE of each row of QUERIES. Sums use double precision, and ties go to\n"
                  "the lowest index. Prints row (the query), position (0 is the nearest), index (the database row) and value.\n",
-        .notes = "Both inputs are .npy arrays with one vector per row, of floats or of integers of up to 32 bits. They may be .gz,\n"
+        .notes = "Both inputs are .npy arrays with one vector per row, of floats or of integers that f64 holds. They may be .gz,\n"
                  ".zst or file.npz:name, and one may be - for standard input. The database is read once, in blocks, and may be\n"
                  "larger than memory. DATABASE may also be an index saved by Python's st.Index; its metric and its ids are used.\n",
         .examples = "  spiraltorch nearest -k 10 queries.npy database.npy\n"

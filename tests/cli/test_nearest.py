@@ -36,7 +36,7 @@ def test_files_and_pipes(vectors):
     assert answer("nearest", "-k", 5, paths[0], "-", input=paths[1].read_bytes())["indices"] == indices
     run("nearest", "-k", 5, *paths, "-o", folder / "found", "--threads", 1, check=0)
     assert np.load(folder / "found.indices.npy").tolist() == indices and np.load(folder / "found.values.npy").tolist() == values
-    for ours, theirs in ("f8", "i1"), ("i1", "f8"), ("f4", "f8"):
+    for ours, theirs in ("f8", "i1"), ("i1", "f8"), ("f4", "f8"), ("i8", "f4"), ("f4", "i8"), ("i8", "i8"):
         np.save(folder / "q.npy", queries.astype(ours))
         np.save(folder / "d.npy", database.astype(theirs))
         assert answer("nearest", "-k", 5, folder / "q.npy", folder / "d.npy")["indices"] == indices
@@ -118,13 +118,24 @@ def test_refusals(vectors):
         (["-k", 1, paths[0]], 2, ["DATABASE", "usage"]),
         (["-k", 1, paths[0], folder / "wide.npy"], 1, ["37 numbers", "of 5"]),
         (["-k", 1, "-", "-"], 2, ["both standard input"]),
-        (["-k", 1, paths[0], folder / "long.npy"], 1, ["dtype i64", "astype('int32')"]),
+        (["-k", 1, "--metric", "hamming", *[folder / "long.npy"] * 2], 1, ["dtype i64", "packbits"]),
         (["-k", 1, paths[0], folder / "no"], 1, ["no: "]),
         (["-k", 1, "--metric", "l3", *paths], 2, ["--metric: 'l3'"]),
         (["-k", 1, "--cols", 3, *paths], 2, ["--dtype"]),
     ):
         line = error("nearest", *arguments, status=status)
         assert all(word in line for word in words), line
+
+
+@pytest.mark.parametrize("dtype", ["i8", "u8"])
+def test_64_bit_integers_are_searched_unless_they_would_be_rounded(tmp_path, dtype):
+    exact, rounded = tmp_path / "exact.npy", tmp_path / "rounded.npy"
+    np.save(exact, np.array([[2**53], [2**53 - 1], [2**62]], dtype))
+    assert answer("nearest", "-k", 1, exact, exact)["indices"] == [[0], [1], [2]]
+    for number in (2**53 + 1, np.iinfo(dtype).max):
+        np.save(rounded, np.array([[0], [number]], dtype))
+        for paths in ((exact, rounded), (rounded, exact)):
+            assert "rounded.npy has an integer beyond 2^53" in error("nearest", "-k", 1, *paths, status=1)
 
 
 def test_hamming(tmp_path):

@@ -25,6 +25,7 @@ TOPICS = {
     "inputs": ["docs/guide/python.md", "docs/guide/quantiles.md"],
     "names": ["examples/original_design.md"],
     "nearest": ["docs/guide/knn.md"],
+    "graph": ["docs/reference/vector-index.md#A graph for scikit-learn"],
     "sparse": ["docs/guide/topk.md#Sparse matrices"],
     "planning": ["docs/tuning/planner.md"],
     "python": ["docs/guide/topk.md", "docs/guide/tuning.md", "docs/reference/interop.md#PyTorch"],

@@ -13,14 +13,35 @@ const PIECE_BYTES = 1 << 25;
 /** The state of each result of Index.filter. */
 const filterStates = new WeakMap();
 
+/** float32 moves only numbers above 32,768 by this much. Embeddings stay far below that, but coordinates and dates do not. */
+const ROUNDING_TOLERANCE = 0.001;
+
+let hasWarnedOfRounding = false;
+
+/** Warns, once, if float32 is too coarse for these numbers. */
+function warnOfRounding(data, argument) {
+    if (hasWarnedOfRounding || !data.some((value) => Math.abs(Math.fround(value) - value) > ROUNDING_TOLERANCE)) return;
+    hasWarnedOfRounding = true;
+    console.warn(`${argument}: the index rounds to float32, which moves a number by more than ${ROUNDING_TOLERANCE}, so it may find wrong neighbors; `
+        + 'create it from a Float64Array, and pass queries as one');
+}
+
+/** Converts 64-bit integers, which the engine does not search, to float64. */
+function toDoubles(found, argument) {
+    const data = Float64Array.from(found.data, Number), lost = found.data.findIndex((value, i) => value !== BigInt(data[i]));
+    if (lost >= 0) throw new RangeError(`${argument}: ${found.data[lost]} would be rounded in float64; subtract a common offset`);
+    return { ...found, data, dtype: dtypes.f64, Type: Float64Array };
+}
+
 /** Validates vectors. A plain array is converted to the dtype `plain`. */
 function vectorsOf(x, argument, plain) {
     const found = rowsOf(x, argument), { data, dtype } = found;
-    if (dtype.name.endsWith('64') && dtype !== dtypes.f64) throw new TypeError(`${argument}: expected floats, or integers of up to 32 bits, got ${dtype.name}`);
+    if (dtype.name.endsWith('64') && dtype !== dtypes.f64) return toDoubles(found, argument);
     if (Array.isArray(x) && x.length === 0) found.rows = 0;
     if (!Array.isArray(x.data ?? x) || plain === dtype) return found;
     const narrow = new plain.Type(data), lost = narrow.findIndex((value, i) => (plain === dtypes.f32 ? isFinite(value) !== isFinite(data[i]) : value !== data[i]));
     if (lost >= 0) throw new RangeError(`${argument}: ${data[lost]} does not fit ${plain.name}`);
+    if (plain === dtypes.f32) warnOfRounding(data, argument);
     return { ...found, data: narrow, dtype: plain, Type: plain.Type };
 }
 
@@ -135,7 +156,9 @@ class Index {
     add(vectors, options) {
         const { ids, replace = false } = optionsOf(options, ['ids', 'replace']), given = ids === undefined ? undefined : idsOf(ids, 'ids');
         const plain = this.metric === 'hamming' ? this.#info.dtype ?? dtypes.u8 : this.#info.dtype ? dtypes.f64 : dtypes.f32;
-        return this.#add(vectorsOf(vectors, 'vectors', plain), given, flag(replace, 'replace'), (address, count) => this.#idsAt(address, count));
+        const input = vectorsOf(vectors, 'vectors', plain);
+        if (this.#info.dtype === dtypes.f32 && input.dtype !== dtypes.f32) warnOfRounding(input.data, 'vectors');
+        return this.#add(input, given, flag(replace, 'replace'), (address, count) => this.#idsAt(address, count));
     }
 
     remove(ids) {

@@ -419,9 +419,10 @@ export interface SpiralTorch {
     /** The rank of each element in its window, from 1. method ranks ties; pct divides by the count of numbers in the window. */
     rollingRank(x: Input, window: number, options?: RollingOptions & { method?: 'average' | 'min' | 'max'; descending?: boolean; pct?: boolean }): Promise<Float64Array>;
     /**
-     * Creates an exact nearest-neighbor index from a copy of the rows of x, which are floats or integers of up to 32 bits. Plain arrays are
-     * stored as float32, or as bytes for hamming, and [] gives an empty index. x may also be the bytes of a file from toBytes or Python's
-     * Index.save. The first call fetches the second module.
+     * Creates an exact nearest-neighbor index from a copy of the rows of x, of any dtype; 64-bit integers become float64, or throw if that
+     * would round them. Plain arrays are stored as float32, with a warning if that moves a number by more than 0.001, or as bytes for
+     * hamming, and [] gives an empty index. x may also be the bytes of a file from toBytes or Python's Index.save. The first call fetches
+     * the second module.
      */
     index(x: (Exclude<Input, Elements | Numbers | NumberRows> & ({ readonly shape: readonly number[] } | { readonly dims: readonly number[] })) | NumberRows | ArrayBuffer | Uint8Array, options?: IndexOptions): Promise<Index>;
     /** The FFT of complex input of any length. The first transform fetches the FFT module. */

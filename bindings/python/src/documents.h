@@ -225,9 +225,10 @@
     "nearest(queries, database, k, metric='l2', *, search=None, leave_out=None, device=None)\n"                                  \
     "--\n\n"                                                                                                                     \
     "Find the exact k nearest rows of a database for each query.\n\n"                                                            \
-    "queries, database: floats, or integers of up to 32 bits, with one row per vector; arrays as in topk, or lists of numbers,\n"\
-    "    which are read as float64 (as bytes for 'hamming'). A single query may have one axis. Data frames and columns of\n"     \
-    "    embeddings work too; their column labels must agree, and for 'l2' their units.\n"                                       \
+    "queries, database: arrays as in topk, with one row per vector, or lists of numbers, which are read as float64 (as bytes\n"  \
+    "    for 'hamming'). 64-bit integers are copied to float64; one that would be rounded raises ValueError. A single query\n"   \
+    "    may have one axis. Data frames and columns of embeddings work too; their column labels must agree, and for 'l2'\n"      \
+    "    their units.\n"                                                                                                         \
     "metric: 'l2' (squared distance, smallest first), 'dot' or 'cosine' (similarity, largest first; 0 for a zero vector), or\n"  \
     "    'hamming' (differing bits, smallest first) for bits that are packed into uint8 or int8, as by numpy.packbits.\n"        \
     "search: the rows to search, or None for all. leave_out: the rows to exclude. Both take indices, a boolean mask, a list\n"   \

@@ -57,3 +57,8 @@ def test_links_lead_somewhere():
 def test_the_docstring_of_st_torch():
     done = doctest.testmod(st.torch, optionflags=OPTIONS)
     assert done.attempted >= 5 and done.failed == 0
+
+
+def test_the_graph_for_scikit_learn():
+    pytest.importorskip("sklearn")
+    assert run_examples(page_examples("graph")).failed == 0

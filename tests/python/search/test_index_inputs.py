@@ -38,6 +38,7 @@ def test_lists_keep_the_precision_of_a_wide_index():
 
 
 @pytest.mark.parametrize("dtype", ["float16", "float32", "float64"])
+@pytest.mark.filterwarnings("ignore::spiraltorch.PrecisionWarning")
 def test_vectors_are_rounded_to_the_dtype_of_the_index(dtype):
     halves = np.arange(0x7c00, dtype="uint16").view("float16").astype("float64")
     ties = (halves[1:] + halves[:-1]) / 2

@@ -156,7 +156,7 @@ def test_all_within_a_radius(metric):
 
 
 @pytest.mark.parametrize(("arguments", "error", "words"), [
-    ((np.zeros((2, 3), "i8"), np.zeros((4, 3)), 1), TypeError, "queries: has dtype int64.*astype"),
+    ((np.zeros((2, 3), "i8"), np.zeros((4, 3)), 1, "hamming"), TypeError, "queries: has dtype int64.*packbits"),
     ((np.zeros((2, 3), "f4"), np.zeros((4, 2), "f4"), 1), ValueError, "rows of 3 elements, and database of 2"),
     ((np.zeros((2, 3), "f4"), np.zeros(3, "f4"), 1), ValueError, "database: has 1 axes"),
     ((np.zeros((2, 3), "f4"), np.zeros((4, 3), "f4"), -1), ValueError, "k: -1"),

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from .. import _engine
 from .._core.exports import set_module
 from .inputs import as_array, is_sparse, lists_per_query, read_ids, read_list, warn_of_integer_mask
+from .precision import warn_of_rounding
 from .transactions import Transaction, writers_of
 from .vectors import Space, ids_of, is_container, read_filter, read_row_ids, rows_for_filters
 
@@ -219,6 +220,7 @@ class Index:
 
         vectors: shape (n, dim), or (dim,) for one vector; any array that nearest accepts, or lists of numbers. The first call fixes the dim
             and the dtype, which is float32 for lists. Later vectors are converted; a number that overflows the dtype raises ValueError.
+            If float32 moves a number by more than 0.001, as for map coordinates or dates, a PrecisionWarning advises a float64 array.
         ids: strings, or any int64 but -1, in the order of the vectors. An index has one kind of id. By default, ids continue from the
             highest id that the index has ever had. If both have row labels, as pandas objects do, these must be equal.
         replace: overwrite vectors whose ids already exist. Otherwise an existing id raises ValueError, and nothing is added.
@@ -233,6 +235,8 @@ class Index:
         if _is_list(vectors) and not vectors and (given is None or len(given) == 0):
             return [] if _engine.index_info(self._index)[2] else as_array(array.array("q"))
         elements = self._vectors(vectors, "vectors")
+        if _engine.index_info(self._index)[1] == "float32":
+            warn_of_rounding(elements, "vectors")
         added = writers_of(self).change(self, self._st_add, elements, given, replace, space)
         return given if isinstance(given, list) else as_array(added) if _is_list(vectors) else added
 
@@ -255,7 +259,8 @@ class Index:
     def search(self, queries: Any, k: int = 10, search: Any = None, leave_out: Any = None) -> Neighbours:
         """Find the exact k nearest vectors of each query.
 
-        queries: shape (n, dim), or (dim,) for one query. Lists are read as float32, or as float64 if the index needs that precision.
+        queries: shape (n, dim), or (dim,) for one query. Lists are read as float32, with a PrecisionWarning as in add, or as float64 if
+            the index needs that precision.
         search: the ids to search, or None for all.
         leave_out: the ids to exclude. In both lists, unknown ids and the padding of an earlier result are ignored. Either may be the
             result of `filter`, or have one list per query: as a list of lists, a 2-D array, or a CSR matrix whose stored entries' columns

@@ -8,6 +8,7 @@ import operator
 import warnings
 
 from .._core.untracked import untracked_array
+from .precision import warn_of_rounding
 
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
@@ -101,6 +102,7 @@ def _narrow(doubles: array.array[float], name: str, cols: int) -> array.array[fl
         for at, (narrow, wide) in enumerate(zip(floats, doubles, strict=True)):
             if math.isinf(narrow) and not math.isinf(wide):
                 raise ValueError(f"{name}: {wide!r} in vector {at // cols} is too large for float32; give a float64 array")
+    warn_of_rounding(doubles, name)
     return floats
 
 

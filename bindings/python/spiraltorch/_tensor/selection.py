@@ -216,6 +216,14 @@ def _normalized(rows: Tensor) -> Tensor:
     return rows / norms.masked_fill(norms == 0, 1)
 
 
+def _has_large_integers(x: typing.Any) -> bool:
+    """Return whether a tensor or an array has integers that float32 may round."""
+    if "int" not in str(getattr(x, "dtype", "")):
+        return False
+    elements = numpy.asarray(x._elements() if isinstance(x, Tensor) else x)
+    return max(-int(elements.min(initial=0)), int(elements.max(initial=0))) > 2**24
+
+
 @with_retry
 def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.Any = "l2", **words: typing.Any) -> _engine.TopK[Tensor]:
     """Find the neighbors with the engine, then recompute only their distances or similarities with gradient tracking."""
@@ -223,7 +231,8 @@ def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.A
         first, second = (_array(x) if isinstance(x, Tensor) else x for x in (queries, database))
         counted = _engine.nearest(first, second, k, metric, **words)
         return _engine.TopK(_wrap(numpy.asarray(counted.values), float32), _wrap(numpy.asarray(counted.indices)))
-    kind = _result_dtype(queries, database)
+    result_kind = _result_dtype(queries, database)
+    kind = float64 if _has_large_integers(queries) or _has_large_integers(database) else result_kind
     ours, theirs = _cast(queries, kind), _cast(database, kind)
     first, second = ours._elements(), theirs._elements()
     indices = numpy.asarray(_engine.nearest(first, second, k, metric, **words).indices)
@@ -234,4 +243,4 @@ def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.A
         values = (_normalized(each) * _normalized(found) if metric == "cosine" else each * found).sum(-1)
     if (indices < 0).any():
         values = values + _wrap(numpy.where(indices < 0, numpy.nan, 0), kind)
-    return _engine.TopK(values, _wrap(indices))
+    return _engine.TopK(_cast(values, result_kind), _wrap(indices))

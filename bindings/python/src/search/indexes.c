@@ -12,6 +12,7 @@
 #include "search/index_files.h"
 #include "search/index_filter.h"
 #include "search/nearest_neighbors.h"
+#include "search/vector_dtypes.h"
 
 static const char filter_type[] = "spiraltorch._engine.index_filter", gpu_type[] = "spiraltorch._engine.gpu_index";
 
@@ -97,6 +98,12 @@ static PyObject *snapshot(PyObject *module, PyObject *handle) {
                            : st_py_raise(st_py_state_of(module), status);
 }
 
+static int prepare_vectors(const st_py_state *state, st_index *index, st_py_array *array, const char *name) {
+    st_index_info info = {.struct_size = sizeof info};
+    (void)st_index_get_info(index, &info);
+    return st_py_prepare_vectors(state, array, name, 1, info.metric);
+}
+
 /* One vector may have one axis. */
 static st_index_vectors describe(const st_py_array *array) {
     const int32_t last = array->dims - 1;
@@ -140,7 +147,7 @@ static PyObject *add(PyObject *module, PyObject *arguments) {
     st_index *index = st_py_handle_object(handle, st_py_index_type);
     if (index == NULL) return NULL;
     if (read_ids(ids, &list) == 0 && st_py_array_import(state, vectors, "vectors", 0, &array) == 0) {
-        if (st_py_check_vectors(&array, "vectors", 1) == 0) result = add_vectors(state, index, &array, &list, replaces);
+        if (prepare_vectors(state, index, &array, "vectors") == 0) result = add_vectors(state, index, &array, &list, replaces);
         st_py_array_release(&array);
     }
     drop_ids(&list);
@@ -268,7 +275,7 @@ static PyObject *search_index(st_py_state *state, index_search *of, int64_t k, P
 
 static PyObject *search_for(st_py_state *state, index_search *of, PyObject *queries, int64_t k, PyObject *only, PyObject *without) {
     if (st_py_array_import(state, queries, "queries", 0, &of->queries) < 0) return NULL;
-    PyObject *result = st_py_check_vectors(&of->queries, "queries", 1) == 0 ? search_index(state, of, k, only, without) : NULL;
+    PyObject *result = prepare_vectors(state, of->index, &of->queries, "queries") == 0 ? search_index(state, of, k, only, without) : NULL;
     st_py_array_release(&of->queries);
     return result;
 }
@@ -454,6 +461,7 @@ static PyObject *describe_index(PyObject *module, PyObject *handle) {
 PyMethodDef st_py_index_functions[] = {
     {"index_snapshot", snapshot, METH_O, "Return an immutable snapshot of an index."},
     {"index_add", add, METH_VARARGS, "Add vectors with ids (None, int64 or a list of str), and return their integer ids."},
+    {"is_moved_by_float32", st_py_is_moved_by_float32, METH_VARARGS, "Return whether float32 rounds a number by more than a tolerance."},
     {"index_remove", remove_ids, METH_VARARGS, "Remove ids (int64 or a list of str), and return how many were present."},
     {"index_search", search, METH_VARARGS, "Return the values and ids of each query's k nearest vectors, with optional id filters."},
     {"index_within", search_within, METH_VARARGS, "Return the values, ids and counts of the vectors within a radius of each query."},

@@ -11,6 +11,7 @@
 #include "common/callbacks.h"
 #include "common/failing.h"
 #include "search/index_filter.h"
+#include "search/vector_dtypes.h"
 
 /* What a call works on. The first matrix may be one row, whose axis the result does not have then. */
 typedef struct search {
@@ -26,21 +27,22 @@ typedef struct search {
 
 static int is_product(const search *made) { return made->queries_name[0] == 'x'; }
 
-int st_py_check_vectors(const st_py_array *array, const char *name, int least_dims) {
-    if (array->dims < least_dims || array->dims > 2) {
-        PyErr_Format(PyExc_ValueError, "%s: has %d axes; expected %s", name, array->dims,
-                     least_dims == 1 ? "1 or 2" : "2: rows and columns");
-        return -1;
-    }
-    if (array->dtype != ST_I64 && array->dtype != ST_U64) return 0;
-    PyErr_Format(PyExc_TypeError, "%s: has dtype %s; expected floats, or integers of up to 32 bits, as %s.astype('float64') or 'int32' has",
-                 name, st_py_dtype_name(array->dtype), name);
+static int check_axes(const st_py_array *array, const char *name, int least_dims) {
+    if (array->dims >= least_dims && array->dims <= 2) return 0;
+    PyErr_Format(PyExc_ValueError, "%s: has %d axes; expected %s", name, array->dims, least_dims == 1 ? "1 or 2" : "2: rows and columns");
     return -1;
 }
 
-static int check_matrices(const search *made) {
-    const st_py_array *queries = &made->queries, *database = &made->database;
-    if (st_py_check_vectors(queries, made->queries_name, 1) < 0 || st_py_check_vectors(database, made->database_name, 2) < 0) return -1;
+int st_py_prepare_vectors(const st_py_state *state, st_py_array *array, const char *name, int least_dims, int32_t metric) {
+    return check_axes(array, name, least_dims) < 0 ? -1 : st_py_convert_wide_integers(state, array, name, metric);
+}
+
+static int prepare_matrices(const st_py_state *state, search *made, int32_t metric) {
+    st_py_array *queries = &made->queries, *database = &made->database;
+    if (st_py_prepare_vectors(state, queries, made->queries_name, 1, metric) < 0 ||
+        st_py_prepare_vectors(state, database, made->database_name, 2, metric) < 0)
+        return -1;
+
     if (queries->dtype != database->dtype && is_product(made)) {
         PyErr_Format(PyExc_TypeError, "%s has dtype %s, and %s %s; give both the same", made->queries_name,
                      st_py_dtype_name(queries->dtype), made->database_name, st_py_dtype_name(database->dtype));
@@ -186,7 +188,7 @@ typedef PyObject *answer_function(st_py_state *state, const search *made);
 static PyObject *search_arrays(st_py_state *state, PyObject *const *from, int32_t metric, int64_t k, search *made, answer_function *make) {
     PyObject *result = NULL;
     if (st_py_array_import(state, from[QUERIES], "queries", 0, &made->queries) < 0) return NULL;
-    if (st_py_array_import(state, from[DATABASE], "database", 0, &made->database) == 0 && check_matrices(made) == 0) {
+    if (st_py_array_import(state, from[DATABASE], "database", 0, &made->database) == 0 && prepare_matrices(state, made, metric) == 0) {
         describe(made, k);
         made->request.metric = metric;
         if (pick_rows(state, made, from) == 0) result = make(state, made);
@@ -274,8 +276,9 @@ PyObject *st_py_within(PyObject *module, PyObject *arguments, PyObject *words) {
     return result;
 }
 
-static int check_bias(const search *made) {
+static int prepare_bias(const st_py_state *state, search *made) {
     if (!made->has_bias) return 0;
+    if (made->bias.dims == 1 && st_py_convert_wide_integers(state, &made->bias, "bias", ST_NEAREST_DOT) < 0) return -1;
     if (made->bias.dtype != made->queries.dtype) {
         PyErr_Format(PyExc_TypeError, "bias: has dtype %s, and x %s", st_py_dtype_name(made->bias.dtype),
                      st_py_dtype_name(made->queries.dtype));
@@ -294,7 +297,7 @@ static PyObject *product_of_arrays(st_py_state *state, PyObject *x, PyObject *we
     if (st_py_read_integer(wanted, "k", &k) < 0 || st_py_array_import(state, x, "x", 0, &made.queries) < 0) return NULL;
     const int are_open = st_py_array_import(state, weights, "weights", 0, &made.database) == 0 &&
                          (!made.has_bias || st_py_array_import(state, bias, "bias", 0, &made.bias) == 0);
-    if (are_open && check_matrices(&made) == 0 && check_bias(&made) == 0) {
+    if (are_open && prepare_matrices(state, &made, ST_NEAREST_DOT) == 0 && prepare_bias(state, &made) == 0) {
         describe(&made, k);
         result = answer(state, &made);
     }

@@ -13,8 +13,8 @@ PyObject *st_py_product_topk(PyObject *module, PyObject *arguments, PyObject *wo
 /* Returns Band(values, indices, counts) of a radius search, in the library of `like`. The search's context must still be entered. */
 PyObject *st_py_take_within(st_py_state *state, const st_py_array *like, int64_t queries, const st_within *within, st_py_outcome *counts);
 
-/* Raises an exception unless the array has a supported dtype and 2 axes (or 1, if least_dims is 1). */
-int st_py_check_vectors(const st_py_array *array, const char *name, int least_dims);
+/* Raises an exception unless the array has 2 axes (or 1, if least_dims is 1). Converts 64-bit integers, as vector_dtypes.h describes. */
+int st_py_prepare_vectors(const st_py_state *state, st_py_array *array, const char *name, int least_dims, int32_t metric);
 
 /* Parses a metric name. NULL means "l2". */
 int st_py_read_metric(PyObject *given, int32_t *metric);

@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Warns when an index rounds numbers to float32 so coarsely that it may find wrong neighbors."""
+from __future__ import annotations
+
+from .. import _engine
+from .._core.errors import warn_caller
+from .._core.exports import set_module
+
+# float32 moves only numbers above 32,768 by this much. Embeddings stay far below that, but coordinates, dates and counts do not.
+_TOLERANCE = 0.001
+_ADVICE = {"vectors": "create the index from a float64 array, such as numpy.array(vectors, 'float64')",
+           "queries": "pass a float64 array, such as numpy.array(queries, 'float64')"}
+
+
+class PrecisionWarning(UserWarning):
+    """An Index rounds a number to float32 by more than 0.001, so it may find wrong neighbors. An index of float64 arrays does not round."""
+
+
+def warn_of_rounding(vectors: object, name: str) -> None:
+    """Warn if float32 is too coarse for an array of "vectors" or "queries"."""
+    # The text names no number, so that Python shows it only once for a loop that adds vectors one by one.
+    if _engine.is_moved_by_float32(vectors, _TOLERANCE):
+        warn_caller(f"{name}: the index rounds them to float32, which moves a number by more than {_TOLERANCE}, so it may find wrong "
+                    f"neighbors; {_ADVICE[name]}", PrecisionWarning)
+
+
+set_module("spiraltorch", PrecisionWarning)

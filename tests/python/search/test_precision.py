@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""A search converts 64-bit integers exactly or raises, and an index warns when float32 is too coarse."""
+import array
+import pickle
+import warnings
+
+import numpy as np
+import pytest
+
+import spiraltorch as st
+
+DATES = [[2460000.50], [2460000.55], [2460000.60]]
+
+
+def assert_same(found, wanted):
+    for ours, theirs in zip(found, wanted, strict=True):
+        np.testing.assert_array_equal(ours, theirs, strict=True)
+
+
+@pytest.mark.parametrize("dtype", ["i8", "u8", ">i8"])
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
+def test_64_bit_integers_are_searched_as_float64(dtype, metric):
+    points = (np.random.default_rng(0).integers(0, 99, (40, 6)) + 2**40).astype(dtype)
+    for database in (points, points.T, points[::-2, 1::2], np.broadcast_to(points[0], (5, 6))):
+        exact, index = database.astype("f8"), st.Index(database, metric=metric)
+        assert index.dtype == "float64"
+        for rows in (slice(3), 2, slice(0)):
+            wanted = st.nearest(exact[rows], exact, 4, metric)
+            assert_same(st.nearest(database[rows], database, 4, metric), wanted)
+            assert_same(st.nearest(exact[rows], database, 4, metric), wanted)
+            assert_same(index.search(database[rows], 4), wanted)
+            assert_same(st.within(database[rows], database, 900, metric), st.within(exact[rows], exact, 900, metric))
+            assert_same(index.within(database[rows], 900), st.within(exact[rows], exact, 900, metric))
+
+
+def test_other_containers_of_64_bit_integers():
+    points = np.argwhere(np.eye(4)) + 2**30
+    assert st.nearest(array.array("q", points[2].tolist()), points, 1).indices.tolist() == [2]
+    assert st.product_topk(points[0], np.array([[1, 0], [0, 1]]), 1, np.array([0, 1])).indices.tolist() == [1]
+    for sign in (1, -1):
+        found = st.nearest(st.tensor(sign * points[2]), st.tensor(sign * points), 2)
+        assert found.indices.tolist() == [2, 1] and found.values.tolist() == [0, 2] and found.values.dtype == st.float32
+    frame = pytest.importorskip("pandas").DataFrame(points, columns=["y", "x"])
+    assert st.nearest(frame, frame, 1).indices.ravel().tolist() == [0, 1, 2, 3]
+
+
+@pytest.mark.parametrize(("dtype", "number"), [("i8", 2**53 + 1), ("i8", -2**53 - 1), ("i8", 2**63 - 1), ("u8", 2**64 - 1)])
+def test_an_integer_that_would_be_rounded_is_an_error(dtype, number):
+    exact, rounded = np.array([[2**53], [2**62]], dtype), np.array([[0], [number]], dtype)
+    index = st.Index(exact)
+    for name, call in (("queries", lambda: st.nearest(rounded, exact, 1)), ("database", lambda: st.within(exact, rounded, 1)),
+                       ("vectors", lambda: index.add(rounded)), ("queries", lambda: index.search(rounded))):
+        with pytest.raises(ValueError, match=rf"{name}: vector 1 has an integer beyond 2\*\*53"):
+            call()
+    assert len(index) == 2
+
+
+def test_hamming_takes_no_64_bit_integers():
+    index = st.Index(np.zeros((2, 8), "u1"), metric="hamming")
+    for call in (index.add, index.search):
+        with pytest.raises(TypeError, match="has dtype int64, but 'hamming' takes bits"):
+            call(np.zeros(8, "i8"))
+
+
+def test_lists_that_float32_moves_warn_at_the_callers_line():
+    with pytest.warns(st.PrecisionWarning, match="vectors: .* from a float64 array") as caught:
+        assert st.Index(DATES).dtype == "float32"
+    assert [each.filename for each in caught] == [__file__]
+    assert type(pickle.loads(pickle.dumps(caught[0].message))) is st.PrecisionWarning
+
+
+@pytest.mark.parametrize("later", [[0, 5123456.3], [[0, 0], [0, -5123456.3]], np.array([[0, 0], [0, 5123456.3]]).T,
+                                   *(np.array([0, 2**24 + 1], dtype) for dtype in ("i4", "u4", "i8", "u8"))])
+def test_later_vectors_warn_before_they_are_added(later):
+    index = st.Index([[1.0, 2.0]])
+    with warnings.catch_warnings(action="error"), pytest.raises(st.PrecisionWarning):
+        index.add(later)
+    assert len(index) == 1
+
+
+def test_a_loop_shows_the_warning_once():
+    index = st.Index()
+    with warnings.catch_warnings(record=True, action="default") as caught:
+        for day in range(20):
+            index.add([2460000.3 + day])
+    assert len(caught) == 1 and len(index) == 20
+
+
+def test_queries_warn_if_they_are_rounded():
+    index = st.Index([[5e6], [5e6 + 1]])
+    for call in (index.search, index.within):
+        with pytest.warns(st.PrecisionWarning, match="queries: .* pass a float64 array"):
+            call([5e6 + 0.6], 1)
+    with warnings.catch_warnings(action="error"):
+        assert index.search(np.array([5e6 + 0.6]), 1).ids.tolist() == [1]
+
+
+@pytest.mark.filterwarnings("error")
+def test_what_does_not_warn():
+    embeddings = 100 * np.random.default_rng(0).normal(size=(50, 64))
+    index = st.Index(embeddings.tolist())
+    index.add(embeddings)
+    index.search(embeddings.tolist())
+
+    st.Index([[1e6, 2**24, 32767.999, np.inf, np.nan]]).add([1e6, 2**30, -32767.999, -np.inf, np.nan])
+
+    dates = st.Index(np.array(DATES))
+    dates.add([2460000.65])
+    assert dates.search([2460000.64], 2).ids.tolist() == [3, 2]
