@@ -24,11 +24,11 @@ HAZARDS = [pytest.param(METAL, id="metal", marks=needs_clang), pytest.param({"ST
 NOT_IN_THE_QUICK_CHECK = {"heap", "kway", "nan_row", "nan_column", "pick", "view", "merge", "interpolate", "strided_copy"}
 
 
-def check(folder: Path, *arguments: str, status: int = 0, **variables: str) -> tuple[dict, str]:
+def check(folder: Path, *arguments: str, status: int = 0, backend: str = "cuda", **variables: str) -> tuple[dict, str]:
     """Return the report, and the emulator's log."""
     settings = {"ST_CUDA_LIBRARY": EMULATOR, "ST_NVRTC_LIBRARY": EMULATOR, "ST_KERNEL_CACHE": "0", "ST_SELF_CHECK": "0",
                 "SPIRALTORCH_HOME": str(folder / "home"), "ST_GPU_DUMP": str(folder / "dump"), **variables}
-    done = run("check", "cuda", *arguments, "--timeout", 1500, "--json", env=settings, check=status, timeout=3000)
+    done = run("check", backend, *arguments, "--timeout", 1500, "--json", env=settings, check=status, timeout=3000)
     return json.loads(done.out), done.err
 
 
@@ -70,6 +70,22 @@ def test_the_self_check_runs_the_very_kernels_once(tmp_path, case: str) -> None:
 
     own, with_probes = launches(), launches(ST_SELF_CHECK="1")
     assert own and sorted(with_probes) == sorted(2 * own) and launches(ST_SELF_CHECK="1") == own
+
+
+@pytest.mark.parametrize("backend, variable", [("cuda", "ST_NVRTC_LIBRARY"), ("hip", "ST_HIP_LIBRARY")])
+def test_the_self_check_runs_again_after_only_the_compiler_changes(tmp_path, backend: str, variable: str) -> None:
+    """The emulator takes its compiler's version from the name of its folder or file."""
+
+    def launches_and_driver(version: int) -> tuple[int, str]:
+        library = tmp_path / f"libnvrtc.so.{version}" / "emulator"
+        library.parent.mkdir(exist_ok=True)
+        shutil.copy(EMULATOR, library)
+        shutil.rmtree(tmp_path / "dump", ignore_errors=True)
+        report, _ = check(tmp_path, "--only", "topk/held-row", backend=backend, ST_SELF_CHECK="1", **{variable: str(library)})
+        return len(launched(tmp_path)), report["device"]["driver"]
+
+    (first, driver), (again, _), (upgraded, same_driver) = map(launches_and_driver, (12, 12, 13))
+    assert first == upgraded == 2 * again > 0 and driver == same_driver
 
 
 def test_the_check_has_rows_on_both_sides_of_the_limits_of_the_list(tmp_path) -> None:

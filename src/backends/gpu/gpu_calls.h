@@ -68,6 +68,8 @@ typedef struct st_gpu_opened {
     void (*adapt)(st_gpu_program *program); /* substitutes device-specific kernels; may be NULL */
 } st_gpu_opened;
 
+enum { ST_GPU_COMPILER_KEY_BYTES = 300 };
+
 /* `device` is the first argument of all. Offsets and sizes of copies are multiples of 4. */
 typedef struct st_gpu_calls {
     /* Opens the device if needed. Every execution calls this first. A failure is permanent. */
@@ -75,6 +77,12 @@ typedef struct st_gpu_calls {
     st_status (*check)(const void *device); /* ST_OK, or the reason the device is unusable */
     void (*info)(const void *device, st_device_info *info);
     void (*close)(void *device); /* waits for submitted work (with a timeout), then frees everything */
+
+    /*
+     * Identifies what makes an open device's machine code: the compiler, its version, its options and its target. NULL if the driver does
+     * that itself. Returns ST_E_UNSUPPORTED if the compiler has no code for the device.
+     */
+    st_status (*compiler_key)(const void *device, char key[ST_GPU_COMPILER_KEY_BYTES]);
 
     /* Allocates an unpooled buffer. Returns ST_E_CAPACITY above opened->buffer_bytes. Freeing is deferred while commands use the buffer. */
     st_status (*make)(void *device, uint64_t bytes, void **buffer);

@@ -3,8 +3,8 @@
  * self_check.c - runs each probe once, and keeps the verdicts.
  *
  * The disk cache is the directory "self-check" of the state folder, with an empty file for each probe that has passed. Its name is a hash
- * of the library's version, the device, its driver, its limits and the probe's number. So nothing is parsed or locked. Failures are not
- * cached. Threads that arrive together may each run a probe, which is harmless.
+ * of the library's version, the device, its driver, its compiler, its limits and the probe's number. So nothing is parsed or locked.
+ * Failures are not cached. Threads that arrive together may each run a probe, which is harmless.
  */
 #include "gpu/self_check.h"
 
@@ -43,15 +43,20 @@ void st_gpu_probe_data(uint64_t seed, void *memory, size_t bytes) {
 
 static st_status cache_path(const st_gpu_self *self, const st_gpu_limits *limits, uint64_t number, char path[ST_STATE_PATH_BYTES]) {
     st_device_info info = {.struct_size = sizeof info};
-    char key[1024], file[64];
+    char key[1024], file[64], compiler[ST_GPU_COMPILER_KEY_BYTES] = "";
     const char *system = "";
 #ifdef __APPLE__ /* Metal reports no version, and is updated with the system. */
     struct utsname names;
     if (uname(&names) == 0) system = names.version;
 #endif
+
+    /* NVRTC and HIPRTC come with PyTorch, so they change while the driver stays the same. */
+    const st_status status = self->calls->compiler_key != NULL ? self->calls->compiler_key(self->device, compiler) : ST_OK;
+    if (status != ST_OK) return status;
+
     self->calls->info(self->device, &info);
-    snprintf(key, sizeof key, "%d %llx|%s|%s|%s|%s|%u %u %u", ST_VERSION_NUMBER, (unsigned long long)self->kernel_hash, info.backend,
-             info.name, info.driver, system, limits->lanes, limits->invocations, limits->shared_bytes);
+    snprintf(key, sizeof key, "%d %llx|%s|%s|%s|%s|%s|%u %u %u", ST_VERSION_NUMBER, (unsigned long long)self->kernel_hash, info.backend,
+             info.name, info.driver, compiler, system, limits->lanes, limits->invocations, limits->shared_bytes);
     snprintf(file, sizeof file, CACHE_DIRECTORY "/%016llx", (unsigned long long)st_hash64_of(key, strlen(key), number));
     return st_state_path(file, path);
 }

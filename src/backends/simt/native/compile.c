@@ -94,6 +94,19 @@ static st_status choose_target(const st_simt_device *device, struct target *targ
     return ST_OK;
 }
 
+/* Everything besides a kernel's text that decides its machine code. Cached kernels and passed self-checks are both stored under it. */
+static void write_compiler_key(const st_simt_device *device, const struct target *target, char key[ST_GPU_COMPILER_KEY_BYTES]) {
+    snprintf(key, ST_GPU_COMPILER_KEY_BYTES, "%s %s %snvrtc %d.%d%s", target->option, ST_SIMT_OPTION, target->lanes,
+             device->compiler->major, device->compiler->minor, device->library->version);
+}
+
+st_status st_simt_compiler_key(const void *device, char key[ST_GPU_COMPILER_KEY_BYTES]) {
+    struct target target;
+    const st_status status = choose_target(device, &target);
+    if (status == ST_OK) write_compiler_key(device, &target, key);
+    return status;
+}
+
 /* The first line of the compiler's log that speaks of an error. */
 static st_status refuse(const st_simt_device *device, void *program, const char *name, int error) {
     const st_nvrtc_table *call = &device->compiler->call;
@@ -164,9 +177,8 @@ static st_status build(st_simt_device *device, const char *name, const st_gpu_va
     if (status == ST_OK) status = write_text(device, entry, variant, wgsl, &text);
     if (status == ST_OK && variant != NULL) status = st_dump_text(st_dumped_variant(variant), "cu", text.bytes);
     if (status == ST_OK) {
-        char made_by[300];
-        snprintf(made_by, sizeof made_by, "%s %s %snvrtc %d.%d%s", target.option, ST_SIMT_OPTION, target.lanes, device->compiler->major,
-                 device->compiler->minor, device->library->version);
+        char made_by[ST_GPU_COMPILER_KEY_BYTES];
+        write_compiler_key(device, &target, made_by);
         st_kernel_key(text.bytes, made_by, key);
         if (st_kernel_cache_find(&device->host, device->library->cache, key, &code.bytes, &code.size)) {
             error = load(device, entry, &code, module, function);

@@ -14,4 +14,7 @@ st_status st_simt_compile(st_simt_device *device, const st_gpu_variant *variant,
 /* The same for any WGSL. */
 st_status st_simt_compile_wgsl(st_simt_device *device, const char *name, const char *wgsl, void **module, void **function);
 
+/* Implements compiler_key of gpu_calls.h. `device` is an st_simt_device. */
+st_status st_simt_compiler_key(const void *device, char key[ST_GPU_COMPILER_KEY_BYTES]);
+
 #endif

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/fail.h"
+#include "simt/native/compile.h"
 #include "simt/native/in_flight.h"
 #include "simt/native/simt_kernels.h"
 #include "simt/native/uploads.h"
@@ -264,6 +265,7 @@ const st_gpu_calls st_simt_calls = {.open = open_device,
                                     .check = check,
                                     .info = info_of,
                                     .close = close_device,
+                                    .compiler_key = st_simt_compiler_key,
                                     .make = make,
                                     .free = free_buffer,
                                     .take = take,
