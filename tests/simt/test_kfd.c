@@ -139,20 +139,63 @@ static int find_hip(void) {
     return !is_ours;
 }
 
-static void test_the_newest_hip_is_found(void **state) {
-    (void)state;
+/* Lists the GPUs as under WSL, which has no amdkfd. */
+static st_status find_without_amdkfd(const char *hip_library) {
+    const st_simt_settings settings = {.hip_library = hip_library, .kfd_nodes = "/nowhere"};
+    st_simt_found found = {0};
+    st_host host;
+    st_status status = st_host_resolve(NULL, &host);
+    if (status == ST_OK) status = st_simt_find_hip(&host, &settings, &found);
+
+    while (found.count > 0) st_simt_device_close(found.devices[--found.count]);
+    return status;
+}
+
+/* Returns the number of the first step that fails, or 0. */
+static int follow_the_advice_for_wsl(void) {
+    static const char name[] = "libamdhip64.so.8";
+    if (find_without_amdkfd(NULL) != ST_E_DEVICE || strstr(st_last_message(), "needs AMD's ROCm") == NULL) return 1;
+
+    void *hip = dlopen(name, RTLD_NOW); /* as PyTorch does */
+    if (hip == NULL || find_without_amdkfd(NULL) != ST_E_DEVICE) return 2;
+    if (strstr(st_last_message(), "set ST_HIP_LIBRARY=libamdhip64.so.8 ") == NULL || strstr(st_last_message(), "ROCm") != NULL) return 3;
+
+    /* The emulator counts its devices only once it is initialized. */
+    int (*count_devices)(int *), count;
+    const void *symbol = dlsym(hip, "hipGetDeviceCount");
+    memcpy(&count_devices, &symbol, sizeof symbol);
+    if (count_devices(&count) == 0) return 4;
+
+    return find_without_amdkfd(name) == ST_OK && count_devices(&count) == 0 ? 0 : 5;
+}
+
+/* Runs a part of this program in a new process, whose loader finds the emulator as libamdhip64.so.8. Returns its exit status. */
+static int run_with_hip(const char *part) {
     char path[300], folders[300];
     int ended;
     snprintf(path, sizeof path, "%s/libamdhip64.so.8", folder);
     snprintf(folders, sizeof folders, "LD_LIBRARY_PATH=%s", folder);
     assert_int_equal(symlink(ST_SIMT_LIBRARY, path), 0);
+
     const pid_t child = fork();
     if (child == 0) {
-        execle("/proc/self/exe", "test_kfd", "find", (char *)NULL, (char *const[]){folders, NULL});
-        _exit(2);
+        execle("/proc/self/exe", "test_kfd", part, (char *)NULL, (char *const[]){folders, NULL});
+        _exit(127);
     }
     assert_int_equal(waitpid(child, &ended, 0), child);
-    assert_int_equal(ended, 0);
+    assert_int_equal(unlink(path), 0);
+    assert_true(WIFEXITED(ended));
+    return WEXITSTATUS(ended);
+}
+
+static void test_the_newest_hip_is_found(void **state) {
+    (void)state;
+    assert_int_equal(run_with_hip("find"), 0);
+}
+
+static void test_under_wsl_the_loaded_hip_is_named_but_not_initialized(void **state) {
+    (void)state;
+    assert_int_equal(run_with_hip("wsl"), 0);
 }
 
 /* Tests on the emulator must find the same devices on a machine with AMD GPUs. */
@@ -170,22 +213,20 @@ static void test_the_emulator_lists_its_own_gpus(void **state) {
 
 static void test_a_missing_driver_is_named(void **state) {
     (void)state;
-    const st_simt_settings settings = {.kfd_nodes = "/nowhere"};
-    st_simt_found found;
-    st_host host;
-    assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
-    assert_int_equal(st_simt_find_hip(&host, &settings, &found), ST_E_DEVICE);
+    assert_int_equal(find_without_amdkfd(NULL), ST_E_DEVICE);
     assert_non_null(strstr(st_last_message(), "amdkfd, is not loaded"));
-    assert_null(strchr(st_last_message(), '/')); /* the report of `check` removes paths */
+    assert_non_null(strstr(st_last_message(), "under WSL, set ST_HIP_LIBRARY=libamdhip64.so"));
+    assert_true(strlen(st_last_message()) <= 190); /* or the list of devices truncates it */
+    assert_null(strchr(st_last_message(), '/'));   /* the report of `check` removes paths */
 }
 
 int main(int count, char **arguments) {
-    (void)arguments;
-    if (count > 1) return find_hip();
+    if (count > 1) return strcmp(arguments[1], "wsl") == 0 ? follow_the_advice_for_wsl() : find_hip();
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_nodes_are_read),
                                        cmocka_unit_test(test_some_are_chosen),
                                        cmocka_unit_test(test_which_variable_counts),
                                        cmocka_unit_test(test_the_newest_hip_is_found),
+                                       cmocka_unit_test(test_under_wsl_the_loaded_hip_is_named_but_not_initialized),
                                        cmocka_unit_test(test_the_emulator_lists_its_own_gpus),
                                        cmocka_unit_test(test_a_missing_driver_is_named)};
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -61,7 +61,18 @@ static st_status add(const st_host *host, st_simt_library *library, const st_kfd
     return status;
 }
 
-/* Where Linux lists no GPU, no library is looked for, which would take a context longer than all else. */
+/* WSL has no amdkfd, so only HIP knows the GPUs there. It is asked only if the user says so, because that breaks programs that fork. */
+static st_status fail_without_amdkfd(void) {
+    static const char missing[] = "Linux's driver for AMD GPUs, amdkfd, is not loaded or not visible";
+    const char *loaded = st_simt_loaded_hip();
+    if (loaded != NULL)
+        return st_fail(ST_E_DEVICE, "%s: under WSL, set ST_HIP_LIBRARY=%s to use the HIP that this process has loaded", missing, loaded);
+
+    return st_fail(ST_E_DEVICE, "%s: a GPU also needs AMD's ROCm (Debian: libamdhip64-5); under WSL, set ST_HIP_LIBRARY=libamdhip64.so.7",
+                   missing);
+}
+
+/* Where Linux lists no GPU, no library is loaded, which would take a context longer than all else. */
 st_status st_simt_find_hip(const st_host *host, const st_simt_settings *settings, st_simt_found *found) {
     st_kfd_gpu gpus[MOST_GPUS];
     st_simt_library *library;
@@ -69,10 +80,10 @@ st_status st_simt_find_hip(const st_host *host, const st_simt_settings *settings
     memset(found, 0, sizeof *found);
     int32_t count = st_kfd_list(settings->kfd_nodes != NULL ? settings->kfd_nodes : ST_KFD_NODES, gpus, MOST_GPUS, &there);
     count = st_kfd_choose(settings->visible, gpus, st_kfd_choose(settings->visible_first, gpus, count));
+    if (!there && settings->hip_library == NULL) return fail_without_amdkfd();
     if (count == 0 && settings->hip_library == NULL)
-        return st_fail(ST_E_DEVICE, "%s: a GPU also needs AMD's ROCm (Debian: libamdhip64-5)",
-                       there ? "ROCR_VISIBLE_DEVICES and HIP_VISIBLE_DEVICES leave no AMD GPU, or there is none"
-                             : "Linux's driver for AMD GPUs, amdkfd, is not loaded or not visible");
+        return st_fail(ST_E_DEVICE, "ROCR_VISIBLE_DEVICES and HIP_VISIBLE_DEVICES leave no AMD GPU, or there is none: a GPU also needs "
+                                    "AMD's ROCm (Debian: libamdhip64-5)");
     if (settings->hip_library == NULL) found->unusable = "an AMD GPU";
     st_status status = st_simt_library_open_hip(host, settings, &library);
     if (status != ST_OK) return status;

@@ -205,13 +205,28 @@ st_status st_simt_library_find_compiler(const st_simt_settings *settings, int dr
 
 /* ---- HIP ---------------------------------------------------------------------------------------------------------- */
 
-/*
- * The newest first, then what the packages for developers, and PyTorch, call it, then where ROCm installs it. But one that is loaded goes
- * before all: PyTorch brings its own, and pointers and streams belong to the copy that made them.
- */
+/* The newest first, then what the packages for developers, and PyTorch, call it, then where ROCm installs it. */
+static const char *const hip_names[] = {
+    "libamdhip64.so.8", "libamdhip64.so.7", "libamdhip64.so.6", "libamdhip64.so.5", "libamdhip64.so", "/opt/rocm/lib/libamdhip64.so", NULL};
+
+/* The first of the names under which the process has loaded a library, or NULL. */
+static const char *first_loaded(const char *const *names) {
+    for (; *names != NULL; names++) {
+        void *handle = dlopen(*names, RTLD_LAZY | RTLD_LOCAL | RTLD_NOLOAD);
+        if (handle == NULL) continue;
+
+        dlclose(handle);
+        return *names;
+    }
+    return NULL;
+}
+
+const char *st_simt_loaded_hip(void) { return first_loaded(hip_names); }
+
+/* A loaded library goes before all others: PyTorch brings its own, and pointers and streams belong to the copy that made them. */
 static void *open_newest_of(const char *const *names) {
-    void *handle = NULL;
-    for (int i = 0; handle == NULL && names[i] != NULL; i++) handle = dlopen(names[i], RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE | RTLD_NOLOAD);
+    const char *loaded = first_loaded(names);
+    void *handle = loaded != NULL ? open_library(loaded) : NULL;
     while (handle == NULL && *names != NULL) handle = open_library(*names++);
     return handle;
 }
@@ -227,13 +242,6 @@ static void read_version(void *handle, char version[24]) {
 
 /* Up to ROCm 6 the compiler is part of the library itself. */
 static st_status open_hip(const st_simt_settings *settings, st_simt_library *library) {
-    static const char *const hip[] = {"libamdhip64.so.8",
-                                      "libamdhip64.so.7",
-                                      "libamdhip64.so.6",
-                                      "libamdhip64.so.5",
-                                      "libamdhip64.so",
-                                      "/opt/rocm/lib/libamdhip64.so",
-                                      NULL};
     static const char *const compilers[] = {
         "libhiprtc.so.8", "libhiprtc.so.7", "libhiprtc.so.6", "libhiprtc.so", "/opt/rocm/lib/libhiprtc.so", NULL};
     void *handle;
@@ -241,7 +249,7 @@ static st_status open_hip(const st_simt_settings *settings, st_simt_library *lib
     library->is_hip = 1;
     const st_status status = open_named(settings->hip_library, "ST_HIP_LIBRARY", "libamdhip64", &handle);
     if (status != ST_OK) return status;
-    if (handle == NULL) handle = open_newest_of(hip);
+    if (handle == NULL) handle = open_newest_of(hip_names);
     if (handle == NULL) return st_fail(ST_E_DEVICE, "libamdhip64.so not found: install AMD's ROCm (Debian: libamdhip64-5)");
     const char *missing = fill_hip(handle, &library->cuda);
     if (missing == NULL) missing = fill_hip_alone(handle, &library->hip);

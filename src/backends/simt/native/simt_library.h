@@ -49,6 +49,9 @@ st_status st_simt_library_open(const st_host *host, const st_simt_settings *sett
 st_status st_simt_library_find_compiler(const st_simt_settings *settings, int driver_major, int capability, st_simt_library *library,
                                         const st_simt_compiler **compiler);
 
+/* Returns the name under which this process has already loaded HIP, or NULL. It neither loads nor initializes HIP. */
+const char *st_simt_loaded_hip(void);
+
 /* Loads HIP and its compiler without initializing them. Errors as above. */
 st_status st_simt_library_open_hip(const st_host *host, const st_simt_settings *settings, st_simt_library **library);
 
