@@ -101,6 +101,7 @@ static void print_system(const st_check_report *report) {
     if (report->cpu.available) printf("- CPU: %s, %d threads\n", report->cpu.name, report->cpu.caps.max_workgroup);
     if (device->available && caps->backend != ST_BACKEND_CPU) {
         printf("- Device: %s%s\n- Driver: %s\n", device->name, device->software ? ", a software adapter" : "", device->driver);
+        if (report->compiler[0] != '\0') printf("- Compiler: %s\n", report->compiler);
         printf("- Limits: %d threads and %lld bytes of shared memory per workgroup, ", caps->max_workgroup, (long long)caps->shared_mem);
         printf(caps->subgroup ? "subgroups of about %d lanes\n" : "no subgroups\n", caps->lanes);
     }
@@ -217,6 +218,7 @@ static void write_members(st_json_writer *json, const st_check_report *report, c
     st_json_member_string(json, "cpu", report->cpu.name);
     st_json_key(json, "device");
     st_device_write_json(json, &report->device);
+    if (report->compiler[0] != '\0') st_json_member_string(json, "compiler", report->compiler);
     write_positive(json, "copy_gb_s", copy_bandwidth(report));
     st_sink_member_object(json, "settings");
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)

@@ -5,6 +5,7 @@
 
 #include "check/cases.h"
 #include "spiraltorch/device.h"
+#include "spiraltorch/gpu.h"
 
 /* A CPU has at most four instruction sets. The rest is for results that belong to no case. */
 enum { ST_CHECK_MAX_RESULTS = 4 * ST_CHECK_MAX_CASES + 8, ST_CHECK_MAX_NOTES = 8 };
@@ -16,6 +17,7 @@ typedef struct st_check_report {
     double seconds;
     int note_count, count;
     char notes[ST_CHECK_MAX_NOTES][ST_CHECK_TEXT_BYTES];
+    char compiler[ST_GPU_COMPILER_BYTES];  /* with the architecture; "" except on CUDA and HIP */
     char auto_status[ST_CHECK_TEXT_BYTES]; /* whether auto now uses the device, and how to change that */
     st_check_result results[ST_CHECK_MAX_RESULTS];
 } st_check_report;

@@ -163,6 +163,20 @@ static st_status find_device(worker *w) {
     return status;
 }
 
+/* On CUDA and HIP, the machine code comes from a compiler whose version is independent of the driver's. */
+static st_status find_compiler(worker *w) {
+    if (w->device.caps.backend != ST_BACKEND_CUDA && w->device.caps.backend != ST_BACKEND_HIP) return ST_OK;
+
+    char compiler[ST_GPU_COMPILER_BYTES];
+    const st_status status = st_gpu_get_compiler(w->target.context, w->device.id, compiler);
+    if (status != ST_OK) return status;
+
+    pthread_mutex_lock(&w->runner->lock);
+    snprintf(w->runner->report.compiler, sizeof w->runner->report.compiler, "%s", compiler);
+    pthread_mutex_unlock(&w->runner->lock);
+    return ST_OK;
+}
+
 /* ---- cases ---- */
 
 static int is_wanted(const char *only, const char *name) {
@@ -308,6 +322,7 @@ void *st_check_run(void *argument) {
     worker w = {.runner = runner, .target.is_quick = runner->report.is_quick, .device.struct_size = sizeof w.device};
     st_set_buffer_poisoning(1); /* no case may pass by what another has left in a buffer */
     st_status status = find_device(&w);
+    if (status == ST_OK) status = find_compiler(&w);
     if (status == ST_OK) status = check_device(&w);
     if (status != ST_OK) fail_step(runner);
     begin_step(runner, "close");

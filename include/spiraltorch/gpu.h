@@ -61,6 +61,15 @@ ST_API uint64_t st_gpu_address(const st_memory *memory);
  */
 ST_API st_status st_gpu_get_state(const st_context *context, const char *device, int32_t *has_passed, double *compile_seconds);
 
+enum { ST_GPU_COMPILER_BYTES = 192 };
+
+/*
+ * Describes what compiles a GPU's kernels, and for which architecture, as in "NVRTC 12.9 for sm_90" or "HIPRTC 9.0 for gfx90a". The text
+ * is for people to read, and its form may change. This initializes CUDA or HIP, but compiles nothing. Errors: ST_E_ARGUMENT, ST_E_DEVICE
+ * (it cannot run), ST_E_UNSUPPORTED (the compiler has no code for it), ST_E_MEMORY. Thread-safe.
+ */
+ST_API st_status st_gpu_get_compiler(const st_context *context, const char *device, char text[ST_GPU_COMPILER_BYTES]);
+
 /* A plan with its kernels loaded, for one device. */
 typedef struct st_gpu_prepared st_gpu_prepared;
 

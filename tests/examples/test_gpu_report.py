@@ -33,6 +33,7 @@ def test_the_cells_report_on_a_cuda_device(tmp_path) -> None:
     variables = {**os.environ, **drivers, "SPIRALTORCH_HOME": str(tmp_path), "PATH": f"{BUILD}{os.pathsep}{os.environ['PATH']}"}
     done = subprocess.run([sys.executable, "-c", code], env=variables, capture_output=True, text=True, timeout=600, check=False)
     assert done.returncode == 0 and len(cells) == 3, done.stderr
+    assert re.search(r"^- Compiler: NVRTC 12\.\d+ for sm_\d+$", done.stdout, re.M), done.stdout
     assert "## spiraltorch check cuda:0: passed" in done.stdout and done.stdout.count("| right |") == 2, done.stdout
 
 
@@ -54,6 +55,11 @@ def test_the_first_cell_shows_that_it_is_still_building(monkeypatch) -> None:
 LAUNCH = """
 import sys, types, spiraltorch.__main__ as launcher
 without_gpu = types.SimpleNamespace(cuda=types.SimpleNamespace(is_available=lambda: False))
+class Tensor:
+    device = types.SimpleNamespace(index=0)
+with_gpu = types.SimpleNamespace(
+    cuda=types.SimpleNamespace(is_available=lambda: True, get_device_name=lambda: "Mock"),
+    version=types.SimpleNamespace(hip=None), Tensor=Tensor, empty=lambda *_, **__: Tensor())
 sys.modules["torch"] = {}
 launcher._run_program = lambda: print(*sys.argv[1:])
 launcher.main()
@@ -66,11 +72,12 @@ launcher.main()
         ("None", [], "check --quick\n", "PyTorch cannot be imported"),
         ("without_gpu", [], "check --quick\n", "no PyTorch that finds"),
         ("sys.modules['spiraltorch']", [], "check --quick\n", "no PyTorch that finds"),
+        ("with_gpu", [], "check --quick\n", "PyTorch's GPU, Mock, cannot be used ("),
         ("None", ["cuda:1"], "", "takes no arguments"),
     ],
 )
 def test_without_gpu_tensors_of_pytorch_the_command_runs_the_quick_check(module, options, printed, message) -> None:
     pytest.importorskip("spiraltorch")
     command = [sys.executable, "-c", LAUNCH.format(module), "--gpu-report", *options]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
-    assert done.stdout == printed and message in done.stderr, done.stderr
+    done = subprocess.run(command, env=os.environ | {"ST_CUDA_LIBRARY": "none"}, capture_output=True, text=True, timeout=600, check=False)
+    assert done.stdout == printed and done.stderr.count(message) == 1, done.stderr

@@ -293,6 +293,21 @@ static void test_the_state_of_a_gpu(void **state) {
     close_scene(&scene);
 }
 
+static void test_the_compiler_is_described(void **state) {
+    (void)state;
+    struct scene scene = open_scene();
+    char text[ST_GPU_COMPILER_BYTES];
+    assert_fine(st_gpu_get_compiler(scene.context, device, text));
+    assert_ptr_equal(strstr(text, is_hip() ? "HIPRTC 12." : "NVRTC 12."), text);
+    assert_non_null(strstr(text, is_hip() ? " for gfx" : " for sm_"));
+
+    refused(st_gpu_get_compiler(NULL, device, text), ST_E_ARGUMENT, "context is NULL");
+    refused(st_gpu_get_compiler(scene.context, NULL, text), ST_E_ARGUMENT, "device is NULL");
+    refused(st_gpu_get_compiler(scene.context, device, NULL), ST_E_ARGUMENT, "text is NULL");
+    refused(st_gpu_get_compiler(scene.context, "cpu", text), ST_E_ARGUMENT, "not an available CUDA or HIP device");
+    close_scene(&scene);
+}
+
 static void test_pointers_are_checked(void **state) {
     (void)state;
     struct scene scene = open_scene();
@@ -550,6 +565,7 @@ int main(void) {
         cmocka_unit_test(test_many_passes_are_remembered_without_a_disk),
         cmocka_unit_test(test_an_unprepared_plan),
         cmocka_unit_test(test_the_state_of_a_gpu),
+        cmocka_unit_test(test_the_compiler_is_described),
         cmocka_unit_test(test_pointers_are_checked),
         cmocka_unit_test(test_an_unchecked_pointer_costs_no_call_of_the_driver),
         cmocka_unit_test(test_gpus_have_the_numbers_of_cuda),

@@ -72,20 +72,33 @@ def test_the_self_check_runs_the_very_kernels_once(tmp_path, case: str) -> None:
     assert own and sorted(with_probes) == sorted(2 * own) and launches(ST_SELF_CHECK="1") == own
 
 
-@pytest.mark.parametrize("backend, variable", [("cuda", "ST_NVRTC_LIBRARY"), ("hip", "ST_HIP_LIBRARY")])
-def test_the_self_check_runs_again_after_only_the_compiler_changes(tmp_path, backend: str, variable: str) -> None:
-    """The emulator takes its compiler's version from the name of its folder or file."""
+@pytest.mark.parametrize("backend, variables", [("cuda", ["ST_CUDA_LIBRARY", "ST_NVRTC_LIBRARY"]), ("hip", ["ST_HIP_LIBRARY"])])
+def test_the_self_check_runs_again_after_only_the_compiler_changes(tmp_path, backend: str, variables: list[str]) -> None:
+    """The emulator takes its compiler's version from the name under which it is loaded."""
 
     def launches_and_driver(version: int) -> tuple[int, str]:
-        library = tmp_path / f"libnvrtc.so.{version}" / "emulator"
-        library.parent.mkdir(exist_ok=True)
-        shutil.copy(EMULATOR, library)
+        library = tmp_path / f"libnvrtc.so.{version}"
+        library.unlink(missing_ok=True)
+        library.symlink_to(EMULATOR)
         shutil.rmtree(tmp_path / "dump", ignore_errors=True)
-        report, _ = check(tmp_path, "--only", "topk/held-row", backend=backend, ST_SELF_CHECK="1", **{variable: str(library)})
+
+        # Only one backend may load the emulator, or the other's name for it would decide the version.
+        settings = {"ST_SELF_CHECK": "1", "ST_CUDA_LIBRARY": "none", "ST_HIP_LIBRARY": "none"} | dict.fromkeys(variables, str(library))
+        report, _ = check(tmp_path, "--only", "topk/held-row", backend=backend, **settings)
+        assert re.fullmatch(rf"(NVRTC {version}\.\d+ for sm_\d+|HIPRTC {version}\.\d+ for gfx\S+)", report["compiler"])
         return len(launched(tmp_path)), report["device"]["driver"]
 
     (first, driver), (again, _), (upgraded, same_driver) = map(launches_and_driver, (12, 12, 13))
     assert first == upgraded == 2 * again > 0 and driver == same_driver
+
+
+def test_the_report_says_if_the_compiler_does_not_know_the_architecture(tmp_path) -> None:
+    newer, _ = check(tmp_path, "--only", "subnormal/copy", ST_SIMT_ARCHITECTURE="130")
+    assert newer["compiler"].endswith(" for sm_130, through PTX for compute_120")
+
+    older, _ = check(tmp_path, "--quick", status=1, ST_SIMT_ARCHITECTURE="60")
+    (failure,) = older["cases"]
+    assert failure["name"] == "open" and "has no code for" in failure["detail"]
 
 
 def test_the_check_has_rows_on_both_sides_of_the_limits_of_the_list(tmp_path) -> None:

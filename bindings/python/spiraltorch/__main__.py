@@ -184,9 +184,9 @@ def _report_on_gpu() -> None:
     except (ImportError, OSError) as error:
         reason = f"PyTorch cannot be imported ({error})"
     else:
-        if report.torch is not sys.modules["spiraltorch"] and report.torch.cuda.is_available():  # --install-as-torch makes them one
+        reason = report.obstacle()
+        if not reason:
             sys.exit(report.main())
-        reason = "there is no PyTorch that finds a CUDA or ROCm GPU"
     print(f"spiraltorch: {reason}, so this runs 'spiraltorch check --quick'", file=sys.stderr, flush=True)
     sys.argv[1:] = ["check", "--quick"]
     _run_program()

@@ -317,6 +317,7 @@ static PyMethodDef functions[] = {
     {"_gpu_prepare_merge", st_py_gpu_prepare_merge, METH_VARARGS, "A merge with its kernel."},
     {"_gpu_export", st_py_gpu_export, METH_VARARGS, "A capsule of DLPack for memory on a GPU."},
     {"_gpu_state", st_py_gpu_state, METH_O, "Whether a GPU has passed a check, and the seconds spent compiling for it."},
+    {"_gpu_compiler", st_py_gpu_compiler, METH_O, "Describe the compiler of a GPU's kernels, and their architecture."},
     {"_gpu_run_merge", st_py_gpu_run_merge, METH_VARARGS, "Puts a prepared merge on a stream."},
     {"_gpu_cache", st_py_gpu_cache, METH_NOARGS, "Return the dict of prepared plans and idle GPU memory."},
     {"_gpu_devices", st_py_gpu_devices, METH_NOARGS, "Return devices() as calls on GPU arrays see them, without loading WebGPU."},

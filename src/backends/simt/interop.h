@@ -7,6 +7,7 @@
 #include "gpu/merge_program.h"
 #include "gpu/quantile_program.h"
 #include "spiraltorch/backend.h"
+#include "spiraltorch/gpu.h"
 
 /* In order: test whether a pointer belongs to this device; wrap it as backend memory; get a memory's address after pending copies. */
 int st_simt_owns(const st_backend *backend, const void *pointer);
@@ -15,6 +16,9 @@ uint64_t st_simt_address(const st_backend *backend, const void *memory);
 
 /* The time that this device has spent compiling and loading kernels. */
 int64_t st_simt_compile_ns(const st_backend *backend);
+
+/* Opens the device, and describes its compiler and architecture. */
+st_status st_simt_describe_compiler(const st_backend *backend, char text[ST_GPU_COMPILER_BYTES]);
 
 /* Waits for a caller's stream. Returns ST_E_STATE if it is capturing a graph. */
 st_status st_simt_finish_stream(const st_backend *backend, void *stream);

@@ -90,6 +90,18 @@ st_status st_gpu_get_state(const st_context *context, const char *device, int32_
     return ST_OK;
 }
 
+st_status st_gpu_get_compiler(const st_context *context, const char *device, char text[ST_GPU_COMPILER_BYTES]) {
+    ST_PLAIN_FLOATS;
+    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    if (device == NULL) return st_fail(ST_E_ARGUMENT, "device is NULL; give the id of a CUDA or HIP device");
+    if (text == NULL) return st_fail(ST_E_ARGUMENT, "text is NULL");
+
+    int32_t position;
+    st_status status = st_device_find_for_memory(context, device, &position);
+    if (status == ST_OK) status = check_simt(context, position);
+    return status == ST_OK ? st_simt_describe_compiler(backend_at(context, position), text) : status;
+}
+
 static st_status check_results(st_gpu_prepared **prepared, const uint64_t *scratch_bytes) {
     if (prepared == NULL) return st_fail(ST_E_ARGUMENT, "prepared is NULL; give the address of a pointer");
     *prepared = NULL;
@@ -345,7 +357,9 @@ st_status st_gpu_await_fence(const st_fence *fence, void *stream) {
 
 #else
 
-static st_status no_simt(void) { return st_fail(ST_E_UNSUPPORTED, "this build has no cuda or hip backend"); }
+static st_status no_simt(void) {
+    return st_fail(ST_E_UNSUPPORTED, "this build has no cuda or hip backend: they need Linux and dynamic linking");
+}
 
 static st_status wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, int is_trusted, st_memory **memory) {
     (void)context, (void)device, (void)pointer, (void)bytes, (void)is_trusted;
@@ -361,6 +375,12 @@ uint64_t st_gpu_address(const st_memory *memory) {
 st_status st_gpu_get_state(const st_context *context, const char *device, int32_t *has_passed, double *compile_seconds) {
     ST_PLAIN_FLOATS;
     (void)context, (void)device, (void)has_passed, (void)compile_seconds;
+    return no_simt();
+}
+
+st_status st_gpu_get_compiler(const st_context *context, const char *device, char text[ST_GPU_COMPILER_BYTES]) {
+    ST_PLAIN_FLOATS;
+    (void)context, (void)device, (void)text;
     return no_simt();
 }
 

@@ -13,4 +13,4 @@ import pytest
 def test_it_says_that_the_results_are_wrong(torch, self_check, result):
     command = [sys.executable, "-m", "spiraltorch", "--gpu-report"]
     done = subprocess.run(command, env=os.environ | {"ST_SELF_CHECK": self_check}, capture_output=True, text=True, timeout=900)
-    assert done.returncode == 1 and done.stdout.count(result) == 6 and "6 of 6 results are wrong" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 1 and done.stdout.count(result) == 8 and "8 of 8 results are wrong" in done.stdout, done.stdout + done.stderr

@@ -31,6 +31,16 @@ def test_right_results_have_times(torch, report, capsys):
     rows = re.findall(r"^\| (\w+) of float32, 2 x 8,192, k = [\d,]+ \| right \| [\d.]+( \| \d+ / \d+ / \d+){2} \|$", printed, re.M)
     assert [name for name, _ in rows] == ["topk", "kthvalue"] and "All results are right." in printed
     assert f"cuda:0, driver software 1, CUDA 12.9, PyTorch {torch.__version__}, SpiralTorch {st.__version__}\n" in printed
+    assert re.search(r"^Kernels are compiled by NVRTC 12\.\d+ for sm_\d+\.$", printed, re.M)
+    assert "| kthvalue of float32, 256 x 9, k = 5 | right, but the flag left it to PyTorch |" in printed
+
+
+def test_the_cases_use_more_than_one_kernel_family(report):
+    def family(name, dtype, rows, cols, k):
+        ranks = {"k": k} if name == "topk" else {"kind": "window", "lo": k - 1, "hi": k}
+        return st.plan(rows, cols, dtype=dtype, caps={"backend": "cuda"}, **ranks).choice["mk"]
+
+    assert len({family(*case) for case in report._CASES}) > 1
 
 
 @pytest.mark.parametrize(
@@ -55,10 +65,10 @@ def test_pytorchs_own_results_do_not_count_for_the_flag(report, skip_kernels, se
     assert re.search(r"\| right, but the flag left it to PyTorch \| [\d.]+ \| \d+ / - / \d+ \|", capsys.readouterr().out)
 
 
-def test_it_says_why_a_gpu_cannot_be_used(report, monkeypatch, capsys):
+def test_it_says_why_a_gpu_cannot_be_used(report, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setenv("ST_NVRTC_LIBRARY", "none")
         st.reload()
-        status = report.main()
+        reason = report.obstacle()
     st.reload()
-    assert status == 1 and capsys.readouterr().out.count("(ST_NVRTC_LIBRARY) is none") == 2
+    assert "(ST_NVRTC_LIBRARY) is none" in reason and report.obstacle() == ""

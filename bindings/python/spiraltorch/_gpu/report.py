@@ -6,6 +6,7 @@ from __future__ import annotations
 import functools
 import importlib
 import operator
+import sys
 import time
 from collections.abc import Callable
 from typing import Any
@@ -22,10 +23,12 @@ _CASES = [
     ("topk", "bfloat16", 64, 151936, 50),
     ("topk", "float32", 80, 32768, 2048),
     ("topk", "float32", 1024, 8192, 16),
+    ("topk", "float32", 256, 131072, 512),
     ("kthvalue", "float32", 1, 2097152, 1048576),
     ("kthvalue", "float32", 1024, 8192, 4096),
+    ("kthvalue", "float32", 65536, 9, 5),  # short rows have another kernel family
 ]
-_SOFTWARE_CASES = [("topk", "float32", 2, 8192, 50), ("kthvalue", "float32", 2, 8192, 4096)]
+_SOFTWARE_CASES = [("topk", "float32", 2, 8192, 50), ("kthvalue", "float32", 2, 8192, 4096), ("kthvalue", "float32", 256, 9, 5)]
 
 
 def _wrong_modes(call: Callable[[Any], Any], host: Any, wanted: list[Any]) -> str:
@@ -84,18 +87,38 @@ def _cells(name: str, dtype: str, rows: int, cols: int, k: int, repeats: int) ->
     return ["right" if is_taken else "right, but the flag left it to PyTorch", f"{first_seconds:.1f}", *map(" / ".join, times)]
 
 
+def _current_device() -> str:
+    return _device_of(torch.empty(1, device="cuda"))
+
+
+def obstacle() -> str:
+    """Return why there can be no report on PyTorch's current GPU, or ""."""
+    if torch is sys.modules["spiraltorch"] or not torch.cuda.is_available():  # --install-as-torch makes them one
+        return "there is no PyTorch that finds a CUDA or ROCm GPU"
+
+    device = _current_device()
+    try:
+        _engine._gpu_compiler(device)
+    except (ValueError, _engine.Error) as error:
+        listed = [each["reason"] for each in _engine._gpu_devices() if each["id"] == device and not each["available"]]
+        reason = listed[0] if listed else getattr(error, "message", error)  # the error would also advise naming another device
+        return f"PyTorch's GPU, {torch.cuda.get_device_name()}, cannot be used ({reason})"
+    return ""
+
+
 def main() -> int:
-    """Print the report for PyTorch's current GPU as Markdown, row by row, in case a later one crashes. Returns the exit status."""
-    device, failures = _device_of(torch.empty(1, device="cuda")), 0
-    gpu = next((each for each in _engine._gpu_devices() if each["id"] == device), {"driver": "", "software": False})
+    """Print the report as Markdown, row by row, in case a later one crashes. There must be no `obstacle`. Returns the exit status."""
+    device, failures = _current_device(), 0
+    gpu = next(each for each in _engine._gpu_devices() if each["id"] == device)
     cases, repeats = (_SOFTWARE_CASES, 1) if gpu["software"] else (_CASES, 10)
     print(f"## GPU report: {torch.cuda.get_device_name()}\n")
-    print(f"{device}, driver {gpu['driver'] or 'unknown'}, PyTorch {torch.__version__}, SpiralTorch {_engine.__version__}")
+    print(f"{device}, driver {gpu['driver']}, PyTorch {torch.__version__}, SpiralTorch {_engine.__version__}")
+    print(f"Kernels are compiled by {_engine._gpu_compiler(device)}.")
     print("Microseconds per call are those of SpiralTorch / PyTorch with --accelerate-gpu / PyTorch alone.\n")
     print("| call | result | first call, s | eager, us | in a graph, us |\n|---|---|--:|--:|--:|", flush=True)
     for case in cases:
         try:
-            _engine._gpu_state(device)  # says what the GPU lacks, where a call would only ask for a copy on the host
+            _engine._gpu_state(device)  # says why a GPU was lost, where a call would only ask for a copy on the host
             cells = _cells(*case, repeats)
         except (MemoryError, RuntimeError, ValueError) as error:  # the other rows are still wanted
             cells = ["FAILED: " + " ".join(str(error).split())]

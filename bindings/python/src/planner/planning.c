@@ -186,6 +186,19 @@ PyObject *st_py_gpu_state(PyObject *module, PyObject *device) {
     return pair;
 }
 
+PyObject *st_py_gpu_compiler(PyObject *module, PyObject *device) {
+    st_py_state *state = st_py_state_of(module);
+    const char *id = PyUnicode_AsUTF8AndSize(device, NULL);
+    st_py_context *context = id == NULL ? NULL : st_py_context_enter_resident(state);
+    if (context == NULL) return NULL;
+
+    char text[ST_GPU_COMPILER_BYTES];
+    const st_status status = st_gpu_get_compiler(st_py_context_engine(context), id, text);
+    PyObject *compiler = status == ST_OK ? PyUnicode_FromString(text) : st_py_raise(state, status);
+    if (st_py_context_leave(context) < 0) Py_CLEAR(compiler);
+    return compiler;
+}
+
 /* Leaves the context, which may be NULL with an exception. */
 static PyObject *list_devices(const st_py_state *state, st_py_context *context) {
     if (context == NULL) return NULL;

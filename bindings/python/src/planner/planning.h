@@ -13,6 +13,7 @@ PyObject *st_py_plan_dict(const st_py_state *state, st_context *engine, const st
 PyObject *st_py_devices(PyObject *module, PyObject *unused);
 PyObject *st_py_gpu_devices(PyObject *module, PyObject *unused);
 PyObject *st_py_gpu_state(PyObject *module, PyObject *device);
+PyObject *st_py_gpu_compiler(PyObject *module, PyObject *device);
 PyObject *st_py_cpu_name(PyObject *module, PyObject *unused);
 
 PyObject *st_py_kdsl_check(PyObject *module, PyObject *text);

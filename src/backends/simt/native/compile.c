@@ -207,6 +207,27 @@ int64_t st_simt_compile_ns(const st_backend *backend) {
     return device->compile_ns;
 }
 
+st_status st_simt_describe_compiler(const st_backend *backend, char text[ST_GPU_COMPILER_BYTES]) {
+    st_simt_device *device = ((const st_gpu_self *)backend->self)->device;
+    struct target target;
+    st_status status = st_simt_device_open(device);
+    if (status == ST_OK) status = choose_target(device, &target);
+    if (status != ST_OK) return status;
+
+    char architecture[sizeof device->architecture];
+    if (device->library->is_hip)
+        memcpy(architecture, device->architecture, sizeof architecture);
+    else if (target.ptx)
+        snprintf(architecture, sizeof architecture, "sm_%d%d, through PTX for compute_%d", device->major, device->minor,
+                 target.architecture);
+    else
+        snprintf(architecture, sizeof architecture, "sm_%d", target.architecture);
+
+    const st_simt_compiler *compiler = device->compiler;
+    snprintf(text, ST_GPU_COMPILER_BYTES, "%s %d.%d for %s", compiler->name, compiler->major, compiler->minor, architecture);
+    return ST_OK;
+}
+
 st_status st_simt_compile(st_simt_device *device, const st_gpu_variant *variant, void **module, void **function) {
     return build(device, st_gpu_kernel_name(variant->kernel), variant, NULL, module, function);
 }
