@@ -304,6 +304,30 @@ def test_a_table_without_an_entry_is_named(tmp_path):
         "the table has no entry for this request: 1 of its 1 match its kind, dtype and number of threads, but for other columns or k"]
 
 
+HAS_SUBGROUPS = "this device has subgroups, and the closest entries have sg false"
+MATCH = "match its kind, dtype and number of threads"
+
+
+@needs_tables
+@pytest.mark.parametrize(
+    "changes, caps, reason",
+    [
+        ([{"sg": False}], "wgpu:32,sg,256", HAS_SUBGROUPS),
+        ([{}], "wgpu:32,256", "this device lacks subgroups, and the closest entries have sg true"),
+        ([{"sg": False, "k_max": 2}], "wgpu:32,sg,256", HAS_SUBGROUPS),
+        ([{"sg": False}, {"k_max": 2}], "wgpu:32,sg,256", HAS_SUBGROUPS),
+        ([{"sg": False, "k_max": 2}, {"k_max": 2}], "wgpu:32,sg,256", f"2 of its 2 {MATCH}, but for other columns or k"),
+        ([{"rows": 1, "rows_max": 1}], "wgpu:32,sg,256", f"1 of its 1 {MATCH}, but for other rows, strides, order or lengths"),
+        ([{"dtype": "i32", "exact_dtype": True}], "wgpu:32,sg,256", f"0 of its 1 {MATCH}"),
+    ],
+)
+def test_the_true_reason_for_a_missing_entry_is_named(tmp_path, changes, caps, reason):
+    entry = {"rows": 8, "cols_min": 1, "cols_max": 100000, "k_max": 100, "sg": True, "mk": 3, "backend": "wgpu"}
+    (tmp_path / "saved.json").write_text(json.dumps([entry | change for change in changes]), encoding="utf-8")
+    run("table", tmp_path / "saved.json", "--install", "--trust", check=0)
+    assert plan("--caps", caps)["notes"] == [f"the table has no entry for this request: {reason}"]
+
+
 def test_rules_for_another_machine_can_be_tried():
     caps = "cuda:32,sg,1024"
     identity = "cuda NVIDIA H200, 550.54"

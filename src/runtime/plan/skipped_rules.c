@@ -5,6 +5,7 @@
 
 #include "plan/explain.h"
 #include "rank/kinds.h"
+#include "rank/request.h"
 #include "spiralk/program.h"
 
 /* The line of the statement that a node belongs to: nodes stand in the order of the program. */
@@ -49,33 +50,83 @@ static void note_not_for_matmul(const st_rule_text *text, st_decision *decision)
     if (count > 0) st_note(decision, "%s:%d does not mention matmul, so it is skipped (%d skipped in all)", text->name, line, count);
 }
 
-/* What keeps the table's entries from the request: all of them may be for something else, or only for other columns and k. */
+static int has_entry(const st_plan *plan, const st_sources *sources, const st_device_caps *caps) {
+    st_table_result found;
+    st_table_find(sources->table, &plan->request, sources->has_lengths, caps, &found);
+    return found.measured != NULL || found.hint != NULL;
+}
+
+static int matches_kind_dtype_and_threads(const st_table_entry *entry, const st_rank_request *request) {
+    if (entry->kind != request->kind && (entry->kind != 0 || st_is_matmul(request->kind))) return 0;
+    if (entry->dtype != 0 && st_dtype_size(entry->dtype) != st_dtype_size(request->dtype)) return 0;
+    if (entry->exact_dtype && entry->dtype != request->dtype) return 0;
+    return entry->threads == 0 || entry->threads == request->threads;
+}
+
+static int matches_columns_and_k(const st_table_entry *entry, const st_rank_request *request) {
+    const int64_t k = st_request_width(request);
+    return entry->cols_min <= request->cols && request->cols <= entry->cols_max && entry->k_min <= k && k <= entry->k_max;
+}
+
+/* How many of a table's entries pass each test of a request. Each count is a part of the one before it. */
+struct near_misses {
+    int32_t for_processor; /* for GPUs if the device is one, and for CPUs if it is one */
+    int32_t of_kind;       /* and of its dtype and threads */
+    int32_t of_subgroups;
+    int32_t of_size;
+};
+
+static struct near_misses count_near_misses(const st_table *table, const st_plan *plan) {
+    struct near_misses counts = {0};
+    for (const st_table_entry *entry = table->entries; entry < table->entries + table->count; entry++) {
+        if (st_is_of_other_kind(entry, plan->caps.backend)) continue;
+        counts.for_processor++;
+        if (!matches_kind_dtype_and_threads(entry, &plan->request)) continue;
+        counts.of_kind++;
+        if (entry->sg != plan->caps.subgroup) continue;
+        counts.of_subgroups++;
+        counts.of_size += matches_columns_and_k(entry, &plan->request);
+    }
+    return counts;
+}
+
+static int differs_in_subgroups(const st_plan *plan, const st_sources *sources, const struct near_misses *counts) {
+    st_device_caps flipped = plan->caps;
+    flipped.subgroup = !flipped.subgroup;
+    return counts->of_kind > 0 && (counts->of_subgroups == 0 || has_entry(plan, sources, &flipped));
+}
+
+static void note_subgroups(const st_device_caps *caps, st_decision *decision) {
+    const char *feature = caps->backend == ST_BACKEND_CPU ? "SIMD" : "subgroups";
+    if (caps->subgroup)
+        st_note(decision, "the table has no entry for this request: this device has %s, and the closest entries have sg false", feature);
+    else
+        st_note(decision, "the table has no entry for this request: this device lacks %s, and the closest entries have sg true", feature);
+}
+
+/* Why the entries of a request's kind, dtype, threads and subgroups do not apply to it. */
+static const char *remaining_mismatch(const st_rank_request *request, const struct near_misses *counts) {
+    if (counts->of_kind == 0) return "";
+    if (st_is_matmul(request->kind)) return ", but for other shapes, and never for a batch";
+    return counts->of_size == 0 ? ", but for other columns or k" : ", but for other rows, strides, order or lengths";
+}
+
+/* Notes what keeps the table's entries from the request. */
 static void note_table(const st_plan *plan, const st_sources *sources, st_decision *decision) {
     const st_table *table = sources->table->table;
-    const st_rank_request *request = &plan->request;
-    st_table_result found;
-    const int is_matmul = st_is_matmul(request->kind);
-    const char *other = is_matmul ? ", but for other shapes, and never for a batch" : ", but for other columns or k";
-    int32_t akin = 0, unrelated = 0;
-    if (table == NULL || table->count == 0) return;
-    st_table_find(sources->table, request, sources->has_lengths, &plan->caps, &found);
-    if (found.measured != NULL || found.hint != NULL) return;
-    for (int32_t i = 0; i < table->count; i++) {
-        const st_table_entry *entry = &table->entries[i];
-        if (st_is_of_other_kind(entry, plan->caps.backend)) {
-            unrelated++;
-            continue;
-        }
-        akin += (entry->kind == request->kind || (entry->kind == 0 && !is_matmul)) && entry->sg == plan->caps.subgroup &&
-                (entry->dtype == 0 || st_dtype_size(entry->dtype) == st_dtype_size(request->dtype)) &&
-                (entry->threads == 0 || entry->threads == request->threads);
-    }
-    if (unrelated > 0)
-        st_note(decision, "%d of the table's %d entries are ignored, because they are for %s", unrelated, table->count,
-                plan->caps.backend == ST_BACKEND_CPU ? "GPUs" : "CPUs");
-    if (unrelated == table->count) return;
-    st_note(decision, "the table has no entry for this request: %d of its %d match its kind, dtype and number of threads%s", akin,
-            table->count, akin > 0 ? other : "");
+    if (table == NULL || table->count == 0 || has_entry(plan, sources, &plan->caps)) return;
+
+    const struct near_misses counts = count_near_misses(table, plan);
+    if (counts.for_processor < table->count)
+        st_note(decision, "%d of the table's %d entries are ignored, because they are for %s", table->count - counts.for_processor,
+                table->count, plan->caps.backend == ST_BACKEND_CPU ? "GPUs" : "CPUs");
+    if (counts.for_processor == 0) return;
+
+    if (differs_in_subgroups(plan, sources, &counts))
+        note_subgroups(&plan->caps, decision);
+    else
+        st_note(decision, "the table has no entry for this request: %d of its %d match its kind, dtype and number of threads%s",
+                counts.of_kind, table->count, remaining_mismatch(&plan->request, &counts));
 }
 
 void st_note_unheard(const st_registered *device, const st_plan *plan, const st_sources *sources, st_decision *decision) {
