@@ -214,18 +214,24 @@ static st_accel_array part_of(st_task *task, st_accel_array part, const st_layou
 /*
  * Cuts a layout into pieces in which no two positions meet, and returns their number. A piece has every periods[axis]-th position of each
  * axis. From the smallest stride up, a period is the least that steps over all that the earlier axes reach. Frames of 512 samples that
- * start 128 apart have the period 4, however many there are.
+ * start 128 apart have the period 4, however many there are. The layout is not empty, and has no broadcast axis.
  */
 static int64_t cut_overlap(const st_layout *layout, int64_t periods[ST_LAYOUT_AXES]) {
     int64_t pieces = 1, reach = 0;
-    memset(periods, 0, ST_LAYOUT_AXES * sizeof *periods);
-    for (int32_t done = 0; done < layout->axes; done++) {
-        int32_t next = -1;
-        for (int32_t axis = 0; axis < layout->axes; axis++)
-            if (periods[axis] == 0 && (next < 0 || llabs(layout->strides[axis]) < llabs(layout->strides[next]))) next = axis;
+    uint32_t remaining = 0; /* a bit per axis */
+    for (int32_t axis = 0; axis < ST_LAYOUT_AXES; axis++) {
+        periods[axis] = 1;
+        if (axis < layout->axes && layout->shape[axis] > 1) remaining |= 1u << axis;
+    }
+
+    while (remaining != 0) {
+        int32_t next = __builtin_ctz(remaining);
+        for (int32_t axis = next + 1; axis < layout->axes; axis++)
+            if ((remaining >> axis & 1) && llabs(layout->strides[axis]) < llabs(layout->strides[next])) next = axis;
+        remaining ^= 1u << next;
 
         const int64_t size = layout->shape[next], stride = llabs(layout->strides[next]);
-        const int64_t period = size > 1 ? st_least(size, reach / stride + 1) : 1;
+        const int64_t period = st_least(size, reach / stride + 1);
         reach += (size - 1) / period * period * stride;
         pieces *= period;
         periods[next] = period;
@@ -250,7 +256,7 @@ int st_device_region_add(st_tape *tape, const st_region *region, const st_ndarra
     st_layout summed = opened.layout; /* a map sums the axes of a broadcast by itself */
     for (int32_t axis = 0; axis < summed.axes; axis++)
         if (summed.strides[axis] == 0 && summed.shape[axis] > 1) summed.shape[axis] = 1;
-    int64_t periods[ST_LAYOUT_AXES] = {0};
+    int64_t periods[ST_LAYOUT_AXES];
     const int64_t pieces = st_strided_count(part) > 0 ? cut_overlap(&summed, periods) : 0;
     const int covers = pieces == 1 && st_layout_count(&summed) == st_strided_count(&opened.to);
     if (pieces > MOST_PIECES) task->status = ST_E_UNSUPPORTED;
