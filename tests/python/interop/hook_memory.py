@@ -67,7 +67,8 @@ CALLS = {
         frame.groupby(keys[::16]).rank(); series.groupby(keys).quantile(0.9); frame.groupby(keys[::16]).quantile([0.1, 0.9])
         series.groupby(keys).nlargest(3); series.groupby(keys).nsmallest(3); series.rolling(9).median(); series.rolling(9).quantile(0.3)
         series.rolling(9).rank(); series.expanding().median(); frame.rolling(9).median(); frame.rolling(9).quantile(0.3)
-        frame.rolling(9).rank(); nullable.groupby(keys).median(skipna=False); series.groupby(keys).rolling(9).median()""",
+        frame.rolling(9).rank(); nullable.groupby(keys).median(skipna=False); series.groupby(keys).rolling(9).median()
+        series.quantile(0.9); frame.quantile(0.9); frame.quantile([0.1, 0.9], axis=1); shifted.corr("spearman")""",
     "torch": """
         x.topk(10); image.topk(image.shape[1] // 2); x.kthvalue(99); x.median(); stack.median(0); x.view(4, -1).median(0); x.quantile(0.3)
         stack.quantile(x.new_tensor([0.1, 0.9]), 0); x.sort(stable=True); image.sort()""",
@@ -87,6 +88,7 @@ def _names(library: str, kind: str, size: int) -> dict[str, Any]:
     if library == "pandas":
         names |= {"series": lib.Series(x), "frame": lib.DataFrame(x.reshape(-1, 16, order=order)), "nullable": lib.Series(lib.array(x)),
                   "arrow": lib.Series(x, dtype=f"{x.dtype}[pyarrow]")}
+        names["shifted"] = names["frame"].fillna(0).shift()  # all columns lack the same row
     return names | {"np": np, "lib": lib, "keys": rng.integers(0, 100, x.size), "out": np.ones_like(names["stack"]),
                     "masked": np.ma.MaskedArray(names["stack"], ~(names["stack"] < 240))}
 

@@ -38,9 +38,13 @@ SUITES = [
           ["scipy.stats.trim_mean", "scipy.stats rank tests or scipy.stats.rankdata"]),
     Suite("numpy-argsort", ["numpy._core.tests.test_multiarray", "numpy.lib.tests.test_arraysetops"],
           "(TestMethods and test_argsort) or TestLexsort or intersect1d", ["numpy.argsort"]),
-    Suite("pandas-ranks", ["pandas.tests.series.methods.test_rank", "pandas.tests.frame.methods.test_rank",
-                           "pandas.tests.frame.methods.test_cov_corr"], "(test_rank or spearman) and not many_rows",
-          ["pandas.rank", "pandas.DataFrame.corr"]),
+    Suite("pandas-ranks", ["pandas.tests.series.methods.test_rank", "pandas.tests.frame.methods.test_rank"], "not many_rows",
+          ["pandas.rank"]),
+    Suite("pandas-quantiles", [f"pandas.tests.{name}" for name in (
+        "series.methods.test_quantile", "frame.methods.test_quantile", "series.methods.test_describe", "frame.methods.test_describe",
+        "reshape.test_qcut")], "", ["pandas.Series.quantile", "pandas.DataFrame.quantile"]),
+    Suite("pandas-correlations", ["pandas.tests.series.methods.test_cov_corr", "pandas.tests.frame.methods.test_cov_corr"], "",
+          ["pandas.DataFrame.corr"]),
     Suite("pandas-groups", [f"pandas.tests.groupby.{name}" for name in (
         "test_rank", "methods.test_rank", "test_function", "test_reductions", "test_libgroupby", "aggregate.test_cython")],
           "test_rank or median", ["pandas.GroupBy.median", "pandas.GroupBy.rank"]),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import sys
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -36,6 +37,15 @@ def require_plain(table: Any) -> None:
     pandas = sys.modules["pandas"]
     require(type(table) is pandas.Series or type(table) is pandas.DataFrame, "the input is a subclass")
     require(not pandas.isna(np.inf), "the option use_inf_as_na is set")  # reading the option would warn or fail
+
+
+@functools.cache
+def scalar_option() -> Callable[[], object]:
+    """Return a function that tells whether a Series may convert the results of its reductions to Python's types. Its array does not."""
+    pandas, is_unknown = sys.modules["pandas"], not is_before(4, 0)
+    if is_unknown or not hasattr(getattr(pandas.options, "future", None), "python_scalars"):
+        return lambda: is_unknown
+    return functools.partial(pandas.get_option, "future.python_scalars")
 
 
 # ---- Columns ----

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import sys
 from collections.abc import Callable
 from typing import Any
@@ -14,26 +15,20 @@ from .._core.declined import TOO_SMALL, bypass, require
 from .._select.accepted_arrays import NDArray, keeping_subclass
 from .._select.quantile_rules import middle_quantiles
 from .._select.rankdata import rankdata
-from . import pandas_groups, pandas_largest, pandas_samples as samples, pandas_windows  # noqa: F401 - they declare their hooks
+from .._select.slabs import require_memory
+from . import pandas_groups, pandas_largest, pandas_quantiles, pandas_samples as samples, pandas_windows  # noqa: F401 - they declare their hooks
 from .hooks import hook, install_hooks, require_finite_sums, require_gain
-from .pandas_conventions import array_like, is_before, nullable_quantiles, numbers_of, private, rank_options, require_plain
+from .pandas_conventions import array_like, is_before, nullable_quantiles, numbers_of, private, rank_options, require_plain, scalar_option
 
 _MIN_NULLABLE_ROWS = 32768  # their median needs a Series of the middle two
 _SAFE_TO_DOUBLE = 2**14  # in every floating-point dtype
+_MAX_EXACT_ROWS = 300_000  # centered ranks are multiples of 1/2, so this many of their products add up exactly, in any order
+_MIN_COMMON_VALUES = 2500  # for each set of columns. With fewer, pandas is faster on sorted columns.
 
 
 @functools.cache
 def _plain_array_type() -> Any:
     return type(sys.modules["pandas"].Series([0.0]).array)
-
-
-@functools.cache
-def _scalar_option() -> Callable[[], object]:
-    """Return a function that tells whether a Series may convert the results of its reductions to Python's types. Its array does not."""
-    pandas, is_unknown = sys.modules["pandas"], not is_before(4, 0)
-    if is_unknown or not hasattr(getattr(pandas.options, "future", None), "python_scalars"):
-        return lambda: is_unknown
-    return functools.partial(pandas.get_option, "future.python_scalars")
 
 
 @hook("pandas", "Series.median", min_size=10000, size=len)
@@ -55,7 +50,7 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
         require_finite_sums(middle, 2)
     few = middle[:1] if lower == upper else middle
     with bypass:  # the type and the rounding of the result depend on the version, on options, and on whether Bottleneck is installed
-        if is_plain and not _scalar_option()():  # making a Series would take longer than the selection
+        if is_plain and not scalar_option()():  # making a Series would take longer than the selection
             return _plain_array_type()(few.astype(self.values.dtype, copy=False)).median(skipna=skipna)
         return type(self)(array_like(few, self.dtype)).median(skipna=skipna)
 
@@ -99,18 +94,59 @@ def _arrow_rank(self: Any, **options: Any) -> Any:
     return _nullable_ranks(self, dtype(arrow.float64()), dtype(arrow.uint64()), **options)
 
 
+def _coefficients(products: NDArray, left_squares: Any, right_squares: Any) -> NDArray:
+    with np.errstate(all="ignore"):
+        divisors = np.sqrt(np.outer(left_squares, right_squares))
+        return np.where(divisors == 0, np.nan, products / divisors)
+
+
+def _spearman_of_sets(mat: NDArray, left: list[int], right: list[int], rows: NDArray, count: int) -> NDArray:
+    """Correlate two sets of columns in the `count` rows that they share."""
+    ranks = np.empty((len(left) + len(right) * (left is not right), count))
+    for target, column in zip(ranks, left + right, strict=False):  # one at a time, since a copy of all would double the memory
+        np.subtract(rankdata(mat[:, column][rows]), (count + 1) / 2, out=target)
+    x, y = ranks[:len(left)], ranks[-len(right):]
+
+    if count <= _MAX_EXACT_ROWS:
+        products, squares = x @ y.T, np.einsum("ij,ij->i", ranks, ranks)
+    else:  # cumsum adds in the order of the rows, as pandas does
+        products, squares = np.array([[np.cumsum(a * b)[-1] for b in y] for a in x]), [np.cumsum(a * a)[-1] for a in ranks]
+    return _coefficients(products, squares[:len(left)], squares[-len(right):])
+
+
+def _spearman_with_nan(mat: NDArray, minp: int) -> NDArray:
+    """pandas ranks each pair of columns again, in their common rows. Here, the columns that lack the same rows do that as a set."""
+    is_present = np.isfinite(mat, order="F")
+    common_values = int(np.count_nonzero(is_present)) ** 2 / mat.size  # if values are missing at random
+    max_sets = common_values // _MIN_COMMON_VALUES - 1  # preparing the sets costs about as much as one more
+    sets: dict[bytes, list[int]] = {}
+    for column, rows in enumerate(is_present.T):
+        sets.setdefault(np.packbits(rows).tobytes(), []).append(column)
+        require_gain(len(sets) <= max_sets, "the columns have few rows in common")
+    require(not np.isinf(mat).any(), "the input has infinities")  # pandas ranks them, but leaves them out of its sums
+    require_memory(4 * mat.itemsize * max(map(len, sets.values())) ** 2, mat)  # the temporaries of _coefficients
+
+    result = np.full((mat.shape[1], mat.shape[1]), np.nan)
+    for left, right in itertools.combinations_with_replacement(sets.values(), 2):
+        rows = is_present[:, left[0]] & is_present[:, right[0]]
+        if (count := int(np.count_nonzero(rows))) >= max(minp, 1):
+            block = np.ix_(left, right)
+            result[block] = result.T[block] = _spearman_of_sets(mat, left, right, rows, count)
+    return result
+
+
 @hook("pandas._libs.algos", "nancorr_spearman", name="pandas.DataFrame.corr", min_size=2048,
       private=private("mat, minp=1", samples.correlations))
 def _spearman(mat: NDArray, minp: int = 1) -> NDArray:
-    """Centered ranks are multiples of 1/2. So up to 300,000 rows, their products add up exactly, in any order."""
     require(mat.dtype == np.float64 and len(mat) >= minp, "there are fewer rows than min_periods")
-    require(np.isfinite(mat).all(), "the input has NaN or infinities")  # pandas then ranks each pair of columns again
+    if not np.isfinite(mat).all():
+        return _spearman_with_nan(mat, minp)
+
     ranks = rankdata(keeping_subclass(mat).T, -1)
     ranks -= (len(mat) + 1) / 2
     with np.errstate(all="ignore"):
         products = ranks @ ranks.T
-        divisors = np.sqrt(np.outer(products.diagonal(), products.diagonal()))
-        return np.where(divisors == 0, np.nan, products / divisors)
+    return _coefficients(products, products.diagonal(), products.diagonal())
 
 
 def install() -> Callable[[], None]:

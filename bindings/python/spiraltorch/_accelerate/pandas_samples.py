@@ -65,7 +65,20 @@ def _groups(ndim: int = 1) -> Iterator[Any]:
         yield table.set_flags(allows_duplicate_labels=not isinstance(index, pandas.RangeIndex)).groupby(**grouping)
 
 
-# ---- Ranks and correlations ----
+# ---- Quantiles, ranks and correlations ----
+
+
+def quantiles_of_series() -> Samples:
+    series = (sys.modules["pandas"].Series(values[:rows], name="x") for values in columns() for rows in (ROWS, 1, 0))
+    for each, *options in crossed(series, (0.29, 1, [0.07, 0.57], np.array([0.5, 0.5, 0])), _INTERPOLATIONS):
+        each.attrs["unit"] = "ms"
+        yield each, *options
+
+
+def quantiles_of_rows() -> Samples:
+    tables = (values.reshape(8, -1, order=order) for values in columns(("f8", "f4")) if np.isnan(values).any() for order in ("C", "F"))
+    for table, q, name in crossed(tables, ([0.29], [0, 0.07, 0.57, 1]), _INTERPOLATIONS):
+        yield table, np.array(q), {"na_value": np.nan, "mask": np.isnan(table), "interpolation": name}
 
 
 def ranks() -> Samples:

@@ -21,7 +21,8 @@ from . import pandas_samples as samples
 from .hooks import hook, require_gain
 from .pandas_conventions import is_before, private, require_plain
 
-_MIN_ROLLED = 2000
+_MIN_ROLLED = 500  # rows of a column
+_MIN_ROLLED_FRAME = 2000  # elements. The columns of a smaller frame go to the kernels one at a time.
 _WINDOWS = "pandas.core.window.rolling"
 _KERNELS = "pandas._libs.window.aggregations"
 _INTERPOLATIONS = ("linear", "lower", "higher", "nearest", "midpoint")
@@ -55,7 +56,7 @@ def _roll_rank(values: NDArray, start: NDArray, end: NDArray, minp: int, percent
 def _roll_frame(self: Any, numeric_only: bool, roll: Callable[..., NDArray], *options: Any) -> Any:
     """Do what BaseWindow._apply does for each column, for all of them at once."""
     frame = self._create_data(self._selected_obj, numeric_only)
-    require_gain(frame.size >= _MIN_ROLLED, TOO_SMALL)
+    require_gain(frame.size >= _MIN_ROLLED_FRAME, TOO_SMALL)
     require_plain(frame)
     require(all(isinstance(each, np.dtype) and each.char in NUMBERS + "?" for each in set(frame.dtypes)), "a column is not plain numbers")
     values = frame.to_numpy("f8")
