@@ -30,7 +30,7 @@ extern "C" {
  * - identity: the string that SpiralK's device("key") is matched against, as st_plan_identity reports it on the target machine. NULL means
  *   the device's own identity, or the backend's name if caps matches no local device.
  * - for_tensors: 1 gives the plan with which tensors on that GPU run a selection. Their queue cannot repeat a call, so on WebGPU it avoids
- *   lane queues, and on a software driver long loops. It has no effect on a CPU, or on other kinds.
+ *   lane queues that the self-check does not try, and on a software driver long loops. It has no effect on a CPU, or on other kinds.
  * - has_lengths: 1 gives the plan of calls with row lengths, which are tuned separately. Only a plan for st_gpu_prepare needs it: other
  *   calls switch to that plan when they are given lengths.
  */

@@ -44,8 +44,8 @@ ST_API st_status st_recording_end(st_recording *recording, st_recording_info *in
 
 /*
  * Queues the recorded work, with `shift` added to each draw of a dropout mask (st_value_dropout_with). Returns ST_E_STATE and queues
- * nothing if the recording did not end well, or is outdated: an older value that it uses was freed, has other memory, or needs an upload.
- * Other errors: ST_E_ARGUMENT, ST_E_DEVICE, ST_E_MEMORY.
+ * nothing if the recording did not end well, or is outdated: an older value that it uses was freed, has other memory, or needs an upload,
+ * or the driver has since failed to run one of its kernels as written. Other errors: ST_E_ARGUMENT, ST_E_DEVICE, ST_E_MEMORY.
  */
 ST_API st_status st_recording_replay(st_recording *recording, uint64_t shift);
 

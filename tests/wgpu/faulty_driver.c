@@ -7,6 +7,7 @@
  *     drop, hang, crash    skips a dispatch, never returns from it, or aborts in it
  *     stall, lose          from a dispatch on, no work is reported as done, or the device is lost
  *     flush                tensor arithmetic flushes subnormal operands and results to zero, as most GPUs do
+ *     late_lanes           lane queues see another subgroup size if they have over 100 rows, which their probes never have
  *     typo                 the text ST_TEST_TYPO of a shader becomes an unknown name
  *     lanes                subgroups measure twice their size
  *     hidden_lanes         the same, and kernels cannot see the true size either
@@ -86,6 +87,7 @@ WGPUShaderModule wgpuDeviceCreateShaderModuleTrusted(WGPUDevice device, const WG
         replace(text, "atomicMin(&state[2], size)", "atomicMin(&state[2], 2u * size)");
     }
     if (has_fault("hidden_lanes")) replace(text, "(lanes != LANES)", "(2u * lanes != LANES)");
+    if (has_fault("late_lanes")) replace(text, "(lanes != LANES)", "(lanes != LANES || numbers.rows > 100u)");
     const char *typo = getenv("ST_TEST_TYPO");
     if (has_fault("typo") && typo != NULL) replace(text, typo, "misspelled");
     if (has_fault("flush")) {

@@ -87,6 +87,48 @@ def test_a_fallback_is_checked_and_is_no_pass_for_the_kernel_it_replaces(tmp_pat
     assert "failed its self-check" in message
 
 
+TENSOR_TOPK = """
+        rows = x[:, :25600].reshape(200, 256)
+        tensor, wanted = st.tensor(rows).to("wgpu"), st.topk(rows, 8, device="cpu").indices.tolist()
+        def check(indices): assert indices.tolist() == wanted
+        def kernels(): return ["warp" in plan.kernel for plan in (st.explain(tensor, 8), st.plan(200, 256, 8, device="wgpu"))]
+"""
+
+
+@pytest.mark.parametrize(
+    "settings, self_check, expected",
+    [
+        ({}, "", [True, True]),
+        ({}, "0", [False, True]),
+        ({"fault": "lanes"}, "", [False, False]),
+        ({"fault": "typo", "typo": "queue_begin();"}, "", [False, True]),
+    ],
+    ids=["passed", "disabled", "failed", "could_not_run"],
+)
+def test_tensors_run_a_lane_queue_only_after_its_probe_has_passed(tmp_path, settings, self_check: str, expected: list[bool]) -> None:
+    code = TENSOR_TOPK + "        check(tensor.topk(8).indices); print(kernels())"
+    variables = {**faulty(tmp_path, **settings), "ST_SELF_CHECK": self_check, "SPIRAL_HEUR_K": "mk: 2"}
+    assert python(code, variables) == [str(expected)]
+    last_selection = [name for name in take_dispatches(tmp_path) if name not in ("map", "gather")][-1]
+    assert last_selection.startswith("queue_") == expected[0]
+
+
+def test_a_fault_that_the_probe_misses_raises_once_also_in_a_replay(tmp_path) -> None:
+    code = """
+        step = st.accelerator.Replay(lambda rows: rows.topk(8).indices)
+        for _ in range(6):
+            indices = step(tensor)
+        print(kernels(), outcome(indices.tolist))
+        for _ in range(4):
+            check(step(tensor))
+        check(tensor.topk(8).indices)
+        print(kernels())
+    """
+    first, later = python(TENSOR_TOPK + code, {**faulty(tmp_path, fault="late_lanes"), "SPIRAL_HEUR_K": "mk: 2"})
+    assert first.startswith("[True, True]") and "did not run a kernel as written" in first
+    assert later == "[False, False]"
+
+
 def test_every_tensor_probe_passes_and_is_not_counted(tmp_path) -> None:
     code = """
         layer = st.nn.Sequential(st.nn.Embedding(9, 30), st.nn.Dropout(), st.nn.Linear(30, 8)).to("wgpu")

@@ -25,6 +25,7 @@ typedef struct st_gpu_passes {
 /* The state of a device's self-check (self_check.h). */
 typedef struct st_gpu_checks {
     int is_enabled;
+    _Atomic int skipped_lanes; /* the probe of a lane queue could not run */
     st_gpu_passes passed;
     _Atomic int32_t failure;          /* 0 until a probe fails */
     char fault[ST_PROBE_FAULT_BYTES]; /* the kernel that failed first */

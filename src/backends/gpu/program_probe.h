@@ -3,9 +3,8 @@
 #ifndef ST_GPU_PROGRAM_PROBE_H
 #define ST_GPU_PROGRAM_PROBE_H
 
+#include "device/gpu_substitutes.h"
 #include "gpu/gpu_calls.h"
-
-enum { ST_PROBE_MAX_COLS = 1 << 19 };
 
 /* Identifies a program's kernels and their order. */
 uint64_t st_program_hash(const st_gpu_program *program);

@@ -165,7 +165,8 @@ static st_status run_shape(st_gpu_self *gpu, const st_probe_shape *shape, uint64
 }
 
 /* One shape nearly always runs all the kernels. The rest of a probe is pointless once the device has had to fall back. */
-static st_status run_shapes(st_gpu_self *gpu, const selection_probe *probe, char fault[ST_PROBE_FAULT_BYTES]) {
+static st_status probe_similar_kernels(st_gpu_self *gpu, const void *argument, char fault[ST_PROBE_FAULT_BYTES]) {
+    const selection_probe *probe = argument;
     const uint32_t met = atomic_load(&gpu->met);
     st_kernel_set missing = {0};
     st_probe_shape shape;
@@ -181,18 +182,33 @@ static st_status run_shapes(st_gpu_self *gpu, const selection_probe *probe, char
 /* ---- a selection's programs ---- */
 
 /* A program for one row runs twice, so that it gets an ordinary row too. A caller's own scratch may fit where a second one does not. */
-static st_status probe_selection(st_gpu_self *gpu, const void *argument, char fault[ST_PROBE_FAULT_BYTES]) {
+static st_status probe_very_kernels(st_gpu_self *gpu, const void *argument, char fault[ST_PROBE_FAULT_BYTES]) {
     const selection_probe *real = argument;
     const st_probed_selection *selection = &real->selection;
     const uint32_t met = atomic_load(&gpu->met);
     st_program_probe probe;
     if (!st_program_probe_of(&real->request, &selection->plan.choice, selection->opened, &real->layout, real->program, &probe))
-        return run_shapes(gpu, real, fault);
+        return ST_E_UNSUPPORTED;
     st_status status = run_few_rows(gpu, real, &probe, 0, fault);
     const int goes_on = status == ST_OK && fault[0] == '\0' && atomic_load(&gpu->met) == met;
     if (goes_on && probe.request.rows == 1 && st_gpu_uses_filter(&selection->plan.choice))
         status = run_few_rows(gpu, real, &probe, 1, fault);
-    return status == ST_E_MEMORY && real->program->scratch_bytes > MAX_SMALL_SCRATCH ? run_shapes(gpu, real, fault) : status;
+    return status == ST_E_MEMORY && real->program->scratch_bytes > MAX_SMALL_SCRATCH ? ST_E_UNSUPPORTED : status;
+}
+
+/* The two probes have different numbers, so that a pass of similar kernels never counts for the program's own. */
+static st_status check_program(st_gpu_self *self, selection_probe *probe) {
+    const st_probed_selection *fitted = &probe->selection;
+    probe->number = st_program_hash(probe->program) | ST_PROBE_HASHED;
+    if (probe->request.cols <= ST_PROBE_MAX_COLS) {
+        const st_status status = st_gpu_self_check(self, probe->number, probe_very_kernels, probe);
+        const int has_fallen_back = (atomic_load(&self->met) & ~fitted->avoided) != 0;
+        if (status != ST_OK || has_fallen_back || st_gpu_has_passed(self, probe->number)) return status;
+        if (fitted->plan.choice.mk == ST_MK_WARP) atomic_store(&self->checks.skipped_lanes, 1);
+    }
+
+    probe->number = (probe->number + 1) | ST_PROBE_HASHED;
+    return st_gpu_self_check(self, probe->number, probe_similar_kernels, probe);
 }
 
 /* Rows that do not fit one program are split into equal programs and a remainder. The caller reports those that fit none. */
@@ -206,8 +222,7 @@ static st_status check_rows(st_gpu_self *self, const st_probed_selection *fitted
         if (st_gpu_compose_some(&probe.request, &fitted->plan.choice, fitted->opened, selection->is_packed, &probe.layout, probe.program))
             break;
         if (selection->is_packed) probe.request.rows = (int64_t)probe.layout.output_rows;
-        probe.number = (st_program_hash(probe.program) + (probe.request.cols > ST_PROBE_MAX_COLS)) | ST_PROBE_HASHED;
-        status = st_gpu_self_check(self, probe.number, probe_selection, &probe);
+        status = check_program(self, &probe);
     }
     return status;
 }

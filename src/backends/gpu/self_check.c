@@ -72,6 +72,9 @@ static void cache_pass(const char *path) {
 
 /* ---- verdicts ---- */
 
+/* The number under which a probe is remembered if it could not run, so that it is neither tried again nor taken for a pass. */
+static uint64_t skipped(uint64_t number) { return number ^ ST_PROBE_HASHED >> 1; }
+
 static int has_passed(const st_gpu_checks *checks, uint64_t number) {
     for (const st_gpu_passes *set = &checks->passed; set != NULL; set = atomic_load(&set->next))
         for (uint64_t i = 0; i < PLACES; i++) {
@@ -80,6 +83,8 @@ static int has_passed(const st_gpu_checks *checks, uint64_t number) {
         }
     return 0;
 }
+
+int st_gpu_has_passed(const st_gpu_self *self, uint64_t number) { return has_passed(&self->checks, number); }
 
 /* Returns NULL if out of memory. */
 static st_gpu_passes *next_set(const st_host *host, st_gpu_passes *set) {
@@ -157,12 +162,14 @@ static st_status check_first_use(st_gpu_self *self, uint64_t number, st_gpu_prob
     if (fault[0] != '\0') return fail_device(self, fault);
     const int ran_its_kernels = atomic_load(&self->met) == met;
     if (ran_its_kernels && status == ST_OK && has_cache) cache_pass(path);
-    if (ran_its_kernels && (status == ST_OK || status == ST_E_UNSUPPORTED)) remember_pass(self, number);
+    if (ran_its_kernels && status == ST_OK) remember_pass(self, number);
+    if (ran_its_kernels && status == ST_E_UNSUPPORTED) remember_pass(self, skipped(number));
     return status == ST_E_UNSUPPORTED ? ST_OK : status;
 }
 
 st_status st_gpu_self_check(st_gpu_self *self, uint64_t number, st_gpu_probe *probe, const void *argument) {
-    if (!self->checks.is_enabled || has_passed(&self->checks, number)) return st_gpu_self_check_status(self);
+    const st_gpu_checks *checks = &self->checks;
+    if (!checks->is_enabled || has_passed(checks, number) || has_passed(checks, skipped(number))) return st_gpu_self_check_status(self);
     char message[ST_MESSAGE_BYTES]; /* a cache that cannot be used sets the thread's message, but is no error */
     st_message_copy(message);
     const st_status status = check_first_use(self, number, probe, argument);

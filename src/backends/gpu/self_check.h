@@ -6,6 +6,7 @@
 #ifndef ST_GPU_SELF_CHECK_H
 #define ST_GPU_SELF_CHECK_H
 
+#include "device/gpu_substitutes.h"
 #include "gpu/gpu_run.h"
 
 /* The first number of each group of probes. The numbers of selections and row kernels are hashes with the top bit set. */
@@ -31,6 +32,15 @@ st_status st_gpu_open(const st_gpu_self *self, st_gpu_opened *opened);
  */
 st_status st_gpu_self_check(st_gpu_self *self, uint64_t number, st_gpu_probe *probe, const void *argument);
 
+/* Whether the probe of this number has run and given the right result. One that returned ST_E_UNSUPPORTED has not. */
+int st_gpu_has_passed(const st_gpu_self *self, uint64_t number);
+
+/* The findings about a device, as gpu_substitutes.h defines them. */
+static inline uint32_t st_gpu_findings(const st_gpu_self *self) {
+    const int checks_lanes = self->checks.is_enabled && !atomic_load(&self->checks.skipped_lanes);
+    return atomic_load(&self->met) | (checks_lanes ? 0U : ST_GPU_UNCHECKED_LANES);
+}
+
 /* Frees the memory of the verdicts, when the device is closed. */
 void st_gpu_forget_passes(st_gpu_self *self);
 
@@ -45,7 +55,10 @@ typedef struct st_gpu_selection {
     st_gpu_program *scratch; /* overwritten */
 } st_gpu_selection;
 
-/* Fits a plan's Choice to the device, and checks the kernels that it will run. Avoids *avoided, to which self->met is added. */
+/*
+ * Fits a plan's Choice to the device, and checks the kernels that it will run. Avoids *avoided, to which self->met is added. If it could
+ * not try the very kernels of a lane queue, st_gpu_findings says so afterward.
+ */
 st_status st_gpu_fit_and_check(st_gpu_self *self, const st_gpu_opened *opened, const st_gpu_selection *selection, uint32_t *avoided,
                                st_choice *choice);
 

@@ -62,9 +62,28 @@ void st_gpu_avoid(const st_rank_request *request, const st_device_caps *caps, ui
     st_gpu_normalise(request, caps, choice, changes);
 }
 
-uint32_t st_gpu_hazards_of_tensors(const st_device_info *device) {
-    if (st_gpu_is_simt(device->caps.backend)) return 0;
-    return ST_GPU_AVOID_LANES | (device->software ? ST_GPU_AVOID_LONG_LOOPS : 0U);
+/* A plan that hands over to the filter keeps its own Choice, unless another kernel runs. */
+static void adopt(st_plan *plan, const st_choice *choice) {
+    const st_choice planned = st_gpu_running_choice(plan);
+    if (memcmp(choice, &planned, sizeof planned) == 0) return;
+    plan->choice = *choice;
+    st_gpu_describe(&plan->request, choice, &plan->caps, plan->kernel);
+    plan->predicted_ns = st_gpu_estimate(&plan->request, choice, &plan->caps);
+}
+
+void st_gpu_fit_to_findings(uint32_t findings, st_plan *plan, st_changes *changes) {
+    if ((findings & ST_GPU_HAZARDS) == 0) return;
+    st_choice choice = st_gpu_running_choice(plan);
+    st_gpu_avoid(&plan->request, &plan->caps, findings & ST_GPU_HAZARDS, &choice, changes);
+    adopt(plan, &choice);
+}
+
+uint32_t st_gpu_hazards_of_tensors(const st_device_info *device, uint32_t findings, int64_t cols) {
+    uint32_t avoided = findings & ST_GPU_HAZARDS;
+    if (st_gpu_is_simt(device->caps.backend)) return avoided;
+    if ((findings & ST_GPU_UNCHECKED_LANES) || cols > ST_PROBE_MAX_COLS) avoided |= ST_GPU_AVOID_LANES;
+    if (device->software) avoided |= ST_GPU_AVOID_LONG_LOOPS;
+    return avoided;
 }
 
 void st_gpu_request_of_tensor(st_rank_request *request) {
@@ -75,12 +94,12 @@ void st_gpu_request_of_tensor(st_rank_request *request) {
     request->col_stride = 1;
 }
 
-void st_gpu_fit_to_tensors(const st_device_info *device, st_plan *plan, st_changes *changes) {
+void st_gpu_fit_to_tensors(const st_device_info *device, uint32_t findings, st_plan *plan, st_changes *changes) {
     static const char why[] = "tensors avoid long loops on a software driver";
     const st_rank_request *request = &plan->request;
-    const st_choice planned = st_gpu_running_choice(plan);
-    const uint32_t avoided = st_gpu_hazards_of_tensors(device), has_short_loops = avoided & ST_GPU_AVOID_LONG_LOOPS;
-    st_choice choice = planned;
+    const uint32_t avoided = st_gpu_hazards_of_tensors(device, findings, request->cols);
+    const uint32_t has_short_loops = avoided & ST_GPU_AVOID_LONG_LOOPS;
+    st_choice choice = st_gpu_running_choice(plan);
     if (has_short_loops && (st_request_width(request) > MAX_RANKS_PER_WORKGROUP || request->cols > MAX_COLUMNS_PER_WORKGROUP)) {
         st_choice wide = {.mk = ST_MK_RADIX, .use_2ce = 1};
         st_gpu_normalise(request, &plan->caps, &wide, NULL);
@@ -89,8 +108,5 @@ void st_gpu_fit_to_tensors(const st_device_info *device, st_plan *plan, st_chang
         replace(&choice, default_without_queues(request, &plan->caps), changes, why);
     }
     st_gpu_avoid(request, &plan->caps, avoided, &choice, changes);
-    if (memcmp(&choice, &planned, sizeof choice) == 0) return;
-    plan->choice = choice;
-    st_gpu_describe(request, &choice, &plan->caps, plan->kernel);
-    plan->predicted_ns = st_gpu_estimate(request, &choice, &plan->caps);
+    adopt(plan, &choice);
 }

@@ -28,19 +28,31 @@ static inline int st_gpu_hands_over(const st_plan *plan) {
 st_choice st_gpu_running_choice(const st_plan *plan);
 
 /* What a driver may get wrong: the size of its subgroups, or long loops, which lavapipe ends early. */
-enum { ST_GPU_AVOID_LANES = 1, ST_GPU_AVOID_LONG_LOOPS = 2 };
+enum { ST_GPU_AVOID_LANES = 1, ST_GPU_AVOID_LONG_LOOPS = 2, ST_GPU_HAZARDS = ST_GPU_AVOID_LANES | ST_GPU_AVOID_LONG_LOOPS };
 
 /* Changes a Choice to one that has none of the `avoided` hazards, and normalizes it. `changes` may be NULL. */
 void st_gpu_avoid(const st_rank_request *request, const st_device_caps *caps, uint32_t avoided, st_choice *choice, st_changes *changes);
 
 /*
- * A call on an array waits for its result, and repeats with a more cautious Choice if the driver has misbehaved. The queue of tensors
- * cannot wait, so on WebGPU it avoids these hazards from the start.
+ * The findings about a device are the hazards that its driver has shown, and ST_GPU_UNCHECKED_LANES if the self-check does not vouch for
+ * its lane queues. They are 0 for a device that is only described.
  */
-uint32_t st_gpu_hazards_of_tensors(const st_device_info *device);
+enum { ST_GPU_UNCHECKED_LANES = 4 };
 
-/* Changes a selection's plan to the one that tensors run, if that is another. `changes` may be NULL. */
-void st_gpu_fit_to_tensors(const st_device_info *device, st_plan *plan, st_changes *changes);
+/* For longer rows, the self-check runs only similar kernels. */
+enum { ST_PROBE_MAX_COLS = 1 << 19 };
+
+/* Changes a selection's plan to the one that arrays run after these findings, if that is another. `changes` may be NULL. */
+void st_gpu_fit_to_findings(uint32_t findings, st_plan *plan, st_changes *changes);
+
+/*
+ * A call on an array waits for its result, and repeats with a more cautious Choice if the driver has misbehaved. The queue of tensors
+ * cannot wait. So on WebGPU it runs lane queues only if the self-check tries those very kernels, and on a software driver no long loops.
+ */
+uint32_t st_gpu_hazards_of_tensors(const st_device_info *device, uint32_t findings, int64_t cols);
+
+/* Like st_gpu_fit_to_findings, for tensors. */
+void st_gpu_fit_to_tensors(const st_device_info *device, uint32_t findings, st_plan *plan, st_changes *changes);
 
 /* Changes a request to that of a tensor as a GPU reads it: narrow integers have 32 bits, and long rows are contiguous. */
 void st_gpu_request_of_tensor(st_rank_request *request);

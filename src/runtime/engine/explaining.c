@@ -24,6 +24,7 @@ struct scene {
     const st_registered *device;
     char identity[256];
     int is_for_gpu_tensors;
+    uint32_t findings; /* about the GPU that would run a selection */
 };
 
 static st_status look(const st_context *context, const st_rank_request *request, const st_plan_place *place, struct scene *scene) {
@@ -37,7 +38,9 @@ static st_status look(const st_context *context, const st_rank_request *request,
     scene->sources = st_sources_of(context, scene->target.position);
     scene->sources.has_lengths = scene->target.has_lengths = own.has_lengths != 0;
     st_rank_request *resolved = &scene->target.request;
-    scene->is_for_gpu_tensors = own.for_tensors != 0 && st_is_gpu(scene->target.caps.backend) && resolved->kind <= ST_WINDOW;
+    const int selects_on_gpu = st_is_gpu(scene->target.caps.backend) && resolved->kind <= ST_WINDOW;
+    scene->findings = selects_on_gpu && own.caps == NULL ? st_gpus_findings(&scene->device->backend) : 0;
+    scene->is_for_gpu_tensors = own.for_tensors != 0 && selects_on_gpu;
     if (scene->is_for_gpu_tensors) st_gpu_request_of_tensor(resolved);
     if (ST_HAS_TUNED_RESULTS) scene->sources.table = st_view_for(context, &scene->target);
     status = st_device_key(scene->device, &scene->target.caps, NULL, scene->identity);
@@ -56,19 +59,24 @@ static double slowdown_for_tensors(const struct scene *scene, const st_device_in
     st_plan usual;
     if (st_plan_of_choice(scene->device, &scene->target.caps, &scene->target.request, fallback, ST_SOURCE_FALLBACK, &usual) != ST_OK)
         return 1;
-    st_gpu_fit_to_tensors(info, &usual, NULL);
+    st_gpu_fit_to_tensors(info, scene->findings, &usual, NULL);
     return usual.predicted_ns > 0 && plan->predicted_ns > ST_MUCH_SLOWER * usual.predicted_ns ? plan->predicted_ns / usual.predicted_ns : 1;
 }
 
-/* The plan that calls run now, which online autotuning may have changed since the rules were loaded. */
+/* The plan that calls run now, which online autotuning or a driver's fault may have changed since the rules were loaded. */
 static st_status decide_current(const st_context *context, const struct scene *scene, st_plan *plan, st_decision *decision) {
-    const st_status status = decide(scene, plan, decision);
+    st_changes *changes = decision != NULL ? &decision->changes : NULL;
+    st_status status = decide(scene, plan, decision);
+    if (status == ST_OK && !scene->is_for_gpu_tensors)
+        status = st_learning_amend(context, scene->target.position, &scene->sources, plan, decision);
     if (status != ST_OK) return status;
-    if (!scene->is_for_gpu_tensors) return st_learning_amend(context, scene->target.position, &scene->sources, plan, decision);
+    st_gpu_fit_to_findings(scene->findings, plan, changes);
+    if (!scene->is_for_gpu_tensors) return ST_OK;
+
     st_device_info info = scene->device->info;
     const st_plan of_array = *plan;
     info.software &= st_same_hardware(&plan->caps, &info.caps); /* other caps describe hardware */
-    st_gpu_fit_to_tensors(&info, plan, decision != NULL ? &decision->changes : NULL);
+    st_gpu_fit_to_tensors(&info, scene->findings, plan, changes);
     if (strcmp(of_array.kernel, plan->kernel) != 0)
         st_note(decision, "an array would run %s, which tensors avoid because their queue cannot repeat a call", of_array.kernel);
     if (decision != NULL && decision->slowed > 1)

@@ -8,7 +8,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "base/parse_boolean.h"
-#include "gpu/gpu_run.h"
+#include "gpu/self_check.h"
 #include "simt/simt_probe.h"
 #include "wgpu/wgpu_probe.h"
 
@@ -42,12 +42,21 @@ st_status st_gpus_find(const st_host *host, const st_gpus *gpus, st_registry *re
     return status;
 }
 
+uint32_t st_gpus_findings(const st_backend *backend) {
+#ifdef ST_BROWSER
+    (void)backend;
+    return 0;
+#else
+    return backend->memory == &st_gpu_memory_calls ? st_gpu_findings(backend->self) : 0;
+#endif
+}
+
 void st_gpus_note_fallback(const st_backend *backend, st_device_info *info) {
 #ifdef ST_BROWSER
     (void)backend;
     (void)info;
 #else
-    const uint32_t met = backend->memory == &st_gpu_memory_calls ? atomic_load(&((st_gpu_self *)backend->self)->met) : 0;
+    const uint32_t met = st_gpus_findings(backend) & ST_GPU_HAZARDS;
     const size_t length = strlen(info->reason);
     if (met == 0) return;
     snprintf(info->reason + length, sizeof info->reason - length, "%sfallback kernels are in use, because %s", length > 0 ? "; " : "",

@@ -41,6 +41,8 @@ st_status st_gpus_find(const st_host *host, const st_gpus *gpus, st_registry *re
     return ST_OK;
 }
 
+uint32_t st_gpus_findings(const st_backend *backend) { return 0; }
+
 void st_gpus_note_fallback(const st_backend *backend, st_device_info *info) {}
 
 void st_gpus_close(const st_host *host, st_gpus *gpus) {}

@@ -165,8 +165,9 @@ void st_cell_request(const st_survey_cell *cell, st_rank_request *request) {
 void st_tuner_fit(const st_tuner *tuner, st_plan *plan) {
     int32_t position;
     if (!tuner->options.for_tensors || !st_is_gpu(plan->caps.backend) || plan->request.kind > ST_WINDOW) return;
-    if (st_device_find(tuner->context, tuner->device, &position) == ST_OK)
-        st_gpu_fit_to_tensors(&tuner->context->registry.items[position].info, plan, NULL);
+    if (st_device_find(tuner->context, tuner->device, &position) != ST_OK) return;
+    const st_registered *device = &tuner->context->registry.items[position];
+    st_gpu_fit_to_tensors(&device->info, st_gpus_findings(&device->backend), plan, NULL);
 }
 
 st_status st_tuner_current_plan(const st_tuner *tuner, const st_survey_cell *cell, st_plan *plan) {

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """A GPU tensor's selection has the plan of an array of its shape, except that WebGPU's queue avoids what a driver may get wrong."""
 
+import os
 import re
 
 import pytest
@@ -36,6 +37,10 @@ def data(*shape):
     return x
 
 
+def runs_lane_queues(device):
+    return not device.startswith("wgpu") or os.environ.get("ST_SELF_CHECK") != "0"
+
+
 def runs_filter(call, expected):
     """Return whether the call ran the filter, after comparing its result with the CPU's."""
     results = []
@@ -69,8 +74,7 @@ def test_explain_has_the_plan_of_an_array(device, use_rules, rules, rows, cols, 
         if not device.startswith("wgpu"):
             assert (of_tensor.kernel, of_tensor.choice, of_tensor.predicted_ns) == (of_array.kernel, of_array.choice, of_array.predicted_ns)
             continue
-        assert "warp" not in of_tensor.kernel
-        if "filter" in of_array.kernel and k <= 4096:
+        if ("filter" in of_array.kernel and k <= 4096) or ("warp" in of_array.kernel and runs_lane_queues(device)):
             assert of_tensor.kernel == of_array.kernel
 
 
@@ -82,8 +86,20 @@ def test_explain_names_the_kernel_that_runs(device, use_rules, rules):
     plan = st.explain(tensor, 5)
     assert runs_filter(lambda: tensor.topk(5), st.topk(x, 5, device="cpu")) == ("filter" in plan.kernel)
     if rules == "mk: warp":
-        assert ("filter" if device.startswith("wgpu") else "warp") in plan.kernel
-        assert ("an array would run wgpu/warp" in str(plan)) == ("warp" in st.plan(3, 200, 5, device=device).kernel != plan.kernel)
+        of_array = st.plan(3, 200, 5, device=device).kernel
+        assert ("warp" in plan.kernel) == ("warp" in of_array and runs_lane_queues(device))
+        assert ("an array would run wgpu/warp" in str(plan)) == ("warp" in of_array != plan.kernel)
+
+
+def test_lane_queues_serve_the_longest_rows_that_the_self_check_tries(device, use_rules):
+    if not device.startswith("wgpu") or not runs_lane_queues(device):
+        pytest.skip("needs WebGPU and the self-check")
+    use_rules("mk: warp; u2: 0")
+    cols = 524288
+    rising = st.arange(cols + 1, dtype=st.float32).to(device)  # each element enters the queue, which makes the longest loops
+    assert ("warp" in st.explain(rising[:cols], 3).kernel) == ("warp" in st.plan(1, cols, 3, device=device).kernel)
+    assert rising[:cols].topk(3).indices.tolist() == [cols - 1, cols - 2, cols - 3]
+    assert "warp" not in st.explain(rising, 3).kernel
 
 
 def test_explain_describes_the_tensor_as_the_gpu_reads_it(device):

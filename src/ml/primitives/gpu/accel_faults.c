@@ -82,7 +82,10 @@ int st_faults_resolve(st_accelerator *device, const st_fault_words *words) {
     /* A faulty driver does not tell which call it got wrong, so every result since the last wait is in doubt. */
     const int has_driver_fault = words->state[ST_GPU_STATE_FLAGS] != 0;
     const int has_fault = has_driver_fault || first_common(tracker, words->checks, words->checks) != ST_FAULT_NONE;
-    if (has_driver_fault) add_due(tracker, of_this_thread(ST_FAULT_DRIVER));
+    if (has_driver_fault) {
+        add_due(tracker, of_this_thread(ST_FAULT_DRIVER));
+        atomic_fetch_or(&device->gpu->met, words->state[ST_GPU_STATE_FLAGS]); /* later calls choose other kernels */
+    }
     for (uint32_t i = 0; has_fault && i < tracker->check_count; i++)
         if (words->checks[i / 32] >> i % 32 & 1) add_due(tracker, tracker->checks[i]);
     for (st_accel_buffer *buffer = device->allocated; has_fault && buffer != NULL; buffer = buffer->older) {

@@ -10,17 +10,17 @@
 #include "primitives/gpu/accel_job.h"
 #include "tuner/hash_bytes.h"
 
-typedef struct selection {
+typedef struct bound_program {
     st_gpu_bindings bindings;
     st_gpu_program program;
-} selection;
+} bound_program;
 
 typedef struct step {
     st_launch launch;
     st_accel_parameters parameters; /* without the number of its check */
     double work;
     st_fault checks_for;
-    selection *selection; /* if not NULL, it replaces the other members */
+    bound_program *bound; /* if not NULL, it replaces the other members */
 } step;
 
 enum { OWN, OLDER, CONSTANT };
@@ -35,6 +35,7 @@ struct st_recording {
     uint64_t number, hash;
     const char *obstacle; /* why it cannot be replayed, or NULL */
     int is_complete, has_dropout, checks_for[ST_FAULT_DRIVER];
+    uint32_t hazards; /* of all programs */
     step *steps;
     pin *pins;
     size_t step_count, step_bytes, pin_count, pin_bytes;
@@ -141,18 +142,19 @@ void st_recording_add_launch(st_recording *recording, const st_launch *launch, c
     recording->hash = st_hash_bytes(st_hash_bytes(recording->hash, facts, sizeof facts), &hashed, sizeof hashed);
 }
 
-void st_recording_add_selection(st_recording *recording, const st_gpu_program *program, const st_gpu_bindings *bindings,
-                                st_accel_buffer *input, st_accel_buffer *output) {
+void st_recording_add_program(st_recording *recording, const st_gpu_program *program, const st_gpu_bindings *bindings,
+                              const st_program_needs *needs) {
     step *made = add_step(recording);
     if (made == NULL) return;
-    if ((made->selection = st_allocate(&recording->device->host, sizeof(selection))) == NULL) {
+    if ((made->bound = st_allocate(&recording->device->host, sizeof(bound_program))) == NULL) {
         recording->obstacle = NO_MEMORY;
         return;
     }
-    made->selection->bindings = *bindings;
-    made->selection->program = *program;
-    note_use(recording, input, 0);
-    note_use(recording, output, 1);
+    made->bound->bindings = *bindings;
+    made->bound->program = *program;
+    recording->hazards |= needs->hazards;
+    note_use(recording, needs->input, 0);
+    note_use(recording, needs->output, 1);
     for (uint32_t i = 0; i < program->count; i++)
         recording->hash = st_hash_bytes(recording->hash, &program->steps[i].numbers, sizeof program->steps[i].numbers);
 }
@@ -207,7 +209,7 @@ void st_recording_destroy(st_recording *recording) {
         pthread_mutex_unlock(&device->lock);
     }
     for (size_t i = 0; i < recording->step_count; i++)
-        if (recording->steps[i].selection != NULL) st_release(&device->host, recording->steps[i].selection, sizeof(selection));
+        if (recording->steps[i].bound != NULL) st_release(&device->host, recording->steps[i].bound, sizeof(bound_program));
     st_release(&device->host, recording->steps, recording->step_bytes);
     st_release(&device->host, recording->pins, recording->pin_bytes);
     st_release(&device->host, recording, sizeof *recording);
@@ -237,7 +239,7 @@ static st_status bind_steps(st_recording *recording) {
     st_release(&device->host, all, bytes);
     for (size_t i = 0; i < recording->step_count && status == ST_OK; i++) {
         step *each = &recording->steps[i];
-        if (each->selection == NULL && !(each->parameters.flags & (ST_JOB_CHECKS | ST_JOB_RANDOM)))
+        if (each->bound == NULL && !(each->parameters.flags & (ST_JOB_CHECKS | ST_JOB_RANDOM)))
             status = device->launcher->bind(device->driver, &each->launch, (st_gpu_span){recording->uniforms->handle, i * block, block});
     }
     return status;
@@ -265,9 +267,9 @@ static st_status track_faults(const st_recording *recording, uint32_t checks[ST_
 }
 
 static st_status replay_step(st_accelerator *device, const step *recorded, const uint32_t *checks, uint64_t shift) {
-    if (recorded->selection != NULL) {
+    if (recorded->bound != NULL) {
         const st_status status = st_accel_flush(device);
-        return status == ST_OK ? st_accel_submit_program(device, &recorded->selection->program, &recorded->selection->bindings) : status;
+        return status == ST_OK ? st_accel_submit_program(device, &recorded->bound->program, &recorded->bound->bindings) : status;
     }
     st_accel_parameters parameters = recorded->parameters;
     parameters.flags |= checks[recorded->checks_for] << ST_JOB_CHECK_SHIFT;
@@ -288,6 +290,7 @@ st_status st_recording_replay(st_recording *recording, uint64_t shift) {
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
     if (is_outdated(recording)) status = st_fail(ST_E_STATE, "a tensor that it uses was replaced, or written by the CPU");
+    if (recording->hazards & atomic_load(&device->gpu->met)) status = st_fail(ST_E_STATE, "the driver has failed a kernel that it uses");
     if (status == ST_OK) status = bind_steps(recording);
     if (status == ST_OK) status = track_faults(recording, checks);
     for (size_t i = 0; i < recording->step_count && status == ST_OK; i++) status = replay_step(device, &recording->steps[i], checks, shift);

@@ -3,7 +3,7 @@
  * accel_select.c - selects ranks of device arrays with the planner and the kernels of the selection engine.
  *
  * The engine waits for each run, and repeats it with a more cautious plan if a WebGPU driver has misbehaved. A queue cannot wait, so it is
- * cautious from the start, and the kernels report into its words of faults (accel_faults.h).
+ * cautious from the start (st_gpu_hazards_of_tensors), and the kernels report into its words of faults (accel_faults.h).
  */
 #include <string.h>
 
@@ -37,12 +37,24 @@ st_status st_accel_submit_program(st_accelerator *device, const st_gpu_program *
     return status;
 }
 
+/* Fits again if the self-check turns out not to vouch for the kernels. *avoided receives the hazards that the Choice avoids. */
+static st_status fit_and_check(st_accelerator *device, const st_gpu_selection *selection, uint32_t *avoided, st_choice *choice) {
+    uint32_t findings;
+    st_status status;
+    do {
+        findings = st_gpu_findings(device->gpu);
+        *avoided = st_gpu_hazards_of_tensors(&device->info, findings, selection->plan->request.cols);
+        status = st_gpu_fit_and_check(device->gpu, &device->opened, selection, avoided, choice);
+    } while (status == ST_OK && st_gpu_findings(device->gpu) != findings);
+    return status;
+}
+
 /* x has the request's strides, and the positions are contiguous. They lie in different buffers. windows and quantiles may be NULL. */
 static st_status run_plan(st_accelerator *device, const st_plan *plan, const st_gpu_windows *windows, const st_gpu_row_quantiles *quantiles,
                           const st_accel_array *x, const st_accel_array *positions) {
     const st_rank_request *request = &plan->request;
     if (x->buffer == NULL || positions->buffer == NULL) return st_fail(ST_E_ARGUMENT, "a selection needs arrays in device memory");
-    uint32_t avoided = st_gpu_hazards_of_tensors(&device->info);
+    uint32_t avoided;
     st_choice choice;
     st_gpu_bindings bindings = {.span = {[ST_GPU_INPUT] = {x->buffer->handle, 0, x->buffer->bytes},
                                          [ST_GPU_INDICES] = {positions->buffer->handle, 0, positions->buffer->bytes},
@@ -59,9 +71,11 @@ static st_status run_plan(st_accelerator *device, const st_plan *plan, const st_
                             .quantiles = quantiles};
     st_gpu_program program;
     const st_gpu_selection selection = {.plan = plan, .layout = layout, .scratch = &program};
-    st_status status = st_gpu_fit_and_check(device->gpu, &device->opened, &selection, &avoided, &choice);
+    st_status status = fit_and_check(device, &selection, &avoided, &choice);
     if (status == ST_OK) status = st_accel_lock(device);
     if (status != ST_OK) return status;
+    const uint32_t possible = choice.mk == ST_MK_WARP ? ST_GPU_HAZARDS : ST_GPU_AVOID_LONG_LOOPS;
+    const st_program_needs needs = {.input = x->buffer, .output = positions->buffer, .hazards = possible & ~avoided};
     st_provenance sources = {0};
     st_faults_read(device, x->buffer, &sources);
     st_faults_write(device, positions->buffer, &sources);
@@ -71,7 +85,7 @@ static st_status run_plan(st_accelerator *device, const st_plan *plan, const st_
         status = st_gpu_compose_some(request, &choice, &device->opened, 0, &layout, &program);
         if (status == ST_OK) status = st_accel_submit_program(device, &program, &bindings);
         st_recording *recording = status == ST_OK ? st_recording_on(device) : NULL;
-        if (recording != NULL) st_recording_add_selection(recording, &program, &bindings, x->buffer, positions->buffer);
+        if (recording != NULL) st_recording_add_program(recording, &program, &bindings, &needs);
     }
     return st_accel_unlock(device, status);
 }
@@ -130,7 +144,7 @@ static st_status plan_rows(st_accelerator *device, const st_accel_array *x, st_r
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
     status = st_accel_unlock(device, st_plan_request(st_accel_planning_context(device), &request, device->info.id, NULL, plan));
-    if (status == ST_OK) st_gpu_fit_to_tensors(&device->info, plan, NULL);
+    if (status == ST_OK) st_gpu_fit_to_tensors(&device->info, st_gpu_findings(device->gpu), plan, NULL);
     return status;
 }
 
