@@ -85,6 +85,7 @@
 #include "trace.h"
 #include "tune.h"
 #include "value_devices.h"
+#include "value_fft.h"
 #include "value_views.h"
 #include "view.h"
 #include "wave_encoder.h"

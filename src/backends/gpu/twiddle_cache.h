@@ -24,6 +24,14 @@ st_status st_gpu_tables_take(st_gpu_self *self, const st_gpu_limits *limits, con
 
 /* The other functions are inline, because programs and builds without FFT code call them too. */
 
+/* Adds a reference to tables that the caller has taken. NULL is allowed. */
+static inline void st_gpu_tables_hold(st_gpu_self *self, st_gpu_tables *tables) {
+    if (tables == NULL) return;
+    pthread_mutex_lock(&self->tables_lock);
+    tables->users++;
+    pthread_mutex_unlock(&self->tables_lock);
+}
+
 /* st_gpu_tables_drop, for a caller that holds the lock. */
 static inline void st_gpu_tables_drop_locked(st_gpu_self *self, st_gpu_tables *tables) {
     if (--tables->users > 0) return;

@@ -54,6 +54,12 @@ typedef union st_operation_params {
         int32_t kind, axis, reverse;
     } scan;
 
+    /* ---- transforms ---- */
+    struct st_fft_params {
+        int32_t form, inverse, norm, threads, axis_count, axes[ST_TENSOR_AXES]; /* as in st_fft_request; no axis is negative */
+        int64_t length;                                                         /* of the signal, along the last of these axes */
+    } fft;
+
     /* ---- layers and losses ---- */
     struct {
         int32_t is_transposed[2]; /* for each factor */

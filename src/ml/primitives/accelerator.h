@@ -18,6 +18,7 @@
 #include "primitives/strided.h"
 #include "spiraltorch/context.h"
 #include "spiraltorch/device.h"
+#include "spiraltorch/fft.h"
 #include "spiraltorch/rank.h"
 #include "spiraltorch/recording.h"
 
@@ -356,6 +357,16 @@ typedef struct st_accel_quantiles {
 /* Runs it along the last axis of x. `positions` is not empty, and has its own buffer. If weights is NULL, it must be contiguous. */
 st_status st_accel_select_quantiles(st_accelerator *device, const st_accel_array *x, const st_accel_quantiles *call,
                                     const st_accel_array *positions, const st_accel_array *weights);
+
+/* ---- transforms ---- */
+
+/*
+ * Runs a validated f32 request (spectral/fft_request.h) that is not empty, with the engine's kernels. The buffers differ, and hold floats,
+ * two for each complex number. The input's view starts at the float `first`, and the output's at the start of its buffer. After
+ * ST_E_UNSUPPORTED, which means that the lines exceed the device's limits, the output is undefined.
+ */
+st_status st_accel_fft(st_accelerator *device, const st_fft_request *request, st_accel_buffer *input, int64_t first,
+                       st_accel_buffer *output);
 
 /* ---- indexing ---- */
 

@@ -48,6 +48,25 @@ static st_value *scan_and_reduce(st_tape *t, st_value **x) {
     st_value *products = st_value_reduce(st_value_scan(joined, ST_REDUCE_PROD, 1, 1), ST_REDUCE_MEAN, 2, (int32_t[]){0, 2}, 0);
     return (void)t, st_value_convert(products, st_result_type(1, &(st_operand){.value = x[0]}, ST_F32));
 }
+/* A real transform of an odd length, a complex one, and an inverse real one of an even length, whose input is not Hermitian. */
+static st_value *transforms(st_tape *t, st_value **x) {
+    const st_dtype dtype = st_result_type(1, &(st_operand){.value = x[0]}, ST_F32);
+    st_fft_request request;
+    st_fft_request_init(&request, ST_FFT_REAL, dtype, 2, (int64_t[]){3, 5});
+    request.norm = ST_FFT_FORWARD;
+    st_value *spectra = st_value_fft(x[0], &request);
+
+    st_fft_request_init(&request, ST_FFT_COMPLEX, dtype, 2, (int64_t[]){3, 3});
+    request.norm = ST_FFT_ORTHO;
+    st_value *twice = st_value_fft(spectra, &request);
+
+    st_fft_request_init(&request, ST_FFT_REAL, dtype, 2, (int64_t[]){3, 4});
+    st_fft_request_invert(&request);
+    request.axis_count = 2;
+    request.axes[0] = 0;
+    request.axes[1] = 1;
+    return (void)t, st_value_fft(twice, &request);
+}
 static st_value *sort_take_and_put(st_tape *t, st_value **x) {
     st_value *order, *sorted = st_value_sort(x[0], 1, 0, 1, 4, &order);
     const st_indexing along = {.struct_size = sizeof along, .axis = 0, .count = 1, .along = 1, .indices = &order};
@@ -292,6 +311,7 @@ static const operation operations[] = {
     {"clamp", clamp, {{1, 70}}, 1, 0},
     {"map", map, {{2, 3, 4}, {2, 3, 1}}, 2, 0},
     {"scan and reduce", scan_and_reduce, {{3, 2, 3, 2}, {3, 2, 3, 1}}, 2, 0},
+    {"transforms", transforms, {{2, 3, 5}}, 1, 0},
     {"sort, take and put", sort_take_and_put, {{2, 5, 5}}, 1, 0},
     {"reshape", reshape, {{3, 2, 3, 4}}, 1, 0},
     {"permute", permute, {{3, 9, 3, 17}}, 1, 0},

@@ -374,6 +374,36 @@ static PyObject *scan(PyObject *module, PyObject *const *arguments, Py_ssize_t c
     return st_py_finish(&call, result);
 }
 
+/* ---- transforms ---- */
+
+/* Gives a request with axes the dtype and the extents for x. `length` is that of the signal along the last of its axes. */
+static int size_transform(const st_py_value *x, int64_t length, st_fft_request *request) {
+    const int32_t last = request->axis_count > 0 ? request->axes[request->axis_count - 1] : -1;
+    if (last < 0 || last >= x->axes) return PyErr_Format(PyExc_ValueError, "axes: must end with an axis from 0 to %d", x->axes - 1), -1;
+    request->dtype = x->dtype == ST_F64 || x->dtype == ST_C128 ? ST_F64 : ST_F32;
+    st_view_init(&request->input, x->axes, NULL);
+    for (int32_t axis = 0; axis < x->axes; axis++) request->input.extents[axis] = x->sizes[axis];
+    request->output = request->input;
+    request->output.extents[last] = request->form == ST_FFT_REAL && !request->inverse ? length / 2 + 1 : length;
+    return 0;
+}
+
+static PyObject *fft(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
+    inputs all = {.state = st_py_state_of(module)};
+    st_py_call call;
+    st_fft_request request = {.struct_size = sizeof request};
+    int32_t is_real;
+    int64_t length;
+    if (expect_arguments("fft", count, 7, 7) < 0 || read_flag(arguments[1], &is_real) < 0 ||
+        read_flag(arguments[2], &request.inverse) < 0 || read_int32(arguments[3], &request.norm) < 0 ||
+        (request.axis_count = read_axes(arguments[4], request.axes)) < 0 || read_int64(arguments[5], &length) < 0 ||
+        read_int32(arguments[6], &request.threads) < 0 || read_tensor(&all, arguments[0]) < 0)
+        return NULL;
+    request.form = is_real ? ST_FFT_REAL : ST_FFT_COMPLEX;
+    if (size_transform(st_py_own(arguments[0]), length, &request) < 0 || begin(&call, &all, all.largest) < 0) return NULL;
+    return st_py_finish(&call, st_value_fft(all.values[0], &request));
+}
+
 /* ---- indexing ---- */
 
 /* Reads (x, axis, indices), and estimates the number of indexed elements. `indices` is one tensor if indexing->along is set. */
@@ -540,6 +570,7 @@ static PyMethodDef functions[] = {
     FUNCTION(concatenate, "tensors, axis, /", "Join tensors along an axis, in their common dtype."),
     FUNCTION(reduce, "kind, x, axes, keepdim, /", "Apply one of REDUCTIONS over an axis, a tuple of axes, or all axes (None)."),
     FUNCTION(scan, "kind, x, axis, reverse, /", "Return the running reduction along an axis."),
+    FUNCTION(fft, "x, is_real, inverse, norm, axes, length, threads, /", "Return the complex or real FFT along a tuple of axes."),
     FUNCTION(take, "x, axis, indices, /", "Index consecutive axes with a tuple of integer tensors, which are broadcast together."),
     FUNCTION(take_along, "x, axis, index, /", "Gather along an axis; the result has the shape of index."),
     FUNCTION(put, "x, axis, indices, values, kind, in_place, /", "Combine values into the elements that take would read."),

@@ -130,7 +130,7 @@ void st_accel_take_over_kernels(st_accelerator *device, st_accelerator *probe);
 st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work, int count,
                            st_accel_buffer *const *buffers);
 
-/* Submits a program of the selection engine at once, and fills in the binding of its scratch. In accel_select.c. */
+/* Submits the program of a selection or an FFT at once, and fills in the binding of its scratch. In accel_select.c. */
 st_status st_accel_submit_program(st_accelerator *device, const st_gpu_program *program, st_gpu_bindings *bindings);
 
 /* Submits the open batch, if it has any dispatches. After ST_E_MEMORY, the batch is still open. */

@@ -13,6 +13,7 @@
 typedef struct bound_program {
     st_gpu_bindings bindings;
     st_gpu_program program;
+    st_gpu_tables *tables; /* a reference, or NULL */
 } bound_program;
 
 typedef struct step {
@@ -152,11 +153,16 @@ void st_recording_add_program(st_recording *recording, const st_gpu_program *pro
     }
     made->bound->bindings = *bindings;
     made->bound->program = *program;
+    made->bound->tables = needs->tables;
+    st_gpu_tables_hold(recording->device->gpu, needs->tables);
     recording->hazards |= needs->hazards;
     note_use(recording, needs->input, 0);
     note_use(recording, needs->output, 1);
-    for (uint32_t i = 0; i < program->count; i++)
-        recording->hash = st_hash_bytes(recording->hash, &program->steps[i].numbers, sizeof program->steps[i].numbers);
+
+    const uint64_t offset = bindings->span[ST_GPU_INPUT].offset;
+    const size_t bytes = needs->tables != NULL ? sizeof(st_gpu_transform_numbers) : sizeof(st_gpu_numbers);
+    recording->hash = st_hash_bytes(recording->hash, &offset, sizeof offset);
+    for (uint32_t i = 0; i < program->count; i++) recording->hash = st_hash_bytes(recording->hash, &program->steps[i].numbers, bytes);
 }
 
 /* ---- beginning and ending ---- */
@@ -190,8 +196,11 @@ st_status st_recording_end(st_recording *recording, st_recording_info *info) {
 static void release_device_objects(st_recording *recording) {
     st_accelerator *device = recording->device;
     for (uint32_t i = 0; i < device->queued; i++) device->launches[i].bindings = NULL; /* they may be this recording's */
-    for (size_t i = 0; i < recording->step_count; i++)
-        if (recording->steps[i].launch.bindings != NULL) device->launcher->unbind(device->driver, recording->steps[i].launch.bindings);
+    for (size_t i = 0; i < recording->step_count; i++) {
+        const step *each = &recording->steps[i];
+        if (each->launch.bindings != NULL) device->launcher->unbind(device->driver, each->launch.bindings);
+        if (each->bound != NULL) st_gpu_tables_drop(device->gpu, each->bound->tables);
+    }
     device->calls->give(device->driver, recording->uniforms);
     for (size_t i = 0; i < recording->pin_count; i++) {
         st_accel_buffer *buffer = recording->pins[i].buffer;

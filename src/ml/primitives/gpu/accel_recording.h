@@ -13,6 +13,7 @@
 #ifndef ST_PRIMITIVES_GPU_ACCEL_RECORDING_H
 #define ST_PRIMITIVES_GPU_ACCEL_RECORDING_H
 
+#include "gpu/twiddle_cache.h"
 #include "primitives/gpu/accel_queue.h"
 
 /* The calling thread's recording, if it is on this device. Otherwise NULL, and a recording on another GPU is spoiled. */
@@ -25,7 +26,8 @@ void st_recording_add_launch(st_recording *recording, const st_launch *launch, c
 /* What a program of the engine relies on. */
 typedef struct st_program_needs {
     st_accel_buffer *input, *output;
-    uint32_t hazards; /* ST_GPU_FLAG_*: once the driver shows one of these, other kernels must run, and the recording is outdated */
+    st_gpu_tables *tables; /* of an FFT, or NULL; the recording holds them, since their cache may drop them */
+    uint32_t hazards;      /* ST_GPU_FLAG_*: once the driver shows one of these, other kernels must run, and the recording is outdated */
 } st_program_needs;
 
 void st_recording_add_program(st_recording *recording, const st_gpu_program *program, const st_gpu_bindings *bindings,

@@ -28,7 +28,7 @@ st_status st_accel_submit_program(st_accelerator *device, const st_gpu_program *
     if (status == ST_OK) status = calls->begin(device->driver, &commands);
     if (status == ST_OK) {
         status = calls->record(device->driver, program, bindings, commands, &uniforms);
-        status = st_gpu_submit_or_drop(calls, device->driver, commands, status, "a selection", NULL);
+        status = st_gpu_submit_or_drop(calls, device->driver, commands, status, "tensor operations", NULL);
     }
     calls->give(device->driver, uniforms);
     calls->give(device->driver, scratch);

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Fourier transforms of tensors, with gradients. ``spiraltorch.fft`` calls them for tensors, and the engine's FFT computes them.
 
-A transform is linear, so its backward pass is its adjoint: the transform in the other direction, with the same scale factor.
+A GPU queues the transforms of its own tensors, through ``st_value_fft``. All others run as those of NumPy arrays do, which caches their
+plans, and lets ``device`` name where they are computed.
 """
 from __future__ import annotations
 
@@ -19,6 +20,7 @@ from .primitives import COMPLEX, computing_dtype, float_dtype, integers, positio
 
 FFT, IFFT, RFFT, IRFFT, HFFT, IHFFT = range(6)  # as fourier.c numbers them
 _OPPOSITE_NORMS = {None: "forward", "backward": "forward", "forward": "backward", "ortho": "ortho"}
+_NORMS = {None: 0, "backward": 0, "ortho": 1, "forward": 2}  # as fft.h numbers them
 _Integers = tuple[int, ...]
 _Where = tuple[int, str | None]  # the number of threads, or 0 for the default, and the device that computes
 
@@ -31,8 +33,18 @@ def resized(x: Tensor, axis: int, length: int) -> Tensor:
     return cat([x, x.new_zeros(*x._shape[:axis], missing, *x._shape[axis + 1:])], axis)
 
 
-class _Transform(Function):
-    """FFT, IFFT, RFFT or IRFFT of a tensor whose axes already have the sizes that the transform reads."""
+def _is_queued(x: Tensor, device: object) -> bool:
+    """Return whether x is in single precision on a GPU, and `device` lets that GPU transform it."""
+    if x._device in (None, "meta") or x._kind not in ("float32", "complex64"):
+        return False
+    return device is None or (isinstance(device, str) and device in ("auto", x._device, str(x._device).removesuffix(":0")))
+
+
+class _HostTransform(Function):
+    """FFT, IFFT, RFFT or IRFFT in host memory, of a tensor whose axes already have the sizes that the transform reads.
+
+    A transform is linear, so its backward pass is its adjoint: the transform in the other direction, with the same scale factor.
+    """
 
     @staticmethod
     def forward(ctx: typing.Any, x: Tensor, kind: int, lengths: _Integers, axes: _Integers, norm: str | None, where: _Where) -> Tensor:
@@ -45,16 +57,16 @@ class _Transform(Function):
         (*_, length), (*_, axis), *_ = ctx.adjoint
         if ctx.kind == IRFFT:  # each frequency between 0 and Nyquist's also stands for its negative
             frequencies = positions(length // 2 + 1, gradient.ndim - 1 - axis)
-            result = _Transform.apply(gradient, RFFT, *ctx.adjoint) * (1 + (2 * frequencies % length != 0))
+            result = _HostTransform.apply(gradient, RFFT, *ctx.adjoint) * (1 + (2 * frequencies % length != 0))
         else:
-            result = _Transform.apply(resized(gradient, axis, length), FFT if ctx.kind == IFFT else IFFT, *ctx.adjoint)
+            result = _HostTransform.apply(resized(gradient, axis, length), FFT if ctx.kind == IFFT else IFFT, *ctx.adjoint)
         return result.real if ctx.is_real else result, None, None, None, None, None
 
 
-def transform(kind: int, x: Tensor, lengths: typing.Any, axes: typing.Any, norm: str | None, where: _Where = (0, "cpu")) -> Tensor:
+def transform(kind: int, x: Tensor, lengths: typing.Any, axes: typing.Any, norm: str | None, where: _Where | None = None) -> Tensor:
     """Transform x over `axes`, by default all or the last len(lengths). A length of -1 or None means that of x.
 
-    Half-precision and integer tensors are transformed in float32.
+    Half-precision and integer tensors are transformed in float32. Without `where`, the device of x computes.
     """
     if norm not in _OPPOSITE_NORMS:
         raise ArgumentError(f'norm: {norm!r}; expected "backward", "ortho" or "forward"')
@@ -78,4 +90,8 @@ def transform(kind: int, x: Tensor, lengths: typing.Any, axes: typing.Any, norm:
         if wanted[-1] < 1:
             raise ArgumentError(f"the transform along axis {axis} would have the length {wanted[-1]}; it must be at least 1")
         x = resized(x, axis, wanted[-1] // 2 + 1 if is_halved else wanted[-1])
-    return typing.cast("Tensor", _Transform.apply(x, kind, tuple(wanted), along, norm, where))
+
+    threads, device = where or (0, None)
+    if _is_queued(x, device):
+        return _engine.fft(x, kind in (RFFT, IRFFT), kind in (IFFT, IRFFT), _NORMS[norm], along, wanted[-1], threads)
+    return typing.cast("Tensor", _HostTransform.apply(x, kind, tuple(wanted), along, norm, where or (0, "cpu")))
