@@ -10,7 +10,7 @@ import pytest
 pytest.importorskip("numpy")
 import run  # noqa: E402
 
-WHOLE_COUNT = 496
+WHOLE_COUNT = 515
 # One or two operators for each kind of kernel and view, and one that falls back.
 SAMPLE = """
     add amax argmax cat cumsum diagonal expand flip gather index_put linalg.inv matmul pow scatter_add sum tanh unfold where
