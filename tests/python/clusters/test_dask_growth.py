@@ -17,6 +17,8 @@ import dask.dataframe as dd  # noqa: E402
 from chunkings import same_bits  # noqa: E402
 from dask.callbacks import Callback  # noqa: E402
 
+from spiraltorch._partitioned.dask_spill import read  # noqa: E402
+
 ROWS = 12_000
 
 
@@ -123,11 +125,11 @@ def test_the_work_of_planning_grows_linearly(function):
 
 
 def most_held(lazy):
-    """The result, and the largest number of partitions that the scheduler holds at one time."""
+    """The result, and the largest number of partitions that the scheduler holds at one time, in memory or on disk."""
     counts = [0]
 
     def count(key, result, graph, state, worker):
-        held = [one for each in state["cache"].values() for one in (each if isinstance(each, list) else [each])]
+        held = [read(one) for each in state["cache"].values() for one in (each if isinstance(each, list) else [each])]
         counts.append(len({id(one) for one in held if isinstance(one, (np.ndarray, pd.Series, pd.DataFrame)) and one.size >= ROWS / 3}))
 
     with Callback(posttask=count):

@@ -24,7 +24,7 @@ import toolz  # noqa: E402
 from chunkings import same_bits  # noqa: E402
 from dask.callbacks import Callback  # noqa: E402
 
-from spiraltorch._partitioned import dask_passes, dask_user_code  # noqa: E402
+from spiraltorch._partitioned import dask_passes, dask_spill, dask_user_code  # noqa: E402
 
 ROWS, PARTS = 2200, 6
 META = pd.DataFrame({"host": [0], "ms": [0.0]}).iloc[:0]
@@ -318,7 +318,7 @@ def test_a_kept_column_does_not_hold_its_table():
     frame = dd.from_map(lambda _: pd.DataFrame(np.ones((50, ROWS)).T, copy=False), range(2), meta=pd.DataFrame(np.ones((0, 50))))
     frame = frame.map_partitions(lambda part: part)  # so that the selection of columns is not pushed into the source
     for by in (None, frame[1]):
-        kept = results_of("kept", st.dask.median(frame[0], by=by, method="lower"))
+        kept = map(dask_spill.read, results_of("kept", st.dask.median(frame[0], by=by, method="lower")))
         arrays = [np.asarray(one if by is None else one.iloc[:, -1]) for one in kept]
         assert len(arrays) == 2 and all(one.base is None or one.base.size <= 2 * ROWS for one in arrays)
 

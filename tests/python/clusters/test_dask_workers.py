@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 import spiraltorch as st
+from spiraltorch._partitioned.dask_spill import hold
 from spiraltorch._partitioned.dask_user_code import has_user_code
 
 pytest.importorskip("dask.array", reason="Dask is not installed (Debian: python3-dask)")
@@ -133,6 +134,10 @@ def test_the_reserve_of_a_worker_is_within_its_memory(client):
         return _reserve((str(share), 0), share * distributed.get_worker().memory_manager.memory_limit, float("inf"))
 
     assert client.gather(client.map(fits, [0.1, 0.15])) == [True, False]
+
+
+def test_a_worker_holds_plain_values_which_it_can_spill(client):
+    assert client.submit(lambda: type(hold("call", 0, np.ones(10_000)))).result() is np.ndarray
 
 
 @pytest.mark.usefixtures("client")

@@ -14,9 +14,10 @@ from .. import _engine
 from .._core import units
 from .._inputs.adapter import read
 from .._inputs.base import Input, NDArray
+from . import dask_spill
 from .checksums import CHANGED, KEEP_IN_DASK
 from .dask_lineage import Key, Lineage, calls_of_layers
-from .dask_passes import TwoPasses, new_keys, new_name, with_layer
+from .dask_passes import Step, TwoPasses, new_keys, new_name, with_layer
 from .group_messages import KeyColumns, Message, merge, renumber, split
 from .partial_groups import GroupQuantiles, Partition, Result
 from .partial_topk import top_rows
@@ -119,16 +120,16 @@ def _merged(messages: Sequence[Message | None]) -> Message | None:
     return merge(filled) if filled else None
 
 
-def _split(messages: list[Message | None], buckets: int) -> list[list[Message]]:
+def _split(messages: list[Message | None], buckets: int, hold: Step) -> list[list[Any]]:
     """Return what each bucket gets from a batch of partitions. Merging comes first, since every piece costs a pandas Series per key."""
     filled = [each for each in messages if each is not None]
     if buckets == 1 or not filled:
         return [filled] * buckets
-    return [[piece] for piece in split(merge(filled), buckets).values()]
+    return [[hold(piece)] for piece in split(merge(filled), buckets).values()]
 
 
-def _reduce(summaries: list[list[Message]], steps: GroupQuantiles) -> tuple[Result | None, Message | None]:
-    summary = _merged([each for some in summaries for each in some])
+def _reduce(summaries: list[list[Any]], steps: GroupQuantiles) -> tuple[Result | None, Message | None]:
+    summary = _merged([dask_spill.read(each) for some in summaries for each in some])
     return (None, None) if summary is None else (steps.complete(summary), steps.bound(summary))
 
 
@@ -137,10 +138,10 @@ def _count(part: Any, bounds: Message, key_count: int, steps: GroupQuantiles) ->
     return None if partition is None else steps.count(partition, bounds)
 
 
-def _finish(bounds: Message | None, counts: list[list[Message]], steps: GroupQuantiles) -> Result | None:
+def _finish(bounds: Message | None, counts: list[list[Any]], steps: GroupQuantiles) -> Result | None:
     if bounds is None:
         return None
-    result = steps.finish(bounds, [each for some in counts for each in some])
+    result = steps.finish(bounds, [dask_spill.read(each) for some in counts for each in some])
     if result is None:
         raise _engine.Error(f"x: {CHANGED}; {KEEP_IN_DASK}")
     return result
@@ -188,11 +189,11 @@ def _items(tasks: dict[Key, Any], sequences: list[Key], position: int, name: str
     return _add(tasks, name, [(getter, key) for key in sequences])
 
 
-def _exchange(tasks: dict[Key, Any], messages: list[Key]) -> list[list[Key]]:
+def _exchange(tasks: dict[Key, Any], messages: list[Key], hold: Step) -> list[list[Key]]:
     """Return the inputs of each bucket's reducer, in the order of the partitions. Splitting several at a time keeps the graph small."""
     starts = range(0, len(messages), _FAN_IN)
     buckets = min(len(starts), _MAX_BUCKETS)
-    step = task(_split, buckets=buckets)
+    step = task(_split, buckets=buckets, hold=hold)
     batches = _add(tasks, "split", [(step, messages[start:start + _FAN_IN]) for start in starts])
     return [_items(tasks, batches, bucket, "bucket") for bucket in range(buckets)]
 
@@ -267,11 +268,11 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
 
     summaries, counts = new_keys("summarize", len(parts)), new_keys("count", len(parts))
     tasks = passes.first(task(_summarize, key_count=len(keys), steps=steps), summaries)
-    reduced = _add(tasks, "reduce", [(task(_reduce, steps=steps), inputs) for inputs in _exchange(tasks, summaries)])
+    reduced = _add(tasks, "reduce", [(task(_reduce, steps=steps), inputs) for inputs in _exchange(tasks, summaries, passes.hold)])
     complete, bounds = _items(tasks, reduced, 0, "complete"), _items(tasks, reduced, 1, "bounds")
     all_bounds = _add(tasks, "merged", [(task(_merged), bounds)])  # None if every group was sent whole
     tasks |= passes.second(task(_count, key_count=len(keys), steps=steps), counts, all_bounds * len(parts))
-    buckets = zip(bounds, _exchange(tasks, counts), strict=True)
+    buckets = zip(bounds, _exchange(tasks, counts, passes.hold), strict=True)
     finished = _add(tasks, "finish", [(task(_finish, steps=steps), *inputs) for inputs in buckets])
 
     levels = [each._meta for each in keys] + [pandas.Series(dtype="f8")] * points.ndim

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Decides which tasks of a Dask graph are repeated to read its chunks a second time. dask_passes.py builds the new tasks.
 
-The result of a task that is not repeated stays in memory between the passes. So the aim is to repeat the tasks that carry the input:
+The result of a task that is not repeated is held between the passes. So the aim is to repeat the tasks that carry the input:
 
 - A task that serves one chunk alone is repeated. Data and futures never are.
 - A shared task is not repeated if it is a side input, such as weights or the small table of a join.
@@ -142,8 +142,8 @@ class Lineage:
                 names.add(_name(key))
         return found
 
-    def not_repeated(self, once: set[Key], readers: set[str]) -> set[Key]:
-        """Return the keys whose results the second pass takes from the first.
+    def not_repeated(self, once: set[Key], readers: set[str]) -> tuple[set[Key], set[Key]]:
+        """Return the keys whose results the second pass takes from the first, and those of them that are data or side inputs.
 
         once:    the calls that must not be repeated
         readers: the names of tasks that read or generate data, even if they have been fused with others that have dependencies
@@ -154,7 +154,7 @@ class Lineage:
         fixed = common | self.data
         needed = self.ancestors(self.chunks, fixed)
         if sum(key in common and key not in self.data for key in needed) > max(count // 2, _FEW):  # an all-to-all exchange
-            return set(self.tasks)
+            return set(self.tasks), self.data
 
         shared = {key for key, owner in self.owner.items() if owner is None} - fixed
         side_inputs = shared.intersection(self.ancestors(self.chunks, fixed | shared))
@@ -169,4 +169,4 @@ class Lineage:
             if key not in fixed and (key in once and repeats_shared or
                                      any(each in kept or _name(each).startswith(_SHUFFLE_STEPS) for each in self.needs[key])):
                 kept.add(key)
-        return fixed | once | kept
+        return fixed | once | kept, fixed

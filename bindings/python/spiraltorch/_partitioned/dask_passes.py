@@ -1,21 +1,19 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The Dask tasks that pass twice over the chunks of an array or the partitions of a table.
 
-A small input is kept in memory between the passes, and a large one is computed again, as dask_lineage.py decides. The size of a table is
-not known in advance, so each partition is kept if it is within its equal share of the limit. Where release 0.8.0 read a table only
-once, each process also has a reserve for larger partitions, so that a small but skewed table is still read once.
+A small input is kept between the passes, and a large one is computed again, as dask_lineage.py decides. The size of a table is not known in
+advance, so each partition is kept if it is within its equal share of the limit. Where release 0.8.0 read a table only once, each process
+also has a reserve for larger partitions, so that a small but skewed table is still read once. dask_spill.py holds what is not repeated.
 
 Tasks are written as tuples, which all versions of Dask accept. Repeated tasks are hidden in a _Recipe, since Dask would otherwise run them
 once and hold their results. Its own `bind` cannot be used, because it does not rewrite the task objects of current versions.
 """
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import functools
 import importlib
 import math
-import sys
 import uuid
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
@@ -23,6 +21,7 @@ from typing import Any
 import numpy as np
 
 from .dask_lineage import Key, Lineage
+from .dask_spill import cluster_worker, hold, read
 
 SETTING = "spiraltorch.kept-bytes"
 _DEFAULT_KEPT_BYTES = 10**9
@@ -83,7 +82,7 @@ class _Recipe:
         if any(each is _Skipped for each in values):
             return _Skipped
         dask = importlib.import_module("dask")
-        given = {key: (dask.core.literal(value),) for key, value in zip(self.inputs, values, strict=True)}
+        given = {key: (dask.core.literal(read(value)),) for key, value in zip(self.inputs, values, strict=True)}
         return dask.get(self.tasks | given, self.key)
 
 
@@ -99,9 +98,8 @@ def _reserved(_name: str) -> dict[int, int]:
 
 def _reserve(key: Key, size: int, limit: float) -> bool:
     """Take a chunk into this process's reserve, and return whether it has fitted. Computing the same chunk again takes no more."""
-    with contextlib.suppress(KeyError, ValueError):  # this is no worker of a cluster
-        memory = sys.modules["distributed"].get_worker().memory_manager.memory_limit
-        limit = min(limit, _WORKER_SHARE * (memory or math.inf))
+    if (worker := cluster_worker()) is not None:
+        limit = min(limit, _WORKER_SHARE * (worker.memory_manager.memory_limit or math.inf))
     name, number = key
     sizes = _reserved(name)
     if sum(sizes.values()) + size <= limit:
@@ -109,27 +107,27 @@ def _reserve(key: Key, size: int, limit: float) -> bool:
     return number in sizes
 
 
-def _keep(key: Key, share: float, reserve: float, chunk: Any, *sources: Any) -> Any:
+def _keep(store: Step, key: Key, share: float, reserve: float, chunk: Any, *sources: Any) -> Any:
     """Return the chunk if it is small, and otherwise a list of the results that it will be computed from, which is mostly empty."""
     sizeof = importlib.import_module("dask.sizeof").sizeof
     size = sizeof(chunk)
     if size > max(share, sum(map(sizeof, sources))) and not _reserve(key, size, reserve):
-        return list(sources)
+        return list(map(store, sources))
     arrays = [chunk]
     if hasattr(chunk, "columns"):
         arrays = [column.to_numpy() for _, column in chunk.items() if isinstance(column.dtype, np.dtype)]
-    return chunk.copy() if any(map(_is_small_view, arrays)) else chunk  # a view of one column would hold a whole table
+    return store(chunk.copy() if any(map(_is_small_view, arrays)) else chunk)  # a view of one column would hold a whole table
 
 
-def _first(step: Step, chunk: Any, _kept: Any) -> Any:
-    """The unused argument makes the scheduler decide what to keep now. It could otherwise hold the chunk until the second pass."""
+def _first(step: Step, chunk: Any, *_held: Any) -> Any:
+    """The unused arguments make the scheduler keep, drop or write values now. It could otherwise hold them until the second pass."""
     return step(chunk)
 
 
 def _second(step: Step, recipe: _Recipe | None, bounds: Any, kept: Any, *inputs: Any) -> Any:
     if bounds is None:
         return None
-    return step(recipe.run(*kept, *inputs) if recipe is not None and isinstance(kept, list) else kept, bounds)
+    return step(recipe.run(*kept, *inputs) if recipe is not None and isinstance(kept, list) else read(kept), bounds)
 
 
 def _start(has_bounds: list[bool], is_dropped: list[bool]) -> Any:
@@ -164,13 +162,14 @@ class TwoPasses:
         setting = _kept_bytes()
         limit = _DEFAULT_KEPT_BYTES if setting is None else setting
         self._name = new_name("kept")
+        self.hold = functools.partial(hold, self._name, limit)  # for all that waits in this call
         self._lineage = lineage = Lineage(importlib.import_module("dask.utils").ensure_dict(graph), chunks, known_calls)
         runs_once = setting is None and calls_run_once(lineage)
         self._once = lineage.calls if runs_once else set()
         # Release 0.8.0 repeated a chunk without dependencies too.
         self._reserve = limit if runs_once and math.isnan(size) and any(lineage.needs[chunk] for chunk in chunks) else 0
         readers = {layer.output for layer in graph.layers.values() if getattr(layer, "io_deps", None)}
-        self._fixed = lineage.not_repeated(self._once, readers)
+        self._fixed, self._in_place = lineage.not_repeated(self._once, readers)
         if runs_once and not size <= limit:
             self._fixed |= lineage.after_user_code(held_before(lineage))
         self._share = limit / len(chunks) if math.isnan(size) else 0.0
@@ -178,28 +177,46 @@ class TwoPasses:
             self._share = math.inf
         self._kept: list[Any] = []  # for each chunk, what stands for it between the passes
         self._sources: list[list[Key]] = []  # the calls of that chunk alone that run once
+        self._held: dict[Key, Key] = {}  # for the other results that repeated tasks start from, the tasks that hold them
         self.annotations = {name: value for layer in graph.layers.values() for name, value in (layer.annotations or {}).items()
                             if name in _PLACEMENT and not callable(value)}
 
     def _reference(self, key: Key) -> Any:
         return self._lineage.futures.get(key, key)
 
+    def _input(self, key: Key) -> Any:
+        """Return what gives a result of the first pass to a repeated task."""
+        return self._held.get(key, self._reference(key))
+
     def first(self, step: Step, keys: Sequence[Key]) -> dict[Key, Any]:
-        """Return tasks that store step(chunk) under each of the keys."""
+        """Return tasks that store step(chunk) under each of the keys, and those that hold what the second pass will need."""
         lineage = self._lineage
         tasks: dict[Key, Any] = {}
+        visited = set(self._fixed)  # so each repeated task is searched once, however many chunks share it
         for number, (key, chunk) in enumerate(zip(keys, lineage.chunks, strict=True)):
             sources = []
             if self._once and lineage.owner[chunk] is not None:
                 sources = [each for each in lineage.ancestors([chunk], self._fixed) if each in self._once and lineage.owner[each] == number]
             self._sources.append(sources)
-            if chunk in self._fixed or not (self._share > 0 or sources):
+
+            holders = []
+            if chunk not in self._fixed and self._share < math.inf:
+                for each in lineage.ancestors([chunk], visited):
+                    visited.add(each)
+                    if each in self._fixed and not (each in self._in_place or each in self._held or each in sources):
+                        self._held[each] = (f"held-{self._name}", f"{len(self._held):09}")
+                        tasks[self._held[each]] = (self.hold, each)
+                        holders.append(self._held[each])
+
+            share = math.inf if chunk in self._fixed else self._share
+            if chunk in self._in_place or not (share > 0 or sources):
                 self._kept.append(self._reference(chunk) if chunk in self._fixed else [])
-                tasks[key] = (step, self._reference(chunk))
             else:
-                self._kept.append((self._name, number))
-                tasks[self._name, number] = (functools.partial(_keep, (self._name, number), self._share, self._reserve), chunk, *sources)
-                tasks[key] = (functools.partial(_first, step), chunk, (self._name, number))
+                kept = (self._name, number)
+                tasks[kept] = (functools.partial(_keep, self.hold, kept, share, self._reserve), chunk, *sources)
+                self._kept.append(kept)
+                holders.append(kept)
+            tasks[key] = (functools.partial(_first, step), self._reference(chunk), *holders)
         return tasks
 
     def second(self, step: Step, keys: Sequence[Key], bounds: Sequence[Key]) -> dict[Key, Any]:
@@ -220,7 +237,7 @@ class TwoPasses:
                 needed, sources = lineage.ancestors([chunk], self._fixed), self._sources[number]
                 others = [each for each in needed if each in self._fixed and each not in sources]
                 recipe = _Recipe({each: lineage.tasks[each] for each in needed if each not in self._fixed}, chunk, sources + others)
-                inputs = list(map(self._reference, others))
+                inputs = list(map(self._input, others))
             tasks[key] = (functools.partial(_second, step, recipe), own_bounds, self._kept[number], *inputs)
         return tasks
 
@@ -233,7 +250,7 @@ class TwoPasses:
         tasks: dict[Key, Any] = {**has_bounds, **is_dropped, start: (_start, list(has_bounds), answers)}
         for key, copy in copies.items():
             inputs = list(self._lineage.needs[key])
-            references = [copies[each] if each in copies else self._reference(each) for each in inputs]
+            references = [copies[each] if each in copies else self._input(each) for each in inputs]
             if not any(each in copies for each in inputs):
                 inputs, references = [*inputs, start], [*references, start]
             tasks[copy] = (_Recipe({key: self._lineage.tasks[key]}, key, inputs).run, *references)

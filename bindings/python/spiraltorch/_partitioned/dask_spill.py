@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Holds the values that wait for later Dask tasks: in memory up to the limit of their call, and beyond it in a temporary file.
+
+Dask's local schedulers cannot spill. Tasks call `hold` as they run, since a graph may be built first and then sent to a cluster.
+"""
+from __future__ import annotations
+
+import collections
+import contextlib
+import importlib
+import io
+import pickle
+import shutil
+import sys
+import tempfile
+import threading
+import weakref
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+
+_MIN_BYTES = 4096  # a smaller value is not worth a write
+_MAX_SPAN = 4  # the memory that a written view may span, in multiples of its elements
+_in_memory: collections.Counter[str] = collections.Counter()  # the bytes of each call
+_files: weakref.WeakValueDictionary[str, _File] = weakref.WeakValueDictionary()  # a call's file lives as long as a value in it
+_lock = threading.RLock()  # the garbage collector may release a value while its thread has the lock
+
+
+class _Held:
+    def __init__(self, load: Callable[[], Any]) -> None:
+        self.load = load
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return read, (self.load(),)  # another process cannot open the file
+
+
+class _Pickler(pickle.Pickler):
+    def reducer_override(self, item: Any) -> Any:
+        """Keep an array's strides. A repeated sum would round differently in another layout, and the passes would disagree."""
+        if type(item) is not np.ndarray or item.flags.forc or item.dtype.hasobject:
+            return NotImplemented
+        extents = np.subtract(item.shape, 1) * item.strides
+        span = abs(extents).sum() + item.itemsize
+        if span > _MAX_SPAN * item.nbytes:
+            raise pickle.PicklingError("each view of this array would write most of it again")
+
+        lowest = item[tuple(slice(-1, None) if stride < 0 else slice(1) for stride in item.strides)]
+        memory = np.lib.stride_tricks.as_strided(lowest.reshape(1).view("u1"), (span,), (1,))
+        return np.ndarray, (item.shape, item.dtype, memory, -extents[extents < 0].sum(), item.strides)
+
+
+class _File:
+    """An unnamed file, which is private, and is gone however the process ends."""
+
+    def __init__(self, folder: str) -> None:
+        self.raw = tempfile.TemporaryFile(buffering=0, dir=folder)  # noqa: SIM115 - closed with its last value
+        self.end = 0
+        weakref.finalize(self, self.raw.close)
+
+    def stream(self, offset: int, mode: str) -> Any:
+        """Each access has its own buffer, so that a failed write leaves nothing to flush later."""
+        self.raw.seek(offset)
+        return open(self.raw.fileno(), mode, closefd=False)
+
+    def load(self, offset: int, lengths: list[int]) -> Any:
+        parts = [np.empty(length, "u1") for length in lengths]
+        with _lock, self.stream(offset, "rb") as stream:
+            for part in parts:
+                stream.readinto(part)
+        return pickle.loads(parts[0].data, buffers=parts[1:])
+
+
+def _write(call: str, value: Any) -> Any:
+    """Append a value to the call's file, unless this process's files would then take over half of the free space."""
+    head = io.BytesIO()
+    buffers: list[pickle.PickleBuffer] = []
+    _Pickler(head, 5, buffer_callback=buffers.append).dump(value)
+    pickle.loads(head.getvalue(), buffers=buffers)  # some objects fail only here, which must not wait until the value is gone
+    parts = [head.getbuffer(), *(each.raw() for each in buffers)]
+    lengths = [part.nbytes for part in parts]
+
+    folder = importlib.import_module("dask").config.get("temporary-directory", None) or tempfile.gettempdir()
+    with _lock:
+        if sum(file.end for file in _files.values()) + 2 * sum(lengths) > shutil.disk_usage(folder).free:
+            return value
+        file = _files[call] = _files.get(call) or _File(folder)
+        with file.stream(file.end, "wb") as stream:
+            stream.writelines(parts)
+        offset, file.end = file.end, file.end + sum(lengths)
+    return _Held(lambda: file.load(offset, lengths))
+
+
+def _charge(call: str, size: int, limit: float) -> bool:
+    """Add to the bytes that a call has in memory, if they stay within the limit."""
+    with _lock:
+        if _in_memory[call] + size > limit:
+            return False
+        _in_memory[call] += size
+        if _in_memory[call] == 0:
+            del _in_memory[call]
+        return True
+
+
+def cluster_worker() -> Any:
+    """Return the worker of a cluster that runs this task, or None."""
+    with contextlib.suppress(KeyError, ValueError):
+        return sys.modules["distributed"].get_worker()
+    return None
+
+
+def hold(call: str, limit: float, value: Any) -> Any:
+    """Return what `read` turns into the value again. It stays as it is on a worker, which can spill, or if it cannot be written."""
+    if cluster_worker() is not None or isinstance(value, np.memmap) and value.filename:
+        return value
+    if (size := importlib.import_module("dask.sizeof").sizeof(value)) < _MIN_BYTES:
+        return value
+
+    if _charge(call, size, limit):
+        held = _Held(lambda: value)
+        weakref.finalize(held, _charge, call, -size, limit)
+        return held
+    with contextlib.suppress(Exception):  # pickling runs the code of any class
+        return _write(call, value)
+    return value
+
+
+def read(value: Any) -> Any:
+    return value.load() if isinstance(value, _Held) else value

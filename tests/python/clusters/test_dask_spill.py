@@ -1,0 +1,242 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""What spiraltorch.dask's quantiles hold beyond their limit on memory waits on disk, and the disk is never a reason to fail."""
+import collections
+import os
+import pickle
+import shutil
+import threading
+import tracemalloc
+import types
+
+import numpy as np
+import pytest
+
+import spiraltorch as st
+
+dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
+pd = pytest.importorskip("pandas", reason="pandas is not installed (Debian: python3-pandas)")
+
+import dask.array as da  # noqa: E402
+import dask.dataframe as dd  # noqa: E402
+from chunkings import same_bits  # noqa: E402
+from dask.callbacks import Callback  # noqa: E402
+
+from spiraltorch._partitioned import dask_groupby, dask_passes, dask_spill, dask_user_code  # noqa: E402
+from spiraltorch._partitioned.dask_spill import hold, read  # noqa: E402
+
+ROWS, PARTS = 20_000, 8
+CHUNK = 8 * ROWS  # bytes
+LIMIT = 5 * CHUNK // 2
+META = pd.DataFrame({"host": [0], "ms": [0.0]}).iloc[:0]
+needs_task_objects = pytest.mark.skipif(dask.__version__ < "2025", reason="with this version of Dask, all tasks of an array are repeated")
+runs = collections.Counter()
+
+
+@pytest.fixture(autouse=True)
+def small_limit(monkeypatch, tmp_path):
+    """The inputs exceed the default, although the user has set nothing. Values that earlier tests still refer to do not count."""
+    monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", LIMIT)
+    monkeypatch.setattr(dask_spill, "_files", type(dask_spill._files)())
+    runs.clear()
+    with dask.config.set({"scheduler": "sync", "temporary-directory": str(tmp_path)}):
+        yield
+
+
+def numbers(number):
+    runs[number] += 1
+    return np.random.default_rng(number).random(ROWS)
+
+
+def load(number, hosts=2):
+    return pd.DataFrame({"host": np.arange(ROWS) % hosts, "ms": numbers(number)})
+
+
+def files(hosts=2):
+    return dd.from_map(load, range(PARTS), hosts=hosts, meta=META)
+
+
+def blocks(count=PARTS):
+    return da.map_blocks(lambda block_id=None: numbers(block_id[0]), chunks=((ROWS,) * count,), dtype="f8", meta=np.empty(0))
+
+
+def delayed_blocks(count=PARTS):
+    return da.concatenate([da.from_delayed(dask.delayed(numbers)(number), (ROWS,), "f8") for number in range(count)])
+
+
+def with_join(frame):
+    return frame.merge(pd.DataFrame({"host": [0, 1], "rack": [7, 8]}), on="host")
+
+
+def on_disk():
+    return sum(file.end for file in dask_spill._files.values())
+
+
+def written(x, **options):
+    """Check a median, by host for a table. Returns the size of its file, and leaves in `runs` how often each part was read for it."""
+    whole = x.compute()
+    if isinstance(x, dd.DataFrame):
+        lazy, expected = st.dask.quantile(x.ms, 0.5, by=x.host, method="lower"), whole.groupby("host").ms.quantile(0.5, "lower")
+    else:
+        lazy, expected = st.dask.quantile(x, 0.5, **options), st.quantile(np.asarray(whole), 0.5, **options)
+
+    sizes = []
+    runs.clear()
+    with Callback(posttask=lambda *_: sizes.append(on_disk())):
+        assert same_bits(lazy.compute(), expected)
+    assert on_disk() == 0
+    return max(sizes)
+
+
+# ---- Graphs ----
+
+
+@pytest.mark.parametrize("make, size", [
+    pytest.param(lambda: dd.from_delayed([dask.delayed(load)(n) for n in range(PARTS)], meta=META).ms, PARTS * CHUNK, id="delayed column"),
+    pytest.param(lambda: with_join(files()), 2 * PARTS * CHUNK, id="function and join"),
+    pytest.param(lambda: files().shuffle("ms").ms, PARTS * CHUNK, id="shuffle"),
+    pytest.param(delayed_blocks, PARTS * CHUNK, id="delayed array", marks=needs_task_objects),
+    pytest.param(lambda: delayed_blocks()[:, None] * np.ones(3), PARTS * CHUNK, id="smaller calls", marks=needs_task_objects),
+    pytest.param(lambda: blocks()[5:], PARTS * CHUNK, id="function and slice", marks=needs_task_objects),
+    pytest.param(lambda: da.diff(blocks()), 2 * PARTS * (CHUNK - 8), id="function and diff", marks=needs_task_objects),
+    pytest.param(lambda: blocks()[:, None] * da.ones(2, chunks=1), PARTS * CHUNK, id="shared by chunks", marks=needs_task_objects),
+])
+def test_what_runs_once_is_written_beyond_the_limit(make, size):
+    assert size - LIMIT <= written(make()) <= 1.6 * size - LIMIT / 2  # older versions of pandas add an index
+    assert runs == dict.fromkeys(range(PARTS), 1)
+
+
+@needs_task_objects
+@pytest.mark.parametrize("make", [delayed_blocks, lambda count: blocks(count)[5:], lambda count: da.diff(blocks(count))],
+                         ids=["delayed", "slice", "diff"])
+def test_values_are_written_early_and_read_back_late(make):
+    st.dask.quantile(make(2), 0.5).compute()  # imports
+    lazy = st.dask.quantile(make(32), 0.5)
+    tracemalloc.start()
+    try:
+        lazy.compute()
+        assert tracemalloc.get_traced_memory()[1] < 20 * CHUNK
+    finally:
+        tracemalloc.stop()
+
+
+def test_kept_partitions_and_small_groups_share_the_limit(monkeypatch):
+    monkeypatch.setattr(dask_groupby, "_FAN_IN", 4)
+    table, rows = 2 * PARTS * CHUNK, 9 * PARTS * ROWS  # a row that is sent has a value, and one byte for its group
+    for limit, least, most in [(0, rows, 1.1 * rows), (1.1 * table, rows / 2, table), (2 * table, 0, 0)]:
+        with dask.config.set({"spiraltorch.kept-bytes": limit}):
+            assert least <= written(files(hosts=100)) <= most and runs == dict.fromkeys(range(PARTS), 1)
+
+
+def test_the_second_exchange_waits_on_disk_too(monkeypatch):
+    monkeypatch.setattr(dask_groupby, "_FAN_IN", 4)
+    monkeypatch.setattr(dask_spill, "_MIN_BYTES", 1)
+    kinds, original = set(), dask_spill._write
+    monkeypatch.setattr(dask_spill, "_write", lambda call, message: (kinds.update(message.tables), original(call, message))[1])
+    with dask.config.set({"spiraltorch.kept-bytes": 0}):
+        assert written(files()) > 0 and {(0, "values sampled"), (0, "values inside")} <= kinds
+
+
+def test_the_reserve_is_within_the_limit(monkeypatch):
+    monkeypatch.setattr(dask_user_code, "_REPEATABLE", (*dask_user_code._REPEATABLE, __name__))  # as if `load` were one of Dask's readers
+    monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", 4 * CHUNK)
+    frame = dd.from_map(lambda number, rows: load(number).iloc[:rows], range(4), [ROWS] + [ROWS * 2 // 5] * 3, meta=META)
+    assert written(with_join(frame)) > 0 and runs[0] == 1
+
+
+def test_a_small_input_and_one_that_is_read_twice_are_not_written():
+    assert written(delayed_blocks(2)) == 0
+    for x in (blocks(), files(), files().ms):
+        assert written(x) == 0 and runs == dict.fromkeys(range(PARTS), 2)
+
+
+def test_persisted_data_and_side_inputs_are_not_written():
+    assert written(blocks().persist()) == written(blocks().persist()[5:]) == written(files().persist()) == 0
+    weights = da.from_delayed(dask.delayed(numbers)(0), (ROWS,), "f8")
+    with dask.config.set({"spiraltorch.kept-bytes": 0}):
+        assert written(da.random.RandomState(0).random_sample((4, ROWS), chunks=(1, -1)) * weights) == 0 and runs == {0: 1}
+
+
+def test_a_result_can_be_computed_twice_and_on_threads(tmp_path):
+    frame = with_join(files())
+    lazy = st.dask.quantile(frame.ms, 0.5, by=frame.host)
+    assert on_disk() == 0
+    assert lazy.compute().equals(lazy.compute(scheduler="threads", num_workers=4))
+    assert runs == dict.fromkeys(range(PARTS), 2) and os.listdir(tmp_path) == []
+
+
+# ---- Single values ----
+
+
+def test_memory_is_given_back_and_the_file_goes_with_its_last_value(tmp_path):
+    value = numbers(0)
+    first, second, third = (hold("given back", CHUNK, value) for _ in range(3))
+    raw = dask_spill._files["given back"].raw
+    assert read(first) is value and read(second) is not value and os.listdir(tmp_path) == []
+
+    del first, second
+    assert "given back" not in dask_spill._in_memory and read(hold("given back", CHUNK, value)) is value
+    assert same_bits(read(third), value)
+    del third
+    assert raw.closed
+
+
+@pytest.mark.parametrize("limit", [0, CHUNK])
+def test_a_held_value_is_pickled_with_its_data(limit):
+    assert same_bits(pickle.loads(pickle.dumps(hold("pickled", limit, numbers(0)))), numbers(0))
+
+
+@pytest.mark.parametrize("view", [
+    lambda x: x.T, lambda x: x.transpose(1, 0, 2), lambda x: x[:, 1:, :-1], lambda x: x[::-1, :, ::-2], lambda x: x.view("M8[s]")[..., 1:],
+    lambda x: np.broadcast_to(x[:, :1], x.shape), lambda x: x.astype("O")[..., ::2].copy(),
+])
+def test_an_array_keeps_its_strides(view):
+    value = view(numbers(0).reshape(50, 20, 20))
+    found = read(hold("strides", 0, value))
+    assert found is not value and found.strides == value.strides and found.dtype == value.dtype and np.array_equal(found, value)
+
+
+class Unreadable:
+    def __reduce__(self):
+        return int, ("no number",)
+
+
+def test_what_cannot_or_need_not_be_written_stays(tmp_path):
+    np.save(tmp_path / "mapped.npy", numbers(0))
+    mapped = np.load(tmp_path / "mapped.npy", mmap_mode="r")
+    for value in ([numbers(0), threading.Lock()], [numbers(0), Unreadable()], numbers(0)[::5], numbers(0)[:500], mapped):
+        assert hold("stays", 0, value) is value
+    assert read(hold("stays", 0, copy := mapped.copy())) is not copy
+
+
+def test_a_missing_folder_is_no_error(tmp_path):
+    with dask.config.set({"temporary-directory": str(tmp_path / "missing")}):
+        assert written(with_join(files())) == 0
+
+
+def test_the_file_is_in_the_temporary_directory_of_dask(tmp_path):
+    if not os.path.isdir("/proc/self/fd"):
+        pytest.skip("only Linux shows where an unnamed file is")
+    held = hold("folder", 0, numbers(0))
+    assert os.readlink(f"/proc/self/fd/{dask_spill._files['folder'].raw.fileno()}").startswith(str(tmp_path.resolve())) and held
+
+
+def test_all_calls_together_take_half_of_the_free_space(monkeypatch):
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: types.SimpleNamespace(free=7 * CHUNK - on_disk()))
+    value = numbers(0)
+    held = [hold(f"call {number % 2}", 0, value) for number in range(5)]
+    assert [each is value for each in held] == [False] * 3 + [True] * 2
+
+
+def test_a_failed_write_spoils_no_other_value():
+    resource = pytest.importorskip("resource", reason="this system cannot limit the size of a file")
+    values, before = [numbers(number) for number in range(3)], resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (2 * CHUNK - 100, before[1]))
+    try:
+        held = [hold("failed", 0, value) for value in values[:2]]
+        first = read(held[0])
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, before)
+
+    held.append(hold("failed", 0, values[2]))
+    assert [each is value for each, value in zip(held, values, strict=True)] == [False, True, False]
+    assert same_bits((first, *map(read, held)), (values[0], *values))
