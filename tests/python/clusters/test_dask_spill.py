@@ -119,6 +119,15 @@ def test_values_are_written_early_and_read_back_late(make):
         tracemalloc.stop()
 
 
+@needs_task_objects
+def test_the_first_pass_waits_for_what_is_held():
+    """Otherwise a scheduler would be free to write nothing before the second pass."""
+    graph = dict(st.dask.quantile(blocks()[5:], 0.5).dask)
+    first = [key for key in graph if key[0].startswith("sketch_of_chunk")]
+    held = {key for key in graph if key[0].startswith("held")}
+    assert len(held) == PARTS and held <= {each for key in first for each in dask.core.get_dependencies(graph, key)}
+
+
 def test_kept_partitions_and_small_groups_share_the_limit(monkeypatch):
     monkeypatch.setattr(dask_groupby, "_FAN_IN", 4)
     table, rows = 2 * PARTS * CHUNK, 9 * PARTS * ROWS  # a row that is sent has a value, and one byte for its group
