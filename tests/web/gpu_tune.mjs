@@ -83,6 +83,21 @@ test('a winner with lengths applies only to calls with lengths', async () => {
     assert.ok(JSON.parse(gpu.table)[0].device.endsWith(' lengths'), 'the native library reads this suffix');
 });
 
+test("a table whose GPU entries all differ from the device in subgroups gets one warning", async () => {
+    const withSubgroups = await (await navigator.gpu.requestAdapter()).requestDevice({ requiredFeatures: ['subgroups'] });
+    const onGpu = (sg) => ({ ...LOADED, backend: 'wgpu', sg }), onCpu = (sg) => ({ ...LOADED, backend: 'cpu', sg }), { warn } = console;
+    for (const [given, table, expected] of [
+        [device, [onGpu(true), onCpu(false)], /^[^\n]* measured with subgroups.*requiredFeatures: \['subgroups'\]\.$/],
+        [withSubgroups, [onGpu(0)], /^[^\n]* measured without subgroups.*Run gpu.tune on it\.$/],
+        [device, [onGpu(true), onGpu(false)], /^$/], [withSubgroups, [onGpu(1)], /^$/], [device, [onCpu(true)], /^$/], [device, [], /^$/]]) {
+        const { gpu } = await load({ table, gpu: { device: given } }), warnings = [];
+        console.warn = (text) => warnings.push(text);
+        await Promise.all([gpu.device, gpu.ready()]).then(() => gpu.ready()).finally(() => (console.warn = warn));
+        assert.ok(expected.test(warnings.join('\n')), `${JSON.stringify(table)}: ${warnings}`);
+    }
+    withSubgroups.destroy();
+});
+
 test('a wrong or refused plan cannot win, and a wrong default is an error', async () => {
     const gpu = await gpuWith(), skipIn = (position) => (at, program) => at === position && (program.parts[0].x = 0);
     const refuse = (at) => at === 1 && Promise.reject(new Error('too large'));

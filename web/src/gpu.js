@@ -24,6 +24,16 @@ export async function findAdapter() {
 /** Whether an adapter runs on the CPU. Older browsers say so on the adapter, and a forced SwiftShader only by its name. */
 export const isSoftware = (info, adapter) => Boolean(info?.isFallbackAdapter || adapter?.isFallbackAdapter || info?.architecture === 'swiftshader');
 
+/** An entry applies only if its `sg` is the device's, and the device that load() opens often differs in that from a program's own. */
+function warnIfSubgroupsDiffer(table, { lanes, device }) {
+    const entries = JSON.parse(table.trim()).filter(({ backend }) => backend !== 'cpu'), hasSubgroups = lanes > 0; // trim removes a BOM
+    if (entries.length === 0 || entries.some(({ sg }) => Boolean(sg) === hasSubgroups)) return;
+
+    const mismatch = hasSubgroups ? 'without subgroups, and this device has them' : 'with subgroups of one size, which this device lacks';
+    const request = device.features.has('subgroups') ? '' : ", or request the device with requiredFeatures: ['subgroups']";
+    console.warn(`spiraltorch: the table's GPU entries are ignored, because they were measured ${mismatch}. Run gpu.tune on it${request}.`);
+}
+
 /** Makes later plans avoid what a state's flags name. */
 const avoid = ({ instance, handle }, flags) => instance.exports.gpu_avoid(handle, flags);
 
@@ -113,6 +123,7 @@ export class Gpu {
             this.#context = instance.exports.gpu_context(...instance.putText(this.#rules));
             if (this.#context === 0) throw instance.failure();
             if (this.#table !== undefined) instance.useTable(this.#context, this.#table);
+            warnIfSubgroupsDiffer(this.table, device);
         }
         const context = this.#context;
         const handle = instance.exports.gpu_create(limits.maxComputeInvocationsPerWorkgroup, limits.maxComputeWorkgroupStorageSize,
