@@ -17,18 +17,23 @@ const pixelsOf = async (tab) => Buffer.from(await tab.evaluate(`(async () => {
     return btoa(Array.from(context.getImageData(0, 0, ${WIDTH}, ${HEIGHT}).data, (byte) => String.fromCharCode(byte)).join(''));
 })()`), 'base64');
 
+/** The brightness of a column's pixels, from the lowest frequency up. */
+const columnOf = (pixels, x) =>
+    Array.from({ length: HEIGHT }, (_, y) => pixels.subarray(4 * (y * WIDTH + x)).subarray(0, 3).reduce((a, b) => a + b)).reverse();
+
 /** The frequency of a column's brightest pixel. */
 function pitchAt(pixels, x) {
-    const brightness = Array.from({ length: HEIGHT }, (_, y) => pixels.subarray(4 * (y * WIDTH + x)).subarray(0, 3).reduce((a, b) => a + b));
-    return ((HEIGHT - 1 - brightness.indexOf(Math.max(...brightness))) * 4000) / HEIGHT;
+    const brightness = columnOf(pixels, x);
+    return (brightness.indexOf(Math.max(...brightness)) * 4000) / HEIGHT;
 }
 
-/** One second of a sine, as a WAV file with 8-bit samples. */
-function toneFile(hertz) {
-    const RATE = 16000, words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
-    const samples = Uint8Array.from({ length: RATE }, (_, i) => 128.5 + 40 * Math.sin((2 * Math.PI * hertz * i) / RATE));
-    return Buffer.concat([Buffer.from('RIFF'), words(36 + RATE), Buffer.from('WAVEfmt '), words(16, 0x10001, RATE, RATE, 0x80001),
-        Buffer.from('data'), words(RATE), samples]);
+/** One second of sines, as a WAV file with 16-bit samples. */
+function toneFile(...tones) {
+    const RATE = 44100, words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
+    const sampleAt = (i) => tones.reduce((sum, hertz) => sum + 5000 * Math.sin((2 * Math.PI * hertz * i) / RATE), 0);
+    const samples = Buffer.from(Int16Array.from({ length: RATE }, (_, i) => sampleAt(i)).buffer);
+    return Buffer.concat([Buffer.from('RIFF'), words(36 + samples.length), Buffer.from('WAVEfmt '), words(16, 0x10001, RATE, 2 * RATE, 0x100002),
+        Buffer.from('data'), words(samples.length), samples]);
 }
 
 const choose = (tab, name, bytes) => tab.evaluate(`{
@@ -66,13 +71,32 @@ test('the canvas shows the same spectrogram with WebGPU and without', options, (
     assert.ok(difference <= 2);
 }, { webgpu: true }));
 
+test('the canvas does not fold high tones down, and a long file name fits a phone', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/canvas/', NO_WEBGPU), name = 'recording_'.repeat(12);
+    const fitsPhone = () => tab.screenshot(360).then(() => tab.evaluate('document.documentElement.scrollWidth <= innerWidth'));
+    await says(tab, 'caption', /computed/);
+    await choose(tab, `${name}.wav`, toneFile(700, 5000, 7000, 9000, 13000));
+    await says(tab, 'caption', /seconds of recording/);
+    const pixels = await pixelsOf(tab), column = columnOf(pixels, WIDTH / 2), silence = Math.min(...column);
+    assert.ok(Math.abs(pitchAt(pixels, WIDTH / 2) - 700) < 16);
+    const brightestAbove = Math.max(...column.slice(HEIGHT / 4)); // 1 kHz
+    assert.ok(brightestAbove - silence < 0.1 * (Math.max(...column) - silence), column.join());
+    assert.ok(await fitsPhone());
+
+    await choose(tab, `${name}.txt`, Buffer.from('no sound'));
+    await says(tab, 'problem', /cannot decode/);
+    assert.ok(await fitsPhone());
+}));
+
 test('a character of several code points is one note', () => {
     const characters = ['e\u0301', '\u{1f469}\u200d\u{1f52c}', '\u{1f1ef}\u{1f1f5}'], { labels, samples } = signalOfText(characters.join(''));
     assert.deepEqual([labels, samples.length], [characters, signalOfText('abc').samples.length]);
 });
 
 test('the tuner saves a winner while it runs, and names it when the time is up', options, () => withTabs(async ({ open }) => {
-    const tab = await open('/site/tuner/');
+    const tab = await open('/site/tuner/'), shown = () => tab.evaluate('document.body.innerText');
+    assert.match(await shown(), /the 50 most likely next tokens/);
+    assert.doesNotMatch(await shown(), /--install/);
     // The second plan takes half the time of the first, and the third never finishes compiling.
     await tab.evaluate(`import('/site/spiraltorch/gpu_tune.js').then(({ GpuPlans: { prototype } }) => {
         const { check } = prototype;
@@ -85,12 +109,22 @@ test('the tuner saves a winner while it runs, and names it when the time is up',
         HTMLAnchorElement.prototype.click = function () { resolve(fetch(this.href).then((response) => response.text())); };
         ${at('save')}.click();
     })`));
-    assert.equal(saved.length, 1);
+    assert.deepEqual(saved.map(({ sg }) => sg), [true]);
+    assert.match(await shown(), /only to a device with subgroups[^]*--install tuner.json installs it, and replaces/);
+    assert.doesNotMatch(await shown(), /without subgroups/);
     assert.match(await tab.evaluate(`${at('plans')}.lastChild.textContent`), new RegExp(`^20 ms at best: .*mk ${saved[0].mk} mkd ${saved[0].mkd} `));
     await tab.evaluate('performance.now = () => 1e9');
     await says(tab, 'outcome', /^Tried/);
     assert.match(await tab.evaluate(`${at('outcome')}.textContent`),
         /^Tried 2 of \d+ plans: plan 2 won, and was 2.00 times as fast as the default in interleaved runs. Allow more seconds/);
+}, { webgpu: true }));
+
+test('the tuner does not advise installing a table in which no plan has won', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/tuner/');
+    // The budget ends before a second plan can be tried.
+    await tab.evaluate(`${at('cols')}.value = 40; ${at('k')}.value = 2; ${at('tune')}.click(); performance.now = ((now) => () => (now += 1e6))(0)`);
+    await says(tab, 'outcome', /^Tried 1 of/);
+    assert.doesNotMatch(await tab.evaluate('document.body.innerText'), /--install/);
 }, { webgpu: true }));
 
 test('the tuner starts before the adapter has answered, and stops with a verdict', options, () => withTabs(async ({ open }) => {

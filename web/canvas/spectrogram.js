@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // spectrogram.js - turns a text or a sound file into frames for the FFT, and their spectra into relations for the fractal scheduler.
-export const FRAMES = 512, LENGTH = 512, BINS = LENGTH / 2;
+
+/**
+ * The canvas shows only the lower half of the frequencies that the samples can hold. A browser's resampler lets through some of what is above
+ * half the sample rate, and that folds into the upper half.
+ */
+export const FRAMES = 512, LENGTH = 1024, BINS = LENGTH / 4;
 /** Levels are decibels below a sine of amplitude 1, down to this one. */
 export const FLOOR_DB = -60;
-const RATE = 8000, MAX_SECONDS = 10, NOTE_SAMPLES = 1600, HARMONICS = 6;
+const RATE = 16000, MAX_SECONDS = 10, NOTE_SAMPLES = RATE / 5, HARMONICS = 6;
 
 /** An emoji or an accented letter may have several code points. Firefox before 125 cannot group them. */
 const charactersOf = (text) => (Intl.Segmenter ? Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment) : [...text]);
@@ -13,7 +18,7 @@ export function signalOfText(text) {
     const labels = charactersOf(text), samples = new Float32Array(labels.length * NOTE_SAMPLES);
     labels.forEach((character, position) => {
         const hertz = 220 * 2 ** (((character.codePointAt(0) - 1) % 48) / 12);
-        for (let harmonic = 1; character.trim() && harmonic <= HARMONICS && harmonic * hertz < RATE / 2; harmonic++) {
+        for (let harmonic = 1; character.trim() && harmonic <= HARMONICS && harmonic * hertz < (RATE * BINS) / LENGTH; harmonic++) {
             for (let i = 0; i < NOTE_SAMPLES; i++) {
                 const amplitude = (1 - i / NOTE_SAMPLES) ** harmonic / harmonic;
                 samples[position * NOTE_SAMPLES + i] += amplitude * Math.sin((2 * Math.PI * harmonic * hertz * i) / RATE);
