@@ -179,17 +179,18 @@ static void test_a_tree_gives_the_bits_of_the_scan(void **state) {
     assert_true(handovers > CASES / 50 && blocks > CASES / 50);
 }
 
-/* A forced tree has no trial. This radius fills the shortlists of the trial, so that it finds matches, which must not count twice. */
+/* A tree that is forced, or has few columns, has no trial. This radius makes the trial find matches, which must not count twice. */
 static void test_the_matches_of_a_trial_are_discarded(void **state) {
-    enum { QUERIES = 3000, ROWS = 8000, REACH = 400 };
+    enum { QUERIES = 3000, ROWS = 8000, COLS = 5, REACH = 400 };
     static int64_t counts[QUERIES];
     st_within *matches;
     (void)state;
-    st_nearest_request_init(&request, QUERIES, ROWS, 1, 1);
+    st_nearest_request_init(&request, QUERIES, ROWS, COLS, 1);
     request.dtype = ST_F64;
-    for (int row = 0; row < ROWS; row++) database[row] = row;
+    for (int i = 0; i < ROWS * COLS; i++) database[i] = i % COLS == 0 ? (double)i / COLS : 0;
     begin("");
-    assert_int_equal(st_within_open(NULL, &request, NULL, database + REACH, database, REACH * REACH, counts, &matches), ST_OK);
+    assert_int_equal(st_within_open(NULL, &request, NULL, database + (size_t)REACH * COLS, database, REACH * REACH, counts, &matches),
+                     ST_OK);
     st_trace_end();
     st_within_close(matches);
     assert_true(took("nearest/tree_trial"));

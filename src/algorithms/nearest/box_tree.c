@@ -27,13 +27,9 @@ static double median_of(const st_nearest_search *search, const double values[FRA
 }
 
 static void sample_column(const st_part *part, size_t col, double values[FRAME_SAMPLE]) {
-    const st_nearest_search *search = part->search;
-    for (size_t i = 0; i < FRAME_SAMPLE; i++) {
-        const uint32_t number = (uint32_t)st_sample_at(i, FRAME_SAMPLE, (size_t)(part->end - part->first));
-        const char *row = st_part_row(part, number, search->request.row_stride * search->element_size);
-        search->exact->widen_fully(search->request.dtype, 1, row + (int64_t)col * search->request.col_stride * search->element_size,
-                                   &values[i]);
-    }
+    const size_t rows = (size_t)(part->end - part->first);
+    for (size_t i = 0; i < FRAME_SAMPLE; i++)
+        values[i] = st_part_element(part, part->first + (int64_t)st_sample_at(i, FRAME_SAMPLE, rows), col);
 }
 
 void st_tree_choose_frame(st_box_tree *tree, const st_searcher *searcher) {

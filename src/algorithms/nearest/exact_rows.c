@@ -9,6 +9,7 @@
 #include "base/min_max.h"
 #include "nearest/row_norms.h"
 #include "nearest/search_state.h"
+#include "rank/element_number.h"
 
 /* size is a constant wherever this is used. */
 INLINE void gather(const size_t size, const char *from, int64_t step, size_t count, char *to) {
@@ -123,6 +124,13 @@ st_status st_nearest_measure(const st_resources *resources, st_dtype dtype, int6
     }
     st_release(&resources->host, space, bytes);
     return ST_OK;
+}
+
+double st_part_element(const st_part *part, int64_t row, size_t col) {
+    const st_nearest_search *search = part->search;
+    const st_nearest_request *request = &search->request;
+    const char *elements = st_part_row(part, (uint32_t)(row - part->first), request->row_stride * search->element_size);
+    return st_element_load(request->dtype, elements + (int64_t)col * request->col_stride * search->element_size);
 }
 
 double st_bias_at(const st_part *part, uint32_t number) {

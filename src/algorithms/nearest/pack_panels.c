@@ -267,7 +267,8 @@ size_t st_take_chunk(st_searcher *searcher, int64_t *at, int64_t end) {
             if (!is_superfluous(searcher, numbers[row])) numbers[count++] = numbers[row];
     }
     searcher->has_sampled |= all > 0;
-    searcher->has_ties |= count < all;
+    /* Hashing a row costs about one exact comparison, and a dropped row saves at most one per query. st_tighten starts it again. */
+    searcher->has_ties = (all - count) * searcher->count > all;
     searcher->longest = 1;
     searcher->highest = 0;
     searcher->outlier_count = 0;

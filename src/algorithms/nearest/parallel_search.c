@@ -4,10 +4,12 @@
 
 #include "base/checked.h"
 #include "base/fail.h"
+#include "base/fast_paths.h"
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "nearest/few_rows.h"
 #include "nearest/first_pass.h"
+#include "nearest/scan_order.h"
 #include "nearest/search_state.h"
 
 /*
@@ -72,7 +74,7 @@ static void settle_query(st_searcher *searcher, size_t query, st_searcher *with)
     if (is_coded(searcher->part)) st_first_pass_settle(searcher, query, with);
 }
 
-static void search_range(st_searcher *searcher, int64_t first, int64_t end) {
+static void search_chunks(st_searcher *searcher, int64_t first, int64_t end) {
     memset(searcher->repeated, 0, sizeof searcher->repeated); /* ranges come in any order */
     for (int64_t at = first; at < end && !st_is_stopped();) {
         if (is_coded(searcher->part) && st_first_pass_scan(searcher, &at, end)) continue;
@@ -83,9 +85,26 @@ static void search_range(st_searcher *searcher, int64_t first, int64_t end) {
         } else if (searcher->part->is_for_few) {
             st_search_few(searcher, rows);
         } else {
+            if (searcher->part->is_scattered) st_scatter_panels(searcher, rows);
             st_fill_panels(searcher, rows);
             st_search_chunk(searcher, rows);
         }
+    }
+}
+
+static void search_range(st_searcher *searcher, int64_t first, int64_t end) {
+    const st_part *part = searcher->part;
+    if (!part->is_scattered) {
+        search_chunks(searcher, first, end);
+        return;
+    }
+
+    ST_NOTE_PATH("nearest/scattered");
+    const st_row_span rows = st_searched_span(&part->search->searched, first, end);
+    const size_t chunks = (rows.count + part->chunk - 1) / part->chunk;
+    for (size_t done = 0, at = 0; done < chunks && !st_is_stopped(); done++, at = st_next_scattered(at, chunks)) {
+        const size_t last = st_min((at + 1) * part->chunk, rows.count) - 1;
+        search_chunks(searcher, st_span_row(rows, at * part->chunk), st_span_row(rows, last) + 1);
     }
 }
 
@@ -171,12 +190,7 @@ static void share_out(st_part *part) {
     part->group = (queries + rounds * threads - 1) / (rounds * threads);
 }
 
-size_t st_count_searched(const st_part *part) {
-    const st_searched *searched = &part->search->searched;
-    size_t from = 0, to = (size_t)(part->end - part->first);
-    if (searched->has_search) st_row_list_between(&searched->search, part->first, part->end, &from, &to);
-    return to - from;
-}
+size_t st_count_searched(const st_part *part) { return st_searched_span(&part->search->searched, part->first, part->end).count; }
 
 int st_open_workspace(st_workspace *workspace) {
     st_part *part = &workspace->part;
@@ -186,6 +200,7 @@ int st_open_workspace(st_workspace *workspace) {
     size_t frame = 0, bytes = 0, used = 0;
     const size_t threads = (size_t)search->request.threads;
     share_out(part);
+    part->is_scattered = st_scattering_pays(part);
     (void)st_take_space(NULL, &frame, search->cols, sizeof(double));
     (void)st_take_space(NULL, &frame, search->cols, sizeof(float));
     (void)st_take_space(NULL, &frame, threads, sizeof(st_searcher));

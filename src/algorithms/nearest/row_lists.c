@@ -67,6 +67,14 @@ void st_row_list_between(const st_row_list *list, int64_t first, int64_t end, si
     *to = place_of(list, end);
 }
 
+st_row_span st_searched_span(const st_searched *searched, int64_t first, int64_t end) {
+    if (!searched->has_search) return (st_row_span){.first = first, .count = (size_t)(end - first)};
+
+    size_t from, to;
+    st_row_list_between(&searched->search, first, end, &from, &to);
+    return (st_row_span){.listed = from < to ? searched->search.rows + from : NULL, .first = first, .count = to - from};
+}
+
 size_t st_searched_rows(const st_searched *searched, int64_t *from, int64_t end, size_t most, int64_t *rows) {
     const st_row_list *search = &searched->search, *out = &searched->leave_out;
     if (!searched->has_search && out->count == 0) {

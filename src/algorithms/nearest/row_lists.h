@@ -30,6 +30,21 @@ typedef struct st_searched {
     int has_search; /* 0 to search all rows except the excluded ones */
 } st_searched;
 
+/* The rows of a range that the `search` list includes, whether they are left out or not. */
+typedef struct st_row_span {
+    const int64_t *listed; /* NULL if they are consecutive */
+    int64_t first;
+    size_t count;
+} st_row_span;
+
+/* The span of rows [first, end). It points into the list. */
+st_row_span st_searched_span(const st_searched *searched, int64_t first, int64_t end);
+
+/* The row at a position below span.count. */
+static inline int64_t st_span_row(st_row_span span, size_t position) {
+    return span.listed != NULL ? span.listed[position] : span.first + (int64_t)position;
+}
+
 /*
  * Writes up to `most` searched rows of [*from, end) in ascending order, and returns their count. Advances *from, to `end` if no rows
  * remain.

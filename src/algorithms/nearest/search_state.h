@@ -112,6 +112,7 @@ typedef struct st_part {
     int is_for_few;     /* few queries: rows are compared in place, without centering */
     int has_few_rows;   /* few_rows.c searches the part */
     int has_tree;       /* tree_search.c does */
+    int is_scattered;   /* see scan_order.h */
 } st_part;
 
 /* The address of row `number` of a part. stride is that of the request, in bytes. */
@@ -172,7 +173,7 @@ typedef struct st_searcher {
     st_query_form forms[ST_FEW_QUERIES];
     float factors[ST_FEW_QUERIES]; /* q' = factor * q */
     int has_sampled;               /* it has taken its first chunk, which is a sample for duplicates */
-    int has_ties;                  /* it has met duplicate rows, or a shortlist has overflowed */
+    int has_ties;                  /* its last chunk had many duplicates, or has overflowed a shortlist */
 } st_searcher;
 
 /* The number in the search of a query of the searcher's group. */
@@ -205,6 +206,9 @@ const double *st_wide_row_at(const st_searcher *searcher, uint32_t number, doubl
  * differs from the part's center. origin may be NULL.
  */
 void st_rows_at(const st_searcher *searcher, const uint32_t *numbers, size_t count, const double *origin, const float **rows);
+
+/* Returns one element for a sample. The row counts from the database's first, not from the part's. */
+double st_part_element(const st_part *part, int64_t row, size_t col);
 
 /* Returns the bias added to a row's product. */
 double st_bias_at(const st_part *part, uint32_t number);
@@ -251,6 +255,11 @@ int st_may_use_tree(const st_nearest_request *request, int64_t rows);
 
 /* Searches a part and sets *status. Returns 0 instead, with the search unchanged, if a tree would not pay or has no memory. */
 int st_search_by_tree(const st_part *rows, st_status *status);
+
+/* unresolved_rows.c ------------------------------------------------------------------------------------------------------------- */
+
+/* Estimates the share of the part's searched rows that an l2 scan cannot tell from a query's nearest, and so compares exactly. */
+double st_unresolved_share(const st_part *part);
 
 /* search.c ------------------------------------------------------------------------------------------------------------------ */
 

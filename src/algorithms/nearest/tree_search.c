@@ -16,8 +16,8 @@
  * So with r = (cols + 8) u, and a = 2^-70 plus 3 u |q'| for rounded vectors, neither of sqrt(c) and sqrt(s) exceeds (1 + r) (a + the
  * other). The shortlists widen the k-th lowest c by this bound twice: to the highest s of those k rows, and back to its highest c.
  *
- * A tree can lose to the scan, as on noise in 64 dimensions. So its work is counted, first for a sample of the rows and queries, and then
- * for each group of queries. A group that falls behind the scan hands its remaining queries over to it.
+ * A tree can lose to the scan, as on noise in 64 dimensions. So its work is counted for each group of queries, and a group that falls
+ * behind the scan hands its remaining queries over to it. Beyond four columns, a trial on a sample of the rows and queries comes first.
  */
 #include <math.h>
 
@@ -31,6 +31,12 @@
 /* The memory limit of a tree, and the limit with which +nearest/blocks makes tests go in blocks. */
 enum { MAX_TREE_BYTES = 256000000, FORCED_TREE_BYTES = 1 << 15 };
 enum { MIN_SAMPLE_ROWS = 512, CACHE_LINE = 64 };
+/* In so few columns, a tree discards most rows whatever their distribution. It needs no trial. */
+enum { MAX_UNTRIED_COLS = 4 };
+/* Smaller searches are too short to pay for the sample that decides. */
+enum { MIN_ROWS = 513, MIN_PAIRS = 1 << 19 };
+/* Up to so many rows, the scan is much quicker than its formula says: see few_rows.c. */
+enum { MAX_QUICK_ROWS = 4096 };
 /* The home of a query that is too large for the tree. It sorts last and always takes the scan, whose scale may suit it. */
 enum { NO_HOME = INT32_MAX };
 
@@ -40,6 +46,7 @@ typedef struct tree_job {
     size_t block_rows, batch_queries; /* the most rows of a tree, and the most queries that are sorted together */
     int64_t first_row, end_row;       /* the current block */
     size_t first_query, queries;      /* the current batch; tree.entries has each query's leaf, and its position in the batch */
+    double unresolved;                /* st_unresolved_share */
 } tree_job;
 
 /* Costs are nanoseconds on one core of a 2 GHz Skylake, from bench/search/trees.py --forced. Only their ratios matter. */
@@ -49,9 +56,18 @@ static double vector_factor(const st_nearest_search *search) { return (double)ST
 static double exact_cost(const st_nearest_search *search) { return 20 + 0.5 * (double)search->cols; }
 
 /* For one query. In random order, about k ln(rows / k) rows become candidates. */
-static double scan_cost(const st_nearest_search *search, size_t rows) {
+static double filter_cost(const st_nearest_search *search, size_t rows) {
     const double k = (double)search->k, pair = vector_factor(search) * (0.1 + 0.025 * (double)search->cols);
     return SCAN_QUERY_NS + (double)rows * pair + k * (1 + log(1 + (double)rows / k)) * ST_CANDIDATE_NS;
+}
+
+/* For one query: each row that the filter cannot tell apart enters a shortlist, survives its pruning, and is compared exactly. */
+static double unresolved_cost(const tree_job *job, size_t rows) {
+    return job->unresolved * (double)rows * (3 * ST_CANDIDATE_NS + exact_cost(job->workspace.part.search));
+}
+
+static double scan_cost(const tree_job *job, size_t rows) {
+    return filter_cost(job->workspace.part.search, rows) + unresolved_cost(job, rows);
 }
 
 /* For one row. The other threads wait during the serial part. */
@@ -163,7 +179,7 @@ static void answer_group(void *argument, int64_t item, int32_t worker) {
     const st_part *part = &job->workspace.part;
     st_searcher *searcher = &job->workspace.searchers[worker];
     const size_t first = (size_t)item * part->group, total = st_min(job->queries - first, part->group);
-    const double scan = st_is_allowed("nearest/handover") ? scan_cost(part->search, job->tree.given) : (double)INFINITY;
+    const double scan = st_is_allowed("nearest/handover") ? scan_cost(job, job->tree.given) : (double)INFINITY;
     const size_t with_home = count_with_home(job->tree.entries + first, total);
     st_packet packet = new_packet(job, searcher);
     searcher->first = job->first_query;
@@ -249,7 +265,7 @@ static double try_queries(tree_job *job, size_t k) {
     for (size_t i = 0; i < count; i++) order[i] = locate_query(job, searcher, st_sample_at(i, count, job->batch_queries));
     search->sort(order, count);
     st_packet packet = new_packet(job, searcher);
-    packet.max_work = (double)count * 8 * scan_cost(search, job->tree.given);
+    packet.max_work = (double)count * 8 * scan_cost(job, job->tree.given);
     searcher->order = order;
     search->k = k;
     traverse_packet(&packet, count_with_home(order, count));
@@ -263,15 +279,14 @@ static double try_queries(tree_job *job, size_t k) {
  * Predicts from a small tree whether the full one beats the scan. Each further level of a tree discards at least about the same share of
  * the rows as the levels above it, so a tree of twice the depth visits at most about the square of the share.
  */
-static int sample_pays(tree_job *job, size_t rows, double sample_rows, double max_share) {
+static int sample_pays(tree_job *job, double sample_rows, double max_share) {
     const st_part *part = &job->workspace.part;
     const st_nearest_search *search = part->search;
     const size_t wanted = (size_t)fmin(sample_rows, (double)job->block_rows / 8);
-    size_t count = 0, from = 0, to;
-    if (search->searched.has_search) st_row_list_between(&search->searched.search, part->first, part->end, &from, &to);
+    const st_row_span rows = st_searched_span(&search->searched, part->first, part->end);
+    size_t count = 0;
     for (size_t i = 0; i < wanted; i++) {
-        const size_t position = st_sample_at(i, wanted, rows);
-        const int64_t row = search->searched.has_search ? search->searched.search.rows[from + position] : part->first + (int64_t)position;
+        const int64_t row = st_span_row(rows, st_sample_at(i, wanted, rows.count));
         if (!st_row_list_has(&search->searched.leave_out, row)) job->tree.numbers[count++] = (uint32_t)(row - part->first);
     }
     ST_NOTE_PATH("nearest/tree_trial");
@@ -307,27 +322,52 @@ static size_t plan_blocks(tree_job *job, size_t rows, size_t queries) {
 
 int st_may_use_tree(const st_nearest_request *request, int64_t rows) {
     if (request->metric != ST_NEAREST_L2 || request->cols > ST_TREE_MAX_COLS || request->queries <= ST_FEW_QUERIES) return 0;
-    return rows > 0 && rows <= INT32_MAX && st_uses("nearest/tree", rows > 4096 && request->queries >= 256);
+    return rows > 0 && rows <= INT32_MAX && st_uses("nearest/tree", rows >= MIN_ROWS && rows >= MIN_PAIRS / request->queries);
+}
+
+/* What the costs say before any tree is built. The last two are the arguments of a trial. */
+typedef struct forecast {
+    int may_pay, needs_trial;
+    double sample_rows, max_share;
+} forecast;
+
+static forecast compare_costs(const tree_job *job, size_t rows) {
+    const st_nearest_search *search = job->workspace.part.search;
+    const double queries = (double)search->request.queries, filter = queries * filter_cost(search, rows);
+    const double scan = queries * unresolved_cost(job, rows) + (rows > MAX_QUICK_ROWS ? filter : 0);
+    const double build = (double)rows * build_cost(search, search->request.threads), lookups = queries * TREE_QUERY_NS;
+    if (search->cols <= MAX_UNTRIED_COLS) {
+        const double depth_factor = log2((double)rows + 1) / 24; /* build_cost is that of a deep tree, which outgrows the caches */
+        return (forecast){.may_pay = depth_factor * build + lookups < scan};
+    }
+
+    /* A visited row costs about two filtered ones. The trial runs mostly on one thread, and may take 2 % of the scan's time. */
+    const double max_share = fmin((scan - build - lookups) / filter, 1) / 2;
+    const double sample_rows = 0.02 * scan / search->request.threads / build_cost(search, 1);
+    const int may_pay = max_share > 0.1 && sample_rows >= MIN_SAMPLE_ROWS;
+    return (forecast){.may_pay = may_pay, .needs_trial = 1, .sample_rows = sample_rows, .max_share = max_share};
 }
 
 int st_search_by_tree(const st_part *rows, st_status *status) {
     const st_nearest_search *search = rows->search;
     /* Reading a list of rows for each query costs about as much as scanning them. */
     if (!st_may_use_tree(&search->request, rows->end - rows->first) || search->k == 0 || search->own_search != NULL) return 0;
-    const size_t count = st_count_searched(rows), queries = (size_t)search->request.queries;
-    const double scan = (double)queries * scan_cost(search, count), build = (double)count * build_cost(search, search->request.threads);
-    /* A visited row costs about two scanned ones. The trial runs mostly on one thread, and may take 2 % of the scan's time. */
-    const double max_share = (1 - (build + (double)queries * TREE_QUERY_NS) / scan) / 2;
-    const double sample_rows = 0.02 * scan / search->request.threads / build_cost(search, 1);
-    if (search->filter->traverse == NULL || !st_uses("nearest/tree", max_share > 0.1 && sample_rows >= MIN_SAMPLE_ROWS)) return 0;
-    tree_job job = {.workspace.part = *rows};
+    if (search->filter->traverse == NULL) return 0;
+
+    const size_t count = st_count_searched(rows);
+    tree_job job = {.workspace.part = *rows, .unresolved = st_unresolved_share(rows)};
+    const forecast costs = compare_costs(&job, count);
+    if (!st_uses("nearest/tree", costs.may_pay)) return 0;
+
     job.workspace.part.has_tree = 1;
     if (!st_open_workspace(&job.workspace)) return 0;
     st_tree_choose_frame(&job.tree, job.workspace.searchers);
-    const size_t bytes = plan_blocks(&job, count, queries);
+    const size_t bytes = plan_blocks(&job, count, (size_t)search->request.queries);
     char *memory = st_allocate(&search->resources->host, bytes);
     if (memory != NULL) (void)lay_out(&job, memory + (0 - (uintptr_t)memory) % CACHE_LINE);
-    const int pays = memory != NULL && (st_is_forced("nearest/tree") || sample_pays(&job, count, sample_rows, max_share));
+
+    const int is_decided = !costs.needs_trial || st_is_forced("nearest/tree");
+    const int pays = memory != NULL && (is_decided || sample_pays(&job, costs.sample_rows, costs.max_share));
     *status = st_close_workspace(&job.workspace, pays && !search_blocks(&job));
     st_release(&search->resources->host, memory, bytes);
     return pays;

@@ -8,7 +8,7 @@ import pytest
 import spiraltorch as st
 from spiraltorch import _engine
 
-TREE, REJECTED = ["tree_trial", "tree"], ["tree_trial"]
+TREE, TRIED_TREE, REJECTED = ["tree"], ["tree_trial", "tree"], ["tree_trial"]
 
 
 def noise(*shape):
@@ -22,6 +22,11 @@ def with_rows(x, rows, value):
 
 def widest_last(cols):
     return noise(6000, cols) * np.where(np.arange(cols) >= cols - 3, 100, 1)
+
+
+def far_groups(rows, cols):
+    """Return five dense groups, within which the floats of a scan cannot tell rows apart."""
+    return noise(rows, cols) + 1e6 * noise(5, cols).astype("f8")[np.arange(rows) % 5]
 
 
 @pytest.fixture(name="paths_of")
@@ -47,24 +52,30 @@ def fixture_paths_of(monkeypatch):
     pytest.param(lambda: with_rows(noise(8000, 3), slice(0, None, 2), 0), TREE, id="duplicates"),
     pytest.param(lambda: with_rows(noise(8000, 3), slice(0, None, 99), np.nan), TREE, id="NaN"),
     pytest.param(lambda: with_rows(noise(8000, 3), slice(0, None, 999), np.inf), [*TREE, "handover"], id="infinite"),
-    pytest.param(lambda: widest_last(128), TREE, id="widest columns last"),
+    pytest.param(lambda: widest_last(128), TRIED_TREE, id="widest columns last"),
     pytest.param(lambda: widest_last(129), [], id="too many columns"),
+    pytest.param(lambda: noise(8000, 4), TREE, id="four columns"),
+    pytest.param(lambda: noise(8000, 5), TRIED_TREE, id="five columns"),
     pytest.param(lambda: noise(4096, 3), [], id="few rows"),
+    pytest.param(lambda: noise(4097, 3), TREE, id="enough rows"),
+    pytest.param(lambda: noise(4096, 1), TREE, id="few rows in one column"),
+    pytest.param(lambda: far_groups(3000, 3), TREE, id="few rows in far groups"),
+    pytest.param(lambda: far_groups(3000, 6), TRIED_TREE, id="far groups in six columns"),
     pytest.param(lambda: noise(8000, 64), REJECTED, id="noise"),
-    pytest.param(lambda: with_rows(noise(12_000, 64), np.s_[:7200, 3:], 0), [*TREE, "handover"], id="partly noise")])
+    pytest.param(lambda: with_rows(noise(12_000, 64), np.s_[:7200, 3:], 0), [*TRIED_TREE, "handover"], id="partly noise")])
 def test_all_rows_against_all(paths_of, make, paths):
     x = make()
     assert paths_of(lambda: st.nearest(x, x, 5)) == paths
 
 
 @pytest.mark.parametrize(("call", "paths"), [
-    pytest.param(lambda x: st.nearest(x[:255], x, 5), [], id="few queries"),
+    pytest.param(lambda x: st.nearest(x[:100], x, 5), [], id="few queries"),
     pytest.param(lambda x: st.nearest(x, x, 5, "cosine"), [], id="cosine"),
     pytest.param(lambda x: st.Index(x).search(x, 5), [], id="index"),
     pytest.param(lambda x: st.within(x, x, 0.01), TREE, id="radius"),
     pytest.param(lambda x: st.nearest(x, x, 5, search=x[:, 0] > 0), TREE, id="search"),
-    pytest.param(lambda x: st.nearest(x, x, 5, search=[]), REJECTED, id="no rows"),
-    pytest.param(lambda x: st.nearest(x, x, 5, leave_out=np.arange(len(x))), REJECTED, id="all left out"),
+    pytest.param(lambda x: st.nearest(x, x, 5, search=[]), [], id="no rows"),
+    pytest.param(lambda x: st.nearest(x, x, 5, leave_out=np.arange(len(x))), TREE, id="all left out"),
     pytest.param(lambda x: st.nearest(x, x, 5, leave_out=np.arange(len(x))[:, None]), TREE, id="leave out each query"),
     pytest.param(lambda x: st.within(x, x, 1, search=np.arange(len(x))[:, None]), [], id="one list for each query")])
 def test_other_calls(paths_of, call, paths):
@@ -72,14 +83,33 @@ def test_other_calls(paths_of, call, paths):
     assert paths_of(lambda: call(x)) == paths
 
 
+@pytest.mark.parametrize(("make", "options", "paths"), [
+    pytest.param(lambda: far_groups(10_000, 3), {}, TREE, id="far groups"),
+    pytest.param(lambda: noise(10_000, 3), {}, [], id="one group"),
+    pytest.param(lambda: with_rows(noise(10_000, 3), slice(0, None, 70), 1e9), {}, [], id="rare outliers"),
+    pytest.param(lambda: with_rows(noise(10_000, 3), slice(0, None, 3), np.inf), {}, [], id="infinite"),
+    pytest.param(lambda: with_rows(noise(10_000, 3), slice(0, None, 2), 0), {}, [], id="duplicates"),
+    pytest.param(lambda: far_groups(10_000, 3), {"search": np.arange(0, 10_000, 5)}, [], id="one group is searched"),
+    pytest.param(lambda: with_rows(noise(10_000, 3), slice(7000, None), 1e9), {"leave_out": np.arange(7000, 10_000)}, [],
+                 id="far rows are left out")])
+def test_few_queries_get_a_tree_if_the_scan_cannot_tell_rows_apart(paths_of, make, options, paths):
+    x = make()
+    assert paths_of(lambda: st.nearest(x[1:101], x, 5, **options)) == paths
+
+
+def test_a_dense_group_without_queries_needs_no_tree(paths_of):
+    x = np.vstack([noise(6000, 3) * 1e-6 + 9, noise(4000, 3)])
+    assert paths_of(lambda: st.nearest(x[-100:], x, 5)) == []
+
+
 @pytest.mark.parametrize(("call", "paths"), [
     pytest.param(lambda x, large: st.nearest(large + 5, x, 5), REJECTED, id="large queries"),
     pytest.param(lambda x, large: st.within(large + 5, x, 0.01), REJECTED, id="radius"),
-    pytest.param(lambda x, large: st.nearest(large * 1e-19, x, 5, leave_out=np.arange(6000)), [*TREE, "handover"], id="large rows")])
+    pytest.param(lambda x, large: st.nearest(large * 1e-19, x, 5, leave_out=np.arange(6000)), [*TRIED_TREE, "handover"], id="large rows")])
 def test_vectors_beyond_the_scale_of_the_tree_take_the_scan(paths_of, call, paths):
     """Most rows are rounding residue, which sets the tree's scale. It could compare the other vectors only in double precision."""
-    x = np.vstack([noise(6000, 3) * 1e-19, noise(4000, 3)])
-    assert paths_of(lambda: call(x, noise(10_000, 3))) == paths
+    x = np.vstack([noise(6000, 5) * 1e-19, noise(4000, 5)])
+    assert paths_of(lambda: call(x, noise(10_000, 5))) == paths
 
 
 @pytest.mark.parametrize("queries", [25, 3000])

@@ -56,7 +56,7 @@ def nullable(x: np.ndarray) -> Any:
 
 
 def best_where_sampled(length: int, count: int) -> np.ndarray:
-    """Return zeros and a NaN, with greater values where st_bucket_sample reads."""
+    """Return zeros and a NaN, with greater values where st_bucket_sample reads, or sample_select.c if count divides length."""
     x, state, (part, longer) = with_nan(np.zeros(length), 0), 0, divmod(length, count)
     for i in range(count):
         state = (state * 6364136223846793005 + 1442695040888963407) % 2**64
@@ -190,6 +190,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "column/topk_of_copy": lambda: st.topk(ArrowColumn(3), 1),
     "gpu_filter/short_rows": lambda: st.topk(noise(2, 1000), 100, device="cuda:0"),
     "gpu_filter/held_row": lambda: st.topk(noise(2, 1000), 500, sorted=False, device="cuda:0"),
+    "nearest/scattered": lambda: st.nearest(noise(10, 1), np.arange(5000.0)[:, None], 5),
     "nearest/tree": lambda: st.nearest(noise(10_000, 3), noise(10_000, 3), 5),
     "nearest/tree_trial": lambda: st.nearest(noise(10_000, 32), noise(10_000, 32), 5),
     "nearest/handover": lambda: st.nearest(*[np.vstack([noise(4800, 64), np.pad(noise(7200, 3), [(0, 0), (0, 61)])])] * 2, 5),

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "failing_host.h"
+#include "nearest/scan_order.h"
 #include "nearest/search_state.h"
 #include "random_elements.h"
 #include "spiraltorch/nearest.h"
@@ -193,6 +194,38 @@ static void test_a_later_range_drops_duplicates(void **state) {
     assert_int_equal(st_take_chunk(&sampled, &at, part.end), K);
 }
 
+/* Hashing goes on only if the dropped rows, times the queries, outnumber the rows. */
+static void test_rare_duplicates_end_the_search_for_them(void **state) {
+    enum { CHUNK = 100, ASKED = 10 };
+    static float stored[2 * CHUNK][COLS];
+    int64_t rows[CHUNK];
+    uint32_t numbers[CHUNK];
+    st_nearest_search search = {.element_size = sizeof(float), .enough_copies = 1};
+    const st_part part = {.search = &search, .rows = (const char *)stored, .end = sizeof stored / sizeof stored[0], .chunk = CHUNK};
+    (void)state;
+    st_nearest_request_init(&search.request, ASKED, part.end, COLS, 1);
+    for (int dropped = CHUNK / ASKED; dropped <= CHUNK / ASKED + 1; dropped++) {
+        for (int row = 0; row < 2 * CHUNK; row++) stored[row][1] = row % CHUNK <= dropped ? 0 : (float)row;
+        st_searcher searcher = {.part = &part, .count = ASKED, .rows = rows, .numbers = numbers};
+        int64_t at = 0;
+        assert_int_equal(st_take_chunk(&searcher, &at, part.end), CHUNK - dropped);
+        assert_int_equal(st_take_chunk(&searcher, &at, part.end) < CHUNK, dropped * ASKED > CHUNK);
+    }
+}
+
+static void test_the_scattered_order_has_each_position_once(void **state) {
+    enum { MAX_COUNT = 70 };
+    static const size_t of_six[] = {0, 4, 2, 1, 5, 3, 0};
+    (void)state;
+    for (size_t i = 0; i < 6; i++) assert_int_equal(st_next_scattered(of_six[i], 6), of_six[i + 1]);
+
+    for (size_t count = 1; count <= MAX_COUNT; count++) {
+        int visits[MAX_COUNT] = {0};
+        for (size_t i = 0, at = 0; i < count; i++, at = st_next_scattered(at, count)) visits[at]++;
+        for (size_t at = 0; at < count; at++) assert_int_equal(visits[at], 1);
+    }
+}
+
 static void test_nothing_to_do(void **state) {
     (void)state;
     st_nearest_request request;
@@ -345,6 +378,8 @@ int main(void) {
         cmocka_unit_test(test_within),
         cmocka_unit_test(test_product_of_many_inputs),
         cmocka_unit_test(test_a_later_range_drops_duplicates),
+        cmocka_unit_test(test_rare_duplicates_end_the_search_for_them),
+        cmocka_unit_test(test_the_scattered_order_has_each_position_once),
     };
     return cmocka_run_group_tests(tests, fill, NULL);
 }
