@@ -53,6 +53,12 @@ enum { MIN_FILTERED_MIB_3 = 32, MIN_FILTERED_MIB_4 = 8, MIN_WIDE_FILTERED_MIB_3 
 enum { SHORT_WINDOW_ROW = 512, LONG_WINDOW_ROW = 1 << 14, LONG_WIDE_WINDOW_ROW = 1 << 17 };
 enum { MAX_WIDTH = 32, MAX_DEPTH = 32, MIN_COLS_PER_RANK = 16 };
 
+/* ---- Constants from a 2 GHz Skylake, by timing both sides of the switch quantile/copied ---- */
+
+/* A copy of long columns beats so many passes of sampling, if their number times the bytes that it takes of each line reaches the second.
+ */
+enum { MIN_COPIED_BAND_SEARCHES = 3, MIN_COPIED_BAND_BYTES = 96 };
+
 /* What the conditions need to know of a job. */
 typedef struct facts {
     const st_statistic_job *job;
@@ -172,12 +178,21 @@ static int is_counting_faster(const facts *of) {
     return !has_equal_pairs(of, ANYWHERE, PAIRS / 4);
 }
 
+/* Whether the rows are neighboring columns of a table, which one pass of sampling reads together. */
+static int is_band(const facts *of) { return of->rows > 1 && of->request->row_stride == 1; }
+
+/* Sampling gathers a long strided row again for each search. */
+static int repeats_gathering(const facts *of) {
+    return of->request->col_stride != 1 && of->cols > ST_SAMPLER_SHORT_ROW && of->searches > 1;
+}
+
 /* The passes of sampling are quick while the row is in cache, and they read the columns of a table together. */
 static int is_bucket_filter_faster(const facts *of) {
     if (of->is_portable && of->size < 4 && of->cols > MIN_COUNTED_BYTES) /* its searches are slow */
         return of->searches > MAX_DOMINANT_SAMPLED || !has_equal_pairs(of, NEIGHBORS, MIN_DOMINANT_PAIRS);
-    if (of->searches < min_filtered(of) || of->searches > MAX_SAMPLED || of->request->col_stride != 1) return 0;
-    if (of->has_dominant_value || !are_buckets_faster(of)) return 0;
+    if (of->searches > MAX_SAMPLED || of->has_dominant_value) return 0;
+    if (of->request->col_stride != 1) return repeats_gathering(of) && !is_band(of) && are_buckets_faster(of);
+    if (of->searches < min_filtered(of) || !are_buckets_faster(of)) return 0;
     if (of->size < 4) return is_counting_faster(of);
     const size_t mebibytes = of->cols * of->size * (of->vector_bytes == 16 ? 2 : 1) >> 20; /* short vectors count the row twice */
     if (of->size == 4) return mebibytes >= (of->searches > 3 ? MIN_FILTERED_MIB_4 : MIN_FILTERED_MIB_3);
@@ -235,12 +250,21 @@ static int suits_copy(const facts *of) {
     return ST_HAS_BANDS && of->request->col_stride != 1 && st_statistic_copied_rows(of->job) > 0 && st_is_allowed("quantile/copied");
 }
 
+/* The longer the columns of a band, the fewer are copied at a time, and the more often the copies read each cache line. */
+static int is_one_copy_faster(const facts *of) {
+    if (!repeats_gathering(of)) return 0;
+    if (!is_band(of)) return 1;
+
+    const size_t copied_bytes = st_statistic_copied_rows(of->job) * of->size;
+    return of->searches >= MIN_COPIED_BAND_SEARCHES && copied_bytes >= MIN_COPIED_BAND_BYTES / of->searches;
+}
+
 /* Sampling can read strided rows, but not as fast as contiguous ones, and a top-1 and the counting of narrow elements cannot. */
 static int prefers_copy(const facts *of) {
     const int is_narrow = of->size < 4 && of->cols > ST_NETWORK_MAX_COLS;
     const size_t min_band_bytes = of->cols > ST_SAMPLER_SHORT_ROW ? MIN_LONG_BAND_BYTES : MIN_SHORT_BAND_BYTES;
     const int has_thin_band = of->rows > 1 && of->rows < min_band_bytes / of->size && of->cols >= MIN_COPIED_COLS;
-    return suits_copy(of) && st_uses("quantile/copied", is_narrow || has_thin_band || suits_extremes(of));
+    return suits_copy(of) && st_uses("quantile/copied", is_narrow || has_thin_band || is_one_copy_faster(of) || suits_extremes(of));
 }
 
 /* ---- The choice ---- */

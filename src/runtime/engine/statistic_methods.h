@@ -7,7 +7,9 @@
  *     extremes          the quantiles 0 and 1 of long rows           they are a top-1
  *     window            a few ranks at one end of a row              they are a top-k
  *     copy              few or narrow strided rows, and extremes     the fastest methods for these need contiguous rows
+ *                       several results of long strided rows         sampling would gather them again for each
  *     bucket filter     3 to 6 results (bytes: 2) of long rows       one pass serves them all, where sampling takes one each
+ *                       2 to 6 of a strided row too long to copy     that pass gathers it only once
  *     network           short rows, if they fill enough lanes        it sorts a vector of rows at once, without a branch
  *     sampling          up to 6 results of longer rows               a pass leaves only the elements near the rank
  *     window            neighboring ranks; any job for a GPU         the kernels of rank.h find them together

@@ -109,6 +109,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "quantile/network": lambda: st.median(noise(1000, 9), 1),
     "quantile/f16c": lambda: st.numpy.median(noise(4, 1000, dtype="f2"), 0),
     "quantile/sampling": lambda: st.median(noise(50_000)),
+    "quantile/band_missed": lambda: st.median(np.stack([best_where_sampled(40_960, 512)] * 8, 1), 0, nan="omit"),
     "quantile/window": lambda: st.quantile(noise(400), np.linspace(0.5, 0.55, 8), nan="omit"),
     "quantile/copied": lambda: st.quantile(noise(5000, 8), DECILES, 0),
     "quantile/multiselect": lambda: st.quantile(noise(5000), DECILES),

@@ -24,6 +24,7 @@
 #include <math.h>
 
 #include "base/cancellation.h"
+#include "base/fast_paths.h"
 #include "base/invariant.h"
 #include "base/min_max.h"
 #include "base/sample_offset.h"
@@ -519,8 +520,10 @@ static int search_tallies(st_sampler *sampler, double q, const st_range_tally ta
     if (!set_rank(sampler, tallies[INSIDE].nans, &wanted)) return 0;
     for (int end = LOW_END; end <= HIGH_END; end++) {
         const st_range_counts counts = counts_of(&tallies[end]);
+        /* This test must come before that of the next rank. After it, GCC 11 and 12 at -O3 wrongly take it to be false. */
+        if (!contains(&counts, wanted.rank)) continue;
         *found = (found_keys){tallies[end].range.low, tallies[end].range.low, contains(&counts, wanted.rank + 1)};
-        if (contains(&counts, wanted.rank)) return 1;
+        return 1;
     }
     const st_range_counts counts = counts_of(&tallies[INSIDE]);
     if (!contains(&counts, wanted.rank) || counts.inside > tallies[INSIDE].to.capacity) return 0;
@@ -542,7 +545,13 @@ static void search_survivors(void *argument, int64_t row, int32_t worker) {
     band->is_found[row] = search_tallies(&own, band->q, tallies, memory, &band->found[row]);
 }
 
-/* A search that ran out of memory is repeated with more. A row whose ranges missed is searched on its own, by all threads. */
+/* A row whose ranges missed is searched on its own, by all threads. That reads the band's memory again, so it must be rare. */
+static int search_missed_row(st_sampler *sampler, target wanted, found_keys *found) {
+    ST_NOTE_PATH("quantile/band_missed");
+    return search_row(sampler, wanted, sampler->memory, found);
+}
+
+/* A search that ran out of memory is repeated with more. */
 static int finish_band_row(st_sampler *sampler, band_search *band, size_t row, void *to) {
     const st_range_tally *tallies = band->tallies + row * RANGES;
     target wanted = {UNKNOWN_RANK, band->q};
@@ -551,7 +560,7 @@ static int finish_band_row(st_sampler *sampler, band_search *band, size_t row, v
     found_keys *found = &band->found[row];
     const int is_found = set_rank(sampler, tallies[INSIDE].nans, &wanted) &&
                          (band->is_found[row] || search_tallies(sampler, band->q, tallies, sampler->memory, found) ||
-                          search_row(sampler, wanted, sampler->memory, found));
+                          search_missed_row(sampler, wanted, found));
     return finish_quantile(sampler, is_found, found, sampler->memory, to);
 }
 

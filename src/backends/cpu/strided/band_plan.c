@@ -47,6 +47,19 @@ static size_t candidates_of(const st_rank_request *request, size_t block, int ha
     return last_rank(request) * block + (has_lists ? block : (size_t)request->cols % block);
 }
 
+/*
+ * With few bytes side by side, the scan of short blocks fills few lanes, and a copy is faster. Blocks get shorter as the ranks get more.
+ * The constants are from a 2 GHz Skylake, where `python3 bench/cliffs/run.py --match topk` shows the steps that remain.
+ */
+static int is_too_thin(const st_rank_request *request) {
+    enum { MIN_BAND_BYTES = 16, LONE_BYTES_PER_RANK = 4096, BAND_BYTES_PER_RANK = 2048 };
+    const size_t size = (size_t)st_dtype_size(request->dtype), cols_per_rank = (size_t)request->cols / last_rank(request);
+    if (!is_interleaved(request)) return cols_per_rank < LONE_BYTES_PER_RANK / size;
+
+    const size_t rows = (size_t)request->rows;
+    return rows < MIN_BAND_BYTES / size && cols_per_rank < BAND_BYTES_PER_RANK / (rows * size);
+}
+
 static int suits_blocks(const st_rank_request *request, const st_choice *choice) {
     enum { MIN_COLS_PER_RANK = 64, MIN_COLS = 512, MIN_ELEMENTS = 1 << 15, MIN_SEPARATE_BYTES = 64 << 10 };
     const size_t cols = (size_t)request->cols, size = (size_t)st_dtype_size(request->dtype);
@@ -54,6 +67,7 @@ static int suits_blocks(const st_rank_request *request, const st_choice *choice)
     if (family == ST_CPU_BITONIC || family == ST_CPU_RADIX) return 0; /* only the others bound their candidates */
     if (cols / MIN_COLS_PER_RANK < last_rank(request) || cols < MIN_COLS || request->rows * request->cols < MIN_ELEMENTS) return 0;
     if (!is_interleaved(request) && cols < MIN_SEPARATE_BYTES / size) return 0; /* its copy is cheap */
+    if (cols <= MAX_COPY_BYTES / size && is_too_thin(request)) return 0;
     const size_t block = block_of(request);
     return st_max(cols / block, candidates_of(request, block, 1)) <= MAX_COPY_BYTES / size;
 }

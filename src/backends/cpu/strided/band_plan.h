@@ -5,6 +5,7 @@
  *     method     serves                                   because
  *     blocks     the first few ranks of long rows         vertical minima need no transposition, and most blocks are never read again
  *     copied     other strided rows                       the fast kernels need contiguous rows, and a band's copy stays in cache
+ *                many ranks of a channel or few columns   their short blocks would fill few lanes
  *     in place   contiguous rows                          only their results need to be moved
  *                k = 1, except in narrow tables           the argmax kernel has a lane for each adjacent row
  *                rows of over 64 MiB                      the memory for copies is bounded
