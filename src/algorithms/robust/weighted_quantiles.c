@@ -3,13 +3,19 @@
 #include <math.h>
 
 #include "base/fail.h"
-#include "base/fast_paths.h"
+#include "base/method_switches.h"
 #include "robust/stable_order.h"
 #include "robust/weighted_rows.h"
 #include "spiraltorch/rank.h"
 
 /* Shorter rows are sorted, and more quantiles share one sort. */
 enum { MIN_SEARCHED = 1 << 11, MAX_SEARCHED_QUANTILES = 5 };
+
+/*
+ * The length from which a search for one quantile beats the sort: for elements of 8 bytes, of 2 or 4, and of 1. They are from a 2 GHz
+ * Skylake, by timing both sides of the switch robust/weighted_search.
+ */
+enum { WIDE_BREAK_EVEN = 8192, BREAK_EVEN = 12288, BYTE_BREAK_EVEN = 32768 };
 
 static int has_groups(const st_row_batch *batch) { return batch->job->set.offsets != NULL; }
 
@@ -132,11 +138,30 @@ static void find_rows(const st_row_batch *group, const st_order *order) {
     }
 }
 
+/* A guess from three weights of the first row. */
+static int has_equal_weights(const st_row_batch *batch) {
+    const double *weights = st_row_weights(batch, 0);
+    const ptrdiff_t last = (ptrdiff_t)batch->set.cols - 1, stride = st_robust_job_of(batch)->weight_col_stride;
+    return weights[0] == weights[last / 2 * stride] && weights[0] == weights[last * stride];
+}
+
+static size_t break_even(const st_row_batch *batch) {
+    if (has_equal_weights(batch)) return MIN_SEARCHED; /* their search sorts no band */
+    if (batch->size == 1) return BYTE_BREAK_EVEN;
+    return batch->size == 8 ? WIDE_BREAK_EVEN : BREAK_EVEN;
+}
+
+/* Each quantile sorts a band of its own, whose share of the row falls only slowly with the length. */
+static int is_search_faster(const st_row_batch *batch) {
+    const size_t count = st_robust_job_of(batch)->count;
+    return count <= MAX_SEARCHED_QUANTILES && batch->set.cols >= break_even(batch) * count * count;
+}
+
 /* A search finds the values, but not which of several equal elements the definition takes. */
 static int suits_search(const st_row_batch *batch) {
     const st_robust_job *job = st_robust_job_of(batch);
-    return batch->set.cols >= MIN_SEARCHED && job->count <= MAX_SEARCHED_QUANTILES && batch->job->device == NULL &&
-           (job->indices == NULL || has_groups(batch));
+    if (batch->set.cols < MIN_SEARCHED || batch->job->device != NULL || (job->indices != NULL && !has_groups(batch))) return 0;
+    return st_uses("robust/weighted_search", is_search_faster(batch));
 }
 
 static st_status answer_row(const st_row_batch *one, const st_stable_sorter *sorter) {

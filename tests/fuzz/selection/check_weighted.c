@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* check_weighted.c - weighted quantiles of rows, and of the same rows as groups. The oracle adds the weights in the order of a stable sort.
  */
+#include <stdlib.h>
+
 #include "checks.h"
 #include "oracle.h"
+#include "spiraltorch/trace.h"
 
 enum { MAX_COUNT = 7 };
 
@@ -112,6 +115,14 @@ static st_status run_as_groups(fuzz_case *test, const weighted_call *call, void 
                                        values, indices);
 }
 
+/* Rows of this size are mostly sorted by default. The switch, which needs a trace, has them searched wherever that is valid. */
+static void force_search(void) {
+    static st_trace trace;
+    trace = (st_trace){.struct_size = sizeof trace};
+    setenv("ST_METHODS", "+robust/weighted_search", 1);
+    expect_status(st_trace_begin(&trace), ST_OK);
+}
+
 void check_weighted(fuzz_case *test) {
     weighted_call call = choose_weighted_call(test);
     const int64_t rows = call.input.rows, count = call.request.count;
@@ -121,10 +132,12 @@ void check_weighted(fuzz_case *test) {
     int64_t *indices = has_indices ? case_allocate(test, values.size, sizeof *indices) : NULL;
     call.request.value_row_stride = values.row_stride;
     call.request.value_stride = values.col_stride;
+    force_search();
     const st_status status = has_groups
                                  ? run_as_groups(test, &call, values.data, indices)
                                  : st_weighted_quantiles(test->context, &call.request, call.input.origin, call.weights,
                                                          call.weight_row_stride, call.weight_col_stride, call.q, values.data, indices);
+    st_trace_end();
     series sorted = series_open(test, test->dtype, call.input.cols);
     for (int64_t row = 0; row < rows; row++) {
         item found[MAX_COUNT] = {{0}};

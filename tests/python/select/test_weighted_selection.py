@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Weighted quantiles of long rows, which avoid the sort, have the bits of the definition."""
+from functools import partial
+
 import numpy as np
 import pytest
 
 import spiraltorch as st
+from spiraltorch import _engine
 
 N = 40_000
 Q = [0.5, 0.001, 0.25, 0.9999]
@@ -35,14 +38,36 @@ def by_definition(x, q, weights):
     return x[order[np.searchsorted(sums / sums[-1], q)]]
 
 
+def traced(call):
+    """Return the result of a call, and whether it searched a row."""
+    results = []
+    paths = _engine.trace(lambda: results.append(call()))["paths"]
+    return results[0], "robust/weighted_search" in paths
+
+
 @pytest.mark.parametrize("data", DATA)
 @pytest.mark.parametrize("kind", WEIGHTS)
-def test_long_rows(data, kind):
+def test_long_rows(monkeypatch, data, kind):
     random = np.random.default_rng(1)
     x, weights = DATA[data](random), WEIGHTS[kind](random)
     wanted = by_definition(x, Q, weights)
     assert np.array([st.quantile(x, q, weights=weights, nan="omit") for q in Q]).tobytes() == wanted.tobytes()
-    assert st.quantile(x, Q, weights=weights, nan="omit").tobytes() == wanted.tobytes()
+    for switch in "+robust/weighted_search", "-robust/weighted_search":
+        monkeypatch.setenv("ST_METHODS", switch)
+        assert traced(lambda: st.quantile(x, Q, weights=weights, nan="omit"))[0].tobytes() == wanted.tobytes()
+
+
+@pytest.mark.parametrize(("dtype", "count", "are_equal", "min_length"), [
+    ("f8", 1, False, 8192), ("f8", 3, False, 73_728), ("f4", 1, False, 12_288), ("i2", 2, False, 49_152), ("u1", 1, False, 32_768),
+    ("f4", 1, True, 2048), ("f8", 5, True, 51_200)])
+def test_more_quantiles_need_a_longer_row_for_a_search(dtype, count, are_equal, min_length):
+    random = np.random.default_rng(5)
+    q = np.linspace(0.2, 0.8, count)
+    for length in min_length - 1, min_length:
+        x, weights = (200 * random.random(length)).astype(dtype), np.ones(length) if are_equal else random.random(length)
+        found, is_searched = traced(partial(st.quantile, x, q, weights=weights))
+        assert is_searched == (length == min_length)
+        assert found.tobytes() == by_definition(x, q, weights).tobytes()
 
 
 @pytest.mark.parametrize("length", [1, 5, N])

@@ -15,6 +15,7 @@
 #include "rank/element_number.h"
 #include "robust/row_batches.h"
 #include "spiraltorch/spiraltorch.h"
+#include "spiraltorch/trace.h"
 
 /* LONG elements are shared among threads. */
 enum { CONTEXTS = 2, LONG = (1 << 17) + 77, MAX_ELEMENTS = 2 * LONG, MAX_ROWS = 2100, QUANTILES = 3, STATISTICS = 3 };
@@ -237,9 +238,12 @@ static void mislead_the_sample(int64_t cols, double least) {
 }
 
 static void test_weights_that_a_sample_cannot_settle(void **state) {
-    enum { COLS = 4004 };
+    enum { COLS = 4004 }; /* so short a row is searched only by force */
     const st_quantile_request request = weighted_request(ST_F64, 1, COLS, ST_QUANTILE_NAN_PROPAGATES);
+    static st_trace trace = {.struct_size = sizeof trace};
     (void)state;
+    assert_int_equal(setenv("ST_METHODS", "+robust/weighted_search", 1), 0);
+    assert_int_equal(st_trace_begin(&trace), ST_OK);
     for (int kind = 0; kind < 6 * 5; kind++) {
         for (int64_t col = 0; col < COLS; col++) {
             input[col] = value_of_kind(kind % 5 < 3 ? kind % 5 : 0);
@@ -253,6 +257,8 @@ static void test_weights_that_a_sample_cannot_settle(void **state) {
             for (int j = 0; j < QUANTILES; j++) assert_same(values[j], expected_weighted(count, q[j]).value);
         }
     }
+    st_trace_end();
+    assert_non_null(strstr(trace.paths, "robust/weighted_search"));
 }
 
 static void *limited_reallocate(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
