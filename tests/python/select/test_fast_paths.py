@@ -170,6 +170,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "robust/float_iqr": lambda: st.iqr(noise(1000, 9), 1),
     "robust/trimmed_lanes": lambda: st.trimmed_mean(noise(1000, 8), 0.2, 1),
     "robust/clipped_lanes": lambda: st.sigma_clip(noise(1000, 9), dim=1),
+    "robust/clipped_alone": lambda: st.sigma_clip(noise(1000)),
     "robust/weighted_search": lambda: st.median(noise(50_000), weights=1.0 + integers(9, 50_000)),
     "reader/list": lambda: st.median([3.0, 1.0, 2.0]),
     "reader/masked_array": lambda: st.median(np.ma.masked_greater(noise(100), 1)),

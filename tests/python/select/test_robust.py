@@ -7,6 +7,7 @@ import subprocess
 import sys
 import warnings
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -14,6 +15,7 @@ import pytest
 from peak_memory import needs_memory_use, peak_growth
 
 import spiraltorch as st
+from spiraltorch import _engine
 
 AXES = (None, 0, 1, -1, (0, 2), (2, 1))
 
@@ -219,3 +221,15 @@ def test_trimmed_means_of_short_rows_have_the_bits_of_groups(dtype: str, nan: st
             expected = st.trimmed_mean(x.ravel(), proportion, by=np.arange(x.size) // cols, nan=nan)[1].tobytes()
             assert st.trimmed_mean(x, proportion, 1, nan=nan).tobytes() == expected
             assert st.trimmed_mean(x.T.copy(), proportion, 0, nan=nan).tobytes() == expected
+
+
+@pytest.mark.parametrize("length", [63, 64, 1001, 1024])
+@pytest.mark.parametrize("stdfunc", ["std", "mad_std"])
+def test_a_lone_row_is_clipped_with_the_bits_of_a_batch(length: int, stdfunc: Any) -> None:
+    x = np.random.default_rng(length).standard_t(3, (5, length))
+    x[1, ::7], x[2, 3], x[3], x[4] = np.nan, np.inf, np.nan, -0.0
+    batch = st.sigma_clip(x, dim=1, stdfunc=stdfunc)
+    for rows in [0], [1], [2], [3], [4], [3, 0], [1, 2]:
+        call = partial(st.sigma_clip, x[rows], dim=1, stdfunc=stdfunc)
+        assert ("robust/clipped_alone" in _engine.trace(call)["paths"]) == (length >= 64)
+        assert [part.tobytes() for part in call()] == [part[rows].tobytes() for part in batch]

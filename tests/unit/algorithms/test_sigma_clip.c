@@ -159,6 +159,11 @@ static void test_short_rows(void **state) {
         for (int64_t cols = 1; cols <= 70; cols++) check_shape(1 + draw(70), cols, variant);
         check_shape(MAX_ROWS, 25, variant);
         check_shape(9, 1024, variant);
+        for (int64_t rows = 1; rows <= 3; rows++) { /* one or two are sorted without a network */
+            check_shape(rows, 63, variant);
+            check_shape(rows, 64, variant);
+            check_shape(rows, 1023 + rows % 2, variant);
+        }
     }
 }
 
