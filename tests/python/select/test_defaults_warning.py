@@ -9,6 +9,7 @@ import warnings
 import pytest
 
 import spiraltorch as st
+from spiraltorch._inputs import table_defaults
 
 np = pytest.importorskip("numpy")
 pd = pytest.importorskip("pandas")
@@ -95,6 +96,8 @@ def test_nan_that_ranks_first(library):
 def test_other_missing_results():
     assert advice(st.topk, pd.to_datetime(pd.Series(["2020-01-01", None])), 1) == "nan='omit'"
     assert advice(st.quantile, pd.to_timedelta(pd.Series([1, None])), 0.5) == "nan='omit'"
+    assert advice(st.topk, pd.to_timedelta(pd.Series([1, 2])), 1) == advice(st.quantile, pd.to_timedelta(pd.Series([0, 0])), 0.5) == ""
+    assert advice(st.quantile, pd.Series(GAPS, dtype="f4"), 0.5) == "nan='omit'"
     assert advice(st.topk, pd.Series([2**60 + 1, None], dtype="Int64"), 2) == "nan='omit'"  # a masked result
     assert advice(st.quantile, pd.Series(GAPS), 0.5, by=KEYS) == "nan='omit'"
 
@@ -165,6 +168,14 @@ def test_each_line_warns_once():
     for _ in range(2):
         with pytest.raises(st.DefaultsWarning):
             caught(loop, "error")
+
+
+def test_a_line_that_has_warned_examines_no_more_results(monkeypatch):
+    examined = []
+    has_missing = table_defaults._has_missing
+    monkeypatch.setattr(table_defaults, "_has_missing", lambda result: examined.append(result) or has_missing(result))
+    columns = [pd.Series(values) for values in (GAPS, GAPS, GAPS)]
+    assert len(caught(lambda: [st.topk(x, 1) for x in columns], "default")) == len(examined) == 1
 
 
 def test_the_category():

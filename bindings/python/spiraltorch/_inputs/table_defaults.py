@@ -37,9 +37,24 @@ NO_TABLE, COLUMN, FRAME = range(3)
 _RELAYS = ("spiraltorch._tensor.operators.table", "spiraltorch._inputs.entry")
 _SELECTIONS = ("topk", "bottomk", "top_k", "topk2d", "stream_topk", "rank_window")
 _MAX_REMEMBERED = 4096
+_MAX_TYPES = 256  # a cache keeps its types alive
 
 # For each call that has warned, the warning filters of that time.
 _shown: dict[tuple[object, ...], list[object]] = {}
+# For each type, the attribute with a frame's column names, or "". A missing attribute of a polars class takes longer than a small call.
+_names_attributes: dict[type, str] = {}
+
+
+def _names_attribute(cls: type) -> str:
+    name = _names_attributes.get(cls)
+    if name is None:
+        name = "columns" if hasattr(cls, "columns") else ""
+        if hasattr(cls, "read_next_batch"):
+            name = "schema"
+        if len(_names_attributes) >= _MAX_TYPES:
+            _names_attributes.clear()
+        _names_attributes[cls] = name
+    return name
 
 
 def table_kind(cls: type) -> int:
@@ -48,12 +63,13 @@ def table_kind(cls: type) -> int:
 
     if kind_of(cls) not in ("pandas_inputs", "polars_inputs", "arrow_inputs", "xarray_inputs"):
         return NO_TABLE
-    return FRAME if hasattr(cls, "columns") or hasattr(cls, "read_next_batch") else COLUMN
+    return FRAME if _names_attribute(cls) else COLUMN
 
 
 def _column_count(x: Any) -> int:
     """Return 0 for what is no frame."""
-    names = x.schema if hasattr(type(x), "read_next_batch") else x.columns if hasattr(type(x), "columns") else ()
+    attribute = _names_attribute(type(x))
+    names = getattr(x, attribute) if attribute else ()
     return len(names) if hasattr(names, "__len__") else 0
 
 
@@ -65,7 +81,10 @@ def _has_missing(result: Any) -> bool:
     numpy = sys.modules.get("numpy")
     if numpy is None:  # then it is an integer, or a vector from an Arrow column
         return hasattr(values, "tolist") and any(each != each for each in values.tolist())
-    if not isinstance(values, (numpy.ndarray, numpy.generic)):
+    if isinstance(values, numpy.generic):  # comparing it with itself would take as long as a small call
+        item = values.item()
+        return item is None or item != item  # NaT gives None
+    if not isinstance(values, numpy.ndarray):
         return False
     return bool(numpy.count_nonzero(values.mask if hasattr(values, "mask") else values != values))
 
@@ -106,19 +125,20 @@ def warn_of_defaults(function: str, x: object, result: _Result, lacks_method: bo
 
     A call from a module of this package never warns. level is that of the caller's frame: 2 from a public function in Python, 1 from C.
     """
-    # Pooling a single column gives the usual result, but a selection along each row returns all of that column.
-    of_dim = lacks_dim and _column_count(x) >= (1 if function in _SELECTIONS else 2)
-    of_nan = lacks_nan and _has_missing(result)
-    if not (lacks_method or of_dim or of_nan):
-        return result
     try:
-        while (frame := sys._getframe(level)).f_globals.get("__name__") in _RELAYS:
+        while (module := (frame := sys._getframe(level)).f_globals.get("__name__")) in _RELAYS:
             level += 1
     except ValueError:  # C has called it, as in a thread of _thread
         return result
-    if str(frame.f_globals.get("__name__")).partition(".")[0] == "spiraltorch":
-        return result
+
+    # This comes first, because a look at the input and the result takes longer than a small call.
     call = frame.f_code.co_filename, frame.f_lineno, function, lacks_method, lacks_dim, lacks_nan
-    if call not in _shown or _shown[call] != sys.modules["warnings"].filters:
+    if call in _shown and _shown[call] == sys.modules["warnings"].filters:
+        return result
+
+    # Pooling a single column gives the usual result, but a selection along each row returns all of that column.
+    of_dim = lacks_dim and _column_count(x) >= (1 if function in _SELECTIONS else 2)
+    of_nan = lacks_nan and _has_missing(result)
+    if (lacks_method or of_dim or of_nan) and str(module).partition(".")[0] != "spiraltorch":
         _warn_once(frame, level, call, _message(function, lacks_method, of_dim, of_nan))
     return result

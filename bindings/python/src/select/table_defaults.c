@@ -3,6 +3,7 @@
 #include "select/table_defaults.h"
 
 #include <math.h>
+#include <string.h>
 
 #include "arrays/numpy_arrays.h"
 #include "common/callbacks.h"
@@ -33,7 +34,15 @@ int st_py_is_table_with_defaults(st_py_state *state, PyObject *x, st_py_left_out
     return left_out.method || left_out.nan || (left_out.dim && kind == FRAME);
 }
 
-/* Looks at a small result, since Python would take longer to do that than the call has. Returns 1 for any other. */
+static int is_missing(const st_py_ndarray *array, const char *element) {
+    if (array->kind == 'f') return isnan(st_py_load(array->dtype, element));
+
+    int64_t ticks;
+    memcpy(&ticks, element, sizeof ticks);
+    return ticks == INT64_MIN; /* NaT */
+}
+
+/* Looks for NaN and NaT in a small result, since Python would take longer for that than the call has. Returns 1 for any other. */
 static int may_have_nan(const st_py_state *state, PyObject *result) {
     enum { SMALL = 1024 };
     PyObject *values = PyTuple_Check(result) && PyTuple_Size(result) >= 2 ? PyTuple_GetItem(result, PyTuple_Size(result) - 2) : result;
@@ -41,12 +50,13 @@ static int may_have_nan(const st_py_state *state, PyObject *result) {
     if (Py_TYPE(values) != state->numpy.type) return 1;
     const st_py_ndarray array = st_py_ndarray_of(values);
     if (array.kind == 'i' || array.kind == 'u') return 0;
-    if (array.kind != 'f' || array.dtype == 0 || array.dims < 1 || array.dims > 2) return 1;
+    const int may_be_missing = array.kind == 'f' || array.kind == 'm' || array.kind == 'M';
+    if (!may_be_missing || array.dtype == 0 || array.is_swapped || array.dims < 1 || array.dims > 2) return 1;
     const Py_ssize_t rows = array.shape[0], cols = array.dims == 2 ? array.shape[1] : 1, col_step = array.steps[array.dims - 1];
     if (rows * cols > SMALL) return 1;
     for (Py_ssize_t row = 0; row < rows; row++)
         for (Py_ssize_t col = 0; col < cols; col++)
-            if (isnan(st_py_load(array.dtype, array.data + row * array.steps[0] + col * col_step))) return 1;
+            if (is_missing(&array, array.data + row * array.steps[0] + col * col_step)) return 1;
     return 0;
 }
 
