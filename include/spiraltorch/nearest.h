@@ -9,7 +9,7 @@
  * Columns are added in ascending order, column c to partial sum c mod 8. The partial sums are combined as
  * ((0 + 4) + (2 + 6)) + ((1 + 5) + (3 + 7)). Ties go to the lowest row, and NaN sorts last. Results are therefore bit-identical on every
  * processor and for any number of threads. Few of these sums are actually computed: an f32 matrix product with an error bound rules out
- * most rows first. ST_NEAREST_L2 with many queries and at most 128 columns skips rows by a k-d tree, if a trial shows that this is faster.
+ * most rows first. ST_NEAREST_L2 with many queries and at most 128 columns skips rows by a k-d tree, if that is estimated to be faster.
  *
  * ST_NEAREST_HAMMING is the number of bits that differ, smallest first. Its queries and database are both ST_U8 or both ST_I8, with eight
  * bits per element; cols counts elements.
