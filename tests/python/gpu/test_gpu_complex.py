@@ -32,6 +32,7 @@ def assigned(z, w):
     result[1:, :3] = z[:, 3:]
     result[0] = w.real
     result.imag[4, 3:] = w.imag[:3]
+    result[result.real < -1] = 3j
     return result
 
 

@@ -227,7 +227,8 @@ def _as_value(x: Tensor, value: object, axes: int) -> Tensor | float:
 
 def put(x: Tensor, index: object, value: object, kind: int) -> None:
     """Combine `value` with ``x[index]`` in place, by the engine's reduction `kind`. Autograd tracks the write."""
-    if kind == _SET and isinstance(index, Tensor) and isinstance(value, (int, float)) and _is_mask_of(x, index):
+    is_fill = kind == _SET and (not isinstance(value, complex) or x.dtype.is_complex)
+    if is_fill and isinstance(index, Tensor) and isinstance(value, (int, float, complex)) and _is_mask_of(x, index):
         _engine.map_into(x, _WHERE, index, _engine.full((), x._code, value), x)
         return
     basic, advanced = _parse(x, index)
