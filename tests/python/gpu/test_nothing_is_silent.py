@@ -24,7 +24,7 @@ DETACHED = {
 # Functions that wait once without a fallback. docs/ml/gpu.md lists them.
 WAITING = {
     *("Tensor.cpu", "Tensor.__contains__", "st.allclose", "st.equal", "utils.get_total_norm"),  # they return something on the host
-    *("functional.binary_cross_entropy", "functional.gaussian_nll_loss", "st.normal", "st.bernoulli"),  # they check a range
+    *("functional.binary_cross_entropy", "functional.gaussian_nll_loss", "st.normal", "st.bernoulli", "st.istft"),  # they check a range
     *("st.multinomial", "st.sample", "distributions.Bernoulli", "distributions.Categorical", "distributions.OneHotCategorical"),
     "distributions.OneHotCategoricalStraightThrough",
 }
