@@ -250,6 +250,7 @@ SWEPT_CALL(test_weighted_quantiles) {
     static double weights[SMALL];
     const st_chunk chunk = {.data = input, .length = SMALL, .stride = 1};
     for (int i = 0; i < SMALL; i++) weights[i] = i % 5;
+    weights[0] = weights[(SMALL - 1) / 2] = weights[SMALL - 1]; /* so short a row is searched only if these are equal */
     st_quantile_request request;
     st_quantile_request_init(&request, 1, SMALL, 1);
     request.method = ST_QUANTILE_INVERTED_CDF;
