@@ -94,6 +94,32 @@ def grouped_ranks(rng: np.random.Generator, folder: Path) -> Program:
     return lambda: (frame.groupby(keys).median(), frame.groupby(keys).rank(pct=True), frame.corr("spearman"))
 
 
+@pipeline("pandas: factor study of 300 stocks, with missing prices")
+def factor_study(rng: np.random.Generator, folder: Path) -> Program:
+    """Clip each day's momentum, cut it into fifths, and compare the next day's returns of the fifths."""
+    pandas, = modules("pandas")
+    walks = np.exp(rng.normal(0, 0.02, (750, 300)).cumsum(0))
+    days = pandas.bdate_range("2020-01-01", periods=750, name="day")
+    prices = pandas.DataFrame(walks, days).mask(rng.random(walks.shape) < 0.01).rename_axis(columns="stock")
+
+    def program() -> tuple[Any, ...]:
+        returns = prices.pct_change(fill_method=None)
+        returns = returns.clip(returns.quantile(0.01, axis=1), returns.quantile(0.99, axis=1), axis=0)
+        momentum = prices.pct_change(60, fill_method=None)
+        panel = pandas.DataFrame({"today": returns.stack(), "next": returns.shift(-1).stack(), "momentum": momentum.stack()}).dropna()
+
+        by_stock = panel.groupby("stock").today
+        panel["typical"] = by_stock.transform(lambda v: v.rolling(21).median())
+        panel["risk"] = by_stock.transform(lambda v: v.rolling(21).std())
+        panel["signal"] = panel.groupby("day").momentum.transform(lambda v: v.clip(v.quantile(0.01), v.quantile(0.99)))
+        panel["fifth"] = panel.groupby("day").signal.transform(lambda v: pandas.qcut(v, 5, labels=False))
+
+        fifths = panel.groupby(["day", "fifth"]).next.mean().unstack()
+        return (1 + fifths).cumprod(), fifths.describe(), panel.corr("spearman"), by_stock.agg(lambda v: v.quantile(0.05))
+
+    return program
+
+
 @pipeline("SciPy: Spearman's correlation and Mann-Whitney tests")
 def rank_tests(rng: np.random.Generator, folder: Path) -> Program:
     stats, = modules("scipy.stats")
