@@ -129,6 +129,19 @@ def test_a_fault_that_the_probe_misses_raises_once_also_in_a_replay(tmp_path) ->
     assert later == "[False, False]"
 
 
+def test_only_arrays_run_a_subgroup_fft(tmp_path) -> None:
+    def uses_lanes(argument: str) -> bool:
+        code = f"""
+            rows = x[:, :64].astype("c8")
+            print(np.allclose(st.fft.fft({argument}, device="wgpu").tolist(), np.fft.fft(rows), atol=1e-4))
+        """
+        assert python(code, {**faulty(tmp_path), "SPIRAL_HEUR_K": "mk: 2"}) == ["True"]
+        return any("lanes" in name for name in take_dispatches(tmp_path))
+
+    assert not uses_lanes("st.tensor(rows).to('wgpu')")
+    assert uses_lanes("rows")
+
+
 def test_every_tensor_probe_passes_and_is_not_counted(tmp_path) -> None:
     code = """
         layer = st.nn.Sequential(st.nn.Embedding(9, 30), st.nn.Dropout(), st.nn.Linear(30, 8)).to("wgpu")
