@@ -197,7 +197,8 @@ static void show_time(void *user, const st_shared_time *time) {
         st_json_end_object(to->json);
         return;
     }
-    printf("%s\n    with %s: ", where_text(&time->where, where), choice_text(&time->choice, &nothing, choice));
+    printf("%s\n    on %s\n", where_text(&time->where, where), time->where.device);
+    printf("    with %s: ", choice_text(&time->choice, &nothing, choice));
     if (time->runs == 0)
         printf("no timing");
     else

@@ -47,6 +47,9 @@ typedef struct st_plan_place {
  * Replaces all of a context's SpiralK rules with `text` until st_context_reload. If text is NULL, no rules apply. name labels the rules in
  * explanations, and is typically a file path. Soft rules apply unless SPIRAL_HEUR_SOFT was 0. No other call may be using the context. On
  * failure, the context is unchanged.
+ *
+ * The rules that Self-Rewrite has learned are replaced too, at every start of a program that calls this. Self-Rewrite then recovers a clear
+ * winner from its log, in about 4 calls.
  * Errors: ST_E_FORMAT (the message gives the position and reason), ST_E_CAPACITY (the text is too long), ST_E_ARGUMENT, ST_E_MEMORY.
  */
 ST_API st_status st_context_set_rules(st_context *context, const char *name, const char *text, uint64_t bytes);

@@ -243,6 +243,8 @@ def test_only_pairs_recommend(redis, home):
     assert wished((4096, 8192, 2**40, 2**39, 0)) == []
     assert wished((4096, 8192, 2**30, 2**30, 0.3)) == [4096]
     assert wished((1024, 4096, 16, 0, -0.9), (4096, 8192, 7, 0, -0.3)) == []  # it beat one, and lost against another
+    assert wished((1024, 4096, 16, 0, -0.9), (4096, 8192, 7, 0, -0.04)) == [4096]  # that loss is too small for an adoption
+    assert wished((1024, 4096, 9, 0, -0.9), (2048, 4096, 3, 0, -0.5), (4096, 8192, 3, 3, 0.5)) == [4096]  # later trials raise no bar
     assert wished((1024, 8192, 16, 16, 0.2), (4096, 8192, 16, 16, 0.4)) == [4096]
     assert wished((1024, 4096, 16, 16, 0.1), (4096, 8192, 16, 16, 0.4)) == [1024]
     assert "no timing; a hint of weight 0.025" in run("rewrite", "--shared", env=home, check=0).out
@@ -262,6 +264,7 @@ def test_what_machines_share(redis, home):
     assert best["element_ns"] == pytest.approx(0.1353, abs=1e-4)
     text = run("rewrite", "--shared", env=home, check=0).out
     assert "0.135 ns per element in 32 runs; a hint of weight 0.025" in text and "2 publishers" in text
+    assert text.count(f"\n    on {device_key(home)}\n") == 2
     say(redis, "SET", key, "something else")
     refusal = error("rewrite", "--shared", env=home, status=1)
     assert "WRONGTYPE" in refusal and f'key "{key}"' in refusal

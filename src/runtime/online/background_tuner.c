@@ -4,6 +4,7 @@
  * learner does file I/O.
  */
 #define _GNU_SOURCE /* clock.h */
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -19,6 +20,7 @@
 #include "online/pair_statistics.h"
 #include "online/peer_recommendations.h"
 #include "online/rule_weight.h"
+#include "online/trial_order.h"
 
 /* The log is written at most once a second, and a busy lock is tried again as often. */
 static const int64_t pause_ns = 1000000000;
@@ -26,7 +28,10 @@ static const int64_t pause_ns = 1000000000;
 /* Of the candidates that are predicted to be this much slower than the runner, only one per selection kernel family is tried. */
 static const double hopeless = 2;
 
-/* A resident call runs its challenger untried, so none may be predicted to take this many times as long as the best candidate. */
+/*
+ * A resident call runs its challenger untried, so none may be predicted to take this many times as long as the best candidate. Nor is a
+ * recommendation tried at once if it is predicted to take this many times as long as the runner: data from Redis is untrusted.
+ */
 static const double too_risky = 16;
 
 /* The first trial of a transform makes two of them, and compares what they give: so many times what one run takes. */
@@ -92,6 +97,9 @@ static void read_log(teacher *self) {
     st_log_ears ears = {.user = self, .pair = remember, .event = forget_withdrawn};
     const st_status status = st_log_read(&self->learner->host, self->learner->setup.parser, NULL, &ears);
     if (status != ST_OK && status != ST_E_STATE && self->learner->setup.has_trials) warn_once(self, "the trial log cannot be read");
+
+    for (size_t i = 0; i < self->arms.count; i++)
+        if (st_leads_clearly(&self->arms.items[i].evidence)) atomic_store(&self->learner->has_logged_lead, 1);
 }
 
 static void write_log(teacher *self, int32_t count) {
@@ -117,6 +125,15 @@ static int is_barred(const teacher *self, const st_bucket *bucket, const st_choi
     return 0;
 }
 
+static double predict_runner(const teacher *self, const st_contest *contest) {
+    return st_predict(device_at(self, contest->position), &contest->plan.caps, &contest->plan.request, &contest->runner);
+}
+
+/* Whether the runner comes from a measurement, which outweighs the cost model. */
+static int is_runner_measured(const st_contest *contest) {
+    return contest->plan.source == ST_SOURCE_TABLE || !st_choice_same(&contest->runner, &contest->unlearned);
+}
+
 /*
  * Fields that a challenger has as the plan. Of a transform these are, for one thread, how threads share its lines, and, for several, what
  * decides a result's last bits: that is planned as for one.
@@ -133,13 +150,12 @@ static uint32_t fixed_fields(const teacher *self, const st_contest *contest, int
  * run in one way.
  */
 static int is_known(const teacher *self, const st_contest *contest, const st_challenger *made) {
-    const st_plan *plan = &contest->plan;
     const int is_fft = contest->kind == ST_FFT;
     for (int32_t i = 0; i < contest->count; i++) {
         const st_challenger *one = &contest->challengers[i];
         if (st_choice_same(&one->choice, &made->choice) || (is_fft && one->predicted_ns == made->predicted_ns)) return 1;
     }
-    return is_fft && made->predicted_ns == st_predict(device_at(self, contest->position), &plan->caps, &plan->request, &contest->runner);
+    return is_fft && made->predicted_ns == predict_runner(self, contest);
 }
 
 static void add(const teacher *self, st_contest *contest, const st_bucket *bucket, const st_choice *choice, int32_t withdraws,
@@ -160,11 +176,13 @@ static void add(const teacher *self, st_contest *contest, const st_bucket *bucke
     if (arm != NULL) {
         const st_evidence_rules any = {.least_pairs = INT64_MAX, .challengers = 1};
         made.evidence = arm->evidence;
+        made.logged_gains = arm->evidence.gains;
         made.is_counted = arm->evidence.pairs > 0;
         /* By these kernels its answers were right, and of a transform no caller gets them: a short program saves the time. */
         made.is_checked = contest->kind == ST_FFT;
         if (st_evidence_judge(&arm->evidence, &any) == ST_EVIDENCE_DROP) return;
     }
+    if (!is_runner_measured(contest)) made.prior_gain = st_model_score(predict_runner(self, contest), made.predicted_ns);
     contest->challengers[contest->count++] = made;
 }
 
@@ -180,9 +198,20 @@ static void add_proposals(const teacher *self, st_contest *contest, const st_buc
 }
 
 static void add_hearsay(const teacher *self, st_contest *contest, const st_bucket *bucket) {
-    st_choice choices[ST_HEARSAY];
-    const int32_t count = st_peer_recommendations_for(self->learner, contest, choices);
-    for (int32_t i = 0; i < count; i++) add(self, contest, bucket, &choices[i], 0, ST_CHALLENGER_FAMILY);
+    st_recommendation recommended[ST_HEARSAY];
+    const int32_t count = st_peer_recommendations_for(self->learner, contest, recommended);
+    const double max_ns = too_risky * predict_runner(self, contest);
+
+    for (const st_recommendation *each = recommended; each < recommended + count; each++) {
+        add(self, contest, bucket, &each->choice, 0, ST_CHALLENGER_FAMILY);
+
+        /* The planner may have proposed it already. If hard statements have changed it, it is no longer what was measured. */
+        for (st_challenger *challenger = contest->challengers; challenger < contest->challengers + contest->count; challenger++) {
+            if (!st_choice_same(&challenger->choice, &each->choice) || challenger->predicted_ns > max_ns) continue;
+            challenger->prior_gain = fmax(challenger->prior_gain, each->gain);
+            challenger->is_recommended = 1;
+        }
+    }
 }
 
 /* Whether the runner or a challenger uses the same kernel as a Choice. */
@@ -234,8 +263,7 @@ static void add_families(teacher *self, st_contest *contest, const st_bucket *bu
 
 /* Adds one candidate of each kernel family, and then the variations. The cost model does not know the data, so no family is ruled out. */
 static void add_candidates(teacher *self, st_contest *contest, const st_bucket *bucket) {
-    const st_plan *plan = &contest->plan;
-    const double runner_ns = st_predict(device_at(self, contest->position), &plan->caps, &plan->request, &contest->runner);
+    const double runner_ns = predict_runner(self, contest);
     double ns[ST_BACKEND_CANDIDATES];
     const int32_t count = sort_candidates(self, contest, ns);
     if (st_contest_is_resident(contest)) {
@@ -391,6 +419,7 @@ static int serve(teacher *self, st_contest *contest) {
     int outcome = ST_EDIT_DONE, is_written = 1;
     pthread_mutex_unlock(&learner->mutex);
     if (copy.writes != ST_WRITE_NOTHING) is_written = write_rule(self, &copy, &outcome);
+    if (copy.writes != ST_WRITE_NOTHING && is_written && learner->unison != NULL) st_redis_sync_publish_soon(learner->unison);
     if (copy.state == ST_CONTEST_OPENING) find_challengers(self, &copy);
     if (copy.state == ST_CONTEST_CONFIRMING) check_winner(self, &copy, setback);
     pthread_mutex_lock(&learner->mutex);

@@ -25,6 +25,9 @@
  */
 enum { CALLS_A_PART = 10, TIME_SHARE = 50, SHORT_NS = 5000, SHORT_ONES = 16 };
 
+/* A call that is predicted to take this long always looks at its contest, which costs it under 1%. Only such calls have exempt trials. */
+enum { LONG_NS = 20000 };
+
 /* A pair is given up if its second call does not come within a second, or its times within ten. */
 static const int64_t pair_ns = 1000000000, late_ns = 10000000000;
 
@@ -117,8 +120,11 @@ static int may_cost(const st_learner *learner, double extra_ns) {
     return extra_ns <= (double)atomic_load_explicit(&learner->all_ns, memory_order_relaxed) / TIME_SHARE - learner->lost_ns;
 }
 
-static void take_part(st_learner *learner, st_turn *turn, int32_t role, const st_contest *contest) {
-    atomic_fetch_add_explicit(&learner->taking_part, 1, memory_order_relaxed);
+/* A transform's trials are extra runs, so they never save time. */
+static int may_be_exempt(const st_plan *plan) { return plan->request.kind != ST_FFT && plan->predicted_ns >= LONG_NS; }
+
+static void take_part(st_learner *learner, st_turn *turn, int32_t role, const st_contest *contest, int is_exempt) {
+    if (!is_exempt) atomic_fetch_add_explicit(&learner->taking_part, 1, memory_order_relaxed);
     turn->role = role;
     turn->time_counts = 1;
     turn->runner = contest->runner;
@@ -131,14 +137,16 @@ static void run_by(st_turn *turn, const st_contest *contest, const st_choice *ch
     turn->has_choice = !st_choice_same(choice, &contest->plan.choice);
 }
 
-static void begin_pair(st_learner *learner, const st_plan *plan, const st_contest *contest, st_turn *turn) {
-    const st_challenger *challenger = &contest->challengers[contest->at];
+static void begin_pair(st_learner *learner, const st_plan *plan, st_contest *contest, int is_exempt, st_turn *turn) {
+    st_challenger *challenger = &contest->challengers[contest->at];
     const int challenger_first = (int)(st_random_bits(&learner->random) >> 63);
-    take_part(learner, turn, role_of_pair(contest), contest);
+    take_part(learner, turn, role_of_pair(contest), contest, is_exempt);
+    challenger->has_open_pair = 1;
     learner->pair = (st_open_pair){.is_open = 1,
                                    .number = learner->pair.number + 1,
                                    .contest = turn->contest,
                                    .challenger_first = challenger_first,
+                                   .is_exempt = is_exempt,
                                    .challenger = challenger->choice,
                                    .request = plan->request,
                                    .opened_ns = st_clock_ns()};
@@ -158,23 +166,42 @@ static int is_second(st_learner *learner, const st_plan *plan, const st_contest 
     if (!pair->is_open || pair->has_second || atomic_load(&learner->pair_thread) != this_thread()) return 0;
     if (pair->first_ns == 0 && !st_contest_is_resident(contest)) return 0; /* the host runs ahead of a GPU */
     if (pair->contest != turn->contest || !st_is_same_request(&pair->request, &plan->request)) return 0;
-    take_part(learner, turn, role_of_pair(contest), contest);
+    take_part(learner, turn, role_of_pair(contest), contest, pair->is_exempt);
     turn->number = pair->number;
     pair->has_second = 1;
     run_by(turn, contest, pair->challenger_first ? &contest->runner : &pair->challenger);
     return 1;
 }
 
-/* A new check or pair, where it is affordable. */
-static void begin_trial(st_learner *learner, const st_plan *plan, const st_contest *contest, st_turn *turn) {
+/*
+ * Begins a check or a pair, if the limits allow it or the trial pays. A check is an extra run even then, so it runs on credit: only while
+ * nothing else is owed. Its cost is unknown until it ends, because it may compile.
+ */
+static void begin_trial(st_learner *learner, const st_plan *plan, st_contest *contest, int may_begin, st_turn *turn) {
     const st_challenger *challenger = &contest->challengers[contest->at];
-    if (learner->pair.is_open || !may_cost(learner, challenger->extra_ns)) return;
+    if (learner->pair.is_open) return;
+    const int pays = may_be_exempt(plan) && st_trial_pays(challenger, learner->setup.rules.least_gain);
+    const int is_affordable = may_begin && may_cost(learner, challenger->extra_ns);
+
     if (challenger->is_checked) {
-        begin_pair(learner, plan, contest, turn);
+        if (pays || is_affordable) begin_pair(learner, plan, contest, pays, turn);
         return;
     }
-    take_part(learner, turn, ST_TURN_CHECK, contest);
+
+    const int has_credit = pays && may_cost(learner, 0);
+    if (learner->has_check_on_credit || !(has_credit || is_affordable)) return;
+    take_part(learner, turn, ST_TURN_CHECK, contest, has_credit);
     turn->challenger = challenger->choice;
+
+    /* A resident call only asks whether the thread has done the check, and may have to ask many times. */
+    turn->is_on_credit = has_credit && !st_contest_is_resident(contest);
+    learner->has_check_on_credit = turn->is_on_credit;
+}
+
+/* Whether a bucket's first call opens its contest. Otherwise a sampled call does, so that rare shapes seldom take a place. */
+static int may_have_leader(const st_learner *learner, const st_plan *plan) {
+    if (!may_be_exempt(plan)) return 0;
+    return plan->source != ST_SOURCE_FALLBACK || learner->setup.sharing.is_on || atomic_load(&learner->has_logged_lead);
 }
 
 static void choose_turn(st_learner *learner, const st_plan *plan, int32_t position, int32_t form, int may_begin, st_turn *turn) {
@@ -184,7 +211,7 @@ static void choose_turn(st_learner *learner, const st_plan *plan, int32_t positi
     if (contest == NULL) return;
     turn->contest = (uint32_t)(contest - learner->contests);
     if (contest->state == ST_CONTEST_FREE) {
-        if (!may_begin) return;
+        if (!may_begin && !may_have_leader(learner, plan)) return;
         contest->plan = *plan;
         contest->runner = contest->unlearned = plan->choice;
         ask_thread(learner, contest);
@@ -197,7 +224,7 @@ static void choose_turn(st_learner *learner, const st_plan *plan, int32_t positi
         const double ns = contest->runner_ns > 0 ? contest->runner_ns : plan->predicted_ns;
         atomic_fetch_add_explicit(&learner->all_ns, (int64_t)(8 * ns), memory_order_relaxed);
     }
-    if (may_begin && contest->state == ST_CONTEST_ON) begin_trial(learner, plan, contest, turn);
+    if (contest->state == ST_CONTEST_ON) begin_trial(learner, plan, contest, may_begin, turn);
     if (turn->role != ST_TURN_PLAIN || !is_watched(contest) || st_contest_is_resident(contest)) return;
     turn->is_watched = 1;
     turn->unlearned = contest->unlearned;
@@ -219,6 +246,7 @@ void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position
     turn->time_counts = 0;
     turn->is_told = 0;
     turn->is_watched = 0;
+    turn->is_on_credit = 0;
     turn->lost_ns = 0;
     const int tells = learner->setup.sharing.publishes, has_trials = learner->setup.has_trials;
     if (learner->forks != st_forks() || (!tells && !has_trials)) return;
@@ -230,7 +258,7 @@ void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position
     const int64_t short_counts = call * 0x9e3779b97f4a7c15u >> 60 == SHORT_ONES - 1 ? SHORT_ONES : 0; /* as in may_begin_at */
     if (!is_sample) turn->time_counts = plan->predicted_ns >= SHORT_NS ? 1 : short_counts;
     const int may_begin = may_begin_at(learner, call);
-    if (!may_begin && atomic_load_explicit(&learner->pair_thread, memory_order_relaxed) != this_thread() &&
+    if (!may_begin && !may_be_exempt(plan) && atomic_load_explicit(&learner->pair_thread, memory_order_relaxed) != this_thread() &&
         atomic_load_explicit(&learner->tracked, memory_order_relaxed) == 0)
         return;
     if (pthread_mutex_trylock(&learner->mutex) != 0) return;
@@ -291,6 +319,7 @@ static void judge(st_learner *learner, st_contest *contest, double runner_ns, do
     const st_learning *rules = &learner->setup.rules;
     const st_evidence_rules needed = {.least_pairs = rules->least_pairs, .least_gain = rules->least_gain, .challengers = contest->tried};
     st_evidence_add(&challenger->evidence, runner_ns, challenger_ns);
+    challenger->has_open_pair = 0;
     challenger->extra_ns = lost_by(contest, runner_ns, runner_ns * exp(-st_evidence_gain(&challenger->evidence)));
     const int verdict = st_evidence_judge(&challenger->evidence, &needed);
     challenger->best_gain = fmax(challenger->best_gain, log(runner_ns / challenger_ns));
@@ -346,9 +375,17 @@ static int watch_call(st_learner *learner, const st_turn *turn, double ns) {
     return is_suspect;
 }
 
+/* A call that failed runs no check. */
+static void return_credit(st_learner *learner) {
+    pthread_mutex_lock(&learner->mutex);
+    learner->has_check_on_credit = 0;
+    pthread_mutex_unlock(&learner->mutex);
+}
+
 int st_learner_end(st_learner *learner, const st_turn *turn, double ns) {
     if (learner->forks != st_forks()) return 0;
     if (ns > 0 && ns < 1e15) atomic_fetch_add_explicit(&learner->all_ns, turn->time_counts * (int64_t)ns, memory_order_relaxed);
+    if (turn->is_on_credit && ns <= 0) return_credit(learner);
     if (turn->is_watched) return watch_call(learner, turn, ns);
     if (turn->role != ST_TURN_PAIR) return 0;
     pthread_mutex_lock(&learner->mutex);
@@ -390,6 +427,7 @@ void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_
     st_contest *contest = &learner->contests[turn->contest];
     st_challenger *challenger = &contest->challengers[contest->at];
     learner->lost_ns += turn->lost_ns > 0 ? turn->lost_ns : challenger_ns;
+    if (turn->is_on_credit) learner->has_check_on_credit = 0;
     if (contest->state == ST_CONTEST_ON && st_choice_same(&challenger->choice, &turn->challenger)) {
         challenger->is_checked = 1;
         challenger->extra_ns = lost_by(contest, runner_ns, challenger_ns);

@@ -3,6 +3,8 @@
  * learner.h - the online autotuner. Occasionally, two real calls with the same request are timed as a pair: one runs the bucket's current
  * plan (the runner), and one runs a challenger. A challenger that wins with statistical significance is adopted and saved as a rule.
  *
+ * Trials are limited to a share of the calls and of their time, except those that are expected to save time (trial_order.h).
+ *
  * Before a CPU selection plan is adopted, the background thread checks it on other kinds of data. Afterward, calls are watched, and the
  * rule is withdrawn as soon as it proves slower (slowdown_watch.h).
  *
@@ -86,6 +88,7 @@ typedef struct st_turn {
     int32_t is_told;          /* also report the time to st_learner_tell */
     double lost_ns;           /* total overhead of an FFT trial, set by the engine */
     uint32_t contest, number; /* private to the learner */
+    int32_t is_on_credit;     /* private to the learner */
     int32_t is_watched;       /* the call runs a learned plan, and may be audited */
     st_choice unlearned;      /* if watched: the baseline of an audit */
     st_audit audit;           /* private to the learner */

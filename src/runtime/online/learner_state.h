@@ -30,6 +30,10 @@ typedef struct st_challenger {
     int32_t samples;     /* its pairs in this process */
     double least_ns;     /* its shortest time in them, per element */
     st_evidence evidence;
+    double logged_gains;    /* the part of evidence.gains that earlier contests measured */
+    double prior_gain;      /* what other machines or the cost model expect of ln(runner's time / its time); 0: nothing */
+    int32_t is_recommended; /* by other machines */
+    int32_t has_open_pair;  /* its last pair has begun, but has given no times */
 } st_challenger;
 
 /* OPENING: the thread has not picked challengers yet. CONFIRMING: it is checking a winner. RESTING: idle until resume_ns. */
@@ -69,6 +73,7 @@ typedef struct st_open_pair {
     uint32_t contest;
     int32_t challenger_first;
     int32_t has_second; /* the second run has begun */
+    int32_t is_exempt;  /* from the limits, because it is expected to save time */
     st_choice challenger;
     st_rank_request request;
     int64_t opened_ns;
@@ -83,11 +88,13 @@ struct st_learner {
     pthread_mutex_t mutex;
     pthread_cond_t wake;
     int32_t stops, has_errand;
-    _Atomic uint64_t calls, taking_part; /* all calls, and those in pairs or checks */
+    _Atomic uint64_t calls, taking_part; /* all calls, and those in pairs or checks that count against the limit */
     _Atomic int64_t all_ns;              /* time of all calls */
     _Atomic uintptr_t pair_thread;       /* the thread with an open pair, or 0 */
     _Atomic int32_t tracked;             /* contests whose runner differs from the plan's Choice, or is learned */
     double lost_ns;                      /* total overhead of trials */
+    int32_t has_check_on_credit;         /* a check is running that the budget does not cover */
+    _Atomic int32_t has_logged_lead;     /* in the log that was read, some challenger leads clearly */
     uint64_t random;
     st_open_pair pair;
     st_contest contests[ST_CONTESTS];

@@ -15,8 +15,11 @@
  * quiet machine can look faster than the plan that all the busy ones run.
  */
 
-/* A Choice has won as it is adopted by default. */
-static const st_evidence_rules winning = {.least_pairs = 5, .least_gain = 0.05};
+/*
+ * A Choice has won as a first challenger is adopted by default. A publisher times no more pairs once it has adopted a plan, so the bar must
+ * not rise with the comparisons that follow. A reader adopts nothing without its own test.
+ */
+static const st_evidence_rules winning = {.least_pairs = 5, .least_gain = 0.05, .challengers = 1};
 
 /* A wish has half its weight at HALF_PAIRS. The other two bound the time that untrusted numbers can cost. */
 enum { HALF_PAIRS = 16, MOST_PAIRS = 1 << 16, MOST_WINNERS = 16 };
@@ -35,11 +38,12 @@ static st_evidence evidence_of(const st_tally *tally, int side) {
     return (st_evidence){.pairs = MOST_PAIRS, .wins = all.wins * MOST_PAIRS / all.pairs, .gains = st_evidence_gain(&all) * MOST_PAIRS};
 }
 
+/* A smaller loss than adoption needs would not make the publisher give the Choice up either. */
 static int has_lost(const st_tally *pairs, int32_t count, const st_choice *choice) {
     for (int32_t i = 0; i < 2 * count; i++) {
         if (!st_choice_same(side_of(&pairs[i / 2], i % 2), choice)) continue;
         const st_evidence evidence = evidence_of(&pairs[i / 2], i % 2);
-        if (st_evidence_has_lost(&evidence)) return 1;
+        if (st_evidence_has_lost(&evidence) && st_evidence_gain(&evidence) <= -winning.least_gain) return 1;
     }
     return 0;
 }
@@ -60,11 +64,9 @@ static int32_t find_winners(const st_tally *heard, int32_t count, int32_t first,
     for (*next = first; *next < count && st_tally_compare_buckets(&heard[first], &heard[*next]) == 0; ++*next)
         paired += heard[*next].is_paired;
     const st_tally *pairs = heard + *next - paired;
-    st_evidence_rules rules = winning;
-    rules.challengers = paired;
     for (int32_t i = 0; i < 2 * paired; i++) {
         const st_evidence evidence = evidence_of(&pairs[i / 2], i % 2);
-        if (st_evidence_judge(&evidence, &rules) != ST_EVIDENCE_ADOPT) continue;
+        if (st_evidence_judge(&evidence, &winning) != ST_EVIDENCE_ADOPT) continue;
         found = place(winners, found, (winner){side_of(&pairs[i / 2], i % 2), evidence.pairs, st_evidence_gain(&evidence)});
     }
     for (int32_t i = 0; i < found; i++) {
@@ -178,7 +180,7 @@ void st_peer_recommendations_part(st_learner *learner) {
     st_redis_sync_part(learner->unison);
 }
 
-int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest *contest, st_choice choices[ST_HEARSAY]) {
+int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest *contest, st_recommendation recommended[ST_HEARSAY]) {
     winner winners[MOST_WINNERS];
     int32_t count = 0, first = 0, next, found = 0;
     if (learner->unison == NULL) return 0;
@@ -187,6 +189,6 @@ int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest 
     while (first < count && st_tally_compare_buckets(&heard[first], &key) != 0) first++;
     const int32_t won = first < count ? find_winners(heard, count, first, &next, winners) : 0;
     for (; found < won && found < ST_HEARSAY && !st_choice_same(winners[found].choice, &contest->runner); found++)
-        choices[found] = *winners[found].choice;
+        recommended[found] = (st_recommendation){*winners[found].choice, winners[found].gain};
     return found;
 }

@@ -15,14 +15,19 @@ st_status st_peer_recommendations_meet(st_learner *learner, const st_arms *arms)
 /* Publishes the remaining timings at shutdown, within a time limit. */
 void st_peer_recommendations_part(st_learner *learner);
 
+typedef struct st_recommendation {
+    st_choice choice;
+    double gain; /* ln(time of the rival that it beat / its time) */
+} st_recommendation;
+
 /* Lists the Choices that won on peers in a contest's bucket, by decreasing gain, stopping at the current runner. Returns their count. */
 enum { ST_HEARSAY = 4 };
-int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest *contest, st_choice choices[ST_HEARSAY]);
+int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest *contest, st_recommendation recommended[ST_HEARSAY]);
 
 /*
  * Returns the hint for the bucket that starts at heard[first], and sets *next to the start of the next bucket. The hint is the Choice with
- * the largest gain among those that beat a rival and lost to none. Its weight is at most that of a tuning table's hint. The weight is 0 if
- * there is no such Choice, or if hints must not change the bucket's plans at run time.
+ * the largest gain among those that beat a rival by 5% and lost by as much to none. Its weight is at most that of a tuning table's hint.
+ * The weight is 0 if there is no such Choice, or if hints must not change the bucket's plans at run time.
  */
 st_shared_wish st_peer_recommendations_wish(const st_tally *heard, int32_t count, int32_t first, int32_t *next);
 

@@ -259,6 +259,10 @@ const st_tally *st_redis_sync_heard(const st_redis_sync *unison, int32_t *count,
 
 int64_t st_redis_sync_due(const st_redis_sync *unison) { return unison->due_ns; }
 
+void st_redis_sync_publish_soon(st_redis_sync *unison) {
+    if (unison->sharing.publishes) unison->due_ns = 0;
+}
+
 st_status st_redis_sync_meet(st_redis_sync *unison) {
     char why[ST_MESSAGE_BYTES];
     const int64_t listening_ns = unison->sharing.ttl * second_ns / 2;

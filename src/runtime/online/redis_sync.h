@@ -42,6 +42,9 @@ void st_redis_sync_resume(st_redis_sync *unison);
 /* Returns the time of the next sync, in st_clock_ns time. */
 int64_t st_redis_sync_due(const st_redis_sync *unison);
 
+/* Makes the next sync due at once, if this process publishes. */
+void st_redis_sync_publish_soon(st_redis_sync *unison);
+
 /* Whether the previous update has been published, so that a new one can be queued. */
 int st_redis_sync_wants_news(const st_redis_sync *unison);
 
