@@ -294,7 +294,7 @@ static int report(const survey_run *run, const summary *found) {
     }
     if (file->path) {
         printf("%s applies to all data of this shape with this dtype and contiguous rows, not only to %s; a faster plan also "
-               "applies to nearby shapes\n",
+               "applies to nearby shapes, unless it is slow there\n",
                run->is_installed ? "an installed entry" : "--install makes calls use the winner; an installed entry", file->path);
     }
     if (!run->is_installed && st_tune_gains_blame_rules(&run->gains)) {

@@ -57,7 +57,7 @@ int st_tune_is_overruled(st_context *by_table, st_context *by_all, const st_surv
 static void print_rejections(const st_tune_gains *gains) {
     const long long count = gains->rejection_count;
     if (count == 0) return;
-    printf("\nrejected %lld %s that led a race:\n", count, count == 1 ? "plan" : "plans");
+    printf("\nrejected or restricted %lld %s that led a race:\n", count, count == 1 ? "plan" : "plans");
     for (int64_t i = 0; i < count && i < SHOWN_REJECTIONS; i++) printf("  %s\n", gains->rejections[i]);
     if (count > SHOWN_REJECTIONS) printf("  and %lld more; --json lists them all\n", count - SHOWN_REJECTIONS);
 }

@@ -110,7 +110,8 @@ ST_API void st_tuner_destroy(st_tuner *tuner);
  * Selections on a GPU are timed by its own clock if it has one, and each run starts with a cold cache.
  *
  * Another plan than the fallback is reported only once it is confirmed. It must be faster in a second, paired comparison, which gives the
- * finding's statistics. A selection must also take at most 1.25 times the fallback's time on contrasting kinds of data and at nearby shapes.
+ * finding's statistics. A selection must also take at most 1.25 times the fallback's time on contrasting kinds of data. If it takes more
+ * only at a nearby shape, the finding has a gain of 0, which limits its entry to the measured shape, and `rejected` is told so.
  */
 ST_API st_status st_tuner_measure(st_tuner *tuner, const st_survey_cell *cell, st_survey_finding *finding, int32_t *stopped);
 

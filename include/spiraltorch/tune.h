@@ -30,6 +30,9 @@ extern "C" {
  * results of a plan stay the same, but its workspace may change. The outputs of `buffers` are not used. `seconds`, above 0, is the time to
  * aim for. Small inputs take less, and inputs that are slow to select from take more.
  *
+ * A faster plan is rejected, with a warning that says why, if it takes over 1.25 times the default's time on other kinds of data of the
+ * same shape. If it does so only at a nearby shape, it wins, but its stored result applies to this shape alone.
+ *
  * From then on, the context plans this request with the winner. It keeps its rules and its table, and rules can override the winner. The
  * result is also stored in the configuration directory. A request that already has a result, there or in the context's table, is not
  * measured again. If the result cannot be stored, the call still succeeds, and warns (see st_context_options.warnings).

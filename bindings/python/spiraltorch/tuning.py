@@ -65,7 +65,7 @@ class Tuning(_Summary):
     wrong: candidates whose answer was not the fallback's; none is in the table. finished: nothing finer is left to measure.
 
     Three more attributes are not part of the tuple. gains: a Gain for each row of the closing table. rejected: a message for each plan
-    that was wrong, or led a race but was not confirmed, with the reason. report: both as text.
+    that was wrong, or led a race but was not confirmed or kept for the measured shape only, with the reason. report: both as text.
     """
 
     __module__ = "spiraltorch"
@@ -123,7 +123,8 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | int |
 
     data: an array or tensor to measure on, along `axis` (the last by default), instead of generated data. It needs k, and replaces
         shapes and dtypes. The defaults then are "topk", its own GPU or the current number of threads, and a budget of 4 seconds. An
-        installed result applies to all data of that shape and nearby shapes, so a plan that is much slower on other data is rejected.
+        installed result applies to all data of that shape, so a plan that is much slower on other data is rejected. The result also
+        applies to nearby shapes, unless the plan is much slower there.
     sorted, lengths: as in topk; lengths need data. The result applies only to such calls.
     shapes: pairs of rows and columns; k: how many are kept of a row, a number or a list; None is a grid that begins coarse, and grows
         finer where neighbours chose differently. kinds, dtypes: what is measured (a result applies only to its own dtype).
@@ -243,7 +244,8 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | int |
     if matrix is not None:
         notes += ["the times are for a copy of data in which that axis is contiguous"] * is_moved
         notes.append(f"{'' if installed else 'install=True makes calls use the winner; '}an installed entry applies to all data of this "
-                     "shape with this dtype, if its rows are contiguous; a faster plan also applies to nearby shapes")
+                     "shape with this dtype, if its rows are contiguous; a faster plan also applies to nearby shapes, unless it is slow "
+                     "there")
     result.rejected = survey.rejected
     notes += [f"rejected {message}" for message in result.rejected[:_SHOWN_CELLS]]
     if len(result.rejected) > _SHOWN_CELLS:

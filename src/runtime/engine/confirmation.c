@@ -3,8 +3,10 @@
  * confirmation.c - decides whether the winner of a race may enter a tuning table.
  *
  * A race picks the best of many noisy timings on one array. So its winner is timed against the fallback again, in fresh pairs, and a
- * selection is then checked on other kinds of data.
+ * selection is then checked on other kinds of data: first at the measured shape, and then at the nearby shapes that its entry would cover.
  */
+#include <stdio.h>
+
 #include "base/memory.h"
 #include "engine/context_state.h"
 #include "engine/measuring.h"
@@ -39,31 +41,46 @@ static void report_rejection(const st_tuner *tuner, const st_tuner_gain *gain, c
     tuner->options.rejected(tuner->options.user, text);
 }
 
+/* Gives a finding an entry for the measured shape alone. `reason` is why it fails at a nearby one. */
+static void keep_for_own_shape(const st_tuner *tuner, const st_tuner_gain *gain, const char *reason, st_survey_finding *finding) {
+    char text[ST_REASON_BYTES];
+    finding->gain = 0;
+    finding->noise = 0; /* noise did not hide a gain, so this result replaces an earlier one with a wider range */
+    if (tuner->reports_only_weak_plans) return;
+
+    snprintf(text, sizeof text, "%.110s; it is kept for the measured shape only", reason);
+    report_rejection(tuner, gain, text);
+}
+
 st_status st_tuner_confirm(st_tuner *tuner, const st_duel *duel, st_survey_finding *finding, st_confirmation *outcome) {
     const int is_selection = !st_has_kernel_trial(&finding->cell);
     st_tuner_gain gain = {.cell = finding->cell};
     st_survey_finding measured = *finding;
     timing state = {tuner, 0};
-    char reason[ST_REASON_BYTES] = "";
+    char reason[ST_REASON_BYTES] = "", nearby_reason[ST_REASON_BYTES] = "";
     st_status status = st_tuner_compare(tuner, duel, &gain, &measured, &state.stopped);
     if (is_selection && gain.speedup < min_selection_speedup) gain.verdict = ST_GAIN_UNCLEAR;
     if (status == ST_OK && is_selection && gain.verdict == ST_GAIN_FASTER) {
-        const st_robustness_check check = {.context = tuner->context,
-                                           .plan = &duel->plans[ST_AFTER],
-                                           .range = st_range_around(&finding->cell),
-                                           .timer = time_unless_stopped,
-                                           .user = &state};
+        st_robustness_check check = {.context = tuner->context,
+                                     .plan = &duel->plans[ST_AFTER],
+                                     .range = st_range_around(&finding->cell),
+                                     .timer = time_unless_stopped,
+                                     .user = &state,
+                                     .shapes = ST_OWN_SHAPE};
         status = st_check_robustness(&check, reason);
+        check.shapes = ST_NEARBY_SHAPES;
+        if (status == ST_OK && reason[0] == '\0') status = st_check_robustness(&check, nearby_reason);
     }
     *outcome = ST_CONFIRMATION_STOPPED;
     if (state.stopped) return ST_OK;
     if (status != ST_OK) return status;
     if (gain.verdict != ST_GAIN_FASTER || reason[0] != '\0') {
         *outcome = reason[0] != '\0' ? ST_NOT_ROBUST : ST_NOT_FASTER;
-        report_rejection(tuner, &gain, reason);
+        if (*outcome == ST_NOT_ROBUST || !tuner->reports_only_weak_plans) report_rejection(tuner, &gain, reason);
         return ST_OK;
     }
     *outcome = ST_CONFIRMED;
     *finding = measured;
+    if (nearby_reason[0] != '\0') keep_for_own_shape(tuner, &gain, nearby_reason, finding);
     return st_tuner_remember(tuner, &gain);
 }

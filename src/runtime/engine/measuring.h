@@ -24,6 +24,7 @@ struct st_tuner {
     int64_t wrong;
     const st_kernel_trial_calls *matmul; /* NULL until st_tuner_enable_matmul */
     st_trial_timer timer;                /* replaces st_trial_time, so that tests can supply timings; usually NULL */
+    int reports_only_weak_plans;         /* `rejected` hears only of winners that are slow on other data of the measured shape */
     st_tuner_gain *confirmed;            /* the comparisons that confirmed winners, and as UNCLEAR the cells with untried candidates */
     size_t confirmed_count, confirmed_bytes;
 };
@@ -86,7 +87,8 @@ st_status st_tuner_compare(const st_tuner *tuner, const st_duel *duel, st_tuner_
 
 /*
  * Confirms that the plan after is better than the plan before, which is the fallback, or tells the `rejected` callback why it is not. A
- * confirmed plan and its statistics are written to *finding, whose cell must be set.
+ * confirmed plan and its statistics are written to *finding, whose cell must be set. A plan that fails only at a nearby shape is confirmed
+ * with a gain of 0, and the callback hears of that too.
  */
 typedef enum st_confirmation { ST_UNTESTED, ST_CONFIRMED, ST_NOT_FASTER, ST_NOT_ROBUST, ST_WRONG, ST_CONFIRMATION_STOPPED } st_confirmation;
 st_status st_tuner_confirm(st_tuner *tuner, const st_duel *duel, st_survey_finding *finding, st_confirmation *outcome);

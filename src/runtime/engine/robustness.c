@@ -120,7 +120,7 @@ static st_status probe_kind(const st_robustness_check *check, st_probe_data kind
                             int64_t capacity, char reason[ST_REASON_BYTES]) {
     const st_dtype dtype = check->plan->request.dtype;
     if (!st_probe_data_is_sorted(kind)) st_probe_data_fill(kind, dtype, 1, capacity, input);
-    for (int i = 0; i < count && reason[0] == '\0'; i++) {
+    for (int i = check->shapes == ST_NEARBY_SHAPES ? 1 : 0; i < count && reason[0] == '\0'; i++) {
         st_plan plans[SIDES];
         double slowdown = 1;
         st_status status = make_plans(check, shapes[i], plans);
@@ -138,7 +138,8 @@ st_status st_check_robustness(const st_robustness_check *check, char reason[ST_R
     const st_host *host = &check->context->resources.host;
     const st_dtype dtype = check->plan->request.dtype;
     shape shapes[SHAPES];
-    const int count = list_shapes(check, shapes);
+    const int listed = list_shapes(check, shapes);
+    const int count = check->shapes == ST_OWN_SHAPE ? 1 : listed;
     int64_t capacity = 1;
     for (int i = 0; i < count; i++)
         if (shapes[i].rows * shapes[i].cols > capacity) capacity = shapes[i].rows * shapes[i].cols;

@@ -9,6 +9,9 @@
 /* Times a plan as st_trial_run does. Any error ends the check, which is how a caller cancels it. */
 typedef st_status (*st_trial_timer)(void *user, st_trial *trial, const st_plan *plan, int64_t repetitions, double *ns);
 
+/* Where st_check_robustness times a plan: at its own shape, at the corners of its range, or at both. */
+typedef enum st_checked_shapes { ST_ALL_SHAPES, ST_OWN_SHAPE, ST_NEARBY_SHAPES } st_checked_shapes;
+
 typedef struct st_robustness_check {
     st_context *context;
     const st_plan *plan;       /* the tuned plan */
@@ -17,6 +20,7 @@ typedef struct st_robustness_check {
     int has_lengths;           /* verification includes rows with lengths */
     st_trial_timer timer;
     void *user;
+    st_checked_shapes shapes;
 } st_robustness_check;
 
 enum { ST_REASON_BYTES = 160 };

@@ -10,6 +10,7 @@
 #include "base/default_json_parser.h"
 #include "base/fp_env.h"
 #include "base/struct_compat.h"
+#include "engine/measuring.h"
 #include "engine/tuned_results.h"
 #include "rank/request.h"
 #include "spiraltorch/measure.h"
@@ -66,6 +67,12 @@ static void warn_of_untried(void *user, const char *message) {
     warn(user, text);
 }
 
+static void warn_of_rejected(void *user, const char *message) {
+    char text[ST_MESSAGE_BYTES + 32];
+    snprintf(text, sizeof text, "tuning rejected a faster plan: %.511s", message);
+    warn(user, text);
+}
+
 static int32_t is_stopped(void *user) {
     (void)user;
     return st_is_stopped();
@@ -101,10 +108,14 @@ static st_status open_tuner(tuning *job, double seconds) {
                                       .user = job,
                                       .stops = is_stopped,
                                       .wrong = warn,
+                                      .rejected = warn_of_rejected,
                                       .untried = warn_of_untried};
     job->device.struct_size = sizeof job->device;
     st_status status = st_tuner_create(job->context, &options, &job->tuner);
-    if (status == ST_OK) status = st_tuner_set_data(job->tuner, request->dtype, request->rows, request->cols, job->buffers.input);
+    if (status != ST_OK) return status;
+
+    job->tuner->reports_only_weak_plans = 1; /* any other rejection leaves the caller with the fastest plan */
+    status = st_tuner_set_data(job->tuner, request->dtype, request->rows, request->cols, job->buffers.input);
     return status == ST_OK ? st_tuner_set_form(job->tuner, request->order, job->buffers.lengths, &job->device) : status;
 }
 

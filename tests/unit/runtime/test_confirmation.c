@@ -159,12 +159,35 @@ static void a_winner_that_is_slow_on_any_kind_of_data_is_rejected(void **state) 
     assert_true(measure(here).noise == 0); /* so that it replaces an earlier result for the cell */
 }
 
-static void a_winner_that_is_slow_at_a_nearby_shape_is_rejected(void **state) {
+static void a_winner_that_is_slow_at_a_nearby_shape_keeps_its_own(void **state) {
     machine *here = *state;
     here->weak_cols = 2829; /* beyond the entry's range */
-    assert_int_equal(measure(here).choice.mkd, ST_MKD_HEAP);
+    assert_true(measure(here).gain > 0 && here->rejections == 0);
+
     here->weak_cols = 2828;
-    assert_rejected(here, "at the nearby shape 3x2828 k 6");
+    const st_survey_finding finding = measure(here);
+    assert_true(finding.choice.mkd == ST_MKD_HEAP && finding.gain == 0 && finding.noise == 0);
+    assert_int_equal(here->rejections, 1);
+    assert_non_null(strstr(here->rejection, "at the nearby shape 3x2828 k 6; it is kept for the measured shape only"));
+
+    /* The nearby shape fails on an earlier kind of data than the measured one does. */
+    here->weak_data = ST_PROBE_CONSTANT;
+    assert_rejected(here, st_probe_data_name(ST_PROBE_CONSTANT));
+}
+
+/* This is what st_tune passes on as warnings. */
+static void a_tuner_can_report_only_plans_that_are_slow_at_their_own_shape(void **state) {
+    machine *here = *state;
+    here->tuner->reports_only_weak_plans = 1;
+    here->weak_cols = 2828;
+    assert_true(measure(here).choice.mkd == ST_MKD_HEAP && here->rejections == 0);
+
+    here->favorite_ns = 0.98e5;
+    assert_true(measure(here).choice.mkd != ST_MKD_HEAP && here->rejections == 0);
+
+    here->favorite_ns = 0.5e5;
+    here->weak_data = ST_PROBE_NORMAL;
+    assert_rejected(here, st_probe_data_name(ST_PROBE_NORMAL));
 }
 
 /* The number of the favorite's samples in the race alone. */
@@ -310,7 +333,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_robust_winner_is_confirmed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(interruptions_reject_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_winner_that_is_slow_on_any_kind_of_data_is_rejected, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_winner_that_is_slow_at_a_nearby_shape_is_rejected, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_winner_that_is_slow_at_a_nearby_shape_keeps_its_own, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_tuner_can_report_only_plans_that_are_slow_at_their_own_shape, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lucky_winner_is_rejected, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_tiny_gain_is_rejected, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_runner_up_replaces_a_rejected_winner, set_up, tear_down),

@@ -218,8 +218,10 @@ static void test_a_result_that_cannot_be_stored_is_used(void **state) {
     failing.warnings = 0;
     assert_int_equal(tuned_on(own, NULL).source, ST_SOURCE_TABLE);
     assert_non_null(strstr(st_last_message(), "the tuning result is not stored: "));
+    assert_true(failing.warnings >= 1); /* the race may also have rejected a plan */
+    failing.warnings = 0;
     assert_int_equal(tuned_on(own, NULL).source, ST_SOURCE_TABLE);
-    assert_int_equal(failing.warnings, 1); /* the second call did not measure */
+    assert_int_equal(failing.warnings, 0); /* the second call did not measure */
     st_context_destroy(own);
     assert_true(st_failing_host_close(&failing));
 }
