@@ -77,11 +77,21 @@ static void add_note(st_check_runner *runner, const char *subject, const char *t
 /* ---- the device ---- */
 
 /* The user's cpu_disable stays in effect. */
+/* Prints warnings as the library would, except that of a slow rule: the checks set such rules on purpose. */
+static void print_warning(void *user, const char *text) {
+    static const char slow_rule[] = "slow rule: ";
+    const char *destination = getenv("ST_WARNINGS");
+    (void)user;
+    if (destination == NULL || strcmp(destination, "stderr") != 0 || strncmp(text, slow_rule, sizeof slow_rule - 1) == 0) return;
+    fprintf(stderr, "spiraltorch: warning: %s\n", text);
+}
+
 static st_status open_context(worker *w, const char *disabled) {
+    static const st_host host = {.struct_size = sizeof host, .warn = print_warning};
     const char *by_user = getenv("ST_CPU_DISABLE");
     char list[256];
     snprintf(list, sizeof list, "%s%s%s", disabled, by_user != NULL && disabled[0] != '\0' ? "," : "", by_user != NULL ? by_user : "");
-    const st_context_options options = {.struct_size = sizeof options, .cpu_disable = list};
+    const st_context_options options = {.struct_size = sizeof options, .host = &host, .cpu_disable = list};
     st_context_destroy(w->target.context);
     return st_context_create(&options, &w->target.context);
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """spiraltorch check on the CPU, and without a usable device. tests/wgpu/test_check_command.py has the GPUs."""
 
+import json
 import re
 
 import pytest
@@ -15,7 +16,10 @@ def cpu_instruction_set(disabled: str) -> str:
 
 
 def test_every_instruction_set_is_checked() -> None:
-    report = answer("check", "cpu", "--quick", env={"ST_CPU_DISABLE": ""}, timeout=600)
+    variables = {"ST_CPU_DISABLE": "", "ST_WARNINGS": "stderr", "SPIRAL_HEUR_K": "mk: bitonic"}
+    done = run("check", "cpu", "--quick", "--json", env=variables, timeout=600, check=0)
+    assert "slow rule" not in done.err
+    report = json.loads(done.out)
     assert (report["result"], report["complete"], report["device"]["id"]) == ("passed", True, "cpu")
     assert {case["result"] for case in report["cases"]} == {"passed"}
     expected = {cpu_instruction_set(disabled) for disabled in ("", "avx512", "avx2", "avx2,neon")}

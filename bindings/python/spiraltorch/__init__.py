@@ -71,7 +71,7 @@ from ._engine import (
     within,
 )
 from ._inputs.table_defaults import DefaultsWarning
-from .planning import Device, Plan, devices, explain, plan
+from .planning import Device, Plan, SlowRuleWarning, devices, explain, plan
 from .tuning import Tuning, tune
 
 TYPE_CHECKING = False  # typing's own would have it imported
@@ -306,6 +306,7 @@ __all__ = [
     "PrecisionWarning",
     "QuantileSketch",
     "Sample",
+    "SlowRuleWarning",
     "TopK",
     "TransactionWarning",
     "Tuning",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from . import _engine
 
-__all__ = ["Device", "Plan", "devices", "explain", "plan"]
+__all__ = ["Device", "Plan", "SlowRuleWarning", "devices", "explain", "plan"]
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
@@ -27,6 +27,15 @@ else:
 
     Device = namedtuple("Device", "id backend name driver available software reason caps", module="spiraltorch")
     Device.__doc__ = "One line of devices(): reason says why it is not available, or why auto skips it; caps is a dict."
+
+
+class SlowRuleWarning(UserWarning):
+    """A hard SpiralK statement makes a call at least 4 times as slow as the default plan, by the cost model's estimate.
+
+    The statement still applies, and the message names it. A soft rule would yield to the cost model instead.
+    """
+
+    __module__ = "spiraltorch"
 
 
 class Plan:

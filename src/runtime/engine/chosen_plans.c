@@ -4,6 +4,7 @@
 #include "base/fp_env.h"
 #include "engine/default_context.h"
 #include "engine/planning.h"
+#include "engine/slow_rules.h"
 #include "engine/tuned_results.h"
 #include "plan/fallback.h"
 
@@ -22,11 +23,17 @@ st_sources st_sources_of(const st_context *context, int32_t position) {
     return sources;
 }
 
-st_status st_target_decide(const st_context *context, const st_target *target, st_plan *plan) {
+st_status st_target_decision(const st_context *context, const st_target *target, st_plan *plan, st_decision *decision) {
     st_sources sources = st_sources_of(context, target->position);
     sources.has_lengths = target->has_lengths;
     if (ST_HAS_TUNED_RESULTS) sources.table = st_view_for(context, target);
-    return st_decide(&context->registry.items[target->position], &target->caps, &target->request, &sources, NULL, plan, NULL);
+    return st_decide(&context->registry.items[target->position], &target->caps, &target->request, &sources, NULL, plan, decision);
+}
+
+st_status st_target_decide(const st_context *context, const st_target *target, st_plan *plan) {
+    const st_status status = st_target_decision(context, target, plan, NULL);
+    if (status == ST_OK) st_slow_rule_note(context, target, plan);
+    return status;
 }
 
 st_status st_plan_with_choice(st_context *context, const st_rank_request *request, const char *device, const st_choice *choice,

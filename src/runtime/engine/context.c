@@ -11,6 +11,7 @@
 #include "device/gpu_defaults.h"
 #include "engine/cpu_context.h"
 #include "engine/online_tuning.h"
+#include "engine/slow_rules.h"
 
 /* Rules, and the installed table as each device of the context sees it. */
 static st_status load_heuristics(const st_context *context, const st_settings *settings, st_rules *rules, st_tables *tables) {
@@ -37,6 +38,7 @@ static void drop_heuristics(st_rules *rules, st_tables *tables) {
 /* Adds GPUs, rules, tables and online tuning to a context that has the CPU. */
 static st_status extend(st_context *context, const st_settings *settings) {
     static const st_extensions all = {.decide = st_target_decide,
+                                      .warn_of_slow_rule = st_slow_rule_warn,
                                       .discover_gpus = st_gpu_discovery_run,
                                       .plan_windows = st_gpu_plan_shared_windows,
                                       .run_windows = st_gpu_run_windows,

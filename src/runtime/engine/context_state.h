@@ -34,6 +34,7 @@ struct st_context {
     st_tables tables;
     int32_t heuristics; /* ST_HEURISTICS_* */
     st_rules rules;
+    _Atomic int32_t slow_rule; /* ST_SLOW_RULE_* of slow_rules.h */
     double table_weights[ST_BACKEND_CALLER]; /* settings.h */
     st_gpus gpus;
     st_learner *learner;           /* NULL: nothing is learned */

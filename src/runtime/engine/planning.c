@@ -9,6 +9,7 @@
 #include "device/caps.h"
 #include "device/choice_fields.h"
 #include "engine/cpu_context.h"
+#include "engine/slow_rules.h"
 #include "engine/tuned_results.h"
 #include "rank/request.h"
 
@@ -18,7 +19,8 @@ uint64_t st_plan_workspace(const st_context *context, const st_registered *regis
     return registered->backend.workspace(registered->backend.self, plan, &services);
 }
 
-st_status st_target_plan(const st_context *context, const st_target *target, st_plan *plan, uint64_t *workspace) {
+/* st_target_plan without its warning, for a plan that may serve only to pick a device. */
+static st_status find_plan(const st_context *context, const st_target *target, st_plan *plan, uint64_t *workspace) {
     st_plan_answer answer;
     const st_registered *registered = &context->registry.items[target->position];
     st_plan_key key = st_plan_key_of(&target->request, target->position, &target->caps);
@@ -55,12 +57,23 @@ st_status st_target_plan(const st_context *context, const st_target *target, st_
     return ST_OK;
 }
 
+static void warn_if_slow(const st_context *context, const st_target *target, const st_plan *plan) {
+    if (plan->source == ST_SOURCE_DSL && atomic_load_explicit(&context->slow_rule, memory_order_relaxed) == ST_SLOW_RULE_NOTED)
+        context->extensions->warn_of_slow_rule(context, target, plan);
+}
+
+st_status st_target_plan(const st_context *context, const st_target *target, st_plan *plan, uint64_t *workspace) {
+    const st_status status = find_plan(context, target, plan, workspace);
+    if (status == ST_OK) warn_if_slow(context, target, plan);
+    return status;
+}
+
 int st_target_ns(const st_context *context, int32_t choice, const st_rank_request *copied, st_target *target, double *ns) {
     const st_auto_device *device = &context->automatic.devices[choice];
     st_plan plan;
     target->position = device->position;
     target->caps = context->registry.items[device->position].info.caps;
-    if (atomic_load(&context->automatic.failures[device->position].lost) || st_target_plan(context, target, &plan, NULL) != ST_OK) return 0;
+    if (atomic_load(&context->automatic.failures[device->position].lost) || find_plan(context, target, &plan, NULL) != ST_OK) return 0;
     *ns = plan.predicted_ns + (target->caps.backend == ST_BACKEND_CPU ? 0 : st_transfer_ns(&device->transfer, copied));
     return 1;
 }
@@ -72,7 +85,7 @@ st_status st_plan_without_gpus(const st_context *context, const st_rank_request 
     target->position = ST_BACKEND_CPU - 1;
     target->automatic = 1;
     target->caps = context->registry.items[target->position].info.caps;
-    const st_status status = st_target_plan(context, target, plan, workspace);
+    const st_status status = find_plan(context, target, plan, workspace);
     *is_planned = status == ST_OK && !st_automatic_may_pick_gpu(&context->automatic, copied, plan->predicted_ns);
     if (status == ST_E_MEMORY || !st_automatic_uses_gpus(&context->automatic)) return status;
     return *is_planned ? ST_OK : st_gpus_discover(context);
@@ -144,6 +157,7 @@ st_status st_request_plan(const st_context *context, const st_rank_request *requ
     int is_planned = 0;
     if (caps == NULL && (device == NULL || strcmp(device, "auto") == 0))
         status = st_plan_without_gpus(context, &target.request, &target, plan, workspace, &is_planned);
+    if (is_planned) warn_if_slow(context, &target, plan);
     if (status == ST_OK && !is_planned) {
         status = find_device(context, device, caps, &target);
         if (status == ST_OK) status = st_kind_check(&context->registry.items[target.position], &target.request);

@@ -30,12 +30,15 @@ int st_target_ns(const st_context *context, int32_t choice, const st_rank_reques
 
 /*
  * The plan of a target, from the cache where it is there. *workspace, which may be NULL: the scratch bytes of an execution, or
- * ST_WORKSPACE_ASKED. Errors as st_decide.
+ * ST_WORKSPACE_ASKED. May warn of a slow rule (slow_rules.h). Errors as st_decide.
  */
 st_status st_target_plan(const st_context *context, const st_target *target, st_plan *plan, uint64_t *workspace);
 
 /* The plan of a target from all sources, without the cache. Errors as st_decide. */
 st_status st_target_decide(const st_context *context, const st_target *target, st_plan *plan);
+
+/* The same with a report of how the plan came about, unless `decision` is NULL. */
+st_status st_target_decision(const st_context *context, const st_target *target, st_plan *plan, st_decision *decision);
 
 /* st_target_find and st_target_plan, with fewer cache lookups. *position is the device's. On failure, *plan may have been written. */
 st_status st_request_plan(const st_context *context, const st_rank_request *request, const char *device, const st_device_caps *caps,
@@ -43,7 +46,8 @@ st_status st_request_plan(const st_context *context, const st_rank_request *requ
 
 /*
  * The first step of auto. If the GPUs are not discovered yet, and none could beat the CPU, moves the target to the CPU, plans it as
- * st_target_plan does, and sets *is_planned. Otherwise the GPUs are discovered on return. `copied` is as for st_target_ns. ST_E_MEMORY.
+ * st_target_plan does but without its warning, and sets *is_planned. Otherwise the GPUs are discovered on return. `copied` is as for
+ * st_target_ns. ST_E_MEMORY.
  */
 st_status st_plan_without_gpus(const st_context *context, const st_rank_request *copied, st_target *target, st_plan *plan,
                                uint64_t *workspace, int *is_planned);

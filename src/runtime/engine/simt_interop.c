@@ -12,6 +12,7 @@
 #include "engine/planning.h"
 #include "engine/quantiles.h"
 #include "engine/resident_tuning.h"
+#include "engine/slow_rules.h"
 #include "rank/request.h"
 #include "simt/interop.h"
 #include "spiraltorch/gpu.h"
@@ -132,6 +133,9 @@ st_status st_gpu_prepare(st_context *context, const st_plan *plan, st_gpu_prepar
     if (revised.request.nan_rule == ST_NAN_ERROR)
         return st_fail(ST_E_UNSUPPORTED, "nan_rule is error, but a prepared plan is asynchronous: use another rule, or st_gpu_rank_on");
     made.plan = revised;
+
+    /* The plan may come from st_plan_for, which never warns. */
+    st_slow_rule_warn(context, &(st_target){.request = revised.request, .position = made.position, .caps = revised.caps}, &revised);
     status = st_simt_prepare(backend_at(context, made.position), &revised, &made.handle, &made.scratch_bytes);
     return status == ST_OK ? hand_over(&made, prepared, scratch_bytes) : status;
 }

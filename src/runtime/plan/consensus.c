@@ -406,6 +406,7 @@ static void weigh_hard_fields(struct scene *scene, const st_choice *choice, st_d
     }
     const int32_t text = scene->hard_text[worst];
     decision->slowed = factor;
+    decision->hard_factor = scene->base_ns / scene->fallback_ns;
     decision->slowed_by = (st_mark){scene->texts[text]->name, scene->prepared[text].hard[worst].line, 0};
 }
 

@@ -158,6 +158,9 @@ int32_t st_py_threads(const st_py_state *state);
 /* Emits the warnings that the engine left. -1 where the caller turned them into an exception. */
 int st_py_context_leave(st_py_context *context);
 
+/* For tensors, whose contexts are never left: emits only their warnings of a slow rule. -1 as above. */
+int st_py_warn_of_slow_rules(const st_py_state *state);
+
 /*
  * The last plan that a small call made for the auto device, which the next one often needs again: comparing the request takes a
  * fifth of the time of asking the engine. asked.struct_size 0: there is none. Only with the GIL held.

@@ -59,6 +59,23 @@ static void keep_warning(void *user, const char *text) {
     atomic_flag_clear(&context->busy);
 }
 
+static int is_slow_rule(const char *warning) {
+    static const char prefix[] = "slow rule: ";
+    return strncmp(warning, prefix, sizeof prefix - 1) == 0;
+}
+
+/* A slow rule has its own category, so that programs which turn the engine's other warnings into errors keep working. */
+static int emit_warning(const char *text) {
+    if (!is_slow_rule(text)) return PyErr_WarnFormat(PyExc_RuntimeWarning, 1, "%s", text);
+
+    PyObject *module = PyImport_ImportModule("spiraltorch.planning");
+    PyObject *category = module != NULL ? PyObject_GetAttrString(module, "SlowRuleWarning") : NULL;
+    const int status = category != NULL ? PyErr_WarnFormat(category, 1, "%s", text) : -1;
+    Py_XDECREF(category);
+    Py_XDECREF(module);
+    return status;
+}
+
 /* Hands them to Python. -1: one became an exception. */
 static int emit_warnings(st_py_context *context) {
     char texts[WARNINGS][WARNING_BYTES];
@@ -67,8 +84,30 @@ static int emit_warnings(st_py_context *context) {
     const int waiting = atomic_exchange(&context->waiting, 0);
     memcpy(texts, context->warnings, (size_t)waiting * sizeof *texts);
     atomic_flag_clear(&context->busy);
-    for (int i = 0; i < waiting && status == 0; i++) status = PyErr_WarnFormat(PyExc_RuntimeWarning, 1, "%s", texts[i]);
+    for (int i = 0; i < waiting && status == 0; i++) status = emit_warning(texts[i]);
     return status;
+}
+
+static int emit_slow_rule(st_py_context *context) {
+    char text[WARNING_BYTES];
+    int kept = 0;
+    if (context == NULL || atomic_load_explicit(&context->waiting, memory_order_acquire) == 0) return 0;
+
+    while (atomic_flag_test_and_set(&context->busy)) sched_yield();
+    const int waiting = atomic_load(&context->waiting);
+    for (int i = 0; i < waiting; i++) {
+        char *place = is_slow_rule(context->warnings[i]) ? text : context->warnings[kept++];
+        memmove(place, context->warnings[i], WARNING_BYTES);
+    }
+    atomic_store(&context->waiting, kept);
+    atomic_flag_clear(&context->busy);
+
+    return kept < waiting ? emit_warning(text) : 0;
+}
+
+int st_py_warn_of_slow_rules(const st_py_state *state) {
+    if (emit_slow_rule(state->tape_workers != NULL ? state->tape_workers : state->tape_context) < 0) return -1;
+    return emit_slow_rule(state->context) < 0 ? -1 : emit_slow_rule(state->gpu_context);
 }
 
 int st_py_context_is_gone(const st_py_context *context) { return context->forks != context->state->forks; }

@@ -486,11 +486,13 @@ static PyObject *searchsorted(PyObject *module, PyObject *const *arguments, Py_s
     return st_py_finish(&call, st_value_searchsorted(all.values[0], all.values[1], right));
 }
 
-/* Ends a call with two results. The second may be NULL, which gives None. */
+/* Ends a selection with two results. The second may be NULL, which gives None. */
 static PyObject *finish_pair(const inputs *all, st_py_call *call, st_value *first, st_value *second) {
     if (st_py_end(call, first) < 0) return NULL;
     PyObject *one = st_py_wrap(all->state, first), *other = second != NULL ? st_py_wrap(all->state, second) : Py_NewRef(Py_None);
-    return Py_BuildValue("NN", one, other);
+    PyObject *pair = Py_BuildValue("NN", one, other);
+    if (pair != NULL && st_py_warn_of_slow_rules(all->state) < 0) Py_CLEAR(pair);
+    return pair;
 }
 
 static PyObject *sort(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
