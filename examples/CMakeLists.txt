@@ -36,6 +36,11 @@ foreach(example IN ITEMS causal_graph own_executor stack_frames strided_indexer 
     target_link_libraries(${example} PRIVATE spiraltorch_static st_compile)
 endforeach()
 
+if(NOT WIN32) # it uses mkdtemp and setenv
+    add_executable(self_rewrite self_rewrite.c)
+    target_link_libraries(self_rewrite PRIVATE spiraltorch_static st_compile)
+endif()
+
 if(NOT ST_BUILD_ML)
     message(STATUS "The other examples are not built: they need ST_BUILD_ML")
     return()

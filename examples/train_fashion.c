@@ -2,8 +2,9 @@
 /*
  * train_fashion.c - trains a classifier on Fashion-MNIST, and saves it.
  *
- *     train_fashion [mlp|cnn|experts] [EPOCHS] [FILE.safetensors]
+ *     train_fashion [--device ID] [mlp|cnn|experts] [EPOCHS] [FILE.safetensors]
  *
+ * ID is "cpu", which is the default, or a GPU such as "wgpu:0" or "cuda:0".
  * The environment variable FASHION overrides the directory of the four data files, which defaults to that of Debian's
  * dataset-fashion-mnist.
  */
@@ -14,6 +15,14 @@
 #include "picture_batches.h"
 
 enum { BATCH = 64, EXPERTS = 16 };
+
+static const char *device = "cpu";
+
+/* The batch's images on the device. The labels are integers, which may stay on the CPU. */
+static st_value *images_of(st_tape *tape, const picture_batch *batch) {
+    st_value *images = st_tape_input(tape, batch->picture_tensor);
+    return strcmp(device, "cpu") == 0 ? images : st_value_to(images, device);
+}
 
 /* Scores of the classes for each picture. What a network puts into *beside is added to the loss. */
 typedef st_value *network(st_model *model, st_value *images, st_value **beside);
@@ -51,7 +60,7 @@ static st_status train_epoch(st_tape *tape, st_model *model, st_optimiser *optim
         st_value *beside = NULL;
         take_batch(set, order, first, to);
         st_tape_clear(tape);
-        st_value *scores = run(model, st_tape_input(tape, to->picture_tensor), &beside);
+        st_value *scores = run(model, images_of(tape, to), &beside);
         st_value *loss = st_value_cross_entropy(scores, st_tape_input(tape, to->label_tensor));
         status = st_value_backward(beside == NULL ? loss : st_value_add(loss, beside));
         if (status == ST_OK) status = st_optimiser_step(optimiser);
@@ -74,7 +83,7 @@ static st_status count_right(st_tape *tape, st_model *model, network *run, const
         st_value *beside;
         take_batch(set, NULL, first, to);
         st_tape_clear(tape);
-        status = st_value_read(run(model, st_tape_input(tape, to->picture_tensor), &beside), &scores);
+        status = st_value_read(run(model, images_of(tape, to), &beside), &scores);
         for (size_t i = 0; i < BATCH && status == ST_OK; i++)
             *right += largest(st_tensor_data(scores) + i * CLASSES) == set->labels[first + i];
     }
@@ -94,6 +103,7 @@ static st_status train(st_context *context, network *run, int epochs, const idx_
     if (order == NULL) status = ST_E_MEMORY;
     if (status == ST_OK) status = st_tape_create(context, NULL, &tape);
     if (status == ST_OK) status = st_model_create(context, 1, &model);
+    if (status == ST_OK) status = st_model_to(model, device);
     if (status == ST_OK) status = st_optimiser_create(model, &options, &optimiser);
     for (int epoch = 1; epoch <= epochs && status == ST_OK; epoch++) {
         st_optimiser_set_rate(optimiser, options.rate * (epochs - epoch + 1) / epochs);
@@ -123,12 +133,18 @@ static network *find_network(const char *name) {
 }
 
 int main(int count, char **arguments) {
+    if (count > 2 && strcmp(arguments[1], "--device") == 0) {
+        device = arguments[2];
+        arguments += 2;
+        count -= 2;
+    }
+
     network *run = find_network(count > 1 ? arguments[1] : "mlp");
     const int epochs = count > 2 ? atoi(arguments[2]) : 5;
     idx_set training = {0}, test = {0};
     st_context *context = NULL;
     if (run == NULL || epochs < 1) {
-        fprintf(stderr, "usage: train_fashion [mlp|cnn|experts] [EPOCHS] [FILE.safetensors]\n");
+        fprintf(stderr, "usage: train_fashion [--device ID] [mlp|cnn|experts] [EPOCHS] [FILE.safetensors]\n");
         return 2;
     }
     int failed = !read_fashion(&training, &test);

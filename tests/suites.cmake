@@ -88,6 +88,7 @@ if(lavapipe)
     st_add_cmocka(wgpu wgpu ONLY "^test_(resident_learning|skipped_dispatches|wgpu_kernels)$" SIZE ci COST 60 ENV ${lavapipe})
     st_add_cmocka(wgpu wgpu ONLY "^test_ranks$" COST 60 ENV ${lavapipe}) # `ci` runs its cases on the emulator
     st_add_pytest(wgpu/cli ARGS tests/wgpu/test_command_line.py PYTHON bare COST 20 ENV ${lavapipe} ST_SELF_CHECK=1)
+    st_add_pytest(wgpu/examples ARGS tests/wgpu/test_c_examples.py PYTHON bare COST 15 ENV ${lavapipe})
     st_add_rank_check(wgpu ${wgpu_configs} SIZE quick ${on_wgpu} ENV ${lavapipe})
     st_add_rank_check(wgpu 80 FIRST ${wgpu_configs} SIZE ci ${on_wgpu} ENV ${lavapipe})
     math(EXPR wgpu_configs_in_ci "${wgpu_configs} + 80")

@@ -11,13 +11,13 @@ EMULATOR = BUILD / "tests/simt/libsimt.so"
 SEGMENTS = [f"segment {column}: elements {8 + column} {4 + column} {column}" for column in range(4)]
 
 
-def run(name: str, *arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
+def run(name: str, *arguments: str, cwd: Path | None = None, **variables: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([BUILD / "examples" / name, *arguments], capture_output=True, text=True, timeout=900, check=False,
-                          env={**os.environ, **variables})
+                          cwd=cwd, env={**os.environ, **variables})
 
 
-def lines_of(name: str, *arguments: str, **variables: str) -> list[str]:
-    done = run(name, *arguments, **variables)
+def lines_of(name: str, *arguments: str, cwd: Path | None = None, **variables: str) -> list[str]:
+    done = run(name, *arguments, cwd=cwd, **variables)
     assert (done.returncode, done.stderr) == (0, "")
     return done.stdout.splitlines()
 
@@ -32,6 +32,21 @@ def test_a_top_k_is_tuned_once_and_falls_back_to_the_cpu(tmp_path: Path) -> None
         assert largest == f"largest: {column * 7919 % 10007} in column {column}"
         stored.append((tmp_path / "tuner.findings").read_bytes())
     assert stored[0] == stored[1]
+
+
+def test_a_service_repairs_its_bad_rule(tmp_path: Path) -> None:
+    assert (ROOT / "examples/self_rewrite.c").read_text(encoding="utf-8").count("\n") <= 50
+    before, after, rule = lines_of("self_rewrite", cwd=tmp_path)
+    assert before.startswith("before: ") and after.startswith("after ") and "# learned" in rule
+    (rules,) = tmp_path.glob("self_rewrite-*/heur.kdsl")
+    assert rules.read_text(encoding="utf-8").splitlines() == ["soft(mk, bitonic, 8, topk)", rule]
+
+
+def test_the_service_says_why_it_learns_nothing(tmp_path: Path) -> None:
+    done = run("self_rewrite", cwd=tmp_path, SPIRAL_HEUR_SOFT="0")
+    assert done.returncode == 1 and "no learning: SPIRAL_HEUR_SOFT" in done.stderr
+    done = run("self_rewrite", "abacus:0", cwd=tmp_path)
+    assert done.returncode == 1 and "abacus:0" in done.stderr
 
 
 def test_stacking_removes_a_hot_pixel() -> None:

@@ -38,7 +38,7 @@ def test_it_learns_in_python(name, arguments, least):
 
 def test_a_wrong_word_is_refused():
     done = subprocess.run([EXAMPLES / "train_fashion", "rnn"], capture_output=True, text=True, timeout=900)
-    assert (done.returncode, done.stderr) == (2, "usage: train_fashion [mlp|cnn|experts] [EPOCHS] [FILE.safetensors]\n")
+    assert (done.returncode, done.stderr) == (2, "usage: train_fashion [--device ID] [mlp|cnn|experts] [EPOCHS] [FILE.safetensors]\n")
 
 
 def test_a_sparse_dictionary_is_learned():

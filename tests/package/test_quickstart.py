@@ -13,7 +13,7 @@ from project_paths import BUILD, ROOT
 # The files that say which components and optional libraries a build has.
 CONFIGURED_FILES = {"src/runtime/engine/version.c", "src/runtime/engine/left_out.c", "cli/planner/left_out.c",
                     "src/runtime/plan/device_plan.c", "src/runtime/engine/explaining.c",
-                    "cli/planner/tune_lists.c", "cli/check/check_runner.c"}
+                    "cli/planner/tune_lists.c", "cli/check/check_runner.c", "src/runtime/online/redis_link.c"}
 
 
 def run(tree, *command):
@@ -66,14 +66,16 @@ def test_it_shows_progress_and_the_demonstration(printed):
     assert max(map(len, printed[printed.index("Building build/release"):].splitlines())) <= 80
 
 
-def test_it_builds_one_instruction_set_and_no_component(tree, printed):
-    assert re.search(r"^kernels: \w+\ncomponents: none$", output(tree, "build/release/spiraltorch", "version"), re.M)
+def test_it_builds_one_instruction_set_and_only_self_rewrite(tree, printed):
+    version = output(tree, "build/release/spiraltorch", "version")
+    assert re.search(r"^kernels: \w+\ncomponents: online$", version, re.M)
+    assert "hiredis: no" in version  # so that programs link without it
     assert "sh ./quickstart.sh all" in run_bridge_example(tree).stdout
 
 
 def test_its_build_can_be_installed(tree, printed, tmp_path):
     output(tree, "cmake", "--install", "build/release", "--prefix", tmp_path)
-    assert "components: none" in output(tree, tmp_path / "bin/spiraltorch", "version")
+    assert "components: online" in output(tree, tmp_path / "bin/spiraltorch", "version")
 
 
 def test_the_build_of_the_tests_has_the_same_flags(tree, printed):
