@@ -34,7 +34,7 @@ enum { MIN_SAMPLE_ROWS = 512, CACHE_LINE = 64 };
 /* In so few columns, a tree discards most rows whatever their distribution. It needs no trial. */
 enum { MAX_UNTRIED_COLS = 4 };
 /* Smaller searches are too short to pay for the sample that decides. */
-enum { MIN_ROWS = 513, MIN_PAIRS = 1 << 19 };
+enum { MIN_ROWS = 2 * ST_LEAF, MIN_PAIRS = 1 << 19 };
 /* Up to so many rows, the scan is much quicker than its formula says: see few_rows.c. */
 enum { MAX_QUICK_ROWS = 4096 };
 /* The home of a query that is too large for the tree. It sorts last and always takes the scan, whose scale may suit it. */
@@ -343,6 +343,8 @@ static forecast compare_costs(const tree_job *job, size_t rows) {
 
     /* A visited row costs about two filtered ones. The trial runs mostly on one thread, and may take 2 % of the scan's time. */
     const double max_share = fmin((scan - build - lookups) / filter, 1) / 2;
+    if (rows <= MIN_SAMPLE_ROWS) return (forecast){.may_pay = max_share > 0.1}; /* the whole tree costs no more than a trial */
+
     const double sample_rows = 0.02 * scan / search->request.threads / build_cost(search, 1);
     const int may_pay = max_share > 0.1 && sample_rows >= MIN_SAMPLE_ROWS;
     return (forecast){.may_pay = may_pay, .needs_trial = 1, .sample_rows = sample_rows, .max_share = max_share};

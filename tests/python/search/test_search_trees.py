@@ -97,6 +97,16 @@ def test_few_queries_get_a_tree_if_the_scan_cannot_tell_rows_apart(paths_of, mak
     assert paths_of(lambda: st.nearest(x[1:101], x, 5, **options)) == paths
 
 
+@pytest.mark.parametrize(("make", "paths"), [
+    pytest.param(lambda: far_groups(512, 6), TREE, id="far groups"),
+    pytest.param(lambda: far_groups(513, 6), TRIED_TREE, id="enough rows for a trial"),
+    pytest.param(lambda: far_groups(63, 1), [], id="under two leaves"),
+    pytest.param(lambda: noise(512, 6), [], id="noise")])
+def test_many_queries_against_very_few_rows(paths_of, make, paths):
+    x = make()
+    assert paths_of(lambda: st.nearest(np.resize(x, (9000, x.shape[1])) + 0.5, x, 1)) == paths
+
+
 def test_a_dense_group_without_queries_needs_no_tree(paths_of):
     x = np.vstack([noise(6000, 3) * 1e-6 + 9, noise(4000, 3)])
     assert paths_of(lambda: st.nearest(x[-100:], x, 5)) == []
