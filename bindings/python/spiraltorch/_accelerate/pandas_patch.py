@@ -95,9 +95,8 @@ def _arrow_rank(self: Any, **options: Any) -> Any:
 
 
 def _coefficients(products: NDArray, left_squares: Any, right_squares: Any) -> NDArray:
-    with np.errstate(all="ignore"):
-        divisors = np.sqrt(np.outer(left_squares, right_squares))
-        return np.where(divisors == 0, np.nan, products / divisors)
+    divisors = np.sqrt(np.outer(left_squares, right_squares))
+    return np.where(divisors == 0, np.nan, products / divisors)
 
 
 def _spearman_of_sets(mat: NDArray, left: list[int], right: list[int], rows: NDArray, count: int) -> NDArray:
@@ -139,14 +138,14 @@ def _spearman_with_nan(mat: NDArray, minp: int) -> NDArray:
       private=private("mat, minp=1", samples.correlations))
 def _spearman(mat: NDArray, minp: int = 1) -> NDArray:
     require(mat.dtype == np.float64 and len(mat) >= minp, "there are fewer rows than min_periods")
-    if not np.isfinite(mat).all():
-        return _spearman_with_nan(mat, minp)
-
-    ranks = rankdata(keeping_subclass(mat).T, -1)
-    ranks -= (len(mat) + 1) / 2
     with np.errstate(all="ignore"):
+        if not np.isfinite(mat).all():
+            return _spearman_with_nan(mat, minp)
+
+        ranks = rankdata(keeping_subclass(mat).T, -1)
+        ranks -= (len(mat) + 1) / 2
         products = ranks @ ranks.T
-    return _coefficients(products, products.diagonal(), products.diagonal())
+        return _coefficients(products, products.diagonal(), products.diagonal())
 
 
 def install() -> Callable[[], None]:
