@@ -32,6 +32,9 @@ DIFFERENCES = {
     "dtype": (np.ones(2, "f4"), np.ones(2, "f8")),
     "byte order": (np.ones(2, "<f8"), np.ones(2, ">f8")),
     "shape": (np.ones(2), np.ones((1, 2))),
+    "memory order": (np.ones((2, 3)), np.ones((2, 3), order="F")),
+    "memory order of three axes": (np.ones((2, 2, 2)).transpose(1, 0, 2), np.ones((2, 2, 2)).transpose(0, 2, 1)),
+    "memory order of a frame": (pd.DataFrame(np.ones((2, 3)), copy=False), pd.DataFrame(np.ones((2, 3), order="F"), copy=False)),
     "values": (np.array([1, 2]), np.array([2, 1])),
     "NaN": (np.array([np.nan, 1]), np.array([1, np.nan])),
     "mask": (np.ma.array([1, 2], mask=[0, 1]), np.ma.array([1, 2], mask=[1, 0])),
@@ -59,6 +62,11 @@ def test_results(monkeypatch, difference):
         for ours in (first, second):
             found = objection(monkeypatch, lambda x, result=theirs: result, lambda x, result=ours: result)
             assert found == (None if ours is theirs else "a trial call of tried_function gave another result than the original")
+
+
+@pytest.mark.parametrize("result", [np.ones((1, 3), order="F"), np.ones((3, 1), order="F"), np.ones((2, 6))[::-1, ::2]])
+def test_strides_may_differ_if_the_order_is_the_same(monkeypatch, result):
+    assert objection(monkeypatch, lambda x: result, lambda x: result.copy("C")) is None
 
 
 def nothing(x):

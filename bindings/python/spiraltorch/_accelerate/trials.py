@@ -80,8 +80,12 @@ def _is_same_index(ours: Any, theirs: Any) -> bool:
     return bool(ours.identical(theirs)) and all(mine.dtype == other.dtype and mine.equals(other) for mine, other in levels)
 
 
+def _memory_order(result: Any) -> list[int]:
+    return list(np.argsort(np.abs(np.asarray(result).squeeze().strides))) if getattr(result, "ndim", 0) > 1 else []
+
+
 def _is_same(ours: Any, theirs: Any) -> bool:
-    if type(ours) is not type(theirs):
+    if type(ours) is not type(theirs) or _memory_order(ours) != _memory_order(theirs):  # the order decides how later sums round
         return False
     if isinstance(ours, tuple):
         return len(ours) == len(theirs) and all(map(_is_same, ours, theirs))
