@@ -11,6 +11,7 @@ import pytest
 from hook_checks import compare, late
 
 import spiraltorch as st
+from spiraltorch._accelerate import counts
 from spiraltorch._select import slabs
 
 pd = pytest.importorskip("pandas", reason="pandas is not installed")
@@ -169,3 +170,10 @@ def test_pandas_keeps_spearman_of_very_many_columns(monkeypatch: pytest.MonkeyPa
 @pytest.mark.parametrize(("rows", "expected"), [(499, False), (500, True)])
 def test_windows_are_taken_from_500_rows(rows: int, expected: bool) -> None:
     assert is_taken("pandas.Rolling.median", pd.Series(table(rows, 1, 0)[:, 0]).rolling(21).median) == expected
+
+
+def test_ranks_of_a_sparse_column_are_declined_before_all_bounds_are_read() -> None:
+    """pandas is so fast on such a column that each further check shows in the time."""
+    windows, before = pd.Series(table(500, 1, 0.9)[:, 0]).rolling(21, center=True), counts.since({})
+    assert not is_taken("pandas.Rolling.rank", windows.rank)
+    assert list(counts.since(before)) == [("pandas.Rolling.rank", "most values are NaN")]

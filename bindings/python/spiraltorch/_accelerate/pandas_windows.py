@@ -32,7 +32,9 @@ def _windows(values: NDArray, start: NDArray, end: NDArray, minp: int, statistic
     """Move along axis 0. pandas is faster if few values enter any window: if most are NaN, or lie between the windows."""
     sample, step = values[::len(values) // 61 + 1], len(start) // 61 + 1
     require_gain(2 * np.count_nonzero(sample == sample) > sample.size, "most values are NaN")
-    require_gain((end[::step] - start[::step]).sum() * step >= len(values), "most rows lie between the windows")
+    require_gain(sum((end[::step] - start[::step]).tolist()) * step >= len(values), "most rows lie between the windows")
+    if statistic[0] == "rank":  # where no value enters, pandas repeats the previous rank
+        require(not np.count_nonzero(end[1:] <= end[:-1]) and (minp >= 1 or (start != end).all()), "the windows are centered or forward")
     require(values.dtype == np.float64 and start.dtype == np.int64 and end.dtype == np.int64, "the bounds are not int64")
     found: NDArray = _engine.moving(values.T, -1, statistic, minp, starts=np.ascontiguousarray(start), ends=np.ascontiguousarray(end))
     return found.T  # contiguous columns, as pandas has them; the rounding of later sums depends on that
@@ -48,8 +50,6 @@ def _roll_quantile(values: NDArray, start: NDArray, end: NDArray, minp: int, qua
 
 
 def _roll_rank(values: NDArray, start: NDArray, end: NDArray, minp: int, percentile: bool, method: str, ascending: bool) -> NDArray:
-    # Where no value enters, pandas repeats the previous rank.
-    require((end[1:] > end[:-1]).all() and (minp >= 1 or (start != end).all()), "the windows are centered or forward")
     return _windows(values, start, end, minp, ("rank", method, not ascending, percentile))
 
 
