@@ -36,8 +36,8 @@ if (typeof Float16Array === 'function') natural.set('Float16Array', { dtype: dty
 
 /** The dtype of a name. */
 export function dtypeOf(name, argument = 'dtype') {
-    if (typeof name === 'string' && Object.hasOwn(dtypes, name)) return dtypes[name];
-    throw new TypeError(`${argument}: ${show(name)} is not one of ${Object.keys(dtypes).join(', ')}`);
+    word(name, Object.keys(dtypes), argument);
+    return dtypes[name];
 }
 
 export const dtypeByNumber = (number) => Object.values(dtypes)[number - 1];
@@ -66,6 +66,12 @@ export function whole(value, argument) {
     if (!Number.isInteger(value) || Math.abs(value) >= 2 ** 31) {
         throw new RangeError(`${argument}: ${value} is ${Number.isInteger(value) ? 'out of the 32-bit range' : 'not an integer'}`);
     }
+    return value;
+}
+
+/** The same, but not negative. */
+export function countOf(value, argument) {
+    if (whole(value, argument) < 0) throw new RangeError(`${argument}: ${value} is negative`);
     return value;
 }
 
@@ -117,14 +123,15 @@ export function howOf({ sorted = true, nan = 'greatest', descending = false, ind
         (indexTypeOf(indices) === BigInt64Array ? WIDE_INDICES : 0) | (word(nan, nanRules, 'nan') << NAN_SHIFT);
 }
 
+/** The number of elements of a shape. */
+export const product = (sizes) => sizes.reduce((all, size) => all * size, 1);
+
 /** Rows and columns of a shape with any number of axes. length: that of its array, if there is one yet. */
 export function shapeOf(shape, length, argument) {
     if (shape === undefined) return { rows: 1, cols: length };
     if (!Array.isArray(shape) || shape.length === 0) throw new TypeError(`${argument}.shape: expected sizes, such as [rows, cols]`);
-    shape.forEach((size, axis) => {
-        if (whole(size, `${argument}.shape[${axis}]`) < 0) throw new RangeError(`${argument}.shape[${axis}]: ${size} is negative`);
-    });
-    const cols = shape[shape.length - 1], rows = shape.slice(0, -1).reduce((product, size) => product * size, 1);
+    shape.forEach((size, axis) => countOf(size, `${argument}.shape[${axis}]`));
+    const cols = shape[shape.length - 1], rows = product(shape.slice(0, -1));
     if (length !== undefined && rows * cols !== length) {
         throw new RangeError(`${argument}.shape: ${shape.join(' x ')} is ${rows * cols} elements, and the array has ${length}`);
     }
@@ -146,7 +153,7 @@ export const isList = (value) => Array.isArray(value) || ArrayBuffer.isView(valu
 function flatten(x, argument) {
     const shape = [];
     for (let list = x; isList(list) && shape.length < MAX_AXES; list = list[0]) shape.push(list.length);
-    const data = new Float64Array(shape.reduce((product, size) => product * size));
+    const data = new Float64Array(product(shape));
     const copy = (list, axis, first) => {
         const size = shape[axis];
         if (!isList(list) || list.length !== size) throw new RangeError(`${argument}: its rows must all have ${size} elements, like the first`);

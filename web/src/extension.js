@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // extension.js - finds the module for indexes and moving windows: the engine's own if it has them, or else one that the first use fetches.
-import { released } from './module.js';
+import { byteView, released } from './module.js';
 import { locateExtra, openCpu } from './threads.js';
 
 export class Extension {
@@ -26,8 +26,7 @@ export class Extension {
 
     /** Fetches the module. input.data is replaced by a copy, because the caller may change the array in the meantime. */
     async open(name, input) {
-        const { data } = input;
-        input.data = new input.Type(new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice().buffer);
+        input.data = new input.Type(byteView(input.data).slice().buffer);
         await (this.#opening ??= this.#load().catch((error) => {
             this.#opening = undefined; // the next call tries again
             throw error;

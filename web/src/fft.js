@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // fft.js - FFTs of typed arrays. Complex numbers are interleaved, real part first. The first call fetches the WebAssembly module.
-import { arrayOf, flag, optionsOf, shapeOf, show, whole, word, wrongType } from './arrays.js';
+import { arrayOf, flag, optionsOf, product, shapeOf, show, whole, word, wrongType } from './arrays.js';
 import { closed, compile, Instance } from './module.js';
 
 /** Forms and norms of include/spiraltorch/fft.h. */
@@ -39,8 +39,7 @@ class Transformer {
 
     static async open({ wasm, table }) {
         const made = new Transformer(), instance = (made.#instance = await Instance.create(await compile(wasm)));
-        made.#context = instance.exports.open(1);
-        if (made.#context === 0) throw instance.failure();
+        made.#context = instance.address(instance.exports.open(1));
         if (table !== undefined) instance.useTable(made.#context, table);
         return made;
     }
@@ -51,9 +50,8 @@ class Transformer {
         this.#kept.delete(key);
         if (handle === undefined) {
             const numbers = Int32Array.of(...sizes, ...axes), [address] = this.#instance.lay([numbers.byteLength]);
-            this.#instance.view(Int32Array, address, numbers.length).set(numbers);
-            handle = exports.fft_open(this.#context, form, inverse, norm, dtype.number, sizes.length, axes.length, address);
-            if (handle === 0) throw this.#instance.failure();
+            this.#instance.put(numbers, address);
+            handle = this.#instance.address(exports.fft_open(this.#context, form, inverse, norm, dtype.number, sizes.length, axes.length, address));
         }
         this.#kept.set(key, handle);
         if (this.#kept.size > MOST_KEPT) {
@@ -65,13 +63,13 @@ class Transformer {
     }
 
     run(asked) {
-        const instance = this.#instance, { data, dtype, shape, parts } = asked, length = shape.reduce((product, size) => product * size, parts);
+        const instance = this.#instance, { data, dtype, shape, parts } = asked, length = parts * product(shape);
         return instance.within(() => {
             const handle = this.#transform(asked), bytes = instance.exports.fft_workspace(handle);
             const [input, output, workspace] = instance.lay([data.length * dtype.size, length * dtype.size, bytes]);
             instance.view(dtype.Type, input, data.length).set(data);
             instance.check(instance.exports.fft_run(handle, input, output, workspace, bytes));
-            return { data: instance.view(dtype.Type, output, length).slice(), shape };
+            return { data: instance.take(dtype.Type, output, length), shape };
         });
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu.js - selections and FFTs on WebGPU: opens the device, plans each request, and finds a program that this driver runs correctly. The
 // first call fetches the module that contains the kernel sources.
-import { atMost31Bits, declaredShape, dtypeOf, howOf, indexTypeOf, kinds, optionsFor, ranksOf, rowsOf, shapeOf, whole } from './arrays.js';
+import { atMost31Bits, declaredShape, dtypeOf, howOf, indexTypeOf, kinds, optionsFor, product, ranksOf, rowsOf, shapeOf, whole } from './arrays.js';
 import { BufferPool, Device, isBuffer, words } from './gpu_device.js';
 import { bindingsOf, Prepared, requestOf } from './gpu_prepared.js';
 import { checkNan, planOf, Program } from './gpu_program.js';
@@ -9,7 +9,7 @@ import { Run } from './gpu_run.js';
 import { snapshot } from './gpu_snapshot.js';
 import { tuneCall, tuneRequestOf } from './gpu_tune.js';
 import { submitView, viewRequestOf } from './gpu_view.js';
-import { closed, compile, Instance } from './module.js';
+import { byteView, closed, compile, Instance } from './module.js';
 
 /** One for each of the two faults that a driver may show, and one that avoids both. */
 const MAX_TRIALS = 3;
@@ -67,7 +67,7 @@ export class Gpu {
 
     /** The GPUDevice that runs it: buffers must be its own. */
     get device() {
-        return this.#ready().then(({ device }) => device.device);
+        return this.ready().then(({ device }) => device.device);
     }
 
     get table() {
@@ -110,7 +110,7 @@ export class Gpu {
 
     async viewIndex(view, outputs) {
         const request = viewRequestOf(view, outputs);
-        this.#note(await submitView(await this.#ready(), request));
+        this.#note(await submitView(await this.ready(), request));
     }
 
     async #open() {
@@ -120,8 +120,7 @@ export class Gpu {
         const device = await Device.open(found, this.#given), instance = await (this.#instance ??= compile(this.#wasm).then(Instance.create));
         const { limits } = device.device;
         if (!this.#context) {
-            this.#context = instance.exports.gpu_context(...instance.putText(this.#rules));
-            if (this.#context === 0) throw instance.failure();
+            this.#context = instance.address(instance.exports.gpu_context(...instance.putText(this.#rules)));
             if (this.#table !== undefined) instance.useTable(this.#context, this.#table);
             warnIfSubgroupsDiffer(this.table, device);
         }
@@ -129,18 +128,16 @@ export class Gpu {
         const handle = instance.exports.gpu_create(limits.maxComputeInvocationsPerWorkgroup, limits.maxComputeWorkgroupStorageSize,
             limits.maxComputeWorkgroupsPerDimension, limits.minStorageBufferOffsetAlignment, device.lanes,
             Math.min(limits.maxStorageBufferBindingSize, limits.maxBufferSize), isSoftware(device.device.adapterInfo, found));
-        if (handle === 0) throw instance.failure(-2);
+        const ready = { device, instance, context, handle: instance.address(handle, -2) };
         this.#device = device.device;
-        return { device, instance, context, handle };
+        return ready;
     }
 
-    /** The device, the module's instance with its context, and the device as that knows it: for the tuner. */
-    ready() {
-        return this.#ready();
-    }
-
-    /** The handle of a lost device is never released: it is small, and waiting calls, selections and tuners may still have it. */
-    async #ready() {
+    /**
+     * The device, the module's instance with its context, and the device as that knows it. The handle of a lost device is never released:
+     * it is small, and waiting calls, selections and tuners may still have it.
+     */
+    async ready() {
         if (this.#isClosed) throw closed();
         for (;;) {
             const opening = (this.#opening ??= this.#open());
@@ -168,7 +165,7 @@ export class Gpu {
         if (!(data.usage & (STORAGE | COPY_SRC))) throw new RangeError('x: its usage must include GPUBufferUsage.STORAGE or COPY_SRC');
         const shape = declaredShape(x, 'x');
         const dtype = dtypeOf((data === x ? undefined : x.dtype) ?? 'f32', 'x.dtype');
-        const length = Array.isArray(shape) ? shape.reduce((product, size) => product * size, 1) : Math.floor(data.size / dtype.size);
+        const length = Array.isArray(shape) ? product(shape) : Math.floor(data.size / dtype.size);
         if (length * dtype.size > data.size) throw new RangeError(`x.shape: ${shape.join(' x ')} needs ${length * dtype.size} bytes, and the buffer has ${data.size}`);
         return { data, dtype, Type: dtype.Type, ...shapeOf(shape, length, 'x') };
     }
@@ -187,7 +184,7 @@ export class Gpu {
         };
         if (!isBuffer(input.data)) {
             const bytes = new Uint8Array(words(input.data.byteLength));
-            bytes.set(new Uint8Array(input.data.buffer, input.data.byteOffset, input.data.byteLength));
+            bytes.set(byteView(input.data));
             return selectFrom(bytes);
         }
         if (this.#isClosed) throw closed();
@@ -206,7 +203,7 @@ export class Gpu {
      */
     async #compile(request, input) {
         for (let trial = 0; trial < MAX_TRIALS; trial++) {
-            const ready = await this.#ready(), pool = new BufferPool(ready.device), trialPool = new BufferPool(ready.device);
+            const ready = await this.ready(), pool = new BufferPool(ready.device), trialPool = new BufferPool(ready.device);
             const bindings = bindingsOf(request.places, ready.device.device.limits);
             let isKept = false;
             try {

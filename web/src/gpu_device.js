@@ -40,6 +40,13 @@ export async function guarded(gpu, call) {
     return result;
 }
 
+/** Submits the commands that encode(encoder) records, and rejects with what the device refused. */
+export const submit = (gpu, encode) => guarded(gpu, () => {
+    const encoder = gpu.createCommandEncoder();
+    encode(encoder);
+    gpu.queue.submit([encoder.finish()]);
+});
+
 /** Rejects with a kernel's error, or with its cause if that is the browser's age. */
 async function explain(device, error) {
     const module = device.createShaderModule({

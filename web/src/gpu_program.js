@@ -17,8 +17,7 @@ export function checkNan([, row, column]) {
 /** Plans a request. ready: from Gpu.ready(). bindings: from bindingsOf. The caller frees the plan with gpu_plan_free. */
 export function planOf({ instance, context, handle }, { kind, how, dtype, rows, cols, lo, hi }, bindings) {
     const { exports } = instance, { input, lengths, values, indices } = bindings;
-    const plan = exports.gpu_plan(context, handle, kind, how, dtype.number, rows, cols, lo, hi, outputsOf(bindings), lengths !== undefined);
-    if (plan === 0) throw instance.failure();
+    const plan = instance.address(exports.gpu_plan(context, handle, kind, how, dtype.number, rows, cols, lo, hi, outputsOf(bindings), lengths !== undefined));
     exports.gpu_place(plan, ...[input, lengths, values, indices].map((binding) => binding?.skipped ?? 0));
     return plan;
 }
@@ -28,10 +27,10 @@ function readDispatches(instance, plan, device) {
     const { exports } = instance, parts = [];
     for (let position = 0; position < exports.gpu_count(plan); position++) {
         const [x, y, inputAt, input, valuesAt, values, indicesAt, indices, numbers, numbersBytes, key, keyBytes] =
-            instance.view(Uint32Array, exports.gpu_dispatch(plan, position), 12).slice();
+            instance.take(Uint32Array, exports.gpu_dispatch(plan, position), 12);
         const text = () => instance.takeText(exports.gpu_text(plan, position), -2);
         const kernel = instance.text(exports.gpu_kernel(plan));
-        parts.push({ x, y, kernel, numbers: instance.view(Uint8Array, numbers, numbersBytes).slice(),
+        parts.push({ x, y, kernel, numbers: instance.take(Uint8Array, numbers, numbersBytes),
             slices: { input: [inputAt, input], values: [valuesAt, values], indices: [indicesAt, indices] },
             pipeline: device.pipeline(instance.view(Uint32Array, key, keyBytes / 4).join(), kernel, text) });
     }
@@ -41,7 +40,7 @@ function readDispatches(instance, plan, device) {
 /** A copy of an FFT's twiddle factors. Other plans have none. */
 function readTwiddles(instance, plan) {
     const { gpu_twiddles: write } = instance.exports, bytes = write(plan, 0, 0), [address] = instance.lay([bytes]);
-    return instance.within(() => instance.view(Uint8Array, address, instance.result(write(plan, address, bytes))).slice());
+    return instance.within(() => instance.take(Uint8Array, address, instance.result(write(plan, address, bytes))));
 }
 
 export class Program {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu_run.js - runs a program on buffers of its own, and reads the results back: for single calls, trial runs and the tuner.
-import { guarded, isBuffer, words } from './gpu_device.js';
+import { guarded, isBuffer, submit, words } from './gpu_device.js';
 import { FRESH_STATE } from './gpu_program.js';
 
 /** Poison for outputs is NaN or the index -1. Kernels read loop counts from scratch, so a large word there could hang the GPU. */
@@ -40,15 +40,12 @@ export class Run {
             values: { buffer: values }, indices: { buffer: indices } });
     }
 
-    #encode(runs) {
-        const encoder = this.#program.gpu.createCommandEncoder();
-        this.#program.record(encoder, this.#groups, runs);
-        return encoder;
-    }
-
     /** Runs it so often, and waits for the last: milliseconds of all. */
     async time(runs) {
-        const { device, gpu: { queue } } = this.#program, commands = this.#encode(runs).finish(), start = performance.now();
+        const { device, gpu } = this.#program, { queue } = gpu, encoder = gpu.createCommandEncoder();
+        this.#program.record(encoder, this.#groups, runs);
+
+        const commands = encoder.finish(), start = performance.now();
         queue.submit([commands]);
         await queue.onSubmittedWorkDone();
         if (device.lost) throw device.lostError(); // it ran nothing, which would pass for a fast plan
@@ -66,12 +63,11 @@ export class Run {
     /** Runs it once. `back` has the values, and from indicesAt on the indices. */
     async answer() {
         const { gpu, device, state } = this.#program, readback = this.#readback;
-        await guarded(gpu, () => {
-            const encoder = this.#encode(1);
+        await submit(gpu, (encoder) => {
+            this.#program.record(encoder, this.#groups);
             encoder.copyBufferToBuffer(this.#written.values, 0, readback, 0, words(this.#bytes.values));
             encoder.copyBufferToBuffer(this.#written.indices, 0, readback, this.#indicesAt, words(this.#bytes.indices));
             encoder.copyBufferToBuffer(state, 0, readback, this.#stateAt, FRESH_STATE.byteLength);
-            gpu.queue.submit([encoder.finish()]);
         });
         const back = await device.read(readback);
         return { back, indicesAt: this.#indicesAt, state: new Uint32Array(back, this.#stateAt, FRESH_STATE.length) };

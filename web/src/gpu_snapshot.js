@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu_snapshot.js - copies a caller's GPU buffer, which the caller may then overwrite while a selection waits.
-import { guarded, words } from './gpu_device.js';
+import { submit, words } from './gpu_device.js';
 
 /** Copies words from a buffer that lacks COPY_SRC. Each invocation takes few, because some drivers end long loops early. */
 const COPY_WORDS = 16, COPY_INVOCATIONS = 128, COPY_KERNEL = `
@@ -39,11 +39,9 @@ function encodeCopy(gpu, encoder, source, copy, bytes) {
  */
 export function snapshot(gpu, source, bytes) {
     let copy;
-    const submitted = guarded(gpu, () => {
-        const encoder = gpu.createCommandEncoder();
+    const submitted = submit(gpu, (encoder) => {
         copy = gpu.createBuffer({ size: Math.max(words(bytes), 16), usage: GPUBufferUsage.STORAGE | GPUBufferUsage.COPY_DST });
         encodeCopy(gpu, encoder, source, copy, words(bytes));
-        gpu.queue.submit([encoder.finish()]);
     });
     return { copy, submitted };
 }

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu_view.js - the ND indexer on WebGPU: writes the element and the segment of each position of a strided view (include/spiraltorch/view.h).
-import { integer, optionsOf, wrongType } from './arrays.js';
-import { BufferPool, checkStorage, guarded } from './gpu_device.js';
+import { integer, optionsOf, product, wrongType } from './arrays.js';
+import { BufferPool, checkStorage, submit } from './gpu_device.js';
 import { outputsOf, Program } from './gpu_program.js';
 
 function integers(list, argument, least) {
     if (!Array.isArray(list)) throw wrongType(argument, 'an array with a number for each axis', list);
     return Array.from(list, (value, axis) => integer(value, `${argument}[${axis}]`, least));
 }
-
-const product = (sizes) => sizes.reduce((all, size) => all * size, 1);
 
 /** Validates the arguments of viewIndex(). The library checks which elements the view reaches. */
 export function viewRequestOf(view, outputs) {
@@ -31,16 +29,11 @@ export async function submitView(ready, { shape, strides, positions, base, array
     const { instance, handle, device } = ready, gpu = device.device, sizes = BigInt64Array.from([...shape, ...strides], BigInt);
     const outputs = outputsOf(arrays), pool = new BufferPool(device);
     const plan = instance.exports.gpu_plan_view(handle, shape.length, instance.put(sizes, instance.lay([sizes.byteLength])[0]), base, segmentLength, outputs);
-    if (plan === 0) throw instance.failure(-2);
-    const opening = Program.open(ready, plan, positions, pool);
+    const opening = Program.open(ready, instance.address(plan, -2), positions, pool);
     instance.exports.gpu_plan_free(plan);
     try {
         const program = await opening;
-        await guarded(gpu, () => {
-            const encoder = gpu.createCommandEncoder();
-            program.record(encoder, program.bind(arrays));
-            gpu.queue.submit([encoder.finish()]);
-        });
+        await submit(gpu, (encoder) => program.record(encoder, program.bind(arrays)));
         if (device.lost) throw device.lostError();
         return program;
     } finally {

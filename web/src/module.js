@@ -136,6 +136,9 @@ export function isDetached(array) {
     }
 }
 
+/** A view of a typed array's bytes. */
+export const byteView = (array) => new Uint8Array(array.buffer, array.byteOffset, array.byteLength);
+
 /** An instance with its memory. */
 export class Instance {
     #block = 0;
@@ -169,9 +172,14 @@ export class Instance {
         return new Type(this.memory.buffer, address >>> 0, length);
     }
 
+    /** A copy of that, which stays valid. */
+    take(Type, address, length) {
+        return this.view(Type, address, length).slice();
+    }
+
     /** Copies a typed array to an address, and returns that. */
     put(array, address) {
-        this.view(Uint8Array, address, array.byteLength).set(new Uint8Array(array.buffer, array.byteOffset, array.byteLength));
+        this.view(Uint8Array, address, array.byteLength).set(byteView(array));
         return address;
     }
 
@@ -188,6 +196,12 @@ export class Instance {
     /** Checks what an export returns that gives either a status or a count or address. No address is within 256 bytes of 4 GiB. */
     result(returned) {
         if (returned < 0 && returned >= -256) throw this.failure(returned);
+        return returned;
+    }
+
+    /** Checks what an export returns that gives an address, or 0 if it fails. status: that of such a failure, if it is known. */
+    address(returned, status) {
+        if (returned === 0) throw this.failure(status);
         return returned;
     }
 
@@ -211,8 +225,7 @@ export class Instance {
 
     /** Returns the string that an export has allocated, and releases it. The address 0 throws the export's failure. */
     takeText(address, status) {
-        if (address === 0) throw this.failure(status);
-        const text = this.text(address);
+        const text = this.text(this.address(address, status));
         this.exports.release(address);
         return text;
     }

@@ -43,8 +43,7 @@ function selectLong(instance, context, input, request, result) {
     const { stream_open: open, stream_push: push, stream_finish: finish, stream_close: close } = instance.exports;
     const some = PIECE_BYTES / dtype.size;
     for (let row = 0; row < rows; row++) {
-        const stream = open(context, how, dtype.number, first, last, cols);
-        if (stream === 0) throw instance.failure();
+        const stream = instance.address(open(context, how, dtype.number, first, last, cols));
         try {
             for (let at = row * cols, end = at + cols; at < end; at += some) {
                 const piece = partOf(input, at, Math.min(at + some, end), 1);

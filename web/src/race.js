@@ -17,8 +17,7 @@ export class Race {
     /** The first argument is from Gpu.ready(), or has no handle for the CPU. name: the device's, in the table. most: plans; 0 for all. */
     constructor({ instance, context, handle = 0 }, name, most) {
         this.#instance = instance;
-        this.#handle = context && instance.exports.tuner_open(context, handle, instance.putText(`${name}\0`)[0], MOST_BYTES, most);
-        if (this.#handle === 0) throw instance.failure();
+        this.#handle = instance.address(context && instance.exports.tuner_open(context, handle, instance.putText(`${name}\0`)[0], MOST_BYTES, most));
     }
 
     /** Throws after close(), which is how a measurement in progress ends. */
@@ -38,8 +37,7 @@ export class Race {
     async run() {
         const instance = this.#instance;
         for (;;) {
-            const question = instance.exports.tuner_ask(this.handle);
-            if (question === 0) throw instance.failure();
+            const question = instance.address(instance.exports.tuner_ask(this.handle));
             const [what, candidate, runs] = instance.view(Int32Array, question, 3);
             if (what === NOTHING) return;
             const ns = await this.measure(candidate, runs);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // search.js - the vector index of include/spiraltorch/index.h, in WebAssembly memory.
-import { arrayOf, atMost31Bits, dtypeByNumber, dtypes, flag, optionsOf, rowsOf, whole, word, wrongType } from './arrays.js';
+import { arrayOf, atMost31Bits, countOf, dtypeByNumber, dtypes, flag, optionsOf, rowsOf, word, wrongType } from './arrays.js';
 import { bytesOf, released } from './module.js';
 import { bring, partOf } from './pieces.js';
 
@@ -177,7 +177,7 @@ class Index {
         if (this.#open && (!dtype || (typeof id === 'string') !== hasNames)) return undefined;
         return this.#withIds(id, 'id', cols * dtype.size, (exports, handle, [ids, names], elements) => {
             const found = this.#instance.result(exports.index_get(handle, ids, names, elements));
-            return found ? this.#instance.view(dtype.Type, elements, cols).slice() : undefined;
+            return found ? this.#instance.take(dtype.Type, elements, cols) : undefined;
         });
     }
 
@@ -190,7 +190,7 @@ class Index {
 
     search(queries, k, options) {
         const { keep, search, leaveOut } = optionsOf(options, ['keep', 'search', 'leaveOut']), temporary = [];
-        if (whole(atMost31Bits(k), 'k') < 0) throw new RangeError(`k: ${k} is negative`);
+        countOf(atMost31Bits(k), 'k');
         const mask = keep === undefined ? undefined : this.#maskOf(keep), { dtype, metric } = this.#info;
         const isWide = [dtypes.f64, dtypes.i32, dtypes.u32].includes(dtype);
         const input = vectorsOf(queries, 'queries', metric === 'hamming' ? dtype ?? dtypes.u8 : isWide ? dtypes.f64 : dtypes.f32);
@@ -261,7 +261,7 @@ class Index {
     /** Reads int64 ids, and returns them as callers know them. */
     #idsAt(address, count) {
         const instance = this.#instance;
-        return Array.from(instance.view(BigInt64Array, address, count).slice(), (id) => {
+        return Array.from(instance.take(BigInt64Array, address, count), (id) => {
             if (this.#info.hasNames) return instance.text(instance.result(instance.exports.index_name(this.#handle, id)));
             return Number.isSafeInteger(Number(id)) ? Number(id) : id;
         });
@@ -319,7 +319,7 @@ class Index {
             const [at, kept, ids, values, indices] = bring(instance, input, [mask?.length ?? 0, 8 * size, 8 * size, 4 * size]);
             const count = size && instance.result(instance.exports.index_search(handle, input.dtype.number, at, input.rows, k,
                 mask ? instance.put(mask, kept) : 0, ...filters, ids, values, indices));
-            const found = { values: instance.view(Float64Array, values, count).slice(), indices: instance.view(Int32Array, indices, count).slice() };
+            const found = { values: instance.take(Float64Array, values, count), indices: instance.take(Int32Array, indices, count) };
             return this.#isMatrix ? found : { ...found, ids: this.#idsAt(ids, count) };
         });
     }

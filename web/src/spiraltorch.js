@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // spiraltorch.js - exact top-k and related selections on typed arrays. load() returns an engine. See spiraltorch.d.ts for the API, and
 // docs/guide/javascript.md for examples.
-import { atMost31Bits, boundsOf, dtypeOf, dtypes, howOf, indexTypeOf, integer, kinds, optionsFor, optionsOf, ranksOf, rowsOf, whole, windowOptions, wrongType } from './arrays.js';
+import { atMost31Bits, boundsOf, dtypeOf, dtypes, howOf, indexTypeOf, integer, kinds, optionsFor, optionsOf, product, ranksOf, rowsOf, whole, windowOptions, wrongType } from './arrays.js';
 import { Extension } from './extension.js';
 import { Transforms } from './fft.js';
 import { findAdapter, Gpu } from './gpu.js';
@@ -34,7 +34,7 @@ class EngineArray {
     constructor(instance, dtype, shape) {
         this.dtype = dtype.name;
         this.shape = shape;
-        this.length = shape.reduce((product, size) => product * size, 1);
+        this.length = product(shape);
         this.#instance = instance;
         this.#address = instance.allocate(this.length * dtype.size);
         this.data.fill(dtype.Type === BigInt64Array || dtype.Type === BigUint64Array ? 0n : 0);
@@ -79,8 +79,7 @@ class Stream {
         this.#instance = instance;
         const { stream_open: open, stream_close: close } = instance.exports;
         this.#context = context;
-        const handle = open(context(), how, this.#dtype.number, lo, hi, length);
-        if (handle === 0) throw instance.failure();
+        const handle = instance.address(open(context(), how, this.#dtype.number, lo, hi, length));
         this.#handle = handle;
         released?.register(this, () => close(handle), this);
     }
@@ -114,7 +113,7 @@ class Stream {
             instance.check(finish(handle, values, indices, count));
             const wide = instance.view(BigInt64Array, indices, count);
             return {
-                values: instance.view(this.#dtype.Type, values, count).slice(),
+                values: instance.take(this.#dtype.Type, values, count),
                 indices: this.#IndexType === BigInt64Array ? wide.slice() : Int32Array.from(wide, Number),
             };
         });
@@ -142,8 +141,7 @@ class Engine {
         this.#instance = instance;
         this.#end = end;
         released?.register(this, end, this);
-        this.#handle = instance.exports.open(threads);
-        if (this.#handle === 0) throw instance.failure();
+        this.#handle = instance.address(instance.exports.open(threads));
         if (table !== undefined) instance.useTable(this.#handle, table);
         /** What is on, and why the rest is not. */
         this.features = features;
@@ -195,7 +193,7 @@ class Engine {
                 if (status !== CAPACITY) instance.check(status);
                 const found = Int32Array.from(instance.view(BigInt64Array, counts, rows), Number), all = found.reduce((sum, count) => sum + count, 0);
                 if (status !== CAPACITY) {
-                    return { counts: found, values: this.#take(input.Type, values, all), indices: this.#take(IndexType, indices, all) };
+                    return { counts: found, values: instance.take(input.Type, values, all), indices: instance.take(IndexType, indices, all) };
                 }
                 room = all;
             }
@@ -269,10 +267,6 @@ class Engine {
         this.#extension.close();
         this.gpu?.close();
         this.#end();
-    }
-
-    #take(Type, address, count) {
-        return this.#instance.view(Type, address, count).slice();
     }
 
     #select(kind, x, first, end, given) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // statistics.js - quantiles of rows, and statistics of moving windows.
-import { dtypeByNumber, dtypes, flag, isList, optionsOf, rowsOf, whole, word, wrongType } from './arrays.js';
+import { countOf, dtypeByNumber, dtypes, flag, isList, optionsOf, rowsOf, word, wrongType } from './arrays.js';
 import { bring } from './pieces.js';
 
 /** In the order of include/spiraltorch/quantile.h, rolling.h and web/src/rolling.c. */
@@ -67,7 +67,7 @@ async function roll(extension, x, window, options, statistic, method, parameters
     if (typeof window !== 'number') throw wrongType('window', 'a number', window);
     if (!(window >= 1 && Math.floor(window) === window)) throw new RangeError(`window: ${window} is not a positive integer or Infinity`);
     const { center = false, closed = 'right', minCount = options.times || window === Infinity ? 1 : Math.min(window, 2 ** 31 - 1) } = options;
-    if (whole(minCount, 'minCount') < 0) throw new RangeError(`minCount: ${minCount} is negative`);
+    countOf(minCount, 'minCount');
     if (!options.times && minCount > window + (closed === 'both')) throw new RangeError(`minCount: ${minCount} is more than a window of ${window} has`);
     const placing = [Math.min(window, 2 ** 62), minCount, flag(center, 'center'), word(closed, closedEnds, 'closed')];
     const times = columnOf(options.times, cols, 'times', BigInt64Array, timeOf);
