@@ -44,6 +44,18 @@ def test_other_containers_of_64_bit_integers():
     assert st.nearest(frame, frame, 1).indices.ravel().tolist() == [0, 1, 2, 3]
 
 
+@pytest.mark.parametrize("container", [list, np.array])
+def test_a_float32_tensor_does_not_round_the_other_argument(container):
+    dates, query = [[2460000.6], [2460000.55], [2460000.51]], st.tensor([2460000.5], requires_grad=True)
+    found = st.nearest(query, container(dates), 2)
+    assert found.indices.tolist() == [2, 1] and found.values.dtype == st.float32
+    assert found.values.tolist() == pytest.approx([0.01**2, 0.05**2])
+
+    found.values[0].backward()
+    assert query.grad.tolist() == pytest.approx([-0.02])
+    assert st.nearest(container([2**30 + 65]), st.tensor([[2.0**30], [2.0**30 + 128]]), 2).values.tolist() == [63**2, 65**2]
+
+
 @pytest.mark.parametrize(("dtype", "number"), [("i8", 2**53 + 1), ("i8", -2**53 - 1), ("i8", 2**63 - 1), ("u8", 2**64 - 1)])
 def test_an_integer_that_would_be_rounded_is_an_error(dtype, number):
     exact, rounded = np.array([[2**53], [2**62]], dtype), np.array([[0], [number]], dtype)

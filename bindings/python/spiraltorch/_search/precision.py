@@ -16,10 +16,15 @@ class PrecisionWarning(UserWarning):
     """An Index rounds a number to float32 by more than 0.001, so it may find wrong neighbors. An index of float64 arrays does not round."""
 
 
+def is_float32_too_coarse(vectors: object) -> bool:
+    """Return whether float32 would move a number of an array by more than the tolerance."""
+    return _engine.is_moved_by_float32(vectors, _TOLERANCE)
+
+
 def warn_of_rounding(vectors: object, name: str) -> None:
     """Warn if float32 is too coarse for an array of "vectors" or "queries"."""
     # The text names no number, so that Python shows it only once for a loop that adds vectors one by one.
-    if _engine.is_moved_by_float32(vectors, _TOLERANCE):
+    if is_float32_too_coarse(vectors):
         warn_caller(f"{name}: the index rounds them to float32, which moves a number by more than {_TOLERANCE}, so it may find wrong "
                     f"neighbors; {_ADVICE[name]}", PrecisionWarning)
 

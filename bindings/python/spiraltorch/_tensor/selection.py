@@ -9,10 +9,11 @@ import typing
 
 from .. import _engine
 from .._core import units
-from .._core.dtypes import dtype, float32, float64, numpy
+from .._core.dtypes import dtype, float32, float64, numpy, real_array
 from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
 from .._core.untracked import untracked_array
+from .._search.precision import is_float32_too_coarse
 from .fallback import map_tensors, on_host, to_device, with_retry
 from .operators.primitives import real_only
 from .operators.scatter import gather_or_zero
@@ -216,12 +217,14 @@ def _normalized(rows: Tensor) -> Tensor:
     return rows / norms.masked_fill(norms == 0, 1)
 
 
-def _has_large_integers(x: typing.Any) -> bool:
-    """Return whether a tensor or an array has integers that float32 may round."""
-    if "int" not in str(getattr(x, "dtype", "")):
-        return False
-    elements = numpy.asarray(x._elements() if isinstance(x, Tensor) else x)
-    return max(-int(elements.min(initial=0)), int(elements.max(initial=0))) > 2**24
+def _needs_float64(x: typing.Any) -> bool:
+    """Return whether a tensor or an array has numbers for which float32 is too coarse, such as map coordinates or dates."""
+    wide_dtypes = ("float64", "int32", "uint32", "int64", "uint64")
+    if isinstance(x, Tensor):
+        return x._kind in wide_dtypes and is_float32_too_coarse(x._elements())
+
+    elements = real_array(x, False)
+    return elements.dtype.name in wide_dtypes and is_float32_too_coarse(elements)
 
 
 @with_retry
@@ -232,7 +235,7 @@ def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.A
         counted = _engine.nearest(first, second, k, metric, **words)
         return _engine.TopK(_wrap(numpy.asarray(counted.values), float32), _wrap(numpy.asarray(counted.indices)))
     result_kind = _result_dtype(queries, database)
-    kind = float64 if _has_large_integers(queries) or _has_large_integers(database) else result_kind
+    kind = float64 if result_kind is float64 or _needs_float64(queries) or _needs_float64(database) else float32
     ours, theirs = _cast(queries, kind), _cast(database, kind)
     first, second = ours._elements(), theirs._elements()
     indices = numpy.asarray(_engine.nearest(first, second, k, metric, **words).indices)
