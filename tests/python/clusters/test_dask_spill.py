@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """What spiraltorch.dask's quantiles hold beyond their limit on memory waits on disk, and the disk is never a reason to fail."""
 import collections
+import decimal
 import os
 import pickle
 import shutil
@@ -165,6 +166,31 @@ def test_persisted_data_and_side_inputs_are_not_written():
         assert written(da.random.RandomState(0).random_sample((4, ROWS), chunks=(1, -1)) * weights) == 0 and runs == {0: 1}
 
 
+class Scaled(np.ndarray):
+    scale = 1  # NumPy does not pickle the attributes of an instance
+
+
+def scaled(values):
+    found = values.view(Scaled)
+    found.scale = 5
+    return found
+
+
+MARKER = object()
+
+
+@needs_task_objects
+@pytest.mark.parametrize("wrap, unwrap", [
+    pytest.param(scaled, lambda found: np.asarray(found) * found.scale, id="subclass"),
+    pytest.param(lambda values: (values, MARKER), lambda found: found[0] * (found[1] is MARKER), id="sentinel"),
+])
+def test_a_repeated_task_gets_objects_that_pickling_would_change(wrap, unwrap):
+    calls = [dask.delayed(lambda number: wrap(numbers(number)))(number) for number in range(PARTS)]
+    x = da.concatenate([da.from_delayed(each, (ROWS,), "f8") for each in calls])
+    wider = x.map_blocks(lambda found: unwrap(found)[:, None] * np.ones(3), new_axis=1, chunks=(ROWS, 3), meta=np.empty((0, 0)))
+    assert written(wider) == 0 and runs == dict.fromkeys(range(PARTS), 1)
+
+
 def test_a_result_can_be_computed_twice_and_on_threads(tmp_path):
     frame = with_join(files())
     lazy = st.dask.quantile(frame.ms, 0.5, by=frame.host)
@@ -204,7 +230,20 @@ def test_an_array_keeps_its_strides(view):
     assert found is not value and found.strides == value.strides and found.dtype == value.dtype and np.array_equal(found, value)
 
 
+@pytest.mark.parametrize("make", [
+    lambda x: x.astype(str), lambda x: x.astype("string"), lambda x: x.astype("category"), lambda x: x.astype("Int64"),
+    lambda x: pd.to_datetime(x, utc=True).dt.tz_convert("Europe/Oslo"), lambda x: pd.to_datetime(x, unit="D").dt.date,
+    lambda x: pd.to_datetime(x, unit="D").dt.to_period("M"), lambda x: pd.cut(x, 3), lambda x: x.map(decimal.Decimal),
+])
+def test_the_usual_types_of_keys_are_written(make):
+    value = make(pd.Series(np.arange(2000) % 50)).to_frame("key").assign(ms=1.0)
+    found = read(hold("keys", 0, value))
+    assert found is not value and found.equals(value)
+
+
 class Unreadable:
+    __module__ = "numpy"  # so that it is not refused before it is pickled
+
     def __reduce__(self):
         return int, ("no number",)
 

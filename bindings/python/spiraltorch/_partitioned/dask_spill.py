@@ -22,6 +22,7 @@ import numpy as np
 
 _MIN_BYTES = 4096  # a smaller value is not worth a write
 _MAX_SPAN = 4  # the memory that a written view may span, in multiples of its elements
+_SAFE_TO_PICKLE = {*sys.stdlib_module_names, "dateutil", "numpy", "pandas", "pyarrow", "pytz", "scipy", "spiraltorch", "xarray"}
 _in_memory: collections.Counter[str] = collections.Counter()  # the bytes of each call
 _files: weakref.WeakValueDictionary[str, _File] = weakref.WeakValueDictionary()  # a call's file lives as long as a value in it
 _lock = threading.RLock()  # the garbage collector may release a value while its thread has the lock
@@ -37,7 +38,9 @@ class _Held:
 
 class _Pickler(pickle.Pickler):
     def reducer_override(self, item: Any) -> Any:
-        """Keep an array's strides. A repeated sum would round differently in another layout, and the passes would disagree."""
+        """Both passes must see the same value. So an array keeps its strides, since a sum would round differently in another layout."""
+        if item is object or (getattr(item, "__module__", None) or "builtins").partition(".")[0] not in _SAFE_TO_PICKLE:
+            raise pickle.PicklingError("a copy may differ, as that of a sentinel does, or of a unit with its own registry")
         if type(item) is not np.ndarray or item.flags.forc or item.dtype.hasobject:
             return NotImplemented
         extents = np.subtract(item.shape, 1) * item.strides
