@@ -2,6 +2,7 @@
 """What spiraltorch.dask's quantiles hold beyond their limit on memory waits on disk, and the disk is never a reason to fail."""
 import collections
 import decimal
+import math
 import os
 import pickle
 import shutil
@@ -239,6 +240,12 @@ def test_the_usual_types_of_keys_are_written(make):
     value = make(pd.Series(np.arange(2000) % 50)).to_frame("key").assign(ms=1.0)
     found = read(hold("keys", 0, value))
     assert found is not value and found.equals(value)
+
+
+def test_the_usual_nans_keep_their_identity():
+    value = pd.Series(["text", np.nan, math.nan] * 1000, dtype=object)
+    found = read(hold("nans", 0, value))
+    assert found is not value and found[1] is np.nan and found[2] is math.nan
 
 
 class Unreadable:

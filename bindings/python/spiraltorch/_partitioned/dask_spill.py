@@ -9,6 +9,7 @@ import collections
 import contextlib
 import importlib
 import io
+import math
 import pickle
 import shutil
 import sys
@@ -23,6 +24,7 @@ import numpy as np
 _MIN_BYTES = 4096  # a smaller value is not worth a write
 _MAX_SPAN = 4  # the memory that a written view may span, in multiples of its elements
 _SAFE_TO_PICKLE = {*sys.stdlib_module_names, "dateutil", "numpy", "pandas", "pyarrow", "pytz", "scipy", "spiraltorch", "xarray"}
+_NANS = {id(each): each for each in (np.nan, math.nan)}  # programs test `x is np.nan`, which a copy would fail
 _in_memory: collections.Counter[str] = collections.Counter()  # the bytes of each call
 _files: weakref.WeakValueDictionary[str, _File] = weakref.WeakValueDictionary()  # a call's file lives as long as a value in it
 _lock = threading.RLock()  # the garbage collector may release a value while its thread has the lock
@@ -36,7 +38,15 @@ class _Held:
         return read, (self.load(),)  # another process cannot open the file
 
 
+class _Unpickler(pickle.Unpickler):
+    def persistent_load(self, key: int) -> float:
+        return _NANS[key]
+
+
 class _Pickler(pickle.Pickler):
+    def persistent_id(self, item: Any) -> int | None:
+        return id(item) if id(item) in _NANS else None
+
     def reducer_override(self, item: Any) -> Any:
         """Both passes must see the same value. So an array keeps its strides, since a sum would round differently in another layout."""
         if item is object or (getattr(item, "__module__", None) or "builtins").partition(".")[0] not in _SAFE_TO_PICKLE:
@@ -71,7 +81,7 @@ class _File:
         with _lock, self.stream(offset, "rb") as stream:
             for part in parts:
                 stream.readinto(part)
-        return pickle.loads(parts[0].data, buffers=parts[1:])
+        return _Unpickler(io.BytesIO(parts[0].data), buffers=parts[1:]).load()
 
 
 def _write(call: str, value: Any) -> Any:
@@ -79,7 +89,7 @@ def _write(call: str, value: Any) -> Any:
     head = io.BytesIO()
     buffers: list[pickle.PickleBuffer] = []
     _Pickler(head, 5, buffer_callback=buffers.append).dump(value)
-    pickle.loads(head.getvalue(), buffers=buffers)  # some objects fail only here, which must not wait until the value is gone
+    _Unpickler(io.BytesIO(head.getvalue()), buffers=buffers).load()  # some objects fail only here, and must stay in memory
     parts = [head.getbuffer(), *(each.raw() for each in buffers)]
     lengths = [part.nbytes for part in parts]
 
