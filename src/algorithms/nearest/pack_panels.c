@@ -37,9 +37,15 @@ static int has_tight_clusters(const st_searcher *searcher, int64_t step, int64_t
     return 0;
 }
 
+static int is_finite_row(const double *row, size_t cols) {
+    size_t col = 0;
+    while (col < cols && isfinite(row[col])) col++;
+    return col == cols;
+}
+
 /*
  * Far from the origin, squares are so large that their rounding hides the distances. Where the mean is farther from it than the rows are
- * from the mean, it becomes the centre.
+ * from the mean, it becomes the centre. Rows that are not finite have no part in it, because no tile compares them.
  */
 void st_settle_frame(st_part *part, const st_searcher *searcher) {
     const st_nearest_search *search = part->search;
@@ -47,21 +53,23 @@ void st_settle_frame(st_part *part, const st_searcher *searcher) {
     const size_t cols = search->cols;
     const int64_t most = search->request.queries < SAMPLE / SAMPLE_PER_QUERY ? search->request.queries * SAMPLE_PER_QUERY : SAMPLE;
     const int64_t rows = part->end - part->first, count = rows < most ? rows : most;
-    double *squares = sums + cols, greatest = 0, offset = 0, spread = 0;
+    double *squares = sums + cols, greatest = 0, offset = 0, spread = 0, finite = 0;
     memset(sums, 0, 2 * cols * sizeof *sums);
     for (int64_t i = 0; i < count; i++) {
         const double *row = st_wide_row_at(searcher, (uint32_t)(rows / count * i), searcher->wide);
+        if (!is_finite_row(row, cols)) continue;
+        finite++;
         for (size_t col = 0; col < cols; col++) {
-            const double x = isfinite(row[col]) ? row[col] : 0;
+            const double x = row[col];
             sums[col] += x;
             squares[col] += x * x;
             greatest = fabs(x) > greatest ? fabs(x) : greatest;
         }
     }
-    for (size_t col = 0; col < cols; col++) {
-        const double mean = sums[col] / (double)count;
+    for (size_t col = 0; finite > 0 && col < cols; col++) {
+        const double mean = sums[col] / finite;
         offset += mean * mean;
-        spread += squares[col] / (double)count - mean * mean;
+        spread += squares[col] / finite - mean * mean;
     }
     const int is_small_batch = !part->is_for_few && !part->has_few_rows && search->request.queries <= ST_FEW_QUERIES;
     const int has_floats = !st_has_wide_vectors(search);
@@ -72,7 +80,7 @@ void st_settle_frame(st_part *part, const st_searcher *searcher) {
     part->scale = st_scale_for(greatest);
     part->kernel_scale = search->is_wide ? 1 : part->scale;
     for (size_t col = 0; col < cols; col++) {
-        const double mean = is_moved ? sums[col] / (double)count : 0;
+        const double mean = is_moved ? sums[col] / finite : 0;
         part->kernel_centre[col] = search->is_wide ? 0 : (float)mean;
         part->centre[col] = search->is_wide ? mean : (double)(float)mean;
     }

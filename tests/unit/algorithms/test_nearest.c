@@ -213,6 +213,29 @@ static void test_rare_duplicates_end_the_search_for_them(void **state) {
     }
 }
 
+/* Counted as zeros, they would draw the center so far from dates that the floats could not tell those apart. */
+static void test_rows_that_are_not_finite_do_not_move_the_center(void **state) {
+    enum { DATE = 1700000000 };
+    static float stored[ROWS][COLS];
+    st_nearest_search *search;
+    (void)state;
+    for (int row = 0; row < ROWS; row++) {
+        for (int col = 0; col < COLS; col++) stored[row][col] = (float)DATE;
+        if (row < ROWS / 4) stored[row][1] = row < ROWS / 8 ? NAN : INFINITY;
+    }
+
+    /* Few queries would be compared without a center. */
+    st_nearest_request many = ask();
+    many.queries = ROWS;
+    assert_int_equal(st_nearest_open(NULL, &many, database, &search), ST_OK);
+    st_workspace workspace = {.part = {.search = search, .rows = (const char *)stored, .end = ROWS}};
+    assert_true(st_open_workspace(&workspace));
+    for (int col = 0; col < COLS; col++) assert_true(workspace.part.centre[col] == (double)(float)DATE);
+
+    assert_int_equal(st_close_workspace(&workspace, 0), ST_OK);
+    st_nearest_close(search);
+}
+
 static void test_the_scattered_order_has_each_position_once(void **state) {
     enum { MAX_COUNT = 70 };
     static const size_t of_six[] = {0, 4, 2, 1, 5, 3, 0};
@@ -379,6 +402,7 @@ int main(void) {
         cmocka_unit_test(test_product_of_many_inputs),
         cmocka_unit_test(test_a_later_range_drops_duplicates),
         cmocka_unit_test(test_rare_duplicates_end_the_search_for_them),
+        cmocka_unit_test(test_rows_that_are_not_finite_do_not_move_the_center),
         cmocka_unit_test(test_the_scattered_order_has_each_position_once),
     };
     return cmocka_run_group_tests(tests, fill, NULL);
