@@ -5,22 +5,34 @@
 #include <math.h>
 #include <string.h>
 
-/* Fewer rows cost little in any order. In more columns, one that is sorted says little about the distances. */
-enum { MIN_SCATTERED_ROWS = 512, MAX_SCATTERED_COLS = 16 };
+/* Fewer rows cost little in any order. In more columns, the products take longer than the candidates. */
+enum { MIN_SCATTERED_ROWS = 512, MAX_SCATTERED_COLS = 128 };
 
-/* Whether nearly all sampled rows are much closer to the next row than to the next sample, in one column. */
+/* In wider rows, one sorted column says little about the distances, so several must agree. */
+enum { MAX_NARROW_COLS = 16, AGREEING_COLS = 4 };
+
+/* Whether nearly all sampled rows are much closer to the next row than to the next sample, in one column. NaN shows neither. */
 static int has_close_neighbors(const st_part *part, st_row_span rows, size_t col) {
-    enum { SAMPLES = 16, MAX_MISSES = 3, MIN_RATIO = 4 };
+    enum { SAMPLES = 16, MIN_HITS = 6, MAX_MISSES = 3, MIN_RATIO = 4 };
     const size_t step = rows.count / (SAMPLES + 1);
     double here = st_part_element(part, st_span_row(rows, 0), col);
-    size_t misses = 0;
+    size_t hits = 0, misses = 0;
     for (size_t i = 0; i < SAMPLES && misses <= MAX_MISSES; i++) {
         const double neighbor = st_part_element(part, st_span_row(rows, i * step + 1), col);
         const double next_sample = st_part_element(part, st_span_row(rows, (i + 1) * step), col);
-        misses += !(MIN_RATIO * fabs(neighbor - here) < fabs(next_sample - here));
+        const double short_gap = MIN_RATIO * fabs(neighbor - here), long_gap = fabs(next_sample - here);
+        hits += short_gap < long_gap;
+        misses += short_gap >= long_gap;
         here = next_sample;
     }
-    return misses <= MAX_MISSES;
+    return hits >= MIN_HITS && misses <= MAX_MISSES;
+}
+
+static int is_wide_track(const st_part *part, st_row_span rows) {
+    const size_t last_col = part->search->cols - 1;
+    for (size_t i = 0; i < AGREEING_COLS; i++)
+        if (!has_close_neighbors(part, rows, i * last_col / (AGREEING_COLS - 1))) return 0;
+    return 1;
 }
 
 int st_scattering_pays(const st_part *part) {
@@ -30,6 +42,7 @@ int st_scattering_pays(const st_part *part) {
 
     const st_row_span rows = st_searched_span(&search->searched, part->first, part->end);
     if (rows.count < MIN_SCATTERED_ROWS || search->cols > MAX_SCATTERED_COLS) return 0;
+    if (search->cols > MAX_NARROW_COLS) return is_wide_track(part, rows);
 
     for (size_t col = 0; col < search->cols; col++)
         if (has_close_neighbors(part, rows, col)) return 1;

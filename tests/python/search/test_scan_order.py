@@ -26,6 +26,11 @@ def sorted_by(x, col):
     return x[np.argsort(x[:, col], kind="stable")]
 
 
+def with_nan(x, step):
+    x[::step] = np.nan
+    return x
+
+
 def traced(call):
     """Return the result of a call, and whether it scattered the rows."""
     results = []
@@ -48,7 +53,12 @@ def check(found, queries, x, allowed):
     pytest.param(lambda: (integers(ROWS, 2) % 7 - 3).cumsum(0, "f8"), True, id="track"),
     pytest.param(lambda: sorted_by(integers(512, 16), 0), True, id="fewest rows and most columns"),
     pytest.param(lambda: sorted_by(integers(511, 16), 0), False, id="too few rows"),
-    pytest.param(lambda: sorted_by(integers(512, 17), 0), False, id="too many columns"),
+    pytest.param(lambda: sorted_by(integers(512, 17), 0), False, id="one sorted column of many"),
+    pytest.param(lambda: (integers(ROWS, 17) % 2).cumsum(0), True, id="wide track"),
+    pytest.param(lambda: (integers(1500, 128) % 2).cumsum(0), True, id="widest track"),
+    pytest.param(lambda: (integers(1500, 129) % 2).cumsum(0), False, id="too wide a track"),
+    pytest.param(lambda: with_nan(sorted_by(integers(ROWS, 1), 0), 7), True, id="some NaN"),
+    pytest.param(lambda: with_nan(integers(ROWS, 1), 1), False, id="only NaN"),
     pytest.param(lambda: integers(ROWS, 3), False, id="shuffled"),
     pytest.param(lambda: integers(ROWS, 3) * 0, False, id="equal")])
 @pytest.mark.parametrize(("threads", "count"), [(1, 1), (1, 12), (2, 12)])
