@@ -4,7 +4,7 @@
  *
  * The error of the scan's floats grows with the spread of all rows. In dense groups that are far apart, it exceeds the distances within a
  * group, so a query's whole group passes the filter. With five groups of one size, the share is 0.2. The estimate is the share of sampled
- * pairs of a query and a row whose distance is below that error.
+ * pairs of a query and a row whose distance is below that error. Rows with NaN or infinity add to it, since every query meets them all.
  */
 #include <math.h>
 
@@ -21,9 +21,13 @@ enum { MAX_OUTLIERS = 2 };
 /* In one column, the floats resolve only about 2^-8 of the spread. That share is too small for the sample to measure. */
 static const double MIN_SHARE_IN_ONE_COLUMN = 0.008;
 
+/* A row that is not finite enters no shortlist, so it costs only this fraction of another unresolved row. */
+static const double NON_FINITE_WEIGHT = 0.4;
+
 /* Squared distances. They are NaN if a row is left out or not finite. */
 typedef struct sampled_pairs {
     double of_queries[SHIFTS][SAMPLES], of_rows[SAMPLES];
+    int is_non_finite[SAMPLES]; /* of each row; 0 if it is left out */
 } sampled_pairs;
 
 static double squared(double x) { return x * x; }
@@ -50,6 +54,7 @@ static void measure_pairs(const st_part *part, st_row_span span, sampled_pairs *
         for (size_t i = 0; i < SAMPLES; i++) {
             const double element = st_part_element(part, rows[i], col);
             x[i] = x[SAMPLES + i] = is_left_out[i] || isinf(element) ? (double)NAN : element;
+            pairs->is_non_finite[i] |= !is_left_out[i] && !isfinite(element);
             q[i] = query_element(search, queries[i], col);
         }
 
@@ -72,6 +77,20 @@ static double usual_diameter(const double distances[SAMPLES]) {
     return greatest[KEPT - 1];
 }
 
+/* Counts the sampled rows that are not finite, without the duplicates that the scan would drop. */
+static size_t count_non_finite(const st_part *part, st_row_span span, const sampled_pairs *pairs) {
+    const int drops_duplicates = part->search->enough_copies != SIZE_MAX;
+    size_t count = 0;
+    uint32_t previous = 0;
+    for (size_t i = 0; i < SAMPLES; i++) {
+        if (!pairs->is_non_finite[i]) continue;
+        const uint32_t number = (uint32_t)(st_span_row(span, st_sample_at(i, SAMPLES, span.count)) - part->first);
+        count += count == 0 || !drops_duplicates || !st_are_equal_rows(part, previous, number);
+        previous = number;
+    }
+    return count;
+}
+
 double st_unresolved_share(const st_part *part) {
     const st_row_span span = st_searched_span(&part->search->searched, part->first, part->end);
     if (span.count < SAMPLES) return 0;
@@ -88,6 +107,7 @@ double st_unresolved_share(const st_part *part) {
     for (size_t shift = 0; shift < SHIFTS; shift++)
         for (size_t i = 0; i < SAMPLES; i++) unresolved += pairs.of_queries[shift][i] > 0 && pairs.of_queries[shift][i] < error;
 
-    const double share = (double)unresolved / (SHIFTS * SAMPLES);
+    const double non_finite = NON_FINITE_WEIGHT * (double)count_non_finite(part, span, &pairs);
+    const double share = ((double)unresolved / SHIFTS + non_finite) / SAMPLES;
     return part->search->cols == 1 ? fmax(share, MIN_SHARE_IN_ONE_COLUMN) : share;
 }

@@ -107,6 +107,16 @@ def test_many_queries_against_very_few_rows(paths_of, make, paths):
     assert paths_of(lambda: st.nearest(np.resize(x, (9000, x.shape[1])) + 0.5, x, 1)) == paths
 
 
+@pytest.mark.parametrize(("missing", "call", "paths"), [
+    pytest.param(np.s_[::3, 0], lambda x: st.nearest(x[:100], x, 5), TREE, id="one column"),
+    pytest.param(np.s_[::3], lambda x: st.nearest(x[:100], x, 5), [], id="duplicates"),
+    pytest.param(np.s_[::3], lambda x: st.within(x[:100], x, 0.01), TREE, id="a radius drops no duplicates"),
+    pytest.param(np.s_[::3, 0], lambda x: st.nearest(x[:100], x, 5, leave_out=np.isnan(x[:, 0])), [], id="left out")])
+def test_few_queries_get_a_tree_if_many_rows_have_nan(paths_of, missing, call, paths):
+    x = with_rows(noise(10_000, 3), missing, np.nan)
+    assert paths_of(lambda: call(x)) == paths
+
+
 def test_a_dense_group_without_queries_needs_no_tree(paths_of):
     x = np.vstack([noise(6000, 3) * 1e-6 + 9, noise(4000, 3)])
     assert paths_of(lambda: st.nearest(x[-100:], x, 5)) == []
