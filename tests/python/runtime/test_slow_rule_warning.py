@@ -28,6 +28,8 @@ def test_the_first_slow_call_warns_with_the_text_of_the_explanation() -> None:
         warnings.simplefilter("always")
         st.topk(SCORES, 8, device="cpu")
         (note,) = st.plan(2, 16384, 64, device="cpu").as_dict()["notes"]
+        assert note in st.explain(SCORES, 64, device="cpu").as_dict()["notes"]
+        st.explain(SCORES.T.copy(), 64, dim=0)
         assert not caught
         for k in (64, 64, 32):
             st.topk(SCORES, k, device="cpu")

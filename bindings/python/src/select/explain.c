@@ -76,7 +76,7 @@ static double predict(st_context *engine, const st_rank_request *asked, int64_t 
     request.col_stride = 1;
     request.dtype = dtype;
     request.order = order;
-    return st_plan_request(engine, &request, device, NULL, &plan) == ST_OK ? plan.predicted_ns : 0;
+    return st_py_plan_quietly(engine, &request, device, &plan) == ST_OK ? plan.predicted_ns : 0;
 }
 
 /* What one CPU thread is expected to take if it ranks the rows one by one, as it does when they have lengths. */
@@ -91,7 +91,7 @@ static double predict_unbatched(st_context *engine, const st_rank_request *asked
 static double predict_copying(st_context *engine, st_rank_request request, int64_t rows) {
     st_plan plan;
     request.rows = rows;
-    if (request.col_stride == 1 || st_plan_request(engine, &request, "cpu", NULL, &plan) != ST_OK) return 0;
+    if (request.col_stride == 1 || st_py_plan_quietly(engine, &request, "cpu", &plan) != ST_OK) return 0;
     return fmax(plan.predicted_ns - predict(engine, &request, rows, "cpu", request.dtype, request.order), 0);
 }
 
@@ -115,7 +115,7 @@ PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const
     st_rank_request each = *request;
     data_times times = {0, 0};
     st_plan plan;
-    st_status status = st_plan_request(engine, request, device, NULL, &plan);
+    st_status status = st_py_plan_quietly(engine, request, device, &plan);
     if (status == ST_OK && elements > 0 && data != NULL) {
         times = (data_times){predict_copying(engine, *request, rows), time_reading(*request, data, elements)};
         if (strcmp(plan.device, "cpu") == 0) each.rows = rows; /* it takes all axes in one call */

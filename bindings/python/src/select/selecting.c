@@ -81,6 +81,11 @@ static int is_staged(const st_py_target *target, const st_py_walk *walk, int32_t
     return inner >= 0 && walk->strides[operand][inner] < width;
 }
 
+st_status st_py_plan_quietly(st_context *engine, const st_rank_request *request, const char *device, st_plan *plan) {
+    const st_plan_place place = {.struct_size = sizeof place, .device = device};
+    return st_plan_for(engine, request, &place, plan);
+}
+
 /* The plan for a request: the recent one where that is for the same, else one made in `room`. */
 static st_status plan(st_context *engine, const st_rank_request *request, const char *device, st_py_recent *recent, st_plan *room,
                       const st_plan **chosen) {
@@ -210,8 +215,9 @@ st_status st_py_select(st_context *engine, const st_py_selection *selection, st_
         return run(engine, selection, values, indices, &walk, inner, recent);
     const st_rank_request request = request_along(selection, &walk, inner);
     st_plan room;
-    const st_plan *chosen = NULL;
-    st_status status = plan(engine, &request, selection->device, recent, &room, &chosen);
+    const st_plan *chosen = &room;
+    st_status status = selection->asked != NULL ? st_py_plan_quietly(engine, &request, selection->device, &room)
+                                                : plan(engine, &request, selection->device, recent, &room, &chosen);
     if (status != ST_OK) return status;
     if (strcmp(chosen->device, "cpu") != 0) return run_staged(engine, selection, recent);
     status = run_along_axis(engine, selection, request, walk);

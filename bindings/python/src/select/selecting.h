@@ -21,6 +21,9 @@ void st_py_selection_start(st_py_selection *selection, int32_t kind, st_dtype dt
 /* Elements of a row's result. */
 int64_t st_py_selection_width(const st_py_selection *selection);
 
+/* st_plan_request for a request that is only explained, and so must not warn of a slow rule. */
+st_status st_py_plan_quietly(st_context *engine, const st_rank_request *request, const char *device, st_plan *plan);
+
 /* Plans and runs it. Statuses of st_plan_request and st_execute_rank. The GIL need not be held, unless recent is given. */
 st_status st_py_select(st_context *engine, const st_py_selection *selection, st_py_recent *recent);
 
