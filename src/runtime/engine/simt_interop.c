@@ -122,6 +122,11 @@ static st_status hand_over(const st_gpu_prepared *made, st_gpu_prepared **prepar
     return ST_OK;
 }
 
+/* The plan may come from st_plan_for, which never warns. */
+static void warn_if_slow(const st_context *context, int32_t position, const st_plan *plan) {
+    st_slow_rule_warn(context, &(st_target){.request = plan->request, .position = position, .caps = plan->caps}, plan);
+}
+
 st_status st_gpu_prepare(st_context *context, const st_plan *plan, st_gpu_prepared **prepared, uint64_t *scratch_bytes) {
     ST_PLAIN_FLOATS;
     st_plan revised;
@@ -133,9 +138,7 @@ st_status st_gpu_prepare(st_context *context, const st_plan *plan, st_gpu_prepar
     if (revised.request.nan_rule == ST_NAN_ERROR)
         return st_fail(ST_E_UNSUPPORTED, "nan_rule is error, but a prepared plan is asynchronous: use another rule, or st_gpu_rank_on");
     made.plan = revised;
-
-    /* The plan may come from st_plan_for, which never warns. */
-    st_slow_rule_warn(context, &(st_target){.request = revised.request, .position = made.position, .caps = revised.caps}, &revised);
+    warn_if_slow(context, made.position, &revised);
     status = st_simt_prepare(backend_at(context, made.position), &revised, &made.handle, &made.scratch_bytes);
     return status == ST_OK ? hand_over(&made, prepared, scratch_bytes) : status;
 }
@@ -272,7 +275,10 @@ st_status st_gpu_rank_on(st_context *context, const st_plan *plan, const st_memo
     int32_t position;
     st_status status = st_plan_revise(context, plan, &revised, &position);
     if (status == ST_OK) status = check_simt(context, position);
-    if (status == ST_OK) status = st_simt_finish_stream(backend_at(context, position), stream);
+    if (status != ST_OK) return status;
+
+    warn_if_slow(context, position, &revised);
+    status = st_simt_finish_stream(backend_at(context, position), stream);
     return status == ST_OK ? st_execute_rank_on(context, plan, buffers, NULL) : status;
 }
 

@@ -147,6 +147,17 @@ def rule(driver, monkeypatch):
     st.reload()
 
 
+@pytest.mark.parametrize("nan", ["greatest", "error"], ids=["prepared", "synchronous"])
+def test_a_slow_hard_statement_warns_once(driver, rule, nan, recwarn):
+    rule("mk: bitonic")
+    x = There(driver, numpy.arange(8192, dtype="f4"))
+    for _ in range(2):
+        assert driver.down(st.topk(x, 1, nan=nan).indices).tolist() == [8191]
+
+    (warning,) = (each for each in recwarn if each.category is st.SlowRuleWarning)
+    assert "cuda/" in str(warning.message)
+
+
 @pytest.mark.parametrize("family, length, dtype", [(*family, dtype) for family in COUNTING for dtype in ("f2", "f4", "f8")
                                                    if dtype == "f4" or "use_2ce: 1" in family[0]])
 def test_each_family_counts_nans_while_it_selects(driver, rule, family, length, dtype):
