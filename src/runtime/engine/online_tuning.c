@@ -326,10 +326,10 @@ st_status st_learning_run(const st_context *context, int32_t position, const st_
     if (is_replaced) wanted = ST_WORKSPACE_ASKED;
     if (turn.time_counts == 0) return run(context, registered, runs, wanted, *checked);
     const double ns = time_of(context, position, runs, wanted, checked, run, &status);
-    if (st_learner_end(context->learner, &turn, turn.has_choice && !is_replaced ? 0 : ns))
-        audit(context, position, runs, *checked, run, &turn);
+    const double turn_ns = turn.has_choice && !is_replaced ? 0 : ns; /* 0: the turn's plan did not run, which ends the turn */
+    if (st_learner_end(context->learner, &turn, turn_ns)) audit(context, position, runs, *checked, run, &turn);
     if (turn.is_told && status == ST_OK) st_learner_tell(context->learner, runs, position, checked->lengths != NULL, ns);
-    if (turn.role == ST_TURN_CHECK && status == ST_OK) check_challenger(context, position, plan, checked, run, ns, &turn);
+    if (turn.role == ST_TURN_CHECK && turn_ns > 0) check_challenger(context, position, plan, checked, run, ns, &turn);
     return status;
 }
 
