@@ -76,7 +76,6 @@ static void add_note(st_check_runner *runner, const char *subject, const char *t
 
 /* ---- the device ---- */
 
-/* The user's cpu_disable stays in effect. */
 /* Prints warnings as the library would, except that of a slow rule: the checks set such rules on purpose. */
 static void print_warning(void *user, const char *text) {
     static const char slow_rule[] = "slow rule: ";
@@ -86,6 +85,7 @@ static void print_warning(void *user, const char *text) {
     fprintf(stderr, "spiraltorch: warning: %s\n", text);
 }
 
+/* The user's cpu_disable stays in effect. */
 static st_status open_context(worker *w, const char *disabled) {
     static const st_host host = {.struct_size = sizeof host, .warn = print_warning};
     const char *by_user = getenv("ST_CPU_DISABLE");
