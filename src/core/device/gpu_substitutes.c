@@ -40,6 +40,8 @@ static void shorten_loops(const st_rank_request *request, const st_device_caps *
         replace(choice, is_short ? filter : radix, changes, why);
     }
     st_change_field(choice, ST_FIELD_WG, caps->max_workgroup, changes, why);
+    /* Each thread of a lane queue takes a step for every chunk, however few columns that has. */
+    if (choice->mk == ST_MK_WARP) st_change_field(choice, ST_FIELD_CH, 0, changes, why);
     /* After a misleading sample, the filter passes a whole row through the entries that its threads hold, several times. */
     if (st_gpu_uses_filter(choice) && request->cols > MAX_COLUMNS_PER_WORKGROUP) choice->tile = choice->ctile = 8 * choice->wg;
 }

@@ -102,6 +102,15 @@ def test_lane_queues_serve_the_longest_rows_that_the_self_check_tries(device, us
     assert "warp" not in st.explain(rising, 3).kernel
 
 
+def test_small_chunks_do_not_make_a_lane_queue_loop_too_long(device, use_rules):
+    if not device.startswith("wgpu") or not runs_lane_queues(device):
+        pytest.skip("needs WebGPU and the self-check")
+    use_rules("mk: warp; u2: 0; ch: 64")
+    for cols in (100000, 524288):  # the self-check tries the kernel on the first length, and passes it for both
+        rising = st.arange(cols, dtype=st.float32).to(device)
+        assert rising.topk(3).indices.tolist() == [cols - 1, cols - 2, cols - 3]
+
+
 def test_explain_describes_the_tensor_as_the_gpu_reads_it(device):
     x = st.zeros(4, 300, 6, dtype=st.int16).to(device)
     plan = st.explain(x, 5, dim=1)
