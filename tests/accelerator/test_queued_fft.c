@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_queued_fft.c - st_value_fft at the limits of a device, and in recordings. */
+#include "base/fail.h"
 #include "primitives/gpu/accel_recording.h"
 #include "spiraltorch/spiraltorch.h"
 #include "twins.h"
@@ -67,6 +68,39 @@ static void test_a_spectrum_beyond_a_buffer_falls_back(void **state) {
     assert_int_equal(run_within(limits, 16, 64).fallbacks, 1);
 }
 
+static const st_gpu_calls *driver_calls;
+
+static st_status take_no_storage(void *driver, int32_t use, uint64_t bytes, st_gpu_buffer **buffer) {
+    if (use == ST_GPU_USE_STORAGE) return st_fail(ST_E_MEMORY, "the device is full");
+    return driver_calls->take(driver, use, bytes, buffer);
+}
+
+/* Counts the fallbacks of a transform while one user of the driver's pool gets no storage buffer from it. */
+static int64_t fallbacks_without_storage(const st_gpu_calls **user, int64_t length) {
+    static st_gpu_calls full; /* it stays in use if an assertion fails */
+    driver_calls = *user;
+    full = *driver_calls;
+    full.take = take_no_storage;
+
+    *user = &full;
+    const st_device_counts cost = run_within(gpu->opened, 1, length);
+    *user = driver_calls;
+    return (int64_t)cost.fallbacks;
+}
+
+static void test_a_transform_without_memory_for_its_tables_falls_back(void **state) {
+    (void)state;
+    st_gpu_tables_close(gpu->gpu);
+    assert_int_equal(fallbacks_without_storage(&gpu->gpu->calls, 64), 1);
+    assert_int_equal(run_within(gpu->opened, 1, 64).fallbacks, 0);
+}
+
+static void test_a_transform_without_memory_for_its_scratch_falls_back(void **state) {
+    (void)state;
+    enum { LENGTH = 1 << 16 }; /* which takes several passes */
+    assert_int_equal(fallbacks_without_storage(&gpu->calls, LENGTH), 1);
+}
+
 static void test_a_recording_holds_its_tables(void **state) {
     (void)state;
     st_tape *tape;
@@ -91,8 +125,11 @@ static void test_a_recording_holds_its_tables(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        DEVICE_TEST(test_a_batch_beyond_a_binding_is_split), DEVICE_TEST(test_a_line_beyond_a_binding_falls_back),
-        DEVICE_TEST(test_a_spectrum_beyond_a_buffer_falls_back), DEVICE_TEST(test_a_recording_holds_its_tables)};
+    const struct CMUnitTest tests[] = {DEVICE_TEST(test_a_batch_beyond_a_binding_is_split),
+                                       DEVICE_TEST(test_a_line_beyond_a_binding_falls_back),
+                                       DEVICE_TEST(test_a_spectrum_beyond_a_buffer_falls_back),
+                                       DEVICE_TEST(test_a_transform_without_memory_for_its_tables_falls_back),
+                                       DEVICE_TEST(test_a_transform_without_memory_for_its_scratch_falls_back),
+                                       DEVICE_TEST(test_a_recording_holds_its_tables)};
     return run_on_device(tests, sizeof tests / sizeof tests[0]);
 }
