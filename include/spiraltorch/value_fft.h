@@ -24,7 +24,7 @@ extern "C" {
  * request's views are not read, and overflow gives infinities.
  *
  * On a GPU, f32 and c64 are queued without a wait, and can be recorded (recording.h). Double precision, and transforms beyond the device's
- * limits, fall back to the host (value_devices.h). The host plans each call anew, and uses up to request->threads of the tape's threads.
+ * limits, fall back to the host (value_devices.h). The host plans every call, and uses up to request->threads of the tape's threads.
  *
  * Like other operations, it stores an error on the tape and returns the error value: ST_E_ARGUMENT, ST_E_MEMORY or ST_E_DEVICE.
  */

@@ -31,7 +31,7 @@ def _advice_for(package: str) -> str:
 def package_advice() -> str:
     """Return the end of an error, which names the calling package, its version, and the command that installs the tested one.
 
-    It is empty unless this package stands in for PyTorch, because only then do other packages call it.
+    It is empty unless this package replaces PyTorch, because only then do other packages call it.
     """
     if sys.modules.get("torch") is not sys.modules["spiraltorch"]:
         return ""

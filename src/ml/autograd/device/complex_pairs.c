@@ -228,7 +228,7 @@ static int has_formula(const st_map_call *call) {
     }
 }
 
-/* Whether float32 arithmetic may stand in for an operand. The host multiplies by a number such as 1e-60 without rounding it first. */
+/* Whether an operand may be rounded to float32. The host multiplies by a number such as 1e-60 without rounding it first. */
 static int fits_float32(const st_ndarray *operand) {
     if (st_real_dtype(operand->dtype) != ST_F64) return 1;
     if (operand->device != NULL || operand->axes > 0) return 0;
