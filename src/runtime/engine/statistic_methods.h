@@ -17,10 +17,10 @@
  *     buckets           many results of long rows                    two passes serve them all, and threads share each pass
  *     multiselect       everything else                              its worst case is O(cols log count)
  *
- * All give the same bits. Any but the last may decline after it has seen the data, and then the choice is made again without it.
+ * All give bit-identical results. Any but the last may decline after it has seen the data, and then the choice is made again without it.
  *
- * Groups come here as matrices if many are short and equally long, and one at a time if they are very long. The others are shared among
- * threads, and take st_group_method.
+ * Quantiles by group use this table in two cases: many short groups of equal length form a matrix, and a very long group is a job of its
+ * own. All other groups are distributed among threads, and use st_group_method.
  */
 #ifndef ST_ENGINE_STATISTIC_METHODS_H
 #define ST_ENGINE_STATISTIC_METHODS_H
@@ -54,13 +54,13 @@ typedef struct st_statistic_job {
     const st_quantile_formula *formula; /* of quantiles; NULL: that of the method */
 } st_statistic_job;
 
-/* For a job on the CPU. May read a few of its elements. */
+/* Returns the method for a job on the CPU. May read a few of the job's elements. */
 st_statistic_method st_statistic_method_of(const st_statistic_job *job, st_isa isa);
 
-/* The rows that ST_METHOD_COPY makes contiguous at a time; 0 if one is too long. */
+/* Returns the number of rows that ST_METHOD_COPY makes contiguous at a time, or 0 if a single row is too long. */
 size_t st_statistic_copied_rows(const st_statistic_job *job);
 
-/* Sampling or multiselect, for so many quantiles of each group. */
+/* Returns the method for `count` quantiles of each group: sampling or multiselect. */
 st_statistic_method st_group_method(int64_t count);
 
 #endif
