@@ -11,18 +11,21 @@
 #include "support/clock.h"
 #include "support/interrupt.h"
 
-/* A sample lasts so long at least, in nanoseconds. */
+/* The minimum duration of one timing sample, in nanoseconds. Faster transforms are repeated until they take this long. */
 enum { LEAST_SAMPLE = 200000 };
 
-/* Runs that a device has before it at once. */
+/* The maximum number of transforms that are queued on a device before the host waits for them. */
 enum { IN_FLIGHT = 16 };
 
-/* The three arrays, and what FFTW needs beside them, about as much again. */
+/* The memory estimate of a case, in arrays: the input, the output, the reference result, and about one more for FFTW's own use. */
 enum { ARRAYS = 4 };
 
 /* ---- FFTW -------------------------------------------------------------------------------------------------------- */
 
-/* FFTW's interface (fftw.org, "FFTW Reference"): MEASURE is flag 0, the forward transform sign -1. */
+/*
+ * The FFTW symbols that are loaded at run time; see "FFTW Reference" at fftw.org. Its header is not included, so its constants are passed
+ * as numbers: FFTW_MEASURE is the flag 0, and FFTW_FORWARD is the sign -1.
+ */
 typedef struct fftw {
     void *(*plan_many_dft)(int rank, const int *lengths, int lines, void *in, const int *in_sizes, int in_stride, int in_distance,
                            void *out, const int *out_sizes, int out_stride, int out_distance, int sign, unsigned flags);
@@ -33,7 +36,10 @@ typedef struct fftw {
     const char *version;
 } fftw;
 
-/* A function's address is data to dlsym. */
+/*
+ * Looks up the symbol <prefix>_<name>, and stores its address in the pointer that `function` points to. Returns 0 if it is missing. The
+ * address is copied with memcpy, because ISO C cannot convert dlsym's void * to a function pointer.
+ */
 static int find(void *library, const char *prefix, const char *name, void *function) {
     char symbol[64];
     snprintf(symbol, sizeof symbol, "%s_%s", prefix, name);
@@ -43,8 +49,10 @@ static int find(void *library, const char *prefix, const char *name, void *funct
 }
 
 /*
- * The library of a precision, and its threads' where these are wanted, or were before: their number then has to be set again. Both stay
- * until the program's end.
+ * Loads the FFTW library for the precision of `dtype`, and fills *found. Returns 0 if it is missing, or cannot use that many threads.
+ *
+ * FFTW's threading library is loaded only if threads > 1. If an earlier case loaded it, its functions are looked up even for one thread,
+ * because the earlier thread count must be reset. Neither library is ever unloaded.
  */
 static int open_fftw(st_dtype dtype, int32_t threads, fftw *found) {
     const char *prefix = dtype == ST_F64 ? "fftw" : "fftwf";
@@ -68,7 +76,7 @@ static const char *fftw_version(void) {
 
 static const st_bench_peer fftw_peer = {.name = "fftw", .about = "measured plans (FFTW_MEASURE)", .version = fftw_version};
 
-/* ---- who takes part ---------------------------------------------------------------------------------------------- */
+/* ---- contenders -------------------------------------------------------------------------------------------------- */
 
 static int wants_fftw(const st_bench_against *against) { return against->all || against->count > 0; /* no other name passes inspection */ }
 
@@ -126,7 +134,7 @@ typedef struct transforms {
     size_t numbers; /* real ones, of each array */
     void *input, *output, *right, *workspace;
     uint64_t workspace_bytes;
-    st_memory *input_there, *output_there; /* where the library's transforms run, on a device with memory of its own */
+    st_memory *input_there, *output_there; /* device copies of input and output; NULL if the device has no memory of its own */
     st_fft *fft;
     fftw library;
     void *plan; /* FFTW's */
@@ -153,7 +161,7 @@ static st_status place_on_device(const st_bench_lab *lab, const char *device, ui
     return status == ST_OK ? st_memory_upload(run->input_there, 0, run->input, bytes) : status;
 }
 
-/* Measuring its plans, FFTW writes on the arrays: so the data comes last. */
+/* Allocates the arrays and plans the transforms. The input is generated after FFTW's planning, which overwrites the arrays. */
 static int set_up(const st_bench_lab *lab, const st_bench_case *point, const char *device, int with_fftw, transforms *run) {
     const int64_t extents[] = {point->rows, point->cols};
     st_fft_request request;
@@ -193,7 +201,7 @@ static void clear(transforms *run) {
     free(run->input);
 }
 
-/* One after the other; the host waits for some of them. */
+/* Queues `repeats` transforms on the device. Every IN_FLIGHT-th call, including the last, passes no fence and therefore blocks. */
 static st_status run_there(const transforms *run, int64_t repeats) {
     const st_memory_place input = {run->input_there, 0}, output = {run->output_there, 0};
     st_status status = ST_OK;
@@ -205,7 +213,7 @@ static st_status run_there(const transforms *run, int64_t repeats) {
     return status;
 }
 
-/* The nanoseconds of one transform, the mean of so many; below 0 where it failed. */
+/* Runs the transform `repeats` times. Returns the mean time per run in nanoseconds, or -1 on failure. */
 static double time_of(const transforms *run, const st_bench_contender *contender, int64_t repeats) {
     const double start = st_cli_now();
     if (!contender->peer && run->input_there) {
@@ -225,7 +233,7 @@ static double number_at(const transforms *run, const void *numbers, size_t at) {
     return run->point->dtype == ST_F64 ? ((const double *)numbers)[at] : (double)((const float *)numbers)[at];
 }
 
-/* Both are right where they differ by rounding alone, root mean square. */
+/* Returns whether the output matches the reference result: the relative RMS error must be small enough to be due to rounding. */
 static int is_alike(const transforms *run) {
     const double eps = run->point->dtype == ST_F64 ? 2.3e-16 : 1.2e-7;
     double power = 0, error = 0;

@@ -28,7 +28,10 @@ static void put_quoted(FILE *out, const char *name) {
     putc('"', out);
 }
 
-/* The name as one word. Returns whether that changed it, and adds it to those that are there. */
+/*
+ * Writes a name with each whitespace character replaced by '_', and adds the result to the set `words`, which lets the caller count
+ * collisions. Returns whether any character was replaced.
+ */
 static int put_word(FILE *out, const char *name, st_names *words) {
     const size_t length = strlen(name);
     char *word = strdup(name);
@@ -80,7 +83,7 @@ int st_coordinates_write(const char *command, const char *path, int32_t format, 
     if (out != NULL) put_lines(out, format, names, points, &changed, &words);
     if (!quiet && format == ST_PLACES_WORD2VEC) tell_of_words(command, changed, names->count - words.count);
     st_names_free(&words);
-    if (path == NULL) return ST_CLI_OK; /* main.c looks whether it was written */
+    if (path == NULL) return ST_CLI_OK; /* main.c checks standard output for write errors */
     int status = ST_CLI_OK;
 #ifdef _WIN32
     const int is_whole = out != NULL && st_windows_close_text(out, &text, &size) == 0;
@@ -103,7 +106,7 @@ typedef struct rows {
     size_t used, room;
 } rows;
 
-/* Reads the last `cols` fields of a line, which tabs part. Returns 0 where they are no coordinates. */
+/* Parses the last `cols` tab-separated fields of a record into `row`. Returns 0 if a field is missing or is not a finite number. */
 static int read_coordinates(const char *record, int64_t length, int64_t cols, float *row) {
     for (int64_t i = cols; i-- > 0;) {
         char number[48];
@@ -125,7 +128,7 @@ static int read_line(st_input *input, int64_t at, int64_t record, st_names *name
     int status = st_input_text(input, at, ST_TEXT_NUMBER, &text, &length);
     if (status != ST_CLI_OK) return status;
     const int64_t count = names->count, number = st_names_add(names, text, (size_t)length);
-    if (number >= 0 && number < count) return ST_CLI_OK; /* the first of a name counts */
+    if (number >= 0 && number < count) return ST_CLI_OK; /* a duplicate name: keep the coordinates from its first line */
     if (to->used + (size_t)to->cols > to->room) {
         const size_t room = 2 * to->room + 1024 * (size_t)to->cols;
         float *data = realloc(to->data, room * sizeof *data);

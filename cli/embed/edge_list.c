@@ -40,7 +40,10 @@ static int add_pair(st_edge_list *table, int64_t child, int64_t parent) {
     return 1;
 }
 
-/* A text is valid until the next one is asked for, so the child's is kept: room grows with the longest. */
+/*
+ * A buffer for a copy of the child's name, because the reader's string becomes invalid when the parent's name is fetched. The buffer is
+ * reused for all lines, and grows as needed.
+ */
 typedef struct line_texts {
     char *child;
     size_t room;
@@ -74,7 +77,7 @@ static int read_line(st_edge_list *table, st_input *input, int64_t at, line_text
     return ST_CLI_OK;
 }
 
-/* Which two of several columns are meant is not guessed. */
+/* Reports a usage error for a table of more than two columns without --child and --parent, instead of guessing the two columns. */
 static int refuse_columns(st_input *input) {
     const char *text;
     int64_t length;
@@ -108,7 +111,10 @@ static int speaks_of_parents(const char *column) {
     return 0;
 }
 
-/* Whether the first pair is the names of the columns: neither comes again, though all other pairs hang together with some. */
+/*
+ * Guesses whether the first pair is really a header line, such as "child,parent". Its two names must occur in no other pair. In addition,
+ * either it is the only such isolated pair, or one of its names contains "parent".
+ */
 static int begins_with_header(const st_edge_list *table) {
     const st_names *names = &table->names;
     if (table->count < 2 || table->pairs[0].child != 0 || table->pairs[0].ancestor != 1) return 0;
@@ -118,14 +124,17 @@ static int begins_with_header(const st_edge_list *table) {
         uses[table->pairs[i].child] += uses[table->pairs[i].child] < 2;
         uses[table->pairs[i].ancestor] += uses[table->pairs[i].ancestor] < 2;
     }
-    int64_t lone = 0; /* pairs whose names come nowhere else */
+    int64_t lone = 0; /* the number of later pairs whose two names occur in no other pair */
     for (int64_t i = 1; i < table->count; i++) lone += uses[table->pairs[i].child] == 1 && uses[table->pairs[i].ancestor] == 1;
     const int is_first_lone = uses[0] == 1 && uses[1] == 1;
     free(uses);
     return is_first_lone && (lone == 0 || speaks_of_parents(st_names_at(names, 0)) || speaks_of_parents(st_names_at(names, 1)));
 }
 
-/* Takes the header out if there is one, and turns the pairs where it says that parents come first. */
+/*
+ * Removes the first pair if it turns out to be a header. Swaps child and parent in all pairs if the header names the parent column first,
+ * as in "parent,child".
+ */
 static void judge_header(st_edge_list *table, const st_input *input) {
     const int is_first = !input->about.has_header && input->options.text.header == ST_HEADER_AUTO && begins_with_header(table);
     if (!is_first && !input->about.has_header) return;
@@ -154,7 +163,10 @@ static void judge_header(st_edge_list *table, const st_input *input) {
 
 static int is_number(const char *name) { return name[0] != '\0' && name[strspn(name, "0123456789")] == '\0'; }
 
-/* A person's superior is often given by number, and that is no name of anyone: then all would be strangers to each other. */
+/*
+ * Warns if all parents are numbers and no child is, as in "Alice,17", where 17 is the ID of Alice's manager. No parent then matches any
+ * child's name, so the pairs do not link up into a hierarchy.
+ */
 static void tell_of_numbers(const st_edge_list *table, const st_input_options *options, const char *child, const char *parent) {
     int64_t children = 0, parents = 0;
     for (int64_t i = 0; i < table->count; i++) {

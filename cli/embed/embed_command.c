@@ -48,7 +48,7 @@ static void tell_left_out(int64_t count, const char *one, const char *many) {
     if (count > 0) fprintf(stderr, "spiraltorch embed: left out: %lld %s\n", (long long)count, count == 1 ? one : many);
 }
 
-/* "a -> b -> c -> a", as far as its members are known. */
+/* Reports a cycle in the hierarchy, if there is one, as "a -> b -> c -> a". A cycle too long for quality->cycle ends in "...". */
 static void tell_cycle(const st_names *names, const st_embedding_quality *quality) {
     enum { KNOWN = sizeof quality->cycle / sizeof quality->cycle[0] };
     char shown[ST_NAME_SHOWN];
@@ -94,7 +94,7 @@ static int create_context(const wish *want, st_context **context) {
     return st_setup_context(name, st_setup_context_options(want->threads, NULL, 1), NULL, context); /* the CPU's alone */
 }
 
-/* A picture has two dimensions: places of more are made anew for it. */
+/* Writes the plot for --picture, if requested. If the embedding is not two-dimensional, a separate 2-D one is trained for the plot. */
 static int draw(const wish *want, const st_edge_list *table, st_context *context, const st_tensor *points) {
     st_tensor *flat = NULL;
     st_embedding_quality quality = {.struct_size = sizeof quality};
@@ -131,7 +131,7 @@ static int embed(const wish *want) {
 
 /* ---- neighbours ---- */
 
-/* The name that was most likely meant; NULL: none is near. */
+/* Returns the node name that is spelled most like `wanted`, for a "did you mean" message, or NULL if none is similar. */
 static const char *find_similar(const st_names *names, const char *wanted) {
     const char **all = malloc(((size_t)names->count + 1) * sizeof *all);
     if (all == NULL) return NULL;
@@ -205,7 +205,7 @@ static int check(wish *want) {
     return status;
 }
 
-/* Of the options that say how text is read, those that speak of no numbers. */
+/* Copies to `options` the shared text-format options that apply to columns of names rather than numbers. Returns their count. */
 static int32_t add_text_options(wish *want, st_option *options) {
     static const char *const wanted[] = {"delimiter", "header", "skip-lines", "comment"};
     static const char begin[] = "text: "; /* the command reads nothing else */

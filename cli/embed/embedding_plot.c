@@ -12,13 +12,16 @@
 
 int st_embedding_plot_check(const char *command, const char *path) { return st_cli_check_writable(command, path); }
 
-/* The highest node above one, by way of `above`, which gets shorter on the way. */
+/* Returns the root of a node's tree. This is union-find with path halving: above[i] is an ancestor of i, or i itself for a root. */
 static int64_t find_top(int64_t *above, int64_t node) {
     while (above[node] != node) node = above[node] = above[above[node]];
     return node;
 }
 
-/* The first parent of each thing that is not below it already; -1: none. */
+/*
+ * Reduces the pairs to a forest: each node gets its first listed parent that does not create a cycle, or -1 if it has none. Returns the
+ * array of parents, which the caller frees, or NULL if out of memory.
+ */
 static int64_t *choose_parents(const st_edge_list *table) {
     const int64_t count = table->names.count;
     int64_t *parents = malloc(2 * (size_t)count * sizeof *parents);

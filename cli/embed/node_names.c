@@ -49,7 +49,7 @@ const char *st_name_show(const char *name, char shown[ST_NAME_SHOWN]) {
     size_t length = strlen(name), used = 0;
     const int is_cut = length >= ST_NAME_SHOWN;
     if (is_cut) length = ST_NAME_SHOWN - 4;
-    while (is_cut && length > 0 && ((unsigned char)name[length] & 0xc0) == 0x80) length--; /* not within a character of UTF-8 */
+    while (is_cut && length > 0 && ((unsigned char)name[length] & 0xc0) == 0x80) length--; /* do not split a UTF-8 character */
     for (; used < length; used++) shown[used] = (unsigned char)name[used] < ' ' || name[used] == 127 ? '?' : name[used];
     memcpy(shown + used, is_cut ? "..." : "", is_cut ? 4 : 1);
     return shown;

@@ -34,7 +34,7 @@ typedef struct wish {
     st_text_setup text;
 } wish;
 
-/* The first option that asks for what real numbers alone have; NULL: none. */
+/* Returns the name of the first given option that requires real (not complex) input, or NULL if there is none. */
 static const char *first_analysis(const wish *want) {
     return want->has_peaks     ? "--peaks"
            : want->density     ? "--density"
@@ -50,7 +50,10 @@ static int wants_transform(const wish *want) {
 
 /* ---- reading --------------------------------------------------------------------------------------------------------------- */
 
-/* Sound as programs read it has a column for each channel, and the last axis is across them. */
+/*
+ * Prints a hint if the input has many very short rows. Audio is usually stored as frames x channels, so the default (last) axis would
+ * transform across the channels instead of over time.
+ */
 static void warn_of_channels(const st_signal *signal) {
     enum { FEW = 8, MANY = 256 };
     if (signal->dims == 2 && signal->along == 1 && signal->cols <= FEW && signal->outer >= MANY)
@@ -60,13 +63,13 @@ static void warn_of_channels(const st_signal *signal) {
 
 static int wants_times(const wish *want) { return want->time == NULL || strcmp(want->time, "none") != 0; }
 
-/* Whether an output takes the rows as they stand, and so needs a number in each. */
+/* Whether a requested output uses the samples directly, without fitting, and so cannot tolerate missing values. */
 static int needs_all_rows(const wish *want) { return wants_transform(want) || want->density || want->is_plain; }
 
 /* Too few numbers cannot be fitted. */
 static int has_plain_peaks(const wish *want, const st_signal *signal) { return want->is_plain || signal->cols < ST_TONES_LEAST_NUMBERS; }
 
-/* Says what was made of a column of times, where that changes something or could. */
+/* Prints a note on how the time column was interpreted, if that affects the results or --time would change them. */
 static void tell_of_times(const wish *want, const st_signal *signal) {
     const char *const column = signal->time.name, *const unit = signal->time.is_in_seconds ? " s" : "";
     const double step = signal->time.step;
@@ -134,7 +137,7 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
 
 /* ---- the work -------------------------------------------------------------------------------------------------------------- */
 
-/* Where the CPU is asked for, or is done sooner, no GPU is looked for. */
+/* Creates the context. GPU discovery is skipped for --device cpu, and if the CPU would finish before a GPU driver has started. */
 static int create_context(const wish *want, const st_input *input, st_context **context) {
     const int is_auto = want->device == NULL || strcmp(want->device, "auto") == 0;
     const int on_cpu = is_auto ? st_setup_is_sooner_here(input) : strcmp(want->device, "cpu") == 0;

@@ -17,14 +17,14 @@ typedef struct calendar_unit {
     const char *frequency, *period;
 } calendar_unit;
 
-/* What is printed: a signal after its transform, or its peaks. */
+/* The data to print: either a transformed signal, or the peaks of a signal's spectrum. */
 typedef struct results {
     const st_results *how;
     const st_signal *signal;
-    int32_t is_numbered; /* lines begin with the row's number */
+    int32_t is_numbered; /* 1 if each output line begins with the row index */
     int64_t rows;
     const st_peaks *found;
-    int64_t *printed;              /* of each line of peaks, its place among them */
+    int64_t *printed;              /* for each output line, the index of its peak in found->peaks */
     const calendar_unit *calendar; /* replaces seconds; may be NULL */
 } results;
 
@@ -86,7 +86,10 @@ static void write_result(const void *of, int64_t line, int32_t column, char text
     }
 }
 
-/* Seven digits are more than a person reads, and fewer than rounding touches; --json has all. */
+/*
+ * Formats one cell of the table of peaks. Seven significant digits are enough for a reader, and hide the rounding noise in the later
+ * digits. --json prints full precision.
+ */
 static void write_peak(const void *of, int64_t line, int32_t column, char text[32]) {
     const results *all = of;
     const int64_t row = all->printed[line] / all->found->k;

@@ -14,12 +14,12 @@
 #include "support/interrupt.h"
 #include "support/options.h"
 
-/* What the plain peaks of one line need. */
+/* The plan and buffers for finding the peaks of one row directly from its DFT bins. */
 typedef struct spectrum {
     st_fft *fft;
-    double *waves;      /* cols / 2 + 1 pairs */
-    double *amplitudes; /* of the peaks */
-    int64_t *places;    /* theirs, in ascending order */
+    double *waves;      /* the real FFT of the row: cols / 2 + 1 (real, imaginary) pairs */
+    double *amplitudes; /* the amplitude of each peak */
+    int64_t *places;    /* the bin of each peak, in ascending order */
     double *strongest;
     int64_t *order;
 } spectrum;
@@ -46,7 +46,7 @@ static void close_spectrum(spectrum *of) {
     free(of->order);
 }
 
-/* Copies a line without its mean. *largest: of the absolute values that it had. */
+/* Copies a row of the signal to `line`, and subtracts its mean. *largest receives the largest absolute value before the subtraction. */
 static int read_line(const st_signal *signal, int64_t row, double *line, double *largest) {
     const int status = st_signal_line(signal, row, line);
     double sum = 0;
@@ -60,14 +60,18 @@ static int read_line(const st_signal *signal, int64_t row, double *line, double 
     return ST_CLI_OK;
 }
 
-/* Writes the amplitudes that are larger than their neighbours', and than what rounding leaves; returns how many. */
+/*
+ * Finds the local maxima of the amplitude spectrum that exceed the rounding noise, which is proportional to `largest`, the largest absolute
+ * sample. Stores their amplitudes and bins in `of`, and returns their count.
+ */
 static int64_t find_peaks(const st_signal *signal, const spectrum *of, double largest) {
     const int64_t last = signal->cols / 2;
     const double least = 64 * (signal->dtype == ST_F32 ? FLT_EPSILON : DBL_EPSILON) * largest;
     double before = 0, here = 0;
     int64_t count = 0;
-    for (int64_t i = 0; i <= last; i++) {                      /* looks at place i, and decides on the one before */
-        const int is_single = i == 0 || 2 * i == signal->cols; /* the others stand for their conjugates, too */
+    for (int64_t i = 0; i <= last; i++) { /* computes the amplitude of bin i, then tests whether bin i - 1 is a peak */
+        /* All bins but DC and Nyquist have a mirror image at the negative frequency, so their amplitudes are doubled. */
+        const int is_single = i == 0 || 2 * i == signal->cols;
         const double next = i == 0 ? 0 : hypot(of->waves[2 * i], of->waves[2 * i + 1]) * (is_single ? 1 : 2) / (double)signal->cols;
         if (here > before && here >= next && here > least) {
             of->amplitudes[count] = here;

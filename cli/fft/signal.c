@@ -24,7 +24,7 @@ void st_signal_note(const st_signal *signal, const char *format, ...) {
 
 /* ---- reading --------------------------------------------------------------------------------------------------------------- */
 
-/* Makes room for `count` numbers; memory grows with what has really come. */
+/* Grows signal->numbers to hold at least `count` samples. Its capacity, *room, grows by doubling as the data arrives. */
 static int reserve(st_signal *signal, int64_t count, int64_t *room) {
     if (count <= *room) return ST_CLI_OK;
     const int64_t wanted = count > *room * 2 ? count : *room * 2;
@@ -69,7 +69,10 @@ int st_signal_settle(st_signal *signal, const char *name, int64_t axis) {
     return signal->cols > 0 ? ST_CLI_OK : st_cli_fail(signal->command, "%s has no numbers to transform", name);
 }
 
-/* One number that is not finite makes all results useless. Text has such by mistake; in an array they are a program's. */
+/*
+ * Reports an error for the first infinity in a block of text input, or the first NaN unless missing values are allowed. One such sample
+ * would spoil every FFT result. Only text is checked: there it is usually an accident, whereas a binary array is a program's own output.
+ */
 static int check_finite(const st_signal *signal, const st_input *input, const st_input_block *block) {
     const double *numbers = block->elements;
     int64_t at = 0, line = 0, length = 0;

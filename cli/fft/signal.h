@@ -12,7 +12,7 @@
 
 enum { ST_SIGNAL_COLUMNS = 64, ST_SIGNAL_NAME = 64 };
 
-/* An array of outer x cols x inner numbers, transformed along cols. */
+/* An array viewed as three-dimensional, with the shape (outer, cols, inner). The transforms run along the middle axis, of length cols. */
 typedef struct st_signal {
     const char *command;
     int32_t quiet;

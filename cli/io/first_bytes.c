@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* first_bytes.c - see first_bytes.h. */
-#define _GNU_SOURCE /* tee, which looks into a pipe without taking from it */
+#define _GNU_SOURCE /* for tee(2), which copies a pipe's data without consuming it */
 #include "io/first_bytes.h"
 
 #include <fcntl.h>
@@ -16,7 +16,7 @@
 /* Enough to see .npy's magic within a compressed file, of which zstd needs the first 128 KiB. */
 enum { LOOK = 160 << 10 };
 
-/* Copies the first bytes of a pipe, and leaves them in it. Returns how many; -1 where they are not to be had. */
+/* Copies the first bytes of a pipe without consuming them. Returns their count, or -1 on failure or if the platform cannot do this. */
 static ssize_t peek_pipe(int descriptor, char bytes[LOOK]) {
 #ifdef __linux__
     int ends[2];

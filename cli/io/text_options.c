@@ -63,7 +63,7 @@ int32_t st_text_bucket_options(st_text_setup *text, st_option *options) {
     return ST_TEXT_BUCKET_OPTIONS;
 }
 
-/* The character that a person means by a word or by itself; -1: neither. */
+/* Parses the argument of --delimiter: a word such as "tab" or "comma", or one ASCII character. Returns the character, or -1 if invalid. */
 static int32_t delimiter_of(const char *text) {
     static const struct {
         const char *word;

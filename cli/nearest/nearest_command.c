@@ -44,7 +44,7 @@ static int64_t rows_of(const st_input *input) { return input->info.dims == 1 ? 1
 /* The engine has no search of 64-bit integers. */
 static st_dtype searched_dtype(const st_input *input) { return input->dtype == ST_I64 || input->dtype == ST_U64 ? ST_F64 : input->dtype; }
 
-/* Opens an array with a row for each vector; one axis is one vector. */
+/* Opens and validates a matrix that has one vector per row. A one-dimensional array counts as a single vector. */
 static int open_matrix(const wish *want, const char *path, st_input *input) {
     const st_input_options options = {.command = name,
                                       .path = path,

@@ -17,7 +17,10 @@ static const char png_library[] = "libpng16.16.dylib", freetype_library[] = "lib
 static const char png_library[] = "libpng16.so.16", freetype_library[] = "libfreetype.so.6";
 #endif
 
-/* Copies the address of a function, which POSIX gives as one of data; NULL where there is none. Libraries stay open. */
+/*
+ * Loads a library, which is never unloaded, and looks up a function in it. Stores the result, or NULL if either is missing, in the function
+ * pointer that `address` points to. This takes memcpy, because ISO C cannot convert dlsym's void * to a function pointer.
+ */
 static void find(const char *library, const char *function, void *address) {
     void *opened = dlopen(library, RTLD_NOW | RTLD_LOCAL), *found = opened != NULL ? dlsym(opened, function) : NULL;
     memcpy(address, &found, sizeof found);
@@ -38,7 +41,7 @@ FT_Error FT_Init_FreeType(FT_Library *library) {
     return call != NULL ? call(library) : FT_Err_Cannot_Open_Resource;
 }
 
-/* Those below are called where FT_Init_FreeType has succeeded. */
+/* The wrappers below are called only after FT_Init_FreeType has succeeded, so they assume that their lookups succeed. */
 
 FT_Error FT_Done_FreeType(FT_Library library) {
     FT_Error (*call)(FT_Library);

@@ -17,7 +17,7 @@ enum { SIDE = 1200, GROUPS = 10, MAX_NAMES = 2 * GROUPS };
 static const char font[] = "/usr/share/fonts/truetype/dejavu/DejaVuSans-Bold.ttf";
 static const colour paper = {0.985f, 0.98f, 0.965f, 1}, disk = {1, 1, 1, 1}, rim = {0.25f, 0.27f, 0.32f, 1};
 
-/* The first is for nodes of no group. */
+/* The color of each group of nodes. Entry 0 is the gray for nodes that belong to no group. */
 static const colour colours[GROUPS + 1] = {{0.55f, 0.57f, 0.62f, 1}, {0.84f, 0.15f, 0.16f, 1}, {0.12f, 0.47f, 0.71f, 1},
                                            {0.17f, 0.63f, 0.17f, 1}, {1.00f, 0.50f, 0.05f, 1}, {0.58f, 0.35f, 0.78f, 1},
                                            {0.00f, 0.62f, 0.62f, 1}, {0.89f, 0.35f, 0.66f, 1}, {0.62f, 0.47f, 0.05f, 1},
@@ -25,21 +25,25 @@ static const colour colours[GROUPS + 1] = {{0.55f, 0.57f, 0.62f, 1}, {0.84f, 0.1
 
 typedef struct picture {
     const disk_hierarchy *from;
-    float *places;  /* count x 2, in the unit disk */
-    int64_t *sizes; /* nodes in each one's tree, itself included */
-    int64_t *order; /* children before their parents; later, large trees first */
-    int *groups;    /* each node's colour */
+    float *places;  /* the (x, y) position of each node in the unit disk */
+    int64_t *sizes; /* the number of nodes in each node's subtree, including the node itself */
+    int64_t *order; /* node indices: children before parents after count_trees, and by decreasing subtree size after sort_nodes */
+    int *groups;    /* each node's group, as an index into `colours` */
     int64_t heads[GROUPS];
     int group_count;
     int64_t named[MAX_NAMES]; /* the root, the heads, and large branches between them */
     int name_count;
 } picture;
 
-/* How many nodes are in each one's tree: whoever has no child left to wait for is counted with its parent. */
+/*
+ * Computes the size of each node's subtree, bottom-up. A node is appended to of->order once all of its children have been processed, and
+ * its size is then added to its parent's.
+ */
 static void count_trees(picture *of) {
     const int64_t count = of->from->count, *parents = of->from->parents;
     int64_t used = 0;
-    int *waiting = of->groups; /* for so many children; 0 again at the end */
+    /* The number of unprocessed children of each node. This borrows of->groups, which is all zeros both before and afterward. */
+    int *waiting = of->groups;
     for (int64_t i = 0; i < count; i++) {
         of->sizes[i] = 1;
         if (parents[i] >= 0) waiting[parents[i]]++;
@@ -69,7 +73,10 @@ static int find_children(const picture *of, int64_t node, int64_t children[GROUP
     return found;
 }
 
-/* Begins with the roots, and takes the largest group apart into its children until there are enough. Small ones stay grey. */
+/*
+ * Chooses up to GROUPS subtrees to color. Starts with the roots, and repeatedly replaces the largest subtree by those of its children,
+ * while the result fits in GROUPS. Nodes outside the chosen subtrees, such as those of very small branches, stay gray.
+ */
 static void choose_groups(picture *of) {
     const int64_t count = of->from->count;
     of->group_count = find_children(of, -1, of->heads);
@@ -94,7 +101,10 @@ static void choose_groups(picture *of) {
     }
 }
 
-/* The points in the unit disk, with the root of most nodes in the middle: adding its opposite moves all along, and no distance changes. */
+/*
+ * Fills of->places with the points, translated so that the root of the largest tree is at the center, and scaled to the unit disk. The
+ * translation is a Mobius addition of the negated root, which preserves hyperbolic distances.
+ */
 static st_status centre(picture *of, const st_tensor *points, double curvature) {
     const int64_t count = of->from->count;
     const double root = sqrt(-curvature);
@@ -116,8 +126,9 @@ static void place(const float *point, double at[2]) {
 }
 
 /*
- * The geodesic between two points: an arc of the circle that meets the rim at right angles, whose centre c has 2 <c, u> = 1 + |u|^2
- * for each point u on it; a straight line where that circle is too large to tell.
+ * Draws the geodesic between two points, which is an arc of the circle through them that meets the disk's boundary at right angles. The
+ * circle's center c satisfies 2 <c, p> = 1 + |p|^2 for both p = u and p = v. If u and v are nearly collinear with the origin, the circle is
+ * huge, and a straight line is drawn instead.
  */
 static void draw_geodesic(strokes *on, const float *u, const float *v, double width, colour ink) {
     const double ux = (double)u[0], uy = (double)u[1], vx = (double)v[0], vy = (double)v[1];
@@ -133,7 +144,7 @@ static void draw_geodesic(strokes *on, const float *u, const float *v, double wi
     strokes_arc(on, a, b, middle, radius, width, ink);
 }
 
-/* A key that sorts large trees first, and nodes of equal ones by number. */
+/* The sort key of a node: by decreasing subtree size, with ties broken by increasing node index. */
 typedef struct sized_node {
     int64_t size, node;
 } sized_node;
@@ -155,7 +166,7 @@ static int sort_nodes(picture *of) {
     return 1;
 }
 
-/* Large trees first, so that what is fine lies above what is coarse. */
+/* Draws the edges, and then a dot for each node. Edges of large subtrees are thicker, and are drawn first so as not to hide thin ones. */
 static void draw_nodes(strokes *on, const picture *of) {
     const int64_t count = of->from->count, *parents = of->from->parents;
     for (int64_t at = 0; at < count; at++) {
@@ -209,7 +220,7 @@ static void draw_names(strokes *on, const picture *of) {
     }
 }
 
-/* Draws all onto the pixels, 4 bytes each. */
+/* Renders the whole plot into `pixels`, as RGBA with 4 bytes per pixel. Returns 1, or 0 with an error message in `why`. */
 static int draw(picture *of, const st_tensor *points, double curvature, unsigned char *pixels, char why[PNG_FILE_WHY]) {
     const double middle[2] = {SIDE / 2.0, SIDE / 2.0};
     strokes on = {0};

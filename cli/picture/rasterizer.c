@@ -51,7 +51,7 @@ static void cover(strokes *on, int64_t x, int64_t y, double coverage, colour ink
 
 void strokes_pixel(strokes *on, int64_t x, int64_t y, colour ink) { cover(on, x, y, 1, ink); }
 
-/* Positive where p is to the left of the way from o through q. */
+/* Returns the cross product (q - o) x (p - o). Its sign tells on which side of the line from o through q the point p is. */
 static double side(const double o[2], const double q[2], const double p[2]) {
     return (q[0] - o[0]) * (p[1] - o[1]) - (q[1] - o[1]) * (p[0] - o[0]);
 }
@@ -80,7 +80,7 @@ void strokes_arc(strokes *on, const double a[2], const double b[2], const double
             else
                 distance = fmin(hypot(p[0] - a[0], p[1] - a[1]), hypot(p[0] - b[0], p[1] - b[1]));
             cover(on, x, y, fmin(width, width / 2 + 0.5 - distance), ink);
-            /* From one pixel to the next the distance falls by 1 at most. */
+            /* The distance decreases by at most 1 per pixel, so skip the next pixels that must still be outside the stroke. */
             x += (int64_t)fmax(distance - width / 2 - 0.5, 0);
         }
 }
@@ -90,7 +90,7 @@ void strokes_dot(strokes *on, const double at[2], double radius, colour ink) {
     strokes_arc(on, at, at, none, 0, 2 * radius, ink);
 }
 
-/* The next character of UTF-8; what is none is taken byte by byte. */
+/* Decodes the next UTF-8 character, and advances *text past it. If the sequence is malformed, consumes and returns only its first byte. */
 static FT_ULong next_character(const char **text) {
     const unsigned char *at = (const unsigned char *)*text;
     const int more = at[0] >= 0xf0 ? 3 : at[0] >= 0xe0 ? 2 : at[0] >= 0xc0 ? 1 : 0;
@@ -106,7 +106,7 @@ static FT_ULong next_character(const char **text) {
     return character;
 }
 
-/* Draws text that begins at x on the base line y, or only measures it where ink is NULL. Returns where it ends. */
+/* Draws text starting at x, on the baseline y. If ink is NULL, only measures it. Returns the x coordinate at which the text ends. */
 static double set_text(strokes *on, double x, double y, double height, const char *text, const colour *ink) {
     FT_Face face = on->font;
     if (face == NULL || FT_Set_Char_Size(face, 0, (FT_F26Dot6)(height * 64), 72, 72) != 0) return x;

@@ -21,7 +21,7 @@ static st_dispatch_limits limits_of(const st_device_caps *caps) {
                                 .binding_bytes = 1u << 27};
 }
 
-/* All lines are of complex numbers, one after the other unless the plan has strides. */
+/* Creates the dispatches of a plan. An FFT plan is taken to be a complex transform of each row of a contiguous rows x cols array. */
 static st_status make(const st_plan *plan, st_dispatches **dispatches) {
     const st_dispatch_limits limits = limits_of(&plan->caps);
     const int64_t extents[] = {plan->request.rows, plan->request.cols};
@@ -31,7 +31,7 @@ static st_status make(const st_plan *plan, st_dispatches **dispatches) {
     return st_dispatches_transform(NULL, &request, &plan->choice, &limits, dispatches);
 }
 
-/* The first dispatch with the same text. */
+/* Returns the position of the first dispatch with the same WGSL source as the one at `position`, which may be `position` itself. */
 static int32_t first_like(const st_dispatches *dispatches, int32_t position) {
     st_dispatch dispatch = {.struct_size = sizeof dispatch}, other = dispatch;
     int32_t earlier = 0;
@@ -56,7 +56,7 @@ static void print_list(const st_plan *plan, const st_dispatches *dispatches) {
     }
 }
 
-/* What the language wants in front of a text with subgroups. */
+/* The directives that WGSL requires at the top of a shader that uses subgroup operations. */
 static const char subgroups[] = "enable subgroups;\ndiagnostic(off, subgroup_uniformity);\n";
 
 static st_status print_text(const st_dispatches *dispatches, int32_t position) {

@@ -23,12 +23,12 @@ typedef struct wish {
     int32_t has_undo, dry_run, apply, history, shared, json;
 } wish;
 
-/* What is shown, one call back after the other; json NULL: as text. */
+/* The output state shared by the show_* callbacks. They write to `json`, or print plain text if that is NULL. */
 typedef struct page {
     st_json_writer *json;
     int64_t shown;
     int64_t unused;     /* winners that no learned rule selects */
-    int32_t with_rules; /* trials: the rules that follow from them, too */
+    int32_t with_rules; /* 1: print the rule that results from each decided trial, or the reason why there is none */
 } page;
 
 /* ---- words ----------------------------------------------------------------------------------------------------------- */
@@ -48,7 +48,7 @@ static void add_range(char *text, size_t size, const char *what, int64_t least, 
         snprintf(text + used, size - used, ", %s %lld to %lld", what, (long long)least, (long long)most);
 }
 
-/* "topk of 4-byte elements, rows 5 to 8, cols 32769 to 65536, k 33 to 64, 2 threads" */
+/* Describes the calls that a rule or trial applies to: "topk of 4-byte elements, rows 5 to 8, cols 513 to 1024, k 33 to 64, 2 threads". */
 static const char *where_text(const st_learned_for *where, char text[256]) {
     snprintf(text, 256, "%s of %d-byte elements", st_kind_name(where->kind), (int)where->bytes);
     add_range(text, 256, "rows", where->rows_min, where->rows_max);
@@ -60,7 +60,7 @@ static const char *where_text(const st_learned_for *where, char text[256]) {
     return text;
 }
 
-/* The fields in which one Choice differs from another: "mk 1, mkd 6". */
+/* Lists the fields of the kernel configuration `choice` that differ from those of `other`, as in "mk 1, mkd 6". Returns `text`. */
 static const char *choice_text(const st_choice *choice, const st_choice *other, char text[256]) {
     size_t used = 0;
     text[0] = '\0';
@@ -72,7 +72,7 @@ static const char *choice_text(const st_choice *choice, const st_choice *other, 
     return text;
 }
 
-/* How much shorter a time became, in per cent. */
+/* Converts a gain, which is the logarithm of old time / new time, to the percentage of time saved. */
 static double saved(double gain) { return 100 * -expm1(-gain); }
 
 /* ---- JSON ------------------------------------------------------------------------------------------------------------ */
@@ -174,7 +174,10 @@ static void show_event(void *user, const st_learned_event *event) {
     printf("%s  %-9s  %s\n", day_of(event->time, day), events[event->event], event->rule);
 }
 
-/* The beginning waits for the first answer, as there may be none. */
+/*
+ * Opens the JSON object and its "times" array, unless a timing has already been written. This is deferred until the server has answered, so
+ * that a failed query leaves no partial JSON on standard output.
+ */
 static void begin_times(const page *to) {
     if (to->json == NULL || to->shown > 0) return;
     st_sink_json_object(to->json);
@@ -226,7 +229,10 @@ static st_status show_log(const wish *want, page *to, int64_t *broken) {
     return status;
 }
 
-/* What machines of one kind told each other. This one only listens: its context neither learns nor plans. */
+/*
+ * Implements --shared: prints the timings that similar machines have published through Redis. This only reads them: the context does no
+ * autotuning or planning.
+ */
 static int show_shared(const wish *want) {
     const st_context_options options = {.struct_size = sizeof options, .heuristics = ST_HEURISTICS_NONE};
     st_context *context = NULL;
@@ -248,7 +254,10 @@ static int show_shared(const wish *want) {
     return ST_CLI_OK;
 }
 
-/* Lists: the rules and the trials; of a log, the trials alone; or what happened. */
+/*
+ * By default, prints the learned rules and then the trials. With --dry-run or --apply, prints only the trials of the replayed log. With
+ * --history, prints when rules were learned, withdrawn and undone.
+ */
 static int show(const wish *want) {
     st_json_writer json;
     page to = {.json = want->json ? &json : NULL};
@@ -327,7 +336,7 @@ int st_cli_rewrite(int argc, char **argv) {
     if (want.log != NULL && !want.dry_run && !want.apply)
         return st_cli_usage(name, "%s: a log is read with --dry-run, which shows the resulting rules, or --apply", want.log);
     if (want.shared) return show_shared(&want);
-    setenv("ST_SELF_REWRITE", "0", 1); /* looking on teaches nothing */
+    setenv("ST_SELF_REWRITE", "0", 1); /* inspecting the results must not start autotuning */
     setenv("ST_REDIS_URL", "none", 1);
     return want.has_undo ? undo(&want) : show(&want);
 }

@@ -26,7 +26,10 @@ int st_tune_gains_measure(st_tuner *tuner, const st_survey *survey, int32_t most
 /* Returns 1 if a plan that rules selected lost to the winner. */
 int st_tune_gains_blame_rules(const st_tune_gains *gains);
 
-/* Whether rules make another plan than the installed table. Fields that have no effect change no time. */
+/*
+ * Returns whether rules override the installed tuning table for a cell: `by_table` plans from the table only, and `by_all` also applies the
+ * rules. Plans are compared by kernel and predicted time, so that differences in fields without any effect are ignored.
+ */
 int st_tune_is_overruled(st_context *by_table, st_context *by_all, const st_survey_cell *cell, const char *device);
 
 /* Prints the rejections and the table. `cells` is the number of cells that were tuned. */

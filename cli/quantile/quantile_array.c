@@ -62,7 +62,7 @@ static int take(st_rank_job *rank, const st_job_rows *rows, void *argument) {
 
 typedef struct row {
     st_quantile_job *job;
-    int64_t number, at; /* which row, and how much of it was handed out */
+    int64_t number, at; /* the index of the current row, and how many of its elements have been read in this pass */
     int64_t room;
     char *elements, *scratch;
     double *values;
@@ -110,7 +110,7 @@ static int long_rows(st_quantile_job *job) {
         st_progress_restart(&rank->input.progress, rank->quiet, "reading", "B", rank->cols * rank->size);
         status = st_quantile_of_source(&job->quantiles, &source, values, rests, &numbers);
         if (status != ST_CLI_OK) break;
-        /* Elements are no wider than doubles, and take the places of those that were read. */
+        /* Convert the results to the output dtype in place. No dtype is wider than a double, so no unconverted value is overwritten. */
         for (int32_t i = 0; i < job->quantiles.count; i++)
             st_number_to_element(values[i], rests[i], dtype, (char *)values + i * st_dtype_size(dtype));
         status = st_quantile_out_row(&job->out, NULL, numbers, values, NULL);
@@ -126,7 +126,7 @@ static int long_rows(st_quantile_job *job) {
 
 /* ---- the way that suits --------------------------------------------------------------------------------------------------- */
 
-/* Copies a pipe into a file without a name, which takes its place. */
+/* Copies piped input to an unnamed temporary file, and reopens the input on that file, so that it can be read more than once. */
 static int hold_pipe(st_rank_job *rank) {
     st_input *input = &rank->input;
     st_input_options options = input->options;

@@ -64,7 +64,7 @@ static int read_method(const char *name, int32_t *method) {
                         nearest ? "; did you mean '" : "", nearest ? nearest : "", nearest ? "'?" : "");
 }
 
-/* The shape of an array, with the quantiles along its axis. */
+/* Sets up the job and the output for array input. The output has the input's shape, with the reduced axis replaced by the quantiles. */
 static int find_axis(st_quantile_job *job, const st_setup *setup, st_quantile_out_options *out) {
     const st_input *input = &job->rank.input;
     st_setup_axes axes;
@@ -129,7 +129,10 @@ static int check(st_quantile_job *job, st_setup *setup, const char *percents, co
     return ST_CLI_OK;
 }
 
-/* The options that quantile shares, without those that print records. Returns how many options there are. */
+/*
+ * Appends the options that all selection commands share to options[0, count), except --show and --lines, which print input records.
+ * Returns the new number of options.
+ */
 static int32_t add_shared(st_setup *setup, st_option *options, int32_t count) {
     const int32_t shared = st_setup_options(setup, options + count);
     const int32_t last = count + shared;

@@ -28,7 +28,10 @@ static int fail_memory(const st_quantile_out *out) {
 
 /* ---- arrays --------------------------------------------------------------------------------------------------------------- */
 
-/* Some rows that lie beside each other: quantile i of row j goes to [i, from + j] of their slab. */
+/*
+ * Writes the results of `rows` consecutive rows, starting at `row`, transposed. The file has the shape (outer, count, inner), and quantile
+ * i of row r goes to [r / inner, i, r % inner]. The rows must share the same r / inner. `turned` is scratch space for `rows` elements.
+ */
 static int write_turned(const st_quantile_out *out, st_npy_writer *writer, int64_t row, int64_t rows, const char *values, char *turned) {
     const int64_t size = st_dtype_size(out->options.dtype), count = out->options.count, inner = out->options.inner;
     for (int64_t i = 0; i < count; i++) {
@@ -72,7 +75,7 @@ static int write_array(st_quantile_out *out) {
 
 /* ---- text ----------------------------------------------------------------------------------------------------------------- */
 
-/* float64, unless that rounds a value and integers of 64 bits hold them all. */
+/* Returns the dtype of the output file: ST_F64, unless that would round a value and ST_I64 or ST_U64 can hold all values exactly. */
 static st_dtype choose_dtype(const double *values, const uint32_t *rests, int32_t count) {
     int is_rounded = 0, is_signed = 0, is_large = 0;
     for (int32_t i = 0; i < count; i++) {

@@ -37,7 +37,7 @@ static int32_t format(const st_quantile_out *out, const void *values, const uint
 
 /* ---- lines and tables ----------------------------------------------------------------------------------------------------- */
 
-/* A cell of a table, kept with its length. */
+/* Buffers one table cell, prefixed by its length, and widens its column if necessary. */
 static int keep_cell(st_quantile_out *out, int32_t column, const char *text, int64_t length) {
     const int width = st_shown_width(text, length);
     out->widths[column] = width > out->widths[column] ? width : out->widths[column];
@@ -52,7 +52,7 @@ static int put_cell(st_quantile_out *out, st_line_buffer *line, int32_t column, 
     return ST_CLI_OK;
 }
 
-/* Columns before the quantiles: the group's name, or the row's number. */
+/* Returns the number of label columns before the quantiles: the --by columns for text input, or an optional row index for arrays. */
 static int32_t leading(const st_quantile_out *out) { return out->input->is_text ? out->input->about.by_count : out->options.is_numbered; }
 
 static int put_line(st_quantile_out *out, st_line_buffer *line, int64_t row, const char *group, const void *values, const uint32_t *rests) {
@@ -141,7 +141,7 @@ static void write_value(const st_quantile_out *out, st_json_writer *json, const 
     }
 }
 
-/* Rows are joined by commas, each a value of its own. */
+/* Finishes the JSON value of one row, which `json` has written to `list`, and appends a comma. print_list drops the last comma. */
 static int add_value(st_quantile_out *out, st_spill *list, st_json_writer *json) {
     return st_json_finish(json) != ST_OK || st_spill_add(list, ",", 1) != 0 ? fail_spill(out) : ST_CLI_OK;
 }
@@ -219,7 +219,7 @@ int st_quantile_out_row(st_quantile_out *out, const char *group, int64_t numbers
         status = put_json(out, group, numbers, values, rests);
     } else {
         if (out->form == ST_SINK_LINES) st_progress_hide(&out->input->progress);
-        st_interrupt_wait_begin(); /* for whoever reads at the other end */
+        st_interrupt_wait_begin(); /* writing to a full pipe can block indefinitely, and Ctrl-C must still end the program */
         if (out->row == 0 && out->form == ST_SINK_LINES && out->options.names) status = put_names(out);
         if (status == ST_CLI_OK) status = put_line(out, &out->line, out->row, group, values, rests);
         if (status == ST_CLI_OK) status = st_lines_print(&out->line, out->input->options.command);

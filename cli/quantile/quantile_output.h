@@ -13,7 +13,7 @@ typedef struct st_quantile_out_options {
     const char *prefix; /* -o; NULL for standard output */
     int32_t json;
     int32_t names;          /* print a header line, as for a table */
-    int32_t is_numbered;    /* lines begin with the row's number */
+    int32_t is_numbered;    /* 1 if each output line begins with the row index */
     int32_t count;          /* quantiles per row */
     const double *percents; /* their percentages */
     const char *method;

@@ -14,7 +14,10 @@ typedef struct bound {
     uint32_t rest;
 } bound;
 
-/* A bound is read as the cells are: so it may have a fraction, 64 bits, a unit, or be a date. */
+/*
+ * Parses --lower or --upper in the same format as the input's cells, so a bound may be a decimal, a 64-bit integer, a number with a unit,
+ * or a date. If the option was not given (text is NULL), the bound is `open`, which is -INFINITY or INFINITY.
+ */
 static int parse_bound(const st_rank_job *job, const char *option, const char *text, double open, bound *found) {
     found->value = open;
     found->rest = open > 0 ? UINT32_MAX : 0;
@@ -27,8 +30,9 @@ static int parse_bound(const st_rank_job *job, const char *option, const char *t
 }
 
 /*
- * A day, or a month, as the upper bound takes in all of it. Its last nanosecond stands before the midnight that follows, which ISO 8601
- * writes as 24:00. Returns 0 where text has a time.
+ * Makes an upper bound such as "2024-03-05" or "2024-03" include the whole day or month, by setting *found to its last nanosecond. That is
+ * one nanosecond before the following midnight, which is parsed by appending ISO 8601's "T24:00". For a month, the possible last days are
+ * tried in turn. Returns 0 if no suffix fits, as when `text` already has a time of day.
  */
 static int parse_last_moment(const st_delimited *reader, const char *text, bound *found) {
     static const char *const ends[] = {"T24:00", "T2400", "-31T24:00", "-30T24:00", "-29T24:00", "-28T24:00"};
@@ -48,7 +52,7 @@ static int is_within(const bound *lower, const bound *upper, double value, uint3
     return (value > lower->value || rest >= lower->rest) && (value < upper->value || rest <= upper->rest);
 }
 
-/* Those of a block go out a few at a time, so that a long text of each is not held for all of them. */
+/* Outputs the numbers of a block that are within the bounds. They are flushed in batches, to limit the memory for their copied text. */
 static int take_block(st_rank_job *job, const st_input_block *block, const bound *lower, const bound *upper, const st_texts_wanted *wanted,
                       st_entries *list) {
     enum { TOGETHER = 1024 };

@@ -75,7 +75,7 @@ static double round_parts(const st_sum *sum) {
 static double round_to_15(double value) {
     char digits[40];
     snprintf(digits, sizeof digits, "%.14e", value);
-    return strtod(digits, NULL) + 0.0; /* of both zeros the positive one */
+    return strtod(digits, NULL) + 0.0; /* adding 0.0 turns -0 into +0 */
 }
 
 static int give_whole(st_wide whole, double *value, uint32_t *rest) {

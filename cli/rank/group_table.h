@@ -9,7 +9,7 @@
 #include "rank/running_topk.h"
 #include "spiraltorch/keys.h"
 
-/* A zeroed struct has no groups. */
+/* The groups (distinct --by keys) seen so far in the input. A zero-initialized struct is a valid, empty table. */
 typedef struct st_groups {
     const st_key_encoder *encoder; /* the input's */
     int64_t count;

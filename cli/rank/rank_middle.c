@@ -18,7 +18,7 @@ typedef struct middle {
     int32_t readings;       /* begun so far */
     st_group_numbers numbers;
     const st_group_range *range; /* whose ends are being found */
-    st_window_ends *ends;        /* of the row, or of each group */
+    st_window_ends *ends;        /* the window's bounds: one entry per group, or a single entry if there are no groups */
 } middle;
 
 static int fail_memory(const middle *run) {
@@ -110,10 +110,11 @@ static int gather_block(middle *run, st_entries *row, const st_input_block *bloc
     st_groups *groups = &run->numbers.groups;
     const int64_t known = groups->count;
     st_groups_update(groups, &run->job->input);
-    if (groups->count != known) return fail_changed(run); /* the new ones have no ends */
+    if (groups->count != known) return fail_changed(run); /* a group that earlier passes did not see has no window bounds */
     int status = ST_CLI_OK;
     for (int64_t i = 0; i < block->count && status == ST_CLI_OK; i++) {
-        if (!has_groups && (values[i] < low || values[i] > high)) continue; /* nearly all; a NaN goes on */
+        /* Fast rejection, which applies to nearly all numbers. A NaN fails both comparisons, and is left to st_window_takes. */
+        if (!has_groups && (values[i] < low || values[i] > high)) continue;
         const int32_t group = has_groups ? block->groups[i] : 0;
         if (!st_window_takes(&run->ends[group], values[i], block->rests ? block->rests[i] : 0)) continue;
         status = keep(run, has_groups ? &groups->keepers[group].entries : row, block, i);

@@ -16,7 +16,7 @@
 /* Settings shared by all keepers of a run. */
 typedef struct st_running_topk_rules {
     st_rank_job *job; /* provides the context and the NaN rule */
-    int64_t hi;       /* how many of the best are kept */
+    int64_t hi;       /* the number of best-ranked entries to keep: k for top-k, or the end of a rank window */
     int64_t least;    /* minimum capacity before the first cut, however small hi is */
     int32_t descending;
     int32_t ties; /* keep all entries that tie with the last */
@@ -25,9 +25,9 @@ typedef struct st_running_topk_rules {
 
 void st_running_topk_rules_start(st_running_topk_rules *rules, st_rank_job *job, int64_t hi, int32_t descending);
 
-/* A zeroed struct is an empty keeper. */
+/* The state of one running top-k, called a keeper. A zero-initialized struct is valid and empty. */
 typedef struct st_running_topk {
-    st_entries entries; /* in the order of their records */
+    st_entries entries; /* the candidates so far, in input order rather than rank order */
     int64_t full;       /* count that triggers the next cut; 0 if not yet known */
     double limit;
     uint32_t limit_rest;

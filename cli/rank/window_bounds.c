@@ -9,7 +9,7 @@
 
 typedef struct window {
     const st_rank_job *job;
-    int64_t nans; /* beside those of the row */
+    int64_t nans; /* NaNs that the caller counted separately, in addition to those in the source */
 } window;
 
 static int64_t clamp(int64_t value, int64_t high) { return value < 0 ? 0 : value > high ? high : value; }
@@ -20,14 +20,14 @@ static int is_nan_first(const st_rank_job *job) {
     return job->nan_rule == ST_NAN_GREATEST ? is_descending(job) : job->nan_rule == ST_NAN_LEAST && !is_descending(job);
 }
 
-/* The window [*lo, *hi) of a row of n elements, which may have fewer than are wanted. */
+/* Computes the requested rank window [*lo, *hi) for a row of n elements, including NaNs. The window is clipped if the row is too short. */
 static void whole_window(const st_rank_job *job, int64_t n, int64_t *lo, int64_t *hi) {
     const int64_t width = job->k < n ? job->k : n;
     *lo = job->kind == ST_MIDK ? (n - width) / 2 : clamp(job->lo, n);
     *hi = job->kind == ST_MIDK ? *lo + width : clamp(job->hi, n);
 }
 
-/* What of it are numbers, in its direction. */
+/* Computes the part of the window that holds non-NaN elements, as ranks [*lo, *hi) among only those, in the job's sort direction. */
 static void number_window(const st_rank_job *job, int64_t numbers, int64_t nans, int64_t *lo, int64_t *hi) {
     const int64_t before = is_nan_first(job) ? nans : 0;
     whole_window(job, numbers + nans, lo, hi);
@@ -44,7 +44,7 @@ static void choose_ends(void *argument, int64_t numbers, int64_t nans, int64_t *
     ranks[1] = is_descending(wanted->job) ? numbers - 1 - lo : hi - 1;
 }
 
-/* Numbers that rank before one that was found. */
+/* Returns how many non-NaN elements rank strictly before the value `found`, in the job's sort direction. */
 static int64_t before(const st_rank_job *job, const st_ranked_element *found, int64_t numbers) {
     return is_descending(job) ? numbers - found->smaller - found->equal : found->smaller;
 }
@@ -87,7 +87,7 @@ int st_window_find(const st_rank_job *job, const st_number_source *source, int64
     return status;
 }
 
-/* Below 0 where the first number ranks before the second. */
+/* Compares (a, a_rest) with (b, b_rest). Returns a negative number if the first ranks earlier, positive if later, and 0 for a tie. */
 static int compare(int descending, double a, uint32_t a_rest, double b, uint32_t b_rest) {
     const int order = a != b ? (a > b) - (a < b) : (a_rest > b_rest) - (a_rest < b_rest);
     return descending ? -order : order;

@@ -19,7 +19,10 @@ static void cut_end(char *item, const char *end) {
     if (length > tail && strcmp(item + length - tail, end) == 0) item[length - tail] = 0;
 }
 
-/* One item, without blanks. *is_sure: it says by itself that it is a percentage. 0 where it is no number. */
+/*
+ * Parses one trimmed item into *percent, and may shorten `item`. Returns 0 if it is not a number. Sets *is_sure if the item is explicitly a
+ * percentage, as "95%", "p95", "95th" and "median" are. A bare "0.95" might be meant as a fraction.
+ */
 static int read_item(char *item, double *percent, int *is_sure) {
     static const char *const ends[] = {"%", "st", "nd", "rd", "th"};
     const size_t length = strlen(item);
@@ -50,7 +53,7 @@ int st_percentage_check(const char *command, const char *option, const char *tex
 }
 
 int st_percentages_read(const char *command, const char *text, int32_t max_count, double *percents, int32_t *count) {
-    const char *fraction = NULL; /* the first that may be one */
+    const char *fraction = NULL; /* the first item that may be a fraction given by mistake, such as 0.95 for 95 */
     char shown[64];
     int is_sure = 0;
     *count = 0;
@@ -84,7 +87,8 @@ int st_percentages_read(const char *command, const char *text, int32_t max_count
     memcpy(item, fraction, length);
     item[length] = 0;
     (void)st_parse_element(item, ST_F64, &percent);
-    percent = (double)(int64_t)(percent * 1e10 + 0.5) / 1e8; /* 0.07 times 100 is not 7 */
+    /* Multiply by 100 and round to 8 decimals. Otherwise 0.07 would be suggested as 7.000000000000001. */
+    percent = (double)(int64_t)(percent * 1e10 + 0.5) / 1e8;
     st_format_element(ST_F64, &percent, better);
     return st_cli_usage(command, "-p: takes percentages, and %s looks like a fraction; write %s, or %s%% if that is meant", item, better,
                         item);

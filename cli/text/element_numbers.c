@@ -7,7 +7,7 @@
 
 #include "spiraltorch/quantile.h"
 
-/* The double at or below an integer, and how far below. */
+/* Splits an integer exactly in two: sets *value to the largest double that does not exceed it, and returns the remainder. */
 static uint32_t split_signed(int64_t whole, double *value) {
     double below = (double)whole; /* the nearest */
     if (below >= 0x1p63 || (int64_t)below > whole) below = nextafter(below, -(double)INFINITY);

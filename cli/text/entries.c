@@ -7,7 +7,10 @@
 
 #include "support/options.h"
 
-/* Grows one of the arrays, whose room may be more than the list's after a failure in the next. */
+/*
+ * Reallocates one of a list's parallel arrays to `room` items. `array` is the address of its pointer. Returns 0, or -1 if out of memory. If
+ * growing a later array fails, this one stays larger than list->room, which is harmless.
+ */
 static int grow(void *array, int64_t room, size_t size) {
     void *old, *grown;
     memcpy(&old, array, sizeof old);
@@ -83,7 +86,7 @@ void st_entries_free(st_entries *list) {
 /* ---- texts -------------------------------------------------------------------------------------------------------- */
 
 static inline int append(st_texts *piece, const char *text, int64_t length) {
-    const uint32_t head = (uint32_t)length; /* a record has 64 MiB at most */
+    const uint32_t head = (uint32_t)length; /* the length fits, because the reader limits a record to 64 MiB */
     const size_t needed = piece->used + sizeof head + (size_t)length;
     if (!piece->bytes || needed > piece->room) {
         char *grown = realloc(piece->bytes, 2 * needed);

@@ -29,7 +29,7 @@ int st_entries_set_text(st_entries *list, int64_t at, char *text);
 /* Overwrites entry `to` with entry `from`, which becomes vacant. */
 void st_entries_move(st_entries *list, int64_t to, int64_t from);
 
-/* Frees the texts of entries from `count` on. */
+/* Truncates the list to at most `count` entries, and frees the text of those that are removed. */
 void st_entries_cut(st_entries *list, int64_t count);
 
 void st_entries_free(st_entries *list);

@@ -16,7 +16,7 @@ int st_utf8_character(const char *text, int64_t length, uint32_t *code) {
         if ((byte[i] & 0xc0) != 0x80) return 0;
         *code = *code << 6 | (byte[i] & 0x3f);
     }
-    /* A shorter form exists, or it is half of a character in UTF-16, or beyond the last. */
+    /* Reject overlong encodings, code points above U+10FFFF, and UTF-16 surrogates (U+D800 to U+DFFF). */
     const int is_wrong = (count == 3 && *code < 0x800) || (count == 4 && (*code < 0x10000 || *code > 0x10ffff)) || *code >> 11 == 0x1b;
     return is_wrong ? 0 : count;
 }
@@ -31,7 +31,10 @@ int st_utf8_is(const char *text, int64_t length) {
     return 1;
 }
 
-/* The bytes that stand for one character on a terminal: itself, or 0 where a question mark takes its place. */
+/*
+ * Examines the first character of `text`, and sets *taken to the number of bytes to advance by. Returns its length in bytes if it is safe
+ * to print. Returns 0 for invalid UTF-8, control characters, line separators and bidirectional controls, which are printed as '?'.
+ */
 static int shown(const char *text, int64_t length, int *taken) {
     uint32_t code;
     const int bytes = st_utf8_character(text, length, &code);

@@ -7,7 +7,7 @@
 
 enum { ST_TEXT_AS_LINES, ST_TEXT_AS_TABLE, ST_TEXT_AS_RECORDS, ST_TEXT_AS_JSON, ST_TEXT_AS_FILES };
 
-/* Lines, a table and records: text_print.c. */
+/* The formats ST_TEXT_AS_LINES, ST_TEXT_AS_TABLE and ST_TEXT_AS_RECORDS, implemented in text_print.c. */
 int st_text_print_piece(st_text_out *out, const char *group, const st_entries *list, const int64_t *order, int64_t count);
 int st_text_print_header(st_text_out *out);
 int st_text_print_names(st_text_out *out); /* prints the header line once, if requested */

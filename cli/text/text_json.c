@@ -22,7 +22,10 @@ void st_text_json_start(st_text_out *out) {
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) start_list(lists[i]);
 }
 
-/* A row of each list of rows begins with its first number, or where it ends without one. */
+/*
+ * Opens the current row's inner array in each of the four nested lists, unless it is already open. This happens at the row's first number,
+ * or at the end of an empty row.
+ */
 static void begin_row(st_text_out *out) {
     if (out->is_in_row) return;
     out->is_in_row = 1;

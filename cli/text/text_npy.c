@@ -31,7 +31,7 @@ int st_text_files_piece(st_text_out *out, const st_entries *list, const int64_t 
     return ST_CLI_OK;
 }
 
-/* The next number as an element of 8 bytes. */
+/* Reads the next buffered number, and stores it in `element` as `dtype`, which is ST_F64, ST_I64 or ST_U64. */
 static int next_value(st_text_out *out, st_dtype dtype, char *element) {
     double value;
     uint32_t rest;
@@ -68,7 +68,10 @@ static int write_file(st_text_out *out, const char *what, st_dtype dtype, int64_
     return st_result_file_finish(out->input->options.command, writer, status);
 }
 
-/* float64, unless that rounds and integers of 64 bits do not. */
+/*
+ * Returns the dtype of the values file: ST_F64, unless that would round a value and ST_I64 or ST_U64 can hold all values exactly. Prints a
+ * note if ST_F64 is not exact.
+ */
 static st_dtype choose_dtype(const st_text_out *out) {
     if (out->rounded == 0) return ST_F64;
     const int is_f64 = out->is_other || (out->is_signed && out->is_large);

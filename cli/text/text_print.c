@@ -13,10 +13,10 @@
 typedef struct one_cell {
     const char *text;
     int64_t length;
-    int is_text; /* of the file, and at the left of its column; others are numbers */
+    int is_text; /* 1: text from the input, left-aligned; -1: such text, right-aligned; 0: a formatted number, right-aligned */
 } one_cell;
 
-/* One line of a table or of lines; numbers are written into `digits`. */
+/* The cells of one output line, for a table or for tab-separated output. The cells of formatted numbers point into `digits`. */
 typedef struct one_line {
     int count;
     one_cell cells[ST_MAX_TEXTS + 4];
@@ -78,7 +78,7 @@ void st_text_out_measure(st_text_out *out, const char *group, const st_entries *
     }
 }
 
-/* The name of a column of text. A position is none. */
+/* Returns the heading for a text column: its name, or "label" if the name is only a column number, as in a file without a header. */
 static const char *name_of(const char *name) { return strspn(name, "0123456789") == strlen(name) ? "label" : name; }
 
 static void print_cells(const st_text_out *out, const one_line *line) {
@@ -166,7 +166,10 @@ int st_text_out_rows(st_text_out *out, st_context *context, int64_t count, int64
 
 /* ---- all forms ---------------------------------------------------------------------------------------------------- */
 
-/* A record goes to a terminal without what would steer it, but for its tabs; anywhere else byte for byte. */
+/*
+ * Prints a whole input record. On a terminal, invalid UTF-8 and control characters other than tabs are replaced by '?'. To a file or pipe,
+ * the record is copied byte for byte.
+ */
 static void print_record(const st_text_out *out, const char *text, int64_t length) {
     while (out->is_terminal && length > 0) {
         const char *tab = memchr(text, '\t', (size_t)length);
@@ -216,7 +219,7 @@ static int print_piece(st_text_out *out, const char *group, const st_entries *li
 int st_text_print_piece(st_text_out *out, const char *group, const st_entries *list, const int64_t *order, int64_t count) {
     if (out->form == ST_TEXT_AS_TABLE) st_text_out_measure(out, group, list, order, count);
     st_progress_hide(&out->input->progress);
-    st_interrupt_wait_begin(); /* for whoever reads at the other end */
+    st_interrupt_wait_begin(); /* writing to a full pipe can block indefinitely, and Ctrl-C must still end the program */
     if (out->form == ST_TEXT_AS_TABLE && !out->header) print_names(out);
     int status = out->form == ST_TEXT_AS_RECORDS ? st_text_print_header(out) : st_text_print_names(out);
     if (status == ST_CLI_OK) status = print_piece(out, group, list, order, count);
