@@ -134,7 +134,7 @@ typedef struct transforms {
     size_t numbers; /* real ones, of each array */
     void *input, *output, *right, *workspace;
     uint64_t workspace_bytes;
-    st_memory *input_there, *output_there; /* device copies of input and output; NULL if the device has no memory of its own */
+    st_memory *device_input, *device_output; /* device copies of input and output; NULL if the device has no memory of its own */
     st_fft *fft;
     fftw library;
     void *plan; /* FFTW's */
@@ -153,12 +153,12 @@ static int make_fftw_plan(transforms *run) {
 }
 
 static st_status place_on_device(const st_bench_lab *lab, const char *device, uint64_t bytes, transforms *run) {
-    st_status status = st_memory_create(lab->context, device, bytes, &run->input_there);
+    st_status status = st_memory_create(lab->context, device, bytes, &run->device_input);
     if (status == ST_E_UNSUPPORTED) {
         return ST_OK;
     }
-    status = status == ST_OK ? st_memory_create(lab->context, device, bytes, &run->output_there) : status;
-    return status == ST_OK ? st_memory_upload(run->input_there, 0, run->input, bytes) : status;
+    status = status == ST_OK ? st_memory_create(lab->context, device, bytes, &run->device_output) : status;
+    return status == ST_OK ? st_memory_upload(run->device_input, 0, run->input, bytes) : status;
 }
 
 /* Allocates the arrays and plans the transforms. The input is generated after FFTW's planning, which overwrites the arrays. */
@@ -193,8 +193,8 @@ static void clear(transforms *run) {
         run->library.destroy_plan(run->plan);
     }
     st_fft_destroy(run->fft);
-    st_memory_destroy(run->input_there);
-    st_memory_destroy(run->output_there);
+    st_memory_destroy(run->device_input);
+    st_memory_destroy(run->device_output);
     free(run->workspace);
     free(run->right);
     free(run->output);
@@ -203,7 +203,7 @@ static void clear(transforms *run) {
 
 /* Queues `repeats` transforms on the device. Every IN_FLIGHT-th call, including the last, passes no fence and therefore blocks. */
 static st_status run_there(const transforms *run, int64_t repeats) {
-    const st_memory_place input = {run->input_there, 0}, output = {run->output_there, 0};
+    const st_memory_place input = {run->device_input, 0}, output = {run->device_output, 0};
     st_status status = ST_OK;
     for (int64_t left = repeats; left > 0 && status == ST_OK; left--) {
         st_fence *fence = NULL;
@@ -216,7 +216,7 @@ static st_status run_there(const transforms *run, int64_t repeats) {
 /* Runs the transform `repeats` times. Returns the mean time per run in nanoseconds, or -1 on failure. */
 static double time_of(const transforms *run, const st_bench_contender *contender, int64_t repeats) {
     const double start = st_cli_now();
-    if (!contender->peer && run->input_there) {
+    if (!contender->peer && run->device_input) {
         return run_there(run, repeats) == ST_OK ? (st_cli_now() - start) / (double)repeats : -1;
     }
     for (int64_t i = 0; i < repeats; i++) {
@@ -234,7 +234,7 @@ static double number_at(const transforms *run, const void *numbers, size_t at) {
 }
 
 /* Returns whether the output matches the reference result: the relative RMS error must be small enough to be due to rounding. */
-static int is_alike(const transforms *run) {
+static int matches_reference(const transforms *run) {
     const double eps = run->point->dtype == ST_F64 ? 2.3e-16 : 1.2e-7;
     double power = 0, error = 0;
     for (size_t i = 0; i < run->numbers; i++) {
@@ -259,14 +259,14 @@ static st_status compute_reference(const st_bench_lab *lab, const transforms *ru
 /* Leaves a contender's result in run->output, after overwriting what earlier runs wrote. Returns 0 on failure. */
 static int run_poisoned(const transforms *run, const st_bench_contender *contender) {
     const size_t bytes = run->numbers * (size_t)st_dtype_size(run->point->dtype);
-    const int is_on_device = !contender->peer && run->output_there;
+    const int is_on_device = !contender->peer && run->device_output;
     memset(run->output, 0xff, bytes);
     if (run->workspace) memset(run->workspace, 0xff, (size_t)run->workspace_bytes);
-    if (is_on_device && st_memory_upload(run->output_there, 0, run->output, bytes) != ST_OK) return 0;
+    if (is_on_device && st_memory_upload(run->device_output, 0, run->output, bytes) != ST_OK) return 0;
     st_set_buffer_poisoning(1);
     const double ns = time_of(run, contender, 1);
     st_set_buffer_poisoning(0);
-    return ns >= 0 && (!is_on_device || st_memory_download(run->output_there, 0, run->output, bytes) == ST_OK);
+    return ns >= 0 && (!is_on_device || st_memory_download(run->device_output, 0, run->output, bytes) == ST_OK);
 }
 
 static int check(const st_bench_lab *lab, const transforms *run, const st_bench_lineup *lineup, int64_t *repeats,
@@ -275,7 +275,7 @@ static int check(const st_bench_lab *lab, const transforms *run, const st_bench_
     for (int32_t i = 0; i < lineup->count; i++) {
         const st_bench_contender *contender = &lineup->list[i];
         if (!run_poisoned(run, contender)) return st_cli_fail("bench", "%s", st_last_message());
-        if (!is_alike(run)) {
+        if (!matches_reference(run)) {
             return st_cli_fail("bench", "wrong answer: %s and spiraltorch on the CPU differ in %lldx%lld by more than rounding",
                                contender->peer ? contender->name : contender->plan.kernel, (long long)run->point->rows,
                                (long long)run->point->cols);

@@ -66,7 +66,7 @@ static void put_lines(FILE *out, int32_t format, const st_names *names, const st
     }
 }
 
-static void tell_of_words(const char *command, int64_t changed, int64_t same) {
+static void report_changed_names(const char *command, int64_t changed, int64_t same) {
     if (changed == 0) return;
     fprintf(stderr, "spiraltorch %s: %lld name%s with spaces, written as _ because the word2vec format requires it\n", command,
             (long long)changed, changed == 1 ? "" : "s");
@@ -81,7 +81,7 @@ int st_coordinates_write(const char *command, const char *path, int32_t format, 
     st_names words = {0};
     FILE *out = path != NULL ? open_memstream(&text, &size) : stdout;
     if (out != NULL) put_lines(out, format, names, points, &changed, &words);
-    if (!quiet && format == ST_PLACES_WORD2VEC) tell_of_words(command, changed, names->count - words.count);
+    if (!quiet && format == ST_PLACES_WORD2VEC) report_changed_names(command, changed, names->count - words.count);
     st_names_free(&words);
     if (path == NULL) return ST_CLI_OK; /* main.c checks standard output for write errors */
     int status = ST_CLI_OK;

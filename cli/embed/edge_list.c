@@ -44,12 +44,12 @@ static int add_pair(st_edge_list *table, int64_t child, int64_t parent) {
  * A buffer for a copy of the child's name, because the reader's string becomes invalid when the parent's name is fetched. The buffer is
  * reused for all lines, and grows as needed.
  */
-typedef struct line_texts {
+typedef struct name_buffer {
     char *child;
     size_t room;
-} line_texts;
+} name_buffer;
 
-static int read_line(st_edge_list *table, st_input *input, int64_t at, line_texts *kept) {
+static int read_line(st_edge_list *table, st_input *input, int64_t at, name_buffer *kept) {
     const char *text;
     int64_t length, parent_length;
     int status = st_input_text(input, at, ST_TEXT_NUMBER, &text, &length);
@@ -78,7 +78,7 @@ static int read_line(st_edge_list *table, st_input *input, int64_t at, line_text
 }
 
 /* Reports a usage error for a table of more than two columns without --child and --parent, instead of guessing the two columns. */
-static int refuse_columns(st_input *input) {
+static int fail_ambiguous_columns(st_input *input) {
     const char *text;
     int64_t length;
     char record[ST_NAME_SHOWN], shown[ST_NAME_SHOWN];
@@ -91,12 +91,12 @@ static int refuse_columns(st_input *input) {
 }
 
 static int read_lines(st_edge_list *table, st_input *input, int is_named) {
-    line_texts kept = {0};
+    name_buffer kept = {0};
     st_input_block block;
     int status;
     do {
         status = st_input_next(input, &block);
-        if (status == ST_CLI_OK && block.count > 0 && !is_named && input->about.fields > 2) status = refuse_columns(input);
+        if (status == ST_CLI_OK && block.count > 0 && !is_named && input->about.fields > 2) status = fail_ambiguous_columns(input);
         for (int64_t i = 0; i < block.count && status == ST_CLI_OK; i++) status = read_line(table, input, i, &kept);
     } while (status == ST_CLI_OK && block.count > 0);
     free(kept.child);
@@ -105,7 +105,7 @@ static int read_lines(st_edge_list *table, st_input *input, int is_named) {
 }
 
 /* "parent", "Parent ID", "parent_name" */
-static int speaks_of_parents(const char *column) {
+static int mentions_parent(const char *column) {
     for (; *column != '\0'; column++)
         if (strncasecmp(column, "parent", strlen("parent")) == 0) return 1;
     return 0;
@@ -126,21 +126,21 @@ static int begins_with_header(const st_edge_list *table) {
     }
     int64_t lone = 0; /* the number of later pairs whose two names occur in no other pair */
     for (int64_t i = 1; i < table->count; i++) lone += uses[table->pairs[i].child] == 1 && uses[table->pairs[i].ancestor] == 1;
-    const int is_first_lone = uses[0] == 1 && uses[1] == 1;
+    const int is_first_isolated = uses[0] == 1 && uses[1] == 1;
     free(uses);
-    return is_first_lone && (lone == 0 || speaks_of_parents(st_names_at(names, 0)) || speaks_of_parents(st_names_at(names, 1)));
+    return is_first_isolated && (lone == 0 || mentions_parent(st_names_at(names, 0)) || mentions_parent(st_names_at(names, 1)));
 }
 
 /*
  * Removes the first pair if it turns out to be a header. Swaps child and parent in all pairs if the header names the parent column first,
  * as in "parent,child".
  */
-static void judge_header(st_edge_list *table, const st_input *input) {
+static void resolve_header(st_edge_list *table, const st_input *input) {
     const int is_first = !input->about.has_header && input->options.text.header == ST_HEADER_AUTO && begins_with_header(table);
     if (!is_first && !input->about.has_header) return;
     const char *child = is_first ? st_names_at(&table->names, 0) : input->about.column;
     const char *parent = is_first ? st_names_at(&table->names, 1) : input->about.names[0];
-    const int is_turned = speaks_of_parents(child) && !speaks_of_parents(parent);
+    const int is_turned = mentions_parent(child) && !mentions_parent(parent);
     char shown[2][ST_NAME_SHOWN];
     st_name_show(child, shown[0]);
     st_name_show(parent, shown[1]);
@@ -148,7 +148,7 @@ static void judge_header(st_edge_list *table, const st_input *input) {
         st_cli_fail(input->options.command,
                     "\"%s\" was taken as the parents' column, and \"%s\" as the children's; --child 1 --parent 2 overrides this", shown[0],
                     shown[1]);
-    else if (is_first && !speaks_of_parents(parent) && !input->options.quiet)
+    else if (is_first && !mentions_parent(parent) && !input->options.quiet)
         st_cli_fail(input->options.command, "line 1, \"%s\" and \"%s\", was taken as the columns' names; --header no takes it as a pair",
                     shown[0], shown[1]);
     if (is_first) {
@@ -167,7 +167,7 @@ static int is_number(const char *name) { return name[0] != '\0' && name[strspn(n
  * Warns if all parents are numbers and no child is, as in "Alice,17", where 17 is the ID of Alice's manager. No parent then matches any
  * child's name, so the pairs do not link up into a hierarchy.
  */
-static void tell_of_numbers(const st_edge_list *table, const st_input_options *options, const char *child, const char *parent) {
+static void warn_of_numeric_parents(const st_edge_list *table, const st_input_options *options, const char *child, const char *parent) {
     int64_t children = 0, parents = 0;
     for (int64_t i = 0; i < table->count; i++) {
         children += is_number(st_names_at(&table->names, table->pairs[i].child));
@@ -192,8 +192,8 @@ int st_edge_list_read(st_edge_list *table, const st_input_options *options, cons
     int status = st_input_open(&input, &own);
     input.options.text.header = options->text.header;
     if (status == ST_CLI_OK) status = read_lines(table, &input, is_named);
-    if (status == ST_CLI_OK && !is_named) judge_header(table, &input);
-    if (status == ST_CLI_OK && is_named) tell_of_numbers(table, &own, child, parent);
+    if (status == ST_CLI_OK && !is_named) resolve_header(table, &input);
+    if (status == ST_CLI_OK && is_named) warn_of_numeric_parents(table, &own, child, parent);
     if (status == ST_CLI_OK && table->count == 0)
         status = st_cli_fail(own.command, "%s: has no pair of two names; each line must name a node and its parent", input.name);
     st_input_close(&input);

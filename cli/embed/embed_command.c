@@ -44,12 +44,12 @@ static int32_t is_interrupted(void *user) {
     return st_cli_interrupted();
 }
 
-static void tell_left_out(int64_t count, const char *one, const char *many) {
+static void report_skipped(int64_t count, const char *one, const char *many) {
     if (count > 0) fprintf(stderr, "spiraltorch embed: left out: %lld %s\n", (long long)count, count == 1 ? one : many);
 }
 
 /* Reports a cycle in the hierarchy, if there is one, as "a -> b -> c -> a". A cycle too long for quality->cycle ends in "...". */
-static void tell_cycle(const st_names *names, const st_embedding_quality *quality) {
+static void report_cycle(const st_names *names, const st_embedding_quality *quality) {
     enum { KNOWN = sizeof quality->cycle / sizeof quality->cycle[0] };
     char shown[ST_NAME_SHOWN];
     if (quality->cycle_length == 0) return;
@@ -60,10 +60,10 @@ static void tell_cycle(const st_names *names, const st_embedding_quality *qualit
             quality->cycle_length > KNOWN ? "..." : st_name_show(st_names_at(names, quality->cycle[0]), shown));
 }
 
-static void tell_quality(const st_edge_list *table, const st_embedding_quality *quality, double seconds) {
-    tell_left_out(table->empty, "line without both names", "lines without both names");
-    tell_left_out(table->selfs + quality->self_pairs, "pair of a node with itself", "pairs of a node with itself");
-    tell_cycle(&table->names, quality);
+static void report_quality(const st_edge_list *table, const st_embedding_quality *quality, double seconds) {
+    report_skipped(table->empty, "line without both names", "lines without both names");
+    report_skipped(table->selfs + quality->self_pairs, "pair of a node with itself", "pairs of a node with itself");
+    report_cycle(&table->names, quality);
     fprintf(stderr, "%lld nodes, %lld node-ancestor pairs, %lld epochs, %.1f s\n", (long long)table->names.count, (long long)quality->pairs,
             (long long)quality->epochs, seconds);
     fprintf(stderr, "mean rank of ancestors %.3f and MAP %.3f (1 is perfect); ancestors and descendants among the 5 nearest %.1f %%\n",
@@ -121,7 +121,7 @@ static int embed(const wish *want) {
     if (status == ST_CLI_OK) status = train(want, &table, context, want->dimension, &points, &quality);
     const double seconds = (double)((int64_t)st_cli_now() - start) * 1e-9;
     if (status == ST_CLI_OK) status = st_coordinates_write(name, want->output, want->format, &table.names, points, want->input.quiet);
-    if (status == ST_CLI_OK && !want->input.quiet) tell_quality(&table, &quality, seconds);
+    if (status == ST_CLI_OK && !want->input.quiet) report_quality(&table, &quality, seconds);
     if (status == ST_CLI_OK) status = draw(want, &table, context, points);
     st_tensor_destroy(points);
     st_context_destroy(context);

@@ -13,7 +13,7 @@
 int st_embedding_plot_check(const char *command, const char *path) { return st_cli_check_writable(command, path); }
 
 /* Returns the root of a node's tree. This is union-find with path halving: above[i] is an ancestor of i, or i itself for a root. */
-static int64_t find_top(int64_t *above, int64_t node) {
+static int64_t find_root(int64_t *above, int64_t node) {
     while (above[node] != node) node = above[node] = above[above[node]];
     return node;
 }
@@ -33,7 +33,7 @@ static int64_t *choose_parents(const st_edge_list *table) {
     }
     for (int64_t i = 0; i < table->count; i++) {
         const int64_t child = table->pairs[i].child, parent = table->pairs[i].ancestor;
-        if (parents[child] >= 0 || find_top(above, parent) == child) continue;
+        if (parents[child] >= 0 || find_root(above, parent) == child) continue;
         parents[child] = parent;
         above[child] = parent;
     }

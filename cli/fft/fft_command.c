@@ -23,7 +23,7 @@ static const char *const windows[] = {"hann", "none", NULL}, *const methods[] = 
 static const char *const days[] = {"dmy", "mdy", "ymd", NULL}; /* from ST_DAY_FIRST on */
 
 /* Peaks that a picture names without --peaks; and the segments of --density, as SciPy has them. */
-enum { USUAL_NAMED = 5, USUAL_SEGMENT = 256 };
+enum { DEFAULT_LABELED_PEAKS = 5, DEFAULT_SEGMENT = 256 };
 
 typedef struct wish {
     const char *path, *output, *order_text, *differint_text, *rate_text, *device, *time, *time_format, *picture, *spectrogram;
@@ -70,7 +70,7 @@ static int needs_all_rows(const wish *want) { return wants_transform(want) || wa
 static int has_plain_peaks(const wish *want, const st_signal *signal) { return want->is_plain || signal->cols < ST_TONES_LEAST_NUMBERS; }
 
 /* Prints a note on how the time column was interpreted, if that affects the results or --time would change them. */
-static void tell_of_times(const wish *want, const st_signal *signal) {
+static void report_time_column(const wish *want, const st_signal *signal) {
     const char *const column = signal->time.name, *const unit = signal->time.is_in_seconds ? " s" : "";
     const double step = signal->time.step;
     char hint[ST_TIME_ARGUMENT + 2 * ST_SIGNAL_NAME] = "", argument[ST_TIME_ARGUMENT], spacing[64] = "irregular steps of about";
@@ -129,7 +129,7 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
         signal->time.is_dates = 0;
     }
     warn_of_channels(signal);
-    tell_of_times(want, signal);
+    report_time_column(want, signal);
     if (!input->is_text) return ST_CLI_OK;
     st_samples_note_sentinels(signal);
     return st_samples_resolve_lost(signal, input->name, needs_all_rows(want));
@@ -151,9 +151,10 @@ static int analyse(const wish *want, const st_signal *signal, st_context *contex
     st_signal density = {.numbers = NULL};
     int status = ST_CLI_OK;
     if (want->has_peaks || want->picture)
-        status = st_peaks_find(signal, context, want->has_peaks ? want->peaks : USUAL_NAMED, has_plain_peaks(want, signal), &peaks);
+        status =
+            st_peaks_find(signal, context, want->has_peaks ? want->peaks : DEFAULT_LABELED_PEAKS, has_plain_peaks(want, signal), &peaks);
     if (status == ST_CLI_OK && want->density) {
-        how.segment = want->segment > 0 ? want->segment : USUAL_SEGMENT;
+        how.segment = want->segment > 0 ? want->segment : DEFAULT_SEGMENT;
         status = st_signal_density(signal, context, &how.segment, &density);
     }
     const st_signal_plot spectrum = {want->picture, signal, context, &want->range, how.segment};

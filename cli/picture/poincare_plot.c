@@ -27,7 +27,7 @@ typedef struct picture {
     const disk_hierarchy *from;
     float *places;  /* the (x, y) position of each node in the unit disk */
     int64_t *sizes; /* the number of nodes in each node's subtree, including the node itself */
-    int64_t *order; /* node indices: children before parents after count_trees, and by decreasing subtree size after sort_nodes */
+    int64_t *order; /* node indices: children before parents after count_subtrees, and by decreasing subtree size after sort_nodes */
     int *groups;    /* each node's group, as an index into `colours` */
     int64_t heads[GROUPS];
     int group_count;
@@ -39,7 +39,7 @@ typedef struct picture {
  * Computes the size of each node's subtree, bottom-up. A node is appended to of->order once all of its children have been processed, and
  * its size is then added to its parent's.
  */
-static void count_trees(picture *of) {
+static void count_subtrees(picture *of) {
     const int64_t count = of->from->count, *parents = of->from->parents;
     int64_t used = 0;
     /* The number of unprocessed children of each node. This borrows of->groups, which is all zeros both before and afterward. */
@@ -225,7 +225,7 @@ static int draw(picture *of, const st_tensor *points, double curvature, unsigned
     const double middle[2] = {SIDE / 2.0, SIDE / 2.0};
     strokes on = {0};
     int good = 0;
-    count_trees(of);
+    count_subtrees(of);
     choose_groups(of);
     if (centre(of, points, curvature) != ST_OK) {
         snprintf(why, PNG_FILE_WHY, "%s", st_last_message());

@@ -32,7 +32,7 @@ static st_status make(const st_plan *plan, st_dispatches **dispatches) {
 }
 
 /* Returns the position of the first dispatch with the same WGSL source as the one at `position`, which may be `position` itself. */
-static int32_t first_like(const st_dispatches *dispatches, int32_t position) {
+static int32_t first_with_same_source(const st_dispatches *dispatches, int32_t position) {
     st_dispatch dispatch = {.struct_size = sizeof dispatch}, other = dispatch;
     int32_t earlier = 0;
     (void)st_dispatches_at(dispatches, position, &dispatch);
@@ -51,7 +51,7 @@ static void print_list(const st_plan *plan, const st_dispatches *dispatches) {
         st_dispatch dispatch = {.struct_size = sizeof dispatch};
         (void)st_dispatches_at(dispatches, i, &dispatch);
         printf("// %d: %u x %u workgroups of %s", (int)i + 1, dispatch.groups[0], dispatch.groups[1], dispatch.kernel);
-        if (first_like(dispatches, i) < i) printf(", as in %d", (int)first_like(dispatches, i) + 1);
+        if (first_with_same_source(dispatches, i) < i) printf(", as in %d", (int)first_with_same_source(dispatches, i) + 1);
         putchar('\n');
     }
 }
@@ -81,7 +81,7 @@ int st_plan_shaders_print(const st_plan *plan) {
     if (status != ST_OK) return st_input_fail("plan", status);
     print_list(plan, dispatches);
     for (int32_t i = 0; i < st_dispatches_count(dispatches) && status == ST_OK; i++)
-        if (first_like(dispatches, i) == i) status = print_text(dispatches, i);
+        if (first_with_same_source(dispatches, i) == i) status = print_text(dispatches, i);
     st_dispatches_destroy(dispatches);
     return status == ST_OK ? ST_CLI_OK : status == ST_E_MEMORY ? st_cli_fail("plan", "out of memory") : st_input_fail("plan", status);
 }

@@ -127,7 +127,7 @@ static int long_rows(st_quantile_job *job) {
 /* ---- the way that suits --------------------------------------------------------------------------------------------------- */
 
 /* Copies piped input to an unnamed temporary file, and reopens the input on that file, so that it can be read more than once. */
-static int hold_pipe(st_rank_job *rank) {
+static int spool_pipe(st_rank_job *rank) {
     st_input *input = &rank->input;
     st_input_options options = input->options;
     st_spill spill;
@@ -158,7 +158,7 @@ int st_quantile_array(st_quantile_job *job) {
     if (rank->outer == 0 || rank->inner == 0) return ST_CLI_OK;
     const int64_t max_elements = ST_JOB_BUDGET / rank->size, row_results = job->quantiles.count * st_dtype_size(job->out.options.dtype);
     const int is_small = rank->cols <= max_elements / rank->inner;
-    int status = is_small || rank->input.again ? ST_CLI_OK : hold_pipe(rank);
+    int status = is_small || rank->input.again ? ST_CLI_OK : spool_pipe(rank);
     if (status != ST_CLI_OK) return status;
     if (rank->cols > max_elements) return long_rows(job);
     results found = {.job = job, .rows = ST_JOB_BUDGET / 4 / row_results};

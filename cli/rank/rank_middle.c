@@ -141,8 +141,8 @@ static int gather(middle *run, st_entries *row) {
 /* ---- the whole ------------------------------------------------------------------------------------------------------------ */
 
 int st_job_is_middle(const st_rank_job *job) {
-    enum { MOST_KEPT = 1 << 17 }; /* numbers before the window */
-    return job->kind == ST_MIDK || (job->kind == ST_WINDOW && job->lo > MOST_KEPT);
+    enum { MAX_KEPT = 1 << 17 }; /* numbers before the window */
+    return job->kind == ST_MIDK || (job->kind == ST_WINDOW && job->lo > MAX_KEPT);
 }
 
 int st_job_middle(st_rank_job *job) {

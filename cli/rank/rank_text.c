@@ -41,7 +41,7 @@ static int64_t *order_row(text_run *run, const st_running_topk *keeper, int64_t 
 }
 
 /* Prints the results of one row or group. If is_measured is set, prints nothing, and only widens the table's columns to fit them. */
-static int give_row(text_run *run, st_running_topk *keeper, const char *name, int is_measured) {
+static int output_row(text_run *run, st_running_topk *keeper, const char *name, int is_measured) {
     st_text_out *out = &run->job->text_out;
     int64_t count = 0;
     int status = ST_CLI_OK;
@@ -76,7 +76,7 @@ static int format_groups(void *argument, int64_t first, int64_t last, st_line_bu
     return status;
 }
 
-static int give_groups(text_run *run) {
+static int output_groups(text_run *run) {
     st_rank_job *job = run->job;
 
     /* Plain lines do not depend on each other, so the groups can be formatted in parallel. */
@@ -87,14 +87,14 @@ static int give_groups(text_run *run) {
     int status = ST_CLI_OK;
     for (int pass = run->job->text_out.is_terminal ? 0 : 1; pass < 2; pass++) {
         for (int64_t i = 0; i < run->groups->count && status == ST_CLI_OK; i++)
-            status = give_row(run, &run->groups->keepers[i], st_groups_name(run->groups, i).fields, pass == 0);
+            status = output_row(run, &run->groups->keepers[i], st_groups_name(run->groups, i).fields, pass == 0);
     }
     return status;
 }
 
 int st_text_give(const st_running_topk_rules *rules, int64_t lo, st_running_topk *row, st_groups *groups) {
     text_run run = {.job = rules->job, .rules = rules, .lo = lo, .groups = groups};
-    const int status = run.job->input.about.by_count > 0 ? give_groups(&run) : give_row(&run, row, NULL, 0);
+    const int status = run.job->input.about.by_count > 0 ? output_groups(&run) : output_row(&run, row, NULL, 0);
     if (status == ST_CLI_OK) st_text_notes(run.job, run.nan_first);
     return status;
 }

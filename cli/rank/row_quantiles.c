@@ -43,7 +43,7 @@ static int as_integers(const exact_number *below, const exact_number *above, uin
  * Interpolates linearly between two dates, with `way` from 0 (below) to 1 (above). Seconds and nanoseconds are interpolated separately,
  * because one double cannot hold a Unix time to the nanosecond.
  */
-static void between_dates(const exact_number *below, const exact_number *above, double way, double *value, uint32_t *rest) {
+static void interpolate_dates(const exact_number *below, const exact_number *above, double way, double *value, uint32_t *rest) {
     const double seconds = (above->value - below->value) * way;
     const double whole = floor(seconds);
     double nanoseconds = below->rest + ((double)above->rest - below->rest) * way + (seconds - whole) * NS_PER_SECOND;
@@ -56,8 +56,8 @@ static void between_dates(const exact_number *below, const exact_number *above, 
     *rest = nanoseconds >= NS_PER_SECOND ? 0 : (uint32_t)nanoseconds;
 }
 
-static void put_between(const st_row_quantiles *quantiles, const exact_number *below, const exact_number *above, double way, double *value,
-                        uint32_t *rest) {
+static void interpolate_exact(const st_row_quantiles *quantiles, const exact_number *below, const exact_number *above, double way,
+                              double *value, uint32_t *rest) {
     uint64_t whole[2];
     st_dtype dtype = ST_F64;
     *rest = 0;
@@ -68,7 +68,7 @@ static void put_between(const st_row_quantiles *quantiles, const exact_number *b
         *value = one->value;
         *rest = one->rest;
     } else if (has_dates(quantiles)) {
-        between_dates(below, above, way, value, rest);
+        interpolate_dates(below, above, way, value, rest);
     } else if ((below->rest != 0 || above->rest != 0) && as_integers(below, above, whole, &dtype)) {
         /* A double would round at least one of the two integers, so interpolate from their exact values. */
         st_quantile_between(dtype, &whole[0], &whole[1], way, ST_F64, value);
@@ -103,7 +103,7 @@ static int stream_quantiles(const st_row_quantiles *quantiles, const st_number_s
         int64_t ranks[2];
         double way = 0;
         (void)st_quantile_place(quantiles->method, quantiles->q[i], *numbers, &ranks[0], &ranks[1], &way); /* the stream checked these */
-        put_between(quantiles, &below, &above, way, &values[i], &rests[i]);
+        interpolate_exact(quantiles, &below, &above, way, &values[i], &rests[i]);
     }
 
     free(pairs);

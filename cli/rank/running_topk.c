@@ -163,15 +163,15 @@ enum { RUN = 32 };
 
 /*
  * The prefilter: skips the runs of values[at, count) in which all numbers rank after the keeper's limit. Returns the index of the first
- * number that was not skipped. is_alone says that the values are exact, with all their rests 0.
+ * number that was not skipped. has_no_rests says that the values are exact, with all their rests 0.
  */
-static int64_t pass_over(const st_running_topk_rules *rules, const st_running_topk *keeper, const double *values, int is_alone, int64_t at,
-                         int64_t count) {
+static int64_t skip_rejected_runs(const st_running_topk_rules *rules, const st_running_topk *keeper, const double *values, int has_no_rests,
+                                  int64_t at, int64_t count) {
     double limit = keeper->limit;
     if (!keeper->has_limit) return at;
 
     /* A tie with the limit comes from a later record, and so loses. Tighten the limit by one ulp, so that ties are skipped too. */
-    if (is_alone && keeper->limit_rest == 0 && !rules->ties) limit = nextafter(limit, rules->descending ? INFINITY : -INFINITY);
+    if (has_no_rests && keeper->limit_rest == 0 && !rules->ties) limit = nextafter(limit, rules->descending ? INFINITY : -INFINITY);
 
     for (; at + RUN <= count; at += RUN) {
         int behind = 0;
@@ -221,7 +221,7 @@ int st_running_topk_add_block(const st_running_topk_rules *rules, st_running_top
     int status = ST_CLI_OK;
 
     for (int64_t i = 0, end; i < block->count && status == ST_CLI_OK; i = end) {
-        i = pass_over(rules, keeper, values, !block->rests, i, block->count);
+        i = skip_rejected_runs(rules, keeper, values, !block->rests, i, block->count);
         end = i + RUN < block->count ? i + RUN : block->count;
         for (; i < end && status == ST_CLI_OK; i++) {
             const uint32_t rest = block->rests ? block->rests[i] : 0;
