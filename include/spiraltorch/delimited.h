@@ -119,7 +119,7 @@ typedef struct st_delimited_info {
     int64_t size;         /* file size in bytes; -1: unknown */
     int64_t bytes;        /* bytes read so far */
     int64_t records;      /* records read so far */
-    int64_t missing;      /* records without a number so far */
+    int64_t missing;      /* records skipped so far because they have no number in the numeric column */
     const char *line_end; /* line ending of the first line: "\n", "\r\n" or "\r" */
     int64_t fields;       /* maximum number of fields in a record; 0: the file has no records */
     int64_t unread;       /* how many of `missing` would be errors without ST_MISSING_ANY */

@@ -57,7 +57,7 @@ typedef struct st_dispatch_limits {
     uint32_t offset_alignment; /* minStorageBufferOffsetAlignment */
     uint32_t lanes;            /* the subgroup size, if it is fixed; 0: do not use subgroups */
     uint64_t binding_bytes;    /* maxStorageBufferBindingSize */
-    uint32_t avoid;            /* ST_AVOID_* bits that earlier runs on this device left in STATE */
+    uint32_t avoid;            /* the ST_AVOID_* bits that earlier runs on this device reported in word ST_STATE_FLAGS; initially 0 */
 } st_dispatch_limits;
 
 typedef struct st_dispatches st_dispatches;
@@ -136,8 +136,9 @@ typedef struct st_dispatch {
     const void *numbers; /* contents of NUMBERS; the binding size is numbers_bytes rounded up to 16 */
     const void *key;     /* cache key of key_bytes bytes: equal keys mean equal WGSL source */
     uint32_t key_bytes;
-    char kernel[32];                         /* kernel name, for messages */
-    st_dispatch_part input, values, indices; /* SCRATCH and STATE are bound whole */
+    char kernel[32]; /* kernel name, for messages */
+    /* The byte ranges to bind as ST_BINDING_INPUT, _VALUES and _INDICES. The SCRATCH and STATE buffers are always bound in full. */
+    st_dispatch_part input, values, indices;
 } st_dispatch;
 
 /* Fills *dispatch with the dispatch at a 0-based position. Errors: ST_E_ARGUMENT. Thread-safe. */

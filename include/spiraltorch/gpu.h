@@ -70,7 +70,7 @@ enum { ST_GPU_COMPILER_BYTES = 192 };
  */
 ST_API st_status st_gpu_get_compiler(const st_context *context, const char *device, char text[ST_GPU_COMPILER_BYTES]);
 
-/* A plan with its kernels loaded, for one device. */
+/* An opaque handle to a plan whose kernels are compiled and loaded on one GPU, ready to launch. Create it with st_gpu_prepare. */
 typedef struct st_gpu_prepared st_gpu_prepared;
 
 /*

@@ -40,7 +40,7 @@ typedef struct st_json_value {
 /* Describes a parse error. */
 typedef struct st_json_mistake {
     int32_t line, column; /* 1-based; 0: unknown */
-    char what[160];       /* such as "duplicate object key near '"rows"'" */
+    char what[160];       /* the NUL-terminated error message, such as: duplicate object key near '"rows"' */
 } st_json_mistake;
 
 /*

@@ -50,7 +50,7 @@ typedef struct st_nearest_request {
     st_dtype dtype;              /* of queries and database: a float type (default ST_F32), or integers up to 32 bits */
     int32_t metric;              /* ST_NEAREST_*; default ST_NEAREST_L2 */
     int32_t threads;             /* maximum threads; 0 (default): the context's setting */
-    int64_t queries, rows, cols; /* the queries are queries x cols, the database is rows x cols; cols is at least 1 */
+    int64_t queries, rows, cols; /* the number of query vectors, the number of database vectors, and their length (at least 1) */
     int64_t k;                   /* neighbors per query */
     int64_t query_stride;        /* in elements; default cols; may be negative or 0, and queries may overlap */
     int64_t query_col_stride;    /* in elements; default 1; may be negative or 0 */

@@ -22,19 +22,19 @@ extern "C" {
  * packages", The American Statistician 50 (1996); the comments give their type numbers. The other four are NumPy's.
  */
 enum {
-    ST_QUANTILE_LINEAR = 0, /* 7; the default of NumPy, R and spreadsheets */
+    ST_QUANTILE_LINEAR = 0, /* Hyndman-Fan type 7; the default of NumPy, R and spreadsheets */
     ST_QUANTILE_LOWER = 1,
     ST_QUANTILE_HIGHER = 2,
     ST_QUANTILE_MIDPOINT = 3,
     ST_QUANTILE_NEAREST = 4,
-    ST_QUANTILE_INVERTED_CDF = 5,              /* 1 */
-    ST_QUANTILE_AVERAGED_INVERTED_CDF = 6,     /* 2 */
-    ST_QUANTILE_CLOSEST_OBSERVATION = 7,       /* 3 */
-    ST_QUANTILE_INTERPOLATED_INVERTED_CDF = 8, /* 4 */
-    ST_QUANTILE_HAZEN = 9,                     /* 5 */
-    ST_QUANTILE_WEIBULL = 10,                  /* 6 */
-    ST_QUANTILE_MEDIAN_UNBIASED = 11,          /* 8 */
-    ST_QUANTILE_NORMAL_UNBIASED = 12           /* 9 */
+    ST_QUANTILE_INVERTED_CDF = 5,              /* type 1 */
+    ST_QUANTILE_AVERAGED_INVERTED_CDF = 6,     /* type 2 */
+    ST_QUANTILE_CLOSEST_OBSERVATION = 7,       /* type 3 */
+    ST_QUANTILE_INTERPOLATED_INVERTED_CDF = 8, /* type 4 */
+    ST_QUANTILE_HAZEN = 9,                     /* type 5 */
+    ST_QUANTILE_WEIBULL = 10,                  /* type 6 */
+    ST_QUANTILE_MEDIAN_UNBIASED = 11,          /* type 8 */
+    ST_QUANTILE_NORMAL_UNBIASED = 12           /* type 9 */
 };
 
 /* Returns NumPy's name for a method as a static string, such as "linear", or NULL for an invalid method. Thread-safe. */
@@ -82,7 +82,7 @@ typedef struct st_quantile_request {
     int64_t count;            /* number of quantiles per row */
     int64_t value_row_stride; /* stride of `values` between rows, in elements; default count; positive */
     int64_t value_stride;     /* stride of `values` between quantiles; default 1; positive */
-    const char *device;       /* an id such as "wgpu:0"; NULL (default) or "auto", as in order_statistics.h */
+    const char *device;       /* a device ID such as "wgpu:0"; NULL (default) or "auto": the CPU, unless auto excludes it */
 } st_quantile_request;
 
 /* Initializes *request for contiguous f32 rows and a contiguous rows x count output. Arguments are not validated. */

@@ -134,6 +134,7 @@ class _AliasFinder:
         current = load(MODULES[old])
         for old_name, name in NAMES.get(old, {}).items():
             setattr(current, old_name, getattr(current, name))
+
         vars(module)["__getattr__"] = current.__getattribute__  # for another thread that is waiting on the placeholder
         sys.modules[module.__name__] = current  # import returns this entry, and drops the placeholder
         bind_old_submodules(module.__name__)

@@ -33,9 +33,9 @@ from ._partitioned.dask_lineage import calls_of_layers
 from ._partitioned.dask_passes import TwoPasses, new_keys, new_name, with_layer
 from ._select.rows import axes_of
 
-da: Any = dask.array  # its types do not have all that it has
+da: Any = dask.array  # typed as Any, because Dask's type annotations do not cover all of its API
 
-TYPE_CHECKING = False  # typing's own would have it imported
+TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
 if TYPE_CHECKING:
     from ._core.dtypes import ArrayLike
     from ._engine import TopK, _Method, _NanRule, _NanUse

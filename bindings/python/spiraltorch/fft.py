@@ -500,7 +500,9 @@ dct, idct, dctn, idctn, dst, idst, dstn, idstn = map(_of_scipy, ("dct", "idct", 
 fht, ifht, fhtoffset, prev_fast_len = map(_of_scipy, ("fht", "ifht", "fhtoffset", "prev_fast_len"))
 
 __ua_domain__ = "numpy.scipy.fft"
-_engine.outlive(sys.modules[__name__])  # SciPy 1.10 lets go of a global backend after Python's end, which crashed where PyTorch is loaded
+# Leak a reference, so that this module is never freed. SciPy 1.10 releases its global backend after the interpreter has shut down, and
+# freeing the module that late crashed processes that had loaded PyTorch.
+_engine.outlive(sys.modules[__name__])
 
 _BACKEND = {name: globals()[name] for name in __all__ if name.rstrip("2n") in ("fft", "ifft", "rfft", "irfft", "hfft", "ihfft")}
 

@@ -33,7 +33,7 @@ from ._partitioned.group_messages import merge
 from ._partitioned.partial_groups import GroupQuantiles
 from ._partitioned.value_counts import RANK_MARGIN, estimate_distinct, quantiles_of_counts
 
-TYPE_CHECKING = False  # typing's own would have it imported
+TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
 if TYPE_CHECKING:
     from ._core.dtypes import ArrayLike
     from ._engine import _Method

@@ -230,7 +230,7 @@ def conjugate_gradient(matrix: object, b: ArrayLike, x: typing.Any = None, *, to
             raise ValueError(f"{name}: has shape {table.shape}; b has {target.size} numbers")
 
         def multiply(source: memoryview, to: memoryview) -> None:
-            vector = numpy.frombuffer(source).copy()  # it may be kept, and the engine's memory not
+            vector = numpy.frombuffer(source).copy()  # the callback may keep its argument, but `source` is valid only during this call
             made = by(vector) if table is None else table @ vector
             numpy.frombuffer(to)[:] = elements(made, name, "float64")
 

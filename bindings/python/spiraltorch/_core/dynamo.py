@@ -25,7 +25,7 @@ def register_substitutes() -> None:
     """Register the substitutes with the compiler. Before PyTorch 2.5 this does nothing, and each call causes a graph break."""
     import importlib
 
-    torch: typing.Any = importlib.import_module("torch")  # types that are checked against an older one would miss names
+    torch: typing.Any = importlib.import_module("torch")  # Any, because the type checker may see an older PyTorch that lacks these names
     if not hasattr(getattr(torch, "compiler", None), "substitute_in_graph"):
         return
     from .. import _engine
@@ -35,7 +35,7 @@ def register_substitutes() -> None:
                **words: typing.Any) -> typing.Any:
         are_integers = all(isinstance(words.get(name, 0), (int, torch.SymInt)) for name in ("k", "lo", "hi"))
         if not isinstance(x, torch.Tensor) or not are_integers or out is not None or device not in (None, "auto"):
-            torch._dynamo.graph_break()  # the function itself is called then
+            torch._dynamo.graph_break()  # abandons the substitute, so that the compiler calls the real function eagerly
         return _pass_on(x, kind, descending, axes, **words)
 
     def topk(x: typing.Any, k: int, dim: int | typing.Sequence[int] | None = -1, largest: bool = True, sorted: bool = True, *,

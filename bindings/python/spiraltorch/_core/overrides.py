@@ -42,7 +42,7 @@ def load(name: str) -> None:
 
 def replace(owner: object, name: str, value: object) -> None:
     """Give an existing attribute another value for as long as overrides are on."""
-    getattr(owner, name)
+    getattr(owner, name)  # raises AttributeError if there is nothing to replace
     _replacements.append((owner, name, vars(owner).get(name, _INHERITED), value))
     if _are_installed:
         setattr(owner, name, value)
@@ -66,6 +66,8 @@ def override(owner: object, name: str = "") -> _Decorator:
     def decorate(function: typing.Callable[_Arguments, _Result], /) -> Override[_Arguments, _Result]:
         attribute = name or function.__name__
         functools.update_wrapper(function, getattr(owner, attribute))
+
+        # Programs may hold references to public methods, so these need a wrapper that follows the switch. Private helpers do not.
         if isinstance(owner, type) and not attribute.startswith("_st_"):
             replace_method(owner, attribute, function)
         else:
@@ -90,15 +92,21 @@ def set_installed(installed: bool) -> None:
     global _are_installed
     if installed == _are_installed:
         return
+
     _are_installed = installed
+
+    # Undo in reverse order, because an attribute may have been replaced more than once.
     for owner, name, original, value in _replacements if installed else reversed(_replacements):
         if vars(owner).get(name, _INHERITED) is not (original if installed else value):  # the program has replaced it
             continue
         if installed or original is not _INHERITED:
             setattr(owner, name, value if installed else original)
         else:
-            delattr(owner, name)
+            delattr(owner, name)  # the original was inherited, and becomes visible again
+
     for listener in _listeners:
         listener(installed)
+
+    # Import the overrides that were requested while they were off.
     for name in _requested if installed else ():
         importlib.import_module(f"spiraltorch._legacy.{name}")

@@ -21,8 +21,8 @@ from .views import _device_of, _is_available, _is_cupy, _is_tensor
 
 _POSITIONAL = ("temperature", "top_k", "top_p", "min_p", "seed", "step", "leave_out")
 _WITHOUT_TOKENS = {"temperature", "top_k", "top_p", "min_p", "seed", "step", "min_p_last", "temperature_last"}
-_EXACT_IN_FLOAT32 = 1 << 24
-_NUCLEUS_CANDIDATES = 1024
+_EXACT_IN_FLOAT32 = 1 << 24  # the largest vocabulary; token ids are downloaded as floats, in one array with the logits
+_NUCLEUS_CANDIDATES = 1024  # the most candidates to download for a row without top-k
 _MAX_SUMMED = 1 << 27  # logits; summing their weights takes several temporary arrays of that size
 _BLOCK = 64  # weights per float32 sum; the CPU adds the sums in float64
 # The relative error of the GPU's total, in units of 2^-23: 32 for a block's sum in any order, and 3 + 3.5 |x| for exp(x) as WGSL bounds it,
@@ -69,12 +69,14 @@ def _mark_tokens(given: object, marks: Any) -> None:
     """
     if given is None:
         return
+
     if isinstance(given, (dict, set, frozenset)):
         given = list(given)
     if isinstance(given, (list, tuple)) and not all(isinstance(each, (int, numpy.generic)) for each in given):
         for each in given:
             _mark_tokens(each, marks)
         return
+
     array = numpy.asarray(given)
     if array.dtype == bool and array.shape[-1:] == marks.shape:
         marks |= array.reshape(-1, len(marks)).any(0)
@@ -88,6 +90,7 @@ def _moved_tokens(options: Mapping[str, Any], vocabulary: int) -> Any:
     """Return the sorted tokens whose logits the options may change, or None if only the engine can tell."""
     marks = numpy.zeros(vocabulary, bool)
     try:
+        # The prompt matters only for the repetition penalty. The generated tokens matter for all three penalties.
         repeats = numpy.any(numpy.not_equal(options.get("repetition_penalty", 1), 1))
         counts = any(numpy.any(options.get(name, 0)) for name in ("frequency_penalty", "presence_penalty"))
         for name in ["leave_out", "logit_bias", *["prompt"] * bool(repeats), *["generated"] * bool(repeats or counts)]:
@@ -106,11 +109,13 @@ def _filters_of(options: Mapping[str, Any], rows: int) -> _Filters | None:
         return None
     if any(each.dtype.kind not in "iuf" or (each.ndim > 0 and each.size != rows) for each in given) or given[1].dtype.kind == "f":
         return None
+
     temperature, top_k, top_p, min_p = (numpy.broadcast_to(each.reshape(-1).astype("float64"), rows) for each in given)
     is_valid = ((temperature == 0) | ((temperature > 1e-30) & (temperature < 1e30))) & (top_k >= -1) & (top_p >= 0) & (top_p <= 1)
     top_k = numpy.where(temperature == 0, 1, top_k.clip(0, _EXACT_IN_FLOAT32)).astype("int64")
     if not (is_valid & ((top_k > 0) | (top_p < 1) | (min_p > 0))).all():
         return None
+
     filtering = numpy.where(temperature > 0, 1.0 if options.get("temperature_last") else temperature, 1.0)
     return _Filters(filtering, top_k, top_p, min_p)
 
@@ -120,11 +125,14 @@ def _download(library: Library, rows: Any, dtype: str, count: int, moved: Any, t
     values, tokens = library.largest(rows, count)
     parts = [values, tokens, *([rows[:, library.upload(moved)]] if len(moved) else [])]
     parts = [library.cast(part, dtype) for part in parts]
+
     if temperature is not None:
         scales = library.upload((1 / temperature[:, None]).astype(dtype))
+        # Weights are relative to the last candidate's. The clip makes each candidate count as 1, and keeps exp from underflowing.
         weights = library.exp(((library.cast(rows, dtype) - parts[0][:, -1:]) * scales).clip(-80, 0))
         whole = rows.shape[1] // _BLOCK * _BLOCK
         parts += [weights[:, :whole].reshape(rows.shape[0], whole // _BLOCK, _BLOCK).sum(-1), weights[:, whole:]]
+
     packed = library.download(library.concatenate(parts, 1))
     values, tokens, moved_values, sums = numpy.split(packed, [count, 2 * count, 2 * count + len(moved)], 1)
     return _Candidates(values, tokens.astype("int64"), moved, moved_values, sums.sum(1, "float64"))
@@ -142,8 +150,9 @@ def _rest(found: _Candidates, row: int, temperature: float) -> tuple[int, float,
     """Return the last candidate that no option moves. Relative to its weight, also return that of all missing tokens, and its error."""
     values, tokens = found.values[row].astype("float64"), found.tokens[row]
     last = numpy.flatnonzero(~numpy.isin(tokens, found.moved))[-1] if len(found.moved) else -1
-    if values[-1] == -math.inf:
+    if values[-1] == -math.inf:  # the tokens that were not downloaded are minus infinity too, and have no weight
         return tokens[last], 0, 0
+
     others = found.moved_values[row][~numpy.isin(found.moved, tokens)].astype("float64")
     with numpy.errstate(all="ignore"):  # infinite logits give NaN, which settles no row
         missing = found.total[row] - len(values) - numpy.exp((others - values[-1]) / temperature).sum()
@@ -163,6 +172,9 @@ def _settle(found: _Candidates, listed: Any, filters: _Filters, min_p_last: bool
         places = numpy.flatnonzero(tokens == last)
         if len(places) == 0:  # it was filtered out, and so would all missing tokens be
             continue
+
+        # Rescale top-p from all tokens to the candidates. The row is settled if both ends of the error interval give the same nucleus,
+        # and it ends before the last candidate.
         share = top_p[row] * (1 + missing * probabilities[places[0]])
         margin = top_p[row] * error * probabilities[places[0]] + share * _WEIGHT_ERROR
         low, high = probabilities.cumsum().searchsorted([share - margin, share + margin])
@@ -178,6 +190,7 @@ def _listed(rows: Any, tokens: Any, filters: _Filters, options: Mapping[str, Any
     changes = {name: each for name, each in options.items() if name not in _WITHOUT_TOKENS}
     min_p = numpy.where(filters.top_p < 1, 0, filters.min_p) if options.get("min_p_last") else filters.min_p
     columns, probabilities, counts = _engine.candidates(rows, filters.temperature, filters.top_k, 1, min_p, **changes)
+
     ends = numpy.cumsum(counts)[:-1]
     each_row = numpy.split(columns, ends)
     if tokens is not None:
@@ -192,18 +205,25 @@ def _draw(library: Library, logits: Any, dtype: str, options: Mapping[str, Any])
     moved = _moved_tokens(options, vocabulary)
     if filters is None or moved is None:
         return None
+
     has_top_k, min_p_last = filters.top_k.all(), bool(options.get("min_p_last"))
     needs_total = ((filters.top_k == 0) & (filters.top_p < 1) & (min_p_last | (filters.min_p == 0))).any()
     count = max(int(filters.top_k.max()), 0 if has_top_k else min(_NUCLEUS_CANDIDATES, vocabulary // 8), 1) + len(moved)
+    # Download whole rows if the candidates would be a quarter of them or more, or if summing the weights would take too much memory.
     if 4 * count >= vocabulary or (needs_total and math.prod(logits.shape) > _MAX_SUMMED):
         return None
+
     logits = logits.reshape(-1, vocabulary)
     found = _download(library, logits, dtype, count, moved, filters.temperature if needs_total else None)
+
+    # Options that name tokens need rows that are indexed by token id. Otherwise the candidates can be the only columns.
     if all(each is None or name in _WITHOUT_TOKENS for name, each in options.items()):
         order = found.tokens.argsort(1)  # the draw, and ties, follow the order of tokens
         rows, tokens = numpy.take_along_axis(found.values, order, 1), numpy.take_along_axis(found.tokens, order, 1)
     else:
         rows, tokens = _spread(found, vocabulary), None
+
+    # Without top-k, the result depends on the tokens that were not downloaded. Adjust top-p, or download the rows that remain uncertain.
     if not has_top_k:
         listed = _listed(rows.reshape(*batch, -1), tokens, filters, options)
         top_p, unsettled = _settle(found, listed, filters, min_p_last)
@@ -211,6 +231,7 @@ def _draw(library: Library, logits: Any, dtype: str, options: Mapping[str, Any])
         if unsettled:
             rows, tokens = _spread(found, vocabulary), None
             rows[unsettled] = library.download(library.cast(logits[library.upload(numpy.array(unsettled))], dtype))
+
     columns, log_probabilities = _engine.sample(rows.reshape(*batch, -1), **options)
     if tokens is not None:
         columns = numpy.take_along_axis(tokens, numpy.reshape(columns, (-1, 1)), 1).reshape(batch)
@@ -222,6 +243,7 @@ def sample_with(library: Library, logits: Any, arguments: tuple[Any, ...], optio
     options = {**dict(zip(_POSITIONAL, arguments, strict=False)), **options}
     dtype = str(logits.dtype).rpartition(".")[2]
     wide = {"float16": "float32", "bfloat16": "float32", "float32": "float32", "float64": "float64"}.get(dtype)
+
     drawn = _draw(library, logits, wide, options) if wide is not None and wide in library.computes_in and len(logits.shape) > 0 else None
     if drawn is None:
         drawn = _engine.sample(library.download(logits if wide is None else library.cast(logits, wide)), **options)
@@ -260,6 +282,7 @@ def sample(logits: Any, *arguments: Any, **options: Any) -> Any:
         return library.download(library.cast(given, "float32") if "bfloat16" in str(given.dtype) else given)
 
     arguments, options = tuple(map(on_host, arguments)), {name: on_host(each) for name, each in options.items()}
+
     if _is_tensor(logits):
         return sample_with(library, logits, arguments, options)
     with logits.device:

@@ -9,7 +9,7 @@ from .. import _engine
 from .._core.exports import set_module
 from ..tuning import Bar
 
-TYPE_CHECKING = False  # typing's own would have it imported
+TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator
     from typing import Any, Literal

@@ -57,7 +57,7 @@ def is_traced_array(x: object) -> bool:
 
 
 def is_sharded(x: object) -> bool:
-    """Return whether this is an array of JAX that lies on several devices, and so cannot be exported."""
+    """Return whether this is a JAX array that is sharded over several devices, and so cannot be exported."""
     sharding = getattr(x, "sharding", None) if isinstance(x, getattr(sys.modules.get("jax"), "Array", ())) else None
     return sharding is not None and len(sharding.device_set) > 1
 
@@ -90,6 +90,7 @@ def check_depth(x: Any, name: str) -> None:
             item = item[0]
         except (LookupError, TypeError):  # it can only be iterated over
             return
+
     raise TypeError(f"{name}: the items of this {type(x).__name__} are sequences at every level, and never numbers; pass the array that it "
                     f"holds, such as {name}.X of an AnnData")
 
@@ -106,21 +107,28 @@ def kind_of(cls: type) -> str:
         return "adapter"
     if issubclass(cls, (list, tuple, range, deque)):
         return "lists"
+
+    # GPU arrays and PyTorch tensors are read by C. Dask collections convert themselves, but chunked xarray objects keep their labels.
     if _has(cls, "__cuda_array_interface__", "__torch_function__"):
         return PLAIN
     if _has(cls, "__dask_graph__") and "xarray" not in packages:
         return VIEWED
-    if _has(cls, "tocsr"):
+    if _has(cls, "tocsr"):  # a sparse matrix, as in SciPy
         return "sparse_inputs"
-    if "astropy" in packages and _has(cls, "itercols"):
+    if "astropy" in packages and _has(cls, "itercols"):  # an Astropy table
         return "astropy_inputs"
+
+    # pandas, polars and xarray have their own modules. Any other type with `iloc` is taken to imitate pandas.
     is_viewed = _has(cls, "__array__", "__array_interface__")
     library = next((_BY_PACKAGE[name] for name in packages if name in _BY_PACKAGE), "pandas_inputs" if _has(cls, "iloc") else None)
     if library and is_viewed and (library != "polars_inputs" or exports_arrow(cls)):  # polars exports Arrow from 1.3 on
         return library
     if exports_arrow(cls):
         return "arrow_inputs"
+
+    # NumPy subclasses that may carry a mask or a unit, and scalar times, would lose that information if C read them as plain arrays.
     may_have_more = is_foreign_array(cls) or _has(cls, "mask", "unit", "units")
     if "numpy" in packages and (may_have_more or cls.__name__ in ("datetime64", "timedelta64")):
         return "numpy_inputs"
+
     return VIEWED if (is_viewed or is_sequence(cls)) and not _has(cls, "__dlpack__") else PLAIN

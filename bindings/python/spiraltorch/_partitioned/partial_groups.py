@@ -148,8 +148,10 @@ class GroupQuantiles:
         is_large = np.zeros(count, bool)
         for groups, values in partition.columns:
             if self.nan == "error" and len(values) > 0:
-                _engine.topk(values, 1, nan="error")
+                _engine.topk(values, 1, nan="error")  # raises the engine's error if there is a NaN
             is_large |= _sizes(groups, count) >= self.min_sampled * max(len(self.q), 1)
+
+        # Send the elements of small groups, and only the totals and a sample of large ones.
         message = Message(partition.keys, {}, _probes(partition))
         for column, table in enumerate(partition.columns):
             message.tables[column, "values"] = _of_groups(table, ~is_large)
@@ -166,9 +168,11 @@ class GroupQuantiles:
         """Select elements at evenly spaced ranks of each group, including the first and the last."""
         groups, present = renumber(groups, sizes > 0), np.flatnonzero(sizes)
         sizes = sizes[present]
+
         shares = np.linspace(0, 1, math.ceil(math.sqrt(len(values) / max(len(sizes), 1) * len(self.q)) / 2) + 2)
         samples = _engine_quantiles(groups, values, len(sizes), shares, "lower", "propagate")
         ranks = np.floor(shares[:, None] * (sizes - 1)).astype("i8")  # as the method defines it
+
         to_next, from_previous = np.diff(ranks, axis=0, append=sizes[None]), np.diff(ranks, axis=0, prepend=-1)
         return np.tile(present, len(shares)), samples.ravel(), to_next.ravel(), from_previous.ravel()
 
@@ -194,9 +198,11 @@ class GroupQuantiles:
             sent = [summary.tables[column, "totals"] for column in range(len(summary.probes))]
             sizes = np.sum([_sums(each[0], each[1], len(is_sampled)) for each in sent], axis=0)
             is_sampled = np.isin(np.arange(len(is_sampled)), _engine.topk(sizes, limit).indices)
+
         sampled = np.flatnonzero(is_sampled)
         if len(sampled) == 0:
             return None
+
         bounds = Message(summary.keys.take(sampled), {}, summary.probes)
         for column in range(len(summary.probes)):
             totals, (groups, values) = _summed_totals(summary, column, _of_groups(summary.tables[column, "values"], is_sampled))
@@ -204,11 +210,13 @@ class GroupQuantiles:
             ones = np.ones(len(values), "i8")  # an element that was sent is its own sample
             samples = _of_groups(summary.tables[column, "values sampled"], is_sampled)
             samples = tuple(map(np.concatenate, zip(samples, (groups, values, ones, ones), strict=True)))
+
             lower, upper = self._bounds_of(samples, lengths, numbers)
             if (column, "negative zeros") in summary.tables or _has_negative_zero(values):
                 # -0.0 equals 0.0, so their order decides which one has a rank. Zeros must then be sent instead of counted.
                 tiny = np.finfo(lower.dtype).tiny
                 lower[lower == 0], upper[upper == 0] = -tiny, tiny
+
             bounds.tables[column, "bounds"] = np.arange(len(sampled)), lower.T, upper.T, lengths, numbers, checksums
         return bounds
 
@@ -216,6 +224,8 @@ class GroupQuantiles:
         order = sort_order(samples[:2])
         values, to_next, from_previous = (column.take(order) for column in samples[1:])
         values = np.append(values, np.zeros(1, values.dtype))  # for groups that have only NaN
+
+        # As in bounds_of_cells of two_pass_quantile.py, with one running sum over all groups.
         below, above, _, _ = self._ranks(lengths, numbers)
         start = np.cumsum(numbers) - numbers  # what both kinds of distances sum to, before each group
         first = np.searchsorted(np.cumsum(to_next) - to_next, start + below, "right") - 1
@@ -227,6 +237,7 @@ class GroupQuantiles:
         is_whole = ~self._is_sampled(message)
         result = Result(message.keys.take(np.flatnonzero(is_whole)), [], [])
         count = len(result.keys)
+
         for column in range(len(message.probes)):
             groups, values = _of_groups(message.tables[column, "values"], is_whole)
             groups = renumber(groups, is_whole)
@@ -234,6 +245,8 @@ class GroupQuantiles:
                 result.values.append(_engine_quantiles(groups, values, count, self.q, self.method, self.nan))
                 result.is_filled.append(np.ones(count, bool))
                 continue
+
+            # For nan="greatest", rank NaN as infinity, and then restore NaN in the quantiles whose rank falls on one.
             lengths, is_nan = _sizes(groups, count), values != values
             has_nan = is_nan.any()
             found = _engine_quantiles(groups, np.where(is_nan, np.inf, values) if has_nan else values, count, self.q, self.method, "omit")
@@ -248,18 +261,23 @@ class GroupQuantiles:
     def count(self, partition: Partition, bounds: Message | None, sends_others: bool = False) -> Message:
         """bounds: those of all buckets, merged. sends_others: whether to send the groups without bounds again."""
         count = len(partition.keys)
+
         if bounds is None:
             position, is_bounded = np.zeros(count, "i4"), np.zeros(count, bool)
         else:
+            # Keys are numbered in order of first appearance, so a key that has bounds gets its position in `bounds`.
             position = bounds.keys.concatenate([partition.keys]).encode()[1][len(bounds.keys):]
             is_bounded = position < len(bounds.keys)
+
         bounded = np.flatnonzero(is_bounded)
         message = Message(partition.keys if sends_others else partition.keys.take(bounded), {}, _probes(partition))
+
         for column, table in enumerate(partition.columns):
             if sends_others:
                 message.tables[column, "values"] = _of_groups(table, ~is_bounded)
             if bounds is None or len(bounded) == 0:
                 continue
+
             groups, values = _of_groups(table, is_bounded)
             groups = renumber(groups, is_bounded)
             lower, upper = (each[position[bounded]] for each in bounds.tables[column, "bounds"][1:3])
@@ -272,15 +290,17 @@ class GroupQuantiles:
         count = len(lower)
         totals, (groups, values) = _totals(groups, values, count)
         groups = groups if count == 1 else groups.astype(np.intp)  # or NumPy would convert them for each lookup
+
         counts, inside = np.empty(lower.shape, "i8"), [np.empty(0, "i8")]
         for number in range(len(self.q)):
-            if count == 1:
+            if count == 1:  # a single group needs no lookup of each element's bounds
                 is_low = values <= lower[0, number]
                 counts[0, number], is_under = np.count_nonzero(is_low), values < upper[0, number]
             else:
                 is_low = values <= lower[:, number].take(groups)
                 counts[:, number], is_under = np.bincount(groups, is_low, count), values < upper[:, number].take(groups)
-            inside.append(np.flatnonzero(is_under > is_low))
+            inside.append(np.flatnonzero(is_under > is_low))  # under the upper bound, and not at or below the lower one
+
         rows = np.concatenate(inside)
         quantile = np.repeat(np.arange(len(self.q), dtype=np.min_scalar_type(len(self.q))), [len(each) for each in inside[1:]])
         return {"totals": totals, "counts": (totals[0], counts), "values inside": (groups[rows].astype("i4"), values[rows], quantile)}
@@ -290,10 +310,13 @@ class GroupQuantiles:
         message, count = merge([bounds, *counts]), len(bounds.keys)
         result = Result(bounds.keys, [], [])
         for column, probe in enumerate(bounds.probes):
+            # The second pass must reproduce the first pass's element counts and checksums.
             _, lower, upper, *totals = bounds.tables[column, "bounds"]
             seen = _summed_totals(message, column, (np.empty(0, "i4"), probe[:0]))[0]
             if (column, "counts") not in message.tables or not all(map(np.array_equal, totals, (each[:count] for each in seen))):
                 return None
+
+            # Sort the elements between the bounds, with one slot for each pair of group and quantile.
             groups, terms = message.tables[column, "counts"]
             up_to_lower = _sums(groups, terms, count)
             groups, values, quantile = message.tables[column, "values inside"]
@@ -301,12 +324,15 @@ class GroupQuantiles:
             ordered = values.take(sort_order([slots, values]))
             sizes = np.bincount(slots, minlength=lower.size).reshape(lower.shape)
             starts = np.cumsum(sizes).reshape(lower.shape) - sizes
+
+            # A rank is either among the sorted elements of its slot, or falls on the lower or the upper bound.
             below, above, way, is_nan = self._ranks(totals[0], totals[1])
             neighbors = []
             for ranks in (below.T - up_to_lower, above.T - up_to_lower):
                 elements, is_inside = np.where(ranks < 0, lower, upper), (ranks >= 0) & (ranks < sizes)
                 elements[is_inside] = ordered[(starts + ranks)[is_inside]]
                 neighbors.append(elements.T)
+
             found = between(neighbors[0], neighbors[1], way, result_dtype(probe.dtype, self.method))
             if found.dtype.kind not in "iu":
                 found[is_nan] = "NaT" if found.dtype.kind in "Mm" else np.nan

@@ -44,7 +44,7 @@ class Sketch:
 
     values: Any
     ranks: Any
-    numbers: Any  # of each row in all: what is not NaN
+    numbers: Any  # the count of non-NaN elements in each row, whether sampled or not
     length: int
     batch: tuple[int, ...]  # the shape of the rows
     unit: object = None  # of a part that is a quantity
@@ -53,12 +53,14 @@ class Sketch:
 
 def sample_shares(length: int, q: list[float]) -> Any:
     """Return the quantiles at which the first pass samples a row of this length."""
-    # The fewer there are, the more elements lie between two of them. Both together are least with 2.8 times as many, and half as many
-    # again with these, which take less time.
+    # Fewer samples leave more elements between the bounds, which the second pass must gather. The total of both would be smallest with 2.8
+    # times as many samples. This count makes that total about 1.5 times as large, but takes less time.
     count = min(length, math.ceil(math.sqrt(length * len(q)) / 2) + 1)
     shares = np.linspace(0, 1, count)
+
     if 0 < count < length and len(q) <= 4:
-        # Where chunks are alike, a quantile of all lies within two standard errors of each one's own. Some more there bound it closely.
+        # If the chunks have similar distributions, the overall quantile is usually within two standard errors of each chunk's own. Extra
+        # samples in that range give tight bounds.
         near_q = [one + errors * math.sqrt(one * (1 - one) / length) for one in q for errors in (-2, -1, 0, 1, 2)]
         shares = np.unique(np.clip([*shares, *near_q], 0, 1))
     return shares
@@ -70,9 +72,11 @@ def sketch_of_chunk(x: Any, axes: tuple[int, ...], q: list[float]) -> Any:
     is_number = rows == rows
     is_whole = bool(is_number.all())
     numbers = np.full(math.prod(rows.shape[:-1]), length) if is_whole else counted(is_number).reshape(-1)
+
     shares = sample_shares(length, q)
     values = quantile(rows, shares, -1, method="lower", nan="propagate" if is_whole else "omit") if length > 0 else np.empty(0, rows.dtype)
     ranks = np.floor(shares[:, None] * np.maximum(numbers - 1, 0)).astype("i8")  # as the method defines it
+
     checksums = row_checksums(rows.reshape(numbers.size, length))
     unit = peel(x)[1] if rows.size else None
     return cell(Sketch(values.reshape(len(shares), numbers.size), ranks, numbers, length, rows.shape[:-1], unit, checksums), x.ndim)
@@ -104,6 +108,7 @@ class Bounds:
 
 def count_upto(ascending: Any, ranks: Any) -> Any:
     """For each column, count the entries of ascending that are at most each entry of ranks."""
+    # Loop in Python over the shorter axis of `ranks`.
     if ranks.shape[0] > ranks.shape[1]:
         columns = [np.searchsorted(column, wanted, "right") for column, wanted in zip(ascending.T, ranks.T, strict=True)]
         return np.array(columns, dtype="i8").reshape(ranks.shape[::-1]).T
@@ -115,16 +120,22 @@ def bounds_of_cells(cells: Any, dims: int, q: Any, method: str) -> Any:
     units.common((sketch.unit for sketch in sketches), "x", "chunks")
     numbers: Any = sum(sketch.numbers for sketch in sketches)
     length = sum(sketch.length for sketch in sketches)
+
     below, above, way = places_of(q, method, numbers)
     if numbers.size == 0 or length == 0:
         nothing = np.zeros(below.shape, sketches[0].values.dtype)
         return cell(Bounds(below, above, way, nothing, nothing, numbers, length, sketches[0].batch), dims)
-    # With each element that is passed, so many more may lie below the next one, and so many more surely lie up to it.
+
+    # `more` is each sample's distance in rank to the next one in its chunk, and `surely` its distance from the previous one. With all
+    # samples sorted, the sum of `more` before a sample is an upper bound on the number of elements that precede it. The sum of `surely`
+    # through a sample is a lower bound on the number of elements up to and including it.
     more = np.concatenate([np.diff(sketch.ranks, axis=0, append=sketch.numbers[None]) for sketch in sketches])
     surely = np.concatenate([np.diff(sketch.ranks, axis=0, prepend=-1) * (sketch.numbers > 0) for sketch in sketches])
     values = np.concatenate(unified([sketch.values for sketch in sketches]))
     values, order = topk(values, len(values), 0, largest=False)
     more, surely = np.take_along_axis(more, order, 0), np.take_along_axis(surely, order, 0)
+
+    # Take the last sample that is certainly not after rank `below`, and the first that is certainly not before rank `above`.
     first = count_upto(np.cumsum(more, axis=0) - more, below) - 1
     last = np.minimum(count_upto(np.cumsum(surely, axis=0), above), len(values) - 1)
     least, most = np.take_along_axis(values, first, 0), np.take_along_axis(values, last, 0)
@@ -138,6 +149,7 @@ def exact_bounds_of_chunk(x: Any, axes: tuple[int, ...], q: list[float], method:
     rows = rows.reshape(math.prod(batch), length)
     numbers = counted(rows == rows)
     below, above, way = places_of(q, method, numbers)
+
     ends = np.zeros((2 * len(q), len(rows)), rows.dtype)
     order = np.argsort(numbers, kind="stable")
     for alike in np.split(order, np.flatnonzero(np.diff(numbers[order])) + 1) if rows.size > 0 else ():  # rows with equally many NaN
@@ -183,11 +195,13 @@ class Zeros:
 
 def near(rows: Any, least: Any, most: Any) -> tuple[Any, Any, Any]:
     """Return (rows, columns, values), in C order, of the elements with least <= element <= most in each row."""
+    # The engine's band filter takes one row of numbers, and bounds that are not NaN.
     if len(rows) == 1 and least[0] == least[0] and not is_time(rows):
         band = _engine.band_compact(rows[0], least[0], most[0])
         return np.zeros(len(band.values), "i8"), band.indices, band.values
+
     is_near = (rows >= least[:, None]) & (rows <= most[:, None])
-    # Along one axis NumPy finds and takes them much sooner than by pairs.
+    # NumPy finds and gathers elements much faster by flat indices than by (row, column) pairs.
     row = np.repeat(np.arange(len(rows)), counted(is_near))
     places = np.flatnonzero(is_near)
     column = places - row * rows.shape[1]
@@ -198,6 +212,7 @@ def zeros_of(row: Any, column: Any, values: Any, rows: int, region: tuple[int, .
     are_zero = values == 0
     signs = np.signbit(values[are_zero])
     alike = bool(signs[0]) if signs.size > 0 and signs.all() == signs.any() else None
+
     count = rows * math.prod(region[:-1])
     line = (row[are_zero] * math.prod(region) + column[are_zero]) // max(region[-1], 1)
     return Zeros(np.bincount(line, minlength=count).reshape(rows, *region[:-1]), np.packbits(signs) if alike is None else alike)
@@ -215,9 +230,11 @@ def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
     rows = in_rows(x, axes)
     if rows.shape[:-1] != bounds.batch:
         raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
+
     uncast = rows.reshape(bounds.numbers.size, rows.shape[-1])
     rows = like_bounds(uncast, bounds.least)
     region = tuple(x.shape[axis] for axis in axes) or (1,)
+
     counts = np.zeros((4, *bounds.below.shape), dtype="i8")
     elements, zeros = [], []
     for i, (least, most) in enumerate(zip(bounds.least, bounds.most, strict=True)):
@@ -225,12 +242,15 @@ def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
         near_of_row = np.bincount(row, minlength=len(rows))
         is_least = values == np.repeat(least, near_of_row)
         is_inside = ~is_least & (values != np.repeat(most, near_of_row))
+
         under = counted(rows < least[:, None])
         equal, at_bounds = (np.bincount(row[some], minlength=len(rows)) for some in (is_least, ~is_inside))
         counts[:, i] = under, equal, under + near_of_row, near_of_row - at_bounds
         elements.append(values[is_inside])
+
         has_zero = rows.dtype.kind not in "iuMm" and bool(((least <= 0) & (most >= 0)).any())
         zeros.append(zeros_of(row, column, values, len(rows), region) if has_zero else None)
+
     below, equal, upto, inside = counts
     return cell(Counts(region, below, equal, upto, inside, elements, zeros, row_checksums(uncast)), x.ndim)
 
@@ -241,7 +261,8 @@ def gathered(lengths: Any, elements: list[Any]) -> Any:
     room = np.zeros((len(totals), int(totals.max(initial=0))), elements[0].dtype)
     starts = np.cumsum(lengths, axis=0) - lengths
     for start, length, some in zip(starts, lengths, elements, strict=True):
-        ahead = np.arange(len(length)) * room.shape[1] + start - (np.cumsum(length) - length)  # a row's place there, less that here
+        # For each row: where this chunk's elements go in the flattened `room`, minus where they start in `some`.
+        ahead = np.arange(len(length)) * room.shape[1] + start - (np.cumsum(length) - length)
         room.reshape(-1)[np.arange(len(some)) + np.repeat(ahead, length)] = some
     return topk(room, room.shape[1], largest=False, lengths=totals).values if room.size > 0 else room
 
@@ -249,18 +270,25 @@ def gathered(lengths: Any, elements: list[Any]) -> Any:
 def is_negative_zero(grid: Any, i: int, row: int, number: int) -> bool:
     """Return whether the zero with this 0-based number in a row is -0.0. i is the index of the quantile."""
     starts, whole = starts_of(grid)
-    lines = np.zeros((*whole[:-1], grid.shape[-1]), dtype="i8")  # in the order of places each line goes through the chunks beside it
+
+    # Chunks split each line (a slice along the region's last axis) into pieces. Count the zeros in every piece, with the chunk's index as
+    # the last axis, so that the C order of `lines` is the order of the pieces in the row.
+    lines = np.zeros((*whole[:-1], grid.shape[-1]), dtype="i8")
     for at, counts in np.ndenumerate(grid):
         here = tuple(slice(starts[axis][step], starts[axis][step] + counts.region[axis]) for axis, step in enumerate(at[:-1]))
         lines[(*here, at[-1])] = counts.zeros[i].lines[row]
+
+    # Find the piece that has the wanted zero, and then its chunk.
     ends = np.cumsum(lines)
     line = int(np.searchsorted(ends, number, "right"))
     *place, last = (int(one) for one in np.unravel_index(line, lines.shape))
+    # An empty chunk has the same start as the next chunk. Searching with "right" picks the last of such chunks, which is the nonempty one.
     steps = [int(np.searchsorted(starts[axis], one, "right")) - 1 for axis, one in enumerate(place)]
-    # Of chunks without elements, which begin where the next one does, the last is the one that has some.
     zeros = grid[(*steps, last)].zeros[i]
     if isinstance(zeros.signs, bool):
         return zeros.signs
+
+    # The chunk has zeros of both signs, so look up this one's bit.
     inner: tuple[int, ...] = (row, *(one - starts[axis][step] for axis, (one, step) in enumerate(zip(place, steps, strict=True))))
     before = zeros.lines.reshape(-1)[: np.ravel_multi_index(inner, zeros.lines.shape)].sum()
     bit = int(before + number - (ends[line] - lines.reshape(-1)[line]))
@@ -272,6 +300,8 @@ def at_ranks(ranks: Any, bounds: Bounds, i: int, counts: list[Counts], ordered: 
     below, equal, upto, inside = (sum(getattr(one, name)[i] for one in counts) for name in ("below", "equal", "upto", "inside"))
     if (((ranks < below) | (ranks >= upto)) & (bounds.numbers > 0)).any():
         raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
+
+    # The rank falls on the lower bound, between the bounds, or on the upper bound.
     least, most = bounds.least[i], bounds.most[i]
     at = ranks - below - equal
     found = np.where(at < 0, least, most)
@@ -280,6 +310,8 @@ def at_ranks(ranks: Any, bounds: Bounds, i: int, counts: list[Counts], ordered: 
     found[rows] = ordered[rows, at[rows]]
     if counts[0].zeros[i] is None:
         return found
+
+    # A result of zero needs its sign. The zeros rank after all negative elements, in the order of their positions.
     negative = np.where(least < 0, below + equal + np.count_nonzero(ordered < 0, axis=-1), below)
     for row in np.flatnonzero((found == 0) & (bounds.numbers > 0)):
         found[row] = -0.0 if is_negative_zero(grid, i, int(row), int(ranks[row] - negative[row])) else 0.0
@@ -309,18 +341,24 @@ def quantiles_of_cells(cells: Any, bound: Any, holes: Any, probe: Any, axes: tup
     check_no_nan(holes, len(axes))
     bounds = bound.item()
     grid = None if cells is None else grid_of(cells, axes)
+
     checksums = None if grid is None else total_checksums(list(grid.flat))
     if checksums is not None and bounds.checksums is not None and not np.array_equal(checksums, bounds.checksums):
         raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
+
     result = result_dtype(widened(bounds.least, probe).dtype, method)
     if bounds.length == 0 and bounds.numbers.size > 0:
         check_empty(result, method, nan)
+
     found = np.empty(bounds.below.shape, result)
     for i in range(len(found)):
         below, above = (bounds.least[i], bounds.most[i]) if grid is None else _neighbors(bounds, i, grid)
         found[i] = between(widened(below, probe), widened(above, probe), bounds.way[i], result)
+
+    # With nan="omit", a row gives NaN only if it has no numbers. Otherwise a single NaN is enough.
     if found.dtype.kind not in "iu":
         found[:, bounds.numbers == 0 if nan == "omit" else bounds.numbers < bounds.length] = "NaT" if is_time(found) else np.nan
+
     found = found.reshape(len(found), *bounds.batch)
     if keeps:
         found = np.expand_dims(found, tuple(axis + 1 for axis in axes))

@@ -14,7 +14,7 @@ from .precision import warn_of_rounding
 from .transactions import Transaction, writers_of
 from .vectors import Space, ids_of, is_container, read_filter, read_row_ids, rows_for_filters
 
-TYPE_CHECKING = False  # typing's own would have it imported
+TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from typing import Any, Literal, NamedTuple, NoReturn

@@ -8,7 +8,7 @@ import textwrap
 
 from .. import _engine
 
-TYPE_CHECKING = False  # typing's own would have it imported
+TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from typing import Any

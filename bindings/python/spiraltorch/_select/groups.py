@@ -41,6 +41,8 @@ def _axis_of(data: Input, dim: Any, key_dimension: object) -> int:
         if data.ndim == 1:
             _check_options("by", dim, (-1, 0), {})
         return axes_of(dim, ..., data.ndim)[0]
+
+    # Without dim, the keys run along the rows of a table, or along the dimension that has the same name as theirs.
     if data.ndim == 1 or data.is_table:
         return 0
     if data.dims is not None and key_dimension is not None and key_dimension in data.dims:
@@ -61,6 +63,7 @@ def groups_along(data: Input, dim: Any, by: object, has_companions: bool = False
     has_companions: further arguments, such as weights or times, must have the labels of the keys.
     """
     needs_labels = has_companions and type(by) is not np.ndarray
+    # Try the fast path in C first. It returns None for keys that it cannot read.
     if data.ndim == 1 and not needs_labels and (found := _engine.read_groups(data.source, by)):
         axis, (distinct, codes) = _axis_of(data, dim, None), found
     else:
@@ -69,6 +72,7 @@ def groups_along(data: Input, dim: Any, by: object, has_companions: bool = False
         keys.check_labels(data, axis)
         data.check_units(axis)
         distinct, codes = keys.factorize()
+
     if len(codes) != data.shape[axis]:
         raise _length_error(by, len(codes), data, axis)
     return axis, distinct, Groups(codes, len(distinct[0] if isinstance(distinct, tuple) else distinct))
@@ -77,9 +81,11 @@ def groups_along(data: Input, dim: Any, by: object, has_companions: bool = False
 def _by_keys(operation: Operation, data: Input, dim: Any, by: object) -> Any:
     column = _column_of(data) if data.ndim == 1 else None
     axis, distinct, groups = groups_along(data, dim, by, isinstance(operation, WeightedQuantiles))
+
     if isinstance(operation, Reduction):
         operation.prepare(data, axis)
     results = group_columns.run(operation, data, axis, groups) if column is None else operation.run(column, groups)
+
     if isinstance(operation, Rank):
         results = operation.without_missing(*results, axis + 1)
     return _engine.Grouped(distinct, *results)
@@ -89,14 +95,16 @@ def _by_keys(operation: Operation, data: Input, dim: Any, by: object) -> Any:
 
 
 def _checked_offsets(offsets: Any, length: int, name: str) -> Any:
-    if hasattr(offsets, "permute"):
+    if hasattr(offsets, "permute"):  # a tensor, which may be on a GPU
         warn_of_download(offsets, name, "grouping")
         offsets = downloaded("selection", offsets).cpu()
+
     given = read(offsets, name).complete()
     if given.ndim != 1 or given.size == 0:
         raise ValueError(f"{name}: has shape {given.shape}; expected one entry more than there are groups")
     if given.dtype.kind not in "iu":
         raise TypeError(f"{name}: expected integers, got {given.dtype}")
+
     given = given.astype("i8")  # a copy, which no other thread can change
     if given[0] < 0 or given[-1] > length or (given[1:] < given[:-1]).any():
         raise ValueError(f"{name}: must not decrease, and must be between 0 and the number of elements, {length}")
@@ -112,6 +120,7 @@ def _segments_by_codes(operation: Operation, column: Column, offsets: Any, is_nu
     lengths = np.diff(offsets)
     codes = np.full(column.length, -1, "i4")
     codes[offsets[0]:offsets[-1]] = np.repeat(np.where(is_null, np.int32(-1), np.arange(len(lengths), dtype="i4")), lengths)
+
     values, rows = operation.run(column, Groups(codes, len(lengths)))
     indices = np.where(rows < 0, -1, rows - offsets[:-1, None]) if isinstance(operation, Rank) else None
     return operation.of_segments(values, indices, np.where(is_null, 0, lengths))
@@ -131,8 +140,12 @@ def _by_lists(operation: Operation, lists: list[arrow.Array]) -> Any:
     column = Column(arrow_values.decode(items))
     lengths = np.concatenate([np.diff(ends) for ends in offsets])
     is_null = np.concatenate([array.with_validity(range(array.length)).nulls() for array in lists])
-    if not _is_plain(column) or lengths[is_null].any() or (len(lists) > 1 and operation.nan == "error"):  # which numbers all rows
+
+    # Go through group codes if the kernels for offsets cannot read the items, or if a null list has items to skip. Do the same for
+    # nan="error" with several chunks, so that the error's row number counts over all of them.
+    if not _is_plain(column) or lengths[is_null].any() or (len(lists) > 1 and operation.nan == "error"):
         return _segments_by_codes(operation, column, np.concatenate([[0], np.cumsum(lengths)]), is_null)
+
     parts = [operation.run(Column([chunk]), Groups(ends - ends[0])) for chunk, ends in zip(column.chunks, offsets, strict=True)]
     values, indices = (arrays[0] if len(arrays) == 1 or arrays[0] is None else np.concatenate(arrays, operation.group_axis)
                        for arrays in zip(*parts, strict=True))
@@ -178,17 +191,20 @@ def _read_values(x: object) -> Input:
 
 def _run(operation: Operation, x: Any, dim: Any, offsets: Any, by: Any, options: dict[str, Any]) -> Any:
     """dim is Ellipsis if the caller has not given it."""
-    if offsets is None and by is None:
+    if offsets is None and by is None:  # x is a list column, and each list is a group
         _check_options("a list column", -1 if dim is ... else dim, (-1, 1) if isinstance(operation, Rank) else (None, -1, 1), options)
         x.check_order()
         return _by_lists(operation, x.arrow)
+
     if offsets is not None and by is not None:
         raise ValueError("offsets: cannot be combined with by; pass only one of by, offsets and lengths")
     dim = None if dim is ... else dim
+
     if offsets is None:
         _check_options("by", None, (None,), options)
         data = _read_values(x)
         return _by_keys(operation, as_vector(data) if dim is None or kinds.is_image(type(by)) else data, dim, by)
+
     _check_options("offsets", dim, (None, -1, 0), options)
     return _by_offsets(operation, _column_of(as_vector(_read_values(x))), offsets)
 

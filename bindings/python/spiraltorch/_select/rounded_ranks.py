@@ -22,10 +22,12 @@ def neighbors(q: Any, count: int, method: str) -> tuple[Any, Any]:
     max_count = 2 ** (np.finfo(q.dtype).nmant + (method != "midpoint"))  # a midpoint adds two ranks
     if method not in _METHODS or count > max_count or not (q.min() >= 0 and q.max() <= 1):
         raise ValueError(f"the ranks of method {method!r} among {count} elements cannot be computed in {q.dtype}")
+
     ranks = (q * q.dtype.type(count - 1)).astype("f8")
     last = max(count - 1, 1)
     if method in _ROUNDINGS:
         return _ROUNDINGS[method](ranks) / last, None
+
     lower, upper = np.floor(ranks), np.ceil(ranks)
     weights = ranks - lower if method == "linear" else (upper - lower) / 2
     return np.concatenate([lower, upper]) / last, weights.astype(q.dtype)

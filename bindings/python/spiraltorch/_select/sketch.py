@@ -12,7 +12,7 @@ from .._core.exports import set_module
 from .._inputs.entry import has_numpy
 from .._search.inputs import as_array
 
-TYPE_CHECKING = False  # typing's own would have it imported
+TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
 if TYPE_CHECKING:
     import builtins
     from collections.abc import Iterator

@@ -52,7 +52,8 @@ def reduction(method: _Method) -> _Method:
         elif is_numpys and isinstance(dim, tuple) and not dim:  # NumPy reduces over no axis
             self, words = self.unsqueeze(0), {"dim": 0}
         found = method(self, *given, **words)
-        return found.values if is_numpys and isinstance(found, _engine.TopK) else found  # max and min have indices, too
+        # Along an axis, Tensor.max and Tensor.min return (values, indices), but numpy.max and numpy.min expect only the values.
+        return found.values if is_numpys and isinstance(found, _engine.TopK) else found
 
     return typing.cast(_Method, call)
 

@@ -91,6 +91,7 @@ def _registry(holder: str) -> typing.Any:
         own = module.__dict__
         if holder not in own:
             create_containers(module)
+
         members = own[holder]
         # Unpickling, or copying __dict__, leaves a plain dict or that of another module.
         if type(members) is not _Members or (members.owner() is not module and members._attributes() is not own):
@@ -147,10 +148,12 @@ class Registry:
         registries, reduced = {holder: getattr(self, holder) for holder in _REGISTRIES}, super().__reduce_ex__(protocol)
         if isinstance(reduced, str) or len(reduced) < 3 or not isinstance(reduced[2], dict):
             return reduced
+
         state = dict(reduced[2])
         for holder in registries.keys() & state.keys():
             entries = state[holder] = dict(state[holder])
             for name, value in registries[holder].items():
+                # If the entry in the member's dict is unchanged, any edit was made in __dict__. Otherwise the dict's entry wins.
                 edited, other = (state, entries) if entries.get(name, _ABSENT) is value else (entries, state)
                 if name not in edited:
                     other.pop(name, None)
@@ -161,11 +164,13 @@ class Registry:
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         own = vars(self)
         renamed = {old: new for cls in type(self).__mro__ for old, new in _former_names.get(cls, {}).items() if new not in state}
+
         if "_parameters" not in state:
             own.pop("_parameters", None)
         else:
             for holder in _REGISTRIES:
                 own.update(state.get(holder, ()))
+
         # Without copies of the containers, assigning to the result of copy.copy would change the original.
         own.update({renamed.get(name, name): value.copy() if name in _CONTAINERS else value for name, value in state.items()})
         create_containers(self)
@@ -174,11 +179,13 @@ class Registry:
         if name in _CONTAINERS:
             create_containers(self)
             return vars(self)[name]
+
         if name in (modules := self._modules):
             return modules[name]
         for registry in self._parameters, self._buffers:
             if name in registry:
                 return registry[name]
+
         return object.__getattribute__(self, name)  # raises the original error, which may come from inside a property
 
     def __setattr__(self, name: str, value: object) -> None:
@@ -187,6 +194,7 @@ class Registry:
             create_containers(self)
             object.__setattr__(self, name, value)
         elif type(declared) is not _FormerName and hasattr(declared, "__set__") and getattr(declared, "fset", True):
+            # A descriptor of the class that accepts assignment, such as a property with a setter, takes precedence over members.
             object.__setattr__(self, name, value)
         else:
             _store_attribute(self, name, value)
@@ -198,6 +206,7 @@ class Registry:
             if name == "training":  # see _DefaultMode in module.py
                 vars(self)["_st_deleted_training"] = True
             return
+
         del getattr(self, holder)[name]
         vars(self).pop(name, None)
         self._non_persistent_buffers_set.discard(name)
@@ -239,8 +248,10 @@ def create_containers(module: Registry) -> None:
     is_new = "_parameters" not in own
     is_saved = own.pop("_buffers", {}) if is_new else {}  # earlier releases mapped a buffer's name to this flag
     attributes = list(own.items()) if is_new else []
+
     own.update({name: _Members(module, {}) if name in _REGISTRIES else container()
                 for name, container in _CONTAINERS.items() if name not in own})
+
     for name, value in attributes:
         if isinstance(value, (Parameter, Registry)):
             store_member(module, "_modules" if isinstance(value, Registry) else "_parameters", name, value)
@@ -265,6 +276,7 @@ def _store_attribute(module: Registry, name: str, value: object) -> None:
     elif name in module._buffers and isinstance(value, Tensor):
         store_member(module, "_buffers", name, value)
     else:
+        # Any other value is a plain attribute. If it replaces a member, None keeps that member's position in its dict.
         holder = holder_of(module, name)
         if holder is not None:
             store_member(module, holder, name, None)

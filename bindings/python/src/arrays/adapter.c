@@ -13,12 +13,17 @@ static const char entry[] = "spiraltorch._inputs.entry";
 /* The cache keeps its types alive, so it is emptied when a program has created this many. */
 enum { MAX_ROUTES = 256 };
 
-/* Returns what entry.route says of an object's type, as a new reference. */
+/*
+ * Returns how objects of this type are read, as a new reference to the cached result of entry.route. True: C reads it. None: C reads it if
+ * it is a buffer or on a GPU. False: Python must read it. A function: its view. A tuple: the two views of a data frame.
+ */
 static PyObject *route_of(st_py_state *state, PyObject *object) {
     PyObject *type = (PyObject *)Py_TYPE(object);
     if (state->routes == NULL && (state->routes = PyDict_New()) == NULL) return NULL;
+
     PyObject *route = PyDict_GetItemWithError(state->routes, type);
     if (route != NULL || PyErr_Occurred()) return Py_XNewRef(route);
+
     route = st_py_forward(entry, "route", &type, 1, NULL);
     if (PyDict_Size(state->routes) >= MAX_ROUTES) PyDict_Clear(state->routes);
     if (route != NULL && PyDict_SetItem(state->routes, type, route) < 0) Py_CLEAR(route);
@@ -31,15 +36,21 @@ static int has_times(PyObject *array) { return st_py_is_time_kind(st_py_ndarray_
 static int classify(st_py_state *state, PyObject *object, PyObject **view) {
     *view = NULL;
     if (object == NULL || object == Py_None) return 1;
+
+    /* An exact ndarray, the most common input, needs no lookup. */
     const int is_numpy = st_py_numpy_is_array(state, object);
     if (is_numpy && Py_TYPE(object) == state->numpy.type) return !has_times(object);
+
     PyObject *route = route_of(state, object);
     if (route == NULL) return -1;
+
+    /* Any other route is a view, or the pair of views of a data frame. */
     if (route != Py_True && route != Py_False && route != Py_None) {
         *view = Py_NewRef(PyTuple_Check(route) ? PyTuple_GetItem(route, 0) : route);
         Py_DECREF(route);
         return 0;
     }
+
     int is_plain = route == Py_True;
     if (route == Py_None)
         is_plain = PyObject_CheckBuffer(object) || PyObject_HasAttr(object, ST_PY_INTERNED(state, __cuda_array_interface__));
@@ -56,6 +67,7 @@ int st_py_is_plain(st_py_state *state, PyObject *object) {
 
 int st_py_are_plain(st_py_state *state, PyObject *items) {
     if (!PyList_Check(items) && !PyTuple_Check(items)) return 0;
+
     const Py_ssize_t count = PySequence_Size(items);
     int is_plain = count < 0 ? -1 : 1;
     for (Py_ssize_t i = 0; i < count && is_plain == 1; i++) {
@@ -69,9 +81,11 @@ int st_py_are_plain(st_py_state *state, PyObject *items) {
 /* Imports an array that the reader or the adapter made, and takes it over. It may be NULL with an exception. Returns 1 or -1. */
 static int import_converted(st_py_state *state, PyObject *converted, const char *name, int takes_times, st_py_array *array) {
     if (converted == NULL) return -1;
+
     const int found =
         takes_times ? st_py_import_with_times(state, converted, name, array) : st_py_plain_import(state, converted, name, 0, array);
     if (found == 0) st_py_refuse_object(name, converted);
+
     if (found == 1 && array->view == NULL)
         array->view = converted;
     else
@@ -87,7 +101,9 @@ static int convert(st_py_state *state, PyObject *object, const char *name, st_py
 PyObject *st_py_storage_of(st_py_state *state, PyObject *object) {
     PyObject *view;
     if (classify(state, object, &view) < 0) return NULL;
+
     if (view == NULL) return Py_NewRef(Py_TYPE(object) == state->numpy.type ? object : Py_None);
+
     PyObject *storage = PyObject_CallFunctionObjArgs(view, object, NULL);
     Py_DECREF(view);
     return storage;
@@ -120,18 +136,26 @@ PyObject *st_py_columns_of(st_py_state *state, PyObject *frame) {
 static PyObject *read_object(st_py_state *state, PyObject *object, const char *name, st_py_reading how) {
     PyObject *storage = st_py_storage_of(state, object);
     if (storage == NULL) return NULL;
+
+    /* The storage of a data frame is a list of columns, which must not be taken for a nested list of rows. */
     const int has_columns = PyList_Check(storage) && storage != object ? st_py_is_frame(state, object) : 0;
     PyObject *values = NULL;
     if (has_columns >= 0) values = has_columns ? st_py_join_columns(state, storage) : st_py_read_storage(state, storage, name, how);
     if (values == storage && values != object && values != Py_None) st_trace_note_path("reader/container");
+
     Py_DECREF(storage);
     return values;
 }
 
-/* Python handles the tensors that cannot be read in place, or words their errors. It computes bfloat16 as float32. */
+/*
+ * Opens a CPU tensor in place. Returns 1, -1, or 0 to leave it to Python, which converts the tensor or raises a better error. bfloat16 is
+ * always left to Python, which computes it as float32.
+ */
 static int open_tensor(st_py_state *state, PyObject *tensor, const char *name, st_py_array *array) {
     const int found = st_py_is_gpu_tensor(state, tensor) ? 0 : st_py_plain_import(state, tensor, name, 0, array);
     if (found == 1 && array->dtype != ST_BF16) return 1;
+
+    /* KeyboardInterrupt and SystemExit must propagate. */
     if (found < 0 && !PyErr_ExceptionMatches(PyExc_Exception)) return -1;
     PyErr_Clear();
     st_py_array_release(array);
@@ -142,6 +166,7 @@ int st_py_common_open(st_py_state *state, PyObject *object, const char *name, st
     st_py_array_start(object, array);
     const int is_tensor = Py_TYPE(object) == state->torch.type || Py_TYPE(object) == state->tensor;
     if (is_tensor && how.takes_tensors) return open_tensor(state, object, name, array);
+
     PyObject *values = read_object(state, object, name, how);
     if (values != Py_None) return import_converted(state, values, name, how.takes_times, array);
     Py_DECREF(values);
@@ -151,19 +176,22 @@ int st_py_common_open(st_py_state *state, PyObject *object, const char *name, st
 int st_py_forget_error_if(PyObject *error, const char *predicate, PyObject *object) {
     PyObject *type, *value, *trace;
     if (!PyErr_ExceptionMatches(error)) return 0;
+
     PyErr_Fetch(&type, &value, &trace);
     PyObject *answer = st_py_forward("spiraltorch._inputs.kinds", predicate, &object, 1, NULL);
     const int holds = answer == Py_True;
     Py_XDECREF(answer);
+
     PyErr_Restore(type, value, trace);
     if (holds) PyErr_Clear();
     return holds;
 }
 
-/* Imports a copy of an array that lies on several devices. Its results are still those of its own library. */
+/* Imports a host copy of an array that is sharded over several devices. The results are still arrays of the original's library. */
 static int open_sharded(st_py_state *state, PyObject *object, const char *name, st_py_reading how, st_py_array *array) {
     if (how.keeps_shards) return 0;
     if (import_converted(state, PyObject_CallMethod(object, "__array__", NULL), name, 0, array) < 0) return -1;
+
     array->object = object;
     array->library = ST_PY_DLPACK;
     return 1;
@@ -173,6 +201,8 @@ int st_py_input_open(st_py_state *state, PyObject *object, const char *name, st_
     const int is_plain = st_py_is_plain(state, object);
     st_py_array_start(object, array);
     if (is_plain != 1) return is_plain < 0 ? -1 : st_py_common_open(state, object, name, how, array);
+
+    /* Exporting a JAX array that is sharded over several devices raises BufferError. */
     const int found = st_py_plain_import(state, object, name, 0, array);
     if (found < 0 && st_py_forget_error_if(PyExc_BufferError, "is_sharded", object)) return open_sharded(state, object, name, how, array);
     return found != 0 ? found : convert(state, object, name, array); /* by __array__, if DLPack has failed */
@@ -212,9 +242,11 @@ static PyObject *read_values(PyObject *module, PyObject *arguments) {
     st_py_array x;
     long long max_copied = 0;
     if (!PyArg_ParseTuple(arguments, "O|pL:read_values", &given, &how.keeps_integers, &max_copied)) return NULL;
+
     how.max_copied = max_copied;
     const int found = st_py_common_open(st_py_state_of(module), given, "x", how, &x);
     if (found <= 0) return found < 0 ? NULL : Py_NewRef(Py_None);
+
     PyObject *values = Py_NewRef(x.object);
     st_py_array_release(&x);
     return values;
@@ -226,6 +258,7 @@ static PyObject *as_numpy(PyObject *module, PyObject *arguments) {
     st_py_array x;
     if (!PyArg_ParseTuple(arguments, "O|s:as_numpy", &given, &name) || st_py_array_import(st_py_state_of(module), given, name, 0, &x) < 0)
         return NULL;
+
     PyObject *found = st_py_call_with("numpy", "asarray", "(O)", x.object);
     st_py_array_release(&x);
     return found;
@@ -236,16 +269,19 @@ static PyObject *array_like(PyObject *module, PyObject *arguments) {
     PyObject *model, *given, *result = NULL;
     st_py_array like, from;
     if (!PyArg_ParseTuple(arguments, "OO:array_like", &model, &given) || st_py_array_import(state, model, "x", 0, &like) < 0) return NULL;
+
     if (st_py_array_import(state, given, "result", 0, &from) == 0) {
         int64_t strides[ST_PY_MOST_DIMS];
         char *data;
         PyObject *made = st_py_array_make(state, &like, from.dtype, from.dims, from.shape, &data);
+
         st_py_packed_strides(from.dims, from.shape, strides);
         if (made != NULL && st_py_array_elements(&from, "result") > 0)
             st_py_copy(from.dims, from.shape, st_dtype_size(from.dtype), from.data, from.strides, data, strides);
         if (made != NULL) result = st_py_array_finish(state, &like, made, from.dims);
         st_py_array_release(&from);
     }
+
     st_py_array_release(&like);
     return result;
 }

@@ -30,12 +30,15 @@ void st_dl_drop_capsule(PyObject *capsule) {
     }
 }
 
-/* The elements follow in the same allocation, so that free() gives back all of it, on any thread and without Python. */
+/*
+ * The DLPack descriptor of a newly allocated array. The elements follow it in the same malloc block, so the deleter is a single free(),
+ * which is safe on any thread and without the GIL.
+ */
 typedef struct new_array {
     union {
         st_dl_managed plain;
         st_dl_versioned versioned;
-    } managed; /* first: it is what the deleter is given */
+    } managed; /* must be the first member, because the deleter receives its address and passes it to free() */
     int64_t shape[ST_PY_MOST_DIMS], strides[ST_PY_MOST_DIMS];
 } new_array;
 

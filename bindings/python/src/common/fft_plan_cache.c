@@ -5,8 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Together they may have so many numbers along their axes, as their tables have about as many; the newest is kept at any length. */
-static const int64_t most_numbers = 1 << 23;
+/*
+ * The limit on the sum of the transform lengths of all cached plans. This bounds their memory, since a plan's tables have about as many
+ * entries as its length. The newest plan is always kept, however long it is.
+ */
+static const int64_t max_total_length = 1 << 23;
 
 void st_py_transform_leave(st_py_transform *transform) {
     if (--transform->users > 0) return;
@@ -31,13 +34,13 @@ static int64_t numbers_of(const st_fft_request *request) {
     return numbers;
 }
 
-/* Puts a transform at the front; the first `count` of those that are there move on by one. */
+/* Stores a plan at the front of the cache, after shifting the first `count` entries back by one. This overwrites entry `count`. */
 static void put_first(st_py_transforms *transforms, st_py_transform *transform, int32_t count) {
     for (int32_t i = count; i > 0; i--) transforms->kept[i] = transforms->kept[i - 1];
     transforms->kept[0] = transform;
 }
 
-/* Puts a new one before all others; those that are too many go. */
+/* Inserts a new plan as the most recently used, and evicts the oldest plans if there are too many or their total length is too large. */
 static void keep(st_py_transforms *transforms, st_py_transform *transform) {
     st_py_transform **const kept = transforms->kept;
     int64_t numbers = 0;
@@ -45,7 +48,7 @@ static void keep(st_py_transforms *transforms, st_py_transform *transform) {
     put_first(transforms, transform, ST_PY_TRANSFORMS - 1);
     for (int32_t i = 0; i < ST_PY_TRANSFORMS; i++) {
         if (kept[i] != NULL) numbers += numbers_of(&kept[i]->request);
-        if (i == 0 || kept[i] == NULL || numbers <= most_numbers) continue;
+        if (i == 0 || kept[i] == NULL || numbers <= max_total_length) continue;
         st_py_transform_leave(kept[i]);
         kept[i] = NULL;
     }
@@ -79,9 +82,11 @@ st_py_transform *st_py_transform_enter(st_py_state *state, st_py_context *contex
             return NULL;
         }
         transform->request = *request;
-        snprintf(transform->device, sizeof transform->device, "%s", device == NULL ? "" : device); /* it was found, so it is short */
+        /* st_fft_create has accepted the device ID, so it is short enough to fit. */
+        snprintf(transform->device, sizeof transform->device, "%s", device == NULL ? "" : device);
         transform->users = 1;
-        keep(transforms, transform); /* perhaps beside its like, which another thread made meanwhile */
+        /* Another thread may have cached the same plan while the GIL was released. The duplicate is harmless. */
+        keep(transforms, transform);
     }
     transform->users++;
     return transform;

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Strings' UTF-8 is kept by the strings themselves. */
+/* Fills *value from a parsed Python object. A string's UTF-8 is not copied: it stays valid for as long as the str object lives. */
 static st_status show(PyObject *object, st_json_value *value) {
     Py_ssize_t bytes = 0;
     value->self = object;
@@ -23,7 +23,7 @@ static st_status show(PyObject *object, st_json_value *value) {
         value->type = ST_JSON_STRING;
         value->text = PyUnicode_AsUTF8AndSize(object, &bytes);
         value->bytes = (uint64_t)bytes;
-    } else if (PyBool_Check(object)) { /* before integers, which they are */
+    } else if (PyBool_Check(object)) { /* tested before int, of which bool is a subclass */
         value->type = ST_JSON_BOOLEAN;
         value->integer = object == Py_True;
     } else if (PyLong_Check(object)) {
@@ -40,7 +40,10 @@ static st_status show(PyObject *object, st_json_value *value) {
     return ST_E_MEMORY;
 }
 
-/* An exception cannot pass through the engine: it becomes a mistake, and an interrupt is raised again when the engine is done. */
+/*
+ * Converts the pending Python exception to a parse error in *mistake and a status, because exceptions cannot propagate through the engine.
+ * A KeyboardInterrupt is rescheduled, so that Python raises it again after the engine has returned.
+ */
 static st_status take_exception(st_json_mistake *mistake) {
     PyObject *type, *value, *traceback;
     PyErr_Fetch(&type, &value, &traceback);

@@ -23,8 +23,11 @@ enum { FFT, IFFT, RFFT, IRFFT, HFFT, IHFFT, FRFT, DFRFT, DIFFERINT, SPECTRAL_DIF
 
 enum { X, S, AXES, NORM, OVERWRITES, WORKERS, ORDER, STEP, DEVICE, OUT, ARGUMENTS };
 
-/* Below this many numbers a call is over sooner than another thread could make use of the GIL, or of a share of the work. */
-enum { WORTH_RELEASING = 4096, WORTH_SHARING = 1 << 16 };
+/* Up to this many output elements, a transform is too short for releasing the GIL to be worthwhile. */
+enum { WORTH_RELEASING = 4096 };
+
+/* Below this many output elements, a transform runs on one thread by default, because more threads would not pay off. */
+enum { WORTH_THREADING = 1 << 16 };
 
 typedef struct call {
     int32_t what;
@@ -34,8 +37,9 @@ typedef struct call {
     const char *input;
     char *output;
     int64_t result[ST_PY_MOST_DIMS]; /* the shape */
-    int32_t copies;                  /* x is copied first, for zeros behind it or to be conjugated */
-    int32_t completes, conjugates;   /* the second half of the result, then all of it */
+    int32_t copies;                  /* 1: x must first be copied, to zero-pad it or to conjugate it */
+    int32_t completes;               /* 1: after the transform, fill in the second half of the result by Hermitian symmetry */
+    int32_t conjugates;              /* 1: as the last step, conjugate the whole result */
 } call;
 
 static int reads_hermitian(const call *of) { return of->what == IRFFT || of->what == HFFT; }
@@ -43,7 +47,7 @@ static int writes_hermitian(const call *of) { return of->what == RFFT || of->wha
 
 /* ---- arguments ----------------------------------------------------------------------------------------------------------- */
 
-/* An integer, or one of a tuple's; -1 with an exception. */
+/* Reads item i of a tuple of integers, or `value` itself if it is not a tuple. Returns 0, or -1 with an exception set. */
 static int read_item(PyObject *value, Py_ssize_t i, const char *name, int64_t *number) {
     PyObject *item = PyTuple_Check(value) ? PyTuple_GetItem(value, i) : value;
     return item == NULL ? -1 : st_py_read_integer(item, name, number);
@@ -51,7 +55,10 @@ static int read_item(PyObject *value, Py_ssize_t i, const char *name, int64_t *n
 
 static int count_items(PyObject *value) { return PyTuple_Check(value) ? (int)PyTuple_Size(value) : 1; }
 
-/* axes: an integer, a tuple, or None for the last ones, as many as s has, or all. */
+/*
+ * Parses `axes`, which is an integer, a tuple or None, into the request. As in SciPy, None means the last len(s) axes, or all axes if `s`
+ * is None too. Returns 0, or -1 with an exception set.
+ */
 static int read_axes(call *of, PyObject *axes, PyObject *s) {
     const int32_t dims = of->x.dims, wanted = s == Py_None ? dims : count_items(s);
     const int32_t count = axes == Py_None ? wanted : count_items(axes);
@@ -84,7 +91,10 @@ static int read_axes(call *of, PyObject *axes, PyObject *s) {
     return 0;
 }
 
-/* What the transform's two sides count along its axes; s: None or numbers, of which -1 in a tuple means all that x has. */
+/*
+ * Sets the input and output lengths of the transformed axes from SciPy's argument `s`: an integer, a tuple, or None for the default
+ * lengths. In a tuple, -1 means the length of x along that axis. Returns 0, or -1 with an exception set.
+ */
 static int read_lengths(call *of, PyObject *s, int is_nd) {
     for (int32_t i = 0; i < of->request.axis_count; i++) {
         const int32_t axis = of->request.axes[i], is_last = i == of->request.axis_count - 1;
@@ -92,7 +102,8 @@ static int read_lengths(call *of, PyObject *s, int is_nd) {
         if (s != Py_None && read_item(s, i, "s", &length) < 0) return -1;
         if (s == Py_None || (length == -1 && PyTuple_Check(s)))
             length = is_last && s == Py_None && reads_hermitian(of) ? 2 * (of->x.shape[axis] - 1) : of->x.shape[axis];
-        if (length == 0 && s == Py_None && is_nd && of->x.shape[axis] == 1) length = 1; /* as SciPy, whose irfft refuses it */
+        /* For an axis of length 1, the default 2 * (1 - 1) is 0. SciPy's n-D transforms use 1 instead, but its irfft raises an error. */
+        if (length == 0 && s == Py_None && is_nd && of->x.shape[axis] == 1) length = 1;
         if (length < 1) {
             PyErr_Format(PyExc_ValueError, "x: invalid number of data points (%lld) specified along axis %d; a transform takes at least 1",
                          (long long)length, axis);
@@ -137,9 +148,9 @@ static int read_values(call *of, PyObject *const *values) {
     return 0;
 }
 
-/* ---- what is to be done -------------------------------------------------------------------------------------------------- */
+/* ---- planning ------------------------------------------------------------------------------------------------------------ */
 
-/* Chooses the engine's transform, and what has to happen before and after it. */
+/* Maps the SciPy function to one of the engine's transforms, and sets the flags for the copy before it and the fix-ups after it. */
 static void plan(call *of) {
     static const int32_t forms[] = {[RFFT] = ST_FFT_REAL,           [IRFFT] = ST_FFT_REAL,
                                     [HFFT] = ST_FFT_REAL,           [IHFFT] = ST_FFT_REAL,
@@ -167,16 +178,19 @@ static int64_t count_numbers(int32_t dims, const int64_t *extents) {
     return count;
 }
 
-/* Whether the result may take x's place: it is as large, and lies as a new one would. */
+/* Returns whether the transform can run in place: it is complex to complex, and x is writable, C-contiguous and of the result's shape. */
 static int may_overwrite(const call *of) {
     if (!of->x.is_writable || of->copies || of->request.form != ST_FFT_COMPLEX) return 0;
     const int has_same_shape = memcmp(of->result, of->x.shape, (size_t)of->x.dims * sizeof *of->result) == 0;
     return has_same_shape && st_py_is_packed(of->x.dims, of->x.shape, of->x.strides);
 }
 
-/* ---- doing it, without the GIL ------------------------------------------------------------------------------------------- */
+/* ---- execution, without the GIL ------------------------------------------------------------------------------------------ */
 
-/* Conjugates what is there, or completes it: X_k is the conjugate of X_-k along all axes of the transform. */
+/*
+ * Post-processes the engine's output. If of->completes is set, fills in the second half by Hermitian symmetry: X[k] = conj(X[-k]), with k
+ * negated along all transformed axes. Then, if of->conjugates is set, conjugates every element.
+ */
 static void finish(const call *of) {
     const st_fft_request *request = &of->request;
     const int32_t last = request->axes[request->axis_count - 1];
@@ -199,7 +213,10 @@ static void finish(const call *of) {
     if (of->conjugates) st_py_copy_numbers(&numbers, of->output, of->output);
 }
 
-/* Copies x to memory of its own, as large as the transform's input, with zeros behind it. */
+/*
+ * Copies x into a new buffer, zero-padded or truncated to the transform's input shape, and conjugated for hfft. The copy becomes of->input.
+ * The caller frees *memory.
+ */
 static st_status copy(call *of, char **memory) {
     const st_view *wanted = &of->request.input;
     const int64_t size = st_dtype_size(of->x.dtype) * (1 + of->x.is_complex);
@@ -228,7 +245,10 @@ static st_status run(call *of, const st_fft *fft) {
 
 /* ---- the call ------------------------------------------------------------------------------------------------------------ */
 
-/* GPUs have kernels for complex and real transforms of single precision, and short ones are over before one could begin. */
+/*
+ * Returns whether the transform certainly runs on the CPU. Without an explicit device, that is so if it is too short to repay a GPU launch,
+ * or if there is no GPU kernel for it: GPUs support only the complex and the real FFT, in float32.
+ */
 static int is_for_cpu(const call *of, int64_t numbers) {
     if (of->device != NULL) return strcmp(of->device, "cpu") == 0;
     return numbers <= WORTH_RELEASING || of->request.dtype != ST_F32 || of->request.form > ST_FFT_REAL;
@@ -251,7 +271,7 @@ static int transform(st_py_state *state, call *of, int64_t numbers) {
     return st_py_context_leave(context) < 0 || failed ? -1 : 0;
 }
 
-/* The array for the result: `out` where it is of the same kind and shape, x where that is allowed, or a new one. */
+/* Returns the array for the result: `out` if its dtype and shape match, else x if it may be overwritten, else a new array. */
 static PyObject *find_output(st_py_state *state, call *of, PyObject *const *values, int overwrites) {
     const int is_complex = !reads_hermitian(of) && of->what < DIFFERINT;
     const size_t bytes = (size_t)of->x.dims * sizeof *of->result;
@@ -289,7 +309,7 @@ PyObject *st_py_fourier(PyObject *module, PyObject *const *arguments, Py_ssize_t
     PyObject *made = find_output(state, &of, values, overwrites);
     const int64_t numbers = count_numbers(of.x.dims, of.result);
     if (made == NULL || numbers == 0) return made;
-    if (of.request.threads == 0 && numbers < WORTH_SHARING) of.request.threads = 1;
+    if (of.request.threads == 0 && numbers < WORTH_THREADING) of.request.threads = 1;
     if (of.copies)
         st_py_packed_strides(of.x.dims, of.request.input.extents, of.request.input.strides);
     else

@@ -11,11 +11,11 @@
 /* ---- training ---- */
 
 typedef struct watcher {
-    PyObject *progress; /* called as progress(epoch, epochs, loss), or None */
+    PyObject *progress; /* the Python callback progress(epoch, epochs, loss), or None */
     int failed;         /* an exception is set */
 } watcher;
 
-/* Called without the GIL: this is where Ctrl-C is heard. */
+/* The engine's cancellation callback. Acquires the GIL to run pending signal handlers, as for Ctrl-C. Returns nonzero to stop training. */
 static int32_t hear_signals(void *user) {
     watcher *by = user;
     const PyGILState_STATE gil = PyGILState_Ensure();
@@ -24,7 +24,7 @@ static int32_t hear_signals(void *user) {
     return by->failed;
 }
 
-/* Called without the GIL, after every epoch. */
+/* The engine's callback after each epoch. Acquires the GIL to call the Python callback. Returns nonzero if an exception is pending. */
 static int32_t watch(void *user, int64_t epoch, int64_t epochs, double loss) {
     watcher *by = user;
     if (by->progress == Py_None) return 0;
@@ -62,7 +62,7 @@ static st_embedding_pair *copy_pairs(const st_py_array *links) {
     return pairs;
 }
 
-/* The points as an array that Python keeps. */
+/* Copies the trained points into a new spiraltorch.Array of float32, which Python owns. Returns NULL with an exception on failure. */
 static PyObject *copy_points(const st_py_state *state, const st_tensor *points) {
     const int64_t shape[2] = {st_tensor_rows(points), st_tensor_cols(points)};
     char *data = NULL;
@@ -115,9 +115,9 @@ PyObject *st_py_embed(PyObject *module, PyObject *arguments) {
     return answer;
 }
 
-/* ---- asking ---- */
+/* ---- queries ---- */
 
-/* Points as the package keeps them: a float32 Array of two axes, in C order. */
+/* Imports the points of an Embedding, which must be a 2-D float32 array in C order. Returns 0, or -1 with an exception set. */
 static int import_points(st_py_state *state, PyObject *given, st_py_array *points) {
     if (st_py_array_import(state, given, "points", 0, points) < 0) return -1;
     const int is_good = points->dtype == ST_F32 && points->dims == 2 && (points->strides[1] == 1 || points->shape[1] <= 1) &&
@@ -190,7 +190,7 @@ PyObject *st_py_embedding_distance(PyObject *module, PyObject *arguments) {
     return answer;
 }
 
-/* The points with one more row, `place`. */
+/* Returns a new array with a copy of `points`, followed by one more row that has the coordinates in `place`. */
 static PyObject *append_point(const st_py_state *state, const st_py_array *points, const float *place) {
     const int64_t shape[2] = {points->shape[0] + 1, points->shape[1]};
     const size_t row = (size_t)shape[1] * sizeof *place, bytes = (size_t)points->shape[0] * row;

@@ -11,7 +11,7 @@
  */
 PyObject *st_py_embed(PyObject *module, PyObject *arguments);
 
-/* nearest(points, node, k): a list of (node, distance). */
+/* nearest(points, node, k): returns the k nearest neighbors of a node, as a list of (node index, distance) tuples. */
 PyObject *st_py_embedding_nearest(PyObject *module, PyObject *arguments);
 
 /* distance(points, a, b). */

@@ -19,7 +19,10 @@ static PyObject *scheduler_make(PyObject *module, PyObject *arguments) {
     return st_py_handle_new(SCHEDULER, scheduler, destroy_scheduler, NULL);
 }
 
-/* A patch whose relation is a view of floats; 0 with an exception. */
+/*
+ * Initializes *patch with a zero-copy tensor view of the float32 buffer `relation`. The caller destroys patch->relation. Returns 1, or 0
+ * with an exception set.
+ */
 static int open_patch(PyObject *module, const st_fractal_scheduler *scheduler, PyObject *relation, int is_output, st_py_views *views,
                       st_fractal_patch *patch) {
     const int64_t rows = st_fractal_scheduler_rows(scheduler), cols = st_fractal_scheduler_cols(scheduler);
@@ -52,7 +55,11 @@ static PyObject *push(PyObject *module, PyObject *arguments) {
     return st_py_none_if_ok(module, status);
 }
 
-/* fractal_take(scheduler, relation, folds): the oldest patch, or the fold of all: (coherence, tension, depth); None: there is none. */
+/*
+ * fractal_take(scheduler, relation, folds): pops the oldest patch. If `folds` is true, blends all stored patches into one instead, and
+ * leaves them stored. Writes the patch's matrix to the buffer `relation`, and returns (coherence, tension, depth), or None if the scheduler
+ * is empty.
+ */
 static PyObject *take(PyObject *module, PyObject *arguments) {
     PyObject *handle, *relation;
     int folds;
@@ -84,7 +91,7 @@ static PyObject *counts(PyObject *module, PyObject *handle) {
     return Py_BuildValue("LLLL", (long long)of.pushed, (long long)of.popped, (long long)of.recycled, (long long)of.resident);
 }
 
-/* fractal_push_file(scheduler, path): how many patches were pushed. */
+/* fractal_push_file(scheduler, path): pushes all patches in a file to the scheduler, and returns their count. */
 static PyObject *push_file(PyObject *module, PyObject *arguments) {
     PyObject *handle, *path;
     st_fractal_stream *stream = NULL;
@@ -104,7 +111,7 @@ static PyObject *push_file(PyObject *module, PyObject *arguments) {
     return status == ST_OK ? PyLong_FromLongLong(all) : st_py_raise(st_py_state_of(module), status);
 }
 
-/* canvas(scheduler, width, height, palette): a handle. */
+/* canvas(scheduler, width, height, palette): creates a canvas that draws the scheduler's patches, and returns its handle (a capsule). */
 static PyObject *canvas_make(PyObject *module, PyObject *arguments) {
     PyObject *handle;
     long long width, height;
@@ -122,7 +129,10 @@ static PyObject *canvas_make(PyObject *module, PyObject *arguments) {
     return st_py_handle_new(CANVAS, canvas, destroy_canvas, handle);
 }
 
-/* canvas_draw(canvas, pixels, low, high): fills width * height * 4 bytes; low above high: as it was set before. */
+/*
+ * canvas_draw(canvas, pixels, low, high): renders the canvas into `pixels`, a buffer of width * height * 4 bytes. [low, high] is the range
+ * of values that the palette covers. Pass low > high to keep the current range.
+ */
 static PyObject *draw(PyObject *module, PyObject *arguments) {
     PyObject *handle, *of_pixels;
     float low, high;

@@ -6,7 +6,7 @@
 
 /* ---- geometry --------------------------------------------------------------------------------------------------------- */
 
-/* What a call reads and fills: up to three arrays of rows x cols, and as many rows, or a number for each. */
+/* The operands of a geometry function. Each of up to three inputs is rows x cols. The output is rows x cols too, or one number per row. */
 typedef struct arrays {
     int64_t rows, cols;
     double curvature;
@@ -14,7 +14,10 @@ typedef struct arrays {
     void *out;
 } arrays;
 
-/* A name, its inputs, whether it gives a number for each row, and the functions for float and double. */
+/*
+ * The geometry functions that take one, two and three input arrays. Each entry is X(name, per_row, float function, double function), where
+ * per_row is 1 if the result is one number per row, and 0 if it is a whole row.
+ */
 #define EACH_OF_ONE(X)                                                                                                                     \
     X(poincare_project, 0, st_poincare_project_f32, st_poincare_project_f64)                                                               \
     X(poincare_conformal_factor, 1, st_poincare_conformal_factor_f32, st_poincare_conformal_factor_f64)                                    \
@@ -65,7 +68,10 @@ static const struct {
     EACH_OF_ONE(ONE) EACH_OF_TWO(TWO) EACH_OF_THREE(THREE)};
 enum { MAPS = sizeof maps / sizeof maps[0] };
 
-/* geometry(name, is_double, rows, cols, curvature, inputs, out): an input of None is the origin. */
+/*
+ * geometry(name, is_double, rows, cols, curvature, inputs, out): runs the function `name` of `maps` on the tuple of buffers `inputs`, and
+ * writes to `out`. An input of None is passed as NULL, which functions such as poincare_exp take as the origin.
+ */
 static PyObject *geometry(PyObject *module, PyObject *arguments) {
     const char *name;
     int is_double, map = 0;
@@ -96,7 +102,10 @@ static PyObject *geometry(PyObject *module, PyObject *arguments) {
     return st_py_none_if_ok(module, status);
 }
 
-/* midpoint(rows, cols, curvature, x, weights or None, out), all of double. */
+/*
+ * midpoint(rows, cols, curvature, x, weights, out): writes the weighted midpoint of the rows of x, which are points of the Poincare ball,
+ * to `out`. weights may be None for equal weights. All buffers are float64.
+ */
 static PyObject *midpoint(PyObject *module, PyObject *arguments) {
     long long rows, cols;
     double curvature;
@@ -117,8 +126,10 @@ static PyObject *midpoint(PyObject *module, PyObject *arguments) {
 /* ---- rankings --------------------------------------------------------------------------------------------------------- */
 
 /*
- * ranking(points, rows, cols, curvature, starts, positives, lists, gradients, losses): fills the last two. Without them it returns (mean
- * rank, mean average precision). Lists are those of ranking_loss.h, in int64.
+ * ranking(points, rows, cols, curvature, count, length, starts, positives, lists, gradients, losses): writes the ranking loss of each list
+ * to `losses`, and its gradients to `gradients`. If `gradients` is None, returns (mean rank, mean average precision) instead.
+ *
+ * starts, positives and lists are the int64 arrays of st_ranking_lists (see ranking_loss.h): `count` lists with `length` indices in all.
  */
 static PyObject *ranking(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
@@ -168,12 +179,15 @@ typedef struct linear_system {
     Py_ssize_t size;
 } linear_system;
 
-/* Calls map(from, to) with memory that is Python's for that long; to is written there. */
+/* Calls the Python function map(from, to) on two memoryviews of `size` doubles, which are valid only during the call. It must fill `to`. */
 static st_status multiply(PyObject *map, Py_ssize_t size, const double *from, double *to) {
     const Py_ssize_t bytes = size * (Py_ssize_t)sizeof(double);
     PyObject *in = PyMemoryView_FromMemory((char *)from, bytes, PyBUF_READ), *out = PyMemoryView_FromMemory((char *)to, bytes, PyBUF_WRITE);
     PyObject *answer = in == NULL || out == NULL ? NULL : PyObject_CallFunctionObjArgs(map, in, out, NULL);
-    /* Whoever kept them finds them closed. A view that something else was made of cannot be closed: then the call fails. */
+    /*
+     * Release both views, so that Python code that kept one cannot reach the solver's memory later. If a view cannot be released because
+     * another object still uses its buffer, the call fails.
+     */
     for (int i = 0; i < 2; i++) {
         PyObject *view = i == 0 ? in : out, *closed = view == NULL || answer == NULL ? NULL : PyObject_CallMethod(view, "release", NULL);
         if (closed == NULL) Py_CLEAR(answer);
@@ -194,7 +208,10 @@ static st_status multiply_preconditioner(void *user, const double *from, double 
     return multiply(by->preconditioner, by->size, from, to);
 }
 
-/* solve(matrix, preconditioner or None, b, x, tolerance, iterations): (iterations, residual, whether it is within the tolerance). */
+/*
+ * solve(matrix, preconditioner, b, x, size, tolerance, iterations): solves matrix * x = b by conjugate gradients, and updates x in place.
+ * matrix and preconditioner are callbacks as for `multiply`; the latter may be None. Returns (iterations, residual, converged).
+ */
 static PyObject *solve(PyObject *module, PyObject *arguments) {
     linear_system by;
     PyObject *of_b, *of_x;

@@ -13,7 +13,10 @@ static void destroy_tape(void *object) { st_hypergrad_destroy(object); }
 
 /* ---- bounds ----------------------------------------------------------------------------------------------------------- */
 
-/* topos(curvature, tolerance, saturation, max_depth, max_volume): a handle. */
+/*
+ * topos(curvature, tolerance, saturation, max_depth, max_volume): creates a topos, which is a set of limits on values, recursion depth and
+ * tensor size (see topos.h). Returns its handle.
+ */
 static PyObject *topos_make(PyObject *module, PyObject *arguments) {
     double curvature, tolerance, saturation;
     long long depth, volume;
@@ -24,7 +27,10 @@ static PyObject *topos_make(PyObject *module, PyObject *arguments) {
     return st_py_handle_new(TOPOS, topos, destroy_topos, NULL);
 }
 
-/* topos_check(topos, label, floats, count, rewrites): guards them, or makes them fit. */
+/*
+ * topos_check(topos, label, floats, count, rewrites): raises an error unless all `count` floats are finite and within the topos's limits.
+ * If `rewrites` is true, changes the offending values in place to fit instead. `label` names the data in error messages.
+ */
 static PyObject *topos_check(PyObject *module, PyObject *arguments) {
     PyObject *handle, *floats;
     const char *label;
@@ -42,7 +48,7 @@ static PyObject *topos_check(PyObject *module, PyObject *arguments) {
     return is_ready ? st_py_none_if_ok(module, status) : NULL;
 }
 
-/* topos_allows(topos, label, depth, volume): guards both. */
+/* topos_allows(topos, label, depth, volume): raises an error if a recursion depth or an element count exceeds the topos's limit. */
 static PyObject *topos_allows(PyObject *module, PyObject *arguments) {
     PyObject *handle;
     const char *label;
@@ -67,9 +73,10 @@ static PyObject *encoder_make(PyObject *module, PyObject *arguments) {
     return st_py_handle_new(ENCODER, encoder, destroy_encoder, NULL);
 }
 
-enum { WAVE = 0, POINT = 1 }; /* otherwise a fixed point, of as many coordinates less one */
+/* The argument `what` of wave_encode: a complex wave, or a point of the ball. A value n > 1 requests a point of n - 1 coordinates. */
+enum { WAVE = 0, POINT = 1 };
 
-/* wave_encode(encoder, text, what): an Array of float32 with one axis. */
+/* wave_encode(encoder, text, what): returns the encoded text as a 1-D float32 Array. A wave has interleaved real and imaginary parts. */
 static PyObject *encode(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
     PyObject *handle;
@@ -97,7 +104,10 @@ static PyObject *encode(PyObject *module, PyObject *arguments) {
 
 /* ---- tapes ------------------------------------------------------------------------------------------------------------ */
 
-/* hypergrad(rows, cols, curvature, rate, optimiser, step, momentum, memory, topos or None): a handle. */
+/*
+ * hypergrad(rows, cols, curvature, rate, optimiser, step, momentum, memory, topos): creates a tape, which is a Riemannian optimizer with a
+ * rows x cols gradient buffer, and returns its handle. The arguments are fields of st_hypergrad_options. topos may be None.
+ */
 static PyObject *tape_make(PyObject *module, PyObject *arguments) {
     st_hypergrad_options options = {.struct_size = sizeof options};
     long long rows, cols;
@@ -119,7 +129,7 @@ static PyObject *tape_make(PyObject *module, PyObject *arguments) {
     return st_py_handle_new(TAPE, tape, destroy_tape, topos == Py_None ? NULL : topos);
 }
 
-/* A view of floats as a matrix of the tape's shape; NULL with an exception. */
+/* Returns a zero-copy tensor with the tape's rows x cols shape over the float32 buffer `object`, or NULL with an exception set. */
 static st_tensor *matrix_of(PyObject *module, const st_hypergrad *tape, st_py_views *views, PyObject *object, const char *name,
                             int is_output) {
     const int64_t rows = st_hypergrad_rows(tape), cols = st_hypergrad_cols(tape);
@@ -143,7 +153,10 @@ static st_status run(st_hypergrad *tape, int what, st_tensor *first, st_tensor *
     }
 }
 
-/* hypergrad_run(tape, what, first, second or None): with one or two matrices of the tape's shape. */
+/*
+ * hypergrad_run(tape, what, first, second): runs the operation `what`, from the enum above, on the tape. `first` is a float32 matrix of the
+ * tape's shape, which must be writable for CHECK and the later operations. `second` is the target for ADD_PAIR, and otherwise None.
+ */
 static PyObject *tape_run(PyObject *module, PyObject *arguments) {
     PyObject *handle, *of_first, *of_second;
     int what;
@@ -189,7 +202,7 @@ static PyObject *tape_add_text(PyObject *module, PyObject *arguments) {
     return encoder == NULL ? NULL : st_py_none_if_ok(module, st_hypergrad_absorb_text(tape, encoder, text, length));
 }
 
-/* hypergrad_set(tape, rate or None): the rate from now on; None: forgets the gradients. */
+/* hypergrad_set(tape, rate): sets the learning rate. If rate is None, clears the accumulated gradients instead. */
 static PyObject *tape_set(PyObject *module, PyObject *arguments) {
     PyObject *handle, *rate;
     if (!PyArg_ParseTuple(arguments, "OO:hypergrad_set", &handle, &rate)) return NULL;

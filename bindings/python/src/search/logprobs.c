@@ -16,7 +16,7 @@ typedef struct asked {
     int64_t shape[ST_PY_MOST_DIMS], each;
 } asked;
 
-/* Tokens have the logits' axes but the last one, or in its place an axis of any length. */
+/* Checks the shape of the tokens. For logits of shape (..., vocabulary), it must be (...), or (..., n) for n tokens per row. */
 static int check_shape(asked *made) {
     const int32_t outer = made->logits.dims - 1;
     int same = made->dims == outer || made->dims == outer + 1;
@@ -26,7 +26,10 @@ static int check_shape(asked *made) {
     return same ? 0 : -1;
 }
 
-/* One call for each step of the axes outside. */
+/*
+ * Computes the log-probabilities of all rows into `to`. The engine takes a matrix, so each call covers the innermost batch axis, and the
+ * loop iterates over the remaining batch axes.
+ */
 static st_status run(st_context *engine, const asked *made, double *to) {
     static const int64_t zeros[ST_PY_MOST_DIMS];
     const int64_t size = st_dtype_size(made->logits.dtype);

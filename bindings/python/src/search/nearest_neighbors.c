@@ -13,7 +13,7 @@
 #include "search/index_filter.h"
 #include "search/vector_dtypes.h"
 
-/* What a call works on. The first matrix may be one row, whose axis the result does not have then. */
+/* The arguments of one search. `queries` may be a single 1-D vector, and the result then has no query axis. */
 typedef struct search {
     st_py_array queries, database, bias;
     const char *queries_name, *database_name;

@@ -16,7 +16,7 @@ typedef struct sampling {
     st_py_array logits;
     st_py_rows rows;
     st_py_walk walk;
-    int32_t inner; /* the axis of the engine's rows */
+    int32_t inner; /* the innermost batch axis in `walk`, which one engine call covers; -1 if there is none */
     st_sample_request request;
     int32_t temperature_last;
     st_py_sampling options;
@@ -57,14 +57,20 @@ static int prepare(st_py_state *state, sampling *made, const st_py_sampling_word
     return 0;
 }
 
-/* Where results go. counts NULL: a token and a log probability for each row; else as st_candidates takes them. */
+/*
+ * The output buffers. For sample, `counts` is NULL, and each row gets one token and its log-probability. For candidates, the fields are the
+ * arguments of st_candidates, with the probabilities in `numbers`.
+ */
 typedef struct results {
     int64_t *counts, *tokens;
     double *numbers;
     int64_t capacity;
 } results;
 
-/* One call for each step of the axes outside. */
+/*
+ * Samples from all rows, or lists their candidates. The engine takes a matrix, so each call covers the innermost batch axis, and the loop
+ * iterates over the remaining batch axes.
+ */
 static st_status run(st_context *engine, const sampling *made, const results *to) {
     const int64_t size = st_dtype_size(made->logits.dtype);
     int64_t at[ST_PY_MOST_DIMS] = {0}, offsets[ST_PY_OPERANDS] = {0}, taken = 0;

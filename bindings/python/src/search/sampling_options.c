@@ -23,7 +23,10 @@ typedef struct field {
 
 static int is_sequence(PyObject *object) { return PyList_Check(object) || PyTuple_Check(object); }
 
-/* Goes through the numbers of nested sequences, in C order. */
+/*
+ * Flattens nested lists and tuples in row-major order, and stores one number per row in the field `to`. *row counts the numbers seen; any
+ * beyond `rows` are counted but not stored. Returns 0, or -1 with an exception set.
+ */
 static int put_each(PyObject *numbers, const field *to, int64_t rows, int64_t *row) {
     const Py_ssize_t count = PySequence_Size(numbers);
     for (Py_ssize_t i = 0; i < count; i++) {
@@ -45,7 +48,10 @@ static int put_each(PyObject *numbers, const field *to, int64_t rows, int64_t *r
     return 0;
 }
 
-/* *is_for_each: 1 where there was a number for each row. */
+/*
+ * Stores an option in the field `to` of every row. `given` is NULL for the default, one number for all rows, or a sequence with one number
+ * per row, in which case *is_for_each is set to 1. Returns 0, or -1 with an exception set.
+ */
 static int read_option(PyObject *given, field to, int64_t rows, int *is_for_each) {
     *is_for_each = 0;
     if (given == NULL) return 0;
@@ -72,7 +78,7 @@ static int read_option(PyObject *given, field to, int64_t rows, int *is_for_each
 static int put_number(PyObject *number, const char *name, void *to) { return st_py_read_number(number, name, to); }
 static int put_integer(PyObject *number, const char *name, void *to) { return st_py_read_integer(number, name, to); }
 
-/* Any integer, as its lowest 64 bits. */
+/* Stores a Python integer of any size or sign as a uint64_t, modulo 2^64. Returns 0, or -1 with an exception set. */
 static int put_bits(PyObject *number, const char *name, void *to) {
     if (!PyIndex_Check(number)) {
         PyErr_Format(PyExc_TypeError, "%s: expected an integer, got %R", name, Py_TYPE(number));
@@ -135,7 +141,7 @@ static int read_text(st_py_state *state, const st_py_sampling_words *given, int6
     return 0;
 }
 
-/* Adds the tokens and biases of a dict behind those of others. */
+/* Appends the tokens and biases of a dict to to->biased and to->biases, which have *count entries so far. None appends nothing. */
 static int add_biases(PyObject *given, st_py_sampling *to, int64_t *count) {
     PyObject *items = PyDict_Check(given) ? PyDict_Items(given) : NULL;
     const Py_ssize_t more = items == NULL ? 0 : PyList_Size(items);
@@ -176,7 +182,9 @@ static int read_biases(PyObject *given, int64_t rows, st_py_sampling *to) {
         to->penalties[row].bias_count = count - first;
         if (is_for_each) first = count;
     }
-    first = 0; /* the memory has come to rest */
+
+    /* Set the rows' pointers only now, because add_biases may have moved the arrays with realloc. */
+    first = 0;
     for (int64_t row = 0; row < rows; row++) {
         to->penalties[row].biased = to->biased + first;
         to->penalties[row].biases = to->biases + first;

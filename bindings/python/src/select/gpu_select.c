@@ -93,7 +93,10 @@ PyObject *st_py_gpu_wait(PyObject *module, PyObject *arguments) {
     return status != ST_OK && blocks ? st_py_raise(st_py_state_of(module), status) : PyBool_FromLong(is_done);
 }
 
-/* (device, bytes, data or None) -> (capsule, address) */
+/*
+ * _gpu_memory(device, bytes, data): allocates GPU memory, and uploads `data` to it unless that is None. Returns the capsule that owns the
+ * memory, and its device address.
+ */
 PyObject *st_py_gpu_memory(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
     const char *device, *data;
@@ -118,7 +121,7 @@ typedef struct exported {
     int64_t shape[]; /* and then the strides */
 } exported;
 
-/* On any thread of the taker's. */
+/* The DLPack deleter. The consumer may call it on any thread. */
 static void delete_exported(st_dl_managed *self) {
     if (Py_IsInitialized()) {
         const PyGILState_STATE before = PyGILState_Ensure();

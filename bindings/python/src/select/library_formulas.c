@@ -22,19 +22,32 @@ typedef union float_bits {
     int32_t bits;
 } float_bits;
 
-enum { FLOAT_EXPONENT = 0x7f800000, HALF_EXPONENT = 0x7c00, HALF_SIGN = 0x8000, DROPPED_BITS = 13 };
+enum {
+    FLOAT_EXPONENT = 0x7f800000, /* the exponent bits of a float */
+    HALF_EXPONENT = 0x7c00,      /* the exponent bits of a float16, which are also the bits of +inf */
+    HALF_SIGN = 0x8000,          /* the sign bit of a float16 */
+    FLOAT_PRECISION = 24,        /* significant bits of a float */
+    HALF_PRECISION = 11,         /* significant bits of a float16 */
+    DROPPED_BITS = FLOAT_PRECISION - HALF_PRECISION
+};
 
-static const float HALF_OVERFLOW = 65520; /* the least number that rounds to infinity */
+static const float HALF_OVERFLOW = 65520;      /* the least number that rounds to infinity */
+static const float HALF_MIN_NORMAL = 0x1p-14F; /* the least positive float16 that is not subnormal */
+static const float BIAS_SCALE = 0x1p112F;      /* 2^(127 - 15), for the difference between the exponent biases of float and float16 */
 
-/* Infinity and NaN become numbers from 2^16 on. */
+/* A float or double that is this many times a power of two has the same ulp as that power of two has in float16. */
+static const float FLOAT_ROUNDER = 0x1.8p13F;
+static const double DOUBLE_ROUNDER = 0x1.8p42;
+
+/* Converts a float16 to a float. Infinity and NaN become finite numbers of magnitude 2^16 or more. */
 SPECIALIZED float from_finite_half(uint16_t half) {
-    enum { SIGN_COPIES = 0x70000000 };
-    return (float_bits){.bits = (int32_t)((uint32_t)half << 16) >> (16 - DROPPED_BITS) & ~SIGN_COPIES}.value * 0x1p112F;
+    enum { SIGN_COPIES = 0x70000000 }; /* the exponent bits that the arithmetic shift fills with the sign */
+    return (float_bits){.bits = (int32_t)((uint32_t)half << 16) >> (16 - DROPPED_BITS) & ~SIGN_COPIES}.value * BIAS_SCALE;
 }
 
 /* The inverse of from_finite_half. */
 SPECIALIZED uint16_t to_half(float x) {
-    const uint32_t bits = (uint32_t)(float_bits){x * 0x1p-112F}.bits;
+    const uint32_t bits = (uint32_t)(float_bits){x * (1 / BIAS_SCALE)}.bits;
     return (uint16_t)((bits >> 16 & HALF_SIGN) | bits >> DROPPED_BITS);
 }
 
@@ -43,23 +56,23 @@ SPECIALIZED float from_half(uint16_t half) {
         .value;
 }
 
-/* The power of two whose last place as a float16 is that of x. */
+/* Returns the largest power of two up to |x|, but at least HALF_MIN_NORMAL. In float16, it has the same ulp as x. */
 SPECIALIZED float half_binade(float x) {
     const float power = (float_bits){.bits = (float_bits){x}.bits & FLOAT_EXPONENT}.value;
-    return power > 0x1p-14F ? power : 0x1p-14F;
+    return power > HALF_MIN_NORMAL ? power : HALF_MIN_NORMAL;
 }
 
-/* Adding a number whose last place is that of the float16 rounds there. There is no overflow. */
+/* For ST_F16, rounds x to float16 precision, by adding and subtracting a number with the float16's ulp. Never overflows to infinity. */
 SPECIALIZED float rounded(st_dtype type, float x) {
     if (type != ST_F16) return x;
-    const float shift = half_binade(x) * 0x1.8p13F;
+    const float shift = half_binade(x) * FLOAT_ROUNDER;
     return (x + shift) - shift;
 }
 
-/* Rounds once, not by way of a float. */
+/* Rounds a double to the precision of `type`. For float16 it rounds once, avoiding the double rounding of a conversion through float. */
 SPECIALIZED float narrowed(st_dtype type, double x) {
     if (type != ST_F16) return (float)x;
-    const double shift = (double)half_binade((float)x) * 0x1.8p42;
+    const double shift = (double)half_binade((float)x) * DOUBLE_ROUNDER;
     return (float)((x + shift) - shift);
 }
 
@@ -72,13 +85,15 @@ static double in_ranks(const st_py_formula *formula, double x) {
 /* The methods that round q * (n - 1), or interpolate at it. */
 static int is_plain_method(int32_t method) { return method <= ST_QUANTILE_NEAREST; }
 
-static void place_plainly(void *user, double q, int64_t n, int64_t *below, int64_t *above, double *weight) {
+static void locate_plain(void *user, double q, int64_t n, int64_t *below, int64_t *above, double *weight) {
     const st_py_formula *formula = user;
     const int32_t method = formula->method;
+
     double rank = in_ranks(formula, q * (double)(n - 1));
     if (method == ST_QUANTILE_LOWER) rank = floor(rank);
     if (method == ST_QUANTILE_HIGHER) rank = ceil(rank);
     if (method == ST_QUANTILE_NEAREST) rank = nearbyint(rank);
+
     *below = (int64_t)rank;
     *above = *below + (rank > (double)*below);
     /* Equal neighbors allow any weight. So all rows of a median have the same, however many NaNs they have. */
@@ -98,16 +113,19 @@ static double scipy_offset(const st_py_formula *formula, double q) {
     }
 }
 
-static void place_as_scipy(void *user, double q, int64_t n, int64_t *below, int64_t *above, double *weight) {
+static void locate_as_scipy(void *user, double q, int64_t n, int64_t *below, int64_t *above, double *weight) {
     const st_py_formula *formula = user;
     const double rank = in_ranks(formula, in_ranks(formula, q * (double)n) + in_ranks(formula, scipy_offset(formula, q)));
+
     *above = (int64_t)floor(rank);
     *below = *above - 1;
     *weight = rank - (double)*above;
+
+    /* The discontinuous methods pick one neighbor, or the mean of both, instead of interpolating. */
     if (formula->method == ST_QUANTILE_INVERTED_CDF) *weight = *weight > 0;
     if (formula->method == ST_QUANTILE_AVERAGED_INVERTED_CDF) *weight = *weight > 0 ? 1 : 0.5;
     if (formula->method == ST_QUANTILE_CLOSEST_OBSERVATION) *weight = *weight > 0 || *below % 2 == 0;
-    if (*below < 0) *weight = 0;
+    if (*below < 0) *weight = 0; /* the quantile is before the first element */
 }
 
 /* ---- One result ---- */
@@ -151,14 +169,15 @@ SPECIALIZED double load_wide(st_dtype type, const void *from, size_t i) {
 
 typedef st_py_neighbors batch;
 
-/* Returns whether a row with numbers has a result that is not finite. */
+/* Computes the batch's results. Returns whether any is infinite or NaN although its row has a quantile (`below` is not NaN). */
 SPECIALIZED int run_float32(st_py_arithmetic arithmetic, size_t weight_stride, batch of) {
     const double first_weight = of.weights[0];
     int is_special = 0;
     for (size_t i = 0; i < of.count; i++) {
-        const float a = ((const float *)of.below)[i], b = ((const float *)of.above)[i];
+        const float a = ((const float *)of.below)[i];
+        const float b = ((const float *)of.above)[i];
         const float result = narrow_result(arithmetic, ST_F32, a, b, weight_stride == 0 ? first_weight : of.weights[i]);
-        is_special |= (result * 0 != 0) & !isnan(a);
+        is_special |= (result * 0 != 0) & !isnan(a); /* times 0, an infinity or NaN gives NaN */
         ((float *)of.results)[i] = result;
     }
     return is_special;
@@ -166,16 +185,21 @@ SPECIALIZED int run_float32(st_py_arithmetic arithmetic, size_t weight_stride, b
 
 SPECIALIZED int is_half_infinite(uint16_t half) { return (half & ~HALF_SIGN) == HALF_EXPONENT; }
 
-/* The floats stay finite here. The results of NaN, infinities and overflows are replaced. */
+/* Like run_float32. The arithmetic uses finite floats only; results that involve NaN, infinity or overflow are replaced afterward. */
 SPECIALIZED int run_float16(st_py_arithmetic arithmetic, size_t weight_stride, batch of) {
     const double first_weight = of.weights[0];
     int has_special = 0;
     const size_t done = arithmetic == ST_PY_WEIGHTED_MEAN ? 0 : st_py_combine_float16_x86(arithmetic == ST_PY_MEAN, of, &has_special);
     uint16_t any_special = (uint16_t)has_special;
+
     for (size_t i = done; i < of.count; i++) {
-        const uint16_t below = ((const uint16_t *)of.below)[i], above = ((const uint16_t *)of.above)[i];
-        const float a = from_finite_half(below), b = from_finite_half(above);
+        const uint16_t below = ((const uint16_t *)of.below)[i];
+        const uint16_t above = ((const uint16_t *)of.above)[i];
+        const float a = from_finite_half(below);
+        const float b = from_finite_half(above);
         const float result = narrow_result(arithmetic, ST_F16, a, b, weight_stride == 0 ? first_weight : of.weights[i]);
+
+        /* `largest` is the intermediate value that would overflow in float16 arithmetic. */
         const float largest = arithmetic == ST_PY_MEAN ? a + b : arithmetic == ST_PY_FROM_NEARER ? b - a : result;
         const uint16_t is_nan = (below & ~HALF_SIGN) > HALF_EXPONENT;
         const uint16_t is_special = (uint16_t)((fabsf(largest) >= HALF_OVERFLOW) | is_half_infinite(below) | is_half_infinite(above));
@@ -193,12 +217,17 @@ SPECIALIZED int run_wide(st_py_arithmetic arithmetic, st_dtype type, size_t weig
     const double first_weight = of.weights[0];
     uint64_t special_bits = 0;
     for (size_t i = 0; i < of.count; i++) {
-        const double a = load_wide(type, of.below, i), b = load_wide(type, of.above, i);
+        const double a = load_wide(type, of.below, i);
+        const double b = load_wide(type, of.above, i);
+
+        /* The difference is computed in the input's dtype, as NumPy does, and only then widened. */
         double span = b - a;
         if (type == ST_I64 || type == ST_U64) span = (double)(((const uint64_t *)of.above)[i] - ((const uint64_t *)of.below)[i]);
         if (type == ST_F32 || type == ST_F16) span = (double)rounded(type, load_narrow(type, of.above, i) - load_narrow(type, of.below, i));
         if (type == ST_F16 && span >= (double)HALF_OVERFLOW) span = INFINITY;
+
         const double result = wide_result(arithmetic, a, b, span, weight_stride == 0 ? first_weight : of.weights[i]);
+        /* Only float inputs can give a result that is not finite. result * 0 is then NaN, and otherwise +0 or -0. */
         if (type <= ST_F16)
             special_bits |= (double_bits){isnan(a) ? 0 : result * 0}.bits << 1; /* SSE2 cannot gather comparisons of doubles */
         ((double *)of.results)[i] = result;
@@ -244,6 +273,7 @@ static int run_widening_first(st_py_arithmetic arithmetic, st_dtype type, batch 
     enum { CHUNK = 128 };
     double a[CHUNK], b[CHUNK];
     int is_special = 0;
+
     for (size_t first = 0; first < of.count; first += CHUNK) {
         const size_t count = of.count - first < CHUNK ? of.count - first : CHUNK;
         widen(type, of.below, first, count, a);
@@ -254,18 +284,23 @@ static int run_widening_first(st_py_arithmetic arithmetic, st_dtype type, batch 
     return is_special;
 }
 
-/* Replaces each result that is not finite, in rows with numbers, by the correct number or by a mark. */
+/* Replaces each non-finite result of a row that has a quantile: by the correct number, or by the mark +inf (see library_formulas.h). */
 static void redo_special(st_py_formula *formula, batch of) {
-    const size_t size = (size_t)st_dtype_size(formula->dtype), result_size = (size_t)st_dtype_size(formula->result);
+    const size_t size = (size_t)st_dtype_size(formula->dtype);
+    const size_t result_size = (size_t)st_dtype_size(formula->result);
     const int is_numpy = formula->arithmetic == ST_PY_FROM_NEARER || (formula->arithmetic == ST_PY_MEAN && formula->dtype != ST_F64);
+
     for (size_t i = 0; i < of.count; i++) {
-        const double a = load_wide(formula->dtype, of.below, i), b = load_wide(formula->dtype, of.above, i);
+        const double a = load_wide(formula->dtype, of.below, i);
+        const double b = load_wide(formula->dtype, of.above, i);
         if (isnan(a) || isfinite(load_wide(formula->result, of.results, i))) continue;
+
         char *result = (char *)of.results + i * result_size;
         if (is_numpy && (isinf(a) || isinf(b) || !formula->marks_overflow))
             st_quantile_between(formula->dtype, (const char *)of.below + i * size, (const char *)of.above + i * size,
                                 of.weights[i * of.weight_stride], formula->result, result);
         if (isfinite(load_wide(formula->result, of.results, i))) continue;
+
         st_py_store(formula->result, result, INFINITY);
         atomic_store_explicit(&formula->has_marks, 1, memory_order_relaxed);
     }
@@ -276,10 +311,13 @@ static void combine(void *user, const void *below, const void *above, const doub
     st_py_formula *formula = user;
     const st_dtype type = formula->dtype;
     const batch of = {below, above, weights, weight_stride, count, results, formula->allows_f16c};
+
+    /* For floats and 64-bit integers, subtracting before widening can round differently. Smaller integers are exact either way. */
     const int widens_late = formula->arithmetic == ST_PY_FROM_NEARER && (type <= ST_F16 || type >= ST_I64);
     const int is_special = formula->result == type ? run_in_dtype(formula->arithmetic, type, of)
                            : widens_late           ? run_widening_late(type, of)
                                                    : run_widening_first(formula->arithmetic, type, of);
+
     if (is_special) redo_special(formula, of);
 }
 
@@ -287,22 +325,27 @@ static void combine(void *user, const void *below, const void *above, const doub
 
 int st_py_formula_is_native(const st_py_formula *formula) {
     if (formula->arithmetic == ST_PY_WEIGHTED_MEAN || formula->arithmetic == ST_PY_FROM_LOWER || formula->ranks != ST_F64) return 0;
+
+    /* No formula rounds differently if the method never interpolates, or if the inputs are integers that doubles hold exactly. */
     const int picks_elements = st_quantile_dtype(ST_I32, formula->method) == ST_I32;
     return picks_elements || (!st_py_is_float(formula->dtype) && st_dtype_size(formula->dtype) < 8);
 }
 
 int st_py_formula_can_place(const st_py_formula *formula, int64_t count) {
+    /* SciPy's formula has only the Hyndman-Fan methods. The other formulas support float32 or float16 ranks only for the plain methods. */
     const int is_scipy = formula->arithmetic == ST_PY_WEIGHTED_MEAN;
     if (is_scipy ? formula->method != ST_QUANTILE_LINEAR && is_plain_method(formula->method)
                  : formula->ranks != ST_F64 && !is_plain_method(formula->method))
         return 0;
+
+    /* Every rank must be exact in the dtype of the ranks. NumPy's midpoint adds two ranks, which takes one more bit. */
     const int adds_ranks = formula->arithmetic == ST_PY_FROM_NEARER && formula->method == ST_QUANTILE_MIDPOINT;
-    return formula->ranks == ST_F64 || count <= (int64_t)1 << ((formula->ranks == ST_F32 ? 24 : 11) - adds_ranks);
+    return formula->ranks == ST_F64 || count <= (int64_t)1 << ((formula->ranks == ST_F32 ? FLOAT_PRECISION : HALF_PRECISION) - adds_ranks);
 }
 
 st_quantile_formula st_py_formula_callbacks(st_py_formula *formula) {
     st_quantile_formula callbacks = {sizeof callbacks, formula->result, .combine = combine, .user = formula};
-    if (is_plain_method(formula->method)) callbacks.place = place_plainly;
-    if (formula->arithmetic == ST_PY_WEIGHTED_MEAN) callbacks.place = place_as_scipy;
+    if (is_plain_method(formula->method)) callbacks.place = locate_plain;
+    if (formula->arithmetic == ST_PY_WEIGHTED_MEAN) callbacks.place = locate_as_scipy;
     return callbacks;
 }

@@ -15,26 +15,27 @@
 
 enum { VALUES = 0, INDICES = 1, PAIR = 2 };
 
-/* Of a result: its bytes are counted in 64 bits. */
+/* The limit on the number of elements in a result, so that its size in bytes cannot overflow an int64_t. */
 #define MOST_ELEMENTS ((int64_t)1 << 59)
 
-/* One of the caller's pairs. All 0: nothing is held. */
+/* One (values, indices) pair to merge. A zero-initialized struct owns nothing, and is safe to release. */
 typedef struct part {
     PyObject *objects[PAIR]; /* owned */
     st_py_array arrays[PAIR];
-    char *copies[PAIR]; /* what was in another order, had indices of 32 bits, or an offset, for free(); else NULL */
-    int64_t offset;     /* where the part begins in the whole, as far as its indices do not say so */
+    char *copies[PAIR]; /* a malloc'ed copy if the array is not C-contiguous, or its indices need widening or an offset; otherwise NULL */
+    int64_t offset;     /* added to the part's indices, to make them positions in the whole data */
 } part;
 
 typedef struct merging {
     st_merge_request request;
     part *parts;
     int64_t rows;
-    int64_t *widths; /* these three are the request's, of one row */
+    /* The arrays that `request` points to, with one entry per part: its row length, and its values and indices in the current row. */
+    int64_t *widths;
     const void **values;
     const int64_t **indices;
     int omits_nan;
-    int is_on_gpu; /* 1: an array was refused for that */
+    int is_on_gpu; /* 1 if importing an array failed because it is on a GPU */
 } merging;
 
 /* ---- reading the parts --------------------------------------------------------------------------------------------------- */
@@ -103,7 +104,7 @@ static int read_parts(st_py_state *state, merging *made, PyObject *pairs) {
     return 0;
 }
 
-/* Where each part begins. */
+/* Parses the argument `offsets`, which gives the position of each part's first element in the whole data. */
 static int read_offsets(merging *made, PyObject *given) {
     if (given == NULL || given == Py_None) return 0;
     PyObject *offsets = PyLong_Check(given) ? PyErr_Format(PyExc_TypeError, "offsets: give one for each part") : PySequence_List(given);
@@ -139,7 +140,7 @@ static void drop(merging *made) {
 
 /* ---- merging them -------------------------------------------------------------------------------------------------------- */
 
-/* Places that are missing stay so. */
+/* Adds `offset` to each index. Negative indices mark missing entries, and are left unchanged. */
 static st_status add_offset(int64_t offset, int64_t elements, int64_t *indices) {
     for (int64_t i = 0; i < elements; i++) {
         if (indices[i] < 0) continue;
@@ -149,7 +150,7 @@ static st_status add_offset(int64_t offset, int64_t elements, int64_t *indices) 
     return ST_OK;
 }
 
-/* Leaves an array of a part in C order, with elements of 8 bytes where it has indices, which count from the whole's first. */
+/* Copies one array of a part if necessary, so that it is C-contiguous. Indices are also widened to int64, and get the part's offset. */
 static st_status pack(part *from, int which, int64_t elements) {
     st_py_array *array = &from->arrays[which];
     const int64_t size = st_dtype_size(array->dtype), wide = which == INDICES ? 8 : size;
@@ -160,7 +161,8 @@ static st_status pack(part *from, int which, int64_t elements) {
     if (copy == NULL) return st_backend_fail(ST_E_MEMORY, "no memory for a part in one piece");
     st_py_packed_strides(array->dims, array->shape, strides);
     st_py_copy(array->dims, array->shape, size, array->data, array->strides, copy, strides);
-    for (int64_t i = elements; size < wide && i-- > 0;) { /* from the end, so that none is overwritten before it is read */
+    /* Widen int32 indices to int64 in place. Going backward ensures that no index is overwritten before it is read. */
+    for (int64_t i = elements; size < wide && i-- > 0;) {
         int32_t index;
         memcpy(&index, copy + i * size, sizeof index);
         const int64_t widened = index;
@@ -169,8 +171,8 @@ static st_status pack(part *from, int which, int64_t elements) {
     return offset == 0 ? ST_OK : add_offset(offset, elements, (int64_t *)(void *)copy);
 }
 
-/* The engine names a part and its element: here both have a row. */
-static st_status place_nan(int64_t row) {
+/* Rewrites the engine's NaN error to use Python's argument names and to include the row. The engine sees only one row at a time. */
+static st_status report_nan_row(int64_t row) {
     char text[160];
     long long element;
     int number;
@@ -198,7 +200,7 @@ static st_status merge_rows(st_context *engine, merging *made, char *values, int
             made->indices[i] = (const int64_t *)(const void *)data[INDICES] + row * made->widths[i];
         }
         status = st_rank_merge(engine, &made->request, values + row * k * size, indices + row * k);
-        if (status == ST_E_NAN) status = place_nan(row);
+        if (status == ST_E_NAN) status = report_nan_row(row);
     }
     return status;
 }

@@ -13,7 +13,7 @@ typedef struct st_py_job {
     st_dtype dtype, result;
     const char *device; /* NULL: auto */
     int32_t nan, method;
-    int64_t count; /* results of a row: one for each of q */
+    int64_t count; /* the number of results per row, which for quantiles is the length of q */
     const double *q;
     const st_quantile_formula *formula; /* of quantiles; or NULL */
     const st_robust_request *robust;    /* its options replace nan, method and q */

@@ -18,7 +18,7 @@ typedef struct streaming {
     st_py_state *state;
     st_py_context *context;
     PyObject *chunks;  /* a list or tuple, or a function that returns the chunks of one pass */
-    st_py_array first; /* whose library the result is of */
+    st_py_array first; /* the first chunk; the result is an array of the same library, such as NumPy or PyTorch */
     PyObject *first_object;
     st_quantile_stream_options options;
     st_quantile_stream *stream; /* opened at the first chunk, which gives the dtype */

@@ -18,18 +18,22 @@ static int lock(optimiser_object *optimiser) {
     if (optimiser->forks != optimiser->state->forks) optimiser->lock = NULL; /* a thread of the parent may have held it */
     optimiser->forks = optimiser->state->forks;
     if (optimiser->lock == NULL && (optimiser->lock = PyThread_allocate_lock()) == NULL) return PyErr_NoMemory(), -1;
+
     if (PyThread_acquire_lock(optimiser->lock, NOWAIT_LOCK)) return 0;
+
+    /* Wait without the GIL, which the lock's holder may need in order to finish. */
     PyThreadState *saved = PyEval_SaveThread();
     PyThread_acquire_lock(optimiser->lock, WAIT_LOCK);
     PyEval_RestoreThread(saved);
     return 0;
 }
 
-/* (kind, rate, momentum, memory, epsilon, weight_decay, nesterov); 0 with an exception. */
+/* Parses the tuple (kind, rate, momentum, memory, epsilon, weight_decay, nesterov). Returns 1, or 0 with an exception set. */
 static int read_options(PyObject *given, st_optimiser_options *options) {
     int kind, nesterov;
     double rate, momentum, memory, epsilon, decay;
     if (!PyArg_ParseTuple(given, "idddddp:options", &kind, &rate, &momentum, &memory, &epsilon, &decay, &nesterov)) return 0;
+
     st_optimiser_options_init(options, kind);
     options->rate = rate;
     options->momentum = momentum;
@@ -40,11 +44,12 @@ static int read_options(PyObject *given, st_optimiser_options *options) {
     return 1;
 }
 
-/* The values of a tuple of tensors, to be given to PyMem_Free. NULL with an exception. */
+/* Returns an array with the tape value of each tensor in a tuple, or NULL with an exception set. Free it with PyMem_Free. */
 static st_value **values_of(const st_py_state *state, PyObject *tensors) {
     const Py_ssize_t count = PyTuple_Size(tensors);
     st_value **values = PyMem_Calloc((size_t)count + 1, sizeof(void *));
     if (values == NULL) return (st_value **)PyErr_NoMemory();
+
     for (Py_ssize_t i = 0; i < count; i++) {
         values[i] = st_py_value_of(state, PyTuple_GetItem(tensors, i));
         if (values[i] != NULL) continue;
@@ -55,14 +60,17 @@ static st_value **values_of(const st_py_state *state, PyObject *tensors) {
     return values;
 }
 
-/* limit_gradients(tensors, largest norm): the norm that they had together. */
+/* limit_gradients(tensors, largest): clips the joint norm of the tensors' gradients to `largest`, and returns the norm before clipping. */
 PyObject *st_py_limit_gradients(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
     PyObject *tensors;
-    double largest, norm = 0;
+    double largest;
+    double norm = 0;
     if (!PyArg_ParseTuple(arguments, "O!d:limit_gradients", &PyTuple_Type, &tensors, &largest)) return NULL;
+
     st_value **values = values_of(state, tensors);
     if (values == NULL) return NULL;
+
     const st_status status = st_gradients_limit(PyTuple_Size(tensors), values, largest, &norm);
     PyMem_Free(values);
     return status == ST_OK ? PyFloat_FromDouble(norm) : st_py_raise(state, status);
@@ -76,8 +84,10 @@ static PyObject *optimiser_new(PyTypeObject *type, PyObject *arguments, PyObject
     if (words != NULL && PyDict_Size(words) > 0) return PyErr_Format(PyExc_TypeError, "Optimiser: takes no keyword arguments");
     if (!PyArg_ParseTuple(arguments, "O!O!:Optimiser", &PyTuple_Type, &tensors, &PyTuple_Type, &given) || !read_options(given, &options))
         return NULL;
+
     st_value **values = values_of(state, tensors);
     if (values == NULL) return NULL;
+
     optimiser_object *made = (optimiser_object *)PyType_GenericAlloc(type, 0);
     if (made != NULL) {
         made->state = state;
@@ -91,6 +101,7 @@ static PyObject *optimiser_new(PyTypeObject *type, PyObject *arguments, PyObject
             state->live_values++;
         }
     }
+
     PyMem_Free(values);
     return (PyObject *)made;
 }
@@ -98,12 +109,16 @@ static PyObject *optimiser_new(PyTypeObject *type, PyObject *arguments, PyObject
 static void optimiser_dealloc(PyObject *self) {
     PyTypeObject *type = Py_TYPE(self);
     optimiser_object *optimiser = (optimiser_object *)self;
+
     if (optimiser->optimiser != NULL) {
         st_optimiser_destroy(optimiser->optimiser);
         optimiser->state->live_values--;
         st_py_return_loans(optimiser->state);
     }
+
+    /* A lock that was inherited through fork may still be held, so it is leaked instead. */
     if (optimiser->lock != NULL && optimiser->forks == optimiser->state->forks) PyThread_free_lock(optimiser->lock);
+
     freefunc release = (freefunc)PyType_GetSlot(type, Py_tp_free);
     release(self);
     Py_DECREF(type);
@@ -116,10 +131,12 @@ static PyObject *optimiser_step(PyObject *self, PyObject *const *arguments, Py_s
     st_py_call call;
     if (count != 2 || !PyTuple_Check(arguments[0])) return PyErr_Format(PyExc_TypeError, "step: expected a tuple of options, and a flag");
     if (!read_options(arguments[0], &options) || lock(optimiser) < 0) return NULL;
+
     st_py_begin(&call, optimiser->state, 0, NULL, optimiser->elements); /* the tape exists, so this succeeds */
     st_status status = st_optimiser_set_options(optimiser->optimiser, &options);
     if (status == ST_OK) status = st_optimiser_set_exact_decay(optimiser->optimiser, arguments[1] == Py_True);
     if (status == ST_OK) status = st_optimiser_step_and_keep(optimiser->optimiser);
+
     PyThread_release_lock(optimiser->lock);
     return st_py_end_with(&call, status) < 0 ? NULL : Py_NewRef(Py_None);
 }
@@ -129,6 +146,7 @@ static st_value *copy_of(st_tape *tape, const st_tensor *from) {
     int64_t shape[ST_TENSOR_AXES];
     void *to;
     if (from == NULL) return NULL;
+
     for (int32_t axis = 0; axis < st_tensor_axes(from); axis++) shape[axis] = st_tensor_size(from, axis);
     st_value *copy = st_tape_space(tape, st_tensor_dtype(from), st_tensor_axes(from), shape, 0);
     if (st_value_view(copy, NULL, &to, NULL) == ST_OK && st_tensor_count(from) > 0)
@@ -136,7 +154,7 @@ static st_value *copy_of(st_tape *tape, const st_tensor *from) {
     return copy;
 }
 
-/* get_state(index): steps, mean and square, as st_optimiser_get_state has them; copies, or None. */
+/* get_state(index): returns (steps, mean, square) from st_optimiser_get_state. The two moments are copies, or None if they do not exist. */
 static PyObject *optimiser_get_state(PyObject *self, PyObject *index) {
     optimiser_object *optimiser = (optimiser_object *)self;
     st_py_state *state = optimiser->state;
@@ -146,13 +164,16 @@ static PyObject *optimiser_get_state(PyObject *self, PyObject *index) {
     PyObject *objects[2] = {NULL, NULL};
     int64_t steps = 0;
     if ((number == -1 && PyErr_Occurred()) || lock(optimiser) < 0) return NULL;
+
     const st_status status = st_optimiser_get_state(optimiser->optimiser, number, &steps, &tensors[0], &tensors[1]);
     for (int i = 0; i < 2 && status == ST_OK; i++) copies[i] = copy_of(state->tape, tensors[i]);
     PyThread_release_lock(optimiser->lock);
+
     if (st_py_check(state, status != ST_OK ? status : st_tape_status(state->tape)) < 0) {
         for (int i = 0; i < 2; i++) st_value_release(copies[i]);
         return NULL;
     }
+
     for (int i = 0; i < 2; i++) objects[i] = copies[i] != NULL ? st_py_wrap(state, copies[i]) : Py_NewRef(Py_None);
     return Py_BuildValue("LNN", (long long)steps, objects[0], objects[1]);
 }
@@ -174,6 +195,7 @@ static PyObject *optimiser_set_state(PyObject *self, PyObject *arguments) {
     PyObject *first, *second;
     const st_tensor *mean, *square;
     if (!PyArg_ParseTuple(arguments, "LLOO:set_state", &index, &steps, &first, &second) || lock(optimiser) < 0) return NULL;
+
     const int failed = read_state(state, first, &mean) < 0 || read_state(state, second, &square) < 0 ||
                        st_py_check(state, st_optimiser_set_state(optimiser->optimiser, index, steps, mean, square)) < 0;
     PyThread_release_lock(optimiser->lock);
@@ -187,6 +209,7 @@ static PyObject *optimiser_share_state(PyObject *self, PyObject *arguments) {
     long long index, steps;
     PyObject *first, *second;
     if (!PyArg_ParseTuple(arguments, "LLOO:share_state", &index, &steps, &first, &second) || lock(optimiser) < 0) return NULL;
+
     st_value *mean = st_py_value_of(state, first), *square = st_py_value_of(state, second);
     const int failed =
         PyErr_Occurred() || st_py_check(state, st_optimiser_share_state(optimiser->optimiser, index, steps, mean, square)) < 0;
@@ -199,6 +222,7 @@ static PyObject *optimiser_get_steps(PyObject *self, PyObject *index) {
     const long long number = PyLong_AsLongLong(index);
     int64_t steps = 0;
     if ((number == -1 && PyErr_Occurred()) || lock(optimiser) < 0) return NULL;
+
     const st_status status = st_optimiser_get_state(optimiser->optimiser, number, &steps, NULL, NULL);
     PyThread_release_lock(optimiser->lock);
     return st_py_check(optimiser->state, status) < 0 ? NULL : PyLong_FromLongLong(steps);
@@ -213,6 +237,7 @@ PyTypeObject *st_py_optimiser_type(PyObject *module) {
         {"share_state", optimiser_share_state, METH_VARARGS, "Like set_state, but keep the state in the arguments' memory."},
         {"get_steps", optimiser_get_steps, METH_O, "Return a tensor's step count."},
         {NULL, NULL, 0, NULL}};
+
     static PyType_Slot slots[] = {{Py_tp_new, (void *)optimiser_new},
                                   {Py_tp_dealloc, (void *)optimiser_dealloc},
                                   {Py_tp_methods, methods},

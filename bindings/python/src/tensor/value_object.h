@@ -35,7 +35,7 @@ typedef struct st_py_value {
     int64_t count;
     st_dtype dtype;
     int32_t axes;
-    Py_ssize_t sizes[ST_TENSOR_AXES], steps[ST_TENSOR_AXES]; /* for the buffer protocol, steps in bytes */
+    Py_ssize_t sizes[ST_TENSOR_AXES], steps[ST_TENSOR_AXES]; /* the shape, and the strides in bytes, for the buffer protocol */
 } st_py_value;
 
 static inline st_py_value *st_py_own(PyObject *object) { return (st_py_value *)object; }

@@ -68,6 +68,7 @@ def msort(x: Tensor) -> Tensor:
 @op(function=False)
 def topk(x: Tensor, k: int, dim: int = -1, largest: bool = True, sorted: bool = True) -> TopK[Tensor]:
     """Return the values and indices of the `k` largest or smallest elements along `dim`. See ``spiraltorch.topk``."""
+    # Plain, valid arguments take the direct route. The engine's topk converts all others, or raises the error.
     if type(k) is type(dim) is int and type(largest) is type(sorted) is bool and x._shape and 0 <= k <= x._shape[x._axis(dim)] and sorted:
         return _ranks(rankable(x), dim, largest, 0, k)
     return _engine.topk(x, k, dim, largest, sorted)
@@ -85,6 +86,7 @@ def _located(x: Tensor, values: Tensor, dim: int | None, keepdim: bool, has_nan:
     """Return the elements of x that equal `values`, one for each slice along `dim`, so that gradients reach them."""
     if dim is None and not tracks_grad(x):
         return values.reshape(())
+
     matches = (x == values) | (x.isnan() & values.isnan()) if has_nan else elementwise("eq", x, values)
     if dim is not None:
         return with_values(x, dim, matches.argmax(dim, True), keepdim)
@@ -95,6 +97,7 @@ def _middle_on_cpu(x: Tensor, rows: Tensor, axis: int, dim: int | None, keepdim:
     nan: typing.Any = "omit" if omits_nan else "propagate"
     found = _engine.quantile(rows._elements(), 0.5, axis, keepdim=True, method="lower", nan=nan, device="cpu")
     values = ops._wrap(found, x.dtype)
+
     if dim is None and x.is_floating_point() and found[0] == 0:  # its sign is that of the zero that a stable sort puts in the middle
         middle = (int(numpy.count_nonzero(~numpy.isnan(rows._elements()))) - 1) // 2
         values = _ranks(rows, 0, False, middle, middle + 1).values
@@ -104,23 +107,33 @@ def _middle_on_cpu(x: Tensor, rows: Tensor, axis: int, dim: int | None, keepdim:
 def _middle(x: Tensor, dim: int | None, keepdim: bool, omits_nan: bool) -> typing.Any:
     """Implement ``median`` and ``nanmedian``."""
     if dim is None and not x.numel() and x.is_floating_point():
+        # An empty tensor has the median NaN. Deriving it from x keeps the dtype, the device and the autograd graph.
         return x.sum() * math.nan
     x = rankable(x)
+
+    # The fastest case: all elements of a large CPU tensor, without a gradient.
     if dim is None and x._device is None and x._kind in _KERNEL_DTYPES and not tracks_grad(x) and x.numel() >= _MIN_KERNEL_ELEMENTS:
         found = _engine.quantile(x._elements(), 0.5, method="lower", nan="omit" if omits_nan else "propagate", device="cpu")
         if found != 0 or not x.is_floating_point():  # this reads in memory order; see _middle_on_cpu for the sign of zero
             return ops._wrap(numpy.asarray(found), x.dtype)
+
     rows, axis = (x.data.flatten(), 0) if dim is None else (x.data, dim)
     length, has_nan = _length("median", rows, axis), x.is_floating_point() and x.numel() > 0
     if x._device is None and x.numel() >= _MIN_KERNEL_ELEMENTS and x._kind in _KERNEL_DTYPES:
         return _middle_on_cpu(x, rows, rows._axis(axis), dim, keepdim, omits_nan)
+
+    # On a GPU, the engine finds the median's index, and handles NaN in the same call.
     if x._device is not None and has_nan and x._shape and x._kind in ("float32", "float16", "bfloat16"):
         flags = OMIT_NAN * omits_nan | _FIRST_EQUAL * (dim is not None)
         indices = _engine.quantile_indices(rows, rows._axis(axis), INTERPOLATIONS.index("lower"), flags, 0.5)[0]
         return _located(x, _engine.take_along(rows, 0, indices), None, keepdim) if dim is None else with_values(x, dim, indices, keepdim)
+
+    # Without its NaNs, each slice has its own middle rank. NaN sorts last, so that rank is always in the lower half.
     if omits_nan and has_nan and x.numel() > 1:
         lower_half = _ranks(rows, axis, False, 0, (length + 1) // 2).values
         return _located(x, lower_half.gather(axis, ((rows == rows).sum(axis, True) - 1).clamp(min=0) // 2), dim, keepdim)
+
+    # Select the middle rank, and then give NaN to the slices that have one. On the CPU, first check cheaply whether any does.
     values = _ranks(rows, axis, False, (length - 1) // 2, (length + 1) // 2).values
     if has_nan and x._device is None:
         has_nan = math.isnan(_engine.reduce(MAX, rows, None, False).item())
@@ -145,9 +158,11 @@ def _tensor_or_none(x: object, dim: object, *others: object) -> Tensor | None:
     """
     if not isinstance(x, numpy.ndarray) or isinstance(dim, (tuple, list)):
         return typing.cast(Tensor, x) if isinstance(x, _engine.Value) else None
+
     is_shareable = type(x) is numpy.ndarray and x.dtype in ("f4", "f8") and x.flags.carray and x.size > 1
     if is_shareable and not any(isinstance(each, _engine.Value) for each in others):
         return typing.cast(Tensor, _engine.borrow(x))
+
     try:
         return wrap_operand(x, *others)
     except TypeError:  # it has masked elements, times or integers beyond int64
@@ -180,17 +195,22 @@ def nanmedian(x: typing.Any, dim: int | None = ALL_AXES, keepdim: bool = False, 
     """
     if _unknown:
         check_keywords("nanmedian", _unknown)
+
     lacks_dim, dim = dim is ALL_AXES, None if dim is ALL_AXES else dim
     if _engine.is_table(x):
         found = nanquantile(x, 0.5, dim, keepdim, method=_method_of(method, interpolation, "lower"))
         return warn_of_defaults("nanmedian", x, found, method is None and interpolation is LOWER, lacks_dim, False)
+
     if (method := _method_of(method, interpolation, "lower")) != "lower":
         return nanquantile(x, 0.5, dim, keepdim, method=method)
+
     if dim is None and _is_float_array(x):
         return _as_tensor(_engine.quantile(x, 0.5, method="lower", nan="omit"))
+
     tensor = _tensor_or_none(x, dim)
     if tensor is None:
         return _engine.quantile(x, 0.5, dim, keepdim=keepdim, method="lower", nan="omit")
+
     if tensor is not x and dim is not None:
         warn_caller("nanmedian: along an axis, the result is a pair of tensors (values, indices), as in PyTorch; for NumPy's result, call "
                     "spiraltorch.numpy.nanmedian(x, axis), or for the pair without this warning, pass a tensor")
@@ -222,14 +242,18 @@ def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = ALL_AXES, keepdi
     """
     if _unknown:
         check_keywords("nanquantile", _unknown)
+
     engine = typing.cast(typing.Any, _engine)  # its quantile selects, and is exact next to infinities
     interpolation = _method_of(method, interpolation, "linear")
     lacks_dim, dim = dim is ALL_AXES, None if dim is ALL_AXES else dim
+
     if dim is None and type(q) is float and 0 <= q <= 1 and interpolation in INTERPOLATIONS and _is_float_array(x):
         return _as_tensor(engine.quantile(x, q, keepdim=keepdim, method=interpolation, nan="omit"))
+
     if (tensor := _tensor_or_none(x, dim, q)) is None:
         found = engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
         return warn_of_defaults("nanquantile", x, found, False, lacks_dim, False) if _engine.is_table(x) else found
+
     if method is None or method in INTERPOLATIONS:
         tensor = as_torch_quantile_input(tensor, dim, interpolation)
     return engine.quantile(tensor, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
@@ -240,6 +264,7 @@ def _starts(ordered: Tensor, axis: int) -> Tensor:
     size = ordered._shape[axis]
     if size == 0:
         return ordered.bool()
+
     later, earlier = (views.view(ops._SLICE, ordered, (axis, start, start + size - 1)) for start in (1, 0))
     first = ordered.new_ones(ordered._shape[:axis] + (1,) + ordered._shape[axis + 1:], dtype="bool")
     return _engine.concatenate((first, elementwise("ne", later, earlier)), axis)
@@ -250,6 +275,8 @@ def mode(x: Tensor, dim: int = -1, keepdim: bool = False) -> TopK[Tensor]:
     """Return the most frequent value along `dim`, and the index of its last occurrence. Ties go to the smallest value."""
     size, axis = _length("mode", x, dim), x._axis(dim)
     ordered, indices = _ranks(x.data, dim)
+
+    # In sorted order, each element's distance from the start of its run of equal values is greatest at the end of the longest run.
     places = positions(size, ordered.ndim - axis - 1)
     run_lengths = places - (places * _starts(ordered, axis)).cummax(axis).values
     return with_values(x, dim, indices.gather(axis, run_lengths.argmax(axis, True)), keepdim)
@@ -258,6 +285,7 @@ def mode(x: Tensor, dim: int = -1, keepdim: bool = False) -> TopK[Tensor]:
 def _distinct(x: Tensor, dim: int | None, sorts: bool, return_inverse: bool, return_counts: bool) -> typing.Any:
     """Return the first of each run of equal elements, or of equal subtensors along `dim`, after sorting them if asked."""
     x = untracked_array(x, "x", "to learn it, index it, as with the indices of sort")
+
     items, order = x.data.flatten() if dim is None else x.data.movedim(dim, 0), None
     count = len(items)
     if dim is None:
@@ -271,11 +299,12 @@ def _distinct(x: Tensor, dim: int | None, sorts: bool, return_inverse: bool, ret
                 order = order[column[order].argsort()]
             items, columns = items[order], columns[order]
         starts = _starts(columns, 0).any(1) | (positions(count) == 0)
+
     firsts = _engine.nonzero(starts).flatten()
     results = [items[firsts] if dim is None else items[firsts].movedim(0, dim)]
     if return_inverse:
         runs = starts.cumsum(0) - 1
-        runs = runs if order is None else runs.index_copy(0, order, runs)
+        runs = runs if order is None else runs.index_copy(0, order, runs)  # undo the sort
         results.append(runs.reshape(x._shape) if dim is None else runs)
     if return_counts:
         results.append(firsts.diff(append=firsts.new_full((1,), count)))
@@ -316,6 +345,7 @@ def searchsorted(sorted_sequence: Tensor, x: Operand, *, out_int32: bool = False
     """
     if side not in (None, "left", "right") or (side == "left" and right):
         raise ArgumentError(f'side: {side!r} with right={right}; expected "left" or "right", and no contradiction')
+
     sequence = sorted_sequence if sorter is None else sorted_sequence.gather(-1, sorter)
     values = x if isinstance(x, Tensor) else as_tensor(x, _holding(sequence, x))
     found = _engine.searchsorted(sequence, values, right or side == "right")
@@ -334,6 +364,7 @@ def isin(elements: Operand, test_elements: Operand, *, assume_unique: bool = Fal
     kind = _holding(elements, test_elements)
     values, known = (as_tensor(each, kind).data for each in operands((elements, test_elements)))
     known = known.flatten().sort().values
+
     if not len(known):
         return values.new_full(values._shape, invert, dtype="bool")
     return elementwise("ne" if invert else "eq", known.take(searchsorted(known, values).clamp(max=len(known) - 1)), values)
@@ -346,6 +377,7 @@ def bincount(x: Tensor, weights: Tensor | None = None, minlength: int = 0) -> Te
         raise ArgumentError("bincount: needs a vector of non-negative integers, and minlength >= 0")
     if weights is not None and weights._shape != x._shape:
         raise ArgumentError(f"weights: has shape {weights._shape}, but the integers have {x._shape}")
+
     kind = int64 if weights is None or not len(x) else weights.dtype if weights._kind == "float32" else float64
     counts = x.new_zeros(max(int(x.max()) + 1 if len(x) else 0, minlength), dtype=kind)
     return counts.index_add_(0, x, x.new_ones(()) if weights is None else untracked_array(weights, "weights", "to learn it, use index_add"))
@@ -365,6 +397,7 @@ def histc(x: Tensor, bins: int = 100, min: Number = 0, max: Number = 0) -> Tenso
     """Count the elements in `bins` equal intervals from `min` to `max`. If these are equal, the range is that of the data."""
     if bins < 1:
         raise ArgumentError(f"bins: {bins}; it must be at least 1")
+
     low, high = _bin_range(x.data, min, max, 1)
     inside = x.data[(x >= low) & (x <= high)].double()
     return ((inside - low) * bins / (high - low)).long().clamp(max=bins - 1).bincount(minlength=bins).to(x.dtype)
@@ -385,6 +418,7 @@ def histogram(x: Tensor, bins: typing.Any = 100, *, range: typing.Sequence[float
         first, last = range if range is not None else (0, 0 if len(values) else 1)
         low, high = _bin_range(values if range is None else values[:0], first, last, 0.5)
         edges = as_tensor(low, float64).lerp(as_tensor(high, float64), positions(bins + 1).double() / bins).to(x.dtype)
+
     inside = (values >= edges[0]) & (values <= edges[-1])
     places = (searchsorted(edges, values[inside], right=True) - 1).clamp(max=len(edges) - 2)
     counts = places.bincount(None if weight is None else weight.flatten()[inside], len(edges) - 1).to(x.dtype)

@@ -75,6 +75,7 @@ class Form:
             if self.aliases[alias] in keywords:
                 raise TypeError(f"{alias}: is an alias of {self.aliases[alias]}; give only one of them")
             keywords[self.aliases[alias]] = keywords.pop(alias)
+
         result = self.__wrapped__(*args, **keywords)
         return result if out is None else write_out(out, result)
 
@@ -84,6 +85,7 @@ class Form:
             return getattr(first, self.name)(*args, **keywords)
         if isinstance(first, numpy.ndarray):
             first = wrap_operand(first, *args)
+
         try:
             return self(first, *args, **keywords)
         except AttributeError as error:
@@ -114,6 +116,8 @@ def write_out(out: typing.Any, result: typing.Any) -> typing.Any:
     targets = tuple(out) if isinstance(out, (tuple, list)) else (out,)
     if len(targets) != len(results) or not all(isinstance(each, Value) for each in (*targets, *results)):
         raise TypeError(f"out: expected {len(results)} tensor{'s' * (len(results) > 1)}, one for each tensor that the operator returns")
+
+    # Check all targets before writing to any.
     for target, each in zip(targets, results, strict=True):
         if each.requires_grad:
             raise RuntimeError("out: does not support autograd, but an argument requires a gradient; use the returned tensor instead")
@@ -121,11 +125,13 @@ def write_out(out: typing.Any, result: typing.Any) -> typing.Any:
             raise ArgumentError(f"out: has shape {target._shape}, but the result has {each._shape}; give that shape, or an empty tensor")
         if not can_cast(each.dtype, target.dtype):
             raise DtypeError(f"out: has {target.dtype}, which cannot hold a result of {each.dtype}")
+
     for target, each in zip(targets, results, strict=True):
         if target._shape != each._shape:
             target._become(each.to(target.device, target.dtype, copy=True))
         else:
             target.copy_(each)
+
     if hasattr(result, "_fields"):  # a named tuple
         return type(result)(*targets)
     return targets if isinstance(result, (tuple, list)) else targets[0]
@@ -162,6 +168,7 @@ def _wrapper(form: Form, checks_input: bool = False, is_factory: bool = False, i
             return form.call_with_other_input(*args, **keywords)
         if is_factory and devices.may_have_default and devices.or_default(None):
             _add_default_device(form, len(args), keywords)
+
         try:
             if not keywords:
                 return form.__wrapped__(*args)
@@ -191,6 +198,7 @@ def _function(implementation: _Function, name: str, module: str, aliases: dict[s
     parameters = _parameters(implementation)
     leading = () if module else _RELEASED_PARAMETERS.get(name, ())
     own = {**dict(zip(leading, parameters, strict=False)), **({"input": "x"} if "x" in parameters else {}), **aliases}
+
     form = Form(implementation, name, {alias: to for alias, to in own.items() if alias not in parameters}, leading, "out" not in parameters)
     wrapper = _wrapper(form, checks_input, is_factory=name in FACTORIES and not module)
     return _named(wrapper, f"spiraltorch.{module}".rstrip("."), name, implementation.__doc__)
@@ -218,12 +226,15 @@ def op(names: str = "", *, function: bool = True, method: bool = True, inplace: 
         parameters, doc, functions = _parameters(implementation), implementation.__doc__, []
         aliases = {alias: to for alias, to in _NUMPY_KEYWORDS.items() if to in parameters and alias not in parameters}
         aliases.update(keywords or {})
+        # Whether the function must check that its first argument is a tensor, and convert it or raise an error if not.
         checks_input = parameters[:1] == ("x",) if module == "nn.functional" else method and not module and not takes_containers
+
         for name in names.split() or [implementation.__name__]:
             if function:
                 functions.append(_function(implementation, name, module, aliases, checks_input))
             if module:
                 continue
+
             if function:
                 _enter(FUNCTIONS, functions[-1])
             if method and reduction:

@@ -34,6 +34,7 @@ def bilinear(input1: Tensor, input2: Tensor, weight: Tensor, bias: OptionalTenso
     check_axes("weight", weight, 3)
     if input1._shape[:-1] != input2._shape[:-1] or weight._shape[1:] != input1._shape[-1:] + input2._shape[-1:]:
         raise ArgumentError(f"weight: has shape {weight._shape}, which does not fit inputs of shapes {input1._shape} and {input2._shape}")
+
     maps = linear(input2, weight.flatten(0, 1)).unflatten(-1, weight._shape[:2])
     result = (maps * input1.unsqueeze(-2)).sum(-1, dtype=maps.dtype)
     return result if bias is None else result + bias
@@ -52,17 +53,22 @@ def grouped_mm(mat_a: Tensor, mat_b: Tensor, *, offs: OptionalTensor = None, bia
         raise ArgumentError("bias and out_dtype: are not supported, as in PyTorch; add the bias to the result, or convert it")
     if (offs is None) != (mat_a.ndim == mat_b.ndim == 3):
         raise ArgumentError("offs: is needed if an operand has 2 axes, and only then")
+
     if offs is None:
         return mat_a @ mat_b
+
+    # `length` is the size of the axis that is split. The last of `sizes` is the remainder beyond the last end.
     length, groups = (mat_a._shape[0], len(mat_b)) if mat_b.ndim == 3 else (mat_b._shape[1], len(mat_a)) if mat_a.ndim == 3 else \
         (mat_a._shape[1], len(offs))
     sizes = [end - start for start, end in itertools.pairwise([0, *offs.tolist(), length])]
     if len(sizes) != groups + 1 or min(sizes) < 0:
         raise ArgumentError(f"offs: must be {groups} ascending ends from 0 to {length}")
+
     if mat_a.ndim == mat_b.ndim:
         return T.stack([a @ b for a, b in zip(mat_a.split(sizes, 1)[:-1], mat_b.split(sizes)[:-1], strict=True)])
-    if mat_a.ndim == 3:
+    if mat_a.ndim == 3:  # transposing turns groups of columns into groups of rows
         return grouped_mm(mat_b.T, mat_a.mT, offs=offs).T
+
     *parts, rest = mat_a.split(sizes)
     products = [rows @ matrix for rows, matrix in zip(parts, mat_b.unbind(), strict=True) if len(rows)]
     return T.cat([*products, rest.new_zeros(len(rest), mat_b._shape[2])])
@@ -84,12 +90,14 @@ def _rows(weight: Tensor, indices: Tensor) -> Tensor:
         if not bool(((indices >= 0) & (indices < len(weight))).all()):
             raise ArgumentBoundsError(f"indices: range from {int(indices.min())} to {int(indices.max())}; the table has {len(weight)} rows")
         return T.index_select(weight, 0, indices.flatten()).reshape(*indices._shape, weight._shape[1])
+
     if getattr(weight, "_kind", "") in ops._HALVES and weight.ndim == 2 and not tracks_grad(weight) and \
             getattr(indices, "_kind", "") in ("int64", "int32"):
         if weight._device is not None:
             return typing.cast(Tensor, _engine.operate(ops._ROWS, (weight, indices.long()), (), (), False))
         if bool(((indices >= 0) & (indices < len(weight))).all()):
             return _engine.take(weight, 0, (indices.long(),))
+
     return ops._run(ops._ROWS, weight, indices)
 
 
@@ -125,23 +133,28 @@ def embedding(indices: Tensor, weight: Tensor, padding_idx: int | None = None, m
     """
     if max_norm is not None:
         _limit_norms(weight, indices, max_norm, norm_type)
+
     rows = _rows(weight, indices)
     if scale_grad_by_freq:
         rows = _scaled_by_frequency(rows, indices, 1, len(weight))
+
     if padding_idx is None or not rows.requires_grad:
         return rows
-    return rows.where(indices.unsqueeze(-1) != padding_idx % len(weight), rows.detach())
+    return rows.where(indices.unsqueeze(-1) != padding_idx % len(weight), rows.detach())  # the padding row gets no gradient
 
 
 def _bags_of(indices: Tensor, offsets: OptionalTensor, include_last_offset: bool) -> tuple[Tensor, tuple[int, ...]]:
     """Return the bag of each index, and the shape of the bags. Indices after the last bag belong to one more."""
     if offsets is None:
         return positions(indices.numel()) // max(indices._shape[-1], 1), indices._shape[:-1]
+
     check_axes("indices", indices, 1)
     check_axes("offsets", offsets, 1)
     if (len(offsets) or include_last_offset) and not (
             len(offsets) and (offsets[0] == 0) & (offsets[-1] <= len(indices)) & (offsets[1:] >= offsets[:-1]).all()):
         raise ArgumentError(f"offsets: must start at 0, and ascend to at most the number of indices, {len(indices)}")
+
+    # Count the bags that start at each index. Their running sum then numbers the bags.
     starts = _engine.put(offsets.new_zeros(len(indices) + 1, dtype="int64"), 0, (offsets.long(),), 1, SUM, False)
     return (starts[:-1].cumsum(0) - 1).clamp(min=0), (len(offsets) - include_last_offset,)
 
@@ -172,31 +185,40 @@ def embedding_bag(indices: Tensor, weight: Tensor, offsets: OptionalTensor = Non
         _limit_norms(weight, indices[indices != -1], max_norm, norm_type)
     if padding_idx is not None:
         indices = indices.long().masked_fill(indices == _padding_row(padding_idx, weight), -1)
+
+    # Sums and means of bags of one length need no scatter. The CPU has a fused operation for them.
     is_on_gpu = getattr(weight, "_device", None) is not None and weight.ndim == 2 and len(weight) > 0 and indices.ndim > 0
     is_plain_sum = offsets is None and mode != "max" and not scale_grad_by_freq
     if is_plain_sum and not is_on_gpu:
         total = ops._run(ops._WEIGHTED_ROWS, weight, indices, per_sample_weights)
         return total if mode == "sum" else total / (indices >= 0).sum(-1, True).clamp(min=1)
+
     if per_sample_weights is not None and per_sample_weights._shape != indices._shape:
         raise ArgumentError(f"per_sample_weights: has shape {per_sample_weights._shape}, but indices has {indices._shape}")
     if is_plain_sum:
         total = _masked_rows(weight, indices, indices != -1, per_sample_weights, False).sum(-2)
         return (total if mode == "sum" else total / (indices >= 0).sum(-1, True).clamp(min=1)).to(weight.dtype)
 
+    # The general case: look up the rows, and scatter them into their bags.
     bags, shape = _bags_of(indices, offsets, include_last_offset)
     count, indices = math.prod(shape), indices.reshape(-1)
     factors = None if per_sample_weights is None else per_sample_weights.reshape(-1)
     is_used = (indices != -1) & (bags < count)
+
     if is_on_gpu:  # the unused rows go to one more bag
         rows, bags = _masked_rows(weight, indices, is_used, factors, scale_grad_by_freq), bags.where(is_used, count)
     else:
         used = is_used.nonzero().squeeze(1)
         rows, bags = embedding(indices[used], weight, scale_grad_by_freq=scale_grad_by_freq), bags[used]
         rows = rows if factors is None else rows * factors[used].unsqueeze(1)
+
     start = rows.new_full((count + is_on_gpu, weight._shape[1]), -math.inf if mode == "max" else 0)
     result = _engine.put(start, 0, (bags,), rows, MAX if mode == "max" else SUM, False)
+
+    # An empty bag gives zeros, instead of minus infinity or a division by zero.
     if mode != "sum":
         sizes = _engine.put(bags.new_zeros((len(start), 1)), 0, (bags,), 1, SUM, False)
         result = result.where(sizes > 0, 0) if mode == "max" else result / sizes.clamp(min=1)
+
     result = result[:count].to(weight.dtype, copy=True) if is_on_gpu else result
     return result.reshape(*shape, weight._shape[1])
