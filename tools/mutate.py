@@ -102,10 +102,13 @@ def changes(code: str, start: int, end: int, is_condition: bool) -> Iterator[tup
     """Yield the start, the end and the replacement of each change in an expression."""
     outline = top_level(code, start, end)
     outline, is_condition = outline.partition(" ?")[0], is_condition or " ?" in outline
+
     operator = "||" if "||" in outline else "&&" if "&&" in outline else None
     if operator is None:
         yield from changes_of_clause(code, start, outline, ["0", "1"] if is_condition else [])
         return
+
+    # Replacing a clause of && by 1, or one of || by 0, drops it. Nested conditions are handled recursively.
     for part in outline.split(operator):
         if "&&" not in part and not re.fullmatch(r"\s*\(_*\)\s*", part):
             yield from changes_of_clause(code, start, part, ["1" if operator == "&&" else "0"])
@@ -120,11 +123,14 @@ def changes_of_clause(code: str, start: int, outline: str, constants: list[str])
     if ERROR_HANDLING.search(clause):
         return
     yield from ((start, end, constant) for constant in constants)
+
     comparison = COMPARISON.search(outline)
     if comparison is None or re.search(r"\+\+|--|[^=!<>]=[^=]", clause):  # both versions are evaluated
         return
+
     left, right = clause[:comparison.start()], clause[comparison.end():]
     yield start, end, f"{left} {MOVED_BY_ONE[comparison[1]]} {right}"
+    # If the bound is a nonzero literal or a named constant, also multiply it by 4.
     if re.fullmatch(r"([1-9]|0x)\w*\s*|[A-Z][A-Z_0-9]+\s*", right):
         yield start, end, f"{left} {comparison[1]} 4 * {right}"
 
@@ -155,11 +161,13 @@ def draw(paths: list[Path], count: int, seed: int) -> list[Mutant]:
     """Draw uniformly from all mutants, but at most one for each clause, or line of WGSL."""
     candidates = [mutant for path in sorted(paths) for mutant in (wgsl_mutants_of if path.suffix == ".wgsl" else mutants_of)(path)]
     random.Random(seed).shuffle(candidates)
+
     drawn: list[Mutant] = []
     for mutant in candidates:
         overlaps = (each.path == mutant.path and each.start < mutant.end and mutant.start < each.end for each in drawn)
         if len(drawn) < count and not any(overlaps):
             drawn.append(mutant)
+
     print(f"{len(drawn)} of {len(candidates)} mutants")
     return drawn
 
@@ -170,6 +178,7 @@ def planted(mutants: list[Mutant]) -> Iterator[None]:
     try:
         for path, original in texts.items():
             text = original
+            # Edit from the end of the file, so that the offsets of the remaining mutants stay valid.
             for number, mutant in sorted(enumerate(mutants), key=lambda pair: -pair[1].start):
                 if mutant.path == path:
                     changed = " ".join(mutant.changed.split())
@@ -190,10 +199,12 @@ def tests_of(build: Path, label: str, pattern: str) -> Iterator[Test]:
             name, _, action = change.partition("=")
             if action.startswith("set:"):
                 environment[name] = action.removeprefix("set:")
+
         command = command_of(entry)
         files = [word for word in command if word.endswith(".py") and "pytest" in command]
         if "pytest" in command:
             command = [*(word for word in command if word not in files and not word.startswith("--junitxml")), "-x"]
+
         named = [(f"{entry['name']}/{Path(file).stem}", [*command, file]) for file in files] or [(entry["name"], command)]
         yield from (Test(name, words, environment) for name, words in named if re.search(pattern, name))
 
@@ -233,6 +244,7 @@ def survey(tests: list[Test], count: int) -> Iterator[tuple[float, Test, bytes]]
 def verdict(number: int, surveyed: list[tuple[float, Test, bytes]], budget: float) -> tuple[str, str]:
     tests = sorted(((seconds, test) for seconds, test, changed in surveyed if changed[number]), key=lambda pair: pair[0])
     for done, (seconds, test) in enumerate(tests):
+        # The cheapest test always runs, even if it exceeds the budget.
         if (budget := budget - seconds) < 0 < done:
             return "survived", f"{done} of {len(tests)} tests ran"
         if not passes(test, 30 + 10 * seconds, ST_MUTANT=str(number)):
@@ -273,6 +285,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--label", default="ci", help="the run whose tests count: quick, medium or ci (default: %(default)s)")
     parser.add_argument("--tests", default="^(unit|kernel|property|python/select)/", metavar="REGEX", help="default: %(default)s")
     parser.add_argument("--budget", type=float, default=60, metavar="SECONDS", help="of CPU time for each mutant (default: %(default)s)")
+
     options = parser.parse_args()
     if missing := [str(path) for path in options.files if not path.is_file()]:
         parser.error(f"no such file: {', '.join(missing)}")
@@ -294,6 +307,7 @@ def main() -> None:
     if options.list:
         print(*(f"{number} {mutant}" for number, mutant in enumerate(mutants) if not options.only or number in options.only), sep="\n")
         return
+
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the files are restored
     is_wgsl = options.files[0].suffix == ".wgsl"
     if is_wgsl:
@@ -301,12 +315,14 @@ def main() -> None:
             rebuild(options.build.resolve(), test)
     else:
         build_with(mutants, options.build)
+
     surveyed = list(survey(list(tests_of(options.build, options.label, options.tests)), len(mutants)))
     outcomes = []
     for number in options.only or range(len(mutants)):
         outcome, detail = wgsl_verdict(mutants[number], surveyed, options) if is_wgsl else verdict(number, surveyed, options.budget)
         outcomes.append(outcome)
         print(f"{outcome:9} {number} {mutants[number]}  ({detail})", flush=True)
+
     print(", ".join(f"{outcomes.count(each)} {each}" for each in ("killed", "survived", "unreached")))
     how = "the last mutant remains" if is_wgsl else "ST_MUTANT=NUMBER activates a mutant"
     print(f"Until the next build, {how} in {options.build}.")

@@ -38,6 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_key_encoding,
         check_weighted,
     };
+
     fuzz_case test;
     case_open(&test, data, size);
     run_check(&test, checks[choose(&test, 0, COUNT_OF(checks) - 1)]);

@@ -25,6 +25,7 @@ static void test_recipes(void **state) {
         int64_t max_elements;
         uint32_t factor;
     } sizes[] = {{1 << 9, 60}, {1 << 13, 15}, {INT64_MAX, 1}};
+
     uint32_t seed = 0;
     for (int64_t size = 0; size < COUNT_OF(sizes); size++) {
         for (uint32_t i = 0; i < all->count * sizes[size].factor / (ST_SLOWER * ST_SLOWER); i++, seed++) {
@@ -46,6 +47,7 @@ static void test_recipes(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {RECIPES(check_quantiles, 80), RECIPES(check_order_statistics, 40), RECIPES(check_robust, 80),
                                        RECIPES(check_weighted, 25), RECIPES(check_clipping, 40)};
+
     open_contexts();
     const int failures = cmocka_run_group_tests(tests, NULL, NULL);
     close_contexts();

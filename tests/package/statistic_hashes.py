@@ -33,6 +33,7 @@ def matrix(dtype: str, shape: tuple[int, int]) -> Any:
     integers = random_integers(shape[0] * shape[1]).reshape(shape)
     is_float = dtype.startswith("float")
     x = ((integers >> 11) / 2.0**45 if is_float else integers).astype(dtype)
+
     x[1] = integers[1] % 5
     if is_float:
         x[2, ::7] = np.nan

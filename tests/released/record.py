@@ -66,6 +66,8 @@ NOT_PROTOCOLS = {"__class_getitem__", "__getstate__", "__init__", "__init_subcla
 def option_lines(state, command=()):
     page = said(state, *command, "--help")
     yield from (f"{' '.join(command)}: {option}" for option in options_of(page) if command)
+
+    # Subcommands are either listed under "commands:", or given in the usage line as alternatives separated by "|".
     listed = re.search(r"^commands:\n((?: .*\n)+)", page, re.M)
     alternatives = re.match(rf"usage: spiraltorch {' '.join(command)} ([a-z]+(?:\|[a-z]+)+) ", page)
     for name in re.findall(r"^  (\w+)", listed[1], re.M) if listed else alternatives[1].split("|") if alternatives else []:
@@ -78,6 +80,7 @@ def names_of(module):
     for node in ast.walk(ast.parse(inspect.getsource(module))):
         if isinstance(node, ast.Import | ast.ImportFrom):
             imported |= {(each.asname or each.name).partition(".")[0] for each in node.names if each.asname != each.name}
+
     exports = getattr(module, "__all__", [])
     own = [name for name in dir(module) if name not in imported and not name.startswith("_") and name != "TYPE_CHECKING"
            and type(getattr(module, name)).__module__ != "typing" and not inspect.ismodule(getattr(module, name))]
@@ -89,6 +92,7 @@ def needs_of(module):
     """The optional packages that a module imports at its top, itself or through another module of the package."""
     found = {"tensorboardX"} if module.__name__.startswith("spiraltorch.utils.tensorboard") else set()  # a function imports it
     body = ast.parse(inspect.getsource(module)).body
+
     for node in (each for top in body for each in (top.body if isinstance(top, ast.Try) else [top])):
         if isinstance(node, ast.Import):
             found |= {each.name.partition(".")[0] for each in node.names}
@@ -107,15 +111,18 @@ def class_lines(name, cls, public):
     members = {word for each in own for word, value in vars(each).items()
                if not word.startswith("_") or re.fullmatch(r"__\w+__", word) and callable(value)} - NOT_PROTOCOLS
     members = {word for word in members if hasattr(cls, word)}  # some exist only to explain that they are not implemented
+
     if hasattr(cls, "_fields"):
         yield f"tuple {name}({', '.join(cls._fields)})"
         members = {word for word in members - set(cls._fields) if not word.startswith("_")}
     elif (signature := signature_of(cls)) is not None:
         yield f"constructor {name}({signature})"
+
     members = sorted(word for word in members if not any(getattr(base, word, None) is getattr(cls, word) for base in bases))
     yield f"class {name}({', '.join(members)})"
     if bases:
         yield f"bases {name}({', '.join(public.get(base) or 'builtins.' + base.__name__ for base in bases)})"
+
     for word in members:
         member = getattr(cls, word)
         if inspect.isroutine(member) and callable(member) and (signature := method_signature(cls, word)) is not None:
@@ -142,9 +149,11 @@ def python_lines(public):
     for module in map(importlib.import_module, ["spiraltorch", *paths]):
         if functools.reduce(getattr, module.__name__.split(".")[1:], spiraltorch) is not module:
             continue  # as in PyTorch, a function of the same name hides it
+
         yield f"module {module.__name__}({', '.join(sorted(needs_of(module)))})"
         if module.__name__ in PUBLIC and hasattr(module, "__all__"):
             yield f"exports {module.__name__}({', '.join(sorted(module.__all__))})"
+
         for word in names_of(module):
             name, thing = f"{module.__name__}.{word}", getattr(module, word)
             if not is_recordable(thing) or thing not in public:
@@ -173,6 +182,7 @@ def record_objects(release, public):
     for cls, path in public.items():
         if hasattr(cls, "_fields"):
             all_samples.setdefault(path.partition(".")[2], (f"st.{path.partition('.')[2]}(*range({len(cls._fields)}))", "it"))
+
     (release / "pickles").mkdir()
     records, left = {}, {cls for cls, path in public.items() if isinstance(cls, type) and not WITHOUT_SAMPLE.fullmatch(path)}
     for name, (make, use) in sorted(all_samples.items()):
@@ -181,14 +191,17 @@ def record_objects(release, public):
         content, values = pickled(it), samples.attributes(it)
         if content is not None:
             (release / f"pickles/{name}.pickle").write_bytes(content)
+
         records[name] = {"make": make, "needs": (samples.NEEDS | samples_0_7.NEEDS).get(name), "use": use,
                          "pickled": content is not None,
                          "attributes": {word: samples.plain(value) if use else samples.OPAQUE for word, value in values.items()},
                          "assignable": [word for word in values if samples.is_assignable(it, word)],
                          "result": use and samples.plain(samples.evaluate(use, release, it))}
         getattr(it, "close", lambda: None)()
+
     if left:
         sys.exit(f"samples.py has no instance of {', '.join(sorted(public[cls] for cls in left))}")
+
     lines = [f"{json.dumps(name)}: {json.dumps(record)}" for name, record in records.items()]
     (release / "objects.json").write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
 
@@ -215,8 +228,10 @@ def main(source, release):
         shutil.rmtree(release / folder, ignore_errors=True)
     for name in ("SHA256SUMS", "reused.txt"):
         (release / name).unlink(missing_ok=True)
+
     shutil.copytree(source / "include", release / "include")
     write("symbols.txt", (f"{name} {version}" for name, version in sorted(exported(LIBRARY).items())))
+
     with tempfile.TemporaryDirectory() as folder:
         description = described(LIBRARY, source / "include/spiraltorch", Path(folder) / "interface.abi")
         # Objects from ccache name the checkout that compiled them first, which may not be this one.
@@ -224,9 +239,11 @@ def main(source, release):
         (release / "interface.abi.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
         write("options.txt", option_lines(Path(folder) / "state"))
         write("text_jobs.ndjson", text_jobs.record_lines(Path(folder) / "state"))
+
     public = public_objects()
     write("python.txt", python_lines(public))
     record_objects(release, public)
+
     write("reused.txt", leave_out_repeated_samples(release))
     files = sorted(path for path in release.rglob("*") if path.is_file())
     write("SHA256SUMS", (f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.relative_to(release)}" for path in files))

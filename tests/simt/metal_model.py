@@ -25,14 +25,18 @@ def as_on_metal(text: str, entry: re.Match[str]) -> str:
     """Return the kernel with its workgroup variables and its uniform block as `noalias` references."""
     shared = re.findall(r"^__shared__ .* (\w+);$", text, re.M)
     bindings = re.findall(r"([^,]*?)(\w+)(?:, |$)", entry["parameters"].replace("__grid_constant__", ""))
+
     parameters = [f"decltype(wgsl::{name}) &__restrict__ {name}" for name in shared]
     parameters += [f"{kind}{'' if '*' in kind else '&__restrict__ '}{name}" for kind, name in bindings]
+
     kinds = [kind.replace("__restrict__", "") for kind, _ in bindings]
     arguments = shared + [f"*({kind} *)arguments[{i}]" for i, kind in enumerate(kinds)]
+
     members = "".join(f"decltype(wgsl::{name}) &{name};" for name in shared)
     body = text[:entry.start()].replace("struct Kernel {", "struct Kernel {" + members)
     if os.environ.get("ST_SIMT_PLAIN_LOADS") == "1":
         body = body.replace("volatile ", "")
+
     return f"""#include "metal_builtins.h"
 {body}
 SIMT_OPAQUE void metal_main({", ".join(parameters)}) {{ Kernel kernel{{{", ".join([*shared, entry["names"]])}}}; {entry["call"]} }}
@@ -46,11 +50,14 @@ def main(words: list[str]) -> None:
     source, library = (next(word for word in words if word.endswith(suffix)) for suffix in (".cpp", ".so"))
     text = Path(source).read_text(encoding="utf-8")
     text = text[text.index("#define st_main"):]
+
     entry = ENTRY.search(text)
+    # Only translated kernels match ENTRY. Any other source goes to the usual compiler, with the original arguments.
     if entry is not None:
         Path(source).write_text(as_on_metal(text, entry), encoding="utf-8")
         words = [*OPTIONS, *(word for word in words if word[:2] in ("-I", "-D")), source, "-lm", "-o", library]
         os.environ["ST_SIMT_CXX"] = "clang-14"
+
     os.execv(CACHED_COMPILER, [CACHED_COMPILER, *words])
 
 

@@ -61,6 +61,7 @@ def imports_of(name, modules):
             targets |= {f"{base}.{each.name}" if f"{base}.{each.name}" in modules else base for each in node.names}
         elif isinstance(node, ast.Call) and ast.unparse(node.func).endswith("import_module") and isinstance(node.args[0], ast.Constant):
             targets.add(importlib.util.resolve_name(node.args[0].value, package))
+
     targets = {each for each in targets if each.partition(".")[0] == ROOT}
     parents = {each.rsplit(".", up)[0] for each in targets for up in range(1, each.count("."))}
     return targets | {each for each in parents if not f"{name}.".startswith(f"{each}.")}
@@ -130,11 +131,13 @@ def test_violations_are_found(tmp_path):
     (tmp_path / "nn").mkdir()
     for name, text in {"__init__": "", "nn/__init__": "from .. import fft", "nn/conv": ""}.items():
         (tmp_path / f"{name}.py").write_text(text, encoding="utf-8")
+
     for text in ("from . import nn", "def f():\n    from .nn.conv import g", "import spiraltorch.nn",
                  "importlib.import_module('.nn', __package__)", "if TYPE_CHECKING:\n    pass\nelse:\n    from . import nn"):
         graph = graph_with(text)
         assert set(cycle_in(graph)) == {"spiraltorch.fft", "spiraltorch.nn"}, text
         assert "spiraltorch.fft imports spiraltorch.nn" in upward_imports(graph), text
+
     graph = graph_with("if typing.TYPE_CHECKING:\n    from . import nn")
     assert cycle_in(graph) == upward_imports(graph) == []
 
@@ -144,5 +147,6 @@ def test_only_the_switches_and_the_overrides_know_the_mode():
     readers = {name for name, path in modules_in(PACKAGE).items()
                if re.search(r"\b(torch_meaning|_are_installed|set_installed|set_semantics)\b", path.read_text(encoding="utf-8"))}
     assert {name for name in readers if unit_of(name) != "_legacy"} == {f"{ROOT}._core.overrides", f"{ROOT}._core.torch_mode"}
+
     in_c = {path.name for path in (PACKAGE.parent / "src").rglob("*.c") if "has_views" in path.read_text(encoding="utf-8")}
     assert in_c == {"primitives.c", "tape_calls.c", "tensor_sharing.c", "values.c"}  # scalar promotion, and a view or a copy

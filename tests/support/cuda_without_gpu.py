@@ -39,12 +39,14 @@ def obstacle(driver: str) -> str | None:
     """Return why this process cannot use the driver, or None."""
     if not (SHIM.exists() and DRIVERS[driver].exists()):
         return "the targets runtime_shim, counting_driver and simt are not built"
+
     try:
         needs = importlib.metadata.requires("torch") or []
     except importlib.metadata.PackageNotFoundError:
         needs = []
     if not any("-cu13" in each for each in needs):
         return "needs PyTorch for CUDA 13"
+
     if "torch" in sys.modules and os.environ.get("ST_CUDA_LIBRARY") != str(DRIVERS[driver]):
         return "needs a process of its own, since PyTorch is already loaded"
     return None
@@ -55,6 +57,7 @@ def start(driver: str) -> Any:
     os.environ.update(environment(driver))
     ctypes.CDLL(str(SHIM), ctypes.RTLD_GLOBAL)
     importlib.import_module("spiraltorch").reload()
+
     torch = importlib.import_module("torch")
     # pytest prints the tensors of a failed assertion, and printing needs PyTorch's kernels.
     torch.Tensor.__repr__ = lambda x: f"CUDA {on_host(x)!r}" if type(x) is torch.Tensor and x.is_cuda else torch._tensor_str._str(x)
@@ -97,6 +100,7 @@ def on_host(tensor: Any) -> Any:
     torch, storage = sys.modules["torch"], tensor.untyped_storage()
     if tensor.numel() == 0:
         return torch.empty(tensor.shape, dtype=tensor.dtype)
+
     memory = torch.frombuffer((ctypes.c_char * storage.nbytes()).from_address(storage.data_ptr()), dtype=torch.uint8)
     return torch.empty(0, dtype=tensor.dtype).set_(memory.untyped_storage(), tensor.storage_offset(), tensor.shape, tensor.stride())
 
@@ -128,8 +132,10 @@ def pytorch_kernels_on_cpu() -> Iterator[None]:
     torch = sys.modules["torch"]
     has_kernel = torch._C._dispatch_has_kernel_for_dispatch_key
     names = [name for name in torch._C._dispatch_get_all_op_names() if has_kernel(name, "CUDA") and has_kernel(name, "CPU")]
+
     library = torch.library.Library("aten", "IMPL")
     others = torch.library.Library("torchvision", "IMPL")
+
     with warnings.catch_warnings():
         warnings.filterwarnings("ignore", "(?s).*Overriding a previously registered kernel")
         for name in [*names, "aten::copy_"]:
@@ -138,9 +144,11 @@ def pytorch_kernels_on_cpu() -> Iterator[None]:
             operator = getattr(getattr(getattr(torch.ops, space), base), overload or "default")
             if space in ("aten", "torchvision") and not operator.is_view and not name.startswith(_WITHOUT_LAUNCHES):
                 (library if space == "aten" else others).impl(rest, functools.partial(_run_on_cpu, operator), "CUDA")
+
     # A program under test may replace some of these kernels in turn, which torch.library allows only once.
     torch.library._impls -= library._op_impls
     library._op_impls.clear()
+
     try:
         yield
     finally:

@@ -219,6 +219,7 @@ def machine() -> Iterator[None]:
         st.reload()
         st.set_num_threads(2)
         yield
+
     st.set_num_threads(threads)
     st.reload()
 
@@ -235,9 +236,11 @@ def test_an_ordinary_call_takes_the_path(name: str) -> None:
         pytest.skip("needs AVX2")
     if name.startswith("gpu_") and not EMULATOR.exists():
         pytest.skip(f"{EMULATOR} (the GPU emulator) is not built")
+
     if name != "gpu_filter/quantile":
         assert name in paths_of(name)
         return
+
     # Tensors keep a GPU for the rest of the process, and other tests expect none.
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:
         assert name in child.submit(paths_of, name).result()
@@ -264,6 +267,7 @@ def test_disabling_avx2_disables_f16c(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ST_CPU_DISABLE", "avx2")
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:
         paths = child.submit(paths_of, "quantile/f16c").result()
+
     assert "quantile/network" in paths
     assert "quantile/f16c" not in paths
 
