@@ -32,6 +32,7 @@ class Outcome:
     seconds: dict[str, float] = field(default_factory=dict)  # ours, and those of the peers that agree
     excluded: dict[str, str] = field(default_factory=dict)  # the other peers, with the reason
     cold_speedup: float = 0.0  # of a single call after other work has filled the caches
+    flag_speedup: float = 0.0  # of a call under --accelerate over the same call without it; 0 for other calls
 
     @property
     def best_peer(self) -> str:
@@ -130,3 +131,25 @@ def time_cold(outcome: Outcome, case: Case) -> None:
                 best[name] = min(seconds, cores.timed(case.ours if name == OURS else case.peers[name].call)[0])
     ours = best.pop(OURS)
     outcome.cold_speedup = min(best.values()) / ours
+
+
+def time_after_switch(calls: Sequence[Call], first: int) -> float:
+    """Return the seconds per call. Switching the flag resets Python's caches of methods, which a real program pays for only once."""
+    seconds = cores.timed(calls[first % len(calls)])[0]
+    return seconds if seconds > CASE_SECONDS else time_batch(calls, first + 1, seconds)
+
+
+def time_flag(outcome: Outcome, variants: Sequence[Case]) -> None:
+    """Time a call that runs under --accelerate against the same call without the flag, in interleaved rounds."""
+    calls = [case.ours for case in variants]
+    with_flag: list[float] = []
+    without_flag: list[float] = []
+
+    for round_number in range(MAX_ROUNDS):
+        if round_number >= MIN_ROUNDS and sum(with_flag + without_flag) > CASE_SECONDS:
+            break
+        with variants[0].around_ours():
+            with_flag.append(time_after_switch(calls, round_number))
+        without_flag.append(time_after_switch(calls, round_number))
+
+    outcome.flag_speedup = min(without_flag) / min(with_flag)

@@ -27,9 +27,11 @@ from report import print_versions, progress
 from random_workloads import drop_in, filters, groups, ordering, quantile_peers, reductions, windows
 from random_workloads.case import Case
 from random_workloads.inputs import st, torch, xr
-from random_workloads.measure import Outcome, refine_times, time_cold, verify
+from random_workloads.measure import Outcome, refine_times, time_cold, time_flag, verify
 from random_workloads.summary import labels, print_report
 
+# The headline keeps this seed, these weights and its peers from release to release, so that its changes are those of the library.
+HEADLINE_SEED = 9002027
 WEIGHTS = {
     ordering.topk: 12, ordering.sort: 4, ordering.rankdata: 8, ordering.sparse_topk: 3,
     reductions.median: 11, reductions.quantile: 10, reductions.labeled_quantile: 3, reductions.quantile_of_several_axes: 3,
@@ -92,8 +94,11 @@ def run_case(number: int, new_case: Callable[[int], Case], is_timed: bool) -> Ou
         progress(f"Case {number} ({', '.join(labels(outcome))}): {outcome.failure}")
     elif is_timed:
         count = min(MAX_VARIANTS, ROTATED_ELEMENTS // case.elements)
-        refine_times(outcome, [case, *(complete(new_case(variant)) for variant in range(1, count))])
+        variants = [case, *(complete(new_case(variant)) for variant in range(1, count))]
+        refine_times(outcome, variants)
         time_cold(outcome, case)
+        if case.around_ours is st.accelerate:
+            time_flag(outcome, variants)
     return outcome
 
 
@@ -114,7 +119,7 @@ def run_cases(options: argparse.Namespace) -> Iterator[Outcome]:
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
-    parser.add_argument("--seed", type=int, default=1, help="default: %(default)s")
+    parser.add_argument("--seed", type=int, default=HEADLINE_SEED, help="default: %(default)s, the seed of the published results")
     numbers = parser.add_mutually_exclusive_group()
     numbers.add_argument("--cases", type=int, default=1000, help="how many calls to draw (default: %(default)s)")
     numbers.add_argument("--only", type=int, nargs="+", default=[], metavar="CASE", help="run these case numbers")

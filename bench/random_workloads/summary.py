@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import bisect
 import itertools
+import math
+import statistics
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 
@@ -39,6 +41,12 @@ def mean_speedup(outcomes: Sequence[Outcome]) -> float:
     return geometric_mean(outcome.speedup for outcome in outcomes)
 
 
+def standard_error(outcomes: Sequence[Outcome]) -> float:
+    """Return how much the geometric mean varies between seeds, by the delta method. It needs at least two outcomes."""
+    deviation = statistics.stdev(math.log(outcome.speedup) for outcome in outcomes)
+    return mean_speedup(outcomes) * deviation / math.sqrt(len(outcomes))
+
+
 def print_histogram(outcomes: Sequence[Outcome]) -> None:
     counts = Counter(bisect.bisect(SPEEDUP_EDGES, outcome.speedup) for outcome in outcomes)
     scale = BAR_WIDTH / max(counts.values())
@@ -55,6 +63,19 @@ def print_breakdown(title: str, outcomes: Sequence[Outcome], group_of: Callable[
         speedups = [member.speedup for member in members]
         rows.append([name, len(members), sum(speedup < 1 for speedup in speedups), mean_speedup(members), min(speedups)])
     print_table([title, "Calls", "Slower", "Mean speedup", "Worst"], rows)
+
+
+def print_flag(outcomes: Sequence[Outcome]) -> None:
+    """Compare the calls under --accelerate with the same calls without it, by library and size."""
+    groups = defaultdict(list)
+    for outcome in sorted(outcomes, key=lambda outcome: (outcome.traits["call"], outcome.elements)):
+        if outcome.flag_speedup:
+            groups[f"{outcome.traits['call']}, {size_class(outcome)}"].append(outcome.flag_speedup)
+
+    rows: list[list[Cell]] = [[name, len(speedups), sum(speedup < 1 for speedup in speedups), geometric_mean(speedups), min(speedups)]
+                              for name, speedups in groups.items()]
+    if rows:
+        print_table(["With the flag, against the same call without it", "Calls", "Slower", "Mean speedup", "Worst"], rows)
 
 
 def losing_kinds(outcomes: Sequence[Outcome]) -> list[tuple[str, list[Outcome]]]:
@@ -114,8 +135,9 @@ def print_cold_and_long(outcomes: Sequence[Outcome]) -> None:
 
 
 def print_report(outcomes: Sequence[Outcome], worst: int) -> None:
-    # The README and the manual's home page quote this paragraph, so it must make sense by itself.
-    print(f"On {len(outcomes):,} calls drawn at random, the geometric mean speedup is **{number(mean_speedup(outcomes))}**.\n\n"
+    error = f", with a standard error of {standard_error(outcomes):.2f}" if len(outcomes) > 1 else ""
+    # The README quotes the first paragraph, so it must make sense by itself.
+    print(f"On {len(outcomes):,} calls drawn at random, the geometric mean speedup is **{number(mean_speedup(outcomes))}**{error}.\n\n"
           f"**A peer is faster on {share_below(outcomes, 1):.1%}** of them. "
           f"Including those, {share_below(outcomes, 2):.1%} have a speedup under 2.\n")
     print_cold_and_long(outcomes)
@@ -123,4 +145,5 @@ def print_report(outcomes: Sequence[Outcome], worst: int) -> None:
     print_losing_kinds(outcomes)
     print_breakdown("Size", outcomes, size_class)
     print_breakdown("Function", outcomes, lambda outcome: outcome.traits["call"])
+    print_flag(outcomes)
     print_worst(outcomes, worst)

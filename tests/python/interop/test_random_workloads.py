@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Seeded random calls agree with other libraries, and bench/random_workloads notices when they do not."""
+import contextlib
+import hashlib
 import importlib
 import importlib.util
 import json
 import os
 import subprocess
 import sys
+import types
 from unittest import mock
 
 import pytest
@@ -15,6 +18,8 @@ pytest.importorskip("numpy", minversion="2")
 for peer in ("scipy", "bottleneck", "pandas", "polars", "pyarrow", "torch", "xarray", "astropy"):
     if importlib.util.find_spec(peer) is None:
         pytest.skip(f"{peer} is not installed", allow_module_level=True)
+
+OPTIONAL_PEERS = ("OpenCV", "reducers", "sparse_dot_topn", "np.top_k")  # they depend on what is installed
 
 
 @pytest.fixture
@@ -80,7 +85,51 @@ def test_the_report_names_the_kind_that_loses(bench, capsys):
     bench.summary.print_report(outcomes, worst=1)
     report = capsys.readouterr().out
     assert "A peer is faster on 25.0%" in report and "mean speedup is **2.00**" in report
+    assert "standard error of 0.51." in report  # log2 of the speedups is -1, 2, 1, 2, so this is 2 ln(2) sqrt(18 / 11 / 12)
+    assert "With the flag" not in report
     assert "With cold caches, the mean is 1.50. Among the 12 calls that take over 100 µs, the worst speedup is 0.50 (case 0)." in report
     assert "Calls of over 1 ms that lose by more than 1.5 times: 0, 4, 8." in report
     assert f"| 0.5 to 1 | 3 | {'█' * 15} |" in report
     assert "| sort, int64 | 3 | 3 | 0.50 | `fast` |\n\n" in report
+
+
+def test_the_flag_is_compared_with_the_same_call_without_it(bench, monkeypatch, capsys):
+    clock = types.SimpleNamespace(now=0.0, step=0.006)
+
+    @contextlib.contextmanager
+    def flag():
+        clock.step = 0.002
+        yield
+        clock.step = 0.006
+
+    def call():
+        clock.now += clock.step
+
+    def timed(function):
+        start = clock.now
+        result = function()
+        return clock.now - start, result
+
+    monkeypatch.setattr(bench.measure.cores, "timed", timed)
+    outcome = bench.measure.Outcome(0, 100, {"call": "flag_pandas"}, seconds={bench.measure.OURS: 0.002, "fast": 0.001}, cold_speedup=1)
+    bench.measure.time_flag(outcome, [types.SimpleNamespace(ours=call, around_ours=flag)])
+    bench.summary.print_report([outcome], worst=1)
+
+    report = capsys.readouterr().out
+    assert "mean speedup is **0.50**.\n" in report
+    assert "| flag_pandas, under 3,000 elements | 1 | 0 | 3.00 | 3.00 |" in report
+
+
+@pytest.mark.filterwarnings("ignore")
+def test_the_headline_keeps_its_seed_calls_and_peers(bench):
+    """If this fails, the headline can no longer be compared with earlier releases. Put new calls or peers behind an option instead."""
+    page = (ROOT / "docs/benchmarks/random-calls.md").read_text(encoding="utf-8")
+    assert f"output of: python3 bench/random_workloads/run.py --seed {bench.run.HEADLINE_SEED} -->" in page
+
+    drawn = []
+    for number in range(1000):
+        case = bench.case.Case(bench.run.HEADLINE_SEED, number, 0, bench.run.MIN_ELEMENTS, 2_000_000)
+        if case.elements < 3000:  # larger inputs would take too long to make
+            bench.run.complete(case)
+            drawn.append((number, case.traits, sorted(name for name in case.peers if not name.startswith(OPTIONAL_PEERS))))
+    assert hashlib.sha256(json.dumps(drawn, default=str).encode()).hexdigest()[:16] == "7a9f7fdb137fffcb"
