@@ -64,7 +64,7 @@ def environment(tmp_path_factory):
 
 
 @pytest.mark.parametrize("page, runs, files", [
-    ("README.md", 1, 1), ("docs/guide/cli.md", 20, 0), ("docs/guide/c.md", 10, 5), ("docs/guide/knn.md", 3, 0),
+    ("docs/guide/cli.md", 20, 0), ("docs/guide/c.md", 10, 5), ("docs/guide/knn.md", 3, 0),
     ("docs/guide/tuning.md", 2, 1), ("docs/guide/research.md", 3, 0), ("docs/reference/index.md", 2, 1), ("docs/reference/fft.md", 2, 0),
     ("docs/reference/text-input.md", 6, 0), ("docs/tuning/kernel-configuration.md", 1, 1), ("examples/original_design.md", 8, 5)])
 def test_the_examples_print_what_the_page_says(page, runs, files, tmp_path, environment):
@@ -108,6 +108,15 @@ def test_the_c_example_builds_and_prints_as_its_comments_say(tmp_path):
     link_checkout(tmp_path)
     command, printed = re.search(r": (cc .*?) \*/.*/\* prints (.*?) \*/", code, re.S).groups()
     assert differences(f"```console\n$ {command} && ./a.out\n{printed}\n```\n", tmp_path, os.environ) == []
+
+
+def test_the_service_builds_and_repairs_itself(tmp_path):
+    text = (ROOT / "README.md").read_text(encoding="utf-8")
+    command, shown = re.search(r"```sh\n(cc examples/self_rewrite\.c .*)\n```\n\n```text\n([^`]*)```", text).groups()
+    printed = re.sub(r"cpu/\w+|self_rewrite-\w+|soft\(.*\)|\d+", "...", shown)  # these depend on the machine
+    link_checkout(tmp_path)
+    (tmp_path / "examples").symlink_to(ROOT / "examples")
+    assert differences(f"```console\n$ {command}\n{printed}```\n", tmp_path, os.environ) == []
 
 
 def test_a_wrong_example_is_found(tmp_path):
