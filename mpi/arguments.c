@@ -11,8 +11,8 @@ enum { MOST_WIDTH = 1 << 30 };
 static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
 
 /*
- * Checks the request with the engine's own words. k, lo and hi are compared with the whole's columns later, so that here they are cut to
- * this process's.
+ * Validates the local request by planning it, so that errors have the library's usual messages. k, lo and hi refer to the columns of all
+ * processes together, and are checked against that total later. Here they are clamped to the local column count.
  */
 static st_status check_request(const st_mpi_call *call) {
     st_rank_request own = call->request;
@@ -42,7 +42,7 @@ static struct piece input_piece(const st_mpi_call *call) {
     return (struct piece){"input", (uintptr_t)(at + low), (uintptr_t)(at + high + size)};
 }
 
-/* Checks one output, and resolves its stride. */
+/* Validates one output buffer, replaces a stride of 0 by the row width, and stores the buffer's address range in *piece. */
 static st_status check_output(const st_mpi_call *call, const char *name, const void *pointer, int64_t size, int64_t *stride,
                               struct piece *piece) {
     const int64_t width = call->width;
@@ -79,7 +79,7 @@ st_status st_mpi_check_outputs(st_mpi_call *call) {
     return ST_OK;
 }
 
-/* Copies buffers, which may be those of an earlier release, and so end sooner. */
+/* Copies the caller's st_rank_buffers into *call. A caller built against an earlier release may pass a shorter struct. */
 static st_status read_buffers(st_mpi_call *call, const st_rank_buffers *buffers) {
     const uint32_t released = offsetof(st_rank_buffers, workspace_size) + sizeof buffers->workspace_size;
     if (buffers == NULL) return st_mpi_fail(ST_E_ARGUMENT, "buffers is NULL");
@@ -87,7 +87,8 @@ static st_status read_buffers(st_mpi_call *call, const st_rank_buffers *buffers)
         return st_mpi_fail(ST_E_ARGUMENT, "buffers.struct_size is %u; set it to sizeof(st_rank_buffers)", buffers->struct_size);
     memcpy(&call->buffers, buffers, buffers->struct_size < sizeof *buffers ? buffers->struct_size : sizeof *buffers);
     call->buffers.struct_size = sizeof *buffers;
-    call->buffers.workspace = NULL; /* it was measured for one process */
+    /* The caller's workspace was sized for a single-process call, so it is not used. */
+    call->buffers.workspace = NULL;
     call->buffers.workspace_size = 0;
     return ST_OK;
 }

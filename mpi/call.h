@@ -28,7 +28,7 @@ typedef struct st_mpi_call {
     int64_t total;           /* columns on all processes together */
     int ragged;              /* some process has lengths */
     int32_t part;            /* this process's position in column order */
-    st_mpi_columns *columns; /* of each process, in that order */
+    st_mpi_columns *columns; /* the column range of each process, sorted by first column */
     int64_t nan_row, nan_column;
 } st_mpi_call;
 
@@ -57,14 +57,18 @@ st_status st_mpi_find_nan(st_mpi_call *call);
 int64_t st_mpi_row(const st_mpi_call *call, int64_t output_row);
 int64_t st_mpi_row_count(const st_mpi_call *call, int64_t output_row);
 
-/* The window of a row of `length` elements: ranks [*lo, *hi). Its direction is the same for all rows. */
+/* Stores the ranks [*lo, *hi) that the request selects from a row of `length` elements. */
 void st_mpi_window(const st_mpi_call *call, int64_t length, int64_t *lo, int64_t *hi);
+/* Returns whether ranks count from the largest element. This is the same for all rows. */
 int32_t st_mpi_descends(const st_mpi_call *call);
 
 /* Replaces the local length of each output row with its total over all processes. */
 st_status st_mpi_sum_lengths(const st_mpi_call *call, int64_t *lengths);
 
-/* Writes an output row from its `count` entries in rank order, which it may reorder. ST_E_MEMORY. */
+/*
+ * Writes one output row from `count` values and their indices, which are sorted by rank. If the request is ST_UNSORTED, both arrays are
+ * first sorted by index in place. Errors: ST_E_MEMORY.
+ */
 st_status st_mpi_write_row(const st_mpi_call *call, int64_t output_row, char *values, int64_t *indices, int64_t count);
 
 /* The two algorithms: a merge reduction for windows near the front of a row, and counting passes for all others. */

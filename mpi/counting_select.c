@@ -10,27 +10,30 @@
 #include "spiraltorch/passes.h"
 #include "spiraltorch/stream.h"
 
-/* Elements beside the window that are gathered rather than counted once more. Tests set their own. */
+/*
+ * The counting passes stop once at most this many candidates remain in addition to the window's own elements. The candidates are then
+ * gathered. Tests override the value.
+ */
 #ifndef ST_MPI_CANDIDATES
 #define ST_MPI_CANDIDATES (1 << 14)
 #endif
 
 enum {
-    COUNTS = 4352, /* the most that passes sum, or twice the number of processes */
-    BLOCK = 4096   /* elements that are copied at a time where they are apart */
+    COUNTS = 4352, /* the most counts that a pass sums, unless twice the number of processes is larger */
+    BLOCK = 4096   /* elements per copy from a strided row */
 };
 
-/* Memory for any of the rows. Where there is not enough, all pointers are freed alike. */
+/* Work buffers that are reused for every row. close_search also frees a partly allocated set. */
 struct search {
-    uint64_t *sums; /* whether a process has failed, then the counts */
+    uint64_t *sums; /* [0]: the number of failed processes; [1] onward: the counts of a pass */
     int64_t sum_count;
-    int64_t *found_counts;    /* of each process */
-    int *counts, *places;     /* the same for MPI, and where they begin */
-    const void **part_values; /* and for the merge */
+    int64_t *found_counts;    /* the number of candidates on each process */
+    int *counts, *places;     /* found_counts as int, and their prefix sums, for MPI_Gatherv */
+    const void **part_values; /* each process's slice of `values` and `indices`, for st_rank_merge */
     const int64_t **part_indices;
-    char *values, *merged; /* gathered elements, and what they are merged to */
+    char *values, *merged; /* the gathered candidates, and the result of merging them */
     int64_t *indices, *merged_indices;
-    int64_t *lengths; /* of the whole's rows */
+    int64_t *lengths; /* the length of each output row, summed over all processes */
     uint64_t block[BLOCK];
 };
 
@@ -51,7 +54,7 @@ static void close_search(struct search *search) {
     free(search);
 }
 
-/* NULL where there is no memory. Only processes that get the answer need room for it. */
+/* Allocates the work buffers, or returns NULL. Only processes that receive the result get room for the candidates. */
 static struct search *open_search(const st_mpi_call *call) {
     struct search *search = calloc(1, sizeof *search);
     if (search == NULL) return NULL;
@@ -91,7 +94,7 @@ static st_status push_row(const st_mpi_call *call, struct search *search, int64_
     return status;
 }
 
-/* Runs the passes over one row; *all_well is 0 on all processes where one has failed. */
+/* Runs the counting passes over one row. If any process fails, *all_well becomes 0 on every process. */
 static st_status run_passes(const st_mpi_call *call, struct search *search, int64_t output_row, st_passes *passes, st_status status,
                             int *all_well) {
     int32_t more = ST_PASS_NONE;
@@ -109,7 +112,8 @@ static st_status run_passes(const st_mpi_call *call, struct search *search, int6
         *all_well = sent == ST_OK && search->sums[0] == 0 && counts != NULL;
         if (!*all_well) return sent != ST_OK ? sent : status;
         memcpy(counts, search->sums + 1, (size_t)length * sizeof *counts);
-        status = st_passes_next(passes, &more); /* sees the same sums everywhere, and so fails everywhere or nowhere */
+        /* Every process now has the same sums, so this call fails on all of them or on none. */
+        status = st_passes_next(passes, &more);
     } while (status != ST_OK || more != ST_PASS_NONE);
     return status;
 }
@@ -123,7 +127,7 @@ static st_status gather(const st_mpi_call *call, const struct search *search, co
     return st_mpi_status(MPI_Gatherv(own, count, type, all, search->counts, search->places, type, call->root, call->comm));
 }
 
-/* Gathers the elements near the window on the receiving processes; *all_well as above. */
+/* Gathers the candidates on the processes that receive the result. If any process fails, *all_well becomes 0 on every process. */
 static st_status gather_found(const st_mpi_call *call, struct search *search, st_passes *passes, int64_t *before, int *all_well) {
     const int64_t size = st_dtype_size(call->request.dtype);
     int64_t count = 0;
@@ -148,7 +152,7 @@ static st_status gather_found(const st_mpi_call *call, struct search *search, st
     return sent != ST_OK ? sent : status;
 }
 
-/* Merges what was gathered, and writes the window, ranks [lo, hi) of the row. */
+/* Merges the gathered candidates, and writes ranks [lo, hi) of the row. `before` elements of the row rank ahead of all candidates. */
 static st_status merge_found(const st_mpi_call *call, struct search *search, int64_t output_row, const st_stream_options *options,
                              int64_t before) {
     const int64_t size = st_dtype_size(options->dtype);
@@ -172,8 +176,8 @@ static st_status merge_found(const st_mpi_call *call, struct search *search, int
 }
 
 /*
- * One row. Returns this process's status, which was `status` before: a process that failed still takes part, until its word reaches the
- * others. Then *all_well is 0 on all.
+ * Selects the window of one row, and returns this process's status. `status` is its status so far: a process that has already failed still
+ * joins the collective calls, until the others have learned of the failure. *all_well is then 0 on every process.
  */
 static st_status search_row(const st_mpi_call *call, struct search *search, int64_t output_row, st_status status, int *all_well) {
     st_passes *passes = NULL;
@@ -183,7 +187,7 @@ static st_status search_row(const st_mpi_call *call, struct search *search, int6
                                  .descending = st_mpi_descends(call),
                                  .nan_rule = call->request.nan_rule,
                                  .length = search->lengths[output_row]};
-    if (options.nan_rule == ST_NAN_ERROR) options.nan_rule = ST_NAN_GREATEST; /* there is none: that was looked for */
+    if (options.nan_rule == ST_NAN_ERROR) options.nan_rule = ST_NAN_GREATEST; /* check_rows has already verified that there is no NaN. */
     st_mpi_window(call, options.length, &options.lo, &options.hi);
     if (options.hi == options.lo) {
         if (status != ST_OK || !call->answers) return status;
@@ -199,7 +203,10 @@ static st_status search_row(const st_mpi_call *call, struct search *search, int6
     return status;
 }
 
-/* A row list and lengths are checked by selections; where there is none, by the smallest. */
+/*
+ * Validates the row list, the lengths and the input, and looks for NaN if that is an error. The merge algorithm leaves these checks to
+ * st_rank, but the counting passes do not call it.
+ */
 static st_status check_rows(st_mpi_call *call) {
     st_rank_request request = call->request;
     for (int64_t i = 0; i < call->output_rows; i++) {

@@ -5,13 +5,13 @@
 
 #include "call.h"
 
-/* A failure as it is sent. */
+/* An error's status and message, in the form that is broadcast. */
 struct report {
     int32_t status;
     char message[512];
 };
 
-/* All get the report of the lowest process that failed. */
+/* Broadcasts the error of process `from`, the lowest one that failed, and returns that error on every process. */
 static st_status spread(const st_mpi_call *call, int from, st_status status) {
     struct report report = {.status = status};
     if (call->rank == from) strncpy(report.message, st_last_message(), sizeof report.message - 1);
@@ -30,7 +30,10 @@ static st_status name_nan(const st_mpi_call *call, int has_one) {
     return st_mpi_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the NaN policy is error", (long long)lowest, (long long)column);
 }
 
-/* The least of these numbers over all processes says how they fare: a rank, and beyond all ranks that a NaN was met, or nothing. */
+/*
+ * Encodes a status as a key whose minimum over all processes tells which error to report. The key is the MPI rank for an ordinary error,
+ * the number of processes for ST_E_NAN, and INT64_MAX for success.
+ */
 static int64_t fare(const st_mpi_call *call, st_status status) {
     return status == ST_OK ? INT64_MAX : status == ST_E_NAN ? call->size : call->rank;
 }
@@ -46,12 +49,12 @@ st_status st_mpi_agree(st_mpi_call *call, st_status status) {
     return sent != ST_OK ? sent : judge(call, worst, status);
 }
 
-/* Fields that all processes give alike. */
+/* The arguments that must be equal on all processes. */
 enum { FIELDS = 13 };
 static const char *const field_names[FIELDS] = {"root",       "kind", "dtype", "index_dtype", "nan_rule", "order",   "outputs",
                                                 "descending", "rows", "k",     "lo",          "hi",       "row_list"};
 
-/* A number that tells lists apart (FNV-1a, Fowler, Noll and Vo); 0 for none. */
+/* Returns a nonzero FNV-1a hash of the row list, or 0 if there is no list. */
 static int64_t hash_rows(const st_rank_buffers *buffers) {
     uint64_t hash = 14695981039346656037u;
     if (buffers->row_list == NULL) return 0;
@@ -60,7 +63,7 @@ static int64_t hash_rows(const st_rank_buffers *buffers) {
     return (int64_t)(hash | 1);
 }
 
-/* Fields that a kind does not read are not compared. */
+/* Collects the arguments named in field_names. Those that the request's kind ignores become 0, so they always compare equal. */
 static void read_fields(const st_mpi_call *call, int64_t fields[FIELDS]) {
     const st_rank_request *request = &call->request;
     const int windowed = request->kind == ST_WINDOW;
@@ -80,7 +83,10 @@ static void read_fields(const st_mpi_call *call, int64_t fields[FIELDS]) {
     memcpy(fields, own, sizeof own);
 }
 
-/* The least and (complemented) the greatest of each field; INT64_MAX for both from a process that could not read them. */
+/*
+ * The data of the first MPI_Allreduce, which takes the minimum of each member. low[i] is argument i and high[i] is its bitwise complement,
+ * so one reduction finds both the minimum and the maximum. A process that could not read its arguments sends INT64_MAX for both.
+ */
 struct opening {
     int64_t worst, no_lengths, low[FIELDS], high[FIELDS];
 };
@@ -96,7 +102,10 @@ static void read_opening(const st_mpi_call *call, st_status status, struct openi
     }
 }
 
-/* A field that differs is what went wrong, even where one process could tell that its own is out of range. */
+/*
+ * Checks that all processes passed the same arguments, and agrees on a status. A mismatch is the root cause, so it takes precedence over a
+ * local error, such as an argument that is out of range on one process.
+ */
 static st_status compare_fields(st_mpi_call *call, st_status status) {
     struct opening opening;
     read_opening(call, status, &opening);
@@ -121,7 +130,7 @@ static int compare_columns(const void *a, const void *b) {
     return left->process < right->process ? -1 : 1;
 }
 
-/* Every column must be held once. */
+/* Checks that the sorted column ranges have no gaps or overlaps, and sets call->part and call->total. */
 static st_status check_columns(st_mpi_call *call) {
     int64_t end = 0;
     for (int i = 0; i < call->size; i++) {
@@ -137,7 +146,7 @@ static st_status check_columns(st_mpi_call *call) {
     return ST_OK;
 }
 
-/* What one process could not check alone. */
+/* Checks the limits that depend on the total number of columns on all processes. */
 static st_status check_whole(const st_mpi_call *call) {
     const st_rank_request *request = &call->request;
     const char *name = request->kind == ST_WINDOW ? "hi" : "k";

@@ -22,20 +22,21 @@ struct fronts {
     int32_t descending, nan_rule;
     int64_t front;
     size_t row_bytes;
-    st_status status; /* of the merges on this process */
+    st_status status; /* ST_OK, or the error of a merge that failed on this process */
 };
 
 static int fronts_key = MPI_KEYVAL_INVALID;
 static pthread_once_t fronts_key_made = PTHREAD_ONCE_INIT;
 
-/* MPI may work with copies of a datatype, which then have the attribute, too. */
+/* Creates the attribute key. MPI may duplicate a datatype, so MPI_TYPE_DUP_FN copies the attribute to the duplicate. */
 static void make_fronts_key(void) { MPI_Type_create_keyval(MPI_TYPE_DUP_FN, MPI_TYPE_NULL_DELETE_FN, &fronts_key, NULL); }
 
 static void merge_rows(void *from, void *into, int *count, MPI_Datatype *type) {
     struct fronts *fronts = NULL;
     int found = 0;
     MPI_Type_get_attr(*type, fronts_key, &fronts, &found);
-    if (!found) MPI_Abort(MPI_COMM_WORLD, 1); /* MPI hands on the datatype of the call; there is no other way to say that it did not */
+    /* MPI must pass the datatype of the reduction. A reduction operator cannot return an error, so it aborts otherwise. */
+    if (!found) MPI_Abort(MPI_COMM_WORLD, 1);
     const int64_t widths[2] = {fronts->front, fronts->front};
     for (int i = 0; i < *count; i++) {
         char *a = (char *)from + (size_t)i * fronts->row_bytes, *b = (char *)into + (size_t)i * fronts->row_bytes;
@@ -55,7 +56,7 @@ static void merge_rows(void *from, void *into, int *count, MPI_Datatype *type) {
     }
 }
 
-/* Selects the first of each row on this process: `kept` of them, or fewer in a short row. */
+/* Selects the first `kept` ranks of each row from this process's columns. A shorter row yields fewer entries. */
 static st_status select_kept(st_mpi_call *call, const struct fronts *fronts, int64_t kept, void *values, int64_t *indices) {
     st_rank_request request = call->request;
     st_rank_buffers buffers = call->buffers;
@@ -96,7 +97,10 @@ static st_status select_fronts(st_mpi_call *call, const struct fronts *fronts, c
     return status;
 }
 
-/* own: this process's rows. At a root they are a copy: MPICH 4.0.2 crashes on MPI_IN_PLACE where that is not its machine's first. */
+/*
+ * Merges the rows of all processes into `rows`. `own` holds this process's rows. On a root it is a separate buffer, because MPICH 4.0.2
+ * crashes on MPI_IN_PLACE if the root is not the first process on its machine.
+ */
 static st_status reduce_rows(const st_mpi_call *call, struct fronts *fronts, const char *own, char *rows) {
     MPI_Datatype type;
     MPI_Op merge;
@@ -121,7 +125,7 @@ static st_status reduce_rows(const st_mpi_call *call, struct fronts *fronts, con
     return status;
 }
 
-/* Cuts the window out of each merged row. lengths is NULL where all rows have all columns. */
+/* Writes the requested window of each merged row to the outputs. lengths is NULL if every row has all columns. */
 static st_status write_answer(const st_mpi_call *call, const struct fronts *fronts, char *rows, const int64_t *lengths) {
     const int64_t size = st_dtype_size(fronts->dtype);
     st_status status = ST_OK;
@@ -140,7 +144,7 @@ st_status st_mpi_merge_fronts(st_mpi_call *call, int64_t front) {
                             .descending = st_mpi_descends(call),
                             .front = front,
                             .row_bytes = (size_t)(front * 8 + (front * size + 7) / 8 * 8)};
-    /* Selections have refused every NaN already. */
+    /* With ST_NAN_ERROR, the local selections fail on any NaN, so the merges never see one. */
     fronts.nan_rule = call->request.nan_rule == ST_NAN_ERROR ? ST_NAN_GREATEST : call->request.nan_rule;
     char *rows = calloc((size_t)call->output_rows, fronts.row_bytes);
     const int is_root = call->root != -1 && call->answers;

@@ -7,7 +7,10 @@
 #include "call.h"
 #include "spiraltorch/backend.h"
 
-/* A window that ends so near the front of a row is found by merging: a row of counts takes no less to send. Tests set their own. */
+/*
+ * A window that ends at or before this rank is found by merging, because sending that many entries costs no more than sending the counts of
+ * a counting pass. Tests override the value.
+ */
 #ifndef ST_MPI_NEAR
 #define ST_MPI_NEAR 2048
 #endif
@@ -29,7 +32,7 @@ st_status st_mpi_status(int code) {
     return st_mpi_fail(ST_E_IO, "MPI: %s", text);
 }
 
-/* Whether MPI can be called, and with this communicator. All that is wrong here is known to every process by itself. */
+/* Checks that MPI is running and that comm is an intracommunicator. Each process can detect these errors without communication. */
 static st_status check_mpi(MPI_Comm comm) {
     int started = 0, ended = 0, between = 0;
     MPI_Initialized(&started);

@@ -27,7 +27,7 @@ int32_t st_mpi_descends(const st_mpi_call *call) {
     return call->request.kind == ST_TOPK || (call->request.kind == ST_WINDOW && call->request.descending);
 }
 
-/* A slice at a time: MPI counts in int. */
+/* Reduces at most 2^30 lengths per call, because MPI's element counts have type int. */
 st_status st_mpi_sum_lengths(const st_mpi_call *call, int64_t *lengths) {
     const int64_t most = 1 << 30;
     st_status status = ST_OK;
@@ -52,7 +52,7 @@ static int is_nan(st_dtype dtype, const void *element) {
     }
 }
 
-/* The largest element of a row is its first NaN, where it has one. */
+/* Uses a top-1 selection: NaN ranks highest and ties go to the lower index, so the result is the row's first NaN if it has any. */
 st_status st_mpi_find_nan(st_mpi_call *call) {
     const st_rank_request *whole = &call->request;
     call->nan_row = call->nan_column = INT64_MAX;
@@ -77,7 +77,7 @@ st_status st_mpi_find_nan(st_mpi_call *call) {
     return call->nan_row == INT64_MAX ? ST_OK : ST_E_NAN;
 }
 
-/* Brings entries into the order of their indices: a merge of one part with itself as the output. */
+/* Sorts the entries by index, in place. st_rank_merge does that when it merges a single part with ST_UNSORTED. */
 static st_status sort_by_index(const st_mpi_call *call, char *values, int64_t *indices, int64_t count) {
     const void *part_values = values;
     const int64_t *part_indices = indices;
