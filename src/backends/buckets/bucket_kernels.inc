@@ -267,7 +267,8 @@ INLINE void gather_sized(size_t size, const char *elements, const uint16_t *buck
         st_bucket_slice *slice = &targets.slices[slice_numbers[i]];
         const uint64_t key = st_bucket_key(&targets.order, st_load_bits(size, elements + list[i] * size));
         char *const to = slice->next;
-        if (to == slice->end) continue; /* another thread has changed the row */
+        /* A slice can overflow only if another thread has changed the row since it was counted. */
+        if (to == slice->end) continue;
         slice->next = to + size;
         st_store_bits(size, key, to);
     }

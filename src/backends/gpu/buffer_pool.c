@@ -16,7 +16,10 @@ void st_gpu_pool_open(const st_host *host, const st_gpu_maker *maker, void *devi
     pthread_mutex_init(&pool->shelves, NULL);
 }
 
-/* The next of 1, 1.25, 1.5 and 1.75 times a power of two, so that sizes that differ little share buffers. */
+/*
+ * Rounds a size up to 1, 1.25, 1.5 or 1.75 times a power of two, and to at least LEAST_BYTES, so that requests of similar sizes can reuse
+ * the same buffers. Returns the size unchanged if the rounded one would exceed `most`.
+ */
 static uint64_t rounded(uint64_t bytes, uint64_t most) {
     uint64_t power = LEAST_BYTES;
     while (power <= bytes / 2) power *= 2;
@@ -45,8 +48,8 @@ static void take_all_idle(st_gpu_pool *pool, st_gpu_buffer *lists[ST_GPU_USES]) 
     pthread_mutex_unlock(&pool->shelves);
 }
 
-/* Takes all idle buffers of all uses out of the pool. */
-static void empty_shelves(st_gpu_pool *pool) {
+/* Frees every idle buffer in the pool. */
+static void free_idle_buffers(st_gpu_pool *pool) {
     st_gpu_buffer *lists[ST_GPU_USES];
     take_all_idle(pool, lists);
     for (int use = 0; use < ST_GPU_USES; use++) dispose_all(pool, lists[use]);
@@ -55,11 +58,11 @@ static void empty_shelves(st_gpu_pool *pool) {
 void st_gpu_pool_close(st_gpu_pool *pool) {
     if (pthread_mutex_trylock(&pool->shelves) != 0) return;
     pthread_mutex_unlock(&pool->shelves);
-    empty_shelves(pool);
+    free_idle_buffers(pool);
     pthread_mutex_destroy(&pool->shelves);
 }
 
-/* The smallest idle buffer that is large enough, and not more than twice what is needed. */
+/* Removes and returns the smallest idle buffer whose size is between `bytes` and about twice that. Returns NULL if there is none. */
 static st_gpu_buffer *find_idle(st_gpu_pool *pool, int32_t use, uint64_t bytes) {
     st_gpu_buffer **best = NULL, *found = NULL;
     pthread_mutex_lock(&pool->shelves);
@@ -83,7 +86,7 @@ static st_status reuse_or_allocate(st_gpu_pool *pool, int32_t use, uint64_t size
     made->use = use;
     st_status status = pool->maker->make(pool->device, use, size, &made->handle);
     if (status == ST_E_MEMORY) {
-        empty_shelves(pool);
+        free_idle_buffers(pool);
         status = pool->maker->make(pool->device, use, size, &made->handle);
     }
     if (status == ST_OK)
@@ -105,13 +108,13 @@ st_status st_gpu_pool_take(st_gpu_pool *pool, int32_t use, uint64_t bytes, uint6
 }
 
 void st_gpu_pool_give(st_gpu_pool *pool, st_gpu_buffer *buffer) {
-    st_gpu_buffer *gone = NULL;
+    st_gpu_buffer *evicted = NULL;
     if (buffer == NULL) return;
     pthread_mutex_lock(&pool->shelves);
     buffer->next = pool->idle[buffer->use];
     pool->idle[buffer->use] = buffer;
     pool->idle_bytes[buffer->use] += buffer->bytes;
-    /* Those given first go first: they stand at the end. */
+    /* Above the limit, free the buffers that have been idle the longest. They are at the end of the list. */
     if (pool->idle_bytes[buffer->use] > MOST_IDLE) {
         uint64_t kept = 0;
         st_gpu_buffer **at = &pool->idle[buffer->use];
@@ -119,12 +122,12 @@ void st_gpu_pool_give(st_gpu_pool *pool, st_gpu_buffer *buffer) {
             kept += (*at)->bytes;
             at = &(*at)->next;
         }
-        gone = *at;
+        evicted = *at;
         *at = NULL;
         pool->idle_bytes[buffer->use] = kept;
     }
     pthread_mutex_unlock(&pool->shelves);
-    dispose_all(pool, gone);
+    dispose_all(pool, evicted);
 }
 
 static int count_of_size(const st_gpu_buffer *list, uint64_t bytes) {

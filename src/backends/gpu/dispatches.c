@@ -45,7 +45,10 @@ static st_status check_limits(const st_dispatch_limits *limits) {
     return ST_OK;
 }
 
-/* The plan with its request resolved and its Choice's fields within their bounds: a caller may have changed both. */
+/*
+ * Validates a plan and copies it to *plan. The caller may have modified it, so its request is checked again, and each field of its Choice
+ * (the kernel configuration) is clamped to its valid range.
+ */
 static st_status check_plan(const st_plan *given, st_plan *plan) {
     if (given == NULL) return st_fail(ST_E_ARGUMENT, "plan is NULL");
     if (given->struct_size != sizeof *given)
@@ -99,7 +102,7 @@ static st_gpu_layout layout_of(const st_rank_request *request, const st_dispatch
     const uint64_t rows = (uint64_t)request->rows, width = (uint64_t)st_request_width(request);
     const uint64_t size = (uint64_t)st_dtype_size(request->dtype), index_size = index_size_of(request);
     int64_t low = 0, high = 0;
-    (void)st_request_extent(request, &low, &high); /* it fits, as the request was checked */
+    (void)st_request_extent(request, &low, &high); /* cannot overflow, because the request was validated */
     return (st_gpu_layout){.input_bytes = st_gpu_words(given->input_offset + (uint64_t)(high - low)),
                            .input_base = (given->input_offset + (uint64_t)-low) / size,
                            .row_stride = request->row_stride,
@@ -228,7 +231,7 @@ int32_t st_dispatches_count(const st_dispatches *dispatches) { return dispatches
 
 uint64_t st_dispatches_scratch(const st_dispatches *dispatches) { return dispatches == NULL ? 0 : dispatches->program.scratch_bytes; }
 
-/* NULL, with a message, where there is none. */
+/* Returns the step at a position. If there is no such step, sets an error message and returns NULL. */
 static const st_gpu_step *find(const st_dispatches *dispatches, int32_t position) {
     if (dispatches != NULL && position >= 0 && position < st_dispatches_count(dispatches)) return &dispatches->program.steps[position];
     if (dispatches == NULL)

@@ -12,7 +12,7 @@
 #include "gpu/fit.h"
 #include "gpu/self_check.h"
 
-/* Flags of a state that no device has written yet. */
+/* A value for the flags word of the state that no kernel writes. While it is there, the commands have not run. */
 #define NOT_RUN UINT32_MAX
 
 static void give(st_gpu_self *self, st_gpu_buffer **buffer) {
@@ -20,8 +20,11 @@ static void give(st_gpu_self *self, st_gpu_buffer **buffer) {
     *buffer = NULL;
 }
 
-/* What the commands alone need goes back to the pool: when they are on the queue, or, recorded, when they are done. */
-static void give_commands_buffers(st_gpu_self *self, st_gpu_execution *execution) {
+/*
+ * Releases the buffers and tables that only the GPU commands use. This is safe once the commands are submitted or, if the caller submits
+ * them, once they have finished.
+ */
+static void release_command_buffers(st_gpu_self *self, st_gpu_execution *execution) {
     while (execution->pieces != NULL) {
         st_gpu_piece *piece = execution->pieces;
         give(self, &piece->scratch);
@@ -44,7 +47,7 @@ static void drop_memories(st_gpu_self *self, st_gpu_execution *execution) {
 }
 
 static void free_execution(st_gpu_self *self, st_gpu_execution *execution) {
-    give_commands_buffers(self, execution);
+    release_command_buffers(self, execution);
     give(self, &execution->readback);
     drop_memories(self, execution);
     pthread_mutex_destroy(&execution->lock);
@@ -80,7 +83,7 @@ st_status st_gpu_execution_add(st_gpu_self *self, st_gpu_execution *execution, c
     if (piece == NULL) return st_fail(ST_E_MEMORY, "no memory for an execution");
     piece->next = execution->pieces;
     execution->pieces = piece;
-    /* Programs run one after the other: what one worked in serves the next. */
+    /* Programs run sequentially, so the previous program's scratch buffer is reused if it is large enough. */
     if (program->scratch_bytes > 0 && (execution->scratch == NULL || execution->scratch->bytes < program->scratch_bytes)) {
         const st_status status = self->calls->take(self->device, ST_GPU_USE_STORAGE, program->scratch_bytes, &piece->scratch);
         if (status != ST_OK) return status;
@@ -90,7 +93,7 @@ st_status st_gpu_execution_add(st_gpu_self *self, st_gpu_execution *execution, c
     return self->calls->record(self->device, program, bindings, commands, &piece->numbers);
 }
 
-/* Marks the readback as never written; an empty submission sends the mark on its way, before the caller's commands. */
+/* Writes NOT_RUN to the readback buffer. An empty submission flushes that write, so it precedes the caller's commands. */
 static st_status mark_not_run(st_gpu_self *self, const st_gpu_execution *execution) {
     static const uint32_t not_run[ST_GPU_STATE_WORDS] = {NOT_RUN};
     void *commands;
@@ -99,7 +102,10 @@ static st_status mark_not_run(st_gpu_self *self, const st_gpu_execution *executi
     return status == ST_OK ? self->calls->submit(self->device, commands, "recording", NULL) : status;
 }
 
-/* What a caller's commands write is never mapped: these might be submitted at that moment, and that would end the process. */
+/*
+ * Takes the state buffer and its readback buffer from the pool. If the caller submits the commands, the readback is a storage buffer, which
+ * is never mapped: the caller may submit at any time, and submitting commands that use a mapped buffer would abort the process.
+ */
 static st_status take_state(st_gpu_self *self, st_gpu_execution *execution) {
     const int32_t use = execution->recorded ? ST_GPU_USE_STORAGE : ST_GPU_USE_READBACK;
     st_status status = st_gpu_state_take(self, &execution->state);
@@ -107,7 +113,7 @@ static st_status take_state(st_gpu_self *self, st_gpu_execution *execution) {
     return status == ST_OK && execution->recorded ? mark_not_run(self, execution) : status;
 }
 
-/* Appends the whole work to the commands, and how its state comes back. */
+/* Records all programs of the execution, followed by a copy of the state buffer to the readback buffer. */
 static st_status record(st_gpu_self *self, const st_gpu_opened *opened, st_gpu_execution *execution, void *commands) {
     st_status status = take_state(self, execution);
     if (status == ST_OK) status = execution->record(self, opened, execution, commands);
@@ -120,7 +126,7 @@ static st_status record_and_submit(st_gpu_self *self, const st_gpu_opened *opene
     if (status != ST_OK) return status;
     status = record(self, opened, execution, commands);
     status = st_gpu_submit_or_drop(self->calls, self->device, commands, status, "a run", &execution->ticket);
-    if (status == ST_OK) give_commands_buffers(self, execution);
+    if (status == ST_OK) release_command_buffers(self, execution);
     return status;
 }
 
@@ -154,7 +160,7 @@ static st_status end(st_gpu_self *self, st_gpu_execution *execution, st_status s
     return status;
 }
 
-/* Once more, without what was met. */
+/* Records and submits the execution again, avoiding the device features that the last run found to be unreliable. */
 static st_status run_again(st_gpu_self *self, st_gpu_execution *execution) {
     st_gpu_opened opened;
     give(self, &execution->readback);
@@ -163,8 +169,8 @@ static st_status run_again(st_gpu_self *self, st_gpu_execution *execution) {
     return status == ST_OK ? record_and_submit(self, &opened, execution) : status;
 }
 
-/* The ticket's commands have ended. */
-static st_status judge(st_gpu_self *self, st_gpu_execution *execution) {
+/* Reads the state after the commands have finished, and ends or retries the execution accordingly. */
+static st_status end_or_retry(st_gpu_self *self, st_gpu_execution *execution) {
     uint32_t state[ST_GPU_STATE_WORDS];
     st_status status = read_state(self, execution, state);
     if (status != ST_OK) return end(self, execution, status);
@@ -187,7 +193,10 @@ static st_status judge(st_gpu_self *self, st_gpu_execution *execution) {
     return end(self, execution, status);
 }
 
-/* Ends the execution, or runs it again, or finds that the time is over, or that nothing was submitted: *over is 0 then. */
+/*
+ * Waits up to `seconds` for the submitted commands. If they finish, sets *over to 1 and ends or retries the execution; on a timeout, *over
+ * is 0. Returns ST_E_STATE, without ending the execution, if the caller has not submitted its recorded commands yet.
+ */
 static st_status wait_once(st_gpu_self *self, st_gpu_execution *execution, double seconds, int *over) {
     st_status status = ST_OK;
     if (execution->recorded && !execution->marked) {
@@ -201,11 +210,11 @@ static st_status wait_once(st_gpu_self *self, st_gpu_execution *execution, doubl
         status = self->calls->wait(self->device, execution->ticket, seconds, over);
     }
     if (status != ST_OK) return end(self, execution, status);
-    return *over ? judge(self, execution) : ST_OK;
+    return *over ? end_or_retry(self, execution) : ST_OK;
 }
 
-/* What runs again is waited for in the time that is left. */
-static st_status wait_again(st_gpu_self *self, st_gpu_execution *execution, uint64_t timeout_ns) {
+/* Waits until the execution ends or the timeout expires. A retry gets only the remainder of the timeout. */
+static st_status wait_until_ended(st_gpu_self *self, st_gpu_execution *execution, uint64_t timeout_ns) {
     const double seconds = (double)timeout_ns * 1e-9;
     const int64_t start = st_clock_ns();
     double left = seconds;
@@ -220,14 +229,15 @@ static st_status wait_again(st_gpu_self *self, st_gpu_execution *execution, uint
 st_status st_gpu_execution_wait(void *argument, void *fence, uint64_t timeout_ns, int32_t *done) {
     st_gpu_execution *execution = fence;
     const st_gpu_self *self = argument;
-    if (execution->forks != st_forks()) { /* begun by a parent of this process, and so may be whoever has the lock */
+    /* After a fork, the lock may be held by a thread that exists only in the parent, so the child must not take it. */
+    if (execution->forks != st_forks()) {
         *done = 1;
         return self->calls->check(self->device);
     }
     pthread_mutex_lock(&execution->lock);
     st_status status = execution->status;
     if (!execution->ended)
-        status = wait_again(argument, execution, timeout_ns);
+        status = wait_until_ended(argument, execution, timeout_ns);
     else if (status != ST_OK)
         st_message_set(status, execution->message);
     *done = execution->ended;

@@ -9,10 +9,13 @@
 #include "gpu/fft_parts.h"
 #include "spectral/fft_request.h"
 
-/* Both arrays begin with the lowest number that their views reach. */
+/*
+ * The positions of the input [0] and the output [1] in their buffers. Each buffer starts at the lowest address that its view reaches, and
+ * `places` holds the byte offset of the view's origin from there.
+ */
 struct placing {
     uint64_t places[2], alignment;
-    st_gpu_slice *slices; /* what a part binds of them */
+    st_gpu_slice *slices; /* receives the range of each buffer that the current part binds */
 };
 
 static void place_part(const void *argument, const st_fft_request *part, st_fft_request *placed, st_gpu_transform_layout *layout) {
@@ -27,7 +30,7 @@ static uint64_t bytes_below(const st_view *view, int is_complex) {
     return (uint64_t)-low;
 }
 
-/* Adds a part's steps to those of the parts before it. */
+/* Appends the steps of one part of a split FFT to the program, and shifts their bindings to that part's slices. */
 static st_status append(const st_gpu_program *part, const st_gpu_slice slices[2], st_gpu_program *program) {
     if (part->count > ST_GPU_MOST_STEPS - program->count)
         return st_fail(ST_E_UNSUPPORTED, "request: it takes more than %d dispatches; transform parts of the array", ST_GPU_MOST_STEPS);
@@ -57,7 +60,7 @@ static st_status compose(st_gpu_transform_run *run, st_gpu_program *part, st_gpu
     return status;
 }
 
-/* What the cost model takes for an axis. */
+/* Returns the default Choice (kernel configuration) for the axis request->axes[number], as the cost model picks it. */
 static st_choice choice_for(const st_fft_request *request, int32_t number, const st_gpu_limits *limits) {
     const st_rank_request lines = st_transform_axis_request(request, number);
     const st_device_caps caps = st_caps_with_shared_mem(

@@ -26,7 +26,7 @@ st_status st_gpu_transform_start(st_gpu_self *self, const st_gpu_opened *opened,
     return status;
 }
 
-/* The bytes that a view reaches in its buffer, and where its first number is. */
+/* Byte offsets in a buffer: a view covers [low, high), and its element (0, ..., 0) is at `first`. */
 struct reach {
     uint64_t low, high, first;
 };
@@ -38,7 +38,7 @@ static struct reach reach_of(uint64_t place, const st_view *view, int is_complex
     return (struct reach){place + (uint64_t)low, place + (uint64_t)high, place + (uint64_t)(view->base * size)};
 }
 
-/* Returns the words before the first number. */
+/* Sets *slice to an aligned range that covers the view. Returns the offset of the view's first element in that range, in words. */
 static uint64_t bind_reach(const struct reach *reach, uint64_t alignment, st_gpu_slice *slice) {
     slice->offset = reach->low / alignment * alignment;
     slice->bytes = reach->high - slice->offset;
@@ -74,7 +74,7 @@ st_status st_gpu_transform_compose(st_gpu_transform_run *run, st_gpu_transform_p
         const st_status status = is_large ? st_fail(ST_E_CAPACITY, "lines of this length and stride exceed the binding size")
                                           : st_gpu_compose_transform(&placed, run->choices, &run->limits, &layout, program);
         if (status == ST_E_CAPACITY && !run->is_cut && st_transform_cut_halve(run->request, &run->cut)) {
-            /* A later part may begin between two places that can be bound, and then takes so much more. */
+            /* A later part may start at an unaligned offset, which enlarges its binding by up to one alignment. Leave room for that. */
             most = st_gpu_most_bound(&run->limits) - run->limits.offset_alignment;
             continue;
         }

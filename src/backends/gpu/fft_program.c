@@ -15,12 +15,12 @@
 #include "gpu/fft_workgroup.h"
 #include "gpu/gpu_kernels.h"
 
-/* Numbers on one side of an axis: where they are, and how many words lie between them. */
+/* The memory layout of the source or the destination of the lines along one axis. Offsets and strides count 32-bit words. */
 typedef struct line_side {
     uint32_t place;                      /* ST_GPU_SIDE_* */
     uint64_t base;                       /* modulo 2^64 */
-    int64_t strides[ST_VIEW_DIMENSIONS]; /* between neighbouring lines, and */
-    int64_t step, part;                  /* along a line; to an imaginary part, 0 where there is none */
+    int64_t strides[ST_VIEW_DIMENSIONS]; /* between adjacent lines, in each batch dimension */
+    int64_t step, part;                  /* between a line's elements; from a real to its imaginary part (0: none) */
 } line_side;
 
 /* All lines along an axis. */
@@ -29,11 +29,11 @@ typedef struct axis_lines {
     st_gpu_line_tables tables;
     st_gpu_team team;
     const st_choice *choice;
-    int32_t dimensions; /* in which they lie beside each other, the nearest neighbours in the last */
+    int32_t dimensions; /* the number of batch dimensions, which enumerate the lines; the last has the smallest stride */
     int64_t extents[ST_VIEW_DIMENSIONS], count;
     line_side from, to;
     uint32_t read_flags, write_flags, read_count, write_count;
-    int is_unfolded; /* real lines go as half as many complex numbers */
+    int is_unfolded; /* real input is transformed as half as many complex numbers, and the spectrum is then unpacked */
     float scale;
 } axis_lines;
 
@@ -42,12 +42,13 @@ typedef struct transform_composer {
     const st_gpu_limits *limits;
     const st_gpu_transform_layout *layout;
     st_gpu_program *program;
-    uint64_t kept_bytes; /* of scratch: an array between two axes; lines come behind it */
+    /* The bytes at the start of scratch that hold the intermediate array between two axes. Scratch lines follow them. */
+    uint64_t kept_bytes;
 } transform_composer;
 
 /* ---- dispatches ------------------------------------------------------------------------------------------------------- */
 
-/* Adds a step for so many items, of which a workgroup takes `each`, or one. */
+/* Appends a dispatch that processes `items` work items, `each` per workgroup. An `each` of 0 counts as 1. */
 static st_status add_step(const transform_composer *composer, const st_gpu_variant *variant, const st_gpu_transform_numbers *numbers,
                           uint64_t items, uint32_t each) {
     const uint64_t groups = each < 2 ? items : (items + each - 1) / each, most = composer->limits->groups;
@@ -58,7 +59,9 @@ static st_status add_step(const transform_composer *composer, const st_gpu_varia
     step->variant = *variant;
     step->groups[0] = (uint32_t)(groups < most ? groups : most);
     step->groups[1] = (uint32_t)((groups + step->groups[0] - 1) / step->groups[0]);
-    /* Bound is what the step reads or writes: another array may be smaller than a number of this step's kernel. */
+    /*
+     * Bind only the arrays that the step accesses. Another array could be too small for one element of the type that the kernel declares.
+     */
     if (variant->source == ST_GPU_SIDE_INPUT) step->input.bytes = composer->layout->input_bytes;
     if (variant->source == ST_GPU_SIDE_VALUES || variant->sink == ST_GPU_SIDE_VALUES) step->values.bytes = composer->layout->values_bytes;
     step->transform = *numbers;
@@ -67,7 +70,10 @@ static st_status add_step(const transform_composer *composer, const st_gpu_varia
     return ST_OK;
 }
 
-/* A share's own lines in scratch, one after the other or, `across`, number by number. */
+/*
+ * Returns the scratch layout for the batch of lines [first, first + count). `region`, 0 or 1, selects one of two ping-pong buffers. The
+ * lines are stored one after another or, if `across` is set, interleaved element by element.
+ */
 static line_side scratch_side(const transform_composer *composer, const axis_lines *all, uint32_t region, int64_t first, int64_t count,
                               int across) {
     const int64_t length = (int64_t)1 << all->line->levels, apart = across ? 2 : 2 * length;
@@ -96,12 +102,12 @@ static void set_sides(const axis_lines *all, const line_side *from, const line_s
     }
 }
 
-/* Whether neighbouring lines are nearer to each other than neighbouring numbers of one. */
-static int lies_across(const axis_lines *all, const line_side *side) {
+/* Whether the stride between adjacent lines is smaller than the stride along a line, as for the columns of a row-major matrix. */
+static int is_interleaved(const axis_lines *all, const line_side *side) {
     return all->dimensions > 0 && llabs(side->strides[all->dimensions - 1]) < llabs(side->step);
 }
 
-/* Whether both parts of each number stand side by side from an even word on. */
+/* Whether every complex number is a (real, imaginary) pair of adjacent words that starts at an even offset. */
 static int is_paired(const axis_lines *all, const line_side *side) {
     int64_t odd = (int64_t)(side->base & 1) | side->step | (side->part - 1);
     for (int32_t i = 0; i < all->dimensions; i++) odd |= side->strides[i];
@@ -112,10 +118,14 @@ static uint32_t passes_of(const st_gpu_line *line) {
     return line->levels <= line->pass_levels ? 1 : (line->levels + line->pass_levels - 1) / line->pass_levels;
 }
 
-/* Dispatches that numbers go through, from one side to the other. */
+/* Returns the number of FFT dispatches per batch. Bluestein's algorithm runs two FFTs, so it needs every pass twice. */
 static uint32_t dispatches_of(const st_gpu_line *line) { return passes_of(line) * (st_gpu_is_chirp(line) ? 2 : 1); }
 
-/* What is done to numbers on their way into the first pass of a transform, and out of the last. */
+/*
+ * Sets the pre- and post-processing of dispatch `number`. The first dispatch reads the input's format, and the last one scales the results
+ * and writes the output's format. For Bluestein's algorithm, both also multiply by the chirp, and the last pass of the first FFT multiplies
+ * by the filter.
+ */
 static void set_ends(const axis_lines *all, uint32_t number, uint32_t pass, st_gpu_transform_numbers *numbers) {
     const uint32_t passes = passes_of(all->line), last = dispatches_of(all->line) - 1;
     const int is_chirp = st_gpu_is_chirp(all->line);
@@ -150,7 +160,7 @@ static st_status add_unfolding(const transform_composer *composer, const axis_li
     st_gpu_transform_numbers numbers = {.lines = (uint32_t)count,
                                         .first_line = (uint32_t)first,
                                         .halves = all->tables.halves,
-                                        .flags = lies_across(all, &all->to) ? ST_GPU_TRANSFORM_LINES_ACROSS : 0,
+                                        .flags = is_interleaved(all, &all->to) ? ST_GPU_TRANSFORM_LINES_ACROSS : 0,
                                         .scale = 1,
                                         .from_count = all->line->length,
                                         .to_count = all->line->length + 1};
@@ -158,11 +168,11 @@ static st_status add_unfolding(const transform_composer *composer, const axis_li
     return add_step(composer, &variant, &numbers, (uint64_t)count * (all->line->length / 2 + 1), variant.workgroup);
 }
 
-/* The dispatches of a share of the lines. */
-static st_status add_share(const transform_composer *composer, const axis_lines *all, int64_t first, int64_t count) {
+/* Appends the dispatches that transform the batch of lines [first, first + count) by power-of-two FFTs. */
+static st_status add_batch(const transform_composer *composer, const axis_lines *all, int64_t first, int64_t count) {
     const uint32_t passes = passes_of(all->line), dispatches = dispatches_of(all->line);
     const int at_once = dispatches == 1 && (all->team.lanes == 0 || all->line->levels == 0);
-    const int across = passes > 1 && (lies_across(all, &all->to) || lies_across(all, &all->from));
+    const int across = passes > 1 && (is_interleaved(all, &all->to) || is_interleaved(all, &all->from));
     line_side from = all->from;
     st_status status = ST_OK;
     for (uint32_t number = 0, done = 0; number < dispatches && status == ST_OK; number++) {
@@ -195,9 +205,9 @@ static st_status add_share(const transform_composer *composer, const axis_lines 
             numbers.to_count++;
         }
         if (across) numbers.flags |= ST_GPU_TRANSFORM_LINES_ACROSS;
-        if (passes > 1 || lies_across(all, &from)) numbers.flags |= ST_GPU_TRANSFORM_READ_ACROSS;
-        /* Results of a first pass lie one after the other. */
-        if (across || pass > 0 || (passes == 1 && lies_across(all, &to))) numbers.flags |= ST_GPU_TRANSFORM_WRITE_ACROSS;
+        if (passes > 1 || is_interleaved(all, &from)) numbers.flags |= ST_GPU_TRANSFORM_READ_ACROSS;
+        /* The first of several passes stores each column's results contiguously, so it needs this flag only for interleaved lines. */
+        if (across || pass > 0 || (passes == 1 && is_interleaved(all, &to))) numbers.flags |= ST_GPU_TRANSFORM_WRITE_ACROSS;
         const uint64_t columns = (uint64_t)count << (all->line->levels - levels);
         status = add_step(composer, &variant, &numbers, columns, variant.workgroup * variant.unroll >> levels);
         done = pass + 1 == passes ? 0 : done + levels;
@@ -206,7 +216,10 @@ static st_status add_share(const transform_composer *composer, const axis_lines 
     return status == ST_OK && all->is_unfolded && !at_once ? add_unfolding(composer, all, first, count) : status;
 }
 
-/* The factors of a length, in four bits each: those of 2 by the Choice's radix. */
+/*
+ * Factors a length into radices, packs them into `packed` with four bits each, and returns their count. Pairs of twos become radix 4,
+ * unless `radix` is 2.
+ */
 static uint32_t pack_factors(uint32_t length, int32_t radix, uint32_t packed[2]) {
     static const uint32_t factors[] = {7, 5, 4, 3, 2};
     uint32_t count = 0;
@@ -216,7 +229,7 @@ static uint32_t pack_factors(uint32_t length, int32_t radix, uint32_t packed[2])
     return count;
 }
 
-/* One dispatch for lines that go through their factors. */
+/* Appends the single dispatch that transforms the batch of lines [first, first + count) by a mixed-radix FFT. */
 static st_status add_factored(const transform_composer *composer, const axis_lines *all, int64_t first, int64_t count) {
     const st_gpu_variant variant = {.kernel = ST_GPU_KERNEL_FACTORS,
                                     .bits = 32,
@@ -236,33 +249,36 @@ static st_status add_factored(const transform_composer *composer, const axis_lin
                                         .to_count = all->write_count + (all->is_unfolded ? 1 : 0)};
     set_sides(all, &all->from, &all->to, &numbers);
     numbers.levels = pack_factors(all->line->length, all->choice->radix, numbers.extra + 3 * ST_VIEW_DIMENSIONS);
-    if (lies_across(all, &all->from)) numbers.flags |= ST_GPU_TRANSFORM_READ_ACROSS;
-    if (lies_across(all, &all->to)) numbers.flags |= ST_GPU_TRANSFORM_WRITE_ACROSS;
+    if (is_interleaved(all, &all->from)) numbers.flags |= ST_GPU_TRANSFORM_READ_ACROSS;
+    if (is_interleaved(all, &all->to)) numbers.flags |= ST_GPU_TRANSFORM_WRITE_ACROSS;
     if (all->is_unfolded) numbers.flags |= ST_GPU_TRANSFORM_WRITE_UNFOLDED;
     uint32_t each = 1;
     while ((each + 1) * all->line->length <= variant.workgroup * variant.unroll / 2) each++;
     return add_step(composer, &variant, &numbers, (uint64_t)count, each);
 }
 
-/* Cuts the lines into the Choice's segments, or into more where scratch does not hold a share. */
+/*
+ * Splits the lines into choice->segments batches, and appends the dispatches of each. There are more batches if one would not fit in
+ * scratch memory.
+ */
 static st_status add_lines(const transform_composer *composer, const axis_lines *all) {
     const uint32_t dispatches = dispatches_of(all->line), regions = dispatches < 3 ? dispatches - 1 : 2;
-    /* An axis has its part of a program's steps. */
+    /* The most batches per axis. The axes share the program's step limit equally, and a batch may need one extra step to unfold. */
     const int64_t most = ST_GPU_MOST_STEPS / composer->request->axis_count / (int64_t)(dispatches + 1);
     const int64_t wanted = all->choice->segments < 1 ? 1 : all->choice->segments < most ? all->choice->segments : most;
     const uint64_t line_bytes = ((uint64_t)8 << all->line->levels) * regions, bound = st_gpu_most_bound(composer->limits);
     const uint64_t room = bound > composer->kept_bytes ? bound - composer->kept_bytes : 0;
-    int64_t share = (all->count + wanted - 1) / wanted;
-    if (line_bytes > 0 && (uint64_t)share > room / line_bytes) share = (int64_t)(room / line_bytes);
-    if (share == 0 || (all->count - 1) / share >= most)
+    int64_t batch = (all->count + wanted - 1) / wanted;
+    if (line_bytes > 0 && (uint64_t)batch > room / line_bytes) batch = (int64_t)(room / line_bytes);
+    if (batch == 0 || (all->count - 1) / batch >= most)
         return st_fail(ST_E_CAPACITY, "%lld lines of %u numbers do not fit scratch memory of %llu bytes", (long long)all->count,
                        all->line->length, (unsigned long long)room);
-    const uint64_t bytes = composer->kept_bytes + (uint64_t)share * line_bytes;
+    const uint64_t bytes = composer->kept_bytes + (uint64_t)batch * line_bytes;
     if (bytes > composer->program->scratch_bytes) composer->program->scratch_bytes = bytes;
     st_status status = ST_OK;
-    for (int64_t first = 0; first < all->count && status == ST_OK; first += share) {
-        const int64_t count = all->count - first < share ? all->count - first : share;
-        status = all->line->by_factors ? add_factored(composer, all, first, count) : add_share(composer, all, first, count);
+    for (int64_t first = 0; first < all->count && status == ST_OK; first += batch) {
+        const int64_t count = all->count - first < batch ? all->count - first : batch;
+        status = all->line->by_factors ? add_factored(composer, all, first, count) : add_batch(composer, all, first, count);
     }
     return status;
 }
@@ -281,7 +297,7 @@ static placed_array array_of(const st_view *view, int is_complex, uint32_t place
     return made;
 }
 
-/* Complex numbers in scratch, the last dimension fastest. */
+/* Returns a contiguous row-major layout in scratch for a complex array of the view's shape, and stores its size in *bytes. */
 static placed_array packed_array(const st_view *view, uint64_t *bytes) {
     placed_array made = {.place = ST_GPU_SIDE_SCRATCH};
     int64_t words = 2;
@@ -293,7 +309,10 @@ static placed_array packed_array(const st_view *view, uint64_t *bytes) {
     return made;
 }
 
-/* A side's numbers along an axis: complex ones, real ones, or pairs of real ones in their place. */
+/*
+ * Sets the base and the strides along `axis` of one side. Its elements are complex, or real (is_real), or pairs of consecutive reals that
+ * are treated as one complex number (is_real and is_halved).
+ */
 static void set_along(const placed_array *array, int32_t axis, int is_real, int is_halved, line_side *side) {
     const int64_t stride = array->strides[axis];
     side->place = array->place;
@@ -302,8 +321,11 @@ static void set_along(const placed_array *array, int32_t axis, int is_real, int 
     side->part = !is_real ? 1 : is_halved ? stride : 0;
 }
 
-/* The dimensions beside the axis, those with the nearest neighbours last; two that go on in each other become one. */
-static void set_beside(const st_view *view, int32_t axis, const placed_array *from, const placed_array *to, axis_lines *all) {
+/*
+ * Sets the batch dimensions, which are all but `axis`, in order of decreasing absolute destination stride. Dimensions of extent 1 are
+ * dropped, and two dimensions are merged if a single stride describes them on both sides.
+ */
+static void set_batch_dimensions(const st_view *view, int32_t axis, const placed_array *from, const placed_array *to, axis_lines *all) {
     int32_t order[ST_VIEW_DIMENSIONS], count = 0;
     all->count = 1;
     for (int32_t i = 0; i < view->dimensions; i++) {
@@ -325,7 +347,7 @@ static void set_beside(const st_view *view, int32_t axis, const placed_array *fr
     }
 }
 
-/* What the results of a line of so many numbers are multiplied by. */
+/* Returns the normalization factor for an FFT of this length: 1, 1 / length or 1 / sqrt(length). */
 static float scale_of(const st_fft_request *request, int64_t length) {
     if (request->norm == ST_FFT_ORTHO) return (float)(1 / sqrt((double)length));
     return request->norm == (request->inverse ? ST_FFT_BACKWARD : ST_FFT_FORWARD) ? (float)(1 / (double)length) : 1;
@@ -352,7 +374,7 @@ static st_status add_axis(const transform_composer *composer, const st_gpu_trans
     if (to_real) all.read_flags |= line->is_halved ? ST_GPU_TRANSFORM_READ_FOLDED : ST_GPU_TRANSFORM_READ_MIRRORED;
     set_along(from, axis, from_real, from_real && line->is_halved, &all.from);
     set_along(to, axis, to_real, to_real && line->is_halved, &all.to);
-    set_beside(request->form == ST_FFT_REAL && !request->inverse ? &request->output : &request->input, axis, from, to, &all);
+    set_batch_dimensions(request->form == ST_FFT_REAL && !request->inverse ? &request->output : &request->input, axis, from, to, &all);
     return add_lines(composer, &all);
 }
 
@@ -374,7 +396,10 @@ st_status st_gpu_compose_transform(const st_fft_request *request, const st_choic
     const placed_array output = array_of(&request->output, !to_real, ST_GPU_SIDE_VALUES, layout->values_base);
     const placed_array input = array_of(&request->input, !from_real, layout->in_place ? ST_GPU_SIDE_VALUES : ST_GPU_SIDE_INPUT,
                                         layout->in_place ? layout->values_base : layout->input_base);
-    /* Real numbers have no room for the complex ones that other axes leave. */
+    /*
+     * Intermediate results between axes normally go to the output. A real output is too small for these complex numbers, so they go to
+     * scratch instead or, in place, overwrite the input.
+     */
     placed_array between = output;
     if (to_real && request->axis_count > 1) between = layout->in_place ? input : packed_array(&request->input, &composer.kept_bytes);
     for (int32_t turn = 0; turn < request->axis_count && status == ST_OK; turn++) {

@@ -52,7 +52,7 @@ typedef struct st_gpu_line_tables {
     uint32_t fine_roots; /* the roots of order 2^levels that fall between the first two of `roots` */
     uint32_t chirp;      /* exp(-pi i n^2 / length) */
     uint32_t filter;     /* FFT of the conjugate chirp, divided by its length 2^levels */
-    uint32_t halves;     /* exp(-pi i n / length), up to -1 */
+    uint32_t halves;     /* exp(-pi i n / length) for n = 0 to length, if is_halved */
     uint32_t end;
 } st_gpu_line_tables;
 

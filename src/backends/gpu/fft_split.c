@@ -10,7 +10,7 @@ static int is_transformed(const st_fft_request *request, int32_t dimension) {
     return 0;
 }
 
-/* A part ends with the array. */
+/* Sets the current part's extent in one dimension. The last part is shorter, so that it ends with the array. */
 static void trim(const st_fft_request *request, st_transform_cut *cut, int32_t dimension) {
     const int64_t left = request->input.extents[dimension] - cut->first[dimension];
     cut->count[dimension] = left < cut->most[dimension] ? left : cut->most[dimension];

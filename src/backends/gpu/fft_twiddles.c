@@ -13,7 +13,7 @@
 #include "spectral/exact_roots.h"
 #include "spectral/fft_1d.h"
 
-/* Numbers of a line that 32-bit places can count, with room for a convolution twice as long. */
+/* The longest line, in complex numbers. Word offsets must fit in 32 bits, even for Bluestein's convolution of twice the length. */
 enum { MOST_LENGTH = 1 << 28 };
 
 static uint32_t levels_from(uint64_t length) {
@@ -52,7 +52,8 @@ static uint32_t roots_of(const st_gpu_line *line) { return line->by_factors ? li
 
 st_gpu_line_tables st_gpu_line_tables_of(const st_gpu_transform_shape *shape, uint32_t number) {
     st_gpu_line_tables tables = {.end = 0};
-    uint32_t same = 0; /* axes of one shape share their tables */
+    /* The first axis whose st_gpu_line equals this one's. Such axes share one set of tables. */
+    uint32_t same = 0;
     while (memcmp(&shape->lines[same], &shape->lines[number], sizeof shape->lines[0]) != 0) same++;
     for (uint32_t i = 0; i <= same; i++) {
         const st_gpu_line *line = &shape->lines[i];
@@ -79,7 +80,7 @@ uint64_t st_gpu_transform_table_bytes(const st_gpu_transform_shape *shape) {
     return (uint64_t)end * 8;
 }
 
-/* Roots [0, count) of an order. */
+/* Writes exp(-2 pi i k / order) for k in [0, count) to the table, as pairs of floats. */
 static st_status fill_roots(const st_host *host, uint32_t order, uint32_t count, char *table) {
     st_exact_roots roots;
     const st_status status = st_exact_roots_create(host, order, &roots);
@@ -89,7 +90,7 @@ static st_status fill_roots(const st_host *host, uint32_t order, uint32_t count,
     return ST_OK;
 }
 
-/* The filter is transformed in double precision. */
+/* Replaces Bluestein's filter, of `padded` complex numbers, by its FFT. This runs on the CPU in double precision. */
 static st_status transform_filter(const st_host *host, uint32_t padded, double *filter) {
     const st_line_request request = {.length = padded, .radix = 4, .on_chip = padded, .scale = 1};
     st_line_kernels kernels;
@@ -121,7 +122,7 @@ static st_status fill_chirp(const st_host *host, const st_gpu_line *line, char *
         st_exact_root_write(root, 0, 0, n, chirp);
         st_exact_root_write(scaled, 1, 1, n, exact);
         if (n > 0) st_exact_root_write(scaled, 1, 1, padded - n, exact);
-        square = (square + 2 * n + 1) % ((uint64_t)2 * length); /* (n + 1)^2, whose root is of order 2 N */
+        square = (square + 2 * n + 1) % ((uint64_t)2 * length); /* (n + 1)^2 modulo the order of the roots */
     }
     if (status == ST_OK) status = transform_filter(host, padded, exact);
     for (size_t i = 0; status == ST_OK && i < (size_t)2 * padded; i++) filter[i] = (float)exact[i];
@@ -132,7 +133,8 @@ static st_status fill_chirp(const st_host *host, const st_gpu_line *line, char *
 
 st_status st_gpu_transform_tables(const st_host *host, const st_gpu_transform_shape *shape, void *tables) {
     st_status status = ST_OK;
-    uint32_t done = 0; /* an axis that shares an earlier one's tables ends no later */
+    /* The end of the tables filled so far. An axis whose tables end at or before it shares those of an earlier axis. */
+    uint32_t done = 0;
     for (uint32_t i = 0; i < shape->count && status == ST_OK; i++) {
         const st_gpu_line *line = &shape->lines[i];
         const st_gpu_line_tables own = st_gpu_line_tables_of(shape, i);

@@ -10,13 +10,13 @@ typedef struct st_gpu_team {
     uint32_t threads; /* per workgroup; a power of two */
     uint32_t lanes;   /* subgroup size for register shuffles; 0: exchange through workgroup memory */
     uint32_t held;    /* numbers per thread; a power of two, at most 8 */
-    uint32_t levels;  /* 2^levels numbers can be transformed at once */
+    uint32_t levels;  /* log2 of the longest FFT that fits on chip */
 } st_gpu_team;
 
 /* Accepts any Choice and limits. Unsupported values are replaced by the nearest supported ones. */
 st_gpu_team st_gpu_team_of(const st_choice *choice, const st_gpu_limits *limits);
 
-/* 2^levels is what is counted, a power of two, or 0 for none. */
+/* Returns floor(log2(count)), or 0 if count is 0. */
 static inline uint32_t st_gpu_levels_of(uint32_t count) {
     uint32_t levels = 0;
     while (count >> levels > 1) levels++;

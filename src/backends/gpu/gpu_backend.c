@@ -17,7 +17,7 @@ static uint64_t gpu_workspace(void *self, const st_plan *plan, const st_backend_
     return sizeof(st_gpu_workspace);
 }
 
-#ifdef ST_BROWSER /* where plans are made here, and JavaScript runs them */
+#ifdef ST_BROWSER /* in a browser, this code only makes plans; JavaScript owns the device and runs them */
 
 static void close_device(const st_gpu_self *gpu) { (void)gpu; }
 
@@ -41,6 +41,7 @@ static st_status gpu_band(void *self, const st_band_request *request, const st_b
 
 static void close_device(st_gpu_self *gpu) {
     if (gpu->device == NULL) return;
+
     st_gpu_client *tensors = atomic_load(&gpu->tensors);
     if (tensors != NULL) tensors->close(tensors);
     st_gpu_tables_close(gpu);
@@ -54,6 +55,7 @@ static void gpu_close(void *self) {
     st_gpu_self *gpu = self;
     const st_host host = gpu->host;
     close_device(gpu);
+
     pthread_mutex_destroy(&gpu->tables_lock);
     pthread_mutex_destroy(&gpu->patches);
     st_release(&host, gpu, sizeof *gpu);
@@ -63,18 +65,22 @@ st_status st_gpu_backend_open(const st_host *host, const char *name, uint64_t ke
                               st_backend *backend) {
     st_gpu_self *self = st_allocate_zeroed(host, sizeof *self);
     if (self == NULL) return st_fail(ST_E_MEMORY, "no memory for the %s backend", name);
+
     self->host = *host;
     self->calls = calls;
     self->device = device;
     self->kernel_hash = kernel_hash;
     pthread_mutex_init(&self->patches, NULL);
     pthread_mutex_init(&self->tables_lock, NULL);
+
     *backend = st_absent_gpu_backend(name);
     backend->self = self;
     backend->kernel_hash = gpu_kernel_hash;
     backend->workspace = gpu_workspace;
     backend->close = gpu_close;
+
 #ifndef ST_BROWSER
+    /* Without a device, the backend can only plan, and keeps the other functions of st_absent_gpu_backend. */
     if (device != NULL) {
         backend->device = gpu_device;
         backend->run = gpu_run;
@@ -83,5 +89,6 @@ st_status st_gpu_backend_open(const st_host *host, const char *name, uint64_t ke
         self->run_timed = st_gpu_run_timed;
     }
 #endif
+
     return ST_OK;
 }

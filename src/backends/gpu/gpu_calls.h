@@ -13,9 +13,9 @@
 #include "spiraltorch/device.h"
 #include "spiraltorch/status.h"
 
-/* What a pooled buffer is for. */
+/* The uses of pooled buffers. The pool keeps a separate free list for each. */
 enum {
-    ST_GPU_USE_STORAGE = 0,  /* bound by kernels, copied from and to */
+    ST_GPU_USE_STORAGE = 0,  /* bound by kernels; also the source or destination of copies */
     ST_GPU_USE_UNIFORM = 1,  /* parameters of the steps */
     ST_GPU_USE_READBACK = 2, /* copied to, then mapped */
     ST_GPU_USES = 3
@@ -70,7 +70,7 @@ typedef struct st_gpu_opened {
 
 enum { ST_GPU_COMPILER_KEY_BYTES = 300 };
 
-/* `device` is the first argument of all. Offsets and sizes of copies are multiples of 4. */
+/* The driver's functions. Each takes the driver's device object first. Offsets and sizes of copies must be multiples of 4. */
 typedef struct st_gpu_calls {
     /* Opens the device if needed. Every execution calls this first. A failure is permanent. */
     st_status (*open)(void *device, st_gpu_opened *opened);
@@ -152,7 +152,7 @@ static inline st_status st_gpu_submit_or_drop(const st_gpu_calls *calls, void *d
     return recorded;
 }
 
-/* Which slice of a binding a step asks for; NULL: the whole. */
+/* Returns the slice that a step uses of the input, values or indices binding. Returns NULL for the others, which are bound in full. */
 static inline const st_gpu_slice *st_gpu_slice_of(const st_gpu_step *step, int binding) {
     switch (binding) {
         case ST_GPU_INPUT: return &step->input;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Dimensions by the distance of neighbours, the longest first. */
+/* Orders the dimensions by decreasing absolute stride. */
 static void sort_dimensions(const st_view *view, int32_t order[ST_VIEW_DIMENSIONS]) {
     for (int32_t i = 0; i < view->dimensions; i++) {
         int32_t at = i;
@@ -21,12 +21,12 @@ void st_packed_view_of(const st_view *view, size_t number_bytes, st_packed_view 
     *copy = *view;
     copy->base = 0;
     sort_dimensions(view, order);
-    for (int32_t turn = view->dimensions - 1; turn >= 0; turn--) {
-        copy->strides[order[turn]] = (int64_t)packed->count;
-        packed->count *= (size_t)view->extents[order[turn]];
+    for (int32_t level = view->dimensions - 1; level >= 0; level--) {
+        copy->strides[order[level]] = (int64_t)packed->count;
+        packed->count *= (size_t)view->extents[order[level]];
     }
-    for (int32_t turn = 0; turn < view->dimensions; turn++) {
-        const int64_t extent = view->extents[order[turn]], stride = view->strides[order[turn]] * size;
+    for (int32_t level = 0; level < view->dimensions; level++) {
+        const int64_t extent = view->extents[order[level]], stride = view->strides[order[level]] * size;
         const int32_t last = packed->dimensions - 1;
         if (extent == 1) continue;
         if (last >= 0 && packed->strides[last] == extent * stride)
@@ -37,17 +37,20 @@ void st_packed_view_of(const st_view *view, size_t number_bytes, st_packed_view 
     }
 }
 
-/* Where a number of the copy lies, and how many from it on lie at equal distances. */
-static int64_t place_of(const st_packed_view *packed, size_t number, size_t *run) {
-    int64_t place = packed->base, left = (int64_t)number;
+/*
+ * Returns the byte offset in the array of element `number` of the packed copy. *run receives the number of elements from there to the end
+ * of the innermost dimension, which have a constant stride.
+ */
+static int64_t offset_of(const st_packed_view *packed, size_t number, size_t *run) {
+    int64_t offset = packed->base, left = (int64_t)number;
     *run = 1;
     for (int32_t i = packed->dimensions - 1; i >= 0; i--) {
         const int64_t position = left % packed->extents[i];
         if (i == packed->dimensions - 1) *run = (size_t)(packed->extents[i] - position);
-        place += position * packed->strides[i];
+        offset += position * packed->strides[i];
         left /= packed->extents[i];
     }
-    return place;
+    return offset;
 }
 
 static int64_t step_of(const st_packed_view *packed) {
@@ -59,7 +62,7 @@ void st_packed_view_read(const st_packed_view *packed, const void *array, size_t
     const int64_t step = step_of(packed);
     char *to = copy;
     for (size_t done = 0, run; done < count; done += run) {
-        const char *from = (const char *)array + place_of(packed, first + done, &run);
+        const char *from = (const char *)array + offset_of(packed, first + done, &run);
         if (run > count - done) run = count - done;
         if (step == (int64_t)size)
             memcpy(to, from, run * size);
@@ -74,7 +77,7 @@ void st_packed_view_write(const st_packed_view *packed, void *array, size_t firs
     const int64_t step = step_of(packed);
     const char *from = copy;
     for (size_t done = 0, run; done < count; done += run) {
-        char *to = (char *)array + place_of(packed, first + done, &run);
+        char *to = (char *)array + offset_of(packed, first + done, &run);
         if (run > count - done) run = count - done;
         if (step == (int64_t)size)
             memcpy(to, from, run * size);

@@ -12,7 +12,7 @@ typedef struct st_packed_view {
     size_t number_bytes, count;
     int32_t dimensions;                                               /* sorted by decreasing stride; contiguous dimensions are merged */
     int64_t extents[ST_VIEW_DIMENSIONS], strides[ST_VIEW_DIMENSIONS]; /* in bytes */
-    int64_t base;                                                     /* bytes from the array's pointer to the copy's first number */
+    int64_t base;                                                     /* the byte offset of the first element in the array */
 } st_packed_view;
 
 /* Describes a validated, non-empty view. *copy receives the view of the packed copy, which has the same shape. */

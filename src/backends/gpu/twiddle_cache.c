@@ -10,28 +10,28 @@
 
 enum { MOST_KEPT = 32, MOST_BYTES = 1 << 26 };
 
-/* Takes tables off the shelf that are beyond its bounds; those in front stay, whatever their size. */
+/* Evicts the least recently used tables beyond MOST_KEPT entries or MOST_BYTES. The most recent entry stays, whatever its size. */
 static void trim(st_gpu_self *self) {
     uint64_t bytes = 0;
     int count = 0;
-    for (st_gpu_tables **place = &self->tables; *place != NULL;) {
-        st_gpu_tables *tables = *place;
+    for (st_gpu_tables **link = &self->tables; *link != NULL;) {
+        st_gpu_tables *tables = *link;
         bytes += tables->bytes;
         if (++count == 1 || (count <= MOST_KEPT && bytes <= MOST_BYTES)) {
-            place = &tables->next;
+            link = &tables->next;
             continue;
         }
-        *place = tables->next;
+        *link = tables->next;
         st_gpu_tables_drop_locked(self, tables);
     }
 }
 
-/* Moves tables of a shape to the front, and counts a user more; NULL where there are none. */
+/* Returns the cached tables for a shape, or NULL. A hit moves to the front of the list and gains a reference. Requires tables_lock. */
 static st_gpu_tables *find_locked(st_gpu_self *self, const st_gpu_transform_shape *shape) {
-    for (st_gpu_tables **place = &self->tables; *place != NULL; place = &(*place)->next) {
-        st_gpu_tables *tables = *place;
+    for (st_gpu_tables **link = &self->tables; *link != NULL; link = &(*link)->next) {
+        st_gpu_tables *tables = *link;
         if (memcmp(&tables->shape, shape, sizeof *shape) != 0) continue;
-        *place = tables->next;
+        *link = tables->next;
         tables->next = self->tables;
         self->tables = tables;
         tables->users++;
@@ -51,8 +51,8 @@ static st_status fill(st_gpu_self *self, st_gpu_tables *tables) {
 }
 
 /*
- * Without the lock: a long line's tables take a while. Where another thread made the same meanwhile, its are taken. They are made whole
- * even where the call is stopped, since other calls find them.
+ * Computes tables and adds them to the cache. The lock is not held while computing, which is slow for long lines. If another thread adds
+ * the same tables meanwhile, those are used instead. Cancellation is suspended, because later calls must find complete tables.
  */
 static st_status make(st_gpu_self *self, const st_gpu_transform_shape *shape, uint64_t bytes, st_gpu_tables **tables) {
     st_gpu_tables *made = st_allocate_zeroed(&self->host, sizeof *made);

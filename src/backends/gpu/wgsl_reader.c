@@ -56,7 +56,7 @@ st_wgsl_token st_wgsl_expect_name(st_wgsl *in) {
 
 /* ---- declarations --------------------------------------------------------------------------------------------------- */
 
-/* Where a name's number stands, or would. */
+/* Returns the hash table slot of a name, or the empty slot for inserting it. A slot holds a declaration's index plus 1, or 0 if empty. */
 static uint32_t *slot_of(st_wgsl *in, st_wgsl_token name) {
     const uint32_t hash = st_fnv32(name.at, name.length);
     for (uint32_t slot = hash % ST_WGSL_SLOTS;; slot = (slot + 1) % ST_WGSL_SLOTS) {
@@ -76,7 +76,7 @@ bool st_wgsl_is_supplied(st_wgsl *in, st_wgsl_token name) {
     return declaration != NULL && declaration->kind == ST_WGSL_SUPPLIED;
 }
 
-/* Every word of wgsl.h counts as a name that is there, and may be declared anew. */
+/* Registers every word of kernels/simt/wgsl.h as a predefined name. A kernel may redeclare such a name. */
 static void find_supplied(st_wgsl *in) {
     in->at = st_simt_wgsl;
     for (st_wgsl_token token = st_wgsl_next(in); token.length > 0; token = st_wgsl_next(in)) {
@@ -99,7 +99,7 @@ static void declare(st_wgsl *in, st_wgsl_kind kind, st_wgsl_token name) {
     *slot = ++in->count;
 }
 
-/* To the end of a declaration: past the ';' or the last '}'. */
+/* Skips to the end of a declaration: just past the first `closing` token, ";" or "}", that leaves no brace open. */
 static void skip_past(st_wgsl *in, const char *closing) {
     uint32_t depth = 0;
     st_wgsl_token token;
@@ -111,7 +111,7 @@ static void skip_past(st_wgsl *in, const char *closing) {
     if (token.length == 0) st_wgsl_refuse(in, token, "");
 }
 
-/* The kind of a variable by its address space: behind `var`. */
+/* Parses the address space that follows `var`, such as `<storage, read>`, and returns the kind of declaration that it implies. */
 static st_wgsl_kind address_space(st_wgsl *in) {
     st_wgsl_expect(in, "<");
     const st_wgsl_token space = st_wgsl_next(in);

@@ -20,7 +20,7 @@ enum {
     ST_CUDA_OUT_OF_MEMORY = 2,
     ST_CUDA_NOT_INITIALIZED = 3,
     ST_CUDA_NO_DEVICE = 100,
-    ST_CUDA_NO_BINARY = 209, /* a module has no code for this GPU */
+    ST_CUDA_NO_BINARY = 209, /* the module has no machine code for this GPU */
     ST_CUDA_INVALID_IMAGE = 200,
     ST_CUDA_NOT_READY = 600,
     ST_CUDA_ILLEGAL_ADDRESS = 700, /* sticky: all later calls in the context fail */
@@ -64,12 +64,12 @@ enum {
     ST_CUDA_OBJECT_MOVE = 1     /* transfers the caller's reference to the graph */
 };
 
-/* libcuda.so.1, and libamdhip64.so: FUNCTION(result, member, symbol, HIP's symbol, arguments) */
+/* The functions of libcuda.so.1 and libamdhip64.so, as FUNCTION(return type, member, CUDA symbol, HIP symbol, parameters). */
 #define ST_CUDA_FUNCTIONS(FUNCTION)                                                                                                        \
     FUNCTION(int, init, cuInit, hipInit, (unsigned flags))                                                                                 \
     FUNCTION(int, error_name, cuGetErrorName, , (int error, const char **name))                                                            \
     FUNCTION(int, error_text, cuGetErrorString, , (int error, const char **text))                                                          \
-    FUNCTION(int, driver_version, cuDriverGetVersion, hipDriverGetVersion, (int *version)) /* 1000 * major + 10 * minor */                 \
+    FUNCTION(int, driver_version, cuDriverGetVersion, hipDriverGetVersion, (int *version)) /* CUDA: 1000 * major + 10 * minor */           \
     FUNCTION(int, device_count, cuDeviceGetCount, hipGetDeviceCount, (int *count))                                                         \
     FUNCTION(int, device_get, cuDeviceGet, hipDeviceGet, (int *device, int ordinal))                                                       \
     FUNCTION(int, device_uuid, cuDeviceGetUuid_v2, hipDeviceGetUuid, (unsigned char uuid[16], int device))                                 \
@@ -122,12 +122,13 @@ enum {
     FUNCTION(int, device_now, , hipGetDevice, (int *device))                                                                               \
     FUNCTION(int, device_choose, , hipSetDevice, (int device))                                                                             \
     FUNCTION(int, device_name, , hipDeviceGetName, (char *name, int bytes, int device))                                                    \
-    FUNCTION(int, device_facts, , hipGetDeviceProperties, (void *facts, int device)) /* ST_HIP_FACTS_BYTES are enough for any version */   \
+    FUNCTION(int, device_facts, , hipGetDeviceProperties, (void *facts, int device)) /* fills a hipDeviceProp_t */                         \
     FUNCTION(int, address_range, , hipMemGetAddressRange, (uint64_t * start, size_t * bytes, uint64_t address))                            \
     FUNCTION(int, host_make, , hipHostMalloc, (void **memory, size_t bytes, unsigned flags))
+/* A buffer size that is enough for the hipDeviceProp_t of any HIP version. */
 enum { ST_HIP_FACTS_BYTES = 8192 };
 
-/* hipDeviceAttribute_t: the numbers are the same in all versions. */
+/* Values of hipDeviceAttribute_t. They are the same in all supported HIP versions. */
 enum {
     ST_HIP_MAX_THREADS = 56,
     ST_HIP_SHARED_BYTES = 74,

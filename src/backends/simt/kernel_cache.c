@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* kernel_cache.c - reads, writes and evicts compiled kernels on disk. */
-#define _GNU_SOURCE /* openat and its kind under -std=c17 */
+#define _GNU_SOURCE /* declares openat and related functions under -std=c17 */
 #include "simt/kernel_cache.h"
 
 #include <dirent.h>
@@ -17,24 +17,24 @@
 #include "io/state_folder.h"
 #include "io/whole_file.h"
 
-#ifdef __APPLE__ /* whose name for it is older than POSIX's */
+#ifdef __APPLE__ /* macOS's name for this field predates the POSIX one */
 #define st_mtim st_mtimespec
 #endif
 
 static const uint64_t MOST_BYTES = (uint64_t)256 << 20, MOST_KERNEL = (uint64_t)16 << 20;
-static const int64_t PATIENCE_NS = 2000000000; /* for another process that makes room */
+static const int64_t LOCK_TIMEOUT_NS = 2000000000; /* how long to wait for another process to unlock the cache folder */
 
-/* What stands before the code. */
+/* The header of a cache file, which precedes the machine code. */
 typedef struct head {
     char magic[8];
     uint64_t bytes, sums[2];
 } head;
 static const char magic[8] = {'S', 'T', 'k', 'e', 'r', 'n', 'e', '1'};
 
-/* Two sums of 64 bits, by multiplying and mixing 8 bytes at a time: not for keeping secrets, but for telling texts apart. */
-static void add_up(uint64_t sums[2], const char *bytes, size_t count) {
+/* Updates a 128-bit hash, 8 bytes at a time, by multiplying and shifting. It tells texts apart, but is not cryptographic. */
+static void update_hash(uint64_t sums[2], const char *bytes, size_t count) {
     while (count > 0) {
-        uint64_t word = count; /* the length, too, is part of what the end is */
+        uint64_t word = count; /* in a final partial word, the bytes that memcpy leaves come from the remaining length */
         const size_t some = count < 8 ? count : 8;
         memcpy(&word, bytes, some);
         sums[0] = (sums[0] ^ word) * 0x9e3779b97f4a7c15u;
@@ -48,12 +48,12 @@ static void add_up(uint64_t sums[2], const char *bytes, size_t count) {
 
 void st_kernel_key(const char *text, const char *made_by, char key[ST_KERNEL_KEY_BYTES]) {
     uint64_t sums[2] = {strlen(text), strlen(made_by)};
-    add_up(sums, text, strlen(text));
-    add_up(sums, made_by, strlen(made_by));
+    update_hash(sums, text, strlen(text));
+    update_hash(sums, made_by, strlen(made_by));
     snprintf(key, ST_KERNEL_KEY_BYTES, "%016" PRIx64 "%016" PRIx64, sums[0], sums[1]);
 }
 
-/* The folder, open, where it is this user's alone; -1 else. */
+/* Opens the cache folder, and removes any permissions of other users. Returns -1 on failure, or if another user owns the folder. */
 static int open_folder(const char *path) {
     struct stat about;
     const int folder = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -63,7 +63,7 @@ static int open_folder(const char *path) {
     return -1;
 }
 
-/* A kernel's file, open, where it is a plain one of this user; -1 else. */
+/* Opens a cached kernel and fills *about. Returns -1 on failure, or if it is not a regular file that this user owns. */
 static int open_kernel(int folder, const char *name, struct stat *about) {
     const int file = openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (file < 0) return -1;
@@ -91,7 +91,7 @@ static int read_kernel(const st_host *host, int file, uint64_t size, char **byte
     *count = (size_t)found.bytes;
     if ((*bytes = st_allocate(host, *count)) == NULL) return 0;
     if (read_all(file, *bytes, *count)) {
-        add_up(sums, *bytes, *count);
+        update_hash(sums, *bytes, *count);
         if (memcmp(sums, found.sums, sizeof sums) == 0) return 1;
     }
     st_release(host, *bytes, *count);
@@ -109,7 +109,7 @@ int st_kernel_cache_find(const st_host *host, const char *path, const char *key,
     const int file = open_kernel(folder, key, &about);
     if (file >= 0) {
         found = read_kernel(host, file, (uint64_t)about.st_size, bytes, size);
-        if (found) futimens(file, NULL); /* by which the least used are known */
+        if (found) futimens(file, NULL); /* the modification time records the last use, for LRU eviction */
         close(file);
     }
     close(folder);
@@ -120,7 +120,7 @@ static int is_kernel(const char *name) {
     return strlen(name) == ST_KERNEL_KEY_BYTES - 1 && strspn(name, "0123456789abcdef") == ST_KERNEL_KEY_BYTES - 1;
 }
 
-/* The bytes of all kernels; *oldest is the name of the one that was not used for the longest time. */
+/* Returns the total size of the cached kernels, and stores the file name of the least recently used one in `oldest`. */
 static uint64_t add_sizes(DIR *list, char oldest[ST_KERNEL_KEY_BYTES]) {
     uint64_t all = 0;
     struct timespec least = {0};
@@ -139,7 +139,7 @@ static uint64_t add_sizes(DIR *list, char oldest[ST_KERNEL_KEY_BYTES]) {
     return all;
 }
 
-/* Removes the least used until so many bytes have room: 0 where that cannot be. */
+/* Deletes the least recently used kernels until `bytes` more fit in the cache. Returns 1 on success, and 0 otherwise. */
 static int make_room(int folder, uint64_t bytes) {
     char oldest[ST_KERNEL_KEY_BYTES];
     const int again = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -160,7 +160,7 @@ static void write_kernel(const st_host *host, const char *folder, const char *ke
     st_whole_file whole;
     head made = {.bytes = size};
     memcpy(made.magic, magic, sizeof magic);
-    add_up(made.sums, bytes, size);
+    update_hash(made.sums, bytes, size);
     const int length = snprintf(path, sizeof path, "%s/%s", folder, key);
     if (length < 0 || length >= (int)sizeof path || st_whole_file_create(host, path, 1, &whole) != ST_OK) return;
     if (st_whole_file_write(&whole, 0, &made, sizeof made) == ST_OK && st_whole_file_write(&whole, sizeof made, bytes, size) == ST_OK)
@@ -176,7 +176,7 @@ void st_kernel_cache_keep(const st_host *host, const char *path, const char *key
     (void)mkdir(path, 0700);
     const int folder = open_folder(path);
     if (folder < 0) return;
-    if (st_lock_take_folder(path, PATIENCE_NS, &lock) == 1) {
+    if (st_lock_take_folder(path, LOCK_TIMEOUT_NS, &lock) == 1) {
         if (make_room(folder, size + sizeof(head))) write_kernel(host, path, key, bytes, size);
         st_lock_give(lock);
     }

@@ -8,22 +8,28 @@
 #include "gpu/gpu_kernels.h"
 #include "gpu/translate.h"
 
-/* The longest composed text has half as many bytes. */
+/* The size of the buffer for a kernel's WGSL source. It was chosen to be twice the longest source. */
 enum { MOST_WGSL = 1 << 17 };
 
 /* Sweeps of long rows ask for so many loads of 16 bytes at a time. */
 enum { MOST_LOADS = 4, MOST_LOADS_OF_BYTES = 2 };
 
-/* With counts by hand a compaction's step has so many items, since registers are few, and a block so many bytes of entries. */
-enum { MOST_COMPACTED = 4, MOST_BESIDE_COUNTS = 32 << 10 };
+/*
+ * Limits of the handwritten radix counting kernels. A compaction step handles at most MOST_COMPACTED items, because registers are scarce. A
+ * block's entries may take at most MAX_ENTRY_BYTES bytes in addition to its counters.
+ */
+enum { MOST_COMPACTED = 4, MAX_ENTRY_BYTES = 32 << 10 };
 
 static void limit_loads(st_gpu_variant *variant) {
     const uint32_t most = variant->bits == 8 ? MOST_LOADS_OF_BYTES : MOST_LOADS;
     if (variant->unroll > most) variant->unroll = most;
 }
 
-/* Rows that a warp has to itself and can hold; what it keeps has a lane for each entry. */
-static int holds_by_hand(st_gpu_step *step) {
+/*
+ * Switches a queue step to the handwritten short-row kernel, and returns 1, if each row has its own warp and fits in that warp's registers.
+ * The selected entries must also fit, one per lane.
+ */
+static int use_short_row_kernel(st_gpu_step *step) {
     st_gpu_variant *variant = &step->variant;
     if ((variant->kernel != ST_GPU_KERNEL_QUEUE_HEAP && variant->kernel != ST_GPU_KERNEL_QUEUE_BITONIC) ||
         variant->source != ST_GPU_SOURCE_ROWS || variant->sink != ST_GPU_SINK_OUTPUTS ||
@@ -38,11 +44,11 @@ static int holds_by_hand(st_gpu_step *step) {
     return 1;
 }
 
-/* Rows whose columns are neighbours. */
-static int counts_by_hand(st_gpu_step *step) {
+/* Returns 1 if the handwritten counting kernel can run a radix step, which needs contiguous rows. Then also applies its limits. */
+static int use_counting_kernel(st_gpu_step *step) {
     st_gpu_variant *variant = &step->variant;
     if ((variant->kernel != ST_GPU_KERNEL_RADIX && variant->kernel != ST_GPU_KERNEL_WIDE_DIGITS) || variant->source != ST_GPU_SOURCE_ROWS ||
-        step->numbers.col_stride != 1 || variant->capacity * st_gpu_entry_bytes(variant->bits) > MOST_BESIDE_COUNTS)
+        step->numbers.col_stride != 1 || variant->capacity * st_gpu_entry_bytes(variant->bits) > MAX_ENTRY_BYTES)
         return 0;
     limit_loads(variant);
     if (variant->compact > MOST_COMPACTED) variant->compact = MOST_COMPACTED;
@@ -52,7 +58,7 @@ static int counts_by_hand(st_gpu_step *step) {
 void st_simt_choose_sweeps(st_gpu_program *program) {
     for (uint32_t i = 0; i < program->count; i++) {
         st_gpu_step *const step = &program->steps[i];
-        step->variant.by_hand |= holds_by_hand(step) || counts_by_hand(step);
+        step->variant.by_hand |= use_short_row_kernel(step) || use_counting_kernel(step);
     }
 }
 
@@ -60,7 +66,7 @@ st_gpu_variant st_simt_copy_variant(void) {
     return (st_gpu_variant){.kernel = ST_GPU_KERNEL_STRIDED_COPY, .bits = 32, .workgroup = 256, .parts = 1, .by_hand = 1};
 }
 
-/* Translated texts stand in this namespace. */
+/* These wrap the handwritten source in the namespace that also holds the code translated from WGSL. */
 static const char head[] = "\nnamespace wgsl {\n", tail[] = "}\n";
 
 st_status st_simt_source(const st_gpu_variant *variant, char *text, size_t capacity, size_t *length) {

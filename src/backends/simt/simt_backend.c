@@ -5,7 +5,10 @@
 #include "device/caps.h"
 #include "gpu/gpu_backend.h"
 
-/* As the CPU's number (cpu_backend.c): raised by 0x100 when a change of kernels makes old tables choose worse, and only then. */
+/*
+ * The version of the kernels, which tuning tables record. As in cpu_backend.c, add 0x100 if and only if a kernel change makes existing
+ * tables choose worse configurations.
+ */
 static const uint64_t KERNELS = 0x5f3a917c20d46d00u;
 
 #ifdef ST_SIMT

@@ -14,7 +14,7 @@
 
 enum { TEXT_BYTES = 4096 };
 
-/* The texts that the settings point to. */
+/* The settings, together with storage for the strings that they point to. */
 typedef struct settings {
     st_simt_settings read;
     char library[TEXT_BYTES], nvrtc_library[TEXT_BYTES], visible[TEXT_BYTES], visible_first[TEXT_BYTES], cache[ST_STATE_PATH_BYTES];
@@ -67,8 +67,8 @@ static st_status read_hip_settings(const st_context_options *options, void *memo
     return status == ST_OK ? read_cache(all) : status;
 }
 
-/* Plans for a backend without a device: its line in the list stays, and says why. */
-static st_status place_absent(const st_host *host, int32_t kind, const char *name, const char *reason, st_registry *registry) {
+/* Registers a backend that has no device, and so can only plan. It stays in the device list, with `reason` as the explanation. */
+static st_status register_absent(const st_host *host, int32_t kind, const char *name, const char *reason, st_registry *registry) {
     st_backend backend;
     st_device_info info = registry->items[kind - 1].info;
     if (name != NULL) snprintf(info.name, sizeof info.name, "%s", name);
@@ -84,7 +84,7 @@ static st_status place(const st_host *host, int32_t kind, const settings *all, s
     st_backend backends[ST_SIMT_MOST_DEVICES];
     int32_t opened = 0;
     st_status status = kind == ST_BACKEND_HIP ? st_simt_find_hip(host, &all->read, &found) : st_simt_find(host, &all->read, &found);
-    if (status == ST_E_DEVICE) return place_absent(host, kind, found.unusable, st_last_message(), registry);
+    if (status == ST_E_DEVICE) return register_absent(host, kind, found.unusable, st_last_message(), registry);
     while (status == ST_OK && opened < found.count) {
         status = st_simt_backend_open(host, kind, found.devices[opened], &backends[opened]);
         opened += status == ST_OK;
@@ -106,7 +106,7 @@ static st_status place(const st_host *host, int32_t kind, const settings *all, s
 #else
 static st_status place(const st_host *host, int32_t kind, const settings *all, st_registry *registry) {
     (void)all;
-    return place_absent(host, kind, NULL, "this build has no cuda or hip backend: they need Linux and dynamic linking", registry);
+    return register_absent(host, kind, NULL, "this build has no cuda or hip backend: they need Linux and dynamic linking", registry);
 }
 #endif
 

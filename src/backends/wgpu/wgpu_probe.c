@@ -14,7 +14,7 @@
 enum { WGPU = ST_BACKEND_WGPU - 1 };
 
 typedef struct settings {
-    st_wgpu_settings read; /* first: whoever is given these settings knows no more of them */
+    st_wgpu_settings read; /* must be first: other code casts a pointer to this struct to st_wgpu_settings */
     char library[4096];
 } settings;
 
@@ -50,8 +50,8 @@ static void explain_metal(const char *lack, st_registry *registry) {
     snprintf(info->reason, sizeof info->reason, "%.190s", lack != NULL ? lack : "mps needs a Metal adapter, as on a Mac");
 }
 
-/* Plans for WebGPU without a device: its line in the list stays, and says why. */
-static st_status place_absent(const st_host *host, const char *reason, st_registry *registry) {
+/* Registers a WebGPU backend that has no device, and so can only plan. It stays in the device list, with `reason` as the explanation. */
+static st_status register_absent(const st_host *host, const char *reason, st_registry *registry) {
     st_backend backend;
     st_device_info info = registry->items[WGPU].info;
     snprintf(info.reason, sizeof info.reason, "%.190s", reason);
@@ -63,8 +63,8 @@ static st_status place_absent(const st_host *host, const char *reason, st_regist
 
 #ifdef ST_WGPU
 /* Puts the devices of one backend into the list, and returns how many there are. */
-static int32_t place_kind(const st_host *host, int32_t kind, st_wgpu_device *const *devices, const st_backend *all, int32_t count,
-                          int32_t more, st_registry *registry) {
+static int32_t register_kind(const st_host *host, int32_t kind, st_wgpu_device *const *devices, const st_backend *all, int32_t count,
+                             int32_t more, st_registry *registry) {
     st_backend backends[ST_WGPU_MOST_ADAPTERS] = {0};
     st_device_info infos[ST_WGPU_MOST_ADAPTERS] = {0};
     uint32_t pci[ST_WGPU_MOST_ADAPTERS];
@@ -89,17 +89,17 @@ static st_status find(const st_host *host, const void *memory, st_registry *regi
     st_backend backends[ST_WGPU_MOST_ADAPTERS];
     int32_t count, more, opened = 0;
     st_status status = st_wgpu_adapters_find(host, &all->read, devices, &count, &more);
-    if (status == ST_E_DEVICE) return place_absent(host, st_last_message(), registry);
+    if (status == ST_E_DEVICE) return register_absent(host, st_last_message(), registry);
     while (status == ST_OK && opened < count) {
         status = st_wgpu_backend_open(host, devices[opened], &backends[opened]);
         opened += status == ST_OK;
     }
     if (status == ST_OK) {
-        const int32_t of_metal = place_kind(host, ST_BACKEND_MPS, devices, backends, count, 0, registry);
+        const int32_t of_metal = register_kind(host, ST_BACKEND_MPS, devices, backends, count, 0, registry);
         if (of_metal == 0) explain_metal(NULL, registry);
-        place_kind(host, ST_BACKEND_WGPU, devices, backends, count, more, registry);
+        register_kind(host, ST_BACKEND_WGPU, devices, backends, count, more, registry);
         registry->wgpu_is_mps = of_metal == count;
-        return registry->wgpu_is_mps ? place_absent(host, "an alias of mps:0", registry) : ST_OK;
+        return registry->wgpu_is_mps ? register_absent(host, "an alias of mps:0", registry) : ST_OK;
     }
     for (int32_t i = 0; i < opened; i++) backends[i].close(backends[i].self);
     for (int32_t i = opened; i < count; i++) st_wgpu_device_close(devices[i]);
@@ -108,7 +108,7 @@ static st_status find(const st_host *host, const void *memory, st_registry *regi
 #else
 static st_status find(const st_host *host, const void *memory, st_registry *registry) {
     (void)memory;
-    return place_absent(host, ST_NO_WGPU_TEXT, registry);
+    return register_absent(host, ST_NO_WGPU_TEXT, registry);
 }
 #endif
 

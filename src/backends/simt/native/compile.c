@@ -17,7 +17,7 @@
 #include "simt/kernel_cache.h"
 #include "simt/kernel_source.h"
 
-/* Bytes of the host's memory. */
+/* A block of host memory. */
 struct block {
     char *bytes;
     size_t size;
@@ -49,13 +49,16 @@ static st_status write_text(const st_simt_device *device, const char *entry, con
     static const char format[] = "#define st_main %s\n%s";
     const char *const first = device->library->is_hip ? st_simt_hip : "";
     const size_t ahead = (size_t)snprintf(NULL, 0, format, entry, first);
-    size_t length = 1 << 16;
+
+    enum { FIRST_CAPACITY = 1 << 16 }; /* bytes */
+    size_t length = FIRST_CAPACITY;
     st_status status = ST_E_CAPACITY;
     while (status == ST_E_CAPACITY) {
         const size_t size = length + 1;
         release(device, text);
         status = allocate(device, ahead + size, "the text", text);
         if (status != ST_OK) break;
+
         snprintf(text->bytes, ahead + 1, format, entry, first);
         status = variant != NULL ? st_simt_source(variant, text->bytes + ahead, size, &length)
                                  : st_gpu_translate(wgsl, text->bytes + ahead, size, &length);
@@ -64,31 +67,39 @@ static st_status write_text(const st_simt_device *device, const char *entry, con
     return status;
 }
 
-/* What is compiled for: the device's own architecture, or the newest below it that the compiler knows, whose PTX the driver takes. */
+/*
+ * The compilation target. For CUDA, it is the device's own architecture if NVRTC supports that. Otherwise it is PTX for the newest older
+ * architecture that NVRTC supports, and the driver compiles that PTX for the device.
+ */
 struct target {
     int architecture; /* such as 90 */
     int ptx;
     char option[160];
-    char lanes[24]; /* for HIP, whose warps have 32 or 64 threads */
+    char lanes[24]; /* HIP only: the option that defines the warp size, 32 or 64 */
 };
 
 static st_status choose_target(const st_simt_device *device, struct target *target) {
     const st_nvrtc_table *call = &device->compiler->call;
     const int own = 10 * device->major + device->minor;
-    int known[64], count = 0;
+    enum { MAX_ARCHITECTURES = 64 };
+    int known[MAX_ARCHITECTURES];
+    int count = 0;
     *target = (struct target){.ptx = 0};
+
     if (device->library->is_hip) {
         snprintf(target->option, sizeof target->option, "--offload-arch=%s", device->architecture);
         snprintf(target->lanes, sizeof target->lanes, "-DST_LANES=%uu", device->opened.limits.lanes);
         return ST_OK;
     }
-    if (call->architecture_count(&count) != 0 || count > 64 || call->architectures(known) != 0) count = 0;
+
+    if (call->architecture_count(&count) != 0 || count > MAX_ARCHITECTURES || call->architectures(known) != 0) count = 0;
     for (int i = 0; i < count; i++)
         if (known[i] <= own && known[i] > target->architecture) target->architecture = known[i];
     if (target->architecture == 0)
         return st_fail(ST_E_UNSUPPORTED,
                        "NVRTC %d.%d has no code for %s, of compute capability %d.%d; an older version has (ST_NVRTC_LIBRARY)",
                        device->compiler->major, device->compiler->minor, device->info.name, device->major, device->minor);
+
     target->ptx = target->architecture != own;
     snprintf(target->option, sizeof target->option, "--gpu-architecture=%s_%d", target->ptx ? "compute" : "sm", target->architecture);
     return ST_OK;
@@ -107,18 +118,24 @@ st_status st_simt_compiler_key(const void *device, char key[ST_GPU_COMPILER_KEY_
     return status;
 }
 
-/* The first line of the compiler's log that speaks of an error. */
-static st_status refuse(const st_simt_device *device, void *program, const char *name, int error) {
+/*
+ * Returns ST_E_UNSUPPORTED for a failed compilation. The message quotes the first line of the log that contains "error", or else the log's
+ * first line. Without a log, it quotes the text of the error code.
+ */
+static st_status fail_with_log(const st_simt_device *device, void *program, const char *name, int error) {
     const st_nvrtc_table *call = &device->compiler->call;
     struct block log = {0};
     size_t bytes = 0;
     const char *line = call->error_text(error);
+
     if (call->log_bytes(program, &bytes) == 0 && bytes > 1 && allocate(device, bytes + 1, "the log", &log) == ST_OK &&
         call->log(program, log.bytes) == 0) {
         log.bytes[bytes] = '\0';
         const char *found = strstr(log.bytes, "error");
-        for (line = found != NULL ? found : log.bytes; line > log.bytes && line[-1] != '\n';) line--; /* it begins with the place */
+        /* Back up to the start of the line, which has the file name and line number. */
+        for (line = found != NULL ? found : log.bytes; line > log.bytes && line[-1] != '\n';) line--;
     }
+
     const st_status status =
         st_fail(ST_E_UNSUPPORTED, "kernel %s: %s failed to compile it: %.*s", name, device->compiler->name, (int)strcspn(line, "\n"), line);
     release(device, &log);
@@ -128,12 +145,16 @@ static st_status refuse(const st_simt_device *device, void *program, const char 
 static st_status compile(const st_simt_device *device, const char *name, const struct block *text, const struct target *target,
                          struct block *code) {
     const st_nvrtc_table *call = &device->compiler->call;
-    const char *const options[] = {target->option, ST_SIMT_OPTION, target->lanes}, *const compiler = device->compiler->name;
+    const char *const options[] = {target->option, ST_SIMT_OPTION, target->lanes};
+    const char *const compiler = device->compiler->name;
+
     void *program = NULL;
     int error = call->program_make(&program, text->bytes, name, 0, NULL, NULL);
     if (error != 0) return st_fail(ST_E_MEMORY, "kernel %s: %s cannot begin: %s", name, compiler, call->error_text(error));
+
     error = call->compile(program, target->lanes[0] == '\0' ? 2 : 3, options);
-    st_status status = error == 0 ? ST_OK : refuse(device, program, name, error);
+    st_status status = error == 0 ? ST_OK : fail_with_log(device, program, name, error);
+
     size_t bytes = 0;
     if (status == ST_OK) {
         error = target->ptx ? call->ptx_bytes(program, &bytes) : call->cubin_bytes(program, &bytes);
@@ -141,6 +162,7 @@ static st_status compile(const st_simt_device *device, const char *name, const s
         if (error == 0 && status == ST_OK) error = target->ptx ? call->ptx(program, code->bytes) : call->cubin(program, code->bytes);
         if (error != 0) status = st_fail(ST_E_UNSUPPORTED, "kernel %s: %s gives no code: %s", name, compiler, call->error_text(error));
     }
+
     call->program_free(&program);
     return status;
 }
@@ -150,32 +172,41 @@ static int load(const st_simt_device *device, const char *entry, const struct bl
     st_simt_visit visit;
     int error = st_simt_enter(device, &visit);
     if (error != ST_CUDA_SUCCESS) return error;
+
     error = call->module_load(module, code->bytes);
     if (error == ST_CUDA_SUCCESS && (error = call->module_function(function, *module, entry)) != ST_CUDA_SUCCESS) {
         call->module_unload(*module);
         *module = NULL;
     }
+
     st_simt_leave(device, &visit);
     return error;
 }
 
-/* Errors of an image, which another compilation may mend: invalid, for another GPU, of a PTX that the driver does not know. */
+/* CUDA_ERROR_INVALID_PTX and CUDA_ERROR_UNSUPPORTED_PTX_VERSION */
+enum { INVALID_PTX = 218, UNSUPPORTED_PTX_VERSION = 222 };
+
+/* Whether the driver rejected the compiled code itself. If that code came from the cache, compiling it again may help. */
 static int is_image_error(int error) {
-    return error == ST_CUDA_INVALID_IMAGE || error == ST_CUDA_NO_BINARY || error == 218 || error == 222;
+    return error == ST_CUDA_INVALID_IMAGE || error == ST_CUDA_NO_BINARY || error == INVALID_PTX || error == UNSUPPORTED_PTX_VERSION;
 }
 
 static st_status build(st_simt_device *device, const char *name, const st_gpu_variant *variant, const char *wgsl, void **module,
                        void **function) {
-    struct block text = {0}, code = {0};
+    struct block text = {0};
+    struct block code = {0};
     struct target target;
     char key[ST_KERNEL_KEY_BYTES], entry[ENTRY_BYTES];
-    int error = ST_CUDA_NOT_READY;
+    int error = ST_CUDA_NOT_READY; /* until a load has been attempted */
     const int64_t start = st_clock_ns();
     *module = *function = NULL;
+
     name_entry(name, variant != NULL ? st_gpu_pass_suffix(variant) : "", entry);
     st_status status = choose_target(device, &target);
     if (status == ST_OK) status = write_text(device, entry, variant, wgsl, &text);
     if (status == ST_OK && variant != NULL) status = st_dump_text(st_dumped_variant(variant), "cu", text.bytes);
+
+    /* Try the disk cache. */
     if (status == ST_OK) {
         char made_by[ST_GPU_COMPILER_KEY_BYTES];
         write_compiler_key(device, &target, made_by);
@@ -185,17 +216,21 @@ static st_status build(st_simt_device *device, const char *name, const st_gpu_va
             if (error != ST_CUDA_SUCCESS) release(device, &code);
         }
     }
+
+    /* Compile if the cache has no code, or if the driver rejected the cached code. */
     if (status == ST_OK && (error == ST_CUDA_NOT_READY || is_image_error(error))) {
         status = compile(device, name, &text, &target, &code);
         if (status == ST_OK && (error = load(device, entry, &code, module, function)) == ST_CUDA_SUCCESS)
             st_kernel_cache_keep(&device->host, device->library->cache, key, code.bytes, code.size);
     }
+
     if (status == ST_OK && is_image_error(error))
         status = st_fail(ST_E_UNSUPPORTED, "kernel %s: the driver rejects what %s %d.%d compiled; use one of the driver's version%s", name,
                          device->compiler->name, device->compiler->major, device->compiler->minor,
                          device->library->is_hip ? "" : " (ST_NVRTC_LIBRARY)");
     else if (status == ST_OK)
         status = st_simt_answer(device, error, name);
+
     release(device, &text);
     release(device, &code);
     device->compile_ns += st_clock_ns() - start;

@@ -7,10 +7,10 @@
 #include "simt/interop.h"
 #include "simt/native/simt_device.h"
 
-/* What the driver knows of a pointer. */
+/* The driver's attributes of a pointer: its memory type, its device, and the address range of its allocation. */
 struct origin {
     unsigned type;
-    int ordinal, is_reached; /* by kernels of our context */
+    int ordinal, is_reached; /* the device's ordinal; whether kernels in our context can access the memory */
     uint64_t start, bytes;
 };
 
@@ -116,7 +116,10 @@ st_status st_simt_wrap(const st_backend *backend, void *pointer, uint64_t bytes,
     const uint64_t address = (uint64_t)(uintptr_t)pointer;
     const st_status status = is_trusted ? check_trusted(self->device, pointer, bytes) : check_pointer(self->device, pointer, bytes);
     if (status != ST_OK) return status;
-    /* Kernels read whole words, and some more at a time: they begin at an aligned address, which is inside what was allocated. */
+    /*
+     * Kernels read whole words, and often several at once, so the binding starts at an aligned address. The driver aligns allocations at
+     * least as strictly, so that address is still inside the allocation.
+     */
     const uint64_t start = address / ALIGNMENT * ALIGNMENT;
     const st_gpu_memory made = {.users = 1,
                                 .buffer = (void *)(uintptr_t)start,

@@ -10,7 +10,7 @@
 
 enum { MOST_GPUS = 64, UUID_BYTES = 96, CLOCK_SM = 1, CLOCK_MEMORY = 2 };
 
-/* Processors for 32-bit floats in a multiprocessor, by compute capability (CUDA C++ Programming Guide, arithmetic instructions). */
+/* Returns the FP32 cores per multiprocessor of a compute capability (CUDA C++ Programming Guide, "Arithmetic Instructions"). */
 static int cores_of_unit(int major, int minor) {
     if (major == 6) return minor == 0 ? 64 : 128;
     return major == 7 || (major == 8 && minor == 0) ? 64 : 128;
@@ -36,7 +36,10 @@ static void sort_by_speed(const st_nvml_table *call, void **handles, int count) 
     }
 }
 
-/* The GPU that an entry of CUDA_VISIBLE_DEVICES names, by its number or the beginning of its UUID; NULL: none, and so for all behind it. */
+/*
+ * Returns the GPU that one entry of CUDA_VISIBLE_DEVICES names, by index or by a prefix of its UUID. Returns NULL for an invalid entry; the
+ * caller then ignores the rest of the list, as CUDA does.
+ */
 static void *find_named(const st_nvml_table *call, const char *name, size_t length, void **all, int count) {
     char entry[UUID_BYTES], uuid[UUID_BYTES], *end;
     void *found = NULL;
@@ -105,7 +108,10 @@ static int ask_cuda(const st_simt_library *library, void **all, int count, void 
     return visible;
 }
 
-/* Bytes a second of a PCIe lane by generation; ordinary memory, which the driver copies once more, gets about half of it. */
+/*
+ * Estimates the host-to-device bandwidth in bytes per second. `lanes` has the rate of one PCIe lane for each generation. Pageable memory
+ * reaches about half of the link's rate, because the driver copies it through a staging buffer.
+ */
 static double link_of(const st_nvml_table *call, void *handle) {
     static const double lanes[] = {0, 0.25e9, 0.5e9, 0.985e9, 1.97e9, 3.94e9, 7.56e9};
     const unsigned generation = ask(call->link_generation, handle), width = ask(call->link_lanes, handle);
@@ -125,7 +131,8 @@ static void describe(st_simt_device *device, void *handle, const char *driver, i
     info->available = 1;
     info->software = strncmp(driver, "software", 8) == 0;
     if (call->uuid(handle, uuid, sizeof uuid) == 0) read_uuid(uuid, device->uuid);
-    info->caps = st_caps_with_shared_mem(st_caps_cuda(32, 1024), 48 * 1024); /* of every GPU that CUDA 12 serves */
+    /* Every GPU that CUDA 12 supports has these limits: warps of 32, blocks of 1,024 threads, and 48 KiB of shared memory. */
+    info->caps = st_caps_with_shared_mem(st_caps_cuda(32, 1024), 48 * 1024);
     if (call->capability(handle, &device->major, &device->minor) == 0)
         info->caps.compute_units = (int32_t)ask(call->cores, handle) / cores_of_unit(device->major, device->minor);
     if (call->most_clock(handle, CLOCK_MEMORY, &clock) == 0) /* two transfers a clock */

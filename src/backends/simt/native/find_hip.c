@@ -10,10 +10,10 @@
 
 enum { MOST_GPUS = 64 };
 
-/* What copies from and to the host reach on any bus of today, about: asking for more would start HIP. */
+/* A typical host-to-device bandwidth, in bytes per second. Querying the actual one would initialize HIP. */
 static const double USUAL_LINK = 8e9;
 
-/* HIP itself, which is started by this: children of fork cannot use it then. */
+/* Lists the GPUs by querying HIP, and returns their count. This initializes HIP, so a child that is forked later cannot use it. */
 static int32_t ask_hip(const st_simt_library *library, st_kfd_gpu *gpus) {
     int count = 0;
     const int before = st_simt_error_before(library);
@@ -39,10 +39,12 @@ static void describe(st_simt_device *device, const st_kfd_gpu *gpu) {
     snprintf(info->driver, sizeof info->driver, "HIP%s%s", device->library->version[0] == '\0' ? "" : " ", device->library->version);
     info->available = 1;
     info->software = strncmp(gpu->architecture, "software", 8) == 0;
-    info->caps = st_caps_with_shared_mem(st_caps_hip(gpu->lanes == 32 ? 32 : 64, 1024), 64 * 1024); /* of every GPU that ROCm serves */
+    /* Every GPU that ROCm supports allows blocks of 1,024 threads and 64 KiB of shared memory. */
+    info->caps = st_caps_with_shared_mem(st_caps_hip(gpu->lanes == 32 ? 32 : 64, 1024), 64 * 1024);
     info->caps.compute_units = gpu->units;
     info->caps.bandwidth = gpu->bandwidth;
-    if (gpu->uuid[0] != '\0') memcpy(device->uuid, gpu->uuid + 4, sizeof device->uuid); /* HIP has its digits as text */
+    /* HIP's 16-byte UUID consists of the 16 hexadecimal characters that follow "GPU-". */
+    if (gpu->uuid[0] != '\0') memcpy(device->uuid, gpu->uuid + 4, sizeof device->uuid);
 }
 
 static st_status add(const st_host *host, st_simt_library *library, const st_kfd_gpu *gpus, int32_t count, st_simt_found *found) {

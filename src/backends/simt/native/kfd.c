@@ -30,7 +30,7 @@ static int read_properties(const char *path, property *properties, int count) {
     return 1;
 }
 
-/* Two transfers a clock, as all memory of GPUs has. */
+/* Returns a node's memory bandwidth in bytes per second, or 0 if unknown. GPU memory makes two transfers per clock cycle. */
 static double read_bandwidth(const char *node) {
     char path[PATH_BYTES + 40];
     property bank[] = {{"width", 0}, {"mem_clk_max", 0}};
@@ -38,9 +38,13 @@ static double read_bandwidth(const char *node) {
     return read_properties(path, bank, 2) ? 2e6 * (double)bank[1].value * (double)bank[0].value / 8 : 0;
 }
 
-/* Whether a node is a GPU. */
+/* Fills *gpu from a node's properties and returns 1. Returns 0 if the node is not a GPU. */
 static int read_gpu(const char *node, const property *properties, st_kfd_gpu *gpu) {
-    const unsigned version = (unsigned)properties[0].value; /* 90010 is gfx90a, 110001 gfx1101: two digits each, the last as one of 16 */
+    /*
+     * The major version, minor version and stepping have two decimal digits each. The architecture's name writes the last two as one
+     * hexadecimal digit each: 90010 is gfx90a, and 110001 is gfx1101.
+     */
+    const unsigned version = (unsigned)properties[0].value;
     if (version == 0) return 0;
     *gpu = (st_kfd_gpu){.lanes = (int32_t)properties[3].value, .bandwidth = read_bandwidth(node)};
     snprintf(gpu->architecture, sizeof gpu->architecture, "gfx%u%x%x", version / 10000 % 100, version / 100 % 100 & 15, version % 100 & 15);
@@ -60,17 +64,19 @@ int32_t st_kfd_list(const char *folder, st_kfd_gpu *gpus, int32_t most, int32_t 
         if (snprintf(node, sizeof node, "%s/%d", folder, number) >= (int)sizeof node) break;
         snprintf(path, sizeof path, "%s/properties", node);
         if (access(node, F_OK) != 0) break;
-        if (!read_properties(path, properties, 7)) continue; /* a container may not read those of GPUs that it does not have */
+        /* In a container, the properties of GPUs that were not assigned to it are unreadable. */
+        if (!read_properties(path, properties, 7)) continue;
         count += read_gpu(node, properties, &gpus[count]);
     }
     return count;
 }
 
 /*
- * -1: there is none. A UUID that is unknown here may be one of another form, which HIP knows: it stands for the GPU at its own place in the
- * list, so that their number is right.
+ * Returns the index of the GPU that one entry of a list of visible devices names, by index or by a prefix of its UUID, or -1 for an invalid
+ * entry. An unknown "GPU-..." entry may be a UUID in another format that HIP accepts. It maps to `position`, its own position in the list,
+ * so that at least the number of GPUs is right.
  */
-static int32_t find_named(const char *name, size_t length, const st_kfd_gpu *gpus, int32_t count, int32_t place) {
+static int32_t find_named(const char *name, size_t length, const st_kfd_gpu *gpus, int32_t count, int32_t position) {
     char entry[64], *end;
     if (length == 0 || length >= sizeof entry) return -1;
     memcpy(entry, name, length);
@@ -79,7 +85,7 @@ static int32_t find_named(const char *name, size_t length, const st_kfd_gpu *gpu
     if (*end == '\0') return number >= 0 && number < count ? (int32_t)number : -1;
     for (int32_t i = 0; i < count; i++)
         if (strncasecmp(gpus[i].uuid, entry, length) == 0) return i;
-    return strncmp(entry, "GPU-", 4) == 0 ? place : -1;
+    return strncmp(entry, "GPU-", 4) == 0 ? position : -1;
 }
 
 int32_t st_kfd_choose(const char *visible, st_kfd_gpu *gpus, int32_t count) {

@@ -27,8 +27,8 @@ struct st_simt_prepared {
     st_gpu_self *self;
     st_simt_device *device;
     st_rank_request request;
-    int64_t low;       /* bytes from the input's first element to its lowest: 0 or less */
-    int32_t is_sliced; /* 1: outputs are bound in parts, whose places follow from packed rows */
+    int64_t low;       /* the byte offset of the input's lowest address from its first element; 0 or negative */
+    int32_t is_sliced; /* 1: the outputs exceed one binding, and are bound in slices whose offsets assume packed rows */
     uint64_t scratch_bytes;
     uint64_t selected_bytes; /* of quantiles: the selected elements, which lie in scratch between the state and the rest */
     uint64_t counts_bytes;   /* and the counts of their windows, which follow them */
@@ -38,7 +38,7 @@ struct st_simt_prepared {
     uint32_t count;
 };
 
-/* The state's words come first in scratch. */
+/* The first STATE_BYTES of the caller's scratch memory hold the kernels' state. Bindings start at multiples of ALIGNMENT bytes. */
 enum { STATE_BYTES = 256, ALIGNMENT = 16 };
 
 void st_simt_prepared_hold(st_simt_prepared *prepared) { atomic_fetch_add(&prepared->users, 1); }
@@ -238,7 +238,10 @@ st_status st_simt_launch_merge(st_simt_prepared *prepared, const st_gpu_merging 
     return status == ST_OK ? st_simt_launch_kernel(prepared, &step, &bindings, places, stream, "a merge") : status;
 }
 
-/* An address as an aligned one, and elements from there on. ST_E_ARGUMENT: the pointer is not aligned to its element. */
+/*
+ * Splits the address of `place`, plus `low` bytes, into an aligned address (span->buffer) and an offset from there in elements of `size`
+ * bytes (*base). Returns ST_E_ARGUMENT if the address is not a multiple of the element size.
+ */
 static st_status align(const char *name, const st_backend_place *place, int64_t low, int64_t size, st_gpu_span *span, uint32_t *base) {
     if (place->memory == NULL) return ST_OK;
     const uint64_t address = (uint64_t)(uintptr_t)st_gpu_place_span(place).buffer + st_gpu_place_offset(place) + (uint64_t)low;

@@ -71,7 +71,7 @@ static st_status make_use(void *argument, int32_t use, uint64_t bytes, void **ha
     return st_simt_answer(device, error, "a buffer");
 }
 
-/* What runs may still use it: they are waited for. */
+/* Frees a buffer. Kernels and copies in flight may still use it, so this first waits for them. */
 static void free_use(void *argument, int32_t use, void *handle) {
     st_simt_device *device = argument;
     const st_cuda_table *call = &device->library->cuda;
@@ -130,7 +130,7 @@ static st_status download(void *device, void *buffer, uint64_t offset, void *mem
 
 /* ---- commands ----------------------------------------------------------------------------------------------------- */
 
-/* There is nothing to keep for them: any address but NULL will do. */
+/* Commands are launched immediately, so a command list has no state. Any non-NULL pointer serves as its handle. */
 static st_status begin(void *device, void **commands) {
     *commands = device;
     return st_simt_device_check(device);
@@ -141,7 +141,7 @@ static void drop(void *device, void *commands) {
     (void)commands;
 }
 
-/* All kernels are there before the first is launched. */
+/* Launches a program's steps. All its kernels are compiled and loaded before the first launch. */
 static st_status record(void *argument, const st_gpu_program *program, const st_gpu_bindings *bindings, void *commands,
                         st_gpu_buffer **numbers) {
     st_simt_device *device = argument;

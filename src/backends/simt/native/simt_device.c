@@ -77,15 +77,15 @@ st_status st_simt_answer(st_simt_device *device, int error, const char *what) {
 
 /* ---- visits ------------------------------------------------------------------------------------------------------- */
 
-/* Makes the device the thread's own, as CUDA's contexts or HIP's numbers have it; and puts back what was there. */
-static int come(const st_simt_device *device, st_simt_visit *visit) {
+/* Makes the device current for this thread: CUDA pushes its context, and HIP selects its ordinal. restore_current undoes that. */
+static int make_current(const st_simt_device *device, st_simt_visit *visit) {
     const st_simt_library *library = device->library;
     if (!library->is_hip) return library->cuda.context_push(device->context);
     const int error = library->hip.device_now(&visit->device);
     return error == ST_CUDA_SUCCESS ? library->hip.device_choose(device->ordinal) : error;
 }
 
-static void go(const st_simt_device *device, const st_simt_visit *visit) {
+static void restore_current(const st_simt_device *device, const st_simt_visit *visit) {
     void *left;
     if (device->library->is_hip)
         device->library->hip.device_choose(visit->device);
@@ -102,10 +102,10 @@ void st_simt_error_after(const st_simt_library *library, int before) {
 int st_simt_enter(const st_simt_device *device, st_simt_visit *visit) {
     visit->error = st_simt_error_before(device->library);
     visit->capture_mode = ST_CUDA_CAPTURE_RELAXED;
-    int error = come(device, visit);
+    int error = make_current(device, visit);
     if (error == ST_CUDA_SUCCESS) {
         error = device->library->cuda.capture_mode(&visit->capture_mode);
-        if (error != ST_CUDA_SUCCESS) go(device, visit);
+        if (error != ST_CUDA_SUCCESS) restore_current(device, visit);
     }
     if (error != ST_CUDA_SUCCESS) st_simt_error_after(device->library, visit->error);
     return error;
@@ -114,7 +114,7 @@ int st_simt_enter(const st_simt_device *device, st_simt_visit *visit) {
 void st_simt_leave(const st_simt_device *device, const st_simt_visit *visit) {
     int mode = visit->capture_mode;
     device->library->cuda.capture_mode(&mode);
-    go(device, visit);
+    restore_current(device, visit);
     st_simt_error_after(device->library, visit->error);
 }
 
@@ -138,7 +138,7 @@ st_status st_simt_device_new(const st_host *host, st_simt_library *library, st_s
     return ST_OK;
 }
 
-/* The driver's number of the GPU that was listed; where it knows none of that name, the device's own. */
+/* Finds the driver's ordinal for the device by matching its UUID. If no UUID matches, uses the device's position in our own list. */
 int st_simt_find_ordinal(const st_simt_device *device, int *ordinal) {
     const st_cuda_table *call = &device->library->cuda;
     unsigned char uuid[16];
@@ -156,12 +156,15 @@ int st_simt_find_ordinal(const st_simt_device *device, int *ordinal) {
     return error == ST_CUDA_SUCCESS && *ordinal >= count ? ST_CUDA_NO_DEVICE : error;
 }
 
-/* HIP says for what architecture to compile in a struct that has another layout in each version: nothing else there begins like it. */
+/*
+ * Reads the architecture to compile for, such as "gfx90a", from hipDeviceProp_t. That struct's layout differs between HIP versions, so this
+ * searches its bytes for "gfx", with which no other field begins.
+ */
 static int read_architecture(st_simt_device *device, int handle) {
     static const char begins[] = "gfx";
     char facts[ST_HIP_FACTS_BYTES] = {0};
     const int error = device->library->hip.device_facts(facts, handle);
-    for (size_t at = 256; at + sizeof device->architecture < sizeof facts && error == ST_CUDA_SUCCESS; at++) { /* behind the GPU's name */
+    for (size_t at = 256; at + sizeof device->architecture < sizeof facts && error == ST_CUDA_SUCCESS; at++) { /* skips the GPU's name */
         if (memcmp(facts + at, begins, sizeof begins - 1) != 0) continue;
         snprintf(device->architecture, sizeof device->architecture, "%.127s", facts + at);
         return error;
@@ -198,19 +201,23 @@ static int read_limits(st_simt_device *device, int handle) {
                                      .buffer_bytes = UINT64_MAX / 2,
                                      .cache_bytes = (uint64_t)has[6],
                                      .breaks_captures = ignores_relaxed_mode(device->library),
-                                     .timeout = INFINITY, /* the driver itself says when a kernel has ended for good */
+                                     .timeout = INFINITY, /* CUDA and HIP report a failed kernel themselves */
                                      .adapt = st_simt_choose_sweeps};
     return error;
 }
 
-/* What a visit may do when it was started is undone by close_context. */
+/*
+ * Initializes the driver, reads the device's limits, and acquires its context and a stream. Returns the driver's error code. After a
+ * failure, close_context releases whatever was acquired.
+ */
 static int start(st_simt_device *device) {
     const st_cuda_table *call = &device->library->cuda;
     int handle = 0, error = call->init(0);
     if (error == ST_CUDA_SUCCESS) error = st_simt_find_ordinal(device, &device->ordinal);
     if (error == ST_CUDA_SUCCESS) error = call->device_get(&handle, device->ordinal);
     if (error == ST_CUDA_SUCCESS) error = read_limits(device, handle);
-    device->context = device; /* HIP has none: whether there is something to close is told by this */
+    /* HIP has no context, so any non-NULL value tells close_context that there is something to close. */
+    device->context = device;
     if (error == ST_CUDA_SUCCESS && !device->library->is_hip) error = call->context_retain(&device->context, handle);
     if (error != ST_CUDA_SUCCESS) {
         device->context = NULL;
@@ -223,13 +230,16 @@ static int start(st_simt_device *device) {
     return error;
 }
 
-/* Where the context is lost these calls fail, and what is left goes with it. */
+/*
+ * Frees the device's driver objects, and releases its context. Errors are ignored: if the context was lost, the calls fail, and the objects
+ * are destroyed with it.
+ */
 static void close_context(st_simt_device *device) {
     const st_cuda_table *call = &device->library->cuda;
     st_simt_visit visit;
     int handle;
     if (device->context == NULL) return;
-    /* What is not freed here stays for as long as another library uses the context: that is worth a second try. */
+    /* Try twice to make the context current, because anything not freed here leaks for as long as another library uses that context. */
     const int inside = st_simt_enter(device, &visit) == ST_CUDA_SUCCESS || st_simt_enter(device, &visit) == ST_CUDA_SUCCESS;
     if (device->stream != NULL) call->stream_finish(device->stream);
     st_simt_finish_callers(device);
@@ -310,8 +320,11 @@ static void complete(st_simt_device *device, st_gpu_ticket ticket) {
     while (completed < ticket && !atomic_compare_exchange_weak(&device->completed, &completed, ticket)) continue;
 }
 
-/* Whether the event of a ticket has come. One that was given to a later ticket since answers for that one, which is no harm. */
-static int look(st_simt_device *device, st_gpu_ticket ticket) {
+/*
+ * Polls the event of a ticket, and marks the ticket complete if the event has occurred. Returns the driver's code. The event may have been
+ * reused for a later ticket, which is harmless: tickets complete in order.
+ */
+static int poll_ticket(st_simt_device *device, st_gpu_ticket ticket) {
     st_simt_visit visit;
     int error = st_simt_enter(device, &visit);
     if (error != ST_CUDA_SUCCESS) return error;
@@ -321,8 +334,11 @@ static int look(st_simt_device *device, st_gpu_ticket ticket) {
     return error;
 }
 
-/* Looks at once for the time that short kernels take, then after sleeps of an eighth of the time waited so far. */
-static const double WATCH = 200e-6, LONGEST_SLEEP = 2e-3;
+/*
+ * In seconds. st_simt_wait polls without sleeping for the first SPIN_TIME, which covers short kernels. After that, it sleeps between polls
+ * for an eighth of the time waited so far, up to LONGEST_SLEEP.
+ */
+static const double SPIN_TIME = 200e-6, LONGEST_SLEEP = 2e-3;
 
 st_status st_simt_wait(st_simt_device *device, st_gpu_ticket ticket, double seconds, int *done) {
     const int64_t start = st_clock_ns();
@@ -331,12 +347,12 @@ st_status st_simt_wait(st_simt_device *device, st_gpu_ticket ticket, double seco
         *done = atomic_load_explicit(&device->completed, memory_order_acquire) >= ticket;
         const st_status status = st_simt_device_check(device);
         if (status != ST_OK || *done) return status;
-        const int error = look(device, ticket);
+        const int error = poll_ticket(device, ticket);
         if (error == ST_CUDA_SUCCESS) continue;
         if (error != ST_CUDA_NOT_READY) return st_simt_answer(device, error, "a run");
         const double waited = (double)(st_clock_ns() - start) * 1e-9;
         if (waited >= seconds) return ST_OK;
-        if (waited < WATCH) {
+        if (waited < SPIN_TIME) {
             sched_yield();
             continue;
         }

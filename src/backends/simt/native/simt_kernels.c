@@ -31,36 +31,44 @@ void st_simt_kernels_close(st_simt_device *device, int with_driver) {
     device->kernel_count = 0;
 }
 
-/* Under the list's lock: takes the one that nobody uses and that was longest not asked for out of the list. */
+/*
+ * If the cache is full, unlinks and returns its least recently used kernel that has no users. Otherwise, or if all kernels are in use,
+ * returns NULL. Requires the lock device->loading.
+ */
 static st_simt_kernel *evict(st_simt_device *device) {
     st_simt_kernel **oldest = NULL;
     if (device->kernel_count < ST_SIMT_MOST_KERNELS) return NULL;
+
     for (int i = 0; i < ST_SIMT_BUCKETS; i++)
         for (st_simt_kernel **at = &device->kernels[i]; *at != NULL; at = &(*at)->next)
             if ((*at)->users == 0 && (oldest == NULL || (*at)->asked < (*oldest)->asked)) oldest = at;
     if (oldest == NULL) return NULL;
+
     st_simt_kernel *kernel = *oldest;
     *oldest = kernel->next;
     device->kernel_count--;
     return kernel;
 }
 
-/* It may still run: the streams are waited for. */
+/* Unloads an evicted kernel. It may still be running, so this first waits for all streams. */
 static void unload_later(st_simt_device *device, st_simt_kernel *kernel) {
     st_simt_visit visit;
     if (kernel == NULL) return;
+
     if (st_simt_enter(device, &visit) != ST_CUDA_SUCCESS) {
         st_release(&device->host, kernel, sizeof *kernel); /* its module goes with the context */
         return;
     }
+
     device->library->cuda.stream_finish(device->stream);
     if (device->background != NULL) device->library->cuda.stream_finish(device->background->stream);
     st_simt_finish_callers(device);
+
     unload(device, kernel);
     st_simt_leave(device, &visit);
 }
 
-/* Under the list's lock. */
+/* Unlinks a kernel that failed to compile. Requires the lock device->loading. */
 static void remove_failed(st_simt_device *device, uint32_t bucket, st_simt_kernel *kernel) {
     st_simt_kernel **at = &device->kernels[bucket];
     while (*at != kernel) at = &(*at)->next;
@@ -68,20 +76,25 @@ static void remove_failed(st_simt_device *device, uint32_t bucket, st_simt_kerne
     device->kernel_count--;
 }
 
-/* Under the list's lock, which is not held while the kernel is compiled. */
+/* Adds a kernel to the cache and compiles it. Requires the lock device->loading, which it releases during the compilation. */
 static st_status add(st_simt_device *device, uint32_t bucket, const st_gpu_variant *variant, st_simt_kernel **out) {
     st_simt_kernel *kernel = st_allocate_zeroed(&device->host, sizeof *kernel);
     if (kernel == NULL) return st_fail(ST_E_MEMORY, "no memory to keep track of a kernel");
+
+    /* Insert the entry before compiling, so that other threads wait for it instead of compiling the same variant. */
     kernel->variant = *variant;
     kernel->users = 1;
     kernel->next = device->kernels[bucket];
     device->kernels[bucket] = kernel;
     device->kernel_count++;
     st_simt_kernel *old = evict(device);
+
     pthread_mutex_unlock(&device->loading);
     unload_later(device, old);
-    void *module = NULL, *function = NULL;
+    void *module = NULL;
+    void *function = NULL;
     const st_status status = st_simt_compile(device, variant, &module, &function);
+
     pthread_mutex_lock(&device->loading);
     kernel->module = module;
     kernel->function = function;
@@ -98,6 +111,7 @@ st_status st_simt_kernel_take(st_simt_device *device, const st_gpu_variant *vari
     const uint32_t bucket = bucket_of(variant);
     st_status status = ST_OK;
     *out = NULL;
+
     pthread_mutex_lock(&device->loading);
     while (*out == NULL && status == ST_OK) {
         st_simt_kernel *kernel = device->kernels[bucket];
@@ -105,12 +119,14 @@ st_status st_simt_kernel_take(st_simt_device *device, const st_gpu_variant *vari
         if (kernel == NULL) {
             status = add(device, bucket, variant, out);
         } else if (kernel->function == NULL) {
+            /* Another thread is compiling it. That may fail and remove the entry, so search again after the wait. */
             pthread_cond_wait(&device->loaded, &device->loading);
         } else {
             kernel->users++;
             *out = kernel;
         }
     }
+
     if (*out != NULL) (*out)->asked = ++device->clock;
     pthread_mutex_unlock(&device->loading);
     return status;
@@ -128,8 +144,11 @@ int st_simt_launch(const st_simt_device *device, const st_simt_kernel *kernel, c
     uint64_t addresses[ST_GPU_BINDINGS];
     void *arguments[ST_GPU_BINDINGS];
     st_gpu_numbers numbers = step->numbers;
+
     st_gpu_note_filter_path(&step->variant);
     st_dump_step(step);
+
+    /* The step's parameters are passed by value, and every other binding as a device address, which is 0 if it is unused. */
     for (int i = 0; i < ST_GPU_BINDINGS; i++) {
         const st_gpu_slice *slice = st_gpu_slice_of(step, i);
         const st_gpu_span *span = &bindings->span[i];
@@ -137,6 +156,7 @@ int st_simt_launch(const st_simt_device *device, const st_simt_kernel *kernel, c
         addresses[i] = bound ? (uint64_t)(uintptr_t)span->buffer + span->offset + (slice == NULL ? 0 : slice->offset) : 0;
         arguments[i] = i == ST_GPU_NUMBERS ? (void *)&numbers : &addresses[i];
     }
+
     return device->library->cuda.launch(kernel->function, step->groups[0], step->groups[1], 1, step->variant.workgroup, 1, 1, 0, stream,
                                         arguments, NULL);
 }

@@ -11,7 +11,7 @@ enum { ST_SIMT_MOST_KERNELS = 512 };
 struct st_simt_kernel {
     st_simt_kernel *next;
     st_gpu_variant variant;
-    void *module, *function; /* NULL while a thread compiles it */
+    void *module, *function; /* the driver's handles; NULL while the kernel is being compiled */
     int32_t users;
     uint64_t asked; /* time of last use */
 };

@@ -13,14 +13,17 @@
 #include "base/memory.h"
 #include "gpu/site_packages.h"
 
-/* ISO C has no conversion between the two kinds of pointers; POSIX says that their representations agree. */
+/*
+ * Stores the address of a symbol in the function pointer at `function`, and returns whether the symbol exists. It uses memcpy because ISO C
+ * cannot convert an object pointer to a function pointer. POSIX guarantees that both have the same representation.
+ */
 static int find(void *handle, const char *name, void *function) {
     void *const symbol = dlsym(handle, name);
     memcpy(function, &symbol, sizeof symbol);
     return symbol != NULL;
 }
 
-/* Fills a table; `missing` is a name that the library lacks, or NULL. */
+/* Resolves one entry of a function table by its NVIDIA symbol. If the library lacks that symbol, sets `missing` to its name. */
 #define FIND(result, member, symbol, hip, arguments)                                                                                       \
     if (!find(handle, #symbol, &table->member)) missing = #symbol;
 
@@ -43,7 +46,7 @@ static const char *fill_nvrtc(void *handle, st_nvrtc_table *table) {
 }
 #undef FIND
 
-/* The same tables by HIP's names, where it has such functions. */
+/* Resolves one entry of a function table by its HIP symbol, in the same way. Entries without a HIP symbol are skipped. */
 #define FIND(result, member, symbol, hip, arguments)                                                                                       \
     if (#hip[0] != '\0' && !find(handle, #hip, &table->member)) missing = #hip;
 
@@ -53,8 +56,11 @@ static const char *fill_hip(void *handle, st_cuda_table *table) {
     return missing;
 }
 
-/* A later version may have its facts by the name of their layout alone. */
-static const char *fill_hip_alone(void *handle, st_hip_table *table) {
+/*
+ * Resolves the functions that only HIP has, and returns the name of a missing one, or NULL. A newer HIP may export hipGetDeviceProperties
+ * only under a name that includes the version of its struct, hipGetDevicePropertiesR0600.
+ */
+static const char *fill_hip_only(void *handle, st_hip_table *table) {
     const char *missing = NULL;
     ST_HIP_FUNCTIONS(FIND)
     return missing != NULL && table->device_facts == NULL && table->host_make != NULL &&
@@ -72,7 +78,10 @@ static const char *fill_hiprtc(void *handle, st_nvrtc_table *table) {
 
 static void *open_library(const char *name) { return dlopen(name, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE); }
 
-/* A library that the caller names, by an option or a variable; *handle is NULL where none is named. */
+/*
+ * Opens the library at `path`, which the user gave in the option or environment variable `names`. If path is NULL, succeeds and sets
+ * *handle to NULL. The path "none" disables the library.
+ */
 static st_status open_named(const char *path, const char *names, const char *library, void **handle) {
     *handle = NULL;
     if (path == NULL) return ST_OK;
@@ -205,7 +214,10 @@ st_status st_simt_library_find_compiler(const st_simt_settings *settings, int dr
 
 /* ---- HIP ---------------------------------------------------------------------------------------------------------- */
 
-/* The newest first, then what the packages for developers, and PyTorch, call it, then where ROCm installs it. */
+/*
+ * The names to try for HIP, in order: versioned names from the newest down, the unversioned name that development packages and PyTorch use,
+ * and ROCm's default installation path.
+ */
 static const char *const hip_names[] = {
     "libamdhip64.so.8", "libamdhip64.so.7", "libamdhip64.so.6", "libamdhip64.so.5", "libamdhip64.so", "/opt/rocm/lib/libamdhip64.so", NULL};
 
@@ -231,7 +243,7 @@ static void *open_newest_of(const char *const *names) {
     return handle;
 }
 
-/* Its version is in the name of its file: who asks HIP itself starts it. */
+/* Reads HIP's version from the library's file name, such as libamdhip64.so.6.2.60204. Querying HIP for it would initialize HIP. */
 static void read_version(void *handle, char version[24]) {
     char path[PATH_MAX];
     Dl_info library;
@@ -240,7 +252,7 @@ static void read_version(void *handle, char version[24]) {
     if (found != NULL) snprintf(version, 24, "%.20s", found + 4);
 }
 
-/* Up to ROCm 6 the compiler is part of the library itself. */
+/* Loads HIP and its compiler, HIPRTC. Up to ROCm 6, libamdhip64 contains the compiler. Later versions need libhiprtc. */
 static st_status open_hip(const st_simt_settings *settings, st_simt_library *library) {
     static const char *const compilers[] = {
         "libhiprtc.so.8", "libhiprtc.so.7", "libhiprtc.so.6", "libhiprtc.so", "/opt/rocm/lib/libhiprtc.so", NULL};
@@ -252,7 +264,7 @@ static st_status open_hip(const st_simt_settings *settings, st_simt_library *lib
     if (handle == NULL) handle = open_newest_of(hip_names);
     if (handle == NULL) return st_fail(ST_E_DEVICE, "libamdhip64.so not found: install AMD's ROCm (Debian: libamdhip64-5)");
     const char *missing = fill_hip(handle, &library->cuda);
-    if (missing == NULL) missing = fill_hip_alone(handle, &library->hip);
+    if (missing == NULL) missing = fill_hip_only(handle, &library->hip);
     if (missing != NULL) return st_fail(ST_E_DEVICE, "libamdhip64 has no %s: ROCm 5.1 or later has it (Debian: libamdhip64-5)", missing);
     find(handle, "hipEventElapsedTime", &library->event_elapsed);
     read_version(handle, library->version);

@@ -27,7 +27,7 @@ typedef struct st_simt_library {
     const char *name; /* "CUDA" or "HIP" */
     int32_t is_hip;
     int32_t is_emulator; /* it has both HIP and NVML, so its GPUs are not those that Linux lists */
-    char version[24];    /* HIP's, such as "6.2.60204"; "" where it is not known */
+    char version[24];    /* HIP's version, such as "6.2.60204"; "" if unknown */
     st_cuda_table cuda;  /* also holds the HIP equivalents, if any */
     int (*event_elapsed)(float *milliseconds, void *start, void *end); /* NULL if the driver lacks it, since only tuning needs it */
     st_hip_table hip;
