@@ -25,7 +25,7 @@
 
 #include "spiraltorch/measure.h"
 
-#ifdef __wasi__ /* where there are no control groups */
+#ifdef __wasi__ /* WASI has no cgroups */
 
 int32_t st_cpu_quota(const char *root) {
     (void)root;
@@ -41,7 +41,7 @@ int64_t st_group_memory(const char *root) {
 
 enum { LINE = 8192, PATH = 4096 };
 
-/* The next line without its end; what does not fit is passed over. */
+/* Reads the next line without its newline, and discards whatever does not fit in `line`. Returns 0 at the end of the file. */
 static int next_line(FILE *file, char line[LINE]) {
     if (fgets(line, LINE, file) == NULL) return 0;
     const size_t length = strcspn(line, "\n");
@@ -57,7 +57,7 @@ static FILE *open_under(const char *root, const char *path, const char *name) {
     return length > 0 && length < PATH ? fopen(full, "re") : NULL;
 }
 
-/* Whether a list with commas has the word. */
+/* Whether a comma-separated list contains `word` as one of its items. */
 static int has_word(const char *list, const char *word) {
     const size_t length = strlen(word);
     for (const char *at = list; at != NULL; at = strchr(at, ',')) {
@@ -67,7 +67,7 @@ static int has_word(const char *list, const char *word) {
     return 0;
 }
 
-/* Reads up to two numbers; "max" is none. */
+/* Reads up to two integers from a cgroup file, and returns how many it read. A file that starts with "max" (no limit) gives 0. */
 static int read_numbers(const char *root, const char *folder, const char *name, long long numbers[2]) {
     FILE *file = open_under(root, folder, name);
     if (file == NULL) return 0;
@@ -76,7 +76,7 @@ static int read_numbers(const char *root, const char *folder, const char *name, 
     return count < 0 ? 0 : count;
 }
 
-/* A group's own quota, of either version. */
+/* Returns the CPU quota of one cgroup (version 1 or 2) in CPUs, rounded up, or INT64_MAX if it has none. Ignores its ancestors. */
 static int64_t quota_of(const char *root, const char *folder) {
     long long max[2] = {0, 0}, quota[2] = {0, 0}, period[2] = {0, 0};
     if (read_numbers(root, folder, "/cpu.max", max) < 2) {
@@ -89,21 +89,21 @@ static int64_t quota_of(const char *root, const char *folder) {
     return (max[0] - 1) / max[1] + 1;
 }
 
-/* A group's own limit of memory, of either version. */
+/* Returns the memory limit of one cgroup (version 1 or 2) in bytes, or INT64_MAX if it has none. Ignores its ancestors. */
 static int64_t memory_of(const char *root, const char *folder) {
     long long bytes[2] = {0, 0};
     if (read_numbers(root, folder, "/memory.max", bytes) < 1) (void)read_numbers(root, folder, "/memory.limit_in_bytes", bytes);
     return bytes[0] > 0 ? bytes[0] : INT64_MAX;
 }
 
-/* A controller by its name in version 1, and a group's own limit of it; INT64_MAX: it has none. */
+/* A controller's name in cgroups version 1, and the function that reads its limit from one cgroup's folder (INT64_MAX: no limit). */
 typedef struct resource {
     const char *controller;
     int64_t (*limit_of)(const char *root, const char *folder);
 } resource;
 
-/* The least limit from a group's folder up to the one that is mounted, which has the first `top` characters. */
-static int64_t follow_up(const char *root, const resource *asked, char folder[PATH], size_t top) {
+/* Returns the lowest limit of a cgroup and its ancestors. The walk ends at the mount point, the first `top` characters of `folder`. */
+static int64_t lowest_limit_upward(const char *root, const resource *asked, char folder[PATH], size_t top) {
     int64_t least = INT64_MAX;
     for (;;) {
         const int64_t here = asked->limit_of(root, folder);
@@ -114,7 +114,10 @@ static int64_t follow_up(const char *root, const resource *asked, char folder[PA
     }
 }
 
-/* The part of a group's path that is below the group `above`; "" where it is not known to be. */
+/*
+ * Returns a cgroup's path relative to its ancestor `above`: "/a/b" below "/a" gives "/b". Returns "" if the two are the same, or if the
+ * path is not known to be a descendant.
+ */
 static const char *below(const char *path, const char *above) {
     const size_t length = strcmp(above, "/") == 0 ? 0 : strlen(above);
     const char *rest = path + length;
@@ -122,7 +125,7 @@ static const char *below(const char *path, const char *above) {
     return strncmp(rest, "/..", 3) == 0 && (rest[3] == '/' || rest[3] == '\0') ? "" : rest;
 }
 
-/* The process's group of a controller; of version 2 where that is "". */
+/* Stores the path of this process's cgroup for a version 1 controller, or for version 2 if controller is "". Returns 1 if found. */
 static int find_group(const char *root, const char *controller, char path[PATH]) {
     char line[LINE];
     int found = 0;
@@ -139,7 +142,7 @@ static int find_group(const char *root, const char *controller, char path[PATH])
     return found;
 }
 
-/* Spaces and their like are written as a backslash and three octal digits. */
+/* Decodes the octal escapes of mountinfo in place. The kernel writes a space as \040, and escapes tabs and newlines likewise. */
 static void unescape(char *text) {
     char *to = text;
     for (const char *from = text; *from != '\0'; from++) {
@@ -155,9 +158,10 @@ static void unescape(char *text) {
 
 /* The least limit that can be seen through one line of mountinfo. */
 static int64_t limit_of_mount(const char *root, const resource *asked, char line[LINE]) {
-    enum { ABOVE = 3, PLACE = 4, FIXED = 5 };
+    enum { MOUNT_ROOT = 3, MOUNT_POINT = 4, FIXED = 5 };
     char group[PATH], folder[PATH], *fields[FIXED], *left = line;
-    char *type = strstr(line, " - "); /* and source and options, behind a varying number of fields */
+    /* After a variable number of optional fields, " - " introduces the file system type, the source and the options. */
+    char *type = strstr(line, " - ");
     if (type == NULL) return INT64_MAX;
     *type = '\0';
     type += 3;
@@ -165,11 +169,11 @@ static int64_t limit_of_mount(const char *root, const resource *asked, char line
     if (!second && (strncmp(type, "cgroup ", 7) != 0 || !has_word(strrchr(type, ' ') + 1, asked->controller))) return INT64_MAX;
     for (int i = 0; i < FIXED; i++)
         if ((fields[i] = strtok_r(i == 0 ? line : NULL, " ", &left)) == NULL) return INT64_MAX;
-    unescape(fields[ABOVE]);
-    unescape(fields[PLACE]);
+    unescape(fields[MOUNT_ROOT]);
+    unescape(fields[MOUNT_POINT]);
     if (!find_group(root, second ? "" : asked->controller, group)) return INT64_MAX;
-    const int length = snprintf(folder, sizeof folder, "%s%s", fields[PLACE], below(group, fields[ABOVE]));
-    return length < PATH ? follow_up(root, asked, folder, strlen(fields[PLACE])) : INT64_MAX;
+    const int length = snprintf(folder, sizeof folder, "%s%s", fields[MOUNT_POINT], below(group, fields[MOUNT_ROOT]));
+    return length < PATH ? lowest_limit_upward(root, asked, folder, strlen(fields[MOUNT_POINT])) : INT64_MAX;
 }
 
 static int64_t least_limit(const char *root, const resource *asked) {
@@ -178,7 +182,7 @@ static int64_t least_limit(const char *root, const resource *asked) {
     FILE *mounts = open_under(root, "/proc/self/mountinfo", "");
     if (mounts == NULL) { /* the usual places of both versions */
         snprintf(line, PATH, "/sys/fs/cgroup/%s", asked->controller);
-        return follow_up(root, asked, line, strlen("/sys/fs/cgroup"));
+        return lowest_limit_upward(root, asked, line, strlen("/sys/fs/cgroup"));
     }
     while (next_line(mounts, line)) {
         const int64_t here = limit_of_mount(root, asked, line);

@@ -17,7 +17,7 @@
 
 #include "base/decimal.h"
 
-#ifdef ST_BROWSER /* few numbers are read there, and the powers would be a twentieth of what is fetched */
+#ifdef ST_BROWSER /* a browser parses few numbers, and the table of powers would be 5% of the download */
 
 double st_nearest_double(uint64_t digits, int64_t exponent) {
     char text[48];
@@ -40,7 +40,7 @@ __extension__ typedef unsigned __int128 uint128;
 
 enum { FRACTION_BITS = 52, KEPT_BITS = FRACTION_BITS + 3, BIAS = 1023, MOST_EXPONENT = 2047 };
 
-/* The two top words of w x 5^q. The second word of the power matters only where it could carry into the bits that are kept. */
+/* Returns the top 128 bits of w x 5^q. The power's low word is multiplied only if a carry from it could reach the top KEPT_BITS. */
 static uint128 multiply(uint64_t w, const uint64_t power[2]) {
     uint128 product = (uint128)w * power[0];
     const uint64_t below = UINT64_MAX >> KEPT_BITS;
@@ -62,15 +62,19 @@ static double round_product(uint64_t w, int q) {
     const int upper = (int)(high >> 63);
     const int shift = upper + 64 - KEPT_BITS;
     uint64_t mantissa = high >> shift;
-    /* floor(log2(10^q)): 217706 / 2^16 is log2(10), near enough for every q here. Shifts of negative numbers round down. */
+    /* 217706 / 2^16 approximates log2(10) well enough to give floor(log2(10^q)) for every q here. The signed shift rounds down. */
     int exponent = ((217706 * q) >> 16) + 63 + upper - zeros + BIAS;
-    if (exponent <= 0) { /* subnormal: bits go, and none of these can be a tie */
+    if (exponent <= 0) { /* the result is subnormal, so more bits are shifted out; an exact tie cannot occur here */
         if (exponent < -62) return 0;
         mantissa >>= 1 - exponent;
         mantissa = (mantissa + (mantissa & 1)) >> 1;
-        return make_double(0, mantissa); /* one that rounds up to 2^52 is the least normal number as it stands */
+        /* A mantissa that rounded up to 2^52 carries into the exponent field, and correctly becomes the smallest normal number. */
+        return make_double(0, mantissa);
     }
-    /* A tie needs 5^q to divide or to fit: with q from -4 to 23 the product is exact, and goes to the even side. */
+    /*
+     * A value exactly halfway between two doubles is possible only for q from -4 to 23, where 5^-q can divide w or 5^q fits the
+     * significand. In such a tie, clear the rounding bit so that the result rounds to even.
+     */
     if ((uint64_t)product <= 1 && q >= -4 && q <= 23 && (mantissa & 3) == 1 && mantissa << shift == high) mantissa &= ~(uint64_t)1;
     mantissa = (mantissa + (mantissa & 1)) >> 1;
     if (mantissa >> (FRACTION_BITS + 1) != 0) {
@@ -100,8 +104,11 @@ static uint64_t power_of_ten(int exponent) {
 }
 
 /*
- * value x 10^q, of 17 or 18 digits before its point, with some 70 bits behind it: a 53-bit integer times the first 128 bits of 5^q, which
- * are wrong by 2 units at most. So is the product, after what it drops by 4; where that matters, the answer is 0.
+ * Rounds a value to `count` decimal digits. It computes value x 10^q in fixed point, with 17 or 18 digits before the point and about 70
+ * bits after it, by multiplying the 53-bit significand by the top 128 bits of 5^q.
+ *
+ * The power is off by at most 2 units in its last place, and the truncated product by at most 4. If that error could change the rounding,
+ * the function returns 0.
  */
 uint64_t st_nearest_decimal(double value, int count, int *exponent) {
     enum { UNSURE = 8 };
@@ -109,13 +116,13 @@ uint64_t st_nearest_decimal(double value, int count, int *exponent) {
     memcpy(&bits, &value, sizeof bits);
     const uint64_t w = (bits << (63 - FRACTION_BITS)) | (uint64_t)1 << 63;
     const int binary = (int)(bits >> FRACTION_BITS) - BIAS;    /* value = w x 2^(binary - 63) */
-    const int q = 16 - (int)(((int64_t)binary * 78913) >> 18); /* 78913 / 2^18 is log10(2), near enough */
+    const int q = 16 - (int)(((int64_t)binary * 78913) >> 18); /* 78913 / 2^18 approximates log10(2) */
     if (q < ST_LEAST_POWER || q > ST_MOST_POWER) return 0;
     const uint64_t *power = st_powers_of_five[q - ST_LEAST_POWER];
     const uint128 product = (uint128)w * power[0] + (uint64_t)((uint128)w * power[1] >> 64);
-    const int behind = 126 - binary - ((217706 * q) >> 16); /* of its bits, those behind the point */
-    const uint128 one = (uint128)1 << behind, rest = product & (one - 1);
-    const uint64_t whole = (uint64_t)(product >> behind);
+    const int fraction_bits = 126 - binary - ((217706 * q) >> 16); /* the number of fractional bits in the product */
+    const uint128 one = (uint128)1 << fraction_bits, rest = product & (one - 1);
+    const uint64_t whole = (uint64_t)(product >> fraction_bits);
     const int dropped = 17 - count + (whole >= power_of_ten(17));
     const uint64_t unit = power_of_ten(dropped), over = whole % unit, half = unit / 2;
     int is_up;

@@ -57,10 +57,13 @@ static st_status parse(void *user, const char *text, uint64_t bytes, st_json_val
     return ST_E_FORMAT;
 }
 
-/* jansson's functions take what they only read without const. */
+/* Casts away const, because some Jansson functions take a non-const pointer even though they only read the value. */
 static json_t *json_of(const st_json_value *value) { return (json_t *)(uintptr_t)value->self; }
 
-/* The place of an array's item is its position, from 1; that of an object's is jansson's own. */
+/*
+ * Advances *item to the next child of `whole`. item->place is the cursor: the index of the next element for an array, and a Jansson
+ * iterator for an object.
+ */
 static st_status next(void *user, const st_json_value *whole, st_json_value *item) {
     json_t *json = json_of(whole);
     (void)user;

@@ -86,7 +86,7 @@ static inline int st_digits_short(const char *text, size_t length, char point, u
     const uint64_t word = st_digits_load(text, 8, 1);
     if (length <= 8) {
         if (length == 0 || !st_digits_join(word << 8 * (8 - length), mark, digits, places)) return 0;
-        if (*places < 8) return length > 1; /* a point alone is no number */
+        if (*places < 8) return length > 1; /* a decimal point without any digit is not a number */
         *places = 0;
         return 1;
     }

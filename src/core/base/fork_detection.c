@@ -16,7 +16,7 @@ static void count(void) {
     atomic_fetch_add_explicit(&forks, 1, memory_order_relaxed);
 }
 
-/* Fails for want of a few bytes alone, and then a child is not told apart. */
+/* Registers the handler. That can fail only for lack of memory, in which case forks go undetected. */
 static void begin_counting(void) { (void)pthread_atfork(NULL, NULL, count); }
 
 uint32_t st_forks(void) {

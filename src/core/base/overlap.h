@@ -7,7 +7,7 @@
 
 #include "base/fail.h"
 
-/* Bytes [first, last) of the address space. */
+/* A half-open range of addresses, [first, last). */
 typedef struct st_byte_range {
     uintptr_t first, last;
 } st_byte_range;

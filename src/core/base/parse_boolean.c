@@ -7,7 +7,7 @@
 #include "base/environment.h"
 #include "base/fail.h"
 
-/* Letters of ASCII alone: no locale has a say. */
+/* Whether text equals the lowercase `word`, ignoring case. Only ASCII letters are folded, so the locale has no effect. */
 static int is_word(const char *text, const char *word) {
     while (*text != '\0' && (*text == *word || (*text >= 'A' && *text <= 'Z' && *text + ('a' - 'A') == *word))) {
         text++;

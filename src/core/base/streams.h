@@ -11,9 +11,12 @@
 
 #include <stddef.h>
 
-enum { ST_STREAMS = 4, ST_MIN_STREAM_BYTES = 16 << 10 };
+enum {
+    ST_STREAMS = 4,                /* the parts that are read in turn */
+    ST_MIN_STREAM_BYTES = 16 << 10 /* the shortest part for which that is worthwhile */
+};
 
-/* Whether a pass over so many contiguous bytes should read them as ST_STREAMS streams. */
+/* Whether a pass over `bytes` contiguous bytes should read them as ST_STREAMS streams. */
 static inline int st_is_streamed(size_t bytes) { return bytes >= (size_t)ST_STREAMS * ST_MIN_STREAM_BYTES; }
 
 #endif

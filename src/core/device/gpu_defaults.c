@@ -77,16 +77,17 @@ static int holding_choice(const st_rank_request *request, const st_device_caps *
     return 1;
 }
 
-/* Rows that keep all units busy gain nothing from a second pass. */
+/* Whether there are few enough rows for a second pass to help. With four or more per compute unit, one pass keeps the GPU busy. */
 static int may_gain_from_two_passes(const st_rank_request *request, const st_device_caps *caps) {
     return request->rows < 4 * (int64_t)st_caps_units(caps);
 }
 
 /*
- * Where threads take turns the model's numbers were measured, and compiling a kernel takes seconds: what should take more than
- * so many times the least is not worth that.
+ * Removes the candidates whose estimated time exceeds `hopeless` times the best estimate, and returns how many remain. This is for software
+ * drivers, which run a workgroup's threads one after another. The cost model was calibrated on one, and compiling a kernel there takes
+ * seconds, so such candidates are not worth measuring.
  */
-static int32_t leave_hopeless_out(const st_rank_request *request, const st_device_caps *caps, st_choice *choices, int32_t count) {
+static int32_t drop_slow_candidates(const st_rank_request *request, const st_device_caps *caps, st_choice *choices, int32_t count) {
     static const double hopeless = 5;
     double ns[MOST_CANDIDATES], least = INFINITY;
     int32_t kept = 0;
@@ -121,7 +122,7 @@ int32_t st_gpu_candidates(const st_rank_request *request, const st_device_caps *
                 for (int32_t i = 0; i < count; i++) known |= memcmp(&found[i], &choice, sizeof choice) == 0;
                 if (!known) found[count++] = choice;
             }
-    if (in_turn) count = leave_hopeless_out(request, caps, found, count);
+    if (in_turn) count = drop_slow_candidates(request, caps, found, count);
     for (int32_t i = 0; i < count && i < capacity; i++) choices[i] = found[i];
     return count;
 }

@@ -5,10 +5,13 @@
 
 #include "spiraltorch/backend.h"
 
-/* Legal Choices worth measuring, normalised, each once. */
+/*
+ * Lists the kernel configurations (Choices) that are worth benchmarking for a request. They are valid, normalized and distinct. Writes up
+ * to `capacity` of them, and returns their total number.
+ */
 int32_t st_gpu_candidates(const st_rank_request *request, const st_device_caps *caps, st_choice *choices, int32_t capacity);
 
-/* A safe Choice with no measurement, normalised. */
+/* Sets *choice to the default configuration, which is used when there are no measurements. It is valid and normalized. */
 void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps, st_choice *choice);
 
 /* The same for the filter. It is another family if the filter does not fit in shared memory. */

@@ -10,7 +10,11 @@
 #include "device/choice_fields.h"
 #include "device/gpu_model.h"
 
-/* Short lines are many; and a program has a limited number of dispatches. */
+/*
+ * LEAST_TILE and USUAL_TILE are the minimum and the default of tile_cols, the complex numbers that a workgroup keeps in shared memory. Even
+ * short lines fill such a tile, because it takes several of them. MOST_SEGMENTS limits the batches of lines, because a program has a
+ * limited number of dispatches.
+ */
 enum { LEAST_TILE = 64, USUAL_TILE = 2048, MOST_SEGMENTS = 16 };
 
 int st_gpu_transform_legal(int32_t mk, int32_t mkd) { return (mk == ST_MK_SHARED || mk == ST_MK_WARP) && mkd == ST_MKD_AUTO; }
@@ -27,7 +31,10 @@ static int has_lanes(const st_device_caps *caps) {
     return caps->subgroup && caps->lanes >= 4 && st_power_at_most(caps->lanes) == caps->lanes && caps->lanes <= caps->max_workgroup;
 }
 
-/* Numbers on chip, at least and at most: those that a subgroup's registers hold, or those of shared memory and of the largest workgroup. */
+/*
+ * Computes the range of tile_cols, the complex numbers that are kept on chip. With ST_MK_WARP they must fit in a subgroup's registers.
+ * Otherwise they must fit both in shared memory and in the registers of the largest workgroup.
+ */
 static void tiles_of(const st_device_caps *caps, int32_t mk, int32_t *least, int32_t *most) {
     if (mk == ST_MK_WARP) {
         *least = 2 * caps->lanes;
@@ -49,7 +56,7 @@ void st_gpu_transform_normalise(const st_rank_request *request, const st_device_
         st_change_field(choice, ST_FIELD_TILE_COLS, st_clamp(USUAL_TILE, least, most), changes, "it was not decided");
     st_change_field(choice, ST_FIELD_TILE_COLS, st_power_at_most(st_clamp(choice->tile_cols, least, most)), changes,
                     "a power of two from %d to %d numbers fits on chip", least, most);
-    /* By registers a workgroup is any number of subgroups; by memory its threads hold 2 to 8 numbers each. */
+    /* With ST_MK_WARP, a workgroup may have any number of subgroups. With shared memory, each thread holds 2 to 8 numbers of the tile. */
     const int warp = choice->mk == ST_MK_WARP;
     const int32_t fewest = warp ? caps->lanes : (choice->tile_cols + ST_TRANSFORM_MOST_HELD - 1) / ST_TRANSFORM_MOST_HELD;
     const int32_t largest = st_power_at_most(caps->max_workgroup),
@@ -66,11 +73,11 @@ void st_gpu_transform_normalise(const st_rank_request *request, const st_device_
 
 /* ---- what a Choice means ------------------------------------------------------------------------------------------------ */
 
-/* How lines go through a device: 2^levels numbers each, in so many passes, one or two times. */
+/* How each line is transformed: by FFTs of 2^levels numbers in `passes` dispatches. `times` is 2 for Bluestein's algorithm, else 1. */
 typedef struct transform_route {
     double levels;
     int passes, times;
-    double tile; /* numbers that are neighbours on chip */
+    double tile; /* the lines, or columns of a long line, that a workgroup holds at once */
 } transform_route;
 
 static int levels_from(double length) { return length > 1 ? (int)ceil(log2(length)) : 0; }
@@ -96,12 +103,12 @@ void st_gpu_transform_describe(const st_rank_request *request, const st_choice *
              choice->mk == ST_MK_WARP ? "-lanes" : "");
 }
 
-/* A dispatch's launch; and a memory's smallest piece, in bytes. */
+/* The overhead of one dispatch in nanoseconds, and the smallest unit of a memory access in bytes. */
 enum { LAUNCH_NS = 5000, SECTOR = 32 };
 
 /*
- * How much longer numbers take that have few neighbours on chip: columns of long lines, and lines that lie across memory. The rest of a
- * sector is wanted soon by another workgroup, so it comes from the cache, not from memory, again.
+ * Returns the slowdown factor, at least 1, for accesses that use only part of a memory sector. These occur in multipass FFTs and on strided
+ * lines. The penalty is only 30% of the wasted bytes: another workgroup soon needs the rest of the sector, and finds it in the cache.
  */
 static double scattered(const st_rank_request *request, const st_choice *choice, const transform_route *route) {
     if (route->passes == 1 && request->col_stride == 1) return 1;
@@ -116,7 +123,7 @@ double st_gpu_transform_estimate(const st_rank_request *request, const st_choice
     const int by_lanes = choice->mk == ST_MK_WARP;
     const double share = numbers / choice->segments, held = (double)choice->tile_cols * (by_lanes ? choice->wg / caps->lanes : 1);
     const double busy = fmin(1, fmax(1, share / held) / (double)st_caps_enough_groups(caps));
-    /* What a dispatch leaves to the next is found in the cache, where a share of the lines fits. */
+    /* If a batch of lines fits in half of the L2 cache, each dispatch reads the previous one's results from there, which is faster. */
     const double cached = dispatches > 1 && caps->l2_cache > 0 && 8 * share < (double)caps->l2_cache / 2 ? 0.6 : 1;
     const double exchanges = by_lanes ? 0 : 0.02 * route.levels, arithmetic = choice->radix == 2 ? 1.05 : 1;
     const double ns = 16 * numbers * dispatches * scattered(request, choice, &route) * cached / st_gpu_bandwidth(caps) * 1e9;

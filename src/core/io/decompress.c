@@ -32,7 +32,8 @@ typedef struct zlib_stream {
 } zlib_stream;
 
 enum { ZLIB_OK = 0, ZLIB_END = 1, ZLIB_NO_MEMORY = -4, ZLIB_NO_PROGRESS = -5 };
-enum { ZLIB_GZIP = 15 + 16, ZLIB_RAW = -15 }; /* windows of 32 KiB, and which header */
+/* Values of zlib's windowBits. 15 selects a 32 KiB window. Adding 16 expects a gzip header, and a negative value expects no header. */
+enum { ZLIB_GZIP = 15 + 16, ZLIB_RAW = -15 };
 
 /* ZSTD_inBuffer and ZSTD_outBuffer of zstd.h. */
 typedef struct zstd_in {
@@ -67,7 +68,7 @@ struct st_decompressor {
     const char *(*zstd_error)(size_t code);
 };
 
-/* zlib gives memory back without its size, which the host wants: it stands in front. */
+/* The host's allocator needs a block's size to free it, but zlib does not pass it. So a header of SIZE_ROOM bytes stores the size. */
 enum { SIZE_ROOM = 16 };
 
 static void *allocate_for_zlib(void *user, unsigned count, unsigned size) {
@@ -88,7 +89,10 @@ static void release_for_zlib(void *user, void *pointer) {
     st_release(user, memory, bytes);
 }
 
-/* ISO C has no conversion between the two kinds of pointers; POSIX says that their representations agree. */
+/*
+ * A symbol to resolve, and the address of the function pointer that receives it. The pointer is set with memcpy, because ISO C cannot
+ * convert an object pointer to a function pointer. POSIX guarantees that both have the same representation.
+ */
 typedef struct wanted_function {
     const char *name;
     void *function;
@@ -133,7 +137,8 @@ static st_status open_zstd(st_decompressor *unpacker) {
     if (!open_library(unpacker, names, wanted, sizeof wanted / sizeof wanted[0]))
         return st_fail(ST_E_UNSUPPORTED, "%s: is compressed, and zstd is not installed (Debian: libzstd1); or unpack it first",
                        unpacker->name);
-    unpacker->frames = unpacker->zstd_open(); /* takes a host's memory only through calls that may change */
+    /* This uses zstd's own allocator, because custom allocators are available only in its unstable API. */
+    unpacker->frames = unpacker->zstd_open();
     if (unpacker->frames == NULL) return st_fail(ST_E_MEMORY, "no memory to unpack %s", unpacker->name);
     unpacker->is_open = 1;
     return ST_OK;

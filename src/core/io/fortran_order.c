@@ -15,7 +15,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 
-/* Parts of columns under NEAR bytes apart are read together. */
+/* If the wanted parts of consecutive columns are at most NEAR_BYTES apart in the file, one read fetches them together with the gaps. */
 enum { SCRATCH_BYTES = 256 << 10, NEAR_BYTES = 16 << 10, STEP_BYTES = 16 << 20, PART_BYTES = 4096 };
 
 int64_t st_fortran_step(const st_fortran_array *array) {
@@ -31,7 +31,7 @@ static st_status fail_short(const st_fortran_array *array) {
                    (long long)(array->elements * array->size));
 }
 
-/* Elements as they lie in the file, from `first` on. */
+/* Points *bytes at `count` elements in file order, starting at element `first`. They are in `held`, or are read into `scratch`. */
 static st_status read_stored(const st_fortran_array *array, int64_t first, int64_t count, const char **bytes) {
     const size_t wanted = (size_t)(count * array->size);
     size_t got = 0;
@@ -44,8 +44,8 @@ static st_status read_stored(const st_fortran_array *array, int64_t first, int64
     return status == ST_OK && got < wanted ? fail_short(array) : status;
 }
 
-/* Copies `count` elements that lie side by side to places `stride` elements apart. */
-static void spread(const char *from, char *to, int64_t count, int64_t stride, int64_t size) {
+/* Scatters `count` contiguous elements of `size` bytes to a destination whose stride is `stride` elements. */
+static void scatter(const char *from, char *to, int64_t count, int64_t stride, int64_t size) {
     switch (size) {
         case 1:
             for (int64_t i = 0; i < count; i++) to[i * stride] = from[i];
@@ -65,24 +65,28 @@ static void spread(const char *from, char *to, int64_t count, int64_t stride, in
     }
 }
 
-/* Where a column stands in C order, of those of the later axes; their order in the file counts the second axis fastest. */
-static int64_t place_of(const st_fortran_array *array, int64_t column) {
-    int64_t place = 0, stride = array->elements / array->shape[0];
+/*
+ * Converts a column's number in the file to its position within a row of the C-order result. Both enumerate the axes after the first: in
+ * the file the second axis varies fastest, and in C order the last one does.
+ */
+static int64_t position_of(const st_fortran_array *array, int64_t column) {
+    int64_t position = 0, stride = array->elements / array->shape[0];
     for (int32_t axis = 1; axis < array->dims; axis++) {
         stride /= array->shape[axis];
-        place += column % array->shape[axis] * stride;
+        position += column % array->shape[axis] * stride;
         column /= array->shape[axis];
     }
-    return place;
+    return position;
 }
 
-/* Rows [row, row + rows) of the places [from, to) of the later axes; `to` is where row's place `from` goes. */
+/* Reads the C-order positions [from, end) of each of the rows [row, row + rows). `to` receives position `from` of the first row. */
 static st_status read_rows(const st_fortran_array *array, int64_t row, int64_t rows, int64_t from, int64_t end, char *to) {
     const int64_t length = array->shape[0], columns = array->elements / length, size = array->size;
     const int64_t room = SCRATCH_BYTES / size;
-    const int64_t first = array->dims == 2 ? from : 0, last = array->dims == 2 ? end : columns; /* else they stand anywhere */
+    /* With more than two axes, the wanted positions may be in any column of the file, so all columns are visited. */
+    const int64_t first = array->dims == 2 ? from : 0, last = array->dims == 2 ? end : columns;
     for (int64_t column = first; column < last;) {
-        /* As many columns as fit with what lies between, where that is little; else a part of one. */
+        /* If the gaps between the wanted parts are small, read as many columns at once as fit in scratch. Otherwise read one at a time. */
         int64_t together = (length - rows) * size <= NEAR_BYTES && rows <= room ? (room - rows) / length + 1 : 1;
         if (together > last - column) together = last - column;
         for (int64_t at = 0; at < rows; at += room) {
@@ -91,10 +95,10 @@ static st_status read_rows(const st_fortran_array *array, int64_t row, int64_t r
             const st_status status = read_stored(array, column * length + row + at, part, &bytes);
             if (status != ST_OK) return status;
             for (int64_t i = 0; i < together; i++) {
-                const int64_t place = place_of(array, column + i);
-                if (place < from || place >= end) continue;
-                char *start = to + ((place - from) + at * columns) * size;
-                spread(bytes + i * length * size, start, together > 1 ? rows : part, columns, size);
+                const int64_t position = position_of(array, column + i);
+                if (position < from || position >= end) continue;
+                char *start = to + ((position - from) + at * columns) * size;
+                scatter(bytes + i * length * size, start, together > 1 ? rows : part, columns, size);
             }
         }
         column += together;
@@ -132,7 +136,7 @@ st_status st_fortran_hold(st_fortran_array *array) {
         have += got;
     }
     if (have < wanted) return fail_short(array);
-    /* What unpacks finds out whether all was right as it reads on beyond the last byte. */
+    /* A decompressor verifies its checksum only at the end of the stream, so try to read one more byte to trigger that check. */
     return array->source->stage != NULL ? st_source_read(array->source, array->offset + (int64_t)have, &(char){0}, 1, -1, &got) : ST_OK;
 }
 

@@ -8,7 +8,7 @@
 typedef struct st_fortran_array {
     const st_host *host;
     const st_source *source; /* must be seekable unless `held` is set */
-    int64_t offset;          /* of the data in the source */
+    int64_t offset;          /* the byte offset of the array's data in the source */
     const int64_t *shape;
     int32_t dims;
     int64_t elements, size; /* bytes of an element */

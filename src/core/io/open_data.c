@@ -16,12 +16,12 @@
 #include "io/zip_member.h"
 #include "spiraltorch/io.h"
 
-enum { LOOK_BYTES = 64, PATH_BYTES = 4096, LIST_BYTES = 200 };
+enum { PEEK_BYTES = 64, PATH_BYTES = 4096, LIST_BYTES = 200 };
 
 static int packed_kind(const unsigned char *bytes, size_t count) {
     if (count >= 3 && memcmp(bytes, "\x1f\x8b\x08", 3) == 0) return ST_PACKED_GZIP;
     if (count < 4 || memcmp(bytes + 1, "\xb5\x2f\xfd", 3) != 0 || bytes[0] != 0x28) {
-        /* Some files of zstd begin with a frame that is to be skipped. */
+        /* A zstd file may also begin with a skippable frame, whose magic number is 0x184D2A50 to 0x184D2A5F. */
         return count >= 4 && (bytes[0] & 0xf0) == 0x50 && memcmp(bytes + 1, "\x2a\x4d\x18", 3) == 0 ? ST_PACKED_ZSTD : 0;
     }
     return ST_PACKED_ZSTD;
@@ -34,13 +34,13 @@ static int ends_in(const char *text, const char *end) {
     return length >= wanted && strcmp(text + length - wanted, end) == 0;
 }
 
-/* numpy's names of arrays are without their .npy. */
+/* Whether a member is called `name` or `name`.npy. NumPy omits the extension from the names of the arrays in an .npz file. */
 static int is_named(const st_zip_member *member, const char *name) {
     const size_t length = strlen(name);
     return strncmp(member->name, name, length) == 0 && (member->name[length] == '\0' || strcmp(member->name + length, ".npy") == 0);
 }
 
-/* The file that `name` names; without a name the only one there is. */
+/* Finds the archive member called `name`. If name is NULL, the archive must contain exactly one file, which is chosen. */
 static st_status choose_member(const st_source *source, const char *name, st_zip_member *chosen) {
     st_zip_list list = {0};
     st_zip_member member = {0};
@@ -91,38 +91,38 @@ static st_status open_member(const st_host *host, const char *name, st_source *s
 
 /* ---- first bytes ---- */
 
-/* Reads the first bytes, and leaves them there. */
-static st_status look(const st_host *host, st_source *source, unsigned char bytes[LOOK_BYTES], size_t *count) {
-    const st_status status = st_source_read(source, 0, bytes, LOOK_BYTES, -1, count);
+/* Reads up to PEEK_BYTES from the start of the source, without consuming them. On a pipe, they are pushed back for the next read. */
+static st_status peek(const st_host *host, st_source *source, unsigned char bytes[PEEK_BYTES], size_t *count) {
+    const st_status status = st_source_read(source, 0, bytes, PEEK_BYTES, -1, count);
     if (status != ST_OK || source->seekable || source->can_restart) return status;
     return st_source_put_back(host, bytes, *count, source);
 }
 
 /*
- * Whether text is UTF-16: by its mark or, since most characters of a table's first line are of ASCII, by the zeros in every other byte.
- * Returns 1 for little-endian, 2 for big-endian, 0 for neither.
+ * Detects UTF-16 by its byte order mark, or else by zeros in every other byte, since the first line of a table is mostly ASCII. Returns 1
+ * for little-endian, 2 for big-endian, and 0 if the text is not UTF-16.
  */
 static int utf16_kind(const unsigned char *bytes, size_t count) {
     size_t zeros[2] = {0, 0};
     if (count >= 2 && bytes[0] == 0xff && bytes[1] == 0xfe) return 1;
     if (count >= 2 && bytes[0] == 0xfe && bytes[1] == 0xff) return 2;
     for (size_t i = 0; i < count; i++) zeros[i % 2] += bytes[i] == 0;
-    const size_t most = count / 2 - count / 8; /* of all pairs, three in four */
+    const size_t most = count / 2 - count / 8; /* about three quarters of the 16-bit units must have a zero byte */
     if (count < 4 || (zeros[0] > 0) == (zeros[1] > 0)) return 0;
     return zeros[1] >= most ? 1 : zeros[0] >= most ? 2 : 0;
 }
 
-static st_status settle(const st_host *host, const char *member, int data, st_source *source) {
-    unsigned char bytes[LOOK_BYTES];
+static st_status add_decoders(const st_host *host, const char *member, int data, st_source *source) {
+    unsigned char bytes[PEEK_BYTES];
     size_t count = 0;
-    st_status status = look(host, source, bytes, &count);
+    st_status status = peek(host, source, bytes, &count);
     if (status != ST_OK) return status;
     const int packed = packed_kind(bytes, count);
     const int is_archive = count >= 4 && (memcmp(bytes, "PK\3\4", 4) == 0 || memcmp(bytes, "PK\5\6", 4) == 0);
     if (packed == 0 && !is_archive && member != NULL) return st_fail(ST_E_FORMAT, "%s: is not a zip archive", source->name);
     if (packed != 0) status = st_source_decompress(host, packed, 0, source);
     if (is_archive) status = open_member(host, member, source);
-    if (status == ST_OK && (packed != 0 || is_archive)) status = look(host, source, bytes, &count);
+    if (status == ST_OK && (packed != 0 || is_archive)) status = peek(host, source, bytes, &count);
     if (status == ST_OK) status = st_refuse_foreign(source->name, bytes, count);
     if (status != ST_OK || data != ST_DATA_TEXT) return status;
     if (packed != 0 && count >= ST_NPY_MAGIC_BYTES && memcmp(bytes, st_npy_magic, ST_NPY_MAGIC_BYTES) == 0)
@@ -131,8 +131,11 @@ static st_status settle(const st_host *host, const char *member, int data, st_so
     return utf16 != 0 ? st_source_from_utf16(host, utf16 == 2, source) : ST_OK;
 }
 
-/* Parts "archive.npz:name", unless there is a file of that name. */
-static const char *part_path(const char *path, char archive[PATH_BYTES]) {
+/*
+ * Splits a path such as "data.npz:name" or "data.zip:name": copies the archive's path to `archive`, and returns the member's name. Returns
+ * NULL if the path has another form, or if a file with that exact path exists.
+ */
+static const char *split_path(const char *path, char archive[PATH_BYTES]) {
     if (path == NULL || access(path, F_OK) == 0) return NULL;
     const char *end = strstr(path, ".npz:");
     if (end == NULL) end = strstr(path, ".zip:");
@@ -148,11 +151,11 @@ st_status st_source_open_data(const st_host *host, const char *path, int data, s
 
 st_status st_source_open_cuttable(const st_host *host, const char *path, int data, int32_t (*is_cut)(void), st_source *source) {
     char archive[PATH_BYTES];
-    const char *member = part_path(path, archive);
+    const char *member = split_path(path, archive);
     st_status status = st_source_open(member != NULL ? archive : path, source);
     if (status != ST_OK) return status;
     source->is_cut = is_cut;
-    status = settle(host, member, data, source);
+    status = add_decoders(host, member, data, source);
     if (status != ST_OK) st_source_close(source);
     return status;
 }
@@ -180,11 +183,11 @@ int32_t st_npy_begins(const void *bytes, int64_t count) {
 }
 
 st_status st_source_read_text(const st_host *host, st_source *source, size_t most, void **text, size_t *size, size_t *count) {
-    unsigned char bytes[LOOK_BYTES];
+    unsigned char bytes[PEEK_BYTES];
     size_t seen = 0;
     *text = NULL;
     *size = *count = 0;
-    st_status status = look(host, source, bytes, &seen);
+    st_status status = peek(host, source, bytes, &seen);
     const int utf16 = status == ST_OK ? utf16_kind(bytes, seen) : 0;
     if (utf16 != 0) status = st_source_from_utf16(host, utf16 == 2, source);
     return status == ST_OK ? st_source_read_up_to(host, source, most, text, size, count) : status;

@@ -18,11 +18,11 @@ typedef struct filter {
     st_source below;
 } filter;
 
-/* Bytes of the source below, read into a block. */
+/* A buffer of bytes that were read from the underlying source. */
 typedef struct input_block {
     int64_t offset; /* of the next read */
     size_t at, end; /* what is left of `bytes` */
-    int is_over;    /* the source below has no more */
+    int is_over;    /* the underlying source has reached its end */
     unsigned char bytes[INPUT_BYTES];
 } input_block;
 
@@ -74,12 +74,15 @@ typedef struct unpack_stage {
     st_decompressor *unpacker;
     int packed;
     uint32_t check;
-    int is_inside; /* a file has begun that has not ended */
+    int is_inside; /* a gzip member or another compressed stream has started and not yet ended */
     int is_done;   /* nothing may follow */
     input_block input;
 } unpack_stage;
 
-/* Between two files: goes to where the next one begins. Tapes and disks leave zeros after the last. */
+/*
+ * Starts the next of several concatenated compressed streams, if any input is buffered. Skips zero bytes after a gzip member, because tapes
+ * and block devices pad files with them.
+ */
 static void begin_next(unpack_stage *self) {
     input_block *input = &self->input;
     if (self->packed == ST_PACKED_GZIP)
@@ -155,7 +158,7 @@ st_status st_source_decompress(const st_host *host, int packed, uint32_t check, 
 typedef struct utf16_stage {
     filter base;
     int is_big_endian;
-    unsigned char rest[4]; /* of a character that did not fit into the buffer */
+    unsigned char rest[4]; /* the UTF-8 bytes of the current character; [rest_at, rest_end) are not yet delivered */
     size_t rest_at, rest_end;
     input_block input;
 } utf16_stage;
@@ -165,7 +168,10 @@ static unsigned unit_at(const utf16_stage *self, size_t at) {
     return self->is_big_endian ? (unsigned)(bytes[0] << 8 | bytes[1]) : (unsigned)(bytes[1] << 8 | bytes[0]);
 }
 
-/* Takes one character of the input, which has it whole, and writes it as UTF-8. Returns its bytes. */
+/*
+ * Consumes one UTF-16 character, which must be completely buffered, and encodes it as UTF-8 in `text`. Returns the length in bytes. An
+ * unpaired surrogate becomes U+FFFD.
+ */
 static size_t take_character(utf16_stage *self, unsigned char text[4]) {
     input_block *input = &self->input;
     unsigned character = unit_at(self, input->at);

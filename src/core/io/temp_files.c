@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* temp_files.c - names and locks temporary files, and removes stale ones. */
-#define _GNU_SOURCE /* fdopendir, fstatat and flock under -std=c17 */
+#define _GNU_SOURCE /* declares fdopendir, fstatat and flock under -std=c17 */
 #include "io/temp_files.h"
 
 #include <dirent.h>
@@ -15,14 +15,23 @@
 
 #include "io/lock_file.h"
 
-/* A millisecond or two where all are looked at, in the folder of somebody who keeps a million files. */
+/*
+ * The cleanup reads at most MOST_NAMES directory entries, which limits it to a millisecond or two even in a folder with a million files.
+ * SYSTEM is the length of the system ID in a file name. DAY is in seconds.
+ */
 enum { MOST_NAMES = 4096, SYSTEM = 16, DAY = 24 * 60 * 60 };
 
-/* ".spiraltorch-SYSTEM-NUMBER.part" is locked, ".spiraltorch-NUMBER.tmp" is not: so were all before there were locks. */
+/*
+ * The writer of ".spiraltorch-SYSTEM-NUMBER.part" holds a lock on it. ".spiraltorch-NUMBER.tmp" is not locked; older releases, which had no
+ * locks, used that form for all temporary files.
+ */
 static const char FRONT[] = ".spiraltorch-", LOCKED[] = ".part", UNLOCKED[] = ".tmp";
 enum { FRONT_LENGTH = sizeof FRONT - 1 };
 
-/* What Linux calls this start of the system, without its dashes; containers on one system share it, and locks. */
+/*
+ * Stores an ID for the scope of file locks, and returns 1 on success. On Linux it is the start of the boot ID, without dashes. Containers
+ * on one kernel share both that ID and their locks. On Windows it identifies the machine.
+ */
 static int name_system(char system[SYSTEM + 1]) {
 #ifdef _WIN32
     return st_windows_name_machine(system), 1;
@@ -45,7 +54,10 @@ int st_temporary_lock(int file) {
     return errno == EWOULDBLOCK ? 0 : -1;
 }
 
-/* Not secret, only unlikely to be taken: what makes a name a writer's own is O_EXCL, or linkat's refusal to replace. */
+/*
+ * The name need not be unpredictable, only unlikely to exist. Exclusive ownership comes from O_EXCL or from linkat, both of which fail if
+ * the name is taken.
+ */
 void st_temporary_name(char name[ST_TEMPORARY_NAME_BYTES], int locked, const void *salt, int attempt) {
     struct timespec now;
     char system[SYSTEM + 1];
@@ -72,10 +84,14 @@ static int is_old(const struct stat *about, int64_t now) {
 static int is_same(const struct stat *a, const struct stat *b) { return a->st_dev == b->st_dev && a->st_ino == b->st_ino; }
 
 /*
- * While the lock is held here, no writer has the file, and nobody else removes it: so the name stays this file's between the last look
- * and the removal. A file that cannot be opened or locked goes by its age.
+ * Deletes a temporary file if its writer is gone. That is certain if the file was created on this system and we can lock it. If the file
+ * cannot be opened or locked, or was not created with a lock on this system, it must be a day old. A file that another process has locked
+ * always stays.
+ *
+ * While we hold the lock, no writer owns the file and no other cleanup deletes it, so the name still refers to the same file between the
+ * last check and unlinkat.
  */
-static void consider(int folder, const char *name, int64_t now) {
+static void remove_if_stale(int folder, const char *name, int64_t now) {
     struct stat named, opened;
     char system[SYSTEM + 1];
     if (fstatat(folder, name, &named, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(named.st_mode) || named.st_uid != geteuid()) return;
@@ -83,9 +99,9 @@ static void consider(int folder, const char *name, int64_t now) {
     const int locked = file < 0 ? -1 : st_temporary_lock(file);
     const int is_ours = ends_in(name, LOCKED) && name_system(system) && strncmp(name + FRONT_LENGTH, system, SYSTEM) == 0;
     const int left = locked != 0 && ((locked > 0 && is_ours) || is_old(&named, now));
-    const int stands =
+    const int is_same_file =
         fstatat(folder, name, &named, AT_SYMLINK_NOFOLLOW) == 0 && (file < 0 || (fstat(file, &opened) == 0 && is_same(&named, &opened)));
-    if (left && stands) (void)unlinkat(folder, name, 0);
+    if (left && is_same_file) (void)unlinkat(folder, name, 0);
     st_lock_give(file);
 }
 
@@ -99,6 +115,6 @@ void st_leftovers_remove(int folder, int64_t now) {
     const struct dirent *entry;
     for (int i = 0; i < MOST_NAMES && (entry = readdir(names)) != NULL; i++)
         if (strncmp(entry->d_name, FRONT, FRONT_LENGTH) == 0 && (ends_in(entry->d_name, LOCKED) || ends_in(entry->d_name, UNLOCKED)))
-            consider(folder, entry->d_name, now);
+            remove_if_stale(folder, entry->d_name, now);
     closedir(names);
 }

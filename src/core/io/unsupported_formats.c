@@ -11,7 +11,7 @@
 typedef struct foreign_format {
     const char *magic;
     size_t length;
-    int is_text; /* a header could begin so: what follows must be no text */
+    int is_text; /* a CSV header could also start with this magic, so it counts only if a control character follows */
     const char *what, *command;
 } foreign_format;
 
@@ -31,7 +31,7 @@ static const foreign_format formats[] = {
     {"\x04\x22\x4d\x18", 4, 0, "compressed by lz4", "lz4 -dk FILE"},
 };
 
-static st_status refuse(const char *name, const char *what, const char *command) {
+static st_status fail_unsupported(const char *name, const char *what, const char *command) {
     return st_fail(ST_E_FORMAT, "%s: is %s, which is not supported; convert it with: %s", name, what, command);
 }
 
@@ -46,21 +46,21 @@ st_status st_refuse_foreign(const char *name, const unsigned char *bytes, size_t
         const foreign_format *format = &formats[i];
         if (count < format->length || memcmp(bytes, format->magic, format->length) != 0) continue;
         if (!format->is_text || has_control(bytes + format->length, count - format->length))
-            return refuse(name, format->what, format->command);
+            return fail_unsupported(name, format->what, format->command);
     }
     return ST_OK;
 }
 
 st_status st_refuse_foreign_archive(const char *name, const char *member) {
     static const char *const command = "libreoffice --headless --convert-to csv FILE";
-    if (strncmp(member, "xl/", 3) == 0) return refuse(name, "an Excel file", command);
-    if (strcmp(member, "content.xml") == 0) return refuse(name, "an OpenDocument file", command);
+    if (strncmp(member, "xl/", 3) == 0) return fail_unsupported(name, "an Excel file", command);
+    if (strcmp(member, "content.xml") == 0) return fail_unsupported(name, "an OpenDocument file", command);
     return ST_OK;
 }
 
 st_status st_refuse_tar(const char *name, const char *text, size_t length) {
     const int is_tar = length >= 512 && memcmp(text + 257, "ustar", 5) == 0 && memchr(text, '\0', 257) != NULL;
-    return is_tar ? refuse(name, "a tar archive", "tar -xOf FILE") : ST_OK;
+    return is_tar ? fail_unsupported(name, "a tar archive", "tar -xOf FILE") : ST_OK;
 }
 
 static size_t skip_space(const char *text, size_t length, size_t at) {
@@ -100,4 +100,4 @@ int st_records_kind(const char *text, size_t length) {
     return end == NULL || end[-1] == '}' ? ST_RECORDS_JSON_LINES : ST_RECORDS_JSON;
 }
 
-st_status st_refuse_json(const char *name) { return refuse(name, "a JSON file", PANDAS("read_json")); }
+st_status st_refuse_json(const char *name) { return fail_unsupported(name, "a JSON file", PANDAS("read_json")); }

@@ -14,11 +14,11 @@
 enum {
     END_BYTES = 22,
     LOCATOR_BYTES = 20,
-    WIDE_END_BYTES = 56,
+    ZIP64_END_BYTES = 56,
     ENTRY_BYTES = 46,
     LOCAL_BYTES = 30,
     MOST_COMMENT = 65535,
-    WIDE_FIELD = 1 /* the extra field with 64-bit numbers */
+    ZIP64_FIELD = 1 /* the ID of the ZIP64 extra field, which holds 64-bit sizes and offsets */
 };
 
 static uint64_t number_at(const unsigned char *bytes, int count) {
@@ -39,7 +39,10 @@ static st_status read_exactly(const st_source *source, int64_t offset, void *buf
     return fail_damaged(source, "it ends early");
 }
 
-/* Looks for the end record backwards, block by block: each overlaps the one after it by what a record may have in both. */
+/*
+ * Searches backward for the end-of-central-directory record, and copies it to `record` and its position to *offset. Consecutive blocks
+ * overlap by END_BYTES - 1 bytes, so a record that crosses a block boundary is still found.
+ */
 static st_status find_end(const st_source *source, unsigned char record[END_BYTES], int64_t *offset) {
     unsigned char block[4096];
     const int64_t least = source->size - END_BYTES - MOST_COMMENT;
@@ -61,7 +64,7 @@ static st_status find_end(const st_source *source, unsigned char record[END_BYTE
 }
 
 st_status st_zip_open(const st_source *source, st_zip_list *list) {
-    unsigned char record[END_BYTES] = {0}, locator[LOCATOR_BYTES] = {0}, wide[WIDE_END_BYTES] = {0};
+    unsigned char record[END_BYTES] = {0}, locator[LOCATOR_BYTES] = {0}, wide[ZIP64_END_BYTES] = {0};
     int64_t end = 0;
     st_status status = find_end(source, record, &end);
     if (status != ST_OK) return status;
@@ -70,7 +73,7 @@ st_status st_zip_open(const st_source *source, st_zip_list *list) {
         status = read_exactly(source, end - LOCATOR_BYTES, locator, LOCATOR_BYTES);
         if (status != ST_OK) return status;
         if (memcmp(locator, "PK\6\7", 4) == 0) {
-            status = read_exactly(source, (int64_t)number_at(locator + 8, 8), wide, WIDE_END_BYTES);
+            status = read_exactly(source, (int64_t)number_at(locator + 8, 8), wide, ZIP64_END_BYTES);
             if (status != ST_OK) return status;
             if (memcmp(wide, "PK\6\6", 4) != 0) return fail_damaged(source, "its central directory is not at the recorded offset");
             bytes = number_at(wide + 40, 8);
@@ -83,8 +86,11 @@ st_status st_zip_open(const st_source *source, st_zip_list *list) {
     return ST_OK;
 }
 
-/* Numbers that do not fit into 32 bits stand in an extra field, in this order, and only those that do not. */
-static st_status read_wide(const st_zip_list *list, int64_t at, int64_t end, st_zip_member *member) {
+/*
+ * Reads the ZIP64 extra field, if the extra data in [at, end) has one. It holds the uncompressed size, the compressed size and the offset,
+ * in that order, but only those whose 32-bit value in the directory entry is UINT32_MAX.
+ */
+static st_status read_zip64_field(const st_zip_list *list, int64_t at, int64_t end, st_zip_member *member) {
     int64_t *const numbers[] = {&member->bytes, &member->packed_bytes, &member->offset};
     while (end - at >= 4) {
         unsigned char field[4 + 24] = {0};
@@ -93,7 +99,7 @@ static st_status read_wide(const st_zip_list *list, int64_t at, int64_t end, st_
         const int64_t bytes = (int64_t)number_at(field + 2, 2);
         at += 4;
         if (bytes > end - at) break;
-        if (number_at(field, 2) == WIDE_FIELD) {
+        if (number_at(field, 2) == ZIP64_FIELD) {
             const size_t wanted = bytes < 24 ? (size_t)bytes : 24;
             status = read_exactly(list->source, at, field + 4, wanted);
             if (status != ST_OK) return status;
@@ -128,7 +134,7 @@ st_status st_zip_next(st_zip_list *list, st_zip_member *member, int *has_one) {
     member->offset = (int64_t)number_at(entry + 42, 4);
     const int64_t extra = list->at + ENTRY_BYTES + (int64_t)name_bytes, comment = extra + (int64_t)number_at(entry + 30, 2);
     status = read_exactly(list->source, list->at + ENTRY_BYTES, member->name, kept);
-    if (status == ST_OK) status = read_wide(list, extra, comment, member);
+    if (status == ST_OK) status = read_zip64_field(list, extra, comment, member);
     if (status != ST_OK) return status;
     list->at = comment + (int64_t)number_at(entry + 32, 2);
     *has_one = 1;

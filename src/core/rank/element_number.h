@@ -5,13 +5,13 @@
 
 #include "spiraltorch/dtype.h"
 
-/* 1 for the four float dtypes. */
+/* Whether a dtype is ST_F32, ST_F64, ST_F16 or ST_BF16. */
 static inline int st_is_float(st_dtype dtype) { return dtype >= ST_F32 && dtype <= ST_BF16; }
 
-/* Reads an element; 64-bit integers beyond 2^53 are rounded. */
+/* Returns an element's value as a double. 64-bit integers beyond 2^53 are rounded. */
 double st_element_load(st_dtype dtype, const void *element);
 
-/* Writes an element of a float dtype. */
+/* Rounds a value to `dtype`, which must be a floating-point type, and stores it in *element. */
 void st_element_store(st_dtype dtype, void *element, double value);
 
 #endif

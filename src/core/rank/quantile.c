@@ -40,7 +40,7 @@ int32_t st_quantile_method_from_name(const char *name) {
     return -1;
 }
 
-/* Whether a method always gives an element. */
+/* Whether a method always returns one of the input's elements, and never interpolates between two. */
 static int is_element(int32_t method) {
     return method == ST_QUANTILE_LOWER || method == ST_QUANTILE_HIGHER || method == ST_QUANTILE_NEAREST ||
            method == ST_QUANTILE_INVERTED_CDF || method == ST_QUANTILE_CLOSEST_OBSERVATION;
@@ -53,13 +53,14 @@ st_dtype st_quantile_dtype(st_dtype dtype, int32_t method) {
 
 /* ---- ranks --------------------------------------------------------------------------------------------------------------- */
 
-/* A place among ranks from 0, as Hyndman and Fan's parameters give it. */
-static double place(double n, double q, double alpha, double beta) { return n * q + (alpha + q * (1 - alpha - beta)) - 1; }
+/* Returns the fractional, 0-based rank of quantile q among n elements, for the parameters alpha and beta of Hyndman and Fan (1996). */
+static double continuous_rank(double n, double q, double alpha, double beta) { return n * q + (alpha + q * (1 - alpha - beta)) - 1; }
 
-/* The rank at a place or the next one; at a place that is a rank, `stays` says which. */
+/* Rounds a fractional rank up to an integer. A rank that is already an integer is kept if `stays` is set, and otherwise moves up by 1. */
 static double step(double at, int stays) { return at == floor(at) && stays ? floor(at) : floor(at) + 1; }
 
-static double place_of(int32_t method, double q, double n) {
+/* Returns the 0-based rank of quantile q among n elements. It may be fractional, and may be outside [0, n - 1]. */
+static double rank_of(int32_t method, double q, double n) {
     const double spread = (n - 1) * q;
     switch (method) {
         case ST_QUANTILE_LOWER: return floor(spread);
@@ -68,28 +69,32 @@ static double place_of(int32_t method, double q, double n) {
         case ST_QUANTILE_NEAREST: return nearbyint(spread);
         case ST_QUANTILE_INVERTED_CDF: return step(n * q - 1, 1);
         case ST_QUANTILE_AVERAGED_INVERTED_CDF: return n * q - 1;
-        /* Half-way between two ranks it takes the even one, counted from 1. */
+        /* Halfway between two ranks, this method takes the one that is even when ranks are counted from 1. */
         case ST_QUANTILE_CLOSEST_OBSERVATION: return step(n * q - 1 - 0.5, fmod(floor(n * q - 1 - 0.5), 2) != 0);
-        case ST_QUANTILE_INTERPOLATED_INVERTED_CDF: return place(n, q, 0, 1);
-        case ST_QUANTILE_HAZEN: return place(n, q, 0.5, 0.5);
-        case ST_QUANTILE_WEIBULL: return place(n, q, 0, 0);
-        case ST_QUANTILE_MEDIAN_UNBIASED: return place(n, q, 1 / 3.0, 1 / 3.0);
-        case ST_QUANTILE_NORMAL_UNBIASED: return place(n, q, 3 / 8.0, 3 / 8.0);
+        case ST_QUANTILE_INTERPOLATED_INVERTED_CDF: return continuous_rank(n, q, 0, 1);
+        case ST_QUANTILE_HAZEN: return continuous_rank(n, q, 0.5, 0.5);
+        case ST_QUANTILE_WEIBULL: return continuous_rank(n, q, 0, 0);
+        case ST_QUANTILE_MEDIAN_UNBIASED: return continuous_rank(n, q, 1 / 3.0, 1 / 3.0);
+        case ST_QUANTILE_NORMAL_UNBIASED: return continuous_rank(n, q, 3 / 8.0, 3 / 8.0);
         default: return spread;
     }
 }
 
 void st_quantile_place_unchecked(int32_t method, double q, int64_t n, int64_t *below, int64_t *above, double *way) {
-    const double at = place_of(method, q, (double)n);
+    const double at = rank_of(method, q, (double)n);
     *way = 0;
+
+    /* A rank beyond either end is clamped to that end. */
     if (!(at < (double)(n - 1))) { /* also for NaN, if another thread has changed q */
         *below = *above = n - 1;
         return;
     }
     *below = *above = at < 0 ? 0 : (int64_t)at;
     if (at < 0) return;
+
     const double rest = fabs(at) - (double)*below; /* q may be -0 */
     if (method == ST_QUANTILE_AVERAGED_INVERTED_CDF)
+        /* This method is a step function. Exactly at a step it averages both neighbors, and elsewhere it takes the upper one. */
         *way = rest == 0 ? 0.5 : 1;
     else
         *way = rest;
@@ -102,20 +107,27 @@ st_status st_quantile_place(int32_t method, double q, int64_t n, int64_t *below,
     if (method < 0 || method >= METHODS) return st_fail(ST_E_ARGUMENT, "method is %d; use one of ST_QUANTILE_*", method);
     if (!(q >= 0 && q <= 1)) return st_fail(ST_E_ARGUMENT, "q is %g; it must be in 0 to 1", q);
     if (n < 1) return st_fail(ST_E_ARGUMENT, "n is %lld; there must be at least one element", (long long)n);
+
     st_quantile_place_unchecked(method, q, n, below, above, way);
     return ST_OK;
 }
 
 /* ---- between two elements ------------------------------------------------------------------------------------------------ */
 
-/* NumPy's expression, whose rounding is float64's; where b - a would overflow, halves of both are exact, and do not. */
+/*
+ * Interpolates between finite numbers with NumPy's formula, so that the rounding is the same as in NumPy's float64. If b - a overflows, it
+ * interpolates between a / 2 and b / 2 instead, which are exact, and doubles the result.
+ */
 static double between_numbers(double a, double b, double way) {
     const double span = b - a;
     if (isinf(span)) return 2 * between_numbers(a / 2, b / 2, way);
     return way < 0.5 ? a + span * way : b - span * (1 - way);
 }
 
-/* With an infinity: what any way from it leads to. Half-way between both there is no number, so that negating x negates its median. */
+/*
+ * Interpolates between different values of which at least one is infinite. With one infinity, the result is that infinity. With two, it is
+ * the nearer one. Exactly halfway it is NaN, so that negating the data still negates its median.
+ */
 static double between_infinities(double a, double b, double way) {
     if (!isinf(a)) return b;
     if (!isinf(b)) return a;
@@ -123,16 +135,20 @@ static double between_infinities(double a, double b, double way) {
 }
 
 static double between(st_dtype dtype, const void *below, const void *above, double way) {
-    static const double exact = 9007199254740992.0; /* 2^53 */
-    const double a = st_element_load(dtype, below), b = st_element_load(dtype, above);
+    static const double exact = 9007199254740992.0; /* 2^53: a double holds every integer up to here */
+    const double a = st_element_load(dtype, below);
+    const double b = st_element_load(dtype, above);
     if (way == 0 || way == 1) return way == 0 ? a : b;
     if (isinf(a) || isinf(b)) return a == b ? a : between_infinities(a, b, way);
+
+    /* Large integers were rounded on loading, so interpolate between their original values. */
     if ((dtype == ST_I64 || dtype == ST_U64) && (fabs(a) >= exact || fabs(b) >= exact)) {
         uint64_t first, last;
         memcpy(&first, below, sizeof first);
         memcpy(&last, above, sizeof last);
         return st_interpolate_integers(dtype == ST_I64, first, last, way);
     }
+
     return a == b ? a : between_numbers(a, b, way);
 }
 
@@ -146,6 +162,7 @@ st_status st_quantile_between(st_dtype dtype, const void *below, const void *abo
     if (st_dtype_size(dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is not a dtype", dtype);
     if (!st_is_float(result)) return st_fail(ST_E_ARGUMENT, "result is %d; use a float type, ST_F32 (1) to ST_BF16 (4)", result);
     if (!(way >= 0 && way <= 1)) return st_fail(ST_E_ARGUMENT, "way is %g; it must be in 0 to 1", way);
+
     st_quantile_between_unchecked(dtype, below, above, way, result, value);
     return ST_OK;
 }

@@ -31,20 +31,25 @@ static inline st_ticks st_ticks_divide(st_ticks ticks, double divisor) {
 
 /* Rounds a number in [0, 2^64) with floor or rint. The bulk that is split off is even, so that ties keep their direction. */
 static inline uint64_t st_ticks_round(st_ticks ticks, double (*rounding)(double)) {
-    const double bulk = 2 * trunc(fmin(ticks.high, 0x1.fffffffffffffp63) / 2);
+    static const double largest = 0x1.fffffffffffffp63; /* the largest double below 2^64 */
+    const double bulk = 2 * trunc(fmin(ticks.high, largest) / 2);
     return (uint64_t)bulk + (uint64_t)(int64_t)rounding(ticks.high - bulk + ticks.low);
 }
 
 /* Interpolates from the nearer of two times, and rounds toward it. */
 static inline int64_t st_time_between(int64_t below, int64_t above, double weight) {
+    enum { SIGNIFICAND_BITS = 53 };
     const uint64_t span = (uint64_t)above - (uint64_t)below;
     const double share = weight < 0.5 ? weight : 1 - weight;
+
     uint64_t step = (uint64_t)((double)span * share);
-    if (span != 0 && span >> __builtin_ctzll(span) >> 53 != 0) { /* the span has more significant bits than a double */
+    /* If the span has more significant bits than a double, repeat the product in double-double arithmetic. */
+    if (span != 0 && span >> __builtin_ctzll(span) >> SIGNIFICAND_BITS != 0) {
         st_ticks product = {0, 0};
         st_ticks_add_product(&product, span, share);
         step = st_ticks_round(product, floor);
     }
+
     return (int64_t)(weight < 0.5 ? (uint64_t)below + step : (uint64_t)above - step);
 }
 

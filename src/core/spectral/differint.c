@@ -23,7 +23,10 @@
 
 enum { NUMBER = 16 };
 
-/* Complex numbers that a padded line becomes. */
+/*
+ * Returns half of the padded length, which is the length of the complex FFT. It is the smallest power of two times 1, 3, 5 or 9 that is at
+ * least `length`.
+ */
 static size_t half_of(size_t length) {
     size_t best = SIZE_MAX;
     static const size_t odds[] = {1, 3, 5, 9};
@@ -35,7 +38,10 @@ static size_t half_of(size_t length) {
     return best;
 }
 
-/* `line`: half numbers of which the first length / 2 are taken; results: half + 1. */
+/*
+ * Computes the real FFT of the 2 * half zero-padded reals in `line`, which it overwrites. `results` receives half + 1 complex numbers, and
+ * `rest` is scratch.
+ */
 static void to_frequencies(const st_ordered *ordered, size_t half, char *line, char *results, char *rest) {
     st_line_run(ordered->forward, 1, line, 1, line, 1, rest, NULL, 1);
     ordered->forward->kernels.each[0]->unfold(half, line, ordered->table, results);
@@ -96,30 +102,33 @@ static st_status fill_tables(st_ordered *ordered, double order, double step) {
 
 /* ---- whole orders ------------------------------------------------------------------------------------------------------ */
 
-enum { MOST_WHOLE = 16 };
+enum { MAX_INTEGER_ORDER = 16 };
 
-/* A sum of two doubles, the second what the first has no digits for (Knuth's sum without branches). */
-typedef struct two_doubles {
+/* A double-double number: the unevaluated sum of `high` and its rounding error `low`. Additions use Knuth's branch-free two-sum. */
+typedef struct double_double {
     double high, low;
-} two_doubles;
+} double_double;
 
-static two_doubles add(two_doubles a, two_doubles b) {
+static double_double add(double_double a, double_double b) {
     const double sum = a.high + b.high, of_b = sum - a.high, lost = (a.high - (sum - of_b)) + (b.high - of_b) + (a.low + b.low);
     const double high = sum + lost;
-    return isfinite(high) ? (two_doubles){high, lost - (high - sum)} : (two_doubles){sum, 0};
+    return isfinite(high) ? (double_double){high, lost - (high - sum)} : (double_double){sum, 0};
 }
 
-/* Each level's running sum, or difference from its number before, is the next one's number. */
-static void run_whole(const st_ordered *ordered, const void *from, void *to, void *workspace) {
+/*
+ * Computes an integer order by cascading |order| stages: running sums for a negative order, and first differences for a positive one. Each
+ * stage's output is the next one's input. kept[level] is that stage's sum so far, or its previous input.
+ */
+static void run_integer_order(const st_ordered *ordered, const void *from, void *to, void *workspace) {
     const double scale = *(const double *)ordered->table;
     const int32_t levels = abs(ordered->whole);
-    two_doubles kept[MOST_WHOLE] = {{0, 0}};
+    double_double kept[MAX_INTEGER_ORDER] = {{0, 0}};
     (void)workspace;
     for (size_t i = 0; i < ordered->length; i++) {
-        two_doubles number = {ordered->is_double ? ((const double *)from)[i] : (double)((const float *)from)[i], 0};
+        double_double number = {ordered->is_double ? ((const double *)from)[i] : (double)((const float *)from)[i], 0};
         for (int32_t level = 0; level < levels; level++) {
-            const two_doubles before = kept[level], other = ordered->whole < 0 ? before : (two_doubles){-before.high, -before.low};
-            const two_doubles result = add(number, other);
+            const double_double before = kept[level], other = ordered->whole < 0 ? before : (double_double){-before.high, -before.low};
+            const double_double result = add(number, other);
             kept[level] = ordered->whole < 0 ? result : number;
             number = result;
         }
@@ -130,11 +139,11 @@ static void run_whole(const st_ordered *ordered, const void *from, void *to, voi
     }
 }
 
-static st_status create_whole(const st_host *host, int is_double, size_t length, double order, double step, st_ordered **ordered) {
+static st_status create_integer_order(const st_host *host, int is_double, size_t length, double order, double step, st_ordered **ordered) {
     const st_status status = st_ordered_allocate(host, is_double, length, sizeof(double), ordered);
     if (status != ST_OK) return status;
     (*ordered)->number_bytes = is_double ? 8 : 4;
-    (*ordered)->run = run_whole;
+    (*ordered)->run = run_integer_order;
     (*ordered)->whole = (int32_t)order;
     *(double *)(*ordered)->table = pow(step, -order);
     return ST_OK;
@@ -144,7 +153,8 @@ static st_status create_whole(const st_host *host, int is_double, size_t length,
 
 st_status st_ordered_differint(const st_host *host, st_isa isa, int is_double, size_t length, double order, double step,
                                st_ordered **ordered) {
-    if (fabs(order) <= MOST_WHOLE && order == trunc(order)) return create_whole(host, is_double, length, order, step, ordered);
+    if (fabs(order) <= MAX_INTEGER_ORDER && order == trunc(order))
+        return create_integer_order(host, is_double, length, order, step, ordered);
     const size_t half = half_of(length);
     st_line_kernels kernels;
     st_line_kernels_find(isa, 1, &kernels);

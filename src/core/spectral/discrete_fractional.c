@@ -21,11 +21,14 @@
 static size_t even_count(size_t length) { return length / 2 + 1; }
 static size_t odd_count(size_t length) { return length - even_count(length); }
 
-/* Sums over a line's numbers go in so many at a time, which compilers make vector code of. */
+/* Dot products keep this many partial sums, so that compilers vectorize them. */
 enum { LANES = 8 };
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): a type cannot stand in parentheses. */
-/* coefficients = vectors numbers, times their eigenvalues; numbers = transposed vectors coefficients. All but vectors are complex. */
+/*
+ * Defines apply_TYPE and run_TYPE for one precision. apply_TYPE computes out = V^T diag(values) V numbers, where the rows of the real
+ * matrix V are `vectors`. values, numbers and out are complex.
+ */
 #define APPLY(TYPE)                                                                                                                        \
     static void apply_##TYPE(size_t count, const TYPE *vectors, const TYPE *values, TYPE *numbers, TYPE *out) {                            \
         memset(out, 0, 2 * count * sizeof *out);                                                                                           \
@@ -50,7 +53,8 @@ enum { LANES = 8 };
             }                                                                                                                              \
         }                                                                                                                                  \
     }                                                                                                                                      \
-    /* Numbers i and N - i of a turned line become their sum and their difference over the root of 2, and back. */                         \
+    /* Splits the line into its even and odd parts about its center, (a + b) / sqrt(2) and (a - b) / sqrt(2) for each mirrored pair. */    \
+    /* Then transforms both parts, and recombines them. */                                                                                 \
     static void run_##TYPE(const st_ordered *ordered, const void *from, void *to, void *workspace) {                                       \
         const size_t length = ordered->length, evens = even_count(length), odds = odd_count(length), middle = length / 2;                  \
         const TYPE *x = from, *vectors = ordered->table, *values = vectors + evens * evens + odds * odds;                                  \
@@ -93,21 +97,21 @@ static void keep_vector(void *argument, size_t rank, const double *vector) {
     }
 }
 
-/* The half of the matrix that even or odd vectors see. */
-static st_status find_vectors(const st_ordered *ordered, int odd, double *diagonal, double *beside) {
+/* Builds the half-size tridiagonal matrix for the even or the odd eigenvectors, and stores its eigenvectors in the table. */
+static st_status find_vectors(const st_ordered *ordered, int odd, double *diagonal, double *off_diagonal) {
     const size_t length = ordered->length, evens = even_count(length);
     vector_table table = {ordered, odd ? evens * evens : 0, odd ? odd_count(length) : evens};
     if (table.count == 0) return ST_OK;
     for (size_t i = 0; i < table.count; i++) {
         const size_t n = i + (size_t)odd;
         diagonal[i] = 2 * cos(2 * 3.14159265358979323846 * (double)n / (double)length) - 4;
-        /* The neighbour of the last number of an odd line is its own mirror image. */
+        /* For an odd length, the last element's neighbor is its own mirror image, so their coupling moves onto the diagonal. */
         if (2 * n + 1 == length) diagonal[i] += odd ? -1 : 1;
-        beside[i] = 1;
-        if (!odd && n == 0) beside[i] *= sqrt(2);
-        if (!odd && 2 * (n + 1) == length) beside[i] *= sqrt(2);
+        off_diagonal[i] = 1;
+        if (!odd && n == 0) off_diagonal[i] *= sqrt(2);
+        if (!odd && 2 * (n + 1) == length) off_diagonal[i] *= sqrt(2);
     }
-    return st_tridiagonal_vectors(&ordered->host, table.count, diagonal, beside, keep_vector, &table);
+    return st_tridiagonal_vectors(&ordered->host, table.count, diagonal, off_diagonal, keep_vector, &table);
 }
 
 static void fill_values(const st_ordered *ordered, double order) {
@@ -115,7 +119,7 @@ static void fill_values(const st_ordered *ordered, double order) {
     char *const values = (char *)ordered->table + first * ordered->number_bytes / 2;
     for (size_t i = 0; i < length; i++) {
         const size_t number = i < evens ? 2 * i : 2 * (i - evens) + 1;
-        /* Quarter turns are taken off before anything is rounded. */
+        /* `turn` counts quarter turns. Reducing it modulo 4 before multiplying by pi / 2 keeps the angle accurate. */
         const long double turn = fmodl((long double)remainder(order, 4) * (long double)number, 4), angle = acosl(-1) / 2 * turn;
         st_exact_root_write((st_exact_root){cosl(angle), -sinl(angle)}, 0, ordered->is_double, i, values);
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* exact_roots.c - roots of unity from two short tables. */
+/* exact_roots.c - computes each root of unity as the product of two entries from short tables. */
 #include "spectral/exact_roots.h"
 
 #include <math.h>
@@ -9,7 +9,10 @@
 
 static const long double pi = 3.14159265358979323846264338327950288L;
 
-/* The roots of the indices 0, step, 2 step ...: each the product of those of its number's bits, since a sine takes as long as many. */
+/*
+ * Fills table[i] with the root of index i * step. A sine costs as much as many products, so only the entries where i is a power of two call
+ * sinl and cosl. Every other entry is the product of those for the bits of i.
+ */
 static void fill_products(size_t step, size_t order, size_t count, st_exact_root *table) {
     table[0] = (st_exact_root){1, 0};
     for (size_t bit = 1; bit < count; bit *= 2) {
@@ -38,8 +41,8 @@ void st_exact_roots_destroy(st_exact_roots *roots) {
 
 st_exact_root st_exact_root_at(const st_exact_roots *roots, size_t index) {
     const size_t order = roots->order, step = (size_t)1 << roots->shift;
-    if (order > 0 && index >= order) index %= order; /* a division takes as long as all else here */
-    /* Quarters are exact, so that what cancels leaves 0. */
+    if (order > 0 && index >= order) index %= order; /* usually skipped: a division costs as much as the rest of this function */
+    /* Return 1, -1, -i and i exactly, so that terms that should cancel give exactly 0. */
     if (index == 0) return (st_exact_root){1, 0};
     if (2 * index == order) return (st_exact_root){-1, 0};
     if (4 * index == order) return (st_exact_root){0, -1};
@@ -61,19 +64,20 @@ void st_exact_root_write(st_exact_root root, int conjugated, int is_double, size
 /* ---- many at once ------------------------------------------------------------------------------------------------------ */
 
 /*
- * Root number i = BLOCK j + q of a series is a = root BLOCK j times b = root q, and so a + a (b - 1). Where b is close to 1, doubles do for
- * the second part, as long as they keep what the first one's leave of it.
+ * Roots are computed in blocks. Root BLOCK * j + q of a series is a * b, where a is root BLOCK * j and b is root q. It is evaluated as a +
+ * a * (b - 1). If b is close to 1, the second term is small, so double precision is enough, provided that the error of rounding a to double
+ * is added back.
  */
-enum { BLOCK = 32, LEAST_BLOCKS = 32 }; /* in a circle */
+enum { BLOCK = 32, LEAST_BLOCKS = 32 }; /* a block may span at most 1 / LEAST_BLOCKS of the circle, so that b is close to 1 */
 
 typedef double pair __attribute__((vector_size(16)));
 
-/* b - 1, its parts as a product takes them. */
+/* The value b - 1 = x + iy, arranged for a SIMD complex product: re is {x, x}, and im is {-y, y}. */
 typedef struct near_root {
     pair re, im;
 } near_root;
 
-/* A series of whole blocks, its first roots' tables in `near`. */
+/* Writes the first blocks * BLOCK roots of the series with indices 0, step, 2 step, ... near[q] holds root q of the series, minus 1. */
 static void write_blocks(const st_exact_roots *roots, size_t step, size_t blocks, const near_root *near, const st_root_table *table) {
     const double sign = table->conjugated ? -1 : 1;
     for (size_t j = 0; j < blocks; j++) {

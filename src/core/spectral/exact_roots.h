@@ -24,11 +24,11 @@ typedef struct st_exact_roots {
     st_exact_root *table; /* fine ones, then coarse ones */
 } st_exact_roots;
 
-/* order is at least 1. ST_E_MEMORY. */
+/* Builds the tables for the roots of unity of an order, which must be at least 1. Errors: ST_E_MEMORY. */
 st_status st_exact_roots_create(const st_host *host, size_t order, st_exact_roots *roots);
 void st_exact_roots_destroy(st_exact_roots *roots);
 
-/* exp(-2 pi i index / order) for any index. */
+/* Returns exp(-2 pi i index / order). The index may exceed the order. */
 st_exact_root st_exact_root_at(const st_exact_roots *roots, size_t index);
 
 /* Writes a root or its conjugate to entry `place` of a float or double table. */

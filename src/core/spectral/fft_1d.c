@@ -7,7 +7,9 @@
 #include "base/memory.h"
 
 void st_line_kernels_find(st_isa isa, int is_double, st_line_kernels *kernels) {
-    *kernels = (st_line_kernels){.is_double = is_double, .number_bytes = is_double ? 16 : 8};
+    *kernels = (st_line_kernels){.is_double = is_double, .number_bytes = is_double ? 2 * sizeof(double) : 2 * sizeof(float)};
+
+    /* Collect the kernels from the widest instruction set down. Sets that share their kernels are listed once. */
     const st_transform_kernels *found = NULL;
     for (int set = (int)isa; set >= ST_ISA_PORTABLE; set--) {
         const st_transform_kernels *above = found;
@@ -34,6 +36,7 @@ st_status st_line_create(const st_host *host, const st_line_kernels *kernels, co
     *line = NULL;
     st_line *made = st_allocate_zeroed(host, sizeof *made);
     if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for a transform of %zu numbers", request->length);
+
     made->host = *host;
     made->kernels = *kernels;
     made->length = request->length;
@@ -41,13 +44,15 @@ st_status st_line_create(const st_host *host, const st_line_kernels *kernels, co
     made->several = request->several;
     made->scale = request->scale;
     if (request->is_real) made->odd = (st_odd_line){request->length, kernels->is_double, request->inverse};
+
     st_status status = ST_OK;
     if (!st_line_is_smooth(request->length))
-        status = st_line_plan_bluestein(made, request);
+        status = st_line_plan_bluestein(made, request); /* the length has a large prime factor */
     else if (request->length > request->on_chip && !request->several)
-        status = st_line_plan_four_step(made, request);
+        status = st_line_plan_four_step(made, request); /* a single line that does not fit in the cache */
     else
         status = st_line_plan_stockham(made, request);
+
     if (status == ST_OK)
         *line = made;
     else
@@ -57,6 +62,7 @@ st_status st_line_create(const st_host *host, const st_line_kernels *kernels, co
 
 void st_line_destroy(st_line *line) {
     if (line == NULL) return;
+
     const st_host host = line->host;
     st_line_destroy(line->columns);
     st_line_destroy(line->rows);
@@ -68,9 +74,11 @@ void st_line_destroy(st_line *line) {
 size_t st_line_workspace(const st_line *line, size_t lines, int32_t threads) {
     if (line->columns != NULL) return st_line_four_step_workspace(line, threads);
     if (line->convolution != NULL) return line->convolution->length + st_line_workspace(line->convolution, 1, threads);
+    /* Stockham passes alternate between two arrays. A real line of odd length needs a third, for its complex copy. */
     return 2 * line->length * lines + line->odd.length;
 }
 
+/* Transforms a real line of odd length through a complex copy at the start of the workspace, `numbers`. */
 static void run_odd_passes(const st_line *line, const void *from, void *to, char *numbers) {
     st_odd_line_read(&line->odd, from, 0, line->length, numbers);
     st_line_run_stockham(line, 1, numbers, 1, numbers, 1, numbers + line->length * line->kernels.number_bytes);

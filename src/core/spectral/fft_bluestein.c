@@ -11,7 +11,7 @@
 #include "base/memory.h"
 #include "spectral/fft_1d.h"
 
-/* The shortest length of at least `least` that goes quickly: a power of two times 1, 3, 5, 9, 15 or 25. */
+/* Returns the smallest fast FFT length that is at least `least`: a power of two from 16 up, times 1, 3, 5, 9, 15 or 25. */
 static size_t convolution_length(size_t least) {
     static const size_t odds[] = {1, 3, 5, 9, 15, 25};
     size_t best = SIZE_MAX;
@@ -23,10 +23,11 @@ static size_t convolution_length(size_t least) {
     return best;
 }
 
-/* A line's tables, while they are filled. */
+/* The tables that fill_chirp writes: the chirp, its conjugate (`opposite`), and the convolution filter before its FFT. */
 typedef struct chirp_tables {
     int is_double;
-    double direction, scale; /* of the filter, which goes round at `padded` */
+    double direction, scale; /* 1 for a forward FFT and -1 for an inverse one; the factor applied to the filter */
+    /* The length of the circular convolution. The filter's entry for -n is at padded - n. */
     size_t padded;
     void *chirp, *opposite, *filter;
 } chirp_tables;
@@ -39,7 +40,10 @@ static void put_all(const chirp_tables *tables, size_t n, double re, double im) 
     if (n > 0) st_put_complex(tables->is_double, tables->filter, tables->padded - n, scaled, scaled_im);
 }
 
-/* roots: of order 2 N. Since (N - n)^2 = n^2 + N^2 - 2 N n, c_(N - n) is c_n for an even N and -c_n for an odd one. */
+/*
+ * Fills the tables from `roots`, which have order 2 N for the length N. Only half of the chirp is computed: since (N - n)^2 = n^2 + N^2 - 2
+ * N n, c_(N - n) equals c_n for even N, and -c_n for odd N.
+ */
 static void fill_chirp(size_t length, const st_exact_roots *roots, const chirp_tables *tables) {
     const double sign = length % 2 == 0 ? 1 : -1;
     for (size_t n = 0, square = 0; n <= length / 2; n++) {
@@ -98,7 +102,7 @@ void st_line_run_bluestein(const st_line *line, const void *from, void *to, void
     kernels->multiply(length, is_odd ? numbers : from, line->chirp, 0, numbers);
     memset(numbers + length * bytes, 0, (padded - length) * bytes);
     st_line_run(line->convolution, 1, numbers, 1, numbers, 1, scratch, pool, threads);
-    /* Back by the same transform: the inverse is the conjugate's conjugate. The filter carries the scale. */
+    /* The inverse FFT reuses the forward plan, as ifft(x) = conj(fft(conj(x))) / padded. The filter already includes that division. */
     kernels->multiply(padded, numbers, line->filter, 1, numbers);
     st_line_run(line->convolution, 1, numbers, 1, numbers, 1, scratch, pool, threads);
     kernels->multiply(length, numbers, line->opposite, 1, is_odd ? numbers : to);

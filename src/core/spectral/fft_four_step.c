@@ -10,7 +10,10 @@
  */
 #include "spectral/fft_1d.h"
 
-/* The divisor next below the root, of those that leave both sides whole registers where there are any. */
+/*
+ * Returns the matrix's number of rows: the largest divisor of the length up to its square root. It prefers the largest one that makes both
+ * sides multiples of 8, which fill SIMD registers, unless that is under an eighth of the square root.
+ */
 static size_t height_of(size_t length) {
     size_t best = 1, best_whole = 1;
     for (size_t d = 2; d <= length / d; d++) {
@@ -21,7 +24,10 @@ static size_t height_of(size_t length) {
     return best_whole > 1 && best_whole * best_whole >= length / 64 ? best_whole : best;
 }
 
-/* A last chunk of one line alone would not fill a register. */
+/*
+ * Returns how many columns or rows to transform at once: 128 bytes' worth, or fewer if the last chunk would otherwise have a single line,
+ * which cannot fill a SIMD register.
+ */
 static size_t chunk_of(const st_line_kernels *kernels, size_t high, size_t wide) {
     size_t chunk = 128 / kernels->number_bytes;
     while (chunk > 2 && (high % chunk == 1 || wide % chunk == 1)) chunk--;
@@ -62,7 +68,7 @@ st_status st_line_plan_four_step(st_line *line, const st_line_request *request) 
 typedef struct halves_run {
     const st_line *line;
     const char *from;
-    char *to, *turned, *scratch;
+    char *to, *transposed, *scratch;
     size_t scratch_numbers; /* of a worker */
 } halves_run;
 
@@ -71,12 +77,12 @@ static size_t worker_numbers(const st_line *line) {
     return line->chunk * (3 * high > of_rows ? 3 * high : of_rows);
 }
 
-static size_t turned_numbers(const st_line *line) {
+static size_t transposed_numbers(const st_line *line) {
     return chunks_in(line->columns->length, line->chunk) * line->chunk * line->rows->length;
 }
 
 size_t st_line_four_step_workspace(const st_line *line, int32_t threads) {
-    return turned_numbers(line) + (size_t)threads * worker_numbers(line);
+    return transposed_numbers(line) + (size_t)threads * worker_numbers(line);
 }
 
 static void transform_columns(void *argument, int64_t item, int32_t worker) {
@@ -94,7 +100,7 @@ static void transform_columns(void *argument, int64_t item, int32_t worker) {
     for (size_t row = 0; row < high; row += chunk) {
         const size_t rows = high - row < chunk ? high - row : chunk;
         line->kernels.each[0]->turn(rows, here, sheet + row * here * bytes, (const char *)line->steps + row * chunk * bytes,
-                                    starts + row * bytes, run->turned + (row * wide + first * chunk) * bytes, chunk);
+                                    starts + row * bytes, run->transposed + (row * wide + first * chunk) * bytes, chunk);
     }
 }
 
@@ -103,13 +109,13 @@ static void transform_rows(void *argument, int64_t item, int32_t worker) {
     const st_line *line = run->line;
     const size_t bytes = line->kernels.number_bytes, chunk = line->chunk, high = line->columns->length, wide = line->rows->length;
     const size_t first = (size_t)item * chunk, here = high - first < chunk ? high - first : chunk;
-    const char *const turned = run->turned + first * wide * bytes;
+    const char *const transposed = run->transposed + first * wide * bytes;
     char *const sheet = run->scratch + (size_t)worker * run->scratch_numbers * bytes;
     if (line->odd.length == 0) {
-        st_line_run_stockham(line->rows, here, turned, (ptrdiff_t)chunk, run->to + first * bytes, (ptrdiff_t)high, sheet);
+        st_line_run_stockham(line->rows, here, transposed, (ptrdiff_t)chunk, run->to + first * bytes, (ptrdiff_t)high, sheet);
         return;
     }
-    st_line_run_stockham(line->rows, here, turned, (ptrdiff_t)chunk, sheet, (ptrdiff_t)here, sheet + chunk * wide * bytes);
+    st_line_run_stockham(line->rows, here, transposed, (ptrdiff_t)chunk, sheet, (ptrdiff_t)here, sheet + chunk * wide * bytes);
     for (size_t l = 0; l < wide; l++) st_odd_line_write(&line->odd, sheet + l * here * bytes, first + l * high, here, run->to);
 }
 
@@ -119,8 +125,8 @@ static int share(st_pool *pool, int32_t threads, size_t items, void (*work)(void
 }
 
 void st_line_run_four_step(const st_line *line, const void *from, void *to, void *workspace, st_pool *pool, int32_t threads) {
-    halves_run run = {.line = line, .from = from, .to = to, .turned = workspace, .scratch_numbers = worker_numbers(line)};
-    run.scratch = run.turned + turned_numbers(line) * line->kernels.number_bytes;
+    halves_run run = {.line = line, .from = from, .to = to, .transposed = workspace, .scratch_numbers = worker_numbers(line)};
+    run.scratch = run.transposed + transposed_numbers(line) * line->kernels.number_bytes;
     if (share(pool, threads, chunks_in(line->rows->length, line->chunk), transform_columns, &run))
         share(pool, threads, chunks_in(line->columns->length, line->chunk), transform_rows, &run);
 }

@@ -24,7 +24,7 @@ typedef struct st_pass {
     ptrdiff_t from_group, from_run, from_step;
     ptrdiff_t to_group, to_run, to_step;
     const void *twiddles; /* across: radix - 1 per group, for outputs 1 and up; along: the transpose of that */
-    const void *own;      /* odd radix: exp(2 pi i j / radix), j below radix */
+    const void *own;      /* for an odd radix, the butterfly's roots: exp(2 pi i j / radix) for j < radix */
     double scale;         /* applied to all outputs of a pass with one group */
     int inverse;
 } st_pass;
@@ -33,8 +33,9 @@ typedef struct st_pass {
 typedef struct st_real_pass {
     size_t radix, groups, lines;
     ptrdiff_t real_pitch, complex_pitch;
-    const void *twiddles; /* radix / 2 for each group but the first, for rows 1 ...; they carry the scale */
-    const void *own;      /* exp(2 pi i j / radix), j below radix */
+    /* Each group but the first has radix / 2 twiddles, for its outputs 1 to radix / 2. They are premultiplied by `scale`. */
+    const void *twiddles;
+    const void *own; /* the butterfly's roots: exp(2 pi i j / radix) for j < radix */
     double scale;
 } st_real_pass;
 
@@ -86,7 +87,7 @@ typedef struct st_pass_kernels {
     void (*transpose)(size_t rows, size_t columns, const void *from, ptrdiff_t from_pitch, void *to, ptrdiff_t to_pitch);
     /* Copies `count` numbers, conjugating them if sign is -1 rather than 1. */
     void (*copy_row)(size_t count, const void *from, int sign, void *to);
-    /* to[i] = a[i] * b[i], conjugated or not; to may be a. */
+    /* Sets to[i] = a[i] * b[i], or to the conjugate of that product if `conjugated` is set. `to` may be the same array as `a`. */
     void (*multiply)(size_t count, const void *a, const void *b, int conjugated, void *to);
     /*
      * Converts between the spectrum X of a real line of length 2 * half and the FFT z of the same line packed as complex numbers (even

@@ -12,7 +12,7 @@
  *   SIGNS                   -1 in real parts, 1 in imaginary ones; only for AArch64
  *   FIRST_PAIRS(re, im) and the other three macros of real_passes.inc
  *   LOAD_APART and STORE_APART, to enable short_kernels.inc
- *   TURN(x)                 transpose LANES vectors of complex numbers
+ *   TRANSPOSE(x)            transpose LANES vectors of complex numbers
  *   STORE_FOURS(p, x)       store x[0] to x[3] interleaved; only if LANES > 4
  *
  * Multiplication by w is ALTERNATE(a, re w, SWAP(a) * im w). Multiplication by -i is SWAP(a) * (1, -1), and by i is SWAP(a) * (-1, 1). The
@@ -39,7 +39,10 @@ INLINE void NAME(four)(VECTOR *a, VECTOR *b, VECTOR *c, VECTOR *d, VECTOR quarte
     *d = MULTIPLY_ADD(b_d, -quarter, a_c);
 }
 
-/* Two of four, the odd one turned by eighths: exp(-2 pi i / 8) = (1 - i) / sqrt(2). */
+/*
+ * The radix-8 butterfly: radix-4 butterflies of the even and of the odd inputs. Before the two are combined, result k of the odd inputs is
+ * multiplied by w^k, where w = exp(-2 pi i / 8) = (1 - i) / sqrt(2), or its conjugate for an inverse FFT.
+ */
 INLINE void NAME(eight)(VECTOR x[8], VECTOR quarter) {
     const VECTOR half = EACH((REAL)0.70710678118654752440);
     NAME(four)(&x[0], &x[2], &x[4], &x[6], quarter);
@@ -58,7 +61,10 @@ INLINE void NAME(eight)(VECTOR x[8], VECTOR quarter) {
     x[7] = e3 - thrice;
 }
 
-/* Numbers j and radix - j meet the same cosines and opposite sines, so results k and radix - k come of one sum over the half. */
+/*
+ * The butterfly for an odd radix. Inputs j and radix - j have equal cosines and opposite sines, so only their sums and differences are
+ * needed. One loop over those pairs then gives both outputs k and radix - k.
+ */
 INLINE void NAME(odd)(const size_t radix, VECTOR *x, VECTOR quarter, const REAL *own) {
     VECTOR sums[ST_PASS_MAX_RADIX / 2 + 1], differences[ST_PASS_MAX_RADIX / 2 + 1];
     const VECTOR first = x[0];
@@ -101,7 +107,7 @@ INLINE VECTOR NAME(quarter_of)(const st_pass *pass) {
     return LOAD(signs);
 }
 
-/* What becomes of results: nothing, a product with the group's twiddles, or one with the pass's scale. */
+/* The step after a butterfly: none, multiplying its outputs by the group's twiddles, or multiplying them by the pass's scale. */
 enum { NAME(AS_IT_IS), NAME(TWIDDLED), NAME(SCALED) };
 
 INLINE void NAME(one_across)(const st_pass *pass, const size_t radix, const int after, const REAL *twiddles, VECTOR quarter,
@@ -118,8 +124,9 @@ INLINE void NAME(one_across)(const st_pass *pass, const size_t radix, const int 
 }
 
 /*
- * The last register of a run may take numbers of the one before once more, and leaves the same results. The outer loop is for that one:
- * a second call beside the first would make the compiler's work, and the code, half as much again.
+ * Runs the butterflies of one group. If a run is not a multiple of LANES, its last vector overlaps the previous one, and recomputes the
+ * same results. The outer loop over i handles that last vector, because a second inlined call would add 50% to the code size and the
+ * compile time.
  */
 INLINE void NAME(group_across)(const st_pass *pass, const size_t radix, const int after, const REAL *twiddles, VECTOR quarter,
                                const REAL *from, REAL *to) {
@@ -175,7 +182,7 @@ INLINE void NAME(across_of)(const st_pass *given, const size_t radix, const REAL
     }
 }
 
-/* `count` numbers at most, which is all that there is to read or write there. */
+/* Loads min(count, LANES) complex numbers and zeroes the other lanes. It never reads beyond `count` numbers. */
 INLINE VECTOR NAME(load_some)(const REAL *from, size_t count) {
     REAL numbers[2 * LANES] = {0};
     if (count >= LANES) return LOAD(from);
@@ -231,7 +238,7 @@ INLINE void NAME(along_of)(const st_pass *pass, const size_t radix, const REAL *
 #endif
         if ((radix == 4 || radix == 8) && radix % LANES == 0 && here == LANES) {
             for (size_t k = 0; k < radix; k += LANES) {
-                TURN(x + k);
+                TRANSPOSE(x + k);
                 for (size_t i = 0; i < LANES; i++) STORE(next + 2 * (i * radix + k), x[k + i]);
             }
             continue;
@@ -244,7 +251,7 @@ INLINE void NAME(along_of)(const st_pass *pass, const size_t radix, const REAL *
     }
 }
 
-/* Radices with code of their own. Browsers fetch it, so there the greater ones go with all others. */
+/* Radices 7, 11 and 13 get specialized code, except in WebAssembly, where they use the generic case to keep the download small. */
 #ifdef __wasm__
 #define GREATER_RADICES(RUN)
 #else
@@ -275,7 +282,10 @@ INLINE void NAME(copy_column)(size_t rows, const REAL *from, ptrdiff_t from_pitc
     for (size_t row = 0; row < rows; row++, from += 2 * from_pitch, to += 2) memcpy(to, from, 2 * sizeof(REAL));
 }
 
-/* The last block of rows or columns may take some of the one before once more, and where there is none, they go one by one. */
+/*
+ * Transposes in blocks of LANES x LANES. The last block in each direction may overlap the previous one. A matrix with fewer than LANES rows
+ * or columns is copied element by element.
+ */
 static void NAME(transpose)(size_t rows, size_t columns, const void *from, ptrdiff_t from_pitch, void *to, ptrdiff_t to_pitch) {
     const REAL *numbers = from;
     REAL *out = to;
@@ -292,7 +302,7 @@ static void NAME(transpose)(size_t rows, size_t columns, const void *from, ptrdi
             REAL *place = out + 2 * ((ptrdiff_t)column * to_pitch + (ptrdiff_t)row);
             VECTOR x[LANES];
             for (size_t i = 0; i < LANES; i++, next += 2 * from_pitch) x[i] = LOAD(next);
-            TURN(x);
+            TRANSPOSE(x);
             for (size_t i = 0; i < LANES; i++, place += 2 * to_pitch) STORE(place, x[i]);
         }
     }
@@ -309,7 +319,7 @@ INLINE void NAME(twiddle_rows)(size_t columns, const REAL *from, const REAL *ste
             const VECTOR w = NAME(product)(LOAD(steps + 2 * i * pitch), EACH(start[2 * i]), EACH(start[2 * i + 1]));
             x[i] = NAME(product)(LOAD(from + 2 * i * columns), EVEN(w), ODD(w));
         }
-        TURN(x);
+        TRANSPOSE(x);
         for (size_t i = 0; i < LANES; i++) STORE(to + 2 * i * pitch, x[i]);
     }
 }
@@ -337,7 +347,7 @@ static void NAME(turn)(size_t rows, size_t columns, const void *from, const void
                                                EACH(start[2 * here + 1]));
                 x[i] = NAME(product)(NAME(load_some)(numbers + 2 * (here * columns + column), wide), EVEN(w), ODD(w));
             }
-            TURN(x);
+            TRANSPOSE(x);
             for (size_t i = 0; i < wide; i++) {
                 if (high == LANES)
                     STORE(out + 2 * ((column + i) * pitch + row), x[i]);
@@ -385,7 +395,10 @@ static int NAME(are_finite)(size_t count, const void *numbers) {
     return is_finite;
 }
 
-/* Numbers k and half - k come of the same sum and difference. Places from 1 on. */
+/*
+ * The common part of fold and unfold (see fft_kernels.h), for indices 1 to half - 1. Outputs k and half - k are computed together, from the
+ * same sum and difference of inputs. The callers handle index 0.
+ */
 INLINE void NAME(mirror)(size_t half, const REAL *from, const REAL *table, const REAL factor, REAL *to) {
     size_t k = 1, r = half - 1;
     REAL ones[2 * LANES];
@@ -445,7 +458,7 @@ static void NAME(fold)(size_t half, const void *results, const void *table, void
 #undef ALTERNATE
 #undef SIGNS
 #undef REVERSE
-#undef TURN
+#undef TRANSPOSE
 #undef STORE_FOURS
 #undef LOAD_APART
 #undef STORE_APART

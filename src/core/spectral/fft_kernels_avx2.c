@@ -33,8 +33,8 @@ static inline void store_two_f32(char *to, ptrdiff_t pitch, __m128 v) {
     _mm_storel_pi((void *)to, v);
     _mm_storeh_pi((void *)(to + pitch), v);
 }
-#define TURN(x) turn_block_f32(x)
-static inline void turn_block_f32(__m256 x[4]) {
+#define TRANSPOSE(x) transpose_block_f32(x)
+static inline void transpose_block_f32(__m256 x[4]) {
     const __m256d a = _mm256_castps_pd(x[0]), b = _mm256_castps_pd(x[1]), c = _mm256_castps_pd(x[2]), d = _mm256_castps_pd(x[3]);
     const __m256d ab = _mm256_unpacklo_pd(a, b), cd = _mm256_unpacklo_pd(c, d);
     const __m256d ab_odd = _mm256_unpackhi_pd(a, b), cd_odd = _mm256_unpackhi_pd(c, d);
@@ -64,8 +64,8 @@ static inline void turn_block_f32(__m256 x[4]) {
 #define IMAGINARY_PARTS(first, last) _mm256_permute4x64_pd(_mm256_unpackhi_pd(first, last), 0xd8)
 #define LOAD_APART(p, pitch) _mm256_loadu2_m128d((const void *)((p) + (pitch)), (const void *)(p))
 #define STORE_APART(p, pitch, v) _mm256_storeu2_m128d((void *)((p) + (pitch)), (void *)(p), v)
-#define TURN(x) turn_block_f64(x)
-static inline void turn_block_f64(__m256d x[2]) {
+#define TRANSPOSE(x) transpose_block_f64(x)
+static inline void transpose_block_f64(__m256d x[2]) {
     const __m256d a = x[0], b = x[1];
     x[0] = _mm256_permute2f128_pd(a, b, 0x20);
     x[1] = _mm256_permute2f128_pd(a, b, 0x31);

@@ -35,8 +35,8 @@ typedef double two_doubles __attribute__((vector_size(16)));
 #define STORE_APART(p, pitch, v) (*(pair_anywhere *)(void *)(p) = HALF(v, 0), *(pair_anywhere *)(void *)((p) + (pitch)) = HALF(v, 1))
 #define HALF(v, i) ((two_doubles)(v))[i]
 typedef double pair_anywhere __attribute__((aligned(4), may_alias)); /* of floats */
-#define TURN(x) turn_block_f32(x)
-static inline void turn_block_f32(four_floats x[2]) {
+#define TRANSPOSE(x) transpose_block_f32(x)
+static inline void transpose_block_f32(four_floats x[2]) {
     const four_floats a = x[0], b = x[1];
     x[0] = (four_floats){a[0], a[1], b[0], b[1]};
     x[1] = (four_floats){a[2], a[3], b[2], b[3]};
@@ -64,7 +64,7 @@ typedef float four_floats_anywhere __attribute__((vector_size(16), aligned(4), m
 #define IMAGINARY_PARTS(first, last) ((two_doubles){(first)[1], (last)[1]})
 #define LOAD_APART(p, pitch) ((void)(pitch), LOAD(p))
 #define STORE_APART(p, pitch, v) ((void)(pitch), STORE(p, v))
-#define TURN(x) (void)(x)
+#define TRANSPOSE(x) (void)(x)
 typedef double two_doubles_anywhere __attribute__((vector_size(16), aligned(8), may_alias));
 #include "spectral/fft_kernels.inc"
 

@@ -55,8 +55,8 @@ typedef struct st_transform {
 } st_transform;
 
 /*
- * Plans a validated COMPLEX or REAL request with non-negative axes, given one Choice per axis. Call st_transform_clear afterward, even on
- * failure. Errors: ST_E_MEMORY.
+ * Plans a validated request with non-negative axes, given one Choice per axis. Call st_transform_clear afterward, even on failure.
+ * Errors: ST_E_MEMORY.
  */
 st_status st_transform_plan(const st_resources *resources, const st_fft_request *request, const st_choice *choices,
                             st_transform *transform);

@@ -25,7 +25,10 @@ static st_step_side side_of(const st_transform *transform, const array_side *arr
                           .along = (ptrdiff_t)array->view->strides[axis] * (ptrdiff_t)bytes};
 }
 
-/* The dimension whose lines lie closest together, on the side that is read and then on the one that is written; -1: there is no other. */
+/*
+ * Returns the dimension to batch lines along: the one, other than `axis`, with the smallest sum of absolute input and output strides.
+ * Dimensions of extent 1 do not count. Returns -1 if there is none.
+ */
 static int32_t closest(const st_view *from, const st_view *to, int32_t axis) {
     int32_t best = -1;
     for (int32_t i = 0; i < from->dimensions; i++) {
@@ -53,11 +56,14 @@ static void arrange_lines(st_transform_step *step, const array_side *from, const
     }
 }
 
-static int lies_along(const st_step_side *side) { return side->along == (ptrdiff_t)side->bytes; }
+static int is_contiguous(const st_step_side *side) { return side->along == (ptrdiff_t)side->bytes; }
 
 /*
- * Lines that go at once: what fills a piece of work, and never part of a cache line. Real lines go together whatever the Choice, whose
- * tile is then for long lines: a piece of theirs has 8 KiB, and stays in the first cache with what the passes write beside it.
+ * Returns the number of lines per work item: as many as fit in a tile. Interleaved or strided lines get at least 128 bytes per row, so that
+ * cache lines are fully used.
+ *
+ * The tile is normally the Choice's tile_cols. Interleaved real lines ignore the Choice, which is tuned for long lines. Their tile has 8
+ * KiB, so that it stays in the L1 cache together with the output of the passes.
  */
 static size_t lines_at_once(const st_transform *transform, const st_transform_step *step) {
     const int own_way = step->several && step->kind != ST_LINES_COMPLEX;
@@ -65,11 +71,11 @@ static size_t lines_at_once(const st_transform *transform, const st_transform_st
     const size_t neighbours = 128 / transform->kernels.number_bytes;
     const size_t within = step->length < chip ? chip / step->length : 1;
     size_t at_once = within;
-    if (step->several || !lies_along(&step->from) || !lies_along(&step->to)) at_once = within > neighbours ? within : neighbours;
+    if (step->several || !is_contiguous(&step->from) || !is_contiguous(&step->to)) at_once = within > neighbours ? within : neighbours;
     return at_once < step->lanes ? at_once : step->lanes;
 }
 
-/* exp(-pi i k / half), turned and scaled as fold and unfold want it. */
+/* Allocates and fills the table for fold or unfold: exp(-pi i k / half) for k = 0 to half / 2, converted by st_line_mirror_root. */
 static st_status fill_table(st_transform *transform, st_transform_step *step) {
     const size_t half = step->length / 2, count = half / 2 + 1;
     const int to_real = step->kind == ST_LINES_TO_REAL;
@@ -111,7 +117,7 @@ static st_status plan_short(st_transform *transform, st_transform_step *step, in
     return st_short_lines_create(&transform->resources->host, &transform->kernels, &request, &step->shorts);
 }
 
-#ifdef ST_BROWSER /* forms that calculate with 128 bits there, and would be a twentieth of what is fetched */
+#ifdef ST_BROWSER /* the fractional forms need 128-bit long double arithmetic there, and would be 5% of the download */
 
 static st_status plan_ordered(st_transform *transform, const st_fft_request *request, st_transform_step *step) {
     (void)transform;
@@ -148,11 +154,14 @@ static double scale_of(const st_fft_request *request, const st_view *real_side) 
 }
 
 /*
- * Whether lines go at once. Real ones do by their length and place, whatever the Choice: a short line alone takes longer to begin than to
- * run, and one of odd length can't go as half as many complex numbers. Where the lines' numbers are neighbours already, nothing has to be
- * copied together. Alone, lengths that fill registers are quicker sooner, the more so in double precision.
+ * Whether to transform several lines at once, interleaved with one line per SIMD lane. For complex lines, the Choice decides. For real
+ * lines, the length and the layout do:
+ *
+ * Interleaving suits short lines, whose per-line overhead would exceed their work. It also suits odd lengths, which cannot be packed as
+ * half as many complex numbers, and lines that are already interleaved in memory, which need no copy. One line at a time wins at shorter
+ * lengths if the length fills whole registers (a multiple of FILLS), and in double precision.
  */
-static int goes_together(const st_transform_step *step) {
+static int should_interleave(const st_transform_step *step) {
     enum { SHORT = 128, SHORT_ODD = 1 << 14, SHORT_DOUBLE = 512, FILLS = 64, FEW = 4 };
     if (step->kind == ST_LINES_ORDERED || step->lanes < 2 || !st_line_is_smooth(step->length)) return 0;
     if (step->kind == ST_LINES_COMPLEX) return step->choice.mk == ST_MK_WARP;
@@ -165,8 +174,8 @@ static int goes_together(const st_transform_step *step) {
 
 /* Short lines stay in registers whatever the Choice. Real ones of odd length go one by one there, and many are quicker at once. */
 static int stays_in_registers(const st_transform *transform, const st_transform_step *step) {
-    if (step->kind == ST_LINES_ORDERED || !lies_along(&step->from) || !lies_along(&step->to)) return 0;
-    if (step->kind != ST_LINES_COMPLEX && step->length % 2 == 1 && goes_together(step)) return 0;
+    if (step->kind == ST_LINES_ORDERED || !is_contiguous(&step->from) || !is_contiguous(&step->to)) return 0;
+    if (step->kind != ST_LINES_COMPLEX && step->length % 2 == 1 && should_interleave(step)) return 0;
     return st_short_lines_serve(&transform->kernels, step->length);
 }
 
@@ -198,7 +207,7 @@ static int32_t count_workers(const st_transform *transform, const st_transform_s
     return workers;
 }
 
-/* One step: axis number `number` of the request, between two arrays. */
+/* Plans the step that transforms the axis request->axes[number], reading `from` and writing `to`. */
 static st_status add_step(st_transform *transform, const st_fft_request *request, const st_choice *choices, int32_t number,
                           const array_side *from, const array_side *to, double scale) {
     const int32_t axis = request->axes[number];
@@ -209,7 +218,7 @@ static st_status add_step(st_transform *transform, const st_fft_request *request
     step->length = step->kind == ST_LINES_TO_REAL ? step->to.count : step->from.count;
     arrange_lines(step, from, to, axis);
     const int is_short = stays_in_registers(transform, step);
-    step->several = !is_short && goes_together(step);
+    step->several = !is_short && should_interleave(step);
     step->at_once = lines_at_once(transform, step);
     if (is_short) return plan_short(transform, step, request->inverse, scale);
     if (step->several && !has_room_together(transform, step)) {
@@ -219,7 +228,10 @@ static st_status add_step(st_transform *transform, const st_fft_request *request
     return step->kind == ST_LINES_ORDERED ? plan_ordered(transform, request, step) : plan_line(transform, step, request->inverse, scale);
 }
 
-/* Between the steps of an inverse REAL transform complex numbers lie in an array of our own, since the output has no room for them. */
+/*
+ * Plans an inverse real FFT. The real output is too small for the complex results of the earlier steps, so those go to an intermediate
+ * array in the workspace.
+ */
 static st_status plan_to_real(st_transform *transform, const st_fft_request *request, const st_choice *choices, double scale) {
     const int32_t last = request->axis_count - 1;
     st_view between;

@@ -39,7 +39,7 @@ int st_fft_writes_complex(const st_fft_request *request) {
     return request->form == ST_FFT_REAL ? !request->inverse : request->form < ST_FFT_DIFFERINT;
 }
 
-/* The lowest and the highest number that a view reaches, in units of `scale`. */
+/* Computes the lowest and highest element offsets of a view, multiplied by `scale`. Returns 0 if they overflow int64_t. */
 static int reach(const st_view *view, int64_t scale, int64_t *low, int64_t *high) {
     int64_t first, span;
     if (!st_multiply_i64(view->base, scale, &first)) return 0;
@@ -51,7 +51,10 @@ static int reach(const st_view *view, int64_t scale, int64_t *low, int64_t *high
     return 1;
 }
 
-/* Whether each position has a number of its own, as is plain where every stride is longer than all shorter ones reach. */
+/*
+ * Whether the elements of a view are certain not to overlap. The test is conservative: in order of increasing absolute stride, each stride
+ * must exceed the total span of the dimensions before it.
+ */
 static int is_one_to_one(const st_view *view) {
     uint32_t done = 0;
     uint64_t reached = 0;
@@ -82,7 +85,7 @@ static st_status check_view(const char *name, const st_view *view, int is_comple
         if (view->extents[i] < 0) return st_fail(ST_E_ARGUMENT, "%s: dimension %d has %lld numbers", name, i, (long long)view->extents[i]);
     for (int32_t i = 0; i < view->dimensions; i++)
         if (view->extents[i] == 0) return ST_OK;
-    /* Twice the reach, since the transform adds places up. */
+    /* Require twice the view's byte offsets to fit in int64_t, because the transform adds such offsets together. */
     if (!reach(view, 2 * size * (is_complex ? 2 : 1), &low, &high))
         return st_fail(ST_E_ARGUMENT, "%s: strides exceed the address space", name);
     return ST_OK;
@@ -104,7 +107,7 @@ static st_status check_axes(const st_fft_request *request, st_fft_request *resol
     return ST_OK;
 }
 
-/* The extents of both sides, whose last transformed axis a REAL transform halves. */
+/* Checks that the input and output shapes match. In a real FFT, the complex side has n / 2 + 1 elements on the last transformed axis. */
 static st_status check_extents(const st_fft_request *resolved) {
     const st_view *real = resolved->inverse && resolved->form == ST_FFT_REAL ? &resolved->output : &resolved->input;
     const st_view *other = real == &resolved->input ? &resolved->output : &resolved->input;
@@ -178,7 +181,7 @@ int st_fft_is_in_place(const st_fft_request *resolved, uint64_t input, uint64_t 
     const int64_t out = size * (st_fft_writes_complex(resolved) ? 2 : 1);
     int same = input + (uint64_t)(resolved->input.base * in) == output + (uint64_t)(resolved->output.base * out);
     for (int32_t i = 0; i < resolved->input.dimensions && same; i++) {
-        /* A line of a REAL transform keeps its beginning, and its numbers their neighbours. */
+        /* In a real FFT, the last transformed axis must be contiguous on both sides. All other axes need equal strides in bytes. */
         const int halved = resolved->form == ST_FFT_REAL && i == resolved->axes[resolved->axis_count - 1];
         same = resolved->input.extents[i] == 1 || (halved ? resolved->input.strides[i] == 1 && resolved->output.strides[i] == 1
                                                           : resolved->input.strides[i] * in == resolved->output.strides[i] * out);
@@ -206,7 +209,7 @@ st_status st_fft_places_check(const st_fft_request *resolved, const st_fft_reach
     return st_fail(ST_E_ARGUMENT, "output overlaps the input; give the same array or another");
 }
 
-/* A REAL line of even length goes as half as many complex numbers. */
+/* Returns the complex FFT length for the axis request->axes[number]. A real line of even length is packed as half as many numbers. */
 static int64_t complex_length(const st_fft_request *request, int32_t number) {
     const int is_real = request->form == ST_FFT_REAL, is_halved = is_real && number == request->axis_count - 1;
     const st_view *real_side = is_real && request->inverse ? &request->output : &request->input;

@@ -7,8 +7,8 @@
 #include "spiraltorch/rank.h"
 
 /*
- * Validates all fields except threads, and copies the request to *resolved. There, axes are non-negative and an unused norm, order or step
- * is 0. *lines is the number of lines along the first listed axis, or 0 if the array is empty. ST_E_ARGUMENT names the invalid field.
+ * Validates all fields except threads, and copies the request to *resolved, where all axes are non-negative. *lines is the number of lines
+ * along the first listed axis, or 0 if the array is empty. ST_E_ARGUMENT names the invalid field.
  */
 st_status st_fft_request_check(const st_fft_request *request, st_fft_request *resolved, int64_t *lines);
 

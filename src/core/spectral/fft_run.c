@@ -8,14 +8,14 @@ enum { ALIGNMENT = 64 };
 
 static size_t rounded(size_t bytes) { return (bytes + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT; }
 
-/* Distances in bytes: between the rows of a matrix, and between a row's numbers. */
+/* The strides of a matrix in bytes: between its rows, and between the elements of a row. */
 typedef struct matrix_steps {
     ptrdiff_t row, number;
 } matrix_steps;
 
 /*
- * Copies a matrix row by row. One of the two lies in the user's memory, and goes quickly where its rows are what touches there; the other
- * one, a piece of work, is in the first cache.
+ * Copies a strided matrix row by row. One side is the caller's array, which is accessed fastest if the rows are its contiguous direction.
+ * The other side is a work buffer in the L1 cache, where the order matters little.
  */
 #define COPY(TYPE)                                                                                                                         \
     for (size_t row = 0; row < rows; row++, from += from_steps.row, to += to_steps.row) {                                                  \
@@ -41,7 +41,7 @@ static void copy_matrix(const st_transform *transform, size_t rows, size_t numbe
 }
 #undef COPY
 
-static int lies_along(const st_step_side *side) { return side->along == (ptrdiff_t)side->bytes; }
+static int is_contiguous(const st_step_side *side) { return side->along == (ptrdiff_t)side->bytes; }
 static int lanes_touch(const st_step_side *side) { return side->lane == (ptrdiff_t)side->bytes; }
 
 int32_t st_transform_line_threads(const st_transform *transform, const st_transform_step *step) {
@@ -49,7 +49,7 @@ int32_t st_transform_line_threads(const st_transform *transform, const st_transf
     return step->choice.wg < transform->threads ? step->choice.wg : transform->threads;
 }
 
-/* Pieces of work: lines that go at once. */
+/* Returns the number of work items of a step. Each is a batch of up to step->at_once lines. */
 static int64_t pieces_of(const st_transform_step *step) {
     return (int64_t)(step->other_lines * ((step->lanes + step->at_once - 1) / step->at_once));
 }
@@ -64,7 +64,7 @@ typedef struct worker_memory {
     char *before, *after, *line, *rest;
 } worker_memory;
 
-/* Lines that go at once want to fill a register. */
+/* Raises a number of lines to the minimum that the step's kernels need. Interleaved lines must fill at least one SIMD register. */
 static size_t at_least(const st_transform_step *step, size_t lines) {
     const size_t least = step->reals != NULL ? ST_REAL_LINES_LEAST : step->several ? 2 : 1;
     return lines < least ? least : lines;
@@ -82,10 +82,10 @@ static size_t copied_lines(const st_transform_step *step, const st_step_side *si
     return !lanes_touch(side) ? at_least(step, step->at_once) : last < at_least(step, last) ? at_least(step, last) : 0;
 }
 
-/* The bytes of these four, in their order. */
+/* Computes the sizes in bytes of the four buffers of worker_memory, in the order of its members. */
 static void measure_memory(const st_transform *transform, const st_transform_step *step, size_t parts[4]) {
     const size_t lines = at_least(step, step->at_once), bytes = transform->kernels.number_bytes;
-    const int is_copied = !lies_along(&step->from) || !lies_along(&step->to);
+    const int is_copied = !is_contiguous(&step->from) || !is_contiguous(&step->to);
     if (step->several) {
         parts[0] = rounded(copied_lines(step, &step->from) * step->from.count * step->from.bytes);
         parts[1] = rounded(copied_lines(step, &step->to) * step->to.count * step->to.bytes);
@@ -142,11 +142,14 @@ static void transform_line(const step_run *run, const char *from, char *to, cons
     }
 }
 
-/* Lines one after the other; where their numbers are apart, copied together and back, as neighbours share cache lines. */
+/*
+ * Transforms a batch of lines one at a time. Strided lines are gathered into a contiguous buffer, and scattered back afterward. The whole
+ * batch is copied at once, because adjacent lines share cache lines.
+ */
 static void transform_each(const step_run *run, size_t lines, const char *from, char *to, const worker_memory *memory) {
     const st_step_side *in = &run->step->from, *out = &run->step->to;
     const ptrdiff_t size = (ptrdiff_t)copied_bytes(run->step);
-    const int gathers = !lies_along(in), scatters = !lies_along(out);
+    const int gathers = !is_contiguous(in), scatters = !is_contiguous(out);
     if (gathers)
         copy_matrix(run->transform, in->count, lines, in->bytes, from, (matrix_steps){in->along, in->lane}, memory->before,
                     (matrix_steps){(ptrdiff_t)in->bytes, size});
@@ -158,7 +161,7 @@ static void transform_each(const step_run *run, size_t lines, const char *from, 
                     (matrix_steps){out->along, out->lane});
 }
 
-/* Lines at once, number by number; where there are too few, beside lines of zeros. */
+/* Transforms a batch of lines at once, interleaved element by element. A batch that is too small is padded with lines of zeros. */
 static void transform_together(const step_run *run, size_t lines, const char *from, char *to, const worker_memory *memory) {
     const st_transform_step *step = run->step;
     const st_step_side *in = &step->from, *out = &step->to;
@@ -205,7 +208,7 @@ static void transform_piece(const step_run *run, int64_t item, int32_t worker) {
         transform_together(run, lines, run->from + from, run->to + to, &memory);
 }
 
-/* Neighbouring pieces, the first shares one more than the others where it does not come out even. */
+/* Runs one share, a contiguous range of the work items. If they do not divide evenly, the first shares get one more item each. */
 static void transform_share(void *argument, int64_t share, int32_t worker) {
     const step_run *run = argument;
     const int64_t each = run->pieces / run->shares, over = run->pieces % run->shares;

@@ -13,7 +13,11 @@
 
 #include "spectral/fft_1d.h"
 
-/* Fours first, and what is over of the powers of two behind them, for the registers want runs of four or eight soon. */
+/*
+ * Factors a length into the radices of its passes, and returns their count. If `radix` is 4, the fours come first, followed by an 8 if the
+ * power of two is odd. The runs of later passes then soon have four or eight numbers, which fills SIMD registers. The odd primes follow in
+ * descending order, and any passes of radix 2 come last.
+ */
 static size_t split(size_t length, int radix, size_t *radices) {
     size_t count = 0, twos = 0, left = length;
     for (; left % 2 == 0; left /= 2) twos++;
@@ -30,7 +34,10 @@ static size_t split(size_t length, int radix, size_t *radices) {
     return count;
 }
 
-/* Twiddles of all groups, results 1 ... of each; for `along` result by result. */
+/*
+ * Writes a pass's twiddles for outputs 1 to radix - 1 of every group. The table is indexed [group][output], or [output][group] for the
+ * `along` kernel.
+ */
 static void fill_twiddles(const st_line *line, const st_exact_roots *roots, const st_line_pass *pass, int along, char *table) {
     for (size_t k = 1; k < pass->radix; k++) {
         const size_t place = along ? (k - 1) * pass->groups : k - 1;
@@ -71,7 +78,10 @@ st_status st_line_plan_stockham(st_line *line, const st_line_request *request) {
     return status;
 }
 
-/* Number K of line i stands at K * pitch + i on either side; between the passes lines lie packed. */
+/*
+ * Runs pass `number` on interleaved lines. Element k of line i is at k * pitch + i, with a separate pitch for each side. The arrays between
+ * passes are contiguous, so their pitch is `lines`.
+ */
 static void run_pass(const st_line *line, size_t number, size_t lines, const void *from, ptrdiff_t from_pitch, void *to,
                      ptrdiff_t to_pitch) {
     const st_line_pass *pass = &line->passes[number];
@@ -99,7 +109,10 @@ static void run_pass(const st_line *line, size_t number, size_t lines, const voi
         st_line_kernels_within(&line->kernels, arranged.length)->across(&arranged, from, to);
 }
 
-/* A length of 1, and what one pass left in the workspace as it could not write where it read. */
+/*
+ * Copies interleaved lines, and multiplies them by `scale`. This is the entire FFT for length 1. It also copies back the result of a
+ * single-pass FFT in place, which has to write to the workspace.
+ */
 static void copy_rows(const st_line *line, size_t lines, double scale, const char *from, ptrdiff_t from_pitch, char *to,
                       ptrdiff_t to_pitch) {
     const ptrdiff_t bytes = (ptrdiff_t)line->kernels.number_bytes;
@@ -115,10 +128,11 @@ static void copy_rows(const st_line *line, size_t lines, double scale, const cha
 }
 
 /*
- * Where a pass writes: by turns the workspace and the output, so that the last one meets the output. That must be packed, and not be what
- * the pass reads.
+ * Returns the destination of pass `number`. Passes alternate between the workspace and the output, so that the last one writes the output.
+ * An earlier pass uses the output only if that is contiguous (to_is_free) and is not the pass's own input. Otherwise it uses the half of
+ * the workspace that it is not reading.
  */
-static char *next_place(const st_line *line, size_t number, const char *from, char *to, int to_is_free, char *const halves[2]) {
+static char *pass_destination(const st_line *line, size_t number, const char *from, char *to, int to_is_free, char *const halves[2]) {
     const size_t left = line->pass_count - 1 - number;
     if (left == 0 || (left % 2 == 0 && to_is_free && from != to)) return to;
     return from == halves[0] ? halves[1] : halves[0];
@@ -138,7 +152,7 @@ void st_line_run_stockham(const st_line *line, size_t lines, const void *from, p
         return;
     }
     for (size_t i = 0; i < line->pass_count; i++) {
-        char *const next = next_place(line, i, from, to, to_pitch == packed, halves);
+        char *const next = pass_destination(line, i, from, to, to_pitch == packed, halves);
         run_pass(line, i, lines, from, from_pitch, next, i + 1 == line->pass_count ? to_pitch : packed);
         from = next;
         from_pitch = packed;

@@ -20,7 +20,7 @@
 
 static const long double pi = 3.14159265358979323846264338327950288L;
 
-/* exp(-pi i factor square / N): the phase is reduced before it is rounded. */
+/* Returns exp(-pi i factor square / length). The phase is reduced to one period before it is multiplied by pi, for accuracy. */
 static st_exact_root chirp(long double factor, long double square, size_t length) {
     const long double phase = fmodl(factor * square / (long double)length, 2);
     return (st_exact_root){cosl(pi * phase), -sinl(pi * phase)};
@@ -31,7 +31,7 @@ static void fill_tables(st_ordered *ordered, long double left) {
     const long double angle = pi * left / 2, tangent = tanl(angle / 2), sine = sinl(angle);
     const st_exact_root constant = {cosl(angle / 2), sinl(angle / 2)};
     for (size_t i = 0; i < length; i++) {
-        /* Place i of a turned line is number n from the middle. */
+        /* Lines are rotated so that their center comes first, so index i holds the sample at the signed offset n from the center. */
         const long double n = i < length - middle ? (long double)i : (long double)i - (long double)length;
         const int odd = length % 2 == 1;
         const st_exact_root own = chirp(tangent, n * n, length), moved = odd ? chirp(1, n, length) : (st_exact_root){1, 0};

@@ -9,7 +9,7 @@ typedef struct st_ordered {
     st_host host;
     int is_double;
     size_t length, number_bytes; /* number_bytes: element size; elements are real for derivatives */
-    st_line *forward, *back;     /* NULL where they are not needed */
+    st_line *forward, *back;     /* the plans of the forward and inverse FFTs; NULL if the method needs none */
     void *table;
     size_t table_bytes, workspace_bytes;
     int32_t quarters; /* FRACTIONAL: quarter turns applied first, as `forward` or `back` FFTs */

@@ -11,12 +11,15 @@ struct st_real_lines {
     size_t length, radix, groups;
     int inverse;
     double scale;
-    st_line *rest; /* of `groups` numbers; NULL where that is 1 */
-    void *table;   /* the pass's own roots, then its twiddles */
+    st_line *rest; /* the complex FFT of length `groups` that completes the transform; NULL if groups is 1 */
+    void *table;   /* the `radix` roots of the real pass's butterfly, followed by its twiddles */
     size_t table_bytes;
 };
 
-/* The largest odd factor, as its butterfly gains most; of a power of two up to 8. */
+/*
+ * Returns the radix of the real pass: the largest odd prime factor, because a real butterfly saves the most work there. If the length is a
+ * power of two, returns the smaller of the length and 8.
+ */
 static size_t radix_of(size_t length) {
     size_t best = 1, left = length;
     while (left % 2 == 0) left /= 2;
@@ -27,7 +30,10 @@ static size_t radix_of(size_t length) {
     return best;
 }
 
-/* Twiddles of all groups but the first, for the lines 1 ... radix / 2; two such lines' results are one real line's. */
+/*
+ * Fills the butterfly's roots, and the scaled twiddles of outputs 1 to radix / 2 for every group but the first. The inverse FFT doubles
+ * each twiddle whose output m also stands for its omitted conjugate, radix - m.
+ */
 static void fill_table(const st_real_lines *lines, const st_exact_roots *roots) {
     const size_t half = lines->radix / 2;
     const int is_double = lines->kernels.is_double;
@@ -84,15 +90,18 @@ size_t st_real_lines_workspace(const st_real_lines *lines, size_t count) {
     return lines->rest == NULL ? 0 : between(lines, count) + st_line_workspace(lines->rest, (lines->radix / 2 + 1) * count, 1);
 }
 
-/* Frequency k = radix l + m stands in row l * (radix / 2 + 1) + m, or is the conjugate of the one that does. */
+/*
+ * Returns the row of the complex FFTs' results that holds frequency k. For k = radix * l + m with m <= radix / 2, that is row l * (radix /
+ * 2 + 1) + m, and *sign is 1. Any other k is the conjugate of frequency length - k, and *sign is -1.
+ */
 static size_t row_of(const st_real_lines *lines, size_t k, int *sign) {
     *sign = k % lines->radix > lines->radix / 2 ? -1 : 1;
     if (*sign < 0) k = lines->length - k;
     return k / lines->radix * (lines->radix / 2 + 1) + k % lines->radix;
 }
 
-/* From the transforms of the complex lines to the frequencies up to half. */
-static void leave_half(const st_real_lines *lines, size_t count, const char *from, char *to, ptrdiff_t pitch) {
+/* Copies frequencies 0 to length / 2 from the results of the complex FFTs to the output, in natural order. */
+static void store_half_spectrum(const st_real_lines *lines, size_t count, const char *from, char *to, ptrdiff_t pitch) {
     const st_pass_kernels *kernels = st_line_kernels_within(&lines->kernels, count);
     const size_t bytes = lines->kernels.number_bytes;
     int sign;
@@ -111,8 +120,11 @@ static void make_real(int is_double, size_t count, void *numbers) {
     }
 }
 
-/* And back: all frequencies that the complex lines have. The first is real, and so is the last of an even length. */
-static void take_half(const st_real_lines *lines, size_t count, const char *from, ptrdiff_t pitch, char *to) {
+/*
+ * The reverse of store_half_spectrum: expands frequencies 0 to length / 2 into the input of the complex FFTs, by conjugate symmetry. It
+ * zeroes the imaginary parts of frequency 0 and, for an even length, of the Nyquist frequency.
+ */
+static void load_half_spectrum(const st_real_lines *lines, size_t count, const char *from, ptrdiff_t pitch, char *to) {
     const st_pass_kernels *kernels = st_line_kernels_within(&lines->kernels, count);
     const size_t bytes = lines->kernels.number_bytes, rows = lines->radix / 2 + 1;
     for (size_t l = 0; l < lines->groups; l++)
@@ -144,11 +156,11 @@ void st_real_lines_run(const st_real_lines *lines, size_t count, const void *fro
         kernels->from_reals(&pass, from, lines->rest == NULL ? to : workspace);
         if (lines->rest == NULL) return;
         st_line_run_stockham(lines->rest, inner, workspace, (ptrdiff_t)inner, workspace, (ptrdiff_t)inner, rest);
-        leave_half(lines, count, workspace, to, to_pitch);
+        store_half_spectrum(lines, count, workspace, to, to_pitch);
         return;
     }
     if (lines->rest != NULL) {
-        take_half(lines, count, from, from_pitch, workspace);
+        load_half_spectrum(lines, count, from, from_pitch, workspace);
         st_line_run_stockham(lines->rest, inner, workspace, (ptrdiff_t)inner, workspace, (ptrdiff_t)inner, rest);
     }
     kernels->to_reals(&pass, lines->rest == NULL ? from : workspace, to);

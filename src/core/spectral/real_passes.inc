@@ -13,7 +13,10 @@ INLINE void NAME(store_pairs)(REAL *to, VECTOR re, VECTOR im) {
     STORE(to + 2 * LANES, LAST_PAIRS(re, im));
 }
 
-/* Results 0 to radix / 2 of a group, times its twiddles, or for the first group times the scale. */
+/*
+ * Runs one group's butterfly on real inputs, and stores the complex outputs 0 to radix / 2. Output 0 is multiplied by the scale, and the
+ * others by their twiddles, which include it. The first group has no twiddles (NULL), so all its outputs are only scaled.
+ */
 INLINE void NAME(one_from_reals)(const st_real_pass *pass, const size_t radix, const REAL *twiddles, const REAL *from, REAL *to) {
     const size_t half = (radix - 1) / 2;
     const REAL *own = pass->own;
@@ -72,7 +75,7 @@ INLINE void NAME(one_to_reals)(const st_real_pass *pass, const size_t radix, con
     }
 }
 
-/* As in group_across, the last register may take lines of the one before once more. */
+/* Runs the statement RUN for every group and every vector of lines. As in group_across, the last vector may overlap the previous one. */
 #define EACH_LINE(RUN, from_step, to_step)                                                                                                 \
     for (size_t group = 0; group < pass->groups; group++) {                                                                                \
         const REAL *twiddles = group == 0 ? NULL : (const REAL *)pass->twiddles + 2 * (group - 1) * (radix / 2);                           \

@@ -18,7 +18,10 @@
 #include "base/fail.h"
 #include "base/memory.h"
 
-/* One QL step on rows first ... last, with a shift near the least eigenvalue. d: diagonal, e: beside it, e[last] is scratch. */
+/*
+ * Performs one implicit QL step on rows `first` to `last`. The shift is the eigenvalue of the leading 2 x 2 block that is closer to
+ * d[first] (Wilkinson's shift). d is the diagonal and e the off-diagonal. e[last] is used as scratch, and ends up 0.
+ */
 static void step(double *d, double *e, size_t first, size_t last) {
     double shift = (d[first + 1] - d[first]) / (2 * e[first]);
     double root = hypot(shift, 1), g = d[last] - d[first] + e[first] / (shift + copysign(root, shift)), s = 1, c = 1, p = 0;
@@ -62,7 +65,10 @@ static int by_falling_value(const void *a, const void *b) {
 
 static long double away_from_zero(long double pivot) { return pivot == 0 ? LDBL_EPSILON : pivot; }
 
-/* The vector of *value into z, and a better value. above and below: factors of (T - value) from either end. */
+/*
+ * Computes the unit eigenvector z for the approximate eigenvalue *value, and refines *value. `above` and `below` are scratch for the pivots
+ * of T - value I, factored from the top down and from the bottom up.
+ */
 static void solve(size_t count, const double *d, const double *e, long double *value, long double *above, long double *below,
                   long double *z) {
     size_t row = 0;
@@ -85,7 +91,7 @@ static void solve(size_t count, const double *d, const double *e, long double *v
     for (size_t i = 0; i < count; i++) z[i] /= sqrtl(sum);
 }
 
-st_status st_tridiagonal_vectors(const st_host *host, size_t count, const double *diagonal, const double *beside,
+st_status st_tridiagonal_vectors(const st_host *host, size_t count, const double *diagonal, const double *off_diagonal,
                                  void (*take)(void *argument, size_t rank, const double *vector), void *argument) {
     enum { ROUNDS = 3 };
     const size_t long_bytes = 3 * count * sizeof(long double), bytes = long_bytes + 3 * count * sizeof(double);
@@ -94,13 +100,13 @@ st_status st_tridiagonal_vectors(const st_host *host, size_t count, const double
     long double *const below = above + count, *const z = below + count;
     double *const values = (double *)(void *)(z + count), *const scratch = values + count, *const vector = scratch + count;
     memcpy(values, diagonal, count * sizeof *values);
-    memcpy(scratch, beside, (count - 1) * sizeof *scratch);
+    memcpy(scratch, off_diagonal, (count - 1) * sizeof *scratch);
     scratch[count - 1] = 0;
     find_values(count, values, scratch);
     qsort(values, count, sizeof *values, by_falling_value);
     for (size_t rank = 0; rank < count && !st_is_stopped(); rank++) {
         long double value = values[rank];
-        for (int round = 0; round < ROUNDS; round++) solve(count, diagonal, beside, &value, above, below, z);
+        for (int round = 0; round < ROUNDS; round++) solve(count, diagonal, off_diagonal, &value, above, below, z);
         for (size_t i = 0; i < count; i++) vector[i] = (double)z[i];
         take(argument, rank, vector);
     }

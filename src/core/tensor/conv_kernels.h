@@ -31,8 +31,11 @@ typedef struct st_image_kernels {
     size_t rows;  /* of the largest tile */
     size_t lanes; /* elements per register; a tile is two registers wide */
     /*
-     * to[row][i] = start[row] + the sum over terms t of weights[t * rows + row] * from[offsets[t] + i], for 1 to `rows` rows and i < 2
-     * lanes. Terms are added in order.
+     * Computes one output tile, with `rows` rows (at most the struct's `rows`) and 2 * lanes columns:
+     *
+     * to[row * to_stride + i] = start[row] + the sum over t < terms of weights[t * rows + row] * from[offsets[t] + i].
+     *
+     * The terms are added in order of t.
      */
     void (*convolve)(size_t rows, size_t terms, const size_t *offsets, const void *weights, const void *from, const void *start, void *to,
                      size_t to_stride);

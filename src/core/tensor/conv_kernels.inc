@@ -15,7 +15,7 @@
 typedef REAL F(vector) __attribute__((vector_size(LANES * sizeof(REAL))));
 typedef REAL F(loose_vector) __attribute__((vector_size(LANES * sizeof(REAL)), aligned(sizeof(REAL))));
 
-/* rows is a constant wherever this is used, so that the sums are registers. */
+/* Every caller passes a constant for `rows`, so that the compiler unrolls the loops and keeps `sums` in registers. */
 INLINE void F(convolve_rows)(const int rows, size_t terms, const size_t *offsets, const REAL *weights, const REAL *from, const REAL *start,
                              REAL *to, size_t to_stride) {
     F(vector) sums[ROWS][2];
@@ -149,7 +149,8 @@ INLINE void F(depthwise_pass)(const int pass, const st_depthwise_band b, F(loose
         for (size_t col = 0; pass == ST_DEPTHWISE_FORWARD && col < b.out_width; col++) y[col] = bias;
         for (size_t col = 0; pass == ST_DEPTHWISE_TO_WEIGHTS && col < b.out_width; col++) bias += y[col];
         for (size_t i = 0; i < b.rows; i++) {
-            const uint64_t line = (uint64_t)((int64_t)(row * b.stride + i) + b.top); /* above the image it wraps around */
+            /* The image row under this window row. Above the image it is negative and wraps around, so `line < b.height` rejects it too. */
+            const uint64_t line = (uint64_t)((int64_t)(row * b.stride + i) + b.top);
             for (size_t j = 0; line < b.height && j < b.cols; j++) {
                 const st_tap_span span = b.spans[j];
                 if (span.count == 0) continue;
@@ -176,24 +177,24 @@ typedef WHOLE F(mask) __attribute__((vector_size(LANES * sizeof(REAL))));
 typedef uint8_t F(bytes) __attribute__((vector_size(LANES)));
 
 INLINE F(vector) F(choose)(F(mask) first, F(vector) a, F(vector) b) { return (F(vector))((first & (F(mask))a) | (~first & (F(mask))b)); }
-/* Where b goes before a, which it follows. */
-INLINE F(mask) F(goes_before)(F(vector) b, F(vector) a) { return (b > a) | ((b != b) & (a == a)); }
+/* Returns the lanes in which the later element b replaces a as the maximum: b is greater, or b is NaN and a is not. a wins ties. */
+INLINE F(mask) F(replaces_max)(F(vector) b, F(vector) a) { return (b > a) | ((b != b) & (a == a)); }
 
 INLINE void F(pool_lanes)(const REAL *above, const REAL *below, REAL *y, uint8_t *places) {
     const F(loose_vector) *const up = (const F(loose_vector) *)above, *const down = (const F(loose_vector) *)below;
     const F(vector) a = EVEN(LANES, up[0], up[1]), b = ODD(LANES, up[0], up[1]);
     const F(vector) c = EVEN(LANES, down[0], down[1]), d = ODD(LANES, down[0], down[1]);
-    const F(mask) second = F(goes_before)(b, a), fourth = F(goes_before)(d, c);
+    const F(mask) second = F(replaces_max)(b, a), fourth = F(replaces_max)(d, c);
     const F(vector) upper = F(choose)(second, b, a), lower = F(choose)(fourth, d, c);
-    const F(mask) is_lower = F(goes_before)(lower, upper);
+    const F(mask) is_lower = F(replaces_max)(lower, upper);
     *(F(loose_vector) *)y = F(choose)(is_lower, lower, upper);
     const F(bytes) place = __builtin_convertvector((is_lower & (2 - fourth)) | (~is_lower & -second), F(bytes)); /* a true one is -1 */
     memcpy(places, &place, LANES);
 }
 
 /*
- * Whole registers are written: what is too much at a line's end belongs to the next line, which comes later. At the end of all, where
- * nothing follows, they go by way of arrays.
+ * Stores full vectors even at the end of a row. The excess lands in the following rows, which overwrite it later. Near the end of the
+ * output, where a full vector would overrun it, the data goes through temporary arrays.
  */
 static void F(pool)(size_t rows, size_t cols, const void *from, void *to, uint8_t *places) {
     const REAL *x = from;
@@ -215,7 +216,10 @@ static void F(pool)(size_t rows, size_t cols, const void *from, void *to, uint8_
         }
 }
 
-/* Two numbers of dx for each of dy: places `first` and the one after it. */
+/*
+ * Writes one image row's gradients for LANES pooling windows, two per window. An element gets the window's gradient from `from` if it was
+ * the argmax, and 0 otherwise. `first` is the argmax code of the row's left element: 0 in the top row, and 2 in the bottom row.
+ */
 INLINE void F(unpool_lanes)(const REAL *from, const uint8_t *places, int first, REAL *dx) {
     F(bytes) bytes;
     memcpy(&bytes, places, LANES);

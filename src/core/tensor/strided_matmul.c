@@ -20,9 +20,16 @@
 #include "tensor/unpacked_kernels.h"
 #include "tensor/unpacked_matmul.h"
 
-enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256, ROWS_AT_ONCE = 8, SHORT_ROW_BYTES = 512 };
-/* Products of fewer terms than this in all take less time than waking a thread. */
-enum { ALONE = 1 << 17 };
+enum {
+    CACHE_LINE = 64,         /* bytes */
+    BLOCK_COLS = 512,        /* the columns of a packed block of b, on one thread */
+    SHARED_BLOCK_COLS = 256, /* the same with several threads */
+    ROWS_AT_ONCE = 8,        /* rows that are read together, when packing b and in a matrix-vector product */
+    SHORT_ROW_BYTES = 512    /* up to this row stride, b is packed a whole panel at a time */
+};
+
+/* A product with fewer multiply-adds than this runs on one thread, because waking another would take longer. */
+enum { MIN_PARALLEL_WORK = 1 << 17 };
 
 typedef struct work {
     const st_matmul_kernel *floats;
@@ -30,7 +37,7 @@ typedef struct work {
     const st_unpacked_kernels *narrow;
     st_product p;
     int transposed;                    /* p is the transpose of the requested product, so out is written transposed */
-    size_t tile_rows, tile_cols, size; /* bytes of a number */
+    size_t tile_rows, tile_cols, size; /* size: the bytes of an element */
     size_t b_size;                     /* bytes of an element of b before it is packed */
     size_t block_rows, block_cols, row_blocks, col_blocks;
     char *workspaces;
@@ -42,14 +49,18 @@ static size_t parts_of(size_t count, size_t size) { return (count + size - 1) / 
 
 /* ---- packing ---------------------------------------------------------------------------------------------------------- */
 
-/* `depth` rows of b for a tile's columns, zeros behind them. */
+/* Packs `depth` rows and `cols` columns of b into a row-major panel of tile_cols columns, padded with zeros. */
 static void pack_right(const work *w, size_t depth, size_t cols, const char *from, char *to) {
     const size_t width = w->tile_cols * w->size;
-    if (w->p.b_dtype != 0) { /* always row-major here */
+
+    /* A 16-bit b is widened to float as it is packed. Such a b is always row-major here. */
+    if (w->p.b_dtype != 0) {
         if (cols < w->tile_cols) memset(to, 0, depth * width);
         w->narrow->widen(depth, cols, (st_weights){from, w->p.b.row, w->p.b_dtype}, (void *)to, w->tile_cols);
         return;
     }
+
+    /* A row-major b is copied row by row. */
     if (w->p.b.col == 1) {
         if (w->size == sizeof(float)) {
             w->floats->pack(depth, cols, (const void *)from, w->p.b.row, (void *)to);
@@ -61,13 +72,16 @@ static void pack_right(const work *w, size_t depth, size_t cols, const char *fro
         }
         return;
     }
+
+    /* A column-major b is transposed. */
     if (cols < w->tile_cols) memset(to, 0, depth * width);
     st_turn(w->kernels, w->size, cols, depth, from, w->p.b.col, to, w->tile_cols);
 }
 
 /*
- * A block of b, as panels of a tile's columns. Rows that lie together are read some at a time through all panels: down one panel, each
- * would be in another page, and the memory would not know what comes next. Short rows share their pages.
+ * Packs a block of b into panels of tile_cols columns. Long contiguous rows are read ROWS_AT_ONCE at a time across all panels: going down
+ * one panel would touch a new page for every row, which defeats the hardware prefetcher. Short rows share their pages, so they are packed a
+ * whole panel at a time.
  */
 static void pack_block(const work *w, size_t depth, size_t cols, const char *from, char *to) {
     const size_t step = w->p.b.col == 1 && w->p.b.row * w->b_size > SHORT_ROW_BYTES ? ROWS_AT_ONCE : depth;
@@ -77,7 +91,7 @@ static void pack_block(const work *w, size_t depth, size_t cols, const char *fro
                        from + (term * w->p.b.row + col * w->p.b.col) * w->b_size, to + (col * depth + term * w->tile_cols) * w->size);
 }
 
-/* Asks the memory for rows of a, whose columns lie together, that will be packed next. */
+/* Prefetches rows [first, end) of a row-major a, which will be packed next. */
 static void fetch_left(const work *w, size_t first, size_t end, size_t depth, const char *from) {
     for (size_t row = first; row < end; row++)
         for (size_t at = 0; at < depth * w->size; at += CACHE_LINE) __builtin_prefetch(from + row * w->p.a.row * w->size + at, 0, 2);
@@ -103,7 +117,8 @@ static void tile(const work *w, size_t rows, size_t depth, const char *left, con
 /* NOLINTBEGIN(bugprone-macro-parentheses): a type cannot stand in parentheses. */
 #define DEFINE_PLACE(NAME, REAL)                                                                                                           \
     static void place_##NAME(const work *w, size_t rows, size_t cols, const REAL *sums, REAL *out, int add) {                              \
-        const size_t row_stride = w->transposed ? 1 : w->p.out_row, col_stride = w->transposed ? w->p.out_row : 1;                         \
+        const size_t row_stride = w->transposed ? 1 : w->p.out_row;                                                                        \
+        const size_t col_stride = w->transposed ? w->p.out_row : 1;                                                                        \
         for (size_t col = 0; col < cols; col++)                                                                                            \
             for (size_t row = 0; row < rows; row++) {                                                                                      \
                 REAL *to = out + row * row_stride + col * col_stride;                                                                      \
@@ -119,6 +134,8 @@ static void multiply_tile(const work *w, size_t rows, size_t cols, size_t depth,
         tile(w, rows, depth, left, right, out, w->p.out_row, add);
         return;
     }
+
+    /* A partial or transposed tile is computed in a buffer, and then copied to the result. */
     union {
         float f32[ST_MATMUL_TILE];
         double f64[ST_DOUBLE_ROWS * ST_DOUBLE_COLS];
@@ -146,24 +163,39 @@ static void fill_all_with_bias(const st_product *p) {
 static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_product *p = &w->p;
-    const size_t batch = (size_t)item / (w->row_blocks * w->col_blocks), block = (size_t)item % (w->row_blocks * w->col_blocks);
-    const size_t first_row = block % w->row_blocks * w->block_rows, rows = min_size(p->rows - first_row, w->block_rows);
-    const size_t first_col = block / w->row_blocks * w->block_cols, cols = min_size(p->cols - first_col, w->block_cols);
-    const size_t depths = parts_of(p->terms, ST_MATMUL_DEPTH), tiles = parts_of(rows, w->tile_rows);
+
+    /* The block of the result that this work item computes. */
+    const size_t batch = (size_t)item / (w->row_blocks * w->col_blocks);
+    const size_t block = (size_t)item % (w->row_blocks * w->col_blocks);
+    const size_t first_row = block % w->row_blocks * w->block_rows;
+    const size_t rows = min_size(p->rows - first_row, w->block_rows);
+    const size_t first_col = block / w->row_blocks * w->block_cols;
+    const size_t cols = min_size(p->cols - first_col, w->block_cols);
+
+    const size_t depths = parts_of(p->terms, ST_MATMUL_DEPTH);
+    const size_t tiles = parts_of(rows, w->tile_rows);
     /* The columns of whole tiles of floats, whose kernel adds the bias. */
     const size_t fused = p->bias != NULL && p->dtype == ST_F32 && !w->transposed ? cols - cols % w->tile_cols : 0;
     const size_t ahead = parts_of(w->tile_rows, parts_of(cols, w->tile_cols)); /* rows of a that are fetched with each tile */
+
     const char *a = (const char *)p->a.numbers + batch * p->a.batch * w->size;
     const char *b = (const char *)p->b.numbers + (batch * p->b.batch + first_col * p->b.col) * w->b_size;
-    char *left = w->workspaces + (size_t)worker * w->workspace, *right = left + w->tile_rows * ST_MATMUL_PITCH * w->size;
+    char *left = w->workspaces + (size_t)worker * w->workspace;
+    char *right = left + w->tile_rows * ST_MATMUL_PITCH * w->size;
     char *out = (char *)p->out + batch * p->out_batch * w->size;
+
     for (size_t part = 0; part < depths; part++) {
-        const size_t first = st_part_begin(part, depths, p->terms), depth = st_part_begin(part + 1, depths, p->terms) - first;
+        const size_t first = st_part_begin(part, depths, p->terms);
+        const size_t depth = st_part_begin(part + 1, depths, p->terms) - first;
         pack_block(w, depth, cols, b + first * p->b.row * w->b_size, right);
+
         for (size_t i = 0; i < tiles; i++) {
-            const size_t top = first_row + st_part_begin(i, tiles, rows), height = first_row + st_part_begin(i + 1, tiles, rows) - top;
+            const size_t top = first_row + st_part_begin(i, tiles, rows);
+            const size_t height = first_row + st_part_begin(i + 1, tiles, rows) - top;
             pack_left(w, height, depth, a + (top * p->a.row + first * p->a.col) * w->size, left);
             if (part == 0 && p->bias != NULL && !w->transposed) fill_with_bias(p, batch, top, height, first_col + fused, cols - fused);
+
+            /* Multiply these rows by each panel of b, and meanwhile prefetch the next rows of a. */
             const size_t next_end = p->a.col == 1 ? min_size(top + 2 * height, first_row + rows) : 0;
             for (size_t col = 0, next = top + height; col < cols; col += w->tile_cols, next += ahead) {
                 if (next < next_end) fetch_left(w, next, min_size(next + ahead, next_end), depth, a + first * w->size);
@@ -182,23 +214,25 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
 /* ---- a matrix by a vector ----------------------------------------------------------------------------------------------- */
 
 /*
- * Solvers make these by the hundred. Each number of the matrix is used once, so it is read in place. Floats come here only if packing
- * them is costly: many long rows.
+ * Whether to use the matrix-vector kernels. Iterative solvers compute hundreds of these products. Each element of the matrix is used once,
+ * so it is read in place. Floats qualify only if packing would be costly, which means many long rows.
  */
 static int is_by_vector(const st_product *p) {
     if (p->b_dtype != 0 || p->cols != 1 || p->batches != 1 || p->b.row != 1 || p->out_row != 1) return 0;
     if (p->dtype == ST_F64) return p->a.col == 1 || p->a.row == 1;
-    return p->a.col == 1 && p->terms >= ST_MATMUL_DEPTH && p->rows >= ROWS_AT_ONCE && p->rows * p->terms >= ALONE;
+    return p->a.col == 1 && p->terms >= ST_MATMUL_DEPTH && p->rows >= ROWS_AT_ONCE && p->rows * p->terms >= MIN_PARALLEL_WORK;
 }
 
 static void multiply_by_vector(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_product *p = &w->p;
-    const size_t first = (size_t)item * w->block_rows, rows = min_size(p->rows - first, w->block_rows);
+    const size_t first = (size_t)item * w->block_rows;
+    const size_t rows = min_size(p->rows - first, w->block_rows);
     const size_t size = p->dtype == ST_F32 ? sizeof(float) : sizeof(double);
     const void *a = (const char *)p->a.numbers + first * p->a.row * size;
     void *out = (char *)p->out + first * size;
     (void)worker;
+
     if (!p->add) memset(out, 0, rows * size);
     if (p->dtype == ST_F32)
         w->kernels->by_rows_f32(rows, p->terms, a, p->a.row, p->b.numbers, out);
@@ -210,10 +244,11 @@ static void multiply_by_vector(void *argument, int64_t item, int32_t worker) {
 
 static void run_by_vector(const st_resources *resources, int32_t threads, const st_product *product) {
     work w = {.kernels = st_product_kernels_for(resources->isa), .p = *product, .block_rows = product->rows};
-    if (threads == 1 || product->rows * product->terms < ALONE) {
+    if (threads == 1 || product->rows * product->terms < MIN_PARALLEL_WORK) {
         multiply_by_vector(&w, 0, 0);
         return;
     }
+
     w.block_rows = parts_of(parts_of(product->rows, (size_t)threads), ROWS_AT_ONCE) * ROWS_AT_ONCE;
     st_resources_run(resources, (int64_t)parts_of(product->rows, w.block_rows), multiply_by_vector, &w);
 }
@@ -221,17 +256,25 @@ static void run_by_vector(const st_resources *resources, int32_t threads, const 
 /* ---- planning --------------------------------------------------------------------------------------------------------- */
 
 /*
- * About how many cycles a product takes: its tiles, whose columns are filled up; packing b, once; and what comes out transposed. The parts
- * were timed on AVX2 and AVX-512; all that matters is which way is cheaper.
+ * Estimates the cycles of a product: the tiles, including their padding columns, packing b once, and storing the result. The costs were
+ * measured on AVX2 and AVX-512. The estimate only has to tell whether the product or its transpose is cheaper.
  */
 static double cost_of(const work *w, size_t rows, size_t cols, size_t terms, int is_b_transposed, int transposed) {
-    const double lanes = (double)w->tile_cols, wide = (double)(parts_of(cols, w->tile_cols) * w->tile_cols);
-    return (double)rows * wide * (double)terms / lanes + (double)terms * (double)cols * (is_b_transposed ? 0.6 : 0.1) +
-           (transposed ? 1.5 : 0.1) * (double)rows * (double)cols * (double)parts_of(terms, ST_MATMUL_DEPTH);
+    /* Cycles per element. */
+    static const double pack_cost = 0.1;             /* of b, if it is row-major */
+    static const double transposed_pack_cost = 0.6;  /* of b, if packing transposes it */
+    static const double store_cost = 0.1;            /* of the result, for each ST_MATMUL_DEPTH terms */
+    static const double transposed_store_cost = 1.5; /* the same, if the result is written transposed */
+
+    const double lanes = (double)w->tile_cols;
+    const double wide = (double)(parts_of(cols, w->tile_cols) * w->tile_cols);
+    return (double)rows * wide * (double)terms / lanes +
+           (double)terms * (double)cols * (is_b_transposed ? transposed_pack_cost : pack_cost) +
+           (transposed ? transposed_store_cost : store_cost) * (double)rows * (double)cols * (double)parts_of(terms, ST_MATMUL_DEPTH);
 }
 
 static int is_parallel(const st_product *p, int32_t threads) {
-    return threads > 1 && (double)p->rows * (double)p->cols * (double)p->terms * (double)p->batches >= ALONE;
+    return threads > 1 && (double)p->rows * (double)p->cols * (double)p->terms * (double)p->batches >= MIN_PARALLEL_WORK;
 }
 
 static work plan(const st_resources *resources, int32_t threads, const st_product *product) {
@@ -241,7 +284,10 @@ static work plan(const st_resources *resources, int32_t threads, const st_produc
     w.narrow = st_unpacked_kernels_for(resources->isa);
     w.tile_rows = product->dtype == ST_F32 ? w.floats->rows : ST_DOUBLE_ROWS;
     w.tile_cols = product->dtype == ST_F32 ? w.floats->cols : ST_DOUBLE_COLS;
-    /* b is packed: transposed where its columns are not 1 apart. In the transposed product, a is. */
+
+    /*
+     * Packing b needs a transpose unless b is row-major. The transposed product packs a instead, which needs one unless a is column-major.
+     */
     w.transposed = product->b_dtype == 0 && cost_of(&w, product->cols, product->rows, product->terms, product->a.row != 1, 1) <
                                                 cost_of(&w, product->rows, product->cols, product->terms, product->b.col != 1, 0);
     if (w.transposed) {
@@ -250,19 +296,24 @@ static work plan(const st_resources *resources, int32_t threads, const st_produc
         w.p.a = (st_strided){product->b.numbers, product->b.col, product->b.row, product->b.batch};
         w.p.b = (st_strided){product->a.numbers, product->a.col, product->a.row, product->a.batch};
     }
+
     w.block_rows = w.p.rows;
     w.block_cols = threads > 1 ? SHARED_BLOCK_COLS : BLOCK_COLS;
     if (is_parallel(product, threads)) {
-        /* Two blocks for each thread, where that leaves blocks worth packing for. */
-        const size_t wanted = parts_of(2 * (size_t)threads, w.p.batches);
-        while (w.block_cols > 2 * w.tile_cols && parts_of(w.p.cols, w.block_cols) < wanted) w.block_cols /= 2;
-        const size_t parts = parts_of(wanted, parts_of(w.p.cols, w.block_cols)), even = parts_of(w.p.rows, parts);
-        w.block_rows = even > 4 * w.tile_rows ? even : min_size(w.p.rows, 4 * w.tile_rows);
+        /* Aim for two blocks per thread, but keep each block large enough to repay the cost of packing its operands. */
+        enum { BLOCKS_PER_THREAD = 2, MIN_COL_TILES = 2, MIN_ROW_TILES = 4 };
+        const size_t wanted = parts_of(BLOCKS_PER_THREAD * (size_t)threads, w.p.batches);
+        while (w.block_cols > MIN_COL_TILES * w.tile_cols && parts_of(w.p.cols, w.block_cols) < wanted) w.block_cols /= 2;
+        const size_t parts = parts_of(wanted, parts_of(w.p.cols, w.block_cols));
+        const size_t even = parts_of(w.p.rows, parts);
+        w.block_rows = even > MIN_ROW_TILES * w.tile_rows ? even : min_size(w.p.rows, MIN_ROW_TILES * w.tile_rows);
     }
-    /* One tile of rows uses a panel once, and does so while it is in the first cache. */
+
+    /* With a single tile of rows, each panel is used only once. Pack one panel at a time, so that it is still in the L1 cache then. */
     if (w.p.rows <= w.tile_rows && w.p.b.col != 1) w.block_cols = w.tile_cols;
     w.row_blocks = parts_of(w.p.rows, w.block_rows);
     w.col_blocks = parts_of(w.p.cols, w.block_cols);
+
     const size_t panels = parts_of(min_size(w.p.cols, w.block_cols), w.tile_cols);
     w.workspace = (w.tile_rows * ST_MATMUL_PITCH + panels * w.tile_cols * min_size(w.p.terms, ST_MATMUL_DEPTH)) * w.size;
     w.workspace = parts_of(w.workspace, CACHE_LINE) * CACHE_LINE;
@@ -279,7 +330,8 @@ size_t st_product_workspace(const st_resources *resources, int32_t threads, cons
 size_t st_product_workspace_up_to(const st_resources *resources, st_dtype dtype, size_t side) {
     const st_product product = {
         .dtype = dtype, .batches = 1, .rows = side, .cols = side, .terms = side, .a = {NULL, side, 1, 0}, .b = {NULL, side, 1, 0}};
-    const size_t packed = plan(resources, 1, &product).workspace, unpacked = st_unpacked_workspace(side, side, side);
+    const size_t packed = plan(resources, 1, &product).workspace;
+    const size_t unpacked = st_unpacked_workspace(side, side, side);
     return (packed > unpacked ? packed : unpacked) + CACHE_LINE;
 }
 
@@ -291,6 +343,7 @@ static void run_blocks(const st_resources *resources, int32_t threads, const st_
     const int64_t items = (int64_t)count_blocks(w);
     w->workspaces = align_workspace(workspace);
     if (w->transposed) fill_all_with_bias(product);
+
     if (is_parallel(product, threads))
         st_resources_run(resources, items, multiply_block, w);
     else
@@ -300,6 +353,8 @@ static void run_blocks(const st_resources *resources, int32_t threads, const st_
 void st_product_run(const st_resources *resources, int32_t threads, const st_product *product, void *workspace) {
     if (product->rows == 0 || product->cols == 0 || product->batches == 0) return;
     if (product->terms == 0 || is_by_vector(product)) fill_all_with_bias(product);
+
+    /* An empty sum is 0, so the result is cleared unless it is being added to. */
     if (product->terms == 0) {
         const size_t size = product->dtype == ST_F32 ? sizeof(float) : sizeof(double);
         for (size_t i = 0; i < product->batches * product->rows && !product->add; i++)
@@ -307,6 +362,7 @@ void st_product_run(const st_resources *resources, int32_t threads, const st_pro
                    product->cols * size);
         return;
     }
+
     if (is_by_vector(product)) {
         run_by_vector(resources, threads, product);
         return;
@@ -315,6 +371,7 @@ void st_product_run(const st_resources *resources, int32_t threads, const st_pro
         st_unpacked_run(resources, threads, product, align_workspace(workspace));
         return;
     }
+
     work w = plan(resources, threads, product);
     run_blocks(resources, threads, product, &w, workspace);
 }
@@ -325,6 +382,7 @@ st_status st_product_run_blocked(const st_resources *resources, const st_product
     const size_t bytes = workers * w.workspace + CACHE_LINE;
     void *workspace = st_allocate(&resources->host, bytes);
     if (workspace == NULL) return st_fail(ST_E_MEMORY, "no memory for the %zu bytes that a matrix product works in", bytes);
+
     run_blocks(resources, resources->threads, product, &w, workspace);
     st_release(&resources->host, workspace, bytes);
     return ST_OK;

@@ -7,14 +7,17 @@
 
 #include "base/processor.h"
 
-/* Rows and columns of the tiles of doubles; the same for all instruction sets. */
+/* The rows and columns of a tile of the result in double precision. They are the same for all instruction sets. */
 enum { ST_DOUBLE_ROWS = 8, ST_DOUBLE_COLS = 16 };
 
 typedef struct st_product_kernels {
-    /* to[col * to_stride + row] = from[row * stride + col] */
+    /* These transpose a rows x cols matrix: to[col * to_stride + row] = from[row * stride + col]. */
     void (*turn_f32)(size_t rows, size_t cols, const float *from, size_t stride, float *to, size_t to_stride);
     void (*turn_f64)(size_t rows, size_t cols, const double *from, size_t stride, double *to, size_t to_stride);
-    /* As st_matmul_kernel's tile, of up to ST_DOUBLE_ROWS x ST_DOUBLE_COLS doubles. */
+    /*
+     * Multiplies packed operands into one tile of doubles, with up to ST_DOUBLE_ROWS rows and ST_DOUBLE_COLS columns. It adds to `out` if
+     * `add` is set. This is the double-precision version of st_matmul_kernel's `tile`.
+     */
     void (*tile_f64)(size_t rows, size_t depth, const double *left, const double *right, double *out, size_t out_stride, int add);
     /* Matrix-vector products, added to out: for a row-major and a column-major matrix, with leading dimension `stride`. */
     void (*by_rows_f32)(size_t rows, size_t terms, const float *a, size_t stride, const float *x, float *out);

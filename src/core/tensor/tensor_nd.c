@@ -21,7 +21,8 @@ const char *st_shape_text(int32_t axes, const int64_t *shape, char text[ST_SHAPE
 st_status st_shape_check(const char *name, int32_t axes, const int64_t *shape, int64_t size, int64_t *count) {
     if (axes < 0 || axes > ST_TENSOR_AXES) return st_fail(ST_E_ARGUMENT, "%s: %d axes; tensors have 0 to %d", name, axes, ST_TENSOR_AXES);
     if (shape == NULL && axes > 0) return st_fail(ST_E_ARGUMENT, "%s: the shape is NULL; give the sizes of %d axes", name, axes);
-    int64_t elements = 1, least = 1; /* least: without empty axes, so that each other size is one that memory could have */
+    /* `least` is the product of the nonzero sizes. It must fit in memory even if another axis makes the tensor empty. */
+    int64_t elements = 1, least = 1;
     for (int32_t axis = 0; axis < axes; axis++) {
         if (shape[axis] < 0) return st_fail(ST_E_ARGUMENT, "%s: axis %d has %lld elements", name, axis, (long long)shape[axis]);
         elements *= shape[axis] == 0 ? 0 : 1;
