@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* default_context.h - the context that stands for NULL. cpu_context.c defines it. */
+/* default_context.h - the context that a call uses if it is given NULL. cpu_context.c defines it. */
 #ifndef ST_ENGINE_DEFAULT_CONTEXT_H
 #define ST_ENGINE_DEFAULT_CONTEXT_H
 

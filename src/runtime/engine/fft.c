@@ -29,7 +29,7 @@ struct st_fft {
     int32_t automatic; /* 1: auto picked it */
     st_choice choices[ST_VIEW_DIMENSIONS];
     st_transform transform;
-    st_transform_lesson *lesson; /* NULL: nothing is learned from its runs */
+    st_transform_lesson *lesson; /* state of online autotuning; NULL if this FFT is not tuned */
 };
 
 enum { ALIGNMENT = 64, CPU = ST_BACKEND_CPU - 1 };
@@ -49,7 +49,7 @@ static st_status make_here(st_fft *fft, const st_choice *choice) {
     return planned;
 }
 
-/* What each run would else find out anew. */
+/* Precomputes the memory layout of the input and the output, so that each run does not have to. */
 static void measure_sides(st_fft *fft) {
     const st_fft_request *request = &fft->request;
     st_line_kernels kernels;
@@ -136,7 +136,10 @@ st_status st_fft_choice(const st_fft *fft, int32_t axis, st_choice *choice) {
     return ST_OK;
 }
 
-/* Finite input has given what is not; where the output is the input's place, nobody can tell. */
+/*
+ * Whether a finite input has produced an infinity or NaN that the request does not allow. Returns 0 for an in-place transform, whose input
+ * has been overwritten and cannot be checked.
+ */
 static int overflows(const st_fft *fft, const void *input, const void *output) {
     return !fft->request.allow_infinite && input != output && !st_number_runs_are_finite(&fft->output, output) &&
            st_number_runs_are_finite(&fft->input, input);
@@ -158,7 +161,10 @@ static st_status run_here(const st_fft *fft, const void *input, void *output, vo
     return ST_OK;
 }
 
-/* The CPU, for a device that auto had picked and that failed, unless that may have written over some of the input. */
+/*
+ * Runs the FFT on its device. If "auto" picked that device and it fails, the FFT is repeated on the CPU, unless the failed run was in place
+ * and may have overwritten part of the input.
+ */
 static st_status run_there(const st_fft *fft, const void *input, void *output) {
     const st_device_transform transform = there(fft);
     const st_status status = st_transform_device_run(&transform, input, output);

@@ -34,7 +34,10 @@ st_status st_transform_choices(const st_context *context, const st_fft_request *
         const st_status status = chosen == NULL ? plan_axis(context, request, i, &choices[i]) : ST_OK;
         if (status != ST_OK) return status;
         if (chosen != NULL) choices[i] = *chosen;
-        /* Lines that are more than a transform go one after the other, and those of fractional forms by one thread each. */
+        /*
+         * The fractional forms (those after ST_FFT_REAL) use one thread per line. They, and the last axis of a real FFT, need more steps
+         * than a plain complex FFT, so their lines are transformed one at a time (ST_MK_SHARED).
+         */
         if (request->form > ST_FFT_REAL) choices[i].wg = 1;
         if (request->form > ST_FFT_REAL || (request->form == ST_FFT_REAL && i == request->axis_count - 1)) choices[i].mk = ST_MK_SHARED;
         asked.threads = request->threads;

@@ -48,7 +48,7 @@ st_status st_transform_device_choices(const st_context *context, int32_t positio
 
 /* ---- auto --------------------------------------------------------------------------------------------------------------- */
 
-/* The nanoseconds of all axes; 0: the device has no plan for one of them. */
+/* Returns the predicted time in nanoseconds, summed over all axes, or 0 if the device has no plan or no prediction for some axis. */
 static double predict(const st_context *context, int32_t position, const st_fft_request *request) {
     double sum = 0;
     for (int32_t i = 0; i < request->axis_count; i++) {
@@ -105,7 +105,7 @@ st_status st_transform_device_run(const st_device_transform *transform, const vo
     return st_executor_end(registered, before, status);
 }
 
-/* Input and output must lie in two memories, unless the output takes the input's place. */
+/* Validates both device buffers. The input and the output must be different buffers, unless the transform is in place. */
 static st_status check_places(const st_device_transform *transform, const st_memory_place *input, const st_memory_place *output,
                               st_backend_place checked[2]) {
     const st_fft_request *request = transform->request;

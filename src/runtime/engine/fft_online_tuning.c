@@ -15,16 +15,16 @@
 #include "engine/online_tuning.h"
 #include "spiraltorch/measure.h"
 
-/* Arrays that a trial works on may have so many bytes each: it has up to three, which are freed after it. */
+/* The maximum size of each array of a trial. A trial allocates up to three arrays, and frees them when it ends. */
 enum { MOST_BYTES = 64 << 20 };
 
-/* Runs that are over so soon depend on what the caches hold. */
+/* The time of a run that is shorter than this depends mostly on what is in the CPU caches, so such a run is repeated with warm caches. */
 static const double SHORT_NS = 2e5;
 
-/* Plans on which a Choice rests: one thread's, and that of as many as the transform may use. */
+/* An FFT's Choice combines two plans, which are tuned separately: plan 0 is for one thread, and plan 1 for all the threads it may use. */
 enum { PLANS = 2 };
 
-/* A transform of complex lines by a Choice, kept because making it takes longer than running it. */
+/* A complex FFT that was created with a given Choice. It is cached between trials, because creating it takes longer than running it. */
 typedef struct rival {
     st_choice choice;
     st_fft *fft;
@@ -32,15 +32,16 @@ typedef struct rival {
 
 struct st_transform_lesson {
     st_context *context;
-    int32_t plan_count, own; /* own: the plan by which the runs themselves go; below 0: they are no such lines */
+    int32_t plan_count; /* 1 if the FFT uses one thread, else 2 */
+    int32_t own;        /* index of the plan that the caller's runs execute, or -1 if no single plan describes them (see is_own) */
     st_plan plans[PLANS];
     _Atomic uint32_t runs;
-    atomic_flag is_busy; /* a trial is under way: what follows is its own */
+    atomic_flag is_busy; /* set while a trial runs; only the thread that set it may use `rivals` and `last` */
     rival rivals[PLANS][2];
-    int32_t last[PLANS]; /* of these the one that ran last */
+    int32_t last[PLANS]; /* for each plan, the index in `rivals` of the FFT that ran most recently */
 };
 
-/* Numbers of a trial's arrays. */
+/* Returns the number of complex elements in each array of a trial. */
 static size_t numbers_of(const st_plan *plan) { return (size_t)plan->request.rows * (size_t)plan->request.cols; }
 
 static size_t bytes_of(const st_plan *plan) { return 2 * numbers_of(plan) * (size_t)st_dtype_size(plan->request.dtype); }
@@ -53,7 +54,10 @@ static int is_learnable(const st_rank_request *request) {
            !__builtin_mul_overflow(request->rows, request->cols, &numbers) && numbers <= MOST_BYTES / 2 / st_dtype_size(request->dtype);
 }
 
-/* Whether the lines of the transform's runs go by such a plan, and by nothing else. */
+/*
+ * Whether the caller's runs do exactly what a trial does, so that their times are timings of the plan. That requires a complex FFT along
+ * one axis, for which the one-thread plan (`alone`) and the multithreaded plan (`shared`) select the same kernel.
+ */
 static int is_own(const st_fft_request *request, const st_plan *alone, const st_plan *shared) {
     return request->form == ST_FFT_COMPLEX && request->axis_count == 1 && alone->choice.mk == shared->choice.mk &&
            alone->choice.radix == shared->choice.radix && alone->choice.tile_cols == shared->choice.tile_cols;
@@ -85,8 +89,9 @@ void st_transform_lesson_close(st_transform_lesson *lesson) {
 /* ---- trials ----------------------------------------------------------------------------------------------------------- */
 
 /*
- * Words that are numbers of both types, none of them large, tiny or infinite: a float of [1, 2) or its negative; and where such a word is
- * the upper half of a double, that lies between 2^-7 and 2. The bits are mixed as in A. Appleby's MurmurHash3.
+ * Fills a trial's input with pseudorandom words that are ordinary values whether they are read as floats or as doubles. As a float, each
+ * has a magnitude in [1, 2). As the upper half of a double, it gives a magnitude between 2^-7 and 2. The bits are mixed as in A. Appleby's
+ * MurmurHash3.
  */
 static void fill(uint32_t *words, size_t count) {
     for (uint32_t i = 0; i < count; i++) {
@@ -97,7 +102,10 @@ static void fill(uint32_t *words, size_t count) {
     }
 }
 
-/* The transform by a Choice; NULL: it can't be made. Of two the one stays that ran last. */
+/*
+ * Returns the FFT for a plan and a Choice, or NULL if it cannot be created. Two FFTs are cached per plan, and a new one replaces the less
+ * recently used.
+ */
 static const st_fft *transform_by(st_transform_lesson *lesson, int32_t plan, const st_choice *choice) {
     const st_rank_request *lines = &lesson->plans[plan].request;
     const int64_t extents[] = {lines->rows, lines->cols};
@@ -122,7 +130,10 @@ static double time_once(const st_fft *fft, const void *input, void *output, void
     return st_fft_run(fft, input, output, workspace, room) == ST_OK ? (double)(st_clock_ns() - start) + 1 : 0;
 }
 
-/* What a run takes; of short ones the second, for which the first has fetched all that they read. 0: it failed. */
+/*
+ * Returns the time of one run with a Choice in nanoseconds, or 0 on failure. A short run is repeated, and the second time is returned,
+ * because the first run has then warmed the caches.
+ */
 static double time_of(st_transform_lesson *lesson, int32_t plan, const st_choice *choice, const void *input, void *output) {
     const st_host *host = &lesson->context->resources.host;
     const st_fft *fft = transform_by(lesson, plan, choice);
@@ -139,7 +150,7 @@ static double time_of(st_transform_lesson *lesson, int32_t plan, const st_choice
     return ns;
 }
 
-/* The run of a pair that is this call's. */
+/* Times one of the two runs of a trial pair, on generated data, and reports it to the learner. Each FFT call contributes one such run. */
 static void run_pair(st_transform_lesson *lesson, st_lesson_run *run, const st_choice *choice) {
     st_learner *learner = lesson->context->learner;
     const st_host *host = &lesson->context->resources.host;
@@ -160,7 +171,10 @@ static void run_pair(st_transform_lesson *lesson, st_lesson_run *run, const st_c
     st_learner_tell(learner, &told, ST_BACKEND_CPU - 1, 0, ns);
 }
 
-/* Both plans, one after the other; what they give may differ by rounding errors. */
+/*
+ * Verifies a challenger: runs the current Choice (`runner`) and the challenger on the same generated data, and tells the learner whether
+ * their results agree to within rounding error.
+ */
 static void check(st_transform_lesson *lesson, st_lesson_run *run, const st_choice *runner) {
     const st_host *host = &lesson->context->resources.host;
     const st_plan *plan = &lesson->plans[run->plan];

@@ -22,18 +22,20 @@
 #include "spiraltorch/measure.h"
 #include "spiraltorch/memory.h"
 
-/* Runs that are under way at once: more would only fill the driver's queue. */
+/* The maximum number of runs that are queued on a device before the host waits. More would only fill the driver's queue. */
 enum { IN_FLIGHT = 16 };
 
 typedef struct st_transform_trial {
     st_context *context;
     const char *device;
     st_fft_request request;
-    size_t lines, length, bytes;  /* bytes of each of the three arrays */
-    void *input, *output, *right; /* right: the first results that were compared with the definition */
+    size_t lines, length; /* the number of lines, and of complex elements in each */
+    size_t bytes;         /* the size of each of `input`, `output` and `right` */
+    void *input, *output;
+    void *right; /* if has_right: the reference output, which is the first output that passed the check against a direct DFT */
     int has_right;
-    st_memory *input_there, *output_there; /* NULL where transforms run on the host's memory */
-    st_choice choice;                      /* of the transform that is there */
+    st_memory *input_there, *output_there; /* the arrays in device memory; NULL if the device works on host memory */
+    st_choice choice;                      /* the Choice that `fft` was created with */
     st_fft *fft;
     void *workspace;
     size_t workspace_bytes;
@@ -70,7 +72,8 @@ static st_status open_trial(st_context *context, const char *device, const st_su
     made->device = device;
     made->lines = (size_t)cell->rows;
     made->length = (size_t)cell->cols;
-    made->bytes = made->lines * made->length * 2 * (size_t)st_dtype_size(cell->dtype); /* the request was checked: products fit */
+    /* This cannot overflow, because the cell's request has been validated. */
+    made->bytes = made->lines * made->length * 2 * (size_t)st_dtype_size(cell->dtype);
     st_fft_request_init(&made->request, ST_FFT_COMPLEX, cell->dtype, 2, extents);
     made->request.threads = cell->threads;
     made->request.allow_infinite = 1;
@@ -88,7 +91,7 @@ static st_status open_trial(st_context *context, const char *device, const st_su
     return status;
 }
 
-/* The transform by a Choice, and room for it to work in. */
+/* Creates trial->fft with a Choice, unless it already has that Choice, and grows the workspace to fit it. */
 static st_status make(st_transform_trial *trial, const st_choice *choice) {
     if (trial->fft != NULL && memcmp(&trial->choice, choice, sizeof *choice) == 0) return ST_OK;
     st_fft_destroy(trial->fft);
@@ -100,7 +103,10 @@ static st_status make(st_transform_trial *trial, const st_choice *choice) {
     return status;
 }
 
-/* Each run begins when the one before it has ended, and the host waits for some of them. */
+/*
+ * Queues `repetitions` runs on the device, which executes them in order. The host waits only for every IN_FLIGHT-th run, including the
+ * last. Passing NULL for the fence makes a run synchronous.
+ */
 static st_status run_there(const st_transform_trial *trial, int64_t repetitions) {
     const st_memory_place input = {trial->input_there, 0}, output = {trial->output_there, 0};
     st_status status = ST_OK;
@@ -140,13 +146,15 @@ static long double number_at(const st_transform_trial *trial, const void *number
     return element_at(trial->request.dtype, numbers, at);
 }
 
-/* Errors relative to the results, root mean square: fft.h's kernels stay below a fifth of it. */
+/*
+ * Returns the tolerance for the relative root-mean-square error of a transformed line. The library's kernels stay below a fifth of this.
+ */
 static long double bound(int32_t dtype, size_t length) {
     const double eps = dtype == ST_F64 ? DBL_EPSILON : (double)FLT_EPSILON;
     return 5 * eps * sqrt(log2(2 * (double)length));
 }
 
-/* How far result k of a line is from the sum that defines it, over the root mean square of the line's results. */
+/* Returns the error of frequency k of a line against a direct DFT, divided by the root mean square of the line's exact spectrum. */
 static long double error_at(const st_transform_trial *trial, const st_exact_roots *roots, size_t line, size_t k) {
     const size_t first = 2 * line * trial->length;
     long double re = 0, im = 0, power = 0;
@@ -182,9 +190,9 @@ static st_status compare_with_sums(st_transform_trial *trial, char *where, size_
     st_exact_roots roots;
     const st_status status = st_exact_roots_create(&trial->context->resources.host, trial->length, &roots);
     if (status != ST_OK) return status;
+    /* The tolerance is for the mean error of a line. A single frequency may be further off, so it is allowed four times as much. */
     for (size_t i = 0; i < 12 && where[0] == '\0'; i++)
-        if (!(error_at(trial, &roots, lines[i / 4], ks[i % 4]) <=
-              4 * bound(trial->request.dtype, trial->length))) /* one result may be further off than most */
+        if (!(error_at(trial, &roots, lines[i / 4], ks[i % 4]) <= 4 * bound(trial->request.dtype, trial->length)))
             snprintf(where, bytes, "at line %zu, frequency %zu", lines[i / 4], ks[i % 4]);
     st_exact_roots_destroy(&roots);
     for (size_t line = 0; line < trial->lines && where[0] == '\0'; line++)

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Arrays of complex numbers, line by line. */
+/* The type and shape of an FFT's output: `lines` contiguous rows of `length` complex numbers each. */
 typedef struct st_transform_results {
     int32_t dtype; /* ST_F32, ST_F64 */
     size_t lines, length;

@@ -17,7 +17,10 @@
 #include "engine/context_state.h"
 #include "engine/online_tuning.h"
 
-enum { FIRST_GPU = ST_BACKEND_CPU, POLL_NS = 500000 };
+enum {
+    FIRST_GPU = ST_BACKEND_CPU, /* index in the registry; the CPU is at ST_BACKEND_CPU - 1 */
+    POLL_NS = 500000            /* the sleep between two attempts to take the lock */
+};
 
 /* Resets the GPUs' entries without reading or freeing them. */
 static void forget_gpus(st_context *context) {
@@ -31,12 +34,14 @@ static void close_gpus(st_context *context) {
         st_table_view_close(&context->tables.views[position]);
         if (backend->close != NULL) backend->close(backend->self);
     }
+
     forget_gpus(context);
 }
 
+/* Waits for the lock. If its holder is a thread of the parent process, takes it over and records that discovery was interrupted. */
 static void lock(st_context *context) {
     st_gpu_discovery *discovery = &context->discovery;
-    const uint32_t this_process = st_forks() + 1;
+    const uint32_t this_process = st_forks() + 1; /* never 0, which means unlocked */
     uint32_t holder = atomic_load(&discovery->lock);
     while (holder == this_process || !atomic_compare_exchange_strong(&discovery->lock, &holder, this_process)) {
 #ifndef ST_BROWSER /* which cannot sleep, and has no drivers to wait for */
@@ -44,8 +49,10 @@ static void lock(st_context *context) {
 #endif
         holder = atomic_load(&discovery->lock);
     }
+
     if (holder == 0 || st_gpus_are_discovered(discovery)) return;
-    /* The parent's thread may have stopped between any two writes, so what it allocated is leaked. */
+
+    /* The lock was taken over. The parent's thread may have stopped between any two writes, so its allocations are leaked, not freed. */
     forget_gpus(context);
     discovery->was_interrupted = 1;
 }
@@ -60,6 +67,7 @@ static void explain_interruption(st_registry *registry) {
     }
 }
 
+/* Finds the GPUs and looks up their tuning entries. On failure, closes them again. Call with the lock held. */
 static st_status discover(st_context *context) {
     const st_host *host = &context->resources.host;
     st_status status = ST_OK;
@@ -67,6 +75,7 @@ static st_status discover(st_context *context) {
         explain_interruption(&context->registry);
     else
         status = st_gpus_find(host, &context->gpus, &context->registry);
+
     if (status == ST_OK) st_automatic_settle(&context->automatic, host, &context->registry);
     for (int32_t position = FIRST_GPU; position < context->registry.count && status == ST_OK; position++)
         status = st_tables_see(&context->tables, &context->registry, position);
@@ -74,6 +83,7 @@ static st_status discover(st_context *context) {
         close_gpus(context);
         return status;
     }
+
     st_learning_add_gpus(context); /* before any call can use them, so that no timing is lost */
     atomic_store(&context->discovery.is_done, 1);
     return ST_OK;
@@ -84,12 +94,14 @@ st_status st_gpu_discovery_run(const st_context *context) {
     st_context *shared = (st_context *)(uintptr_t)context;
     char message[ST_MESSAGE_BYTES]; /* a missing driver sets the thread's message, but is no error of this call */
     st_message_copy(message);
+
     /* Not cancelable: that would disable a GPU for good, and the callback may call the library while the lock is held. */
     const st_working_for call = st_work_for((st_working_for){NULL, 0});
     lock(shared);
     const st_status status = st_gpus_are_discovered(&context->discovery) ? ST_OK : discover(shared);
     unlock(shared);
     st_work_for(call);
+
     return status == ST_OK ? st_message_set(ST_OK, message) : status;
 }
 

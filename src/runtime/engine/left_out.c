@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * left_out.c - what the engine calls in place of the components that a build leaves out. cmake/st_components.cmake and tools/build_web.sh
- * define ST_WITHOUT_* as the end of a message that says how to get the component.
+ * left_out.c - stubs that the engine calls instead of the components that a build omits. cmake/st_components.cmake and tools/build_web.sh
+ * define each ST_WITHOUT_* as a string: the end of a message that says how to get the component.
  */
 #include <stdio.h>
 
@@ -24,7 +24,7 @@ static st_status open_fft_trial(st_context *context, const char *device, const s
     return st_fail(ST_E_UNSUPPORTED, "FFTs are " ST_WITHOUT_FFT);
 }
 
-/* No trial is ever open. */
+/* Opening a trial always fails, so the other callbacks are never called. */
 const st_kernel_trial_calls st_fft_trial_calls = {.open = open_fft_trial};
 
 #endif
@@ -62,11 +62,13 @@ st_status st_gpu_run_windows(const st_backend *backend, const st_plan *plan, con
 
 #ifdef ST_WITHOUT_ONLINE
 
+/* Only warns if the environment asks for online tuning or for sharing, which this build lacks. */
 void st_learning_open(st_context *context, const st_settings *settings) {
 #ifndef ST_BROWSER /* which has no environment */
     const st_host *host = &context->resources.host;
     int32_t is_asked;
     if (context->heuristics != ST_HEURISTICS_ALL) return;
+
     if (st_learning_asked(&is_asked) != ST_OK)
         host->warn(host->user, st_last_message());
     else if (is_asked)
@@ -92,7 +94,7 @@ st_status st_learning_amend(const st_context *context, int32_t position, const s
 
 st_status st_resident_run(const st_context *context, st_resident_call *call) { return ST_E_UNSUPPORTED; }
 
-/* No context has a learner, so no FFT has a lesson. */
+/* No context has a learner, so there are no peer hints, and no FFT has tuning state. */
 st_wish_board *st_learner_wishes(st_learner *learner) { return NULL; }
 st_transform_lesson *st_transform_lesson_open(st_context *context, const st_fft_request *request) { return NULL; }
 void st_transform_lesson_close(st_transform_lesson *lesson) {}

@@ -75,7 +75,7 @@ static void check_resident_winner(void *user, const st_plan *winner, const st_ch
 
 static st_sources sources_of(void *user, int32_t position) { return st_own_sources_of(user, position); }
 
-/* Why a rule that is written down would not be heard; NULL: it would. */
+/* Returns the reason why the planner would ignore a learned rule in heur.kdsl, or NULL if it would apply the rule. */
 static const char *obstacle(const st_context *context, const st_settings *settings) {
     if (settings->rules_all != NULL || settings->rules_over_all != NULL || settings->rules_midk != NULL || settings->rules_bottomk != NULL)
         return "SPIRAL_HEUR_* has rules, so heur.kdsl is not read";
@@ -174,7 +174,10 @@ static uint64_t workspace_bytes(const st_context *context, int32_t position, con
     return backend->workspace(backend->self, plan, &services) + ST_WORKSPACE_ALIGNMENT;
 }
 
-/* The plan with another Choice. 0: it is none for this request, or needs more than the caller's workspace. */
+/*
+ * Stores in *other a copy of the plan with a different Choice. Returns 0 if that Choice is illegal for the request, or needs more workspace
+ * than the caller provided.
+ */
 static int replace(const st_context *context, int32_t position, const st_plan *plan, const st_rank_buffers *checked,
                    const st_choice *choice, st_plan *other) {
     const st_backend *backend = &context->registry.items[position].backend;
@@ -195,12 +198,15 @@ static double time_of(const st_context *context, int32_t position, const st_plan
 }
 
 static int is_same_output(const char *one, int64_t stride, const char *other, int64_t rows, size_t bytes) {
-    for (int64_t row = 0; row < rows && bytes > 0; row++) /* 0: it was not asked for */
+    for (int64_t row = 0; row < rows && bytes > 0; row++) /* bytes is 0 if the caller did not request this output */
         if (memcmp(one + row * stride, other + (size_t)row * bytes, bytes) != 0) return 0;
     return 1;
 }
 
-/* Runs the challenger into memory of its own, and compares it with what the caller got. */
+/*
+ * Runs a plan into temporary buffers, and compares its results with those already in the caller's buffers. Returns an ST_CHECK_* value, and
+ * stores the time of the run in *ns.
+ */
 static int check(const st_context *context, int32_t position, const st_plan *plan, const st_rank_buffers *checked, st_runner run,
                  double *ns) {
     const st_rank_request *request = &plan->request;

@@ -18,15 +18,15 @@
 
 enum { CPU = ST_BACKEND_CPU - 1 };
 
-/* Ranks [lo, hi) of each row, in which its wanted ranks from `first` to before `last` lie. */
+/* A range of ranks, [lo, hi), that contains entries [first, last) of every row's list of requested ranks. */
 struct window {
     int64_t lo, hi, first, last;
 };
 
-/* Ranks that are no further apart come in one window. */
+/* A requested rank joins the current window if it is at most this far beyond the window's end. Otherwise it starts a new window. */
 enum { NEAR = 16 };
 
-/* The window from rank number `first` of every row on. */
+/* Returns the window that starts with entry `first` of the rows' lists of ranks, and covers as many following entries as are NEAR it. */
 static struct window next_window(const st_order_statistics_request *request, const int64_t *ranks, int64_t first) {
     const int64_t lists = request->ranks_stride == 0 ? 1 : request->rows;
     struct window window = {.first = first, .last = first};
@@ -53,7 +53,7 @@ static void copy_values(const st_order_statistics_request *request, const int64_
     for (int64_t row = 0; row < request->rows; row++)
         for (int64_t i = window->first; i < window->last; i++) {
             const size_t place = (size_t)(ranks[row * request->ranks_stride + i] - window->lo);
-            if (place < width) /* as long as no other thread changes the ranks */
+            if (place < width) /* always true, unless another thread changes `ranks` during the call */
                 memcpy(values + (size_t)(row * request->count + i) * size, from + ((size_t)row * stride + place) * size, size);
         }
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * quantiles.c - quantiles of each row, by the methods of statistic_methods.h. For those that know only ranks, all quantiles are computed
- * here from one list of ranks per row. NaNs rank last, so ignoring them only changes which ranks a row needs.
+ * quantiles.c - quantiles of each row, by the methods of statistic_methods.h. Some methods can only find the values at given ranks. For
+ * them, all quantiles are computed here from one list of ranks per row. NaNs rank last, so ignoring them only changes which ranks a row
+ * needs.
  */
 #include <math.h>
 #include <string.h>
@@ -23,11 +24,17 @@
 #include "spiraltorch/order_statistics.h"
 #include "spiraltorch/quantile.h"
 
+/* Rows are processed in blocks that have at most this many ranks in total, which bounds the scratch memory. */
+enum { MOST_RANKS = 1 << 19 };
+
 /*
- * Ranks that a block of rows may have in all; and so many from which on the last rank, which a NaN takes where there is one, is found
- * beside the others sooner than all elements are looked at.
+ * NaNs sort last, so a row has one exactly if the value at its last rank is NaN. If at least this many ranks are selected anyway, adding
+ * the last rank is faster than a separate pass that counts the NaNs.
  */
-enum { MOST_RANKS = 1 << 19, LAST_BESIDE = 6 };
+enum { MIN_RANKS_TO_ADD_LAST = 6 };
+
+/* The maximum number of quantiles per row. */
+static const int64_t MAX_QUANTILES = MOST_RANKS * (int64_t)1024;
 
 struct quantiles {
     st_context *context;
@@ -35,11 +42,12 @@ struct quantiles {
     const st_quantile_request *request;
     char *to; /* results of the first row */
     st_quantile_points points;
-    int64_t *numbers, *ranks; /* of each row of a block; two ranks for each quantile at most, and the last */
-    char *values;             /* at these ranks */
+    int64_t *numbers; /* for each row of the block, the count of its elements that are not NaN */
+    int64_t *ranks;   /* for each row of the block, the ranks to select: up to two per quantile, plus the row's last rank */
+    char *values;     /* the elements at these ranks */
 };
 
-/* Some rows of the input. */
+/* Consecutive rows of the input, from row `first`, that are processed together. */
 struct block {
     const char *input;
     int64_t first, rows, cols;
@@ -49,15 +57,19 @@ static char *results_of(const struct quantiles *all, int64_t row) {
     return all->to + row * all->request->value_row_stride * st_dtype_size(all->points.result);
 }
 
-/* How many elements of each row are no NaN. *least: the least of them. */
+/* Counts the elements of each row that are not NaN into all->numbers, and stores the smallest count in *least. */
 static st_status count_numbers(struct quantiles *all, const struct block *block, int64_t *least) {
     const st_quantile_request *request = all->request;
     *least = block->cols;
+
+    /* Integers have no NaN. If NaN is an error, the selection itself reports it. */
     if (!st_is_float(request->dtype) || request->nan == ST_QUANTILE_NAN_REFUSED) {
         for (int64_t row = 0; row < block->rows; row++) all->numbers[row] = block->cols;
         return ST_OK;
     }
-    uint64_t lower, upper; /* numbers are what lies between the infinities */
+
+    /* Every value except NaN is in [-infinity, infinity], so count the elements in that range. */
+    uint64_t lower, upper;
     st_element_store(request->dtype, &lower, -INFINITY);
     st_element_store(request->dtype, &upper, INFINITY);
     st_band_request band;
@@ -65,6 +77,7 @@ static st_status count_numbers(struct quantiles *all, const struct block *block,
     band.threads = request->threads;
     band.row_stride = request->row_stride;
     band.col_stride = request->col_stride;
+
     const st_band_buffers buffers = {.struct_size = sizeof buffers, .input = block->input, .counts = all->numbers};
     const st_status status = st_band_compact(all->context, &band, &buffers);
     for (int64_t row = 0; row < block->rows && status == ST_OK; row++)
@@ -72,7 +85,10 @@ static st_status count_numbers(struct quantiles *all, const struct block *block,
     return status;
 }
 
-/* The values at ascending ranks of each row of a block. ranks_stride 0: all rows have the same. */
+/*
+ * Selects the elements at `count` ascending ranks of each row of a block, from all->ranks into all->values. A ranks_stride of 0 means that
+ * all rows share one list of ranks.
+ */
 static st_status find_values(struct quantiles *all, const struct block *block, int64_t count, int64_t ranks_stride) {
     const st_quantile_request *request = all->request;
     st_order_statistics_request wanted;
@@ -84,20 +100,27 @@ static st_status find_values(struct quantiles *all, const struct block *block, i
     wanted.col_stride = request->col_stride;
     wanted.ranks_stride = ranks_stride;
     wanted.device = request->device;
+
     st_statistic_job job = st_order_statistics_job(&wanted, block->input, all->ranks, all->values);
-    job.declined = ~(1U << ST_METHOD_WINDOW | 1U << ST_METHOD_BUCKETS); /* the others would have taken the quantiles themselves */
+    /* Allow only the methods that select by rank. If another method applied, it would have computed the quantiles directly. */
+    job.declined = ~(1U << ST_METHOD_WINDOW | 1U << ST_METHOD_BUCKETS);
     const st_status status = st_statistic_run(all->context, &job);
     return status == ST_E_NAN ? st_statistic_refuse_nan(all->job, block->first) : status;
 }
 
-/* Rows that all have the same ranks: those whose NaNs are not left out. */
+/*
+ * Selects with one list of ranks for all rows, which is possible if no NaN has to be omitted. Stores the list's length in *width. If the
+ * NaNs have not been counted, also selects each row's last rank, and sets all->numbers to less than the row's length if that is NaN.
+ */
 static st_status find_alike(struct quantiles *all, const struct block *block, int is_counted, int64_t *width) {
     const st_dtype dtype = all->request->dtype;
     const int64_t last = block->cols - 1;
+
     st_quantile_points_set(&all->points, block->cols);
     *width = st_quantile_points_ranks(&all->points, all->ranks);
     if (!is_counted && all->ranks[*width - 1] < last) all->ranks[(*width)++] = last;
     const st_status status = find_values(all, block, *width, 0);
+
     for (int64_t row = 0; row < block->rows && status == ST_OK && !is_counted; row++) {
         const char *greatest = all->values + ((row + 1) * *width - 1) * st_dtype_size(dtype);
         all->numbers[row] = isnan(st_element_load(dtype, greatest)) ? last : block->cols;
@@ -105,10 +128,12 @@ static st_status find_alike(struct quantiles *all, const struct block *block, in
     return status;
 }
 
+/* Selects with a separate list of ranks for each row, because omitting NaNs leaves rows of different lengths. */
 static st_status find_apart(struct quantiles *all, const struct block *block, int64_t width) {
     for (int64_t row = 0; row < block->rows; row++) {
         int64_t *ranks = all->ranks + row * width;
         st_quantile_points_set(&all->points, all->numbers[row] > 0 ? all->numbers[row] : 1);
+        /* Pad the list to `width` by repeating its last rank. */
         for (int64_t i = st_quantile_points_ranks(&all->points, ranks); i < width; i++) ranks[i] = ranks[i - 1];
     }
     return find_values(all, block, width, width);
@@ -117,18 +142,24 @@ static st_status find_apart(struct quantiles *all, const struct block *block, in
 static st_status find_block(struct quantiles *all, const struct block *block) {
     const st_quantile_request *request = all->request;
     const int omits = request->nan == ST_QUANTILE_NAN_OMITTED;
-    int64_t least = block->cols, width = 2 * request->count;
-    const int is_counted = !st_is_float(request->dtype) || request->nan != ST_QUANTILE_NAN_PROPAGATES || width < LAST_BESIDE;
+    int64_t least = block->cols;
+    int64_t width = 2 * request->count; /* a quantile is interpolated between two ranks */
+
+    const int is_counted = !st_is_float(request->dtype) || request->nan != ST_QUANTILE_NAN_PROPAGATES || width < MIN_RANKS_TO_ADD_LAST;
     st_status status = is_counted ? count_numbers(all, block, &least) : ST_OK;
     if (status != ST_OK) return status;
+
     const int is_alike = least == block->cols || !omits;
     status = is_alike ? find_alike(all, block, is_counted, &width) : find_apart(all, block, width);
+
     for (int64_t row = 0; row < block->rows && status == ST_OK; row++) {
+        /* The quantiles are NaN (n is 0) if a NaN propagates, or if the row has only NaNs. */
         const int64_t n = omits || all->numbers[row] == block->cols ? all->numbers[row] : 0;
         if (n == 0) {
             st_quantile_points_clear(&all->points, results_of(all, block->first + row), request->value_stride);
             continue;
         }
+
         st_quantile_points_set(&all->points, n);
         st_quantile_points_write(&all->points, all->ranks + (is_alike ? 0 : row * width),
                                  all->values + row * width * st_dtype_size(request->dtype), results_of(all, block->first + row),
@@ -152,7 +183,7 @@ void st_quantile_request_init(st_quantile_request *request, int64_t rows, int64_
                                      .value_stride = 1};
 }
 
-/* The matrix and the rest of what order statistics have too are checked by their own rules. */
+/* Validates the fields that quantiles share with order statistics (shape, strides, dtype and threads), by reusing their check. */
 static st_status check_shape(const st_context *context, const st_quantile_request *request) {
     st_order_statistics_request alike, checked;
     st_order_statistics_request_init(&alike, request->rows, request->cols, 0);
@@ -170,6 +201,7 @@ static st_status check(const st_context *context, const st_quantile_request *req
     if (ST_CHECK_REQUEST_SIZE(st_quantile_request, request) != ST_OK) return ST_E_ARGUMENT;
     const st_status status = check_shape(context, request);
     if (status != ST_OK) return status;
+
     if (st_quantile_method_name(request->method) == NULL)
         return st_fail(ST_E_ARGUMENT, "method is %d; use one of ST_QUANTILE_*", request->method);
     if (request->nan < ST_QUANTILE_NAN_PROPAGATES || request->nan > ST_QUANTILE_NAN_REFUSED)
@@ -177,18 +209,22 @@ static st_status check(const st_context *context, const st_quantile_request *req
     if (request->count < 0) return st_fail(ST_E_ARGUMENT, "count is %lld; it must be at least 0", (long long)request->count);
     if (request->value_row_stride < 0 || request->value_stride < 0)
         return st_fail(ST_E_ARGUMENT, "value_row_stride or value_stride is negative");
+
     if (request->rows == 0 || request->count == 0) return ST_OK;
     if (request->cols == 0) return st_fail(ST_E_ARGUMENT, "cols is 0; a row without elements has no quantiles");
     if (ST_CHECK_OUTPUT_STRIDES("st_quantile_request_init",
                                 {"value_row_stride", request->value_row_stride, request->rows, request->row_stride == 0},
                                 {"value_stride", request->value_stride, request->count, 0}) != ST_OK)
         return ST_E_ARGUMENT;
+
+    /* The size of the output in bytes must not overflow. */
     const int64_t size = st_dtype_size(st_formula_dtype(formula, request->dtype, request->method));
     if (!st_multiply_i64(request->rows - 1, request->value_row_stride, &down) ||
         !st_multiply_i64(request->count - 1, request->value_stride, &across) || !st_add_i64(down, across, &down) ||
-        !st_add_i64(down, 1, &down) || !st_multiply_i64(down, size, &bytes) || request->count > MOST_RANKS * (int64_t)1024)
+        !st_add_i64(down, 1, &down) || !st_multiply_i64(down, size, &bytes) || request->count > MAX_QUANTILES)
         return st_fail(ST_E_ARGUMENT, "count is %lld; so many quantiles of %lld rows are too large", (long long)request->count,
                        (long long)request->rows);
+
     if (input == NULL || q == NULL || values == NULL)
         return st_fail(ST_E_ARGUMENT, "%s is NULL", input == NULL ? "input" : q == NULL ? "q" : "values");
     if ((uintptr_t)values % (uintptr_t)size != 0)
@@ -210,6 +246,7 @@ st_status st_group_quantiles_check(const st_context *context, const st_quantile_
     return check(context, &groups, NULL, input, q, values);
 }
 
+/* Computes the quantiles of all rows, in blocks of at most `most` rows. */
 static st_status find_rows(struct quantiles *all, const char *input, int64_t most) {
     const st_quantile_request *request = all->request;
     st_status status = ST_OK;
@@ -225,15 +262,24 @@ static st_status find_rows(struct quantiles *all, const char *input, int64_t mos
 
 st_status st_quantiles_from_ranks(st_context *context, const st_statistic_job *job) {
     const st_quantile_request *request = &job->request;
-    const int64_t count = request->count, width = 2 * count + 1, fit = MOST_RANKS / width > 1 ? MOST_RANKS / width : 1;
-    const int64_t most = fit < request->rows ? fit : request->rows;
-    /* All that is kept for a block, in one piece: what has 8 bytes an entry, and then the values. */
-    const size_t entries = (size_t)(count * 6 + most + most * width);
-    const size_t bytes = entries * 8 + (size_t)(most * width * st_dtype_size(request->dtype));
+    const int64_t count = request->count;
+    const int64_t width = 2 * count + 1; /* ranks per row: two per quantile, plus the last rank */
+    const int64_t fit = MOST_RANKS / width > 1 ? MOST_RANKS / width : 1;
+    const int64_t most = fit < request->rows ? fit : request->rows; /* rows per block */
+
+    /* One allocation holds all scratch arrays. Those with 8-byte entries come first, which keeps them aligned, and then the values. */
+    enum {
+        ENTRY_BYTES = 8,
+        ENTRIES_PER_QUANTILE = 6 /* one each in `sorted`, `order` and the sort's scratch, and three for its st_quantile_point */
+    };
+    const size_t entries = (size_t)(count * ENTRIES_PER_QUANTILE + most + most * width);
+    const size_t bytes = entries * ENTRY_BYTES + (size_t)(most * width * st_dtype_size(request->dtype));
     char *memory = st_allocate(&context->resources.host, bytes);
     if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for the ranks of the quantiles");
+
     double *sorted = (double *)memory;
     struct quantiles all = {.context = context,
+
                             .request = request,
                             .job = job,
                             .to = job->values,
@@ -243,13 +289,16 @@ st_status st_quantiles_from_ranks(st_context *context, const st_statistic_job *j
                                        .method = request->method,
                                        .count = count,
                                        .q = sorted}};
-    int64_t *order = (int64_t *)(sorted + count), *room = order + count;
+    int64_t *order = (int64_t *)(sorted + count);
+    int64_t *scratch = order + count;
     all.points.order = order;
-    all.points.points = (st_quantile_point *)(room + count);
+    all.points.points = (st_quantile_point *)(scratch + count);
     all.numbers = (int64_t *)(all.points.points + count);
     all.ranks = all.numbers + most;
     all.values = (char *)(all.ranks + most * width);
-    st_quantile_points_sort(job->q, count, sorted, order, room);
+
+    st_quantile_points_sort(job->q, count, sorted, order, scratch);
+
     const st_status status = find_rows(&all, job->input, most);
     st_release(&context->resources.host, memory, bytes);
     return status;
@@ -262,13 +311,16 @@ static st_status run(st_context *context, const st_quantile_request *request, co
     if (checked != ST_OK || request->rows == 0 || request->count == 0) return checked;
     checked = st_input_check(input, request->dtype, request->rows, request->cols, request->row_stride, request->col_stride);
     if (checked != ST_OK) return checked;
+
     st_statistic_job job = {.request = *request, .input = input, .values = values, .q = q, .formula = formula};
+    /* A formula is a callback of the caller's, which only the CPU can run. */
     if (formula != NULL) {
         const char *device = request->device;
         if (device != NULL && strcmp(device, "auto") != 0 && strcmp(device, "cpu") != 0)
             return st_fail(ST_E_ARGUMENT, "device is %s, but a formula runs on the CPU; use \"cpu\"", device);
         job.request.device = "cpu";
     }
+
     if (request->threads == 0 || request->threads > context->resources.threads) job.request.threads = context->resources.threads;
     return st_statistic_run(context, &job);
 }
@@ -287,6 +339,7 @@ st_status st_quantiles_by_formula(st_context *context, const st_quantile_request
     if (formula->combine == NULL) return st_fail(ST_E_ARGUMENT, "formula.combine is NULL");
     if (!st_is_float(formula->result))
         return st_fail(ST_E_ARGUMENT, "formula.result is %d; use a float type, ST_F32 (1) to ST_BF16 (4)", formula->result);
+
     return run(context, request, formula, input, q, values);
 }
 

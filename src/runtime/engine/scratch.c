@@ -11,7 +11,10 @@ struct st_scratch {
     alignas(max_align_t) size_t bytes; /* with this struct's */
 };
 
-/* malloc has smaller ones at hand; larger ones are the system's again after each run. */
+/*
+ * Only blocks in this range of sizes, in bytes, are cached. malloc allocates smaller ones quickly anyway. Larger ones are freed after each
+ * run, so that the system gets the memory back.
+ */
 enum { LEAST_KEPT = 1 << 16, MOST_KEPT = 1 << 27 };
 
 static void drop(st_context *context, st_scratch *block) {

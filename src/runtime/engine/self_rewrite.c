@@ -119,7 +119,7 @@ static void take(void *argument, const st_observation *pair) {
     if (verdict != ST_EVIDENCE_OPEN) arm->decided = verdict == ST_EVIDENCE_ADOPT ? all->pairs : -all->pairs;
 }
 
-/* The device that a bucket speaks of; NULL: it is not here. */
+/* Returns the available device whose key matches the arm's bucket, and stores its index in *position. Returns NULL if there is none. */
 static const st_registered *device_of(const st_context *context, const st_arm *arm, int32_t *position) {
     for (*position = 0; *position < context->registry.count; ++*position) {
         const st_registered *device = &context->registry.items[*position];
@@ -137,7 +137,10 @@ static st_sources sources_for(const st_context *context, const st_arm *arm, int3
     return sources;
 }
 
-/* The rule that follows from an arm that won, and writing it. */
+/*
+ * Formats the rule for an arm whose challenger won into `text`, and if `apply` is set, adds it to heur.kdsl. If the rule cannot be made or
+ * added, trials->why gives the reason.
+ */
 static st_status conclude(const replay *all, const st_arm *arm, int apply, char text[ST_LEARNED_BYTES], char why[ST_MESSAGE_BYTES],
                           st_trials *trials) {
     static const char *const refusals[] = {[ST_EDIT_DONE] = NULL,

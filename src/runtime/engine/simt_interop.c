@@ -43,7 +43,7 @@ static st_status check_simt(const st_context *context, int32_t position) {
                    context->registry.items[position].info.id);
 }
 
-/* The device that a pointer belongs to. */
+/* Finds the CUDA or HIP device that owns a pointer, and stores its index in the registry in *position. */
 static st_status find_owner(const st_context *context, const void *pointer, int32_t *position) {
     const st_status status = st_gpus_discover(context);
     if (status != ST_OK) return status;

@@ -19,9 +19,9 @@ enum { ST_HAS_TUNED_RESULTS = 1 };
 
 struct st_tuned_result {
     st_tuned_result *next;
-    uint32_t number;       /* from 1 at the list's end */
-    int32_t position;      /* of the device */
-    int64_t rows, cols, k; /* it serves only this shape, so that it hides none of the table's measurements */
+    uint32_t number;       /* 1 for the oldest result, which is at the end of the list */
+    int32_t position;      /* the device's index in the registry */
+    int64_t rows, cols, k; /* the result applies only to this shape, so that it hides none of the table's measurements */
     st_table *table;
     st_table_view view;
 };

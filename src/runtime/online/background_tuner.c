@@ -22,7 +22,7 @@
 #include "online/rule_weight.h"
 #include "online/trial_order.h"
 
-/* The log is written at most once a second, and a busy lock is tried again as often. */
+/* One second: the usual delay between two writes of the log, and between two attempts to update a rule file that is busy. */
 static const int64_t pause_ns = 1000000000;
 
 /* Of the candidates that are predicted to be this much slower than the runner, only one per selection kernel family is tried. */
@@ -34,16 +34,19 @@ static const double hopeless = 2;
  */
 static const double too_risky = 16;
 
-/* The first trial of a transform makes two of them, and compares what they give: so many times what one run takes. */
+/*
+ * The estimated cost of an FFT challenger's first trial, as a multiple of the time of one run. That trial has to create two FFTs and to
+ * compare their results.
+ */
 enum { OPENING = 20 };
 
 typedef struct teacher {
     st_learner *learner;
-    st_arms arms;                        /* what the log said, and every pair since */
-    st_learned_line barred[ST_CONTESTS]; /* rules that a person took back */
+    st_arms arms;                        /* statistics of the timed pairs: those read from the log at startup, and all since */
+    st_learned_line barred[ST_CONTESTS]; /* rules that the user has undone; their Choices are not tried again */
     int32_t barred_count;
-    int32_t has_warned;          /* of files that can't be written */
-    int32_t has_warned_of_redis; /* that it can't be asked */
+    int32_t has_warned;          /* set after the first warning that the log or the rule file cannot be read or written */
+    int32_t has_warned_of_redis; /* set after the first warning that a sync with Redis failed */
     st_observation pairs[ST_PAIRS_KEPT];
     char lines[ST_PAIRS_KEPT * ST_OBSERVATION_BYTES];
     st_choice candidates[ST_BACKEND_CANDIDATES];
@@ -135,8 +138,10 @@ static int is_runner_measured(const st_contest *contest) {
 }
 
 /*
- * Fields that a challenger has as the plan. Of a transform these are, for one thread, how threads share its lines, and, for several, what
- * decides a result's last bits: that is planned as for one.
+ * Returns a bit mask of the Choice fields that a challenger must copy from the contest's plan:
+ * - the fields that hard rules set, unless the challenger is the one that withdraws the learned rule;
+ * - for a one-thread FFT, the fields that divide the work among threads;
+ * - for a multithreaded FFT, the fields that affect rounding, because those always come from the one-thread plan.
  */
 static uint32_t fixed_fields(const teacher *self, const st_contest *contest, int32_t withdraws) {
     const uint32_t bits = 1 << ST_FIELD_MK | 1 << ST_FIELD_RADIX | 1 << ST_FIELD_TILE_COLS,
@@ -146,8 +151,9 @@ static uint32_t fixed_fields(const teacher *self, const st_contest *contest, int
 }
 
 /*
- * Whether a challenger is there already. Much of a transform's Choice says nothing of some lines, and the model has one time for all that
- * run in one way.
+ * Whether a new challenger duplicates an existing one. For an FFT, many fields of a Choice have no effect at a given length, so different
+ * Choices can run the same code. The cost model predicts the same time for those, so an FFT challenger also counts as a duplicate if its
+ * predicted time equals that of another challenger or of the runner.
  */
 static int is_known(const teacher *self, const st_contest *contest, const st_challenger *made) {
     const int is_fft = contest->kind == ST_FFT;
@@ -178,7 +184,10 @@ static void add(const teacher *self, st_contest *contest, const st_bucket *bucke
         made.evidence = arm->evidence;
         made.logged_gains = arm->evidence.gains;
         made.is_counted = arm->evidence.pairs > 0;
-        /* By these kernels its answers were right, and of a transform no caller gets them: a short program saves the time. */
+        /*
+         * The log has pairs for this challenger, so it has passed its check with the same kernels. An FFT skips the repeat, which saves a
+         * short program much of its trial budget. That is safe because the results of FFT trials never reach a caller.
+         */
         made.is_checked = contest->kind == ST_FFT;
         if (st_evidence_judge(&arm->evidence, &any) == ST_EVIDENCE_DROP) return;
     }
@@ -279,8 +288,8 @@ static void add_candidates(teacher *self, st_contest *contest, const st_bucket *
 }
 
 /*
- * What may run in place of what does: the plan without what was learned, the plan's other proposals, what other machines found,
- * then all candidates.
+ * Lists the challengers of a contest, in this order: the plan without the learned rule, the planner's other proposals, the Choices that won
+ * on other machines, and the backend's candidates.
  */
 static void find_challengers(teacher *self, st_contest *contest) {
     const st_registered *device = device_at(self, contest->position);
@@ -290,7 +299,7 @@ static void find_challengers(teacher *self, st_contest *contest) {
     contest->at = contest->count = 0;
     contest->tried = st_arms_tried(&self->arms, &bucket);
     sources.learned_from = ST_LEARNED_NONE;
-    sources.wishes = &self->learner->wishes; /* as the contest's plan was made */
+    sources.wishes = &self->learner->wishes; /* the contest's plan was also made with the hints from other machines */
     if (st_decide(device, &contest->plan.caps, &contest->plan.request, &sources, NULL, &plan, &self->decision) != ST_OK) return;
     contest->unlearned = plan.choice;
     if (!st_choice_same(&contest->runner, &plan.choice)) add(self, contest, &bucket, &plan.choice, 1, ST_CHALLENGER_FAMILY);
@@ -307,7 +316,10 @@ static void bar(void *user, const st_learned_line *rule, int64_t number) {
     if (rule->undone != 0 && self->barred_count < ST_CONTESTS) self->barred[self->barred_count++] = *rule;
 }
 
-/* Requests of the bucket that the log knows, and the contest's own. */
+/*
+ * Lists the requests for which a new rule must select the runner: the contest's own request, and then the logged requests of the bucket on
+ * which the runner was tried as a challenger. Returns their number.
+ */
 static int32_t list_requests(const teacher *self, const st_contest *contest, const st_bucket *bucket,
                              st_rank_request requests[ST_ARM_REQUESTS + 1]) {
     int32_t count = 1;
@@ -320,7 +332,10 @@ static int32_t list_requests(const teacher *self, const st_contest *contest, con
     return count;
 }
 
-/* Writes the rule for what a contest runs now, or takes it out. 0: later. */
+/*
+ * Adds the rule for the contest's runner to heur.kdsl, or removes the bucket's rule if it was withdrawn. Returns 0 if the file was busy, so
+ * that the caller must retry later, and otherwise 1, even on failure.
+ */
 static int write_rule(teacher *self, const st_contest *contest, int *outcome) {
     const st_learner_setup *setup = &self->learner->setup;
     const st_registered *device = device_at(self, contest->position);
@@ -425,7 +440,7 @@ static int serve(teacher *self, st_contest *contest) {
     pthread_mutex_lock(&learner->mutex);
     if (!st_choice_same(&contest->runner, &copy.runner)) return 0;
     if (is_written) contest->writes = ST_WRITE_NOTHING;
-    if (outcome == ST_EDIT_BARRED) { /* a person undid this rule while the program ran */
+    if (outcome == ST_EDIT_BARRED) { /* the user undid this rule while the program was running, so revert to the plan's Choice */
         contest->runner = contest->plan.choice;
         st_contest_track(learner, contest);
     }
@@ -434,7 +449,7 @@ static int serve(teacher *self, st_contest *contest) {
     return !is_written;
 }
 
-/* With the mutex, which is free meanwhile. */
+/* Runs the callback that st_learner_ask requested. Call with the mutex held; it is released during the callback. */
 static void run_errand(st_learner *learner) {
     st_stoppable call;
     learner->has_errand = 0;
@@ -446,7 +461,10 @@ static void run_errand(st_learner *learner) {
     pthread_mutex_lock(&learner->mutex);
 }
 
-/* All that waits; the mutex is held, but not while anything is read or written. 1: something has to be tried again. */
+/*
+ * Does all pending work: logs the new pairs, serves the contests, and runs a requested callback. Call with the mutex held; it is released
+ * during I/O. Returns 1 if the rule file was busy, so that the call must be repeated later.
+ */
 static int work(teacher *self) {
     st_learner *learner = self->learner;
     int again = 0;
@@ -473,7 +491,7 @@ static int is_time_to_meet(const st_learner *learner) {
     return learner->unison != NULL && st_clock_ns() >= st_redis_sync_due(learner->unison);
 }
 
-/* With the mutex, which is free meanwhile. */
+/* Syncs with Redis, and warns of the first failure. Call with the mutex held; it is released during the sync and the warning. */
 static void meet(teacher *self) {
     st_learner *learner = self->learner;
     pthread_mutex_unlock(&learner->mutex);
@@ -488,7 +506,10 @@ static void meet(teacher *self) {
     pthread_mutex_lock(&learner->mutex);
 }
 
-/* is_short: for a second at most. Else until somebody asks, or it is time to meet. */
+/*
+ * Sleeps until another thread signals learner->wake, or until a timeout. If is_short is set, the timeout is one second. Otherwise it is the
+ * time of the next Redis sync, and there is none if sharing is off.
+ */
 static void sleep_until_asked(st_learner *learner, int is_short) {
     struct timespec until;
     int64_t rest_ns = pause_ns;
@@ -529,7 +550,7 @@ void st_learner_main(void *argument) {
             continue;
         }
         if (again || !has_work(learner)) sleep_until_asked(learner, again || learner->pair_count > 0);
-        /* Pairs gather for a second, so that the log is not opened for each. */
+        /* Batch the pairs for a second, or until their buffer is half full, so that the log is not opened for each pair. */
         if (!has_work(learner) && learner->pair_count < ST_PAIRS_KEPT / 2 && st_clock_ns() - written < pause_ns && !learner->stops)
             continue;
         again = work(self);

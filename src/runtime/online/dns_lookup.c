@@ -31,7 +31,7 @@ static int has_time(int64_t deadline_ns, int stop) {
 }
 
 static st_status ask(const char *host, const char *port, int64_t deadline_ns, int stop, struct addrinfo **found) {
-    /* Not from the host's allocator: a request that can't be called back may outlive the context. */
+    /* Use calloc, not the context's allocator: a request that cannot be canceled may outlive the context. */
     lookup *self = calloc(1, sizeof *self);
     if (self == NULL) return st_fail(ST_E_MEMORY, "no memory to look up a name");
     struct gaicb *list[] = {&self->request};
@@ -46,8 +46,9 @@ static st_status ask(const char *host, const char *port, int64_t deadline_ns, in
     }
     while (gai_error(&self->request) == EAI_INPROGRESS && has_time(deadline_ns, stop))
         gai_suspend((const struct gaicb *const *)list, 1, &step);
+    /* glibc may still write to a request that it could not cancel, so `self` is deliberately leaked in that case. */
     if (gai_error(&self->request) == EAI_INPROGRESS && gai_cancel(&self->request) == EAI_NOTCANCELED)
-        return st_fail(ST_E_IO, "its name was not found in time"); /* the memory is glibc's from here on */
+        return st_fail(ST_E_IO, "its name was not found in time");
     const int error = gai_error(&self->request);
     *found = error == 0 ? self->request.ar_result : NULL;
     free(self);

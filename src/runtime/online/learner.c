@@ -19,11 +19,13 @@
 #include "online/trial_order.h"
 #include "rank/request.h"
 
-/*
- * Of all calls at most one in ten takes part, and trials may cost a fiftieth of the time that all calls take. Timing a call takes some
- * 50 ns: of short ones every sixteenth stands for the others.
- */
-enum { CALLS_A_PART = 10, TIME_SHARE = 50, SHORT_NS = 5000, SHORT_ONES = 16 };
+/* The budget of trials, and the sampling of short calls. */
+enum {
+    CALLS_A_PART = 10, /* at most one call in this many takes part in a trial */
+    TIME_SHARE = 50,   /* trials may cost 1 / TIME_SHARE of the total time of all calls */
+    SHORT_NS = 5000,   /* a call that is predicted to be faster than this is short: timing it, at about 50 ns, would cost over 1% */
+    SHORT_ONES = 16    /* only one short call in this many is timed, and its time is counted this many times */
+};
 
 /* A call that is predicted to take this long always looks at its contest, which costs it under 1%. Only such calls have exempt trials. */
 enum { LONG_NS = 20000 };
@@ -31,13 +33,16 @@ enum { LONG_NS = 20000 };
 /* A pair is given up if its second call does not come within a second, or its times within ten. */
 static const int64_t pair_ns = 1000000000, late_ns = 10000000000;
 
-/* The address of a thread's own byte is its number. */
+/* Returns a nonzero ID of the calling thread: the address of a thread-local byte. */
 static uintptr_t this_thread(void) {
     static _Thread_local char own;
     return (uintptr_t)&own;
 }
 
-/* Whether calls run another Choice than the plan's. A transform's do in the next context: in this one its results keep their bits. */
+/*
+ * Whether calls run a different Choice than their plan has. This is never so for an FFT: Choices round differently, and results must stay
+ * bit-identical within a context. A learned FFT Choice takes effect in the next context.
+ */
 static int is_replaced(const st_contest *contest) {
     return contest->kind != ST_FFT && !st_choice_same(&contest->runner, &contest->plan.choice);
 }
@@ -47,7 +52,10 @@ static int is_watched(const st_contest *contest) {
     return contest->kind != ST_FFT && !st_choice_same(&contest->runner, &contest->unlearned);
 }
 
-/* What a pair's runs take beyond the calls that they are; a transform's are none. */
+/*
+ * Returns the overhead of one trial pair in nanoseconds. For a selection, the two runs are real calls, so only the challenger's excess time
+ * is lost. For an FFT, both runs are extra work.
+ */
 static double lost_by(const st_contest *contest, double runner_ns, double challenger_ns) {
     return contest->kind == ST_FFT ? runner_ns + challenger_ns : fmax(0, challenger_ns - runner_ns);
 }
@@ -60,7 +68,10 @@ static int is_of(const st_contest *contest, const st_contest *key) {
            contest->form == key->form;
 }
 
-/* The contest of a plan's bucket, or a free place for it; NULL where there is none of either. */
+/*
+ * Looks up the contest of a plan's bucket in the hash table. If there is none, returns a free slot with the bucket's key filled in, or NULL
+ * if all probed slots are taken.
+ */
 static st_contest *find(st_learner *learner, const st_plan *plan, int32_t position, int32_t form) {
     const st_rank_request *request = &plan->request;
     const st_contest key = {.position = position,
@@ -160,7 +171,7 @@ static void drop_pair(st_learner *learner) {
     atomic_store(&learner->pair_thread, 0);
 }
 
-/* The second call of the open pair, where this is it. */
+/* If this call can be the second of the open pair (same thread, same request), sets up its turn and returns 1. Otherwise returns 0. */
 static int is_second(st_learner *learner, const st_plan *plan, const st_contest *contest, st_turn *turn) {
     st_open_pair *pair = &learner->pair;
     if (!pair->is_open || pair->has_second || atomic_load(&learner->pair_thread) != this_thread()) return 0;
@@ -232,8 +243,9 @@ static void choose_turn(st_learner *learner, const st_plan *plan, int32_t positi
 }
 
 /*
- * One call in eight may begin a trial, where the share of calls allows it: not every eighth, because requests that come in turns would
- * then always meet the same ones. Multiples of the golden ratio are even for any turns (Weyl 1916).
+ * Whether call number `call` may begin a trial. One call in eight may, if the share of calls in trials stays within its limit. Taking every
+ * eighth call would always pick the same request from a program that cycles through, say, four. So the call number is multiplied by the
+ * golden ratio, whose multiples are evenly distributed for any period (Weyl 1916).
  */
 static int may_begin_at(const st_learner *learner, uint64_t call) {
     const uint64_t taking_part = atomic_load_explicit(&learner->taking_part, memory_order_relaxed);
@@ -251,7 +263,8 @@ void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position
     const int tells = learner->setup.sharing.publishes, has_trials = learner->setup.has_trials;
     if (learner->forks != st_forks() || (!tells && !has_trials)) return;
     const uint64_t call = atomic_fetch_add_explicit(&learner->calls, 1, memory_order_relaxed);
-    const int is_sample = tells && call * 0x9e3779b97f4a7c15u >> 60 == 0; /* one in sixteen, as in may_begin_at */
+    /* One call in sixteen is timed for sharing with other machines. It is picked by the golden-ratio hash that may_begin_at explains. */
+    const int is_sample = tells && call * 0x9e3779b97f4a7c15u >> 60 == 0;
     turn->is_told = is_sample;
     turn->time_counts = is_sample;
     if (!has_trials) return;
@@ -288,7 +301,8 @@ static void keep_pair(st_learner *learner, const st_contest *contest, double run
                              .challenger_ns = challenger_ns,
                              .challenger_first = learner->pair.challenger_first,
                              .form = contest->form};
-    pair->request.struct_size = (uint32_t)contest->position; /* until the thread, which knows the device's name, writes it */
+    /* Borrow struct_size to pass the device's index. write_log in background_tuner.c looks up the device's name and restores the field. */
+    pair->request.struct_size = (uint32_t)contest->position;
 }
 
 /* Counts the pair for the other machines. */
@@ -349,7 +363,7 @@ static void end_of_pair(st_learner *learner, const st_turn *turn, double ns) {
     }
     st_contest *contest = &learner->contests[pair->contest];
     if (contest->state != ST_CONTEST_ON || !st_choice_same(&contest->challengers[contest->at].choice, &pair->challenger)) {
-        drop_pair(learner); /* a check that ended meanwhile sent the challenger away */
+        drop_pair(learner); /* this challenger is no longer on trial, for example because a check rejected it during the pair */
         return;
     }
     const double runner_ns = pair->challenger_first ? ns : pair->first_ns, challenger_ns = pair->challenger_first ? pair->first_ns : ns;

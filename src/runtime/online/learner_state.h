@@ -56,7 +56,7 @@ typedef struct st_contest {
     int32_t at, count;                              /* the challenger on trial, and how many there are */
     st_challenger challengers[ST_CHALLENGERS];
     int32_t writes;      /* ST_WRITE_* */
-    st_evidence won;     /* of the runner, when it was adopted */
+    st_evidence won;     /* the evidence with which the runner won, when it was adopted */
     st_choice unlearned; /* the Choice without a learned rule; the plan's own until the thread has worked it out */
     int32_t is_tracked;  /* counted in the learner's `tracked` */
     st_slowdown_watch watch;
@@ -77,7 +77,7 @@ typedef struct st_open_pair {
     st_choice challenger;
     st_rank_request request;
     int64_t opened_ns;
-    double first_ns; /* 0: the first run has not ended */
+    double first_ns; /* the time that the first run took; 0 until that run has ended */
 } st_open_pair;
 
 struct st_learner {

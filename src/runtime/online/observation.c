@@ -59,7 +59,7 @@ size_t st_observation_write(const st_observation *pair, char line[ST_OBSERVATION
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
 
-/* The members that a pair has, a bit each once they are read. */
+/* The members of a pair's JSON object. Each value is an index into `names`, and a bit position in the mask of members read so far. */
 enum {
     SCHEMA,
     TIME,
@@ -109,7 +109,7 @@ static int read_choice(const st_json_parser *parser, const st_json_value *object
     return 1;
 }
 
-/* The position of a text among names, which `name_of` gives for first to last; 0: none. */
+/* Returns the i in [first, last] for which name_of(i) equals a JSON string, or 0 if there is none or the value is not a string. */
 static int32_t word(const st_json_value *value, int32_t first, int32_t last, const char *(*name_of)(int32_t)) {
     for (int32_t i = first; i <= last && value->type == ST_JSON_STRING; i++)
         if (strcmp(value->text, name_of(i)) == 0) return i;

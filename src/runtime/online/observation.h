@@ -15,7 +15,7 @@
 #include "spiraltorch/json_parser.h"
 #include "spiraltorch/rank.h"
 
-/* Two runs of one request, by two plans. */
+/* A timed pair: the same request was run once with the current Choice (the incumbent) and once with a challenger. */
 typedef struct st_observation {
     int64_t time;                        /* seconds since 1970 */
     char device[ST_BUCKET_DEVICE_BYTES]; /* as in st_bucket */

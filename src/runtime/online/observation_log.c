@@ -19,7 +19,10 @@
 
 static const char *const files[] = {"observations.1.ndjson", "observations.ndjson"}; /* the older first */
 
-/* Who gets the lock looks again: another may have made room meanwhile. A busy lock leaves it to the next time. */
+/*
+ * Rotates a full log by renaming it. The size is checked again under the lock, because another process may have just rotated the log. If
+ * the lock is busy, rotation is left to a later append.
+ */
 static void make_room(const char *path) {
     char lock_path[ST_STATE_PATH_BYTES], old[ST_STATE_PATH_BYTES];
     struct stat about;
@@ -39,7 +42,10 @@ st_status st_log_append(const char *lines, size_t bytes) {
     if (stat(path, &about) == 0 && about.st_size >= ST_LOG_BYTES) make_room(path);
     const int file = open(path, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
     if (file < 0) return st_fail_system(errno, "%s: cannot open", st_show_path(shown, path));
-    /* In one call, or others' lines would come between; what a full disk cuts short is a broken line, which readers leave out. */
+    /*
+     * Use a single write, so that lines from other processes cannot be interleaved. If a full disk truncates it, try to end the partial
+     * line with a newline. Readers skip that line as invalid.
+     */
     const ssize_t written = write(file, lines, bytes);
     const int error = written < 0 ? errno : ENOSPC;
     if (written > 0 && (size_t)written < bytes) (void)!write(file, "\n", 1);
@@ -69,14 +75,17 @@ static void hear_lines(const st_json_parser *parser, const char *text, size_t by
     }
 }
 
-/* is_own: a file of the state folder; else a person's, which may be a pipe. */
+/*
+ * Reads one log and passes its lines to the callbacks. is_own is 1 for a log in the configuration directory, which must be a regular file,
+ * and 0 for a path from the user, which may also be a pipe.
+ */
 static st_status read_one(const st_host *host, const st_json_parser *parser, const char *path, int is_own, st_log_ears *ears) {
     st_source source;
     void *text = NULL;
     size_t size = 0, count = 0;
     st_status status = is_own ? st_source_open_file(path, &source) : st_source_open(path, &source);
     if (status != ST_OK) return status;
-    /* Writers that all appended at once may have passed the limit a little. */
+    /* Read up to twice the rotation size, because concurrent writers can make a log grow slightly beyond it. */
     status = st_source_read_up_to(host, &source, 2 * (size_t)ST_LOG_BYTES, &text, &size, &count);
     st_source_close(&source);
     if (status == ST_OK) hear_lines(parser, text, count, ears);

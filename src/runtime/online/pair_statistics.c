@@ -6,7 +6,7 @@
 
 #include "base/memory.h"
 
-/* A log of 8 MiB that somebody made up has no more arms than lines; what is beyond this is no longer told apart. */
+/* The log is untrusted, and each of its lines could name a new arm. Once the list has this many arms, pairs of new arms are ignored. */
 enum { MOST_ARMS = 4096 };
 
 st_arm *st_arms_find(const st_arms *arms, const st_bucket *bucket, const st_choice *incumbent, const st_choice *challenger) {

@@ -20,7 +20,7 @@ typedef struct st_arm {
 /* Initialize to zero except for host. Free with st_arms_clear. */
 typedef struct st_arms {
     const st_host *host;
-    st_arm *items; /* in the order in which they were first seen */
+    st_arm *items; /* the arms, in the order in which their first pairs were added */
     size_t count, bytes;
 } st_arms;
 
@@ -33,7 +33,7 @@ st_arm *st_arms_find(const st_arms *arms, const st_bucket *bucket, const st_choi
 /* Discards a bucket's evidence. Its challengers still count as tried. */
 void st_arms_forget(st_arms *arms, const st_bucket *bucket);
 
-/* How many challengers were tried in a bucket. */
+/* Returns the number of distinct challengers that were tried in a bucket. */
 int64_t st_arms_tried(const st_arms *arms, const st_bucket *bucket);
 
 void st_arms_clear(st_arms *arms);

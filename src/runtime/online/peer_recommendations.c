@@ -21,7 +21,7 @@
  */
 static const st_evidence_rules winning = {.least_pairs = 5, .least_gain = 0.05, .challengers = 1};
 
-/* A wish has half its weight at HALF_PAIRS. The other two bound the time that untrusted numbers can cost. */
+/* A hint gets half of the maximum weight at HALF_PAIRS pairs. The other two constants bound the time that untrusted numbers can cost. */
 enum { HALF_PAIRS = 16, MOST_PAIRS = 1 << 16, MOST_WINNERS = 16 };
 
 typedef struct winner {
@@ -48,7 +48,7 @@ static int has_lost(const st_tally *pairs, int32_t count, const st_choice *choic
     return 0;
 }
 
-/* Puts a winner among those that stand by falling gain; the last may drop out. Returns their number. */
+/* Inserts a winner into a list that is sorted by decreasing gain. If the list is full, the worst is dropped. Returns the new count. */
 static int32_t place(winner winners[MOST_WINNERS], int32_t count, winner found) {
     if (count == MOST_WINNERS && winners[count - 1].gain >= found.gain) return count;
     count += count < MOST_WINNERS;
@@ -77,7 +77,7 @@ static int32_t find_winners(const st_tally *heard, int32_t count, int32_t first,
     return kept;
 }
 
-/* ---- wishes ----------------------------------------------------------------------------------------------------------- */
+/* ---- hints ------------------------------------------------------------------------------------------------------------ */
 
 typedef struct wish_list {
     int32_t count;
@@ -107,8 +107,9 @@ static int has_evidence(const st_learner *learner, const st_arms *arms, const st
 }
 
 /*
- * News come at any time, and a context's transforms keep their bits. So no wish is for one thread's plan, which decides them: these Choices
- * are tried, and then learned. Of several threads' plan a transform takes no more than how they share its lines.
+ * Whether a bucket may get a hint. Data from peers can arrive at any time, but FFT results must stay bit-identical within a context. An
+ * FFT's one-thread plan determines its rounding, so it gets no hints; Choices that peers recommend for it are only tried as challengers.
+ * Its multithreaded plan may get hints, because that only determines how the work is divided among threads.
  */
 static int may_be_wished(const st_tally *tally) { return tally->kind != ST_FFT || tally->threads > 1; }
 
@@ -134,8 +135,8 @@ static void gather(const st_learner *learner, const st_arms *arms, wish_list *wi
 }
 
 /*
- * Trials compare with the plan that a bucket had when they began, so that this plan stays as it is: a bucket in which they are under way
- * keeps the wish that it has, or has none.
+ * Keeps the hints of buckets that already have a contest unchanged: such a bucket keeps its published hint, if any, and gets no new one.
+ * Trials compare challengers with the plan that the bucket had when its contest opened, so that plan must not change.
  */
 static void settle(st_learner *learner, wish_list *wishes) {
     int32_t present_count, kept = 0;

@@ -12,7 +12,10 @@ static int digit_of(char digit) {
     return digit >= 'A' && digit <= 'F' ? digit - 'A' + 10 : -1;
 }
 
-/* Copies a part of the URL; %40 is an at sign, and so on. 0: it is too long, or broken. */
+/*
+ * Copies a part of the URL and decodes percent escapes, such as %40 for '@'. Returns 0 if the part does not fit, or has an invalid escape
+ * or a control character.
+ */
 static int copy_part(const char *from, const char *end, char *to, size_t size) {
     size_t used = 0;
     for (; from < end; from++) {
@@ -29,7 +32,7 @@ static int copy_part(const char *from, const char *end, char *to, size_t size) {
     return 1;
 }
 
-/* Digits alone, up to a greatest number; -1: they are none. */
+/* Parses a decimal number without a sign. Returns -1 if the text is empty, has any other character, or is greater than `most`. */
 static int32_t number_of(const char *from, const char *end, int32_t most) {
     int32_t number = 0;
     if (from == end) return -1;
@@ -46,7 +49,7 @@ static const char *last_of(const char *from, const char *end, char sought) {
     return end > from ? end - 1 : NULL;
 }
 
-/* "host:port", where an IPv6 address stands in brackets. */
+/* Parses "host" or "host:port". An IPv6 address is in brackets, as in "[::1]:6379". Returns 0 if the text is malformed. */
 static int read_place(const char *from, const char *end, st_redis_address *address) {
     const char *host_end = from, *port;
     if (from < end && *from == '[') {

@@ -23,7 +23,7 @@
 struct st_redis_link {
     st_host host;
     st_redis_address address;
-    int stops[2]; /* a pipe: what is written to its end 1 ends every wait */
+    int stops[2]; /* a pipe that every wait polls; st_redis_stop writes to stops[1] to interrupt the waits */
     int socket;   /* -1: there is no connection */
     int64_t deadline_ns;
 };
@@ -32,7 +32,7 @@ struct st_redis_link {
 
 typedef struct answer {
     const st_redis_command *command;
-    const char *password; /* what is not to be shown */
+    const char *password; /* a reply that contains it is replaced by "?", so that it never appears in a message */
     int type;             /* REDIS_REPLY_*; 0: nothing yet */
     int is_wrong;
     long long integer;
@@ -60,7 +60,10 @@ static void *take_string(const redisReadTask *task, char *text, size_t length) {
     return self;
 }
 
-/* NULL ends the reading: a header of twelve bytes may speak of billions of items, or of lists within lists. */
+/*
+ * Called by hiredis for the header of an array. Returning NULL aborts parsing. That rejects arrays that are unexpected, nested or too long:
+ * a header of only twelve bytes can announce a billion items.
+ */
 static void *take_list(const redisReadTask *task, item_count count) {
     answer *self = task->privdata;
     if (task->parent != NULL || self->command->take == NULL || (uint64_t)count > ST_REDIS_ITEMS) return NULL;
@@ -99,13 +102,13 @@ static void hang_up(st_redis_link *link) {
     link->socket = -1;
 }
 
-/* Servers close connections that say nothing for long. */
+/* Whether an idle connection is unusable, because it was closed or has unexpected data. Servers close connections that stay idle. */
 static int has_ended(const st_redis_link *link) {
     char byte;
     return recv(link->socket, &byte, 1, MSG_PEEK) >= 0 || (errno != EAGAIN && errno != EWOULDBLOCK);
 }
 
-/* Waits until the socket can be read or written. */
+/* Waits until the socket is ready for `events` (POLLIN or POLLOUT). Returns ST_E_IO at the deadline, or after st_redis_stop. */
 static st_status wait_for(const st_redis_link *link, short events) {
     for (;;) {
         struct pollfd asked[] = {{.fd = link->socket, .events = events}, {.fd = link->stops[0], .events = POLLIN}};
@@ -195,7 +198,10 @@ static st_status exchange(const st_redis_link *link, const st_redis_command *com
     return status == ST_OK && got->is_wrong ? st_fail(ST_E_IO, "its answer is of another type") : status;
 }
 
-/* Says who asks, or which database is meant. What the server says to that may repeat the password. */
+/*
+ * Sends an AUTH or SELECT command of two or three parts. If the server rejects it, the error message is `refused` and not the server's
+ * reply, which might repeat the password.
+ */
 static st_status greet(const st_redis_link *link, const char *first, const char *second, const char *third, const char *refused) {
     const char *parts[] = {first, second, third};
     const size_t lengths[] = {strlen(first), strlen(second), third == NULL ? 0 : strlen(third)};

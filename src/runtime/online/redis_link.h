@@ -24,7 +24,7 @@ st_status st_redis_check(const st_redis_address *address);
 /* Creates a link without connecting. host must outlive it. Errors: ST_E_UNSUPPORTED in a build without hiredis, ST_E_IO, ST_E_MEMORY. */
 st_status st_redis_create(const st_host *host, const st_redis_address *address, st_redis_link **link);
 
-/* Closes the connection. NULL is allowed. */
+/* Closes the connection, if there is one, and frees the link. Does nothing if link is NULL. */
 void st_redis_destroy(st_redis_link *link);
 
 /* Interrupts current and future waits. Thread-safe. */

@@ -19,9 +19,12 @@
 static const int64_t second_ns = 1000000000, answer_ns = 1000000000, parting_ns = 30000000, longest_pause_ns = 300 * (int64_t)1000000000;
 
 /*
- * KEYS: the hash. ARGV: the publisher's field, the number of its news, the seconds to live, then fields and what to add to them. Redis
- * takes back nothing of a script that fails half way, so all that could fail is looked at first; and the number comes last. A hash of many
- * thousand fields, most of them of publishers long gone, begins anew.
+ * The Lua script that adds one update to a device's totals. It ignores an update whose sequence number it has already seen.
+ *     KEYS[1]       the device's hash
+ *     ARGV[1..3]    the publisher's field, the update's sequence number, and the hash's time to live in seconds
+ *     ARGV[4...]    pairs of a field and its increment
+ * Redis does not roll back a script that fails midway. So the script checks everything that could fail before it writes, and stores the
+ * sequence number after the increments. A hash with over 24,000 fields, mostly from publishers that have exited, is deleted and restarted.
  */
 static const char publish_script[] =
     "local kind = redis.call('TYPE', KEYS[1])['ok']\n"
@@ -38,7 +41,10 @@ static const char publish_script[] =
     "redis.call('EXPIRE', KEYS[1], ARGV[3])\n"
     "return 1\n";
 
-/* A command of the script: EVAL, the script, 1, the key, three arguments, and three pairs a tally. */
+/*
+ * The command that runs the script begins with HEAD parts: "EVAL", the script, "1", the key, and ARGV[1..3]. Each tally adds six more:
+ * three fields with their increments. PARTS is the maximum total.
+ */
 enum { HEAD = 7, PARTS = HEAD + 6 * ST_TALLIES };
 enum { KEY_BYTES = ST_BUCKET_DEVICE_BYTES + 16, FIELD_BYTES = ST_TALLY_BYTES + 4, NUMBER_BYTES = 24 };
 
@@ -47,16 +53,17 @@ struct st_redis_sync {
     st_sharing sharing;
     st_redis_link *link;
     char publisher[24];
-    char keys[ST_REGISTRY_MOST][KEY_BYTES]; /* of each device's hash; empty: nothing is shared of it */
+    char keys[ST_REGISTRY_MOST][KEY_BYTES]; /* the Redis key of each device's hash; "" if the device's timings are not shared */
     int32_t device_count;                   /* the keys that have been set */
-    int64_t number;                         /* of the news that wait */
+    int64_t number;                         /* the sequence number of the queued update, `news` */
     int32_t news_count;
     st_tally news[ST_TALLIES];
     int64_t due_ns, pause_ns;
     int32_t has_heard; /* at the last meeting */
     int32_t heard_count, raw_count;
     int64_t publishers, publishers_seen;
-    st_tally *heard, *raw; /* raw: what an answer has said so far, a field each */
+    st_tally *heard; /* the merged tallies of the last successful fetch */
+    st_tally *raw;   /* the fetch in progress, with one entry for each field of a hash */
     size_t heard_bytes, raw_bytes;
     int32_t position; /* that the answer is about */
     st_status trouble;
@@ -98,7 +105,7 @@ static void add_tally(st_redis_sync *unison, int32_t *count, const st_tally *tal
     }
 }
 
-/* The news of one device; they are gone from the list once Redis has them. */
+/* Publishes the queued tallies of one device. On success, removes them from the queue. */
 static st_status publish_device(st_redis_sync *unison, int32_t position, int64_t within_ns) {
     char number[NUMBER_BYTES], ttl[NUMBER_BYTES];
     int32_t count = 0, left = 0;
@@ -150,7 +157,10 @@ static void hear_number(st_redis_sync *unison, const char *text, size_t length) 
     if (last->wins != 0) last->wins = number;
 }
 
-/* A field's name begins an entry of `raw`, which has a 1 where its number belongs. */
+/*
+ * Parses the name of a hash field, and appends an entry to `raw`. The name's last letter selects a member of the tally, which is set to 1
+ * as a marker; hear_number then replaces the marker with the field's value. Returns 0 if no entry was appended.
+ */
 static int hear_name(st_redis_sync *unison, const char *text, size_t length) {
     st_tally tally;
     if (length > 2 && text[0] == 'p' && text[1] == ':') unison->publishers_seen++;
@@ -170,7 +180,7 @@ static int hear_name(st_redis_sync *unison, const char *text, size_t length) {
     return 1;
 }
 
-/* Names and numbers come in turns. */
+/* The state of parsing an HGETALL reply, in which field names and their values alternate. */
 typedef struct listening {
     st_redis_sync *unison;
     int is_number, is_known;
@@ -198,7 +208,10 @@ static int compare_times(const void *a, const void *b) {
     return (one > other) - (one < other);
 }
 
-/* Brings the fields of each tally together, and keeps those that can be true. */
+/*
+ * Merges the three entries of each tally, one per hash field, in place. Drops the tallies that are incomplete or implausible, sorts the
+ * others, and returns their number.
+ */
 static int32_t merge(st_tally *items, int32_t count) {
     int32_t kept = 0;
     if (count > 0) qsort(items, (size_t)count, sizeof *items, compare);
@@ -206,7 +219,7 @@ static int32_t merge(st_tally *items, int32_t count) {
         st_tally all = items[i];
         int32_t j = i + 1;
         for (; j < count && st_tally_compare(&all, &items[j]) == 0; j++) {
-            /* Each field is there once, so that nothing is added but to 0. */
+            /* Each entry sets a different member and leaves the others 0, so a bitwise OR combines them. */
             all.runs |= items[j].runs;
             all.sum |= items[j].sum;
             all.squares |= items[j].squares;

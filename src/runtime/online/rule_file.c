@@ -14,7 +14,7 @@
 
 enum { TRIES = 4 };
 
-/* The file as it is now; one byte more than a program may have shows that it is none. */
+/* Reads heur.kdsl. The limit is one byte more than the maximum size of a program, so that an oversized file can be detected. */
 static st_status read_now(const st_host *host, char path[ST_STATE_PATH_BYTES], void **text, size_t *size, size_t *count) {
     return st_state_read(host, "heur.kdsl", ST_SPIRALK_BYTES + 1, path, text, size, count);
 }
@@ -29,7 +29,10 @@ static st_status is_as_read(const st_host *host, const void *text, size_t count,
     return status;
 }
 
-/* One reading and, if nobody else wrote meanwhile, one writing. *outcome BUSY: somebody did. */
+/*
+ * Makes one attempt to read, edit and replace the file. If another writer changed the file in the meantime, leaves it untouched and sets
+ * *outcome to ST_EDIT_BUSY.
+ */
 static st_status edit_once(const st_host *host, const st_rule_edit *edit, const st_rule_limits *limits, int64_t now, int *outcome) {
     char path[ST_STATE_PATH_BYTES], *changed = NULL;
     void *text;

@@ -15,7 +15,7 @@
 #include "spiraltorch/status.h"
 
 typedef struct st_rule_limits {
-    int64_t cooldown; /* seconds between two rules of one bucket: ST_SR_COOLDOWN_SEC */
+    int64_t cooldown; /* minimum seconds before a bucket's rule may be replaced: ST_SR_COOLDOWN_SEC */
     int64_t expiry;   /* seconds until a rule or an undo expires: ST_SR_EXPIRY_DAYS */
     int32_t lines;    /* maximum number of learned rules: ST_SR_MAX_LINES */
 } st_rule_limits;
@@ -32,10 +32,10 @@ typedef struct st_rule_edit {
 
 enum {
     ST_EDIT_DONE = 0,
-    ST_EDIT_BUSY,    /* another writer has the lock, or the file kept changing: try later */
-    ST_EDIT_COOLING, /* the bucket's rule is younger than the cooldown */
+    ST_EDIT_BUSY,    /* another writer holds the lock, or the file kept changing during the edit; try again later */
+    ST_EDIT_COOLING, /* the rule was not added, because the bucket's current rule is newer than the cooldown period */
     ST_EDIT_BARRED,  /* the user undid this rule */
-    ST_EDIT_NONE     /* there is no such rule to withdraw or undo */
+    ST_EDIT_NONE     /* the bucket has no active rule to withdraw or undo */
 };
 
 /*

@@ -8,11 +8,11 @@
 #include "online/rule_file.h"
 #include "plan/rule_book.h"
 
-/* A line of the text with its break; learned: it is one of ours, which stays. */
+/* One line of the rule text, including its newline. It is either a learned rule or a hand-written line. */
 typedef struct line {
     const char *text;
     size_t length;
-    int64_t learned; /* its time; 0: a person's line */
+    int64_t learned; /* the Unix time at which the rule was learned; 0 for a hand-written line */
     int is_new;      /* written anew from `rule` */
     int gone;
     st_learned_line rule;
@@ -33,7 +33,10 @@ typedef struct lines {
     size_t age_count;
 } lines;
 
-/* Lines are large because a rule is; a person's program of 4096 statements still fits some megabytes. */
+/*
+ * Splits the text into lines, and parses the learned ones. Every `line` has space for a parsed rule, which makes it large, but even a
+ * hand-written program of 4096 statements needs only a few megabytes.
+ */
 static st_status cut(lines *all, const char *text, size_t bytes) {
     size_t breaks = 2;
     for (size_t i = 0; i < bytes; i++) breaks += text[i] == '\n';
@@ -58,20 +61,23 @@ static int is_of(const line *item, const st_bucket *bucket) {
     return item->learned != 0 && !item->gone && st_bucket_compare(&item->rule.bucket, bucket) == 0;
 }
 
-/* The bucket's rule that holds. */
+/* Returns the bucket's active rule, or NULL if it has none. */
 static line *find(const lines *all, const st_bucket *bucket) {
     for (size_t i = 0; i < all->count; i++)
         if (all->items[i].rule.undone == 0 && is_of(&all->items[i], bucket)) return &all->items[i];
     return NULL;
 }
 
-/* What is too old goes: rules that hold, and marks of those that a person undid. */
+/* Removes the learned lines that have expired: active rules as well as those that the user has undone. */
 static void expire(lines *all, const st_rule_limits *limits, int64_t now) {
     for (size_t i = 0; i < all->count; i++)
         if (all->items[i].learned != 0 && now - all->items[i].learned > limits->expiry) all->items[i].gone = 1;
 }
 
-/* Whether a person took back what the rule wishes for. Its choice is whole; a line that was read knows the fields it names alone. */
+/*
+ * Whether the user has undone a rule for the same bucket and Choice as a new rule. The new rule has a complete Choice, but a parsed line
+ * has only the fields that it names, so only those fields are compared.
+ */
 static int is_barred(const lines *all, const st_learned_line *rule) {
     for (size_t i = 0; i < all->count; i++) {
         const st_learned_line *undone = &all->items[i].rule;
@@ -80,7 +86,10 @@ static int is_barred(const lines *all, const st_learned_line *rule) {
     return 0;
 }
 
-/* Takes the place of the rule that holds. Marks of others that were undone stay: they bar these until they are too old. */
+/*
+ * Adds a rule, which replaces the bucket's active rule, and returns an ST_EDIT_* value. The bucket's undone rules stay in the text, so that
+ * they block their Choices until they expire.
+ */
 static int add(lines *all, const st_learned_line *rule, const st_rule_limits *limits, int64_t now) {
     line *old = find(all, &rule->bucket);
     if (is_barred(all, rule)) return ST_EDIT_BARRED;
@@ -123,7 +132,7 @@ static size_t write_line(const line *item, char text[ST_LEARNED_BYTES]) {
     return st_learned_write(&item->rule, text) + 1;
 }
 
-/* The oldest go until the others keep to the limits. Returns how many went. */
+/* Removes the oldest learned lines until the rest are within the limits on lines and bytes. Returns how many were removed. */
 static size_t shed(const lines *all, const st_rule_limits *limits) {
     char text[ST_LEARNED_BYTES];
     size_t bytes = 0, kept = all->age_count;
@@ -136,7 +145,10 @@ static size_t shed(const lines *all, const st_rule_limits *limits) {
     return all->age_count - kept;
 }
 
-/* The lines that stay, one after the other; returns their bytes. A line that a new one follows gets the break that it lacked. */
+/*
+ * Concatenates the remaining lines into `to`, and returns the length in bytes. If the text before a new rule does not end in a newline, one
+ * is inserted.
+ */
 static size_t join(const lines *all, char *to) {
     size_t used = 0;
     for (size_t i = 0; i < all->count; i++) {
@@ -161,7 +173,10 @@ static int is_heard(const st_host *host, const char *text, size_t length, st_sta
     return *status == ST_OK;
 }
 
-/* The text as it will be: where it is longer than a plan can hear, half of what was learned goes, the older half, and so on. */
+/*
+ * Writes the final text to `to`. While the planner would reject that text, for example as too long, removes the older half of the remaining
+ * learned lines and tries again. `gone` is the number of oldest lines that have already been removed.
+ */
 static st_status settle(const lines *all, size_t gone, char *to, size_t *length) {
     st_status status;
     *length = join(all, to);

@@ -6,7 +6,7 @@
 #include "device/choice_fields.h"
 #include "plan/fallback.h"
 
-/* In hundredths. More than a person's rule of that weight is not overruled. */
+/* The maximum weight of a learned rule, in hundredths. A learned rule therefore cannot override a hand-written one that is heavier. */
 enum { MOST_WEIGHT = 10000 };
 
 static uint32_t differing(const st_choice *a, const st_choice *b) {
@@ -16,7 +16,10 @@ static uint32_t differing(const st_choice *a, const st_choice *b) {
     return fields;
 }
 
-/* Whether the rule makes the winner of every request's plan; *failed: the first where it does not. */
+/*
+ * Checks whether the planner, given the rule `line`, selects the rule's Choice for every request. Sets *failed to the index of the first
+ * request for which it does not, or to request_count if there is none.
+ */
 static st_status picks(const st_registered *device, const st_device_caps *caps, const st_sources *sources, const st_rank_request *requests,
                        int32_t request_count, const st_learned_line *line, int32_t *failed) {
     st_sources given = *sources;
@@ -52,7 +55,8 @@ st_status st_rule_weigh(const st_registered *device, const st_device_caps *caps,
     if (failed < request_count)
         return st_fail(ST_E_RANGE, "no rule can select the winning plan for %lld x %lld: a hard or heavily weighted rule overrides it",
                        (long long)requests[failed].rows, (long long)requests[failed].cols);
-    for (int32_t low = 0; line->weight - low > 1;) { /* low is too light, and line->weight is enough */
+    /* Bisect for the smallest weight that works. `low` is always too small, and line->weight is always sufficient. */
+    for (int32_t low = 0; line->weight - low > 1;) {
         st_learned_line lighter = *line;
         lighter.weight = low + (line->weight - low) / 2;
         if ((status = picks(device, caps, sources, requests, request_count, &lighter, &failed)) != ST_OK) return status;

@@ -4,18 +4,27 @@
 
 #include <math.h>
 
-/* One pair counts for a factor of 4 at most: an interrupted run takes 10 or 1000 times as long, and says nothing. */
+/*
+ * The limit on one pair's log time ratio: about ln 4. A run that was interrupted can take 10 or 1000 times as long, and such an outlier
+ * must not dominate the mean gain.
+ */
 static const double clip = 1.4;
 
-/* A challenger goes where it loses as surely as 19 to 1, or where, after this many pairs, the bet on it has gained nothing. */
+/*
+ * A challenger is dropped if the e-value for its being slower reaches surely_slower (95% confidence). It is also dropped if, after PATIENCE
+ * pairs or more, the e-value for its being faster is below 1.
+ */
 static const double surely_slower = 20;
 enum { PATIENCE = 50 };
 
-/* It goes sooner if it has lost every pair, and by much in total: for example 3 pairs by a factor of 1.4, or 5 by 1.22. */
+/* It is dropped sooner if it has lost every pair, and by much in total: for example 3 pairs by a factor of 1.4, or 5 by 1.22. */
 static const double clear_loss = -1;
 enum { CLEAR_LOSS_PAIRS = 3 };
 
-/* A challenger stays where the chance that it is no faster is below 1 in 100, over all that were tried. */
+/*
+ * The e-value that adoption requires, which is a significance level of 1%. It is multiplied by the number of challengers tried so far, as a
+ * Bonferroni correction.
+ */
 static const double surely_faster = 100;
 
 void st_evidence_add(st_evidence *evidence, double incumbent_ns, double challenger_ns) {
@@ -28,7 +37,10 @@ void st_evidence_add(st_evidence *evidence, double incumbent_ns, double challeng
 
 double st_evidence_gain(const st_evidence *evidence) { return evidence->pairs > 0 ? evidence->gains / (double)evidence->pairs : 0; }
 
-/* The terms of the sum, each over C(n, w), from j = w down: the first is (n+1) / (n+1-w), and each is j / (n+2-j) of the one before. */
+/*
+ * Evaluates the sum in sequential_test.h from j = w downward, with each term already divided by C(n, w) to avoid huge binomials. The first
+ * term is (n+1) / (n+1-w), and the term for j - 1 is the term for j times j / (n+2-j).
+ */
 double st_evidence_bet(int64_t pairs, int64_t wins) {
     const double n = (double)pairs, w = (double)wins;
     double term = (n + 1) / (n + 1 - w), sum = term;

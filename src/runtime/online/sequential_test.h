@@ -19,7 +19,7 @@
 
 typedef struct st_evidence {
     int64_t pairs, wins; /* wins of the challenger; ties are not counted */
-    double gains;        /* sum of ln(incumbent / challenger), each clipped */
+    double gains;        /* sum over the pairs of ln(incumbent's time / challenger's time), each clipped to limit outliers */
 } st_evidence;
 
 typedef struct st_evidence_rules {
@@ -39,7 +39,7 @@ int st_evidence_judge(const st_evidence *evidence, const st_evidence_rules *rule
 /* Whether the challenger has lost, with 95% confidence. */
 int st_evidence_has_lost(const st_evidence *evidence);
 
-/* The mean gain, as ln(incumbent / challenger); 0 without pairs. */
+/* Returns the mean of ln(incumbent's time / challenger's time) over the pairs, or 0 if there are none. */
 double st_evidence_gain(const st_evidence *evidence);
 
 /* Returns the e-value e(n, w) defined above, or infinity on overflow. */

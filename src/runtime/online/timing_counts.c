@@ -13,10 +13,10 @@
 
 static const double unit = 1 << 20;
 
-/* No run has 1e13 ns an element, nor 1e-13. */
+/* The limit on the magnitude of ln(nanoseconds per element). e^30 is about 1e13, far beyond any real run in both directions. */
 static const double most_ln = 30;
 
-/* All that tells one tally from another lies side by side, without padding. */
+/* The fields that identify a tally come first in st_tally, without padding, so they can be hashed and compared as bytes. */
 enum { KEY_BYTES = offsetof(st_tally, runs), BUCKET_BYTES = offsetof(st_tally, choice), BUCKET_WORDS = 6 };
 _Static_assert(KEY_BYTES == 8 * sizeof(int32_t) + 2 * sizeof(st_choice), "no padding is compared");
 _Static_assert(ST_TALLY_BYTES >= 12 * (BUCKET_WORDS + 2 * ST_FIELDS), "a name has room for any numbers");
@@ -39,7 +39,7 @@ st_tally st_tally_of(const st_plan *plan, int32_t position, int has_lengths) {
     return tally;
 }
 
-/* The tally like `key`, which may be new; NULL: there is no room. */
+/* Finds the tally with the same key in the hash table, or inserts one. Returns NULL if all probed slots are taken. */
 static st_tally *place_of(st_tally *tallies, uint32_t capacity, const st_tally *key) {
     uint64_t mixed = 0;
     for (size_t i = 0; i < KEY_BYTES; i += sizeof(int32_t)) {
@@ -120,10 +120,10 @@ int st_tally_number(const char *text, size_t length, int64_t *number) {
     return 1;
 }
 
-/* The least and greatest of kind, bytes, threads, rows, cols, kept. */
+/* The valid range, as {minimum, maximum}, of each bucket field in a tally's name: kind, bytes, threads, rows, cols and kept. */
 static const int32_t bounds[BUCKET_WORDS][2] = {{ST_TOPK, ST_FFT}, {1, 8}, {1, 65536}, {0, 62}, {0, 62}, {0, 62}};
 
-/* Whole numbers with commas between them; returns how many. 0: the text is something else, or has more. */
+/* Parses comma-separated integers, and returns their count. Returns 0 if the text is malformed, or has more than `most` of them. */
 static int32_t read_words(const char *text, size_t length, int32_t *words, int32_t most) {
     const char *end = text + length;
     for (int32_t count = 0; count < most;) {
@@ -182,6 +182,6 @@ int st_tally_is_sound(const st_tally *tally) {
     if (tally->runs < 1 || tally->runs > (int64_t)1 << 40 || tally->squares < 0) return 0;
     if (tally->is_paired) return tally->wins >= 0 && tally->wins <= tally->runs && fabs(st_tally_mean(tally)) <= most_ln;
     const double variance = variance_of(tally);
-    /* The rounding of each run to a unit may make equal times differ a little. */
+    /* The sums are rounded to fixed point after each run, so the variance of identical times can come out slightly negative. */
     return fabs(st_tally_mean(tally)) <= most_ln && variance >= -1e-3 && variance <= most_ln * most_ln;
 }

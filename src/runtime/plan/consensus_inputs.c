@@ -38,8 +38,9 @@ st_status st_scene_prepare(struct scene *scene, st_decision *decision) {
 }
 
 /*
- * Fields of which the candidates' values can be better than the fallback's and those that rules speak for: conditions read them,
- * or a rule speaks against a value. The others are not worth asking the backend for, which takes longer than all the rest.
+ * Returns a bit mask of the fields for which the search also needs the values of the backend's candidates. Normally, the best value of a
+ * field is the default or one that a rule favors. Another value can win only if a rule's condition reads the field, or if a rule penalizes
+ * one of its values. Listing the candidates takes longer than all the rest of planning, so it is skipped if the mask is 0.
  */
 static uint32_t fields_to_vary(const struct scene *scene) {
     uint32_t fields = 0;

@@ -9,13 +9,16 @@
 #include "table/identity.h"
 #include "table/table.h"
 
-/* Transforms are compared on lines along the memory, and for others another mk is several times as fast. */
+/*
+ * Whether the results of online autotuning apply to a request. FFT trials use only contiguous lines. Their results do not carry over to
+ * strided lines, for which a different kernel (mk) is several times as fast.
+ */
 static int is_compared(const st_rank_request *resolved) {
     if (st_is_matmul(resolved->kind)) return 0; /* matrix products are not tuned online */
     return resolved->kind != ST_FFT || resolved->col_stride == 1;
 }
 
-#ifdef ST_BROWSER /* where nothing was learned */
+#ifdef ST_BROWSER /* which has no learned rules */
 
 st_status st_hear_learned(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,
                           const st_sources *sources, st_rule_text *learned) {
@@ -29,7 +32,7 @@ st_status st_hear_learned(const st_registered *device, const st_device_caps *cap
 
 #else
 
-/* A line that nobody wrote down: compiled for this plan alone. */
+/* Compiles the rule that the caller passed in sources->learned. It is not in the rule book, so the program serves only this one plan. */
 static st_status hear_given(const st_sources *sources, st_rule_text *learned) {
     char text[ST_LEARNED_BYTES];
     const size_t length = st_learned_write(sources->learned, text);
@@ -47,7 +50,8 @@ st_status st_hear_learned(const st_registered *device, const st_device_caps *cap
     learned->before = 0;
     if (sources->learned_from == ST_LEARNED_GIVEN) return hear_given(sources, learned);
     if (book->learned.count == 0 || !is_compared(resolved)) return ST_OK;
-    const int32_t place = st_learned_index_look(&book->learned, resolved); /* the device's name takes longer than that */
+    /* Look up the bucket first, because that is faster than building the device's key, which a miss does not need. */
+    const int32_t place = st_learned_index_look(&book->learned, resolved);
     if (place < 0) return ST_OK;
     const int skips_own = sources->learned_from == ST_LEARNED_NONE;
     for (int has_lengths = sources->has_lengths - skips_own; has_lengths >= 0 && program == NULL; has_lengths--) {
@@ -56,7 +60,8 @@ st_status st_hear_learned(const st_registered *device, const st_device_caps *cap
         if (status == ST_OK) status = st_learned_index_hear(&book->learned, place, key, &program, &number);
         if (status != ST_OK) return status;
     }
-    learned->program = (st_spiralk *)(uintptr_t)program; /* read alone, like those of the book */
+    /* Casting away const is safe: the planner only reads the program, as it does the rule book's other programs. */
+    learned->program = (st_spiralk *)(uintptr_t)program;
     learned->before = number - 1;
     return ST_OK;
 }
@@ -71,7 +76,10 @@ st_shared_wish st_hear_others(const st_registered *device, const st_device_caps 
                               const st_sources *sources) {
     st_shared_wish wish = {.weight = 0};
     if (sources->wishes == NULL || sources->identity != NULL || !sources->rules->soft) return wish;
-    /* The weight of a rule is found without them: it has to do where no Redis is. */
+    /*
+     * ST_LEARNED_GIVEN means that a new rule is being tested to find its weight. That must ignore the hints from other machines, because
+     * the rule also has to work without Redis.
+     */
     if (sources->learned_from == ST_LEARNED_GIVEN || !st_same_hardware(caps, &device->info.caps)) return wish;
     if (!is_compared(resolved)) return wish;
     (void)st_wish_board_find(sources->wishes, sources->position, resolved, sources->has_lengths, &wish);

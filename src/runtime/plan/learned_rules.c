@@ -24,7 +24,7 @@ static int is_same_bucket(const st_learned_place *a, const st_learned_place *b) 
            a->kept == b->kept;
 }
 
-/* Only what has the mark is read closely. */
+/* Whether the marker of a learned rule is near the end of a line. This quick test avoids parsing the hand-written lines. */
 static int has_mark(const char *text, size_t length) {
     static const char mark[] = ") # learned ";
     const size_t bytes = sizeof mark - 1;
@@ -88,7 +88,7 @@ int32_t st_learned_index_look(const st_learned_index *rules, const st_rank_reque
                                      .cols = st_octave(resolved->cols),
                                      .kept = st_octave(st_request_width(resolved))};
     int32_t low = 0, high = rules->count;
-    while (low < high) { /* the first that is not below it */
+    while (low < high) { /* binary search for the first entry that is not less than `wanted` */
         const int32_t middle = low + (high - low) / 2;
         if (by_bucket(&rules->places[middle], &wanted) < 0)
             low = middle + 1;
@@ -98,7 +98,7 @@ int32_t st_learned_index_look(const st_learned_index *rules, const st_rank_reque
     return low < rules->count && is_same_bucket(&rules->places[low], &wanted) ? low : -1;
 }
 
-/* Whether a line, which was read before, names a device. */
+/* Whether the device("...") condition of a learned line has exactly this key. The line must have passed st_learned_read. */
 static int names(const char *line, const char *key) {
     static const char before[] = "device(\"";
     const size_t length = strlen(key);

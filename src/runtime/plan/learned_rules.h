@@ -14,10 +14,10 @@
 #include "spiraltorch/spiralk.h"
 #include "spiraltorch/status.h"
 
-/* A learned line, by its bucket. */
+/* An entry of the index: the bucket of a learned rule, without its device, and the location of the rule's line in the file. */
 typedef struct st_learned_place {
     int32_t kind, bytes, threads, rows, cols, kept;
-    int32_t number;         /* of the line in the file, from 1 */
+    int32_t number;         /* the 1-based line number */
     uint32_t start, length; /* in the text */
 } st_learned_place;
 

@@ -51,7 +51,7 @@ st_status st_wish_board_put(st_wish_board *board, const st_host *host, const st_
         replaced->next = board->old;
         board->old = replaced;
     }
-    if (atomic_load(&board->readers) != 0) return ST_OK; /* the next list sees to it */
+    if (atomic_load(&board->readers) != 0) return ST_OK; /* a reader may still use an old list, so a later update frees them */
     free_from(board->old, host);
     board->old = NULL;
     return ST_OK;

@@ -8,7 +8,10 @@
 #include "rank/request.h"
 #include "spiralk/program.h"
 
-/* The line of the statement that a node belongs to: nodes stand in the order of the program. */
+/*
+ * Returns the source line of the statement that contains a syntax tree node. Nodes are numbered in program order, so this is the first
+ * statement whose last node is at or after it.
+ */
 static int32_t line_of(const st_spiralk *program, int32_t node) {
     int32_t line = 0;
     for (int32_t i = 0; i < program->statement_count; i++) {
@@ -20,7 +23,10 @@ static int32_t line_of(const st_spiralk *program, int32_t node) {
     return line;
 }
 
-/* The keys of device("...") that do not fit, however a rule goes on from there. */
+/*
+ * Adds a note if a program has device("...") conditions that do not match this device's key. Every such condition is counted, whether or
+ * not it decides its rule. The note names the first.
+ */
 static void note_other_devices(const st_rule_text *text, const char *key, st_decision *decision) {
     const st_spiralk *program = text->program;
     int32_t count = 0;

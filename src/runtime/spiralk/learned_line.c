@@ -56,7 +56,7 @@ static const char *const kinds[] = {[ST_TOPK] = "topk",
                                     [ST_WINDOW] = "!topk && !midk_kind && !bottomk_kind",
                                     [ST_FFT] = "fft"};
 
-/* The least and the most of an octave. */
+/* These return the smallest and the largest size in an octave. Octave i is the interval (2^(i-1), 2^i]. */
 static int64_t octave_from(int32_t octave) { return octave == 0 ? 1 : ((int64_t)1 << (octave - 1)) + 1; }
 static int64_t octave_to(int32_t octave) { return (int64_t)1 << octave; }
 
@@ -104,7 +104,7 @@ size_t st_learned_write(const st_learned_line *line, char text[ST_LEARNED_BYTES]
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
 
-/* Text that is gone through from the left. at NULL: something else stood there. */
+/* A cursor for parsing a line. `at` becomes NULL at the first mismatch, and all later steps then do nothing. */
 typedef struct reading {
     const char *at;
 } reading;
@@ -131,7 +131,7 @@ static int64_t integer(reading *text, int64_t most) {
     return value;
 }
 
-/* What strtod reads in the C locale, as it was written: digits, a point, an exponent. */
+/* Parses a number as printf writes it in the C locale, such as 0.22, 1.43e+03 or inf, whatever the current locale is. */
 static double real(reading *text) {
     char digits[32];
     if (text->at == NULL) return 0;
@@ -232,6 +232,6 @@ int st_learned_read(const char *text, size_t length, st_learned_line *line) {
     line->gain = real(&from);
     expect(&from, " e ");
     line->bet = real(&from);
-    /* Whatever differs in the least is not what was written. */
+    /* Accept the line only if formatting the parsed rule reproduces it byte for byte. Any other line was edited by hand. */
     return from.at != NULL && *from.at == '\0' && st_learned_write(line, again) == length && memcmp(again, copy, length) == 0;
 }

@@ -48,7 +48,7 @@ int32_t st_octave(int64_t size);
  */
 void st_learned_device(const char *identity, uint64_t kernel_hash, char device[ST_BUCKET_DEVICE_BYTES]);
 
-/* The bucket of a resolved request. identity: of st_spiralk_identity. */
+/* Returns the bucket of a resolved request on a device. `identity` and `kernel_hash` identify the device, as for st_learned_device. */
 st_bucket st_bucket_of(const st_rank_request *resolved, const char *identity, uint64_t kernel_hash);
 
 /* Three-way comparison of buckets. */
@@ -57,7 +57,7 @@ int st_bucket_compare(const st_bucket *a, const st_bucket *b);
 /* Whether a Choice has the values of all fields that a rule sets. */
 int st_learned_matches(const st_learned_line *rule, const st_choice *choice);
 
-/* Writes the line, without a line break, NUL-terminated; returns its length. */
+/* Formats a rule into `text` as a NUL-terminated line without a newline, and returns its length. */
 enum { ST_LEARNED_BYTES = 1024 };
 size_t st_learned_write(const st_learned_line *line, char text[ST_LEARNED_BYTES]);
 

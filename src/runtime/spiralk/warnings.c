@@ -9,7 +9,7 @@
 #include "base/struct_compat.h"
 #include "spiralk/parser.h"
 
-/* As many as a person reads; those of a program that a machine wrote need not all be kept. */
+/* Further warnings are dropped. A generated program can have very many, and nobody would read them all. */
 enum { MOST_WARNINGS = 16 };
 
 st_status st_parser_warn(st_parser *parser, size_t at, const char *suggestion, const char *format, ...) {
@@ -33,7 +33,7 @@ st_status st_parser_warn(st_parser *parser, size_t at, const char *suggestion, c
 
 /* ---- a < b < c ---------------------------------------------------------------------------------------------------- */
 
-/* Text in the making; what does not fit makes it useless. */
+/* A fixed-size string builder. On overflow, `length` is set to sizeof text, which marks the string as unusable. */
 struct words {
     char text[176];
     size_t length;
@@ -50,7 +50,10 @@ static void put(struct words *words, const char *text, size_t length) {
     words->text[words->length] = '\0';
 }
 
-/* "a < b && b < c": every operand between two comparisons stands in both. Blanks are as the program has them. */
+/*
+ * Rewrites a chained comparison in the source range [start, end) as a conjunction: "a < b < c" becomes "a < b && b < c". Tokens are
+ * separated by one space if the source has whitespace between them.
+ */
 static void spread_chain(const st_parser *parser, size_t start, size_t end, struct words *words) {
     struct words operand = {.length = 0};
     st_lexer lexer = parser->lexer;

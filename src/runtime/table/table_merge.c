@@ -14,7 +14,7 @@ static int is_as_general(const st_table_entry *later, const st_table_entry *entr
            later->contiguous <= entry->contiguous && (later->n == 0 || entry->n > 0);
 }
 
-/* Whether requests that an entry is for would take the later one in any case. */
+/* Whether `later` makes `entry` redundant: it is for the same device and kind, and takes precedence for every request `entry` matches. */
 static int hides(const st_table_entry *later, const st_table_entry *entry) {
     return later->cols_min <= entry->cols_min && later->cols_max >= entry->cols_max && later->k_min <= entry->k_min &&
            later->k_max >= entry->k_max && later->rows == entry->rows && later->sg == entry->sg && later->kind == entry->kind &&
@@ -32,16 +32,19 @@ int64_t st_table_drop_hidden(st_table_entry *entries, int64_t count) {
             is_hidden = hides(&entries[later], &entries[i]);
         }
         if (!is_hidden) {
-            entries[kept++] = entries[i]; /* at i or below it, where nothing is looked at any more */
+            entries[kept++] = entries[i]; /* safe in place: kept <= i, and the loops only read entries after i from now on */
         }
     }
     return kept;
 }
 
-/* An entry that a tuner filled in between its measurements. */
+/* Whether the tuner generated an entry to fill a gap between its measurements: it has a kernel hash, but no samples. */
 static int is_filled_in(const st_table_entry *entry) { return entry->kernel_hash[0] != '\0' && entry->n == 0; }
 
-/* The tables' entries one after the other, what was filled in before all others. */
+/*
+ * Concatenates the entries of all tables, and returns their number. Entries that only fill gaps come first, because later entries take
+ * precedence.
+ */
 static int64_t lay_out(const st_table *const *tables, int32_t table_count, st_table_entry *entries) {
     int64_t count = 0;
     for (int filled_in = 1; filled_in >= 0; filled_in--) {
@@ -77,7 +80,7 @@ st_status st_table_merge(const st_host *host, const st_table *const *tables, int
     if (status != ST_OK) {
         return status;
     }
-    const size_t bytes = ((size_t)most + 1) * sizeof(st_table_entry); /* at least one: tables may be empty */
+    const size_t bytes = ((size_t)most + 1) * sizeof(st_table_entry); /* + 1 avoids allocating 0 bytes if all tables are empty */
     st_table_entry *entries = st_allocate(&resolved, bytes);
     if (entries == NULL) {
         return st_fail(ST_E_MEMORY, "no memory for %lld entries", (long long)most);

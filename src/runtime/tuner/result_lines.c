@@ -11,11 +11,17 @@
 
 enum { CHECKSUM = 16 };
 
-/* A cell, a Choice, n, five numbers and the count of rivals; then each rival. */
+/*
+ * A result is encoded as a list of numbers. It starts with PLAIN_NUMBERS: 6 for the cell, the fields of the winning Choice, the sample
+ * count n, 5 statistics, and the number of rivals. Each rival then adds RIVAL_NUMBERS: its Choice, and how far it is behind the winner.
+ */
 enum { PLAIN_NUMBERS = 6 + ST_FIELDS + 1 + 5 + 1, RIVAL_NUMBERS = ST_FIELDS + 1 };
 enum { MOST_NUMBERS = PLAIN_NUMBERS + ST_SURVEY_RIVALS * RIVAL_NUMBERS };
 
-/* FNV-1a: for accidents. A file that was forged is held to what st_survey_record lets in. */
+/*
+ * The checksum is FNV-1a, which detects accidental damage but not forgery. The values of a forged file still have to pass the same
+ * validation as those given to st_survey_record.
+ */
 static uint64_t checksum_of(const char *text, size_t bytes) { return st_fnv64(text, bytes); }
 
 /* ---- a finding as numbers of 64 bits, and back ---------------------------------------------------------------------- */
@@ -59,7 +65,10 @@ static int take_choice(const uint64_t *numbers, int at, st_choice *choice) {
     return at;
 }
 
-/* 0 where there are not as many numbers as there should be. Their worth is for st_survey_record to judge. */
+/*
+ * Decodes a result from its list of numbers. Returns 0 if the list has the wrong length. The values are not validated here; that is left to
+ * st_finding_is_sound.
+ */
 static int finding_of(const uint64_t *numbers, int count, st_survey_finding *finding) {
     if (count < PLAIN_NUMBERS || numbers[PLAIN_NUMBERS - 1] > ST_SURVEY_RIVALS ||
         count != PLAIN_NUMBERS + (int)numbers[PLAIN_NUMBERS - 1] * RIVAL_NUMBERS)
@@ -117,7 +126,10 @@ static int digit_of(char letter) {
     return letter >= '0' && letter <= '9' ? letter - '0' : letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
 }
 
-/* Up to `most` hexadecimal numbers of at most 16 digits with single blanks between; their count, or -1. */
+/*
+ * Parses up to `most` hexadecimal numbers of at most 16 digits each, separated by single spaces. Returns their count, or -1 if the text is
+ * malformed or has more.
+ */
 static int read_numbers(const char *text, size_t bytes, int most, uint64_t *numbers) {
     int count = 0;
     for (size_t at = 0; at < bytes; at++) {

@@ -14,7 +14,7 @@
 /* Starts the first line of a survey's checkpoint. The signature follows. */
 #define ST_CHECKPOINT_HEADING "spiraltorch tune 1 "
 
-/* The longest line, and the longest file that is read. */
+/* The maximum size in bytes of one line, and of a file of results that is read. */
 enum { ST_MOST_LINE = 8192, ST_MOST_FINDING_BYTES = 256 << 20 };
 
 /* Appends a line to a file of *size bytes, and updates *size. Errors: ST_E_IO. */

@@ -32,7 +32,7 @@ static void make_plain(char *text) {
     }
 }
 
-/* A device as a line can hold it. */
+/* Returns a copy of a device in which control characters are replaced by spaces, so that it fits on one tab-separated line. */
 static st_survey_device plain_device(const st_survey_device *device) {
     st_survey_device plain = *device;
     make_plain(plain.backend);
@@ -69,7 +69,7 @@ static st_status add_device(st_finding_store *store, const st_survey_device *dev
     return ST_OK;
 }
 
-/* Copies the text up to a tab, or the end, and goes behind it. 0: it is too long. */
+/* Copies the next tab-separated field to `text`, and advances *at past the field and its tab. Returns 0 if the field does not fit. */
 static int take_text(const char **at, const char *end, char *text, size_t size) {
     const char *tab = memchr(*at, '\t', (size_t)(end - *at));
     const size_t length = (size_t)((tab != NULL ? tab : end) - *at);
@@ -82,7 +82,10 @@ static int take_text(const char **at, const char *end, char *text, size_t size) 
     return 1;
 }
 
-/* "device", whether lanes exchange registers, backend, instruction set, kernels, driver, name. 0: the line is none of these. */
+/*
+ * Parses a device line. Its tab-separated fields are the word "device", subgroup support (0 or 1), the backend, the instruction set, the
+ * kernel hash, the driver and the device's name. Returns 0 if the line is not of this form.
+ */
 static int read_device(const char *line, size_t length, st_survey_device *device) {
     static const char head[] = "device\t";
     const char *at = line + sizeof head - 1, *end = line + length;
@@ -111,7 +114,10 @@ static st_status append(st_finding_store *store, int32_t device, const st_survey
     return ST_OK;
 }
 
-/* Whether a later race of a cell was too noisy to see the gain that an earlier one found: it then says nothing against it. */
+/*
+ * Whether a later measurement of a cell found no gain, but was too noisy to detect the gain that an earlier one found. It then does not
+ * contradict the earlier result, which is kept.
+ */
 static int is_blind_to(const st_survey_finding *later, const st_survey_finding *earlier) {
     return later->gain <= 0 && earlier->gain > 0 && later->noise >= earlier->gain;
 }
@@ -156,7 +162,10 @@ static int is_cell(const st_survey_cell *cell) {
            cell->cols <= ST_TABLE_MOST_ROWS;
 }
 
-/* A line between the heading and the end; *device is that of the findings that follow. */
+/*
+ * Parses a line between the header and the end line, which is either a device or a result. *device is the index of the current device: a
+ * device line sets it, and a result is stored under it.
+ */
 static st_status read_line(st_finding_store *store, const char *line, size_t length, int32_t *device, const char *name, int64_t number) {
     st_survey_device found;
     st_survey_finding finding;
