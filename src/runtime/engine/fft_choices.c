@@ -35,8 +35,8 @@ st_status st_transform_choices(const st_context *context, const st_fft_request *
         if (status != ST_OK) return status;
         if (chosen != NULL) choices[i] = *chosen;
         /*
-         * The fractional forms (those after ST_FFT_REAL) use one thread per line. They, and the last axis of a real FFT, need more steps
-         * than a plain complex FFT, so their lines are transformed one at a time (ST_MK_SHARED).
+         * The fractional forms (those after ST_FFT_REAL) use one thread per line. The planned kernel (mk) is for plain complex FFTs, so
+         * these forms and the last axis of a real FFT, which need extra steps, always get ST_MK_SHARED.
          */
         if (request->form > ST_FFT_REAL) choices[i].wg = 1;
         if (request->form > ST_FFT_REAL || (request->form == ST_FFT_REAL && i == request->axis_count - 1)) choices[i].mk = ST_MK_SHARED;
