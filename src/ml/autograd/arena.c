@@ -27,7 +27,7 @@ struct st_block {
     st_block *last_free;
     size_t size;     /* header included */
     size_t resident; /* of a free block: at most so many of its bytes have pages */
-    st_block *below; /* the one before it in its chunk; NULL: it is the first */
+    st_block *below; /* the adjacent block at the next lower address in the chunk; NULL for the chunk's first block */
     st_arena_tier *tier;
     int32_t is_free, is_last;
 };
@@ -254,7 +254,7 @@ void *st_arena_alloc(st_arena *arena, size_t size) {
     return block + 1;
 }
 
-/* `upper` becomes part of the block below it. */
+/* Coalesces two adjacent blocks: `lower` grows to include `upper`, which directly follows it in memory. */
 static void join(st_block *lower, const st_block *upper) {
     lower->size += upper->size;
     lower->resident += upper->resident;

@@ -19,7 +19,8 @@ typedef struct channels {
     double *means, *scales, *residuals; /* one per channel, in this order in `kept` */
     char *y, *dx;
     double *by_weight, *by_bias;
-    int add, fixed; /* fixed: the statistics are not the batch's, and do not move with x */
+    int add;   /* accumulate into dx instead of overwriting it */
+    int fixed; /* the running statistics were used instead of the batch's, so the mean and variance do not depend on x */
 } channels;
 
 static channels channels_of(const st_tape *tape, const st_value *x, double *means) {
@@ -129,7 +130,7 @@ static void find_statistics(st_tape *tape, channels *c, st_value *running_mean, 
             continue;
         }
         const double deviation = c->scales[channel], own_mean = c->means[channel] + c->residuals[channel];
-        /* The running variance is an estimate for all data, hence count - 1. */
+        /* The running variance estimates the variance of the whole population, so it gets Bessel's correction, count / (count - 1). */
         const double unbiased = deviation * deviation * (count > 1 ? count / (count - 1) : 1);
         char *to_mean = running_mean->tensor.elements, *to_variance = running_variance->tensor.elements;
         tape->kernels->fill(1, mean + momentum * (own_mean - mean), to_mean + channel * tape->size, 0);

@@ -54,9 +54,12 @@ st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const s
                             .weight = weight->tensor.elements};
 }
 
-/* ---- sums over a weight's numbers ------------------------------------------------------------------------------------- */
+/* ---- filters, and the inner loop that applies them -------------------------------------------------------------------- */
 
-/* A weight's numbers as the kernel reads them, for `results` planes of the result, and where in the copy each begins. */
+/*
+ * A convolution's weights, packed for the SIMD kernel. Each of the `results` output channels is a sum of `terms` products. Term t reads the
+ * padded copy of the input starting at element offsets[t].
+ */
 typedef struct filter {
     size_t results, terms, *offsets;
     char *weights;
@@ -70,12 +73,18 @@ typedef struct placed {
     char *to;
 } placed;
 
-/* Blocks of up to as many results as a tile has rows: number `block` begins there. */
+/*
+ * Returns the first output channel of block number `block`. The `results` channels are split evenly into blocks of at most kernels->rows,
+ * which is the number of channels that the SIMD kernel computes at once.
+ */
 static size_t block_begin(const st_convolution *c, size_t results, size_t block) {
     return st_part_begin(block, st_parts_of(results, c->kernels->rows), results);
 }
 
-/* Number `term` of result r is the weight's number r * step + at[term]. */
+/*
+ * Copies the weights into by->weights in the order in which the SIMD kernel reads them: by block, then term, then output channel. The
+ * weight for a term of output channel r is element r * step + at[term] of the weight tensor.
+ */
 static void pack_filter(const st_convolution *c, const filter *by, size_t step, const size_t *at) {
     const size_t blocks = st_parts_of(by->results, c->kernels->rows);
     char *to = by->weights;
@@ -83,7 +92,7 @@ static void pack_filter(const st_convolution *c, const filter *by, size_t step, 
         const size_t first = block_begin(c, by->results, block), end = block_begin(c, by->results, block + 1);
         for (size_t term = 0; term < by->terms; term++)
             for (size_t result = first; result < end; result++, to += c->size)
-                if (c->size == sizeof(float)) /* a size that the compiler knows is no call */
+                if (c->size == sizeof(float)) /* a memcpy of a constant size is inlined */
                     memcpy(to, c->weight + (result * step + at[term]) * sizeof(float), sizeof(float));
                 else
                     memcpy(to, c->weight + (result * step + at[term]) * sizeof(double), sizeof(double));
@@ -110,7 +119,10 @@ static void place_line(const st_convolution *c, const placed *to, size_t count, 
         add_apart_f64(count, (const void *)sums, (void *)line, to->stride);
 }
 
-/* Results from number `first` on, whose lines are `pitch` apart, and they `stride`. What lies outside is left out. */
+/*
+ * Writes `count` computed planes of lines x cols elements to the destination, starting at its channel `first`. In `sums`, rows are `pitch`
+ * elements apart, and planes are `stride` elements apart. Elements that fall outside the destination are skipped.
+ */
 static void place_results(const st_convolution *c, const placed *to, size_t first, size_t count, size_t lines, size_t cols,
                           const char *sums, size_t pitch, size_t stride) {
     const size_t begin = to->left < 0 ? st_parts_of((size_t)-to->left, to->stride) : 0;
@@ -119,14 +131,18 @@ static void place_results(const st_convolution *c, const placed *to, size_t firs
     const int64_t at = to->left + (int64_t)(begin * to->stride);
     for (size_t result = 0; begin < end && result < count; result++)
         for (size_t line = 0; line < lines; line++) {
-            const uint64_t row = (uint64_t)(to->top + (int64_t)(line * to->stride)); /* above the image it wraps around */
+            /* A negative row wraps around to a huge one, so a single comparison checks both bounds. */
+            const uint64_t row = (uint64_t)(to->top + (int64_t)(line * to->stride));
             if (row < to->height)
                 place_line(c, to, end - begin, sums + (result * stride + line * pitch + begin) * c->size,
                            to->to + (((first + result) * to->height + row) * to->width + (size_t)at) * c->size);
         }
 }
 
-/* lines x cols places of every result, from a copy whose lines are `pitch` apart. start: a number for each result. */
+/*
+ * Computes lines x cols pixels of every output channel, and writes them to `to`. `from` is the padded copy of the input, whose rows are
+ * `pitch` elements apart. `start` has the initial value of each channel's sums: its bias, or 0. `sums` is scratch memory.
+ */
 static void convolve(const st_convolution *c, const filter *by, size_t lines, size_t cols, size_t pitch, const char *from,
                      const char *start, const placed *to, char *sums) {
     const size_t tile = 2 * c->kernels->lanes, places = (lines - 1) * pitch + cols, stride = st_parts_of(places, tile) * tile;
@@ -140,7 +156,7 @@ static void convolve(const st_convolution *c, const filter *by, size_t lines, si
     }
 }
 
-/* Bytes of a filter, and of what its sums need. */
+/* These return sizes in bytes, rounded up to cache lines: of a filter's index arrays and weights, and of convolve's scratch `sums`. */
 static size_t filter_bytes(const st_convolution *c, size_t results, size_t terms) {
     return st_whole_lines(terms * 2 * sizeof(size_t)) + st_whole_lines(results * terms * c->size);
 }
@@ -148,7 +164,7 @@ static size_t sums_bytes(const st_convolution *c, size_t lines, size_t pitch) {
     return st_whole_lines(c->kernels->rows * (lines * pitch + 2 * c->kernels->lanes) * c->size);
 }
 
-/* `all` lines in equal bands, whose copies take up to about BAND_BYTES at so many for a line. */
+/* Returns the number of rows per band, such that `all` rows of line_bytes each split evenly into bands of up to about BAND_BYTES. */
 static size_t band_of(size_t all, size_t line_bytes) { return st_parts_of(all, st_parts_of(all, BAND_BYTES / (line_bytes + 1) + 1)); }
 
 /* ---- forward ---------------------------------------------------------------------------------------------------------- */
@@ -156,7 +172,11 @@ static size_t band_of(size_t all, size_t line_bytes) { return st_parts_of(all, s
 typedef struct forward {
     st_convolution c;
     filter by;
-    st_padded_planes copy; /* of the band's first phase: a line's numbers that are as far apart as the stride */
+    /*
+     * The layout of the padded copy of one phase of a band. With stride s, phase (i, j) consists of every s-th row from row i, and every
+     * s-th column from column j.
+     */
+    st_padded_planes copy;
     size_t row_phases, col_phases, band, bands;
     const char *start;
     char *y, *workspaces;
@@ -182,7 +202,7 @@ static void convolve_band(void *argument, int64_t item, int32_t worker) {
     convolve(c, &f->by, st_min(f->band, c->out_height - first), c->out_width, copy.pitch, seen, f->start, &result, seen + f->copy_bytes);
 }
 
-/* All terms of a weight, in the order in which it has them. */
+/* Builds the forward filter in `memory`. Its terms are in the weight tensor's own order: input channel, kernel row, kernel column. */
 static void open_filter(forward *f, char *memory) {
     const st_convolution *c = &f->c;
     const size_t plane = f->copy.lines * f->copy.pitch;
@@ -255,11 +275,13 @@ int st_convolve_group(st_tape *tape, const st_convolution *c, const char *bias, 
     return 1;
 }
 
-/* ---- back to the images ----------------------------------------------------------------------------------------------- */
+/* ---- the input gradient ----------------------------------------------------------------------------------------------- */
 
 /*
- * With stride s, line R s + i - padding of an image got what row i of the weight took to line R of the result, row i + s to line R - 1 and
- * so on. So lines with the same i, the phase, are a convolution of the gradient; `first` is the first R that lies in the image for some i.
+ * The state for computing the input gradient. With stride s, input row R * s + i - padding contributed to output row R through kernel row
+ * i, to output row R - 1 through kernel row i + s, and so on. So for each phase i < s, the gradient of these input rows is a stride-1
+ * convolution of the output gradient with kernel rows i, i + s, ... The same holds for columns. first_line is the first R for which some
+ * phase falls inside the image.
  */
 typedef struct to_images {
     st_convolution c;
@@ -295,7 +317,10 @@ static void backward_to_band(void *argument, int64_t item, int32_t worker) {
         }
 }
 
-/* The phase's numbers of a weight: rows i, i + stride and so on. Returns the memory behind them. */
+/*
+ * Builds the filter of phase (i, j) in `memory`, from kernel rows i, i + stride, ... and columns j, j + stride, ... Returns the address
+ * after the filter.
+ */
 static char *open_phase(const to_images *f, size_t i, size_t j, char *memory) {
     const st_convolution *c = &f->c;
     const size_t rows = st_parts_of(c->rows - i, c->stride), cols = st_parts_of(c->cols - j, c->stride);
@@ -357,19 +382,21 @@ void st_convolve_group_back(st_tape *tape, const st_convolution *c, char *dx, in
     st_tape_free(tape, memory);
 }
 
-/* ---- back to the weights ---------------------------------------------------------------------------------------------- */
+/* ---- the weight gradient ---------------------------------------------------------------------------------------------- */
 
 typedef struct to_weights {
     st_convolution c;
     const st_product_kernels *turning;
     st_padded_planes copy;
-    size_t band, bands, groups, lanes; /* lanes: outputs, filled up to whole registers */
-    char *sums, *workspaces;           /* sums: weights x lanes for each group; the weight's numbers in the order row, column, channel */
+    size_t band, bands, groups;
+    size_t lanes; /* the number of output channels, rounded up to a multiple of the SIMD width */
+    char *sums;   /* each group's partial weight gradient, indexed as [group][kernel row][kernel column][input channel][lane] */
+    char *workspaces;
     size_t copy_bytes, workspace;
-    double *bias_sums; /* outputs for each group; NULL: none wanted */
+    double *bias_sums; /* each group's partial bias gradient, indexed as [group][output channel]; NULL if the bias needs no gradient */
 } to_weights;
 
-/* to[col][row] = from[row][col]; rows are filled up with zeros. */
+/* Transposes a matrix: to[col][row] = from[row][col]. Each row of the result is padded with zeros to to_stride elements. */
 static void turn(const to_weights *f, size_t rows, size_t cols, const char *from, size_t stride, char *to, size_t to_stride) {
     if (rows < to_stride) memset(to, 0, cols * to_stride * f->c.size);
     st_turn(f->turning, f->c.size, rows, cols, from, stride, to, to_stride);
@@ -411,7 +438,7 @@ static void backward_through_group(void *argument, int64_t group, int32_t worker
     }
 }
 
-/* Adds up what the groups found, and writes it in the weight's order. */
+/* Sums the groups' partial gradients, and writes or adds them to dw, in the weight tensor's layout, and to db. Either may be NULL. */
 static void gather_groups(const to_weights *f, char *dw, int add_dw, char *db, int add_db) {
     const st_convolution *c = &f->c;
     const st_real_kernels *kernels = c->tape->kernels;

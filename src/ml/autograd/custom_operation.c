@@ -63,7 +63,10 @@ st_value *st_value_apply(const st_apply *given, int32_t count, st_value *const *
         return NULL;
     }
     if (!st_inputs_ready(apply->name, count, count, inputs, UINT32_MAX, &tape, &result)) return result;
-    /* The value gets what it has to release once it is there; before, the caller's own is released here. */
+    /*
+     * Record the result with an operation that has no `release` callback. If that fails, apply->release is called here. Otherwise the
+     * result gets the full operation below, and calls apply->release when it is freed.
+     */
     const st_operation plain = {.name = apply->name, .back = apply->backward != NULL ? back_apply : NULL};
     own_operation *own = st_tape_alloc(tape, apply->name, sizeof *own);
     if (own != NULL) result = st_record(tape, &plain, count, inputs, dtype, axes, shape);

@@ -61,7 +61,7 @@ static void open_rows(st_tape *tape, st_value *input) {
     input->touched = touched;
 }
 
-/* Whether a gradient's memory stays from step to step: of parameters, and of tables that some rows are taken from. */
+/* Whether a value keeps its gradient buffer from one training step to the next. Parameters do, and so do leaves with sparse gradients. */
 static int keeps_gradient(const st_value *value) { return value->tape == NULL || value->touched != NULL; }
 
 void *st_leaf_gradient(st_tape *tape, st_value *leaf, int *add) {

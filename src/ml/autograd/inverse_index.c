@@ -2,7 +2,7 @@
 /* inverse_index.c - builds the inverse of an index list, and computes weighted sums of rows. */
 #include "autograd/inverse_index.h"
 
-/* ---- turning a list round --------------------------------------------------------------------------------------------- */
+/* ---- inverting an index list ------------------------------------------------------------------------------------------ */
 
 typedef struct use {
     int64_t row, place;
@@ -10,7 +10,7 @@ typedef struct use {
 
 enum { DIGIT_BITS = 10, DIGITS = 1 << DIGIT_BITS };
 
-/* Sorts by one digit of the rows, and keeps the order of those that have the same. */
+/* One pass of a radix sort by row number: a stable counting sort by the DIGIT_BITS bits that start at bit `shift`. */
 static void sort_by_digit(size_t count, const use *from, int shift, use *to) {
     size_t starts[DIGITS] = {0}, sum = 0;
     for (size_t i = 0; i < count; i++) starts[from[i].row >> shift & (DIGITS - 1)]++;
@@ -56,7 +56,7 @@ int st_inverse_index_find(st_tape *tape, const char *name, size_t count, const i
 
 /* ---- sums of rows ----------------------------------------------------------------------------------------------------- */
 
-enum { TOGETHER = 64 }; /* rows that are added up in one go */
+enum { TOGETHER = 64 }; /* the maximum number of rows that one call of kernels->combine sums */
 
 typedef struct sums {
     const st_tape *tape;

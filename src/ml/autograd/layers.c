@@ -14,7 +14,7 @@ typedef struct layer {
     st_tape *tape;
 } layer;
 
-/* Whether x can have a layer: 0 puts what is wrong on the tape, and *result is what to return. */
+/* Validates a layer's arguments and initializes *made. On failure, records the error and returns 0; the caller must then return *result. */
 static int open_layer(layer *made, st_model *model, const char *kind, const char *name, st_value *x, int32_t least_axes,
                       st_value **result) {
     if (!st_inputs_fused(kind, 1, 1, &x, 1, &made->tape, result)) return 0;
@@ -135,7 +135,7 @@ st_value *st_layer_attention(st_model *model, const char *name, st_value *x, int
     if (!open_layer(&of, model, "attention", name, x, 3, &result)) return result;
     const int64_t width = (int64_t)x->tensor.cols, all = 3 * width;
     const double spread = 1 / sqrt((double)(width > 0 ? width : 1));
-    /* Glorot and Bengio's: sqrt(6 / (inputs + outputs)). */
+    /* Glorot (Xavier) uniform initialization: the bound is sqrt(6 / (inputs + outputs)), with `width` inputs and 3 * width outputs. */
     st_value *weight = parameter(&of, "in_proj_weight", ST_INITIAL_UNIFORM, spread * sqrt(6.0 / 4), 0, 0, 2, (const int64_t[]){all, width});
     st_value *bias = parameter(&of, "in_proj_bias", ST_INITIAL_ZEROS, 1, 0, 0, 1, &all);
     st_value *out_weight = parameter(&of, "out_proj.weight", ST_INITIAL_UNIFORM, spread, 0, 0, 2, (const int64_t[]){width, width});
@@ -146,7 +146,7 @@ st_value *st_layer_attention(st_model *model, const char *name, st_value *x, int
              *v = st_value_slice(projected, -1, 2 * width, all);
     st_value *attended = st_value_attention(q, k, v, heads, causal);
     result = st_value_linear(attended, out_weight, out_bias);
-    if (of.tape->options.held) { /* what was made on the way belongs to nobody else */
+    if (of.tape->options.held) { /* values are reference-counted, and the caller never sees these intermediates, so release them here */
         st_value *const between[] = {projected, q, k, v, attended};
         for (int i = 0; i < 5; i++) st_value_release(between[i]);
     }

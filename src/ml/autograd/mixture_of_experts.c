@@ -11,13 +11,16 @@
 #include "base/fp_env.h"
 #include "spiraltorch/selection.h"
 
-/* What a pass works on: places are those of the indices, `share` of them for each row of x. */
+/*
+ * The state of one forward or backward pass. `places` is the number of entries in the indices, each of which routes a row of x to an
+ * expert. Each row of x has `share` of these entries.
+ */
 typedef struct passing {
     st_tape *tape;
     const st_value *x, *weight, *bias;
     st_inverse_index users; /* of experts */
     size_t places, share, inputs, outputs;
-    char *xs, *ys;   /* in the order of the users' places */
+    char *xs, *ys;   /* input rows, and output rows or their gradients, grouped by expert in the order of users.places */
     char *by_xs;     /* the gradient of xs; NULL: not needed */
     char *by_weight; /* gradients; NULL: not wanted */
     char *by_bias;
@@ -25,7 +28,7 @@ typedef struct passing {
     size_t workspace; /* of each worker */
 } passing;
 
-/* Copies rows into the order of the experts, or out of it. */
+/* The arguments for gathering rows into groups by expert, or for scattering them back to their original order. */
 typedef struct moving {
     const passing *p;
     const char *from;
@@ -113,7 +116,7 @@ static int run_experts(passing *p, int first_kind, int last_kind, void (*run)(vo
 
 /* ---- the operation ---------------------------------------------------------------------------------------------------- */
 
-/* Finds the rows of each expert, and makes room for what they become. 0: no memory. */
+/* Initializes a pass: groups the indices by expert, and allocates the output rows. Returns 0 if memory runs out. */
 static int open_passing(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, const st_value *indices,
                         passing *p) {
     *p = (passing){.tape = tape, .x = x, .weight = weight, .bias = bias};
@@ -135,7 +138,7 @@ static void close_passing(const passing *p) {
     st_tape_free(p->tape, p->users.memory);
 }
 
-/* Each row of x gets what its experts say, one after the other. */
+/* Adds to each row of the gradient of x the contributions of all its experts, serially and in the order of the experts. */
 static void add_to_x(const passing *p, char *to) {
     const size_t bytes = p->inputs * p->tape->size, count = (size_t)p->users.starts[p->users.count];
     for (size_t i = 0; i < count; i++)

@@ -37,7 +37,10 @@ st_status st_model_save(const st_model *model, const char *path) {
 
 /* ---- loading ---------------------------------------------------------------------------------------------------------- */
 
-/* What was read waits here until all of the file was found right: a parameter to be, or the elements for an old one. */
+/*
+ * A tensor that has been read, but is staged until the whole file has been validated. It then becomes a new parameter, or its elements are
+ * copied into the existing parameter `old`.
+ */
 typedef struct arrival {
     st_parameter *parameter;
     const st_value *old; /* NULL: there is none */
@@ -98,12 +101,12 @@ static st_status prepare(loading *from, const st_stored_tensor *tensor) {
     return st_tensor_archive_read_numbers(from->archive, tensor, &made->value.tensor);
 }
 
-/* All was right: old parameters get their new elements, and what is new joins the model, whose lists have room. */
+/* Commits a load: existing parameters get their new elements, and new tensors are added to the model, whose lists have been grown. */
 static void arrive(const loading *from) {
     st_model *model = from->model;
     const st_host *host = &model->resources->host;
     size_t left = 0;
-    for (size_t i = 0; i < model->kept_count; i++) /* they give way to what the file has by their names */
+    for (size_t i = 0; i < model->kept_count; i++) /* a tensor in the file replaces a preserved one of the same name */
         if (st_tensor_archive_find(from->archive, model->kept[i].name) != NULL)
             end_kept(host, &model->kept[i]);
         else
@@ -119,7 +122,7 @@ static void arrive(const loading *from) {
             model->parameters[model->count++] = made;
             continue;
         }
-        /* In their old place, where tapes and others may look. */
+        /* Copy into the existing memory, because tapes and callers may still point to it. */
         if (old->tensor.owned > 0) memcpy(old->tensor.elements, made->value.tensor.elements, old->tensor.owned);
         st_mirror_outdate(old->tensor.elements, 1);
         end_parameter(host, made);
@@ -136,7 +139,7 @@ static st_status check_names(const loading *from) {
     return ST_OK;
 }
 
-/* Room for all that may come, here and in the model. */
+/* Allocates the staging lists and grows the model's lists, so that committing cannot fail. */
 static st_status make_room(loading *from, size_t count, size_t kept_count) {
     st_model *model = from->model;
     const st_host *host = &model->resources->host;

@@ -146,7 +146,10 @@ st_value *st_value_softmax_along(st_value *x, int32_t axis, int32_t is_log) {
 
 /* ---- norms of rows ---------------------------------------------------------------------------------------------------- */
 
-/* Rows are in so many parts, whose sums for weight and bias are added up in order: threads do not change them. */
+/*
+ * The backward pass splits the rows into this fixed number of parts. Their partial weight and bias gradients are summed in order, so the
+ * result does not depend on the number of threads.
+ */
 enum { PARTS = 8 };
 
 typedef struct norm {
@@ -157,7 +160,7 @@ typedef struct norm {
     const char *x, *weight, *bias, *dy;
     char *y, *dx;
     st_row_statistics *statistics;
-    double *by_weight, *by_bias; /* PARTS x cols; NULL: not wanted */
+    double *by_weight, *by_bias; /* partial gradients of the weight and the bias, PARTS x cols each; NULL if one is not needed */
 } norm;
 
 static void norm_rows(void *argument, size_t first, size_t end) {
@@ -177,7 +180,7 @@ static void back_norm_part(void *argument, int64_t part, int32_t worker) {
                                 n->by_bias != NULL ? n->by_bias + (size_t)part * n->cols : NULL);
 }
 
-/* Adds up the parts' sums, and adds them to a gradient. */
+/* Sums the PARTS partial gradients in `sums`, and writes the total to `to` or, with `add`, adds it. Does nothing if `to` is NULL. */
 static void gather(const st_tape *tape, size_t cols, double *sums, char *to, int add) {
     if (to == NULL) return;
     for (size_t part = 1; part < PARTS; part++)

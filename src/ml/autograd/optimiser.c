@@ -11,19 +11,30 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 
+/* Default hyperparameters. */
+static const double ADAM_RATE = 1e-3;        /* the learning rate of Adam and its variants */
+static const double SGD_RATE = 1e-2;         /* the learning rate of SGD; that of Adadelta is 1 */
+static const double MOMENTUM = 0.9;          /* SGD's momentum, and Adam's beta1 */
+static const double ADAM_BETA2 = 0.999;      /* the decay of Adam's mean squared gradient */
+static const double ADADELTA_RHO = 0.9;      /* the decay of Adadelta's mean squares */
+static const double ADAM_EPSILON = 1e-8;     /* keeps Adam's divisor above 0 */
+static const double ADADELTA_EPSILON = 1e-6; /* the same for Adadelta */
+static const double ADAMW_DECAY = 1e-2;      /* AdamW's weight decay; the other optimizers have none */
+
 void st_optimiser_options_init(st_optimiser_options *options, int32_t kind) {
     if (options == NULL) return;
+
     const int adam = kind == ST_OPTIMISER_ADAM || kind == ST_OPTIMISER_ADAMW || kind == ST_OPTIMISER_SPARSE_ADAM;
     const int delta = kind == ST_OPTIMISER_ADADELTA;
     *options = (st_optimiser_options){.struct_size = sizeof *options,
                                       .kind = kind,
-                                      .rate = adam    ? 1e-3
+                                      .rate = adam    ? ADAM_RATE
                                               : delta ? 1
-                                                      : 1e-2,
-                                      .momentum = 0.9,
-                                      .memory = delta ? 0.9 : 0.999,
-                                      .epsilon = delta ? 1e-6 : 1e-8,
-                                      .weight_decay = kind == ST_OPTIMISER_ADAMW ? 1e-2 : 0};
+                                                      : SGD_RATE,
+                                      .momentum = MOMENTUM,
+                                      .memory = delta ? ADADELTA_RHO : ADAM_BETA2,
+                                      .epsilon = delta ? ADADELTA_EPSILON : ADAM_EPSILON,
+                                      .weight_decay = kind == ST_OPTIMISER_ADAMW ? ADAMW_DECAY : 0};
 }
 
 static st_status check_rate(double rate) {
@@ -51,6 +62,7 @@ static st_status create(const st_resources *resources, const st_model *model, co
                         st_optimiser **optimiser) {
     const st_status status = st_optimiser_check(options);
     if (status != ST_OK) return status;
+
     *optimiser = st_allocate_zeroed(&resources->host, sizeof **optimiser);
     if (*optimiser == NULL) return st_fail(ST_E_MEMORY, "no memory for an optimizer");
     (*optimiser)->resources = resources;
@@ -69,9 +81,10 @@ st_status st_optimiser_create(st_model *model, const st_optimiser_options *optio
 
 void st_optimiser_destroy(st_optimiser *optimiser) {
     if (optimiser == NULL) return;
+
     const st_host *host = &optimiser->resources->host;
     for (size_t i = 0; i < optimiser->count; i++) {
-        if (optimiser->model == NULL) st_value_release(optimiser->memories[i].value);
+        if (optimiser->model == NULL) st_value_release(optimiser->memories[i].value); /* st_optimiser_create_for took a reference */
         st_remembered_close(optimiser, &optimiser->memories[i]);
     }
     if (optimiser->memories != NULL) st_release(host, optimiser->memories, optimiser->bytes);
@@ -93,6 +106,7 @@ st_status st_optimiser_set_options(st_optimiser *optimiser, const st_optimiser_o
     if (optimiser == NULL) return st_fail(ST_E_ARGUMENT, "optimiser is NULL; create one with st_optimiser_create");
     const st_status status = st_optimiser_check(options);
     if (status != ST_OK) return status;
+
     const int32_t kind = optimiser->options.kind;
     if (options->kind != kind && !(is_descent(options->kind) && is_descent(kind)))
         return st_fail(ST_E_ARGUMENT, "options.kind: %d; the optimizer's kind is %d, and cannot change", options->kind, kind);
@@ -107,7 +121,7 @@ st_status st_optimiser_set_exact_decay(st_optimiser *optimiser, int32_t exact) {
     return ST_OK;
 }
 
-/* ---- memory ----------------------------------------------------------------------------------------------------------- */
+/* ---- optimizer state -------------------------------------------------------------------------------------------------- */
 
 static st_status add_value(st_optimiser *optimiser, st_value *value) {
     void *list = optimiser->memories;
@@ -140,16 +154,20 @@ st_status st_optimiser_create_for(int64_t count, st_value *const *values, const 
     if (optimiser == NULL) return st_fail(ST_E_ARGUMENT, "optimiser is NULL; give the address of a pointer");
     *optimiser = NULL;
     if (count < 1 || values == NULL) return st_fail(ST_E_ARGUMENT, "values: the list is empty; pass at least one value to optimize");
+
     for (int64_t i = 0; i < count; i++)
         if (values[i] == NULL || (values[i]->tape != NULL && (st_is_error_value(values[i]) || !st_value_is_leaf(values[i]))))
             return st_fail(ST_E_ARGUMENT, "values: number %lld was made by an operation; give parameters and variables", (long long)i);
+
     st_status status = check_dtypes(count, values);
     if (status == ST_OK) status = create(values[0]->tensor.resources, NULL, options, optimiser);
     if (*optimiser == NULL) return status;
+
     for (int64_t i = 0; i < count && status == ST_OK; i++) {
         status = add_value(*optimiser, values[i]);
         if (status == ST_OK) st_value_hold(values[i]);
     }
+
     if (status == ST_OK) return status;
     st_optimiser_destroy(*optimiser);
     *optimiser = NULL;
@@ -158,11 +176,12 @@ st_status st_optimiser_create_for(int64_t count, st_value *const *values, const 
 
 int32_t st_optimiser_tensors(int32_t kind) { return kind == ST_OPTIMISER_PLAIN ? 0 : kind == ST_OPTIMISER_MOMENTUM ? 1 : 2; }
 
-/* Zeros of a parameter's shape, which are the optimiser's. */
+/* Allocates a state tensor of zeros, with a parameter's shape and dtype, which the optimizer owns. Returns 0 if memory runs out. */
 static int open_tensor(const st_host *host, const st_value *value, st_tensor *tensor) {
     const size_t bytes = st_count_of(value) * (size_t)st_dtype_size(value->tensor.dtype);
     void *elements = st_block_allocate(host, bytes);
     if (elements == NULL && bytes > 0) return 0;
+
     *tensor = value->tensor;
     st_point_tensor(tensor, elements);
     tensor->owned = bytes;
@@ -175,6 +194,7 @@ st_status st_remembered_open(const st_optimiser *optimiser, st_remembered *memor
     if ((wanted < 1 || open_tensor(host, memory->value, &memory->mean)) &&
         (wanted < 2 || open_tensor(host, memory->value, &memory->square)))
         return ST_OK;
+
     st_remembered_close(optimiser, memory);
     return st_fail(ST_E_MEMORY, "no memory for the optimizer state of %zu elements", st_count_of(memory->value));
 }
@@ -198,9 +218,13 @@ void *st_remembered_block(const st_remembered *memory, int32_t which) {
 
 /* ---- steps ------------------------------------------------------------------------------------------------------------ */
 
+/* The number of elements that one work item updates. */
 enum { PIECE = 1 << 14 };
 
-/* 1 - rate, the weight of the new term in a moving average. */
+/*
+ * Returns 1 - rate, the weight of the new term in a moving average. For an f32 parameter, the rate is first rounded to f32, unless
+ * st_optimiser_set_exact_decay was called.
+ */
 static double complement_of(const st_optimiser *optimiser, const st_value *value, double rate) {
     if (optimiser->has_exact_decay || value->tensor.dtype != ST_F32) return 1 - rate;
     return 1 - (double)(float)rate;
@@ -215,11 +239,14 @@ typedef struct one_step {
     size_t count, size;
 } one_step;
 
+/* Updates `count` elements of a parameter and of its state, from element `first` on. */
 static void move(const one_step *s, size_t first, size_t count) {
     const st_optimiser_options *options = &s->optimiser->options;
     const size_t at = first * s->size;
-    char *weights = (char *)s->value->tensor.elements + at, *gradient = (char *)s->value->gradient.elements + at;
+    char *weights = (char *)s->value->tensor.elements + at;
+    char *gradient = (char *)s->value->gradient.elements + at;
     char *mean = s->of->mean.elements != NULL && options->kind != ST_OPTIMISER_PLAIN ? (char *)s->of->mean.elements + at : NULL;
+
     if (is_descent(options->kind))
         s->kernels->descend(count, options->rate, options->momentum, options->weight_decay, options->nesterov, s->of->steps == 1, weights,
                             gradient, mean);
@@ -237,10 +264,14 @@ static void move_piece(void *argument, int64_t piece, int32_t worker) {
     move(s, first, s->count - first < PIECE ? s->count - first : PIECE);
 }
 
+/* Updates one work item's share of the rows that a sparse gradient has touched. */
 static void move_rows(void *argument, int64_t piece, int32_t worker) {
     const one_step *s = argument;
-    const size_t cols = s->value->tensor.cols, rows = (size_t)s->value->touched->count, each = PIECE / cols + 1;
-    const size_t first = (size_t)piece * each, end = rows - first < each ? rows : first + each;
+    const size_t cols = s->value->tensor.cols;
+    const size_t rows = (size_t)s->value->touched->count;
+    const size_t each = PIECE / cols + 1; /* rows per work item */
+    const size_t first = (size_t)piece * each;
+    const size_t end = rows - first < each ? rows : first + each;
     (void)worker;
     for (size_t i = first; i < end; i++) move(s, (size_t)s->value->touched->rows[i] * cols, cols);
 }
@@ -252,14 +283,18 @@ static void move_nonzero_rows(const one_step *s) {
         if (s->kernels->squares(cols, (const char *)s->value->gradient.elements + first * s->size) != 0) move(s, first, cols);
 }
 
-/* Whether rows that have no gradient may stay as they are: plain descent does nothing there, and sparse Adam is meant so. */
+/*
+ * Whether a step may skip the rows that a sparse gradient has not touched. SGD without momentum or weight decay would not change them, and
+ * sparse Adam skips them by definition.
+ */
 static int leaves_rows(const st_optimiser_options *options) {
     return (options->kind == ST_OPTIMISER_PLAIN && options->weight_decay == 0) || options->kind == ST_OPTIMISER_SPARSE_ADAM;
 }
 
-/* Multiplies what there is of a gradient. */
+/* Multiplies a gradient by a factor, on the host. Of a sparse gradient, only the touched rows are multiplied. */
 static void shorten(const st_real_kernels *kernels, const st_value *value, double factor) {
-    const size_t cols = value->tensor.cols, size = (size_t)st_dtype_size(value->tensor.dtype);
+    const size_t cols = value->tensor.cols;
+    const size_t size = (size_t)st_dtype_size(value->tensor.dtype);
     const int some = value->gradient_state == ST_SOME_ROWS;
     const int64_t runs = some ? value->touched->count : 1;
     for (int64_t i = 0; i < runs; i++) {
@@ -271,6 +306,7 @@ static void shorten(const st_real_kernels *kernels, const st_value *value, doubl
 static st_status scale_gradient(st_value *value, double factor) {
     if (value->device != NULL) {
         st_status status = st_device_scale_gradient(value, factor);
+        /* If the device has no kernel, download the gradient and scale it on the host. */
         if (status != ST_E_UNSUPPORTED || (status = st_mirror_claim(value->gradient.elements, 1)) != ST_OK) return status;
     }
     shorten(st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype), value, factor);
@@ -278,9 +314,11 @@ static st_status scale_gradient(st_value *value, double factor) {
 }
 
 static double squares_of(const st_real_kernels *kernels, const st_value *value) {
-    const size_t cols = value->tensor.cols, size = (size_t)st_dtype_size(value->tensor.dtype);
+    const size_t cols = value->tensor.cols;
+    const size_t size = (size_t)st_dtype_size(value->tensor.dtype);
     double sum = 0;
     if (value->gradient_state == ST_WHOLE_GRADIENT) return kernels->squares(st_count_of(value), value->gradient.elements);
+
     for (int64_t i = 0; value->gradient_state == ST_SOME_ROWS && i < value->touched->count; i++)
         sum += kernels->squares(cols, (const char *)value->gradient.elements + (size_t)value->touched->rows[i] * cols * size);
     return sum;
@@ -290,7 +328,10 @@ static st_value *value_at(const void *first, size_t step, size_t number) {
     return *(st_value *const *)(const void *)((const char *)first + number * step);
 }
 
-/* Of values whose pointers are `step` bytes apart. Sets *norm to how long their gradients were. */
+/*
+ * Gradient clipping: scales the gradients of `count` values so that their joint Euclidean norm is at most `largest`. The pointers to the
+ * values start at `first`, and are `step` bytes apart. Sets *norm to the norm before clipping.
+ */
 static st_status limit_norm(size_t count, const void *first, size_t step, double largest, double *norm) {
     st_gradient_sum squares = {.formula = "a"};
     for (size_t i = 0; i < count; i++) {
@@ -302,7 +343,10 @@ static st_status limit_norm(size_t count, const void *first, size_t step, double
     }
     st_status status = st_gradient_sum_finish(&squares);
     *norm = sqrt(squares.total);
-    const double factor = largest / (*norm + 1e-6);
+
+    /* The negated comparison also lets a NaN factor through, so that a NaN norm spreads to all gradients. */
+    static const double NORM_EPSILON = 1e-6; /* avoids a division by 0 */
+    const double factor = largest / (*norm + NORM_EPSILON);
     for (size_t i = 0; !(factor >= 1) && i < count && status == ST_OK; i++) {
         st_value *value = value_at(first, step, i);
         ST_LOCK_VALUE(value);
@@ -320,6 +364,7 @@ st_status st_gradients_limit(int64_t count, st_value *const *values, double larg
     for (int64_t i = 0; i < count; i++)
         if (values[i] == NULL || (values[i]->tape != NULL && st_is_error_value(values[i])))
             return st_fail(ST_E_ARGUMENT, "values: item %lld is not a parameter or variable", (long long)i);
+
     double found = 0;
     st_status status = check_dtypes(count, values);
     if (status == ST_OK) status = limit_norm((size_t)count, values, sizeof(void *), largest_norm, &found);
@@ -331,10 +376,12 @@ static st_status step_on_host(const st_optimiser *optimiser, st_remembered *of) 
     st_value *value = of->value;
     const st_optimiser_options *options = &optimiser->options;
     const int some = value->gradient_state == ST_SOME_ROWS;
+    /* The caller's own step (st_optimiser_set_step) replaces the built-in one. */
     if (of->step != NULL)
         return of->step(of->user, options->rate, &value->tensor, &value->gradient, some ? value->touched->count : 0,
                         some ? value->touched->rows : NULL);
-    const int beside = options->kind == ST_OPTIMISER_ADAMW;
+
+    const int is_decoupled = options->kind == ST_OPTIMISER_ADAMW; /* its weight decay shrinks the weights, and bypasses the gradient */
     of->steps++;
     one_step s = {.optimiser = optimiser,
                   .kernels = st_real_kernels_for(optimiser->resources->isa, value->tensor.dtype),
@@ -346,12 +393,13 @@ static st_status step_on_host(const st_optimiser *optimiser, st_remembered *of) 
                            .momentum = options->momentum,
                            .memory = options->memory,
                            .epsilon = options->epsilon,
-                           .decay = beside ? options->weight_decay : 0,
-                           .pull = beside ? 0 : options->weight_decay,
+                           .decay = is_decoupled ? options->weight_decay : 0,
+                           .pull = is_decoupled ? 0 : options->weight_decay,
                            .momentum_share = 1 - pow(options->momentum, (double)of->steps),
                            .memory_share = 1 - pow(options->memory, (double)of->steps),
                            .momentum_complement = complement_of(optimiser, value, options->momentum),
                            .memory_complement = complement_of(optimiser, value, options->memory)}};
+
     const st_resources *workers = value->tape != NULL ? st_tape_workers(value->tape) : optimiser->resources;
     const int64_t each = PIECE / (int64_t)value->tensor.cols + 1;
     if (value->device != NULL && options->kind == ST_OPTIMISER_SPARSE_ADAM && value->tensor.axes > 1)
@@ -371,6 +419,7 @@ static st_status step_on_device(const st_optimiser *optimiser, const st_remember
             st_strided_of(of->shared[i], &state[i]);
         else
             st_block_like(of->value, st_remembered_block(of, i), &state[i]);
+
     const double complements[] = {complement_of(optimiser, of->value, optimiser->options.momentum),
                                   complement_of(optimiser, of->value, optimiser->options.memory)};
     return st_device_update(of->value, &optimiser->options, complements, of->steps + 1, count, state);
@@ -381,11 +430,14 @@ static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of
     for (int i = 0; i < 2; i++)
         if (of->shared[i] != NULL && of->shared[i]->device != value->device)
             return st_fail(ST_E_DEVICE, "a parameter has moved away from the state that the optimizer shares; share it again");
+
     st_status status = value->device != NULL && of->step == NULL ? step_on_device(optimiser, of) : ST_E_UNSUPPORTED;
     if (status != ST_E_UNSUPPORTED) {
         of->steps += status == ST_OK;
         return status;
     }
+
+    /* The host takes the step. For a parameter on a device, download its gradient, state and elements first. */
     if (value->device != NULL && value->tape != NULL && !st_count_fallback(value->tape, "optimizer step"))
         return st_tape_status(value->tape);
     status = value->device != NULL ? st_mirror_fetch(value->gradient.elements) : ST_OK;
@@ -393,6 +445,7 @@ static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of
     if (status == ST_OK && value->device != NULL) status = st_mirror_fetch(st_block_of(value));
     if (status != ST_OK) return status;
     if (!st_make_dense(value)) return st_tape_status(value->tape);
+
     status = step_on_host(optimiser, of);
     st_write_back(value);
     return status;
@@ -401,7 +454,9 @@ static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of
 static st_status step_all(st_optimiser *optimiser, int forget) {
     ST_PLAIN_FLOATS;
     if (optimiser == NULL) return st_fail(ST_E_ARGUMENT, "optimiser is NULL; create one with st_optimiser_create");
+
     st_status status = st_optimiser_join(optimiser);
+    /* Allocate any missing state first, so that running out of memory leaves all parameters unchanged. */
     for (size_t i = 0; i < optimiser->count && status == ST_OK; i++) {
         st_remembered *of = &optimiser->memories[i];
         ST_LOCK_VALUE(of->value);
@@ -409,17 +464,22 @@ static st_status step_all(st_optimiser *optimiser, int forget) {
             status = st_remembered_open(optimiser, of);
     }
     if (status != ST_OK) return status;
+
     double norm;
-    if (optimiser->options.largest_norm > 0) /* a memory begins with its value */
+    if (optimiser->options.largest_norm > 0) /* the first member of an st_remembered is the pointer to its value */
         status = limit_norm(optimiser->count, optimiser->memories, sizeof *optimiser->memories, optimiser->options.largest_norm, &norm);
+
     for (size_t i = 0; i < optimiser->count && status == ST_OK; i++) {
         st_value *value = optimiser->memories[i].value;
         ST_LOCK_VALUE(value);
         if (value->gradient_state == ST_NO_GRADIENT) continue;
+
+        /* The state can still be missing if another thread has produced the first gradient since the loop above. */
         st_remembered *of = &optimiser->memories[i];
-        if (of->step == NULL && of->mean.elements == NULL) status = st_remembered_open(optimiser, of); /* another thread's first gradient */
+        if (of->step == NULL && of->mean.elements == NULL) status = st_remembered_open(optimiser, of);
         if (status == ST_OK) status = st_gradient_refresh(value);
         if (status == ST_OK) status = step_parameter(optimiser, of);
+
         st_value_changed(value);
         for (int j = 0; j < 2 && of->shared[j] != NULL; j++) st_value_changed(of->shared[j]);
         if (forget) st_gradient_forget(value);
@@ -441,6 +501,7 @@ st_status st_optimiser_set_step(st_optimiser *optimiser, st_value *parameter, vo
     if (optimiser == NULL) return st_fail(ST_E_ARGUMENT, "optimiser is NULL; create one with st_optimiser_create");
     const st_status status = st_optimiser_join(optimiser);
     if (status != ST_OK) return status;
+
     for (size_t i = 0; i < optimiser->count; i++)
         if (optimiser->memories[i].value == parameter) {
             optimiser->memories[i].user = user;

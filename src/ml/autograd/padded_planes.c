@@ -17,7 +17,8 @@ static void copy_line(const st_padded_planes *by, size_t size, const char *from,
     int64_t begin = by->left;
     for (size_t col = 0; col < by->pitch; col += by->run, begin += (int64_t)by->stride)
         for (size_t i = 0; i < by->run && col + i < by->pitch; i++) {
-            const uint64_t at = (uint64_t)(begin + (int64_t)i); /* before the line: it wraps around */
+            /* A negative column wraps around to a huge one, so a single comparison skips the padding on both sides. */
+            const uint64_t at = (uint64_t)(begin + (int64_t)i);
             if (at >= by->width) continue;
             if (size == sizeof(float))
                 memcpy(to + (col + i) * size, from + at * size, sizeof(float));

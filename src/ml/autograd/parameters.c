@@ -40,12 +40,12 @@ void st_parameter_options_init(st_parameter_options *options) {
     if (options != NULL) *options = (st_parameter_options){.struct_size = sizeof *options, .dtype = ST_F32, .spread = 1};
 }
 
-/* ---- first values ----------------------------------------------------------------------------------------------------- */
+/* ---- initial values --------------------------------------------------------------------------------------------------- */
 
 /* A number in (0, 1) by a seed and a counter. */
 static double draw(uint64_t seed, uint64_t i) { return ((double)(st_random_bits_at(seed, i) >> 11) + 0.5) * 0x1p-53; }
 
-/* FNV-1a of the name, mixed with the model's seed. */
+/* Returns the random seed of a parameter: the FNV-1a hash of its name, mixed with the model's seed. */
 static uint64_t seed_of(const st_model *model, const char *name) {
     return st_fnv64_extend(ST_FNV64_BASIS ^ model->seed * ST_SPLITMIX_GAMMA, name, strlen(name));
 }

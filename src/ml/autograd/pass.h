@@ -25,13 +25,13 @@ struct st_node {
     st_value *gradient; /* the gradient in a recorded pass, or NULL */
     st_value **parts;   /* for a callback node: the gradient of each output, or NULL */
     int32_t part_count;
-    int8_t is_pinned;
-    int8_t is_parameter;
-    int8_t is_input;  /* one of the pass's inputs */
-    int8_t is_passed; /* its gradient goes on to other nodes */
-    int8_t is_direct; /* a leaf into whose own gradient the kernels accumulate */
-    int8_t is_needed;
-    int8_t is_hidden; /* the operation that is being visited does not track it */
+    int8_t is_pinned;    /* the pass has pinned the value's record (st_value_pin) */
+    int8_t is_parameter; /* the value is on no tape */
+    int8_t is_input;     /* one of the pass's inputs */
+    int8_t is_passed;    /* its gradient goes on to other nodes */
+    int8_t is_direct;    /* a leaf into whose own gradient the kernels accumulate */
+    int8_t is_needed;    /* the pass computes its gradient */
+    int8_t is_hidden;    /* the operation that is being visited does not track it */
 };
 
 struct st_pass {
@@ -39,9 +39,10 @@ struct st_pass {
     st_value *root;
     const void *seed;        /* the root's gradient, contiguous, in an unrecorded pass; NULL: 1 */
     st_value *recorded_seed; /* the same in a recorded pass */
-    int records, retains;
-    int blames;          /* stop at the first operation that gives a non-finite gradient, and name it in `blamed` */
-    int32_t input_count; /* 0: accumulate into all leaves, unless `since` is set */
+    int records;             /* record the backward pass itself, for higher-order gradients */
+    int retains;             /* keep the graph for another backward pass */
+    int blames;              /* stop at the first operation that gives a non-finite gradient, and name it in `blamed` */
+    int32_t input_count;     /* 0: accumulate into all leaves, unless `since` is set */
     st_value *const *inputs;
     st_value **gradients; /* receives a reference for each input that the root depends on */
     int has_passed_hooks; /* the seed is a gradient that the root's hooks have seen */
@@ -52,7 +53,7 @@ struct st_pass {
 
     const char *blamed;
     st_tape *tape;
-    st_call *calls[2]; /* of the tape and of the one joined to it, or the first again */
+    st_call *calls[2]; /* of the tape and of the tape joined to it; both are the same if there is none */
     size_t count, capacity;
     st_node *nodes;
     uint32_t *order; /* node numbers, newest value first */

@@ -13,11 +13,15 @@ typedef struct pooling {
     size_t height, width, out_height, out_width, window, stride, padding;
     const char *x, *dy;
     char *y, *dx;
-    void *places; /* of the largest: int32_t, in their plane; of fours uint8_t, in their square */
+    /*
+     * For each output, the position of its maximum in the input. It is an int32_t offset in the plane, or if is_of_fours, a uint8_t from 0
+     * to 3 within the 2 x 2 window.
+     */
+    void *places;
     int add;
 } pooling;
 
-/* Squares of 2 x 2 that cover all have kernels of their own. */
+/* Whether the windows are 2 x 2 and tile the input exactly. That case has specialized kernels. */
 static int is_of_fours(const pooling *p) {
     return p->window == 2 && p->stride == 2 && p->padding == 0 && p->height == 2 * p->out_height && p->width == 2 * p->out_width;
 }
@@ -35,7 +39,7 @@ static void unpool_fours(void *argument, size_t first, size_t end) {
                        p->dx + 4 * at * size, p->add);
 }
 
-/* How many numbers of an axis window number `place` has, and *first which they begin with. */
+/* Returns how many elements of window number `place` are inside an axis of `length`, and stores the index of the first in *first. */
 static size_t inside(const pooling *p, size_t place, size_t length, size_t *first) {
     const size_t begin = place * p->stride, end = begin + p->window - p->padding;
     *first = begin > p->padding ? begin - p->padding : 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* real_kernels_avx512.c - the inner loops of operations, for x86-64 with AVX-512. */
+/* real_kernels_avx512.c - instantiates real_kernels.inc, the inner loops of autograd operations, for x86-64 with AVX-512. */
 #if defined(__x86_64__)
 #define REAL float
 #define F(name) name##_f32

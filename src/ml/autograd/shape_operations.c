@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* shape_operations.c - operations that only move elements. */
+/* shape_operations.c - autograd operations that only rearrange or select elements: reshape, permute, slice, concatenate and row lookup. */
 #include <string.h>
 
 #include "autograd/primitive_support.h"
@@ -22,7 +22,7 @@ static st_value *copy_on_device(st_value *result, const st_value *x, const int64
     return st_result_or_error(result);
 }
 
-/* The elements of x from number `first` on, so far apart along each axis: shared where tapes have views, and else copied. */
+/* Returns the elements of x with the given shape, strides and offset: as a view if the tape has views enabled, and otherwise as a copy. */
 static st_value *take(const st_operation *operation, st_value *x, const int64_t *shape, const int64_t *strides, int64_t first) {
     if (x->tape->graph->views) return st_record_view(operation, x, x->tensor.axes, shape, strides, first);
     const size_t size = st_size_of(x);
@@ -132,7 +132,10 @@ st_value *st_value_permute(st_value *x, int32_t axes, const int32_t *order) {
 
 /* ---- parts ------------------------------------------------------------------------------------------------------------ */
 
-/* Copies or adds `length` pieces of each run, from number from_first on, to number to_first on. */
+/*
+ * Copies or adds a slice along one axis between two contiguous tensors, each seen as outer x size x inner. The slice has `length` positions
+ * on the middle axis. It starts at from_first in the source, and at to_first in the destination.
+ */
 static void move_pieces(const st_value *like, st_axis_cut from_cut, size_t from_first, const char *from, st_axis_cut to_cut,
                         size_t to_first, char *to, size_t length, int add) {
     const size_t size = st_size_of(like);
@@ -163,7 +166,7 @@ static st_value *slice_rule(st_value *y, st_value *dy, int32_t input) {
 
 static const st_operation slice_operation = {.name = "slice", .back = back_slice, .rule = slice_rule, .is_placed = 1};
 
-/* `count` pieces of an axis from `first` on, so many apart. */
+/* Returns the slice of `count` positions of an axis, starting at `first` and `step` apart. */
 static st_value *cut_out(st_value *x, int32_t axis, int64_t first, int64_t count, int64_t step) {
     int64_t shape[ST_TENSOR_AXES], strides[ST_TENSOR_AXES];
     memcpy(shape, x->tensor.shape, sizeof shape);
@@ -267,7 +270,8 @@ static void back_rows(st_value *value) {
     char *to = st_gradient_rows(value->tape, table);
     const char *dy = value->gradient.elements;
     for (size_t i = 0; to != NULL && i < st_count_of(value->inputs[1]); i++, dy += cols * size) {
-        if ((uint64_t)rows[i] >= table->tensor.rows) continue; /* written to since it was looked at */
+        /* The forward pass validated the indices, but the caller may have overwritten them since. */
+        if ((uint64_t)rows[i] >= table->tensor.rows) continue;
         st_touch(table, rows[i]);
         value->tape->kernels->add_scaled(cols, 1, dy, to + (size_t)rows[i] * cols * size, 1);
     }

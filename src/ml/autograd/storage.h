@@ -34,7 +34,10 @@ struct st_storage {
     uint64_t replaced;         /* see st_value_replace */
 };
 
-/* The clock at the last write through a result of st_value_data or its views. Other values of the storage do not see it, nor it theirs. */
+/*
+ * A separate version counter for a result of st_value_data and its views: the clock at the last write through them. Such writes do not
+ * change the version of the storage's other values, and writes through those do not change this one.
+ */
 struct st_own_version {
     _Atomic int64_t holders;
     _Atomic uint64_t changed;
@@ -55,7 +58,7 @@ st_storage *st_storage_of(st_value *value);
 /* The same for the argument of a public function that returns a status. It leaves the tape's error alone. */
 st_storage *st_checked_storage(st_value *value, st_status *status);
 
-/* Frees a value's elements, or drops its reference to their storage. st_drop_version drops only that to its version, if it has one. */
+/* st_elements_free frees a value's elements, or drops its reference to their storage. st_drop_version only releases value->version. */
 void st_elements_free(st_value *value);
 void st_drop_version(st_value *value);
 
@@ -80,7 +83,8 @@ int st_storage_preserve(st_tape *tape, st_storage *storage);
 /* The clock at the last write to a value's elements that backward passes check; 0: never. */
 static inline uint64_t st_version_of(const st_value *value) {
     const st_storage *storage = value->storage;
-    const uint64_t own = value->changed, shared = value->version != NULL ? value->version->changed : storage != NULL ? storage->changed : 0;
+    const uint64_t own = value->changed;
+    const uint64_t shared = value->version != NULL ? value->version->changed : storage != NULL ? storage->changed : 0;
     return own > shared ? own : shared;
 }
 

@@ -294,7 +294,7 @@ void st_tape_trim_arena(st_tape *tape) {
 
 /* ---- threads ---------------------------------------------------------------------------------------------------------- */
 
-/* Cycles that are worth waking a thread for, and in which a piece is done. */
+/* The approximate CPU cycles of one chunk of st_tape_parallel_for. Less work than this is not worth waking a thread for. */
 enum { PIECE_CYCLES = 1 << 15 };
 
 typedef struct shared {

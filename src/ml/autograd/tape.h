@@ -64,6 +64,7 @@ typedef struct st_touched {
     uint8_t *is;          /* one flag per row */
 } st_touched;
 
+/* Up to this many inputs are stored in the value itself. More need an allocation. */
 enum { ST_FEW_INPUTS = 4 };
 
 /*
@@ -79,14 +80,17 @@ enum { ST_NO_GRADIENT = 0, ST_SOME_ROWS, ST_WHOLE_GRADIENT };
 struct st_value {
     st_tensor tensor;              /* must be the first member */
     st_tape *tape;                 /* for f32 and f64, the handle of that dtype; NULL: a parameter */
-    const st_operation *operation; /* NULL: an input, a variable or a parameter */
+    const st_operation *operation; /* the operation that produced the value; NULL for an input, a variable or a parameter */
     uint64_t number;               /* the clock at its creation */
     _Atomic int64_t holders;
     st_value *before, *after; /* the tape's list in creation order; shared tapes keep none */
     st_value *next_temporary;
     int8_t is_error, is_temporary;
 
-    /* The operation's record. It is freed when the last of `pins` goes: one is the value's own until is_spent, the others are passes. */
+    /*
+     * The operation's record: what its backward pass needs. It is freed when `pins` reaches 0. The value holds one pin until is_spent is
+     * set, and each running backward pass holds another.
+     */
     st_value **inputs, *few[ST_FEW_INPUTS];
     uint8_t few_tracked[ST_FEW_INPUTS]; /* see st_tracks */
     int32_t input_count;
@@ -243,7 +247,10 @@ static inline void st_value_retain(st_value *value) {
 }
 void st_value_drop(st_value *value);
 
-/* A pin keeps a value's inputs and saved data. st_value_pin returns 0 if they are gone. With `spends`, they go with the last pin. */
+/*
+ * A pin keeps a value's inputs and saved data alive. st_value_pin returns 0 if they have been freed. With `spends`, st_value_unpin also
+ * drops the value's own pin, so that they are freed with the last pin.
+ */
 int st_value_pin(st_value *value);
 void st_value_unpin(st_value *value, int spends);
 

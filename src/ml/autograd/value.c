@@ -12,6 +12,8 @@
 static void let_go(st_value *value, st_value **ended) {
     if (value == NULL || value->tape == NULL || value->is_error) return;
     if (atomic_fetch_sub_explicit(&value->holders, 1, memory_order_acq_rel) > 1) return;
+
+    /* Unlink the value from the tape's list, which shared tapes do not keep. `after` then links the list of ended values. */
     st_graph *graph = value->tape->graph;
     if (!graph->is_shared) {
         *(value->before != NULL ? &value->before->after : &graph->first) = value->after;
@@ -21,11 +23,13 @@ static void let_go(st_value *value, st_value **ended) {
     *ended = value;
 }
 
+/* Frees what a value keeps for its backward pass, and drops its references to its inputs. Inputs that die are prepended to *ended. */
 static void free_record(st_value *value, st_value **ended) {
     if (value->operation != NULL && value->operation->release != NULL) value->operation->release(value);
     value->operation = NULL;
     st_tape_free(value->tape, value->kept);
     value->kept = NULL;
+
     if (value->keeps_weight) value->inputs[1]->keepers--;
     value->keeps_weight = 0;
     for (int32_t i = 0; i < value->input_count; i++) let_go(value->inputs[i], ended);
@@ -70,8 +74,9 @@ int st_value_pin(st_value *value) {
 }
 
 void st_value_unpin(st_value *value, int spends) {
-    const int32_t leaving = 1 + (spends && !atomic_exchange(&value->is_spent, 1));
+    const int32_t leaving = 1 + (spends && !atomic_exchange(&value->is_spent, 1)); /* the caller's pin, and once, the value's own */
     if (atomic_fetch_sub(&value->pins, leaving) > leaving) return;
+
     st_value *ended = NULL;
     free_record(value, &ended);
     free_values(ended);
@@ -132,9 +137,11 @@ st_value *st_new_value(st_tape *tape, const char *name, st_dtype dtype, int32_t 
     st_call *call = st_call_of(tape);
     st_value *value = st_tape_alloc(tape, name, sizeof *value);
     if (value == NULL) return NULL;
+
     *value = (st_value){.tape = st_tape_for(tape, dtype), .number = st_tape_tick(tape), .holders = 1, .inputs = value->few, .pins = 1};
     st_shape_tensor(&value->tensor, tape->resources, dtype, axes, shape, elements);
     if (call->mode.collects) add_temporary(call, value);
+
     if (graph->is_shared) return value;
     value->before = graph->last;
     *(graph->last != NULL ? &graph->last->after : &graph->first) = value;
@@ -148,8 +155,9 @@ int st_connect(st_value *value, const st_operation *operation, int32_t count, st
     for (int32_t i = 0; i < count; i++) wants |= inputs[i] != NULL && inputs[i]->wants_gradient;
     const int is_differentiable = operation->back != NULL || operation->rule != NULL || operation->step != NULL;
     wants = wants && records && is_differentiable && st_has_gradient(value->tensor.dtype);
-    if (wants || !value->tape->options.held) { /* otherwise, nothing will read the inputs again */
-        const size_t bytes = (size_t)count * (sizeof(void *) + 1);
+
+    if (wants || !value->tape->options.held) {                     /* otherwise, nothing will read the inputs again */
+        const size_t bytes = (size_t)count * (sizeof(void *) + 1); /* a pointer and a `tracked` flag per input */
         st_value **list = count > ST_FEW_INPUTS ? st_tape_alloc(value->tape, operation->name, bytes) : value->few;
         if (list == NULL) return 0;
         uint8_t *tracked = count > ST_FEW_INPUTS ? (uint8_t *)(list + count) : value->few_tracked;
@@ -160,6 +168,7 @@ int st_connect(st_value *value, const st_operation *operation, int32_t count, st
         value->inputs = list;
         value->input_count = count;
     }
+
     value->operation = operation;
     value->wants_gradient = value->has_history = (int8_t)wants;
     return 1;
@@ -172,6 +181,7 @@ st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count,
     const int64_t size = st_tensor_dtype_size(dtype);
     if (size == 0) return st_tape_set_error(tape, operation->name, ST_E_ARGUMENT, "dtype %d is not a dtype of tensors", dtype);
     if (st_shape_check("result", axes, shape, size, &elements) != ST_OK) return st_tape_adopt_error(tape, operation->name, ST_E_ARGUMENT);
+
     st_value *value = st_new_value(tape, operation->name, dtype, axes, shape, NULL);
     if (value == NULL) return st_error_value(tape);
     value->device = st_device_of(count, inputs);
@@ -179,7 +189,10 @@ st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count,
     st_point_tensor(&value->tensor, value->owned);
     if ((value->owned == NULL && elements > 0) || !st_connect(value, operation, count, inputs, st_call_of(tape)->mode.recording))
         return st_abandon_result(value);
+
     if (!value->wants_gradient) return value;
+
+    /* The backward pass may read the result and the inputs, so in-place writes must preserve their elements. */
     atomic_store_explicit(&value->is_saved, 1, memory_order_relaxed);
     for (int32_t i = 0; i < value->input_count; i++) st_mark_saved(value->inputs[i]);
     return value;
@@ -202,10 +215,14 @@ static st_value *input(st_tape *tape, const char *name, const st_tensor *tensor,
     }
     if (tensor == NULL) return st_tape_set_error(tape, name, ST_E_ARGUMENT, "tensor is NULL; give a tensor");
     if (st_tape_failed(tape)) return st_error_value(tape);
-    const st_dtype dtype = tensor->dtype, made = dtype == ST_F32 ? tape->options.dtype : dtype;
+
+    const st_dtype dtype = tensor->dtype;
+    const st_dtype made = dtype == ST_F32 ? tape->options.dtype : dtype; /* an f64 tape widens f32 tensors */
     if (!st_tape_takes(tape, made))
         return st_tape_set_error(tape, name, ST_E_ARGUMENT, "the tensor has elements of f64; the tape calculates in f32");
     if (variable && !st_has_gradient(dtype)) return st_tape_set_error(tape, name, ST_E_ARGUMENT, "integers have no gradient");
+
+    /* A contiguous tensor of the right dtype is used without a copy. Any other is f32, and is copied. */
     st_value *value;
     if (made == dtype && (tensor->row_stride == tensor->cols || tensor->rows <= 1)) {
         value = st_new_value(tape, name, made, tensor->axes, tensor->shape, tensor->elements);
@@ -222,6 +239,7 @@ static st_value *input(st_tape *tape, const char *name, const st_tensor *tensor,
                     value->tensor.data[row * tensor->cols + col] = number;
             }
     }
+
     value->operation = NULL;
     value->wants_gradient = variable != 0;
     return value;
@@ -236,6 +254,7 @@ st_value *st_tape_space(st_tape *tape, st_dtype dtype, int32_t axes, const int64
     if (dtype != 0 && (!st_tape_takes(tape, dtype) || (variable && !st_has_gradient(dtype))))
         return st_tape_set_error(tape, "space", ST_E_ARGUMENT, "dtype %d; the tape has %s, and integers without a gradient", dtype,
                                  st_dtype_name(tape->options.dtype));
+
     st_value *value = st_record(tape, &input_operation, 0, NULL, dtype, axes, shape);
     if (st_is_error_value(value)) return value;
     value->operation = NULL;
@@ -262,13 +281,15 @@ st_value *st_tape_use(st_tape *tape, st_value *parameter) {
         return tape == NULL ? NULL : st_tape_set_error(tape, "use", ST_E_ARGUMENT, "the parameter is NULL");
     }
     if (st_tape_failed(tape)) return st_error_value(tape);
-    if (parameter->tape != NULL) return parameter;
+    if (parameter->tape != NULL) return parameter; /* it is on a tape already */
+
     const st_tensor *tensor = &parameter->tensor;
     if (!st_tape_takes(tape, tensor->dtype))
         return st_tape_set_error(tape, "use", ST_E_ARGUMENT, "the parameter has elements of %s; the tape's are %s",
                                  st_dtype_name(tensor->dtype), st_dtype_name(tape->options.dtype));
     if (parameter->device != NULL && tape->options.rewrite != NULL)
         return st_tape_set_error(tape, "use", ST_E_UNSUPPORTED, ST_REWRITE_ON_DEVICE);
+
     st_value *value = st_new_value(tape, "use", tensor->dtype, tensor->axes, tensor->shape, tensor->elements);
     if (value == NULL) return st_error_value(tape);
     value->device = parameter->device;
@@ -291,7 +312,8 @@ st_status st_value_read(const st_value *value, const st_tensor **tensor) {
     if (tensor == NULL) return st_fail(ST_E_ARGUMENT, "tensor is NULL; give the address of a pointer");
     st_status status = st_value_check(value);
     if (status == ST_OK && value->device != NULL) status = st_mirror_fetch(st_block_of(value));
-    if (status == ST_OK && !st_make_dense((st_value *)(uintptr_t)value)) status = st_tape_status(value->tape); /* a copy is made aside */
+    /* Casting away const is safe: this only fills the cached contiguous copy of a strided view. */
+    if (status == ST_OK && !st_make_dense((st_value *)(uintptr_t)value)) status = st_tape_status(value->tape);
     *tensor = status == ST_OK ? &value->tensor : NULL;
     return status;
 }
@@ -304,6 +326,7 @@ st_status st_value_number(const st_value *value, double *number) {
     if (st_count_of(value) != 1)
         return st_fail(ST_E_ARGUMENT, "the tensor has %zu elements, so it is not a single number", st_count_of(value));
     if (st_is_complex_dtype(value->tensor.dtype)) return st_fail(ST_E_ARGUMENT, "value is complex; read it with st_value_read");
+
     if (value->device != NULL && (status = st_mirror_fetch(st_block_of(value))) != ST_OK) return status;
     *number = st_load_number(value->tensor.dtype, value->tensor.elements);
     return ST_OK;
@@ -323,7 +346,8 @@ st_status st_value_want_gradient(st_value *value, int32_t wanted) {
     if (!st_value_is_leaf(value))
         return st_fail(ST_E_ARGUMENT, "value was made by an operation, which decides whether it has a gradient; detach it first");
     if (wanted && !st_has_gradient(value->tensor.dtype)) return st_fail(ST_E_ARGUMENT, "value has an integer dtype, which has no gradient");
-    value->operation = NULL; /* from now on it is a variable */
+
+    value->operation = NULL; /* a leaf that an unrecorded operation produced becomes a plain input or variable */
     if (value->wants_gradient) value->was_variable = 1;
     value->wants_gradient = wanted != 0;
     return ST_OK;

@@ -25,9 +25,13 @@ static void back_write(st_value *value) {
     st_ndarray whole, part;
     int add;
     st_block_like(value, value->gradient.elements, &whole);
+
+    /* The written region of the gradient goes to the source. Each step runs on the host if the device cannot do it. */
     if (st_gradient_array(value, 1, &part, &add) &&
         !(st_either_is_placed(&whole, &part) && st_device_region_take(tape, value->kept, &whole, &part, add)))
         st_region_take(tape, value->kept, whole.data, part.data, add);
+
+    /* The old base gets the rest, with zeros where its elements were overwritten. */
     if (whole.device == NULL || !st_device_region_clear(tape, value->kept, &whole)) st_region_clear(tape, value->kept, whole.data);
     st_gradient_pass(value, value->inputs[0]);
 }
@@ -41,9 +45,10 @@ static const st_operation write_operation = {.name = "write", .back = back_write
 /* What a write needs. All of it is acquired before the first element changes. */
 typedef struct writing {
     st_tape *tape;
-    st_value *target, *source; /* the target as an alias, which st_storage_preserve leaves in place; the source broadcast */
-    int64_t count, *offsets;   /* the places in the target, or NULL for all */
-    void *staged;              /* a contiguous copy of the source, or NULL */
+    st_value *target;        /* an alias of the target, which st_storage_preserve leaves in place */
+    st_value *source;        /* broadcast to the shape of what is written */
+    int64_t count, *offsets; /* the number of elements to write, and their offsets in the target; offsets is NULL for the whole target */
+    void *staged;            /* a contiguous copy of the source, or NULL */
 } writing;
 
 static int check_write(st_tape *tape, const st_value *base, const st_value *target, const st_value *places, const st_value *source) {
@@ -59,15 +64,18 @@ static int check_write(st_tape *tape, const st_value *base, const st_value *targ
         fault = "source must have the dtype of target";
     else if (places != NULL && places->tensor.dtype != ST_I64)
         fault = "places must be i64";
+
     if (fault != NULL) st_tape_set_error(tape, "write", ST_E_ARGUMENT, "%s", fault);
     return fault == NULL;
 }
 
+/* Validates the flat indices in `places`, and converts them to element offsets in the target's memory. Returns 0 after an error. */
 static int find_offsets(writing *w, st_value *places) {
     const st_layout layout = st_layout_of(w->target);
     const int64_t elements = (int64_t)st_count_of(w->target);
     if (!st_make_dense(places) || (w->offsets = st_tape_alloc(w->tape, "write", (size_t)(w->count + 1) * sizeof(int64_t))) == NULL)
         return 0;
+
     const int64_t *indices = places->tensor.elements;
     for (int64_t i = 0; i < w->count; i++) {
         if (indices[i] < 0 || indices[i] >= elements) {
@@ -80,13 +88,16 @@ static int find_offsets(writing *w, st_value *places) {
     return 1;
 }
 
+/* Makes a contiguous copy of the source if it may overlap the target, or if an indexed write needs one. Returns 0 if memory runs out. */
 static int stage_source(writing *w) {
     st_ndarray from, to;
     if (w->count == 0) return 1;
     st_strided_of(w->source, &from);
     st_strided_of(w->target, &to);
-    /* Addresses are compared, because borrowed storages may overlap each other. */
+
+    /* Compare addresses and not storages, because borrowed storages may overlap each other. */
     if (!st_strided_may_overlap(&from, &to) && (w->offsets == NULL || w->source->gaps == NULL)) return 1;
+
     if ((w->staged = st_tape_alloc(w->tape, "write", st_bytes_of(w->source))) == NULL) return 0;
     st_copy_strided(w->tape, st_size_of(w->source), from.axes, from.shape, from.strides, from.data, w->staged);
     return 1;
@@ -97,6 +108,8 @@ static int copy_on_device(writing *w) {
     st_ndarray from, to;
     st_strided_of(w->source, &from);
     st_strided_of(w->target, &to);
+
+    /* An indexed write always falls back to the host. An error, which is stored on the tape, also counts as done. */
     const int is_done = w->offsets == NULL ? st_device_copy(w->tape, "write", &from, &to, 0)
                                            : !st_arrays_fall_back(w->tape, "write", 2, (const st_ndarray *[]){&from, &to}, 1);
     if (is_done) st_value_changed(w->target);
@@ -104,10 +117,12 @@ static int copy_on_device(writing *w) {
 }
 
 static void copy_elements(const writing *w) {
-    const st_layout from = st_layout_of(w->source), to = st_layout_of(w->target);
+    const st_layout from = st_layout_of(w->source);
+    const st_layout to = st_layout_of(w->target);
     const char *source = w->staged != NULL ? w->staged : st_elements_of(w->source);
     char *target = st_elements_of(w->target);
     const int64_t size = (int64_t)st_size_of(w->target);
+
     if (w->offsets == NULL)
         st_move_strided(w->tape, (size_t)size, to.axes, to.shape, source, w->staged != NULL ? NULL : from.strides, target, to.strides);
     for (int64_t i = 0; w->offsets != NULL && i < w->count; i++) memcpy(target + w->offsets[i] * size, source + i * size, (size_t)size);
@@ -125,10 +140,12 @@ static void pass_on_gradient(st_value *base, st_value *result) {
 static st_value *record_write(const writing *w, st_value *base) {
     if (base->wants_gradient && !base->has_history)
         return st_tape_set_error(w->tape, "write", ST_E_ARGUMENT, "base is a variable, which no recorded operation can change in place");
+
     st_value *result = st_same_elements("write", base);
     if (st_is_error_value(result)) return result;
     result->kept = st_region_between(base, w->target, w->offsets, w->count, 1);
     if (result->kept == NULL || !st_storage_preserve(w->tape, result->storage)) return st_abandon_result(result);
+
     st_connect(result, &write_operation, 2, (st_value *[]){base, w->source}, 1);
     pass_on_gradient(base, result);
     return result;
@@ -141,19 +158,23 @@ st_value *st_value_write(st_value *base, st_value *target, st_value *source, st_
     if (!st_inputs_placed("write", 3, 4, inputs, &tape, &result) || !st_check_target(tape, "write", target, 4, inputs) ||
         !check_write(tape, base, target, places, source))
         return result;
+
     const st_value *like = places != NULL ? places : target;
     const int is_broadcast = !st_same_shape(source, like);
     writing w = {.tape = tape,
                  .target = st_same_elements("write", target),
                  .source = is_broadcast ? st_value_expand(source, like->tensor.axes, like->tensor.shape) : source,
                  .count = (int64_t)st_count_of(like)};
+
+    /* For a target on a device, the source is staged only if the write falls back to the host. */
     if (!st_tape_failed(tape) && (places == NULL || find_offsets(&w, places)) && (target->device != NULL || stage_source(&w))) {
         const int is_recorded = st_call_of(tape)->mode.recording && (base->wants_gradient || source->wants_gradient);
-        if (!is_recorded) st_value_hold(base);
+        if (!is_recorded) st_value_hold(base); /* base itself is returned, as a new reference */
         result = is_recorded ? record_write(&w, base) : base;
         if (!st_is_error_value(result) && (target->device == NULL || !copy_on_device(&w))) copy_elements(&w);
         if (!st_is_error_value(result)) result = st_result_or_error(result);
     }
+
     st_tape_free(tape, w.staged);
     st_tape_free(tape, w.offsets);
     st_value_release(w.target);

@@ -14,10 +14,16 @@
 #include "io/npy_header.h"
 #include "io/stream_filters.h"
 
-/* A list of a few bytes an entry must not become one of gigabytes, nor a shape; DEFLATE gives up to 1,032 bytes for each. */
-enum { MOST_TENSORS = 1 << 16, MOST_PACKED = 1032 };
+/* Limits that keep a small, malicious archive from causing huge allocations. */
+enum {
+    MOST_TENSORS = 1 << 16, /* a directory entry takes few bytes in the file, but far more in memory */
+    MOST_PACKED = 1032      /* DEFLATE's maximum compression ratio, which bounds the size that a member's shape may claim */
+};
 
-/* The CRC-32 of zip archives, four bytes at a time: table[n] is what a byte does that has n more behind it. */
+/*
+ * Lookup tables for the CRC-32 of zip archives, computed four bytes at a time ("slicing-by-4"). table[n][b] is the CRC remainder of byte b
+ * followed by n zero bytes.
+ */
 typedef struct checker {
     uint32_t table[4][256];
 } checker;
@@ -45,7 +51,7 @@ static uint32_t check(const checker *by, uint32_t before, const void *bytes, siz
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
 
-/* One file of the archive as an array. Its name in messages is the archive's and its own. */
+/* Opens a member of the archive as a .npy array. Error messages call it "archive:member". */
 static st_status open_array(const st_npz *archive, const st_zip_member *member, st_dtype dtype, st_array_reader **reader) {
     st_source part = *archive->source;
     char name[64];
@@ -70,7 +76,7 @@ static st_status describe(const st_npz *archive, const st_zip_member *member, st
         return st_fail(ST_E_FORMAT, "%s: has %s, which is not a .npy file with a name of up to %d characters", archive->source->name,
                        st_show_path(name, member->name), ST_ZIP_NAME_BYTES - 2);
     st_status status = open_array(archive, member, 0, &reader);
-    if (status == ST_E_FORMAT) { /* numbers of 2 bytes without a meaning, perhaps, which is how NumPy has bf16 */
+    if (status == ST_E_FORMAT) { /* retry as bf16, which NumPy stores as an opaque 2-byte type */
         char message[ST_MESSAGE_BYTES];
         st_message_copy(message);
         if (open_array(archive, member, ST_BF16, &reader) != ST_OK) return st_message_set(status, message);
@@ -78,7 +84,8 @@ static st_status describe(const st_npz *archive, const st_zip_member *member, st
         return status;
     }
     st_array_get_info(reader, &info);
-    const st_stored_type *type = st_stored_type_coded(st_array_code(reader)); /* no archive has others that can be opened but complex128 */
+    /* Of the types that the reader accepts, only complex128 has no stored type. */
+    const st_stored_type *type = st_stored_type_coded(st_array_code(reader));
     st_array_close(reader);
     memset(tensor, 0, sizeof *tensor);
     memcpy(tensor->name, member->name, length - 4);
@@ -166,7 +173,7 @@ st_status st_npz_open(st_npz *archive) {
     return status == ST_OK ? check_names(archive) : status;
 }
 
-/* Files that were packed are checked as they are unpacked. */
+/* Verifies the CRC-32 of an uncompressed member. Compressed members are verified during decompression instead. */
 static st_status check_stored(const st_npz *archive, const st_zip_member *member) {
     st_source part = *archive->source;
     char block[1 << 14];
@@ -238,12 +245,15 @@ static void put(record *to, uint64_t number, int bytes) {
     for (; bytes-- > 0; number >>= 8) to->bytes[to->count++] = (unsigned char)number;
 }
 
-/* What the header of a file and its entry in the list have in common, from the version that unpacks it to the length of its extras. */
+/*
+ * Appends the fields that a member's local header and its central directory entry have in common, from "version needed to extract" to
+ * "extra field length".
+ */
 static void put_facts(record *to, uint32_t checked, uint64_t bytes, size_t name) {
     put(to, 20, 2);
     put(to, 1 << 11, 2);  /* names are UTF-8 */
-    put(to, 0, 2);        /* stored as it is */
-    put(to, 0x210000, 4); /* 1980-01-01: the same model is the same file */
+    put(to, 0, 2);        /* no compression */
+    put(to, 0x210000, 4); /* a fixed timestamp, 1980-01-01 00:00, so that the same model always gives an identical file */
     put(to, checked, 4);
     put(to, bytes, 4);
     put(to, bytes, 4);
@@ -282,9 +292,9 @@ static st_status write_member(zip_writer *writer, const st_stored_tensor *tensor
     put(&local, 0x04034b50, 4);
     put_facts(&local, checked, head + data, length);
     put(&entry, 0x02014b50, 4);
-    put(&entry, 20, 2); /* of the version that wrote it */
+    put(&entry, 20, 2); /* "version made by": zip 2.0 */
     put_facts(&entry, checked, head + data, length);
-    put(&entry, 0, 2 + 2 + 2 + 4); /* no comment, one disk, no attributes */
+    put(&entry, 0, 2 + 2 + 2 + 4); /* zeros for the comment length, the disk number, and the internal and external attributes */
     put(&entry, (uint64_t)writer->at, 4);
     st_status status = list_file(writer, &entry, name, length);
     const struct {

@@ -17,7 +17,7 @@ typedef struct st_npz {
     const st_host *host;
     const st_source *source;
     st_stored_tensor *tensors; /* `begin` is 0, and `end` is the size of the elements in bytes */
-    st_zip_member *members;    /* of each tensor, in the same order */
+    st_zip_member *members;    /* members[i] is the zip member that holds tensors[i] */
     size_t count, tensor_bytes, member_bytes;
 } st_npz;
 
@@ -28,7 +28,7 @@ typedef struct st_npz {
  */
 st_status st_npz_open(st_npz *archive);
 
-/* Reads the elements of one of its tensors, in C order. Errors as above. */
+/* Reads the elements of a tensor, which must be one of archive->tensors, in row-major order. Errors are as for st_npz_open. */
 st_status st_npz_read(const st_npz *archive, const st_stored_tensor *tensor, void *elements);
 void st_npz_close(st_npz *archive);
 

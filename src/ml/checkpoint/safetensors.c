@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* safetensors.c - reading and writing the header of a .safetensors file. */
+/* safetensors.c - parses and formats the JSON header of a .safetensors file. */
 #include "checkpoint/safetensors.h"
 
 #include <stdlib.h>
@@ -19,7 +19,7 @@ static st_status refuse(const st_stored_tensor *tensor, const char *what) {
     return st_fail(ST_E_FORMAT, "tensor \"%s\": %s", st_show_path(name, tensor->name), what);
 }
 
-/* Whole numbers from 0 on, into `numbers`; how many there are, or -1. */
+/* Reads a JSON array of up to `most` non-negative integers into `numbers`. Returns their count, or -1 if the value is anything else. */
 static int32_t whole_numbers(const st_json_parser *parser, const st_json_value *list, int32_t most, int64_t *numbers) {
     st_json_value item = {0};
     if (list->type != ST_JSON_ARRAY || list->integer > most) return -1;
@@ -30,7 +30,7 @@ static int32_t whole_numbers(const st_json_parser *parser, const st_json_value *
     return (int32_t)list->integer;
 }
 
-/* Types that came after this was written have such names, too. */
+/* Accepts any well-formed type name, even an unknown one, because the format may get new types. Those have a dtype of 0. */
 static st_status read_type(const char *text, st_stored_tensor *tensor) {
     const st_stored_type *type = st_stored_type_named(text);
     const size_t length = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
@@ -136,7 +136,8 @@ st_status st_safetensors_parse(const st_host *host, const char *text, size_t len
         return st_fail(status, "the header is not valid JSON: %s", st_show_text(what, sizeof what, mistake.what, strlen(mistake.what)));
     }
     if (status != ST_OK) return status;
-    const size_t size = ((size_t)root.integer + 1) * sizeof **tensors; /* fewer than the header has bytes */
+    /* root.integer is the number of JSON members. It is less than the header's length in bytes, which bounds this allocation. */
+    const size_t size = ((size_t)root.integer + 1) * sizeof **tensors;
     *tensors = st_allocate_zeroed(host, size);
     status = *tensors == NULL ? st_fail(ST_E_MEMORY, "no memory for a list of %lld tensors", (long long)root.integer)
                               : read_all(parser, &root, behind, *tensors, count);
@@ -174,7 +175,7 @@ st_status st_safetensors_print(const st_host *host, const st_stored_tensor *tens
     st_json_begin_object(&json);
     st_json_key(&json, "__metadata__");
     st_json_begin_object(&json);
-    st_json_member_string(&json, "format", "pt"); /* which libraries for PyTorch's models want to see */
+    st_json_member_string(&json, "format", "pt"); /* libraries that load PyTorch models require this entry */
     st_json_end_object(&json);
     for (size_t i = 0; i < count; i++) {
         st_json_key(&json, tensors[i].name);

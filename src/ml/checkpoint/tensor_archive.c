@@ -100,7 +100,7 @@ st_status st_tensor_archive_write(const st_host *host, const char *path, st_stor
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
 
-/* The file's name stands before what is wrong with it. */
+/* Prefixes the message of an ST_E_FORMAT or ST_E_UNSUPPORTED error with the file's name. Returns `status`. */
 static st_status name_file(const st_tensor_archive *archive, st_status status) {
     char message[ST_MESSAGE_BYTES];
     if (status != ST_E_FORMAT && status != ST_E_UNSUPPORTED) return status;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* tensor_file.c - single tensors as .npy files. */
+/* tensor_file.c - saves and loads a single tensor as a .npy file. */
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/show_text.h"
@@ -32,7 +32,8 @@ static st_status read_tensor(st_context *context, st_array_reader *reader, const
     if (info.dtype != ST_F32 && info.dtype != ST_F64 && info.dtype != ST_I64)
         return st_fail(ST_E_UNSUPPORTED, "%s: has elements of %s; tensors have f32, f64 or i64", st_show_path(name, path),
                        st_dtype_name(info.dtype));
-    if (!info.seekable) /* whose header could ask for more memory than there is to read */
+    /* The size of a pipe or of compressed data is unknown, so its header could make us allocate far more memory than there is data. */
+    if (!info.seekable)
         return st_fail(ST_E_UNSUPPORTED, "%s: is compressed, or a pipe; use an uncompressed regular file", st_show_path(name, path));
     status = st_tensor_create_shaped(context, info.dtype, info.dims, info.shape, NULL, tensor);
     if (status == ST_OK && info.elements > 0) status = st_array_read_at(reader, 0, info.elements, st_tensor_elements(*tensor));

@@ -31,7 +31,7 @@ static st_status check_pairs(int64_t nodes, int64_t count, const st_embedding_pa
 
 static double weight_of(const st_embedding_pair *pair) { return pair->weight > 0 ? pair->weight : 1; }
 
-/* The pairs from the heaviest to the lightest; NULL where all weigh the same. */
+/* Allocates *order, and fills it with the indices of the pairs, sorted by decreasing weight. */
 static st_status order_by_weight(st_context *context, int64_t count, const st_embedding_pair *pairs, st_blocks *blocks, int64_t **order) {
     double *weights = st_blocks_take(blocks, count, sizeof *weights);
     *order = st_blocks_take(blocks, count, sizeof **order);
@@ -41,8 +41,8 @@ static st_status order_by_weight(st_context *context, int64_t count, const st_em
 }
 
 /*
- * Puts each pair behind its child's others, the first time that it is there. Each start is where the next of its node's pairs goes,
- * and in the end where the next node's begin.
+ * Groups the pairs by child with a counting sort, which fills above_start and above. The pairs are taken in the sequence `order`, or as
+ * given if that is NULL. Pairs of a node with itself are counted and skipped. `next` is scratch: the next free position in each list.
  */
 static void sort_pairs(st_hierarchy *of, int64_t count, const st_embedding_pair *pairs, const int64_t *order, int64_t *next) {
     for (int64_t i = 0; i < count; i++) of->above_start[pairs[i].child + 1] += pairs[i].child != pairs[i].ancestor;
@@ -59,7 +59,10 @@ static void sort_pairs(st_hierarchy *of, int64_t count, const st_embedding_pair 
     }
 }
 
-/* Leaves out pairs that come again, closing up the lists. seen[i]: 1 + the node that i was last met above. */
+/*
+ * Removes duplicate ancestors from each node's list, keeps the first of each, and compacts the lists. `seen` is zeroed scratch: seen[a] is
+ * 1 + the last node whose list contained ancestor a.
+ */
 static void drop_doubles(st_hierarchy *of, int64_t *seen) {
     int64_t kept = 0, begin = 0;
     for (int64_t i = 0; i < of->nodes; i++) {
@@ -107,7 +110,10 @@ static void swap_pairs(st_hierarchy *of, int64_t a, int64_t b) {
     of->importance[b] = importance;
 }
 
-/* Draws the pairs that are kept back, and puts them behind those that are learned from, of which each node keeps one at least. */
+/*
+ * Holds out each pair for evaluation with probability `share`, by moving it to the end of its node's list. A node with ancestors keeps at
+ * least one pair for training.
+ */
 static void hold_out(st_hierarchy *of, double share, uint64_t seed) {
     uint64_t random = ~seed;
     for (int64_t i = 0; i < of->nodes; i++) {
@@ -120,7 +126,7 @@ static void hold_out(st_hierarchy *of, double share, uint64_t seed) {
     }
 }
 
-/* Makes the mean of those of each node that are learned from 1. */
+/* Normalizes the weights of each node's training pairs, so that their mean is 1. */
 static void balance(st_hierarchy *of) {
     for (int64_t i = 0; i < of->nodes; i++) {
         float *importance = of->importance + of->above_start[i];

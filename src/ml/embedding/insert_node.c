@@ -16,7 +16,7 @@
 #include "spiraltorch/rank.h"
 #include "tensor/operands.h"
 
-/* Steps after which the nearest are looked for again. */
+/* The nearest unrelated points, which serve as negatives, are searched again after this many optimizer steps. */
 enum { LOOK_EVERY = 10 };
 
 typedef struct placing {
@@ -28,8 +28,8 @@ typedef struct placing {
     double *gaps, *keys;
     int64_t *rows, *near;
     float *gradients;
-    st_tensor *list;  /* the new point, its kin, and the nearest others */
-    st_tensor *place; /* the first of them */
+    st_tensor *list;  /* one row per point: the new node, then its relatives (`kin`), then the negatives */
+    st_tensor *place; /* a view of the first row: the new node's embedding */
 } placing;
 
 static void copy_rows(const placing *of, const int64_t *from, int64_t count, int64_t to) {
@@ -78,7 +78,7 @@ static st_status check(const st_context *context, const st_tensor *points, int64
     return ST_OK;
 }
 
-/* The kin without doubles. marks: one for each point. */
+/* Copies the distinct nodes of `kin` to `kept`, and returns their number. `marks` is zeroed scratch, with one entry per point. */
 static int64_t read_kin(int64_t count, const int64_t *kin, double *marks, int64_t *kept) {
     int64_t found = 0;
     for (int64_t i = 0; i < count; i++) {
@@ -122,7 +122,8 @@ st_status st_embedding_place(st_context *context, const st_tensor *points, doubl
     if (status != ST_OK) return status;
     st_blocks blocks = {.host = &st_resources_of(context)->host};
     status = prepare(&of, &blocks, kin_count, kin, options);
-    if (status == ST_OK && (of.list == NULL || of.place == NULL)) status = ST_E_MEMORY; /* never: for readers of the code alone */
+    /* This cannot happen. The test only makes it explicit that both tensors exist after a successful `prepare`. */
+    if (status == ST_OK && (of.list == NULL || of.place == NULL)) status = ST_E_MEMORY;
     if (status == ST_OK) status = st_distance_gaps(points, &ball, of.gaps);
     if (status == ST_OK) {
         copy_rows(&of, of.kin, of.kin_count, 1);

@@ -17,19 +17,27 @@
 #include "base/splitmix.h"
 #include "embedding/training.h"
 
-/* Of a node's second list: the most that are below it, and what they are compared with. */
-enum { DESCENDANTS = 5, STRANGERS = 30, FAMOUS_STRANGERS = 3 };
+/* The composition of a node's second list. */
+enum {
+    DESCENDANTS = 5,     /* the maximum number of positives */
+    STRANGERS = 30,      /* negatives that are sampled as for the ancestor list */
+    FAMOUS_STRANGERS = 3 /* further negatives, sampled in proportion to how often they occur as ancestors */
+};
 
-enum { AT_ONCE = 8 }; /* relatives that are looked for together */
+enum { AT_ONCE = 8 }; /* the number of random walks that add_relatives interleaves, so that their cache misses overlap */
 
-/* The nodes by the number of their ancestors. places: nodes + 1, all 0. */
+/* Sorts the nodes into `order` by their increasing number of training ancestors. `places` is zeroed scratch of nodes + 1 entries. */
 static void order_by_depth(const st_hierarchy *of, int64_t *places, int64_t *order) {
     for (int64_t i = 0; i < of->nodes; i++) places[of->learned[i] + 1]++;
     for (int64_t i = 0; i < of->nodes; i++) places[i + 1] += places[i];
     for (int64_t i = 0; i < of->nodes; i++) order[places[of->learned[i]]++] = i;
 }
 
-/* Each start is first where the one before it is, and moves up as its nodes come in, the highest first. */
+/*
+ * Inverts the ancestor lists into descendant lists, in compressed sparse row form. Descendants are added in the sequence `order`, so each
+ * list starts with the shallowest. While the lists are filled, below_start[a + 1] is the write position for node a. It therefore ends up as
+ * the start of the list of node a + 1.
+ */
 static void turn_round(const st_hierarchy *of, const int64_t *order, int64_t *below_start, int64_t *below) {
     for (int64_t node = 0; node < of->nodes; node++)
         for (int64_t i = 0; i < of->learned[node]; i++) {
@@ -70,13 +78,14 @@ int64_t st_sampler_room(const st_sampler *sampler, int64_t anchor) {
     return 1 + (above > 0 ? 1 + above + sampler->negatives : 0) + (below > 0 ? 1 + DESCENDANTS + STRANGERS + FAMOUS_STRANGERS : 0);
 }
 
-/* A node's lists as they are drawn. */
+/* The state for sampling the training lists of one node, the anchor. */
 typedef struct drawing {
     const st_sampler *from;
     int64_t anchor;
     st_phase phase;
     uint64_t random;
-    uint64_t *kin; /* a bit for each node: it is no negative of this list */
+    uint64_t
+        *kin; /* a bit set of the nodes that must not be negatives: the anchor, its ancestors, and for the second list its descendants */
     st_node_lists *lists;
 } drawing;
 
@@ -88,13 +97,20 @@ static void clear(uint64_t *kin, const int64_t *nodes, int64_t count) {
     for (int64_t i = 0; i < count; i++) kin[nodes[i] >> 6] = 0;
 }
 
-/* Adds a node unless it is kin. Without a branch: in small trees that is anybody's guess. */
+/*
+ * Appends a node at `rows` unless its bit in `kin` is set, and returns the new end. This is branch-free, because in a small tree the branch
+ * would be unpredictable.
+ */
 static int64_t *add_stranger(const uint64_t *kin, int64_t node, int64_t *rows) {
     *rows = node;
     return rows + (~(kin[node >> 6] >> (node & 63)) & 1);
 }
 
-/* Adds `missing` nodes, or fewer where nearly all are kin; famous ones are drawn as often as they are above something. */
+/*
+ * Appends `missing` random negatives, and returns the new end. It gives up after ten tries per negative, so there may be fewer if almost
+ * all nodes are related to the anchor. With is_famous, nodes are sampled in proportion to how often they occur as ancestors, and otherwise
+ * uniformly.
+ */
 static int64_t *add_strangers(drawing *of, int64_t missing, int is_famous, int64_t *rows) {
     const st_hierarchy *from = of->from->hierarchy;
     const int64_t *end = rows + missing, pairs = from->above_start[from->nodes];
@@ -106,8 +122,9 @@ static int64_t *add_strangers(drawing *of, int64_t missing, int is_famous, int64
 }
 
 /*
- * Adds nodes that share something above them with the anchor, or, four times in five, something above such a node: cousins and uncles,
- * near and far. That leads through memory which no cache holds, so several are looked for at once.
+ * Appends up to `missing` hard negatives, such as cousins and uncles, and returns the new end. Each comes from a random walk: to the anchor
+ * or one of its ancestors, down to a descendant of that, and four times in five, up to an ancestor of that. Each step is likely to miss the
+ * cache, so AT_ONCE walks advance together.
  */
 static int64_t *add_relatives(drawing *of, int64_t missing, int64_t *rows) {
     const st_sampler *sampler = of->from;
@@ -133,7 +150,7 @@ static int64_t *add_relatives(drawing *of, int64_t missing, int64_t *rows) {
     return rows;
 }
 
-/* Ends a list with `count` negatives. */
+/* Appends up to `count` negatives at `rows`, and completes the current list by recording its end and its number of positives. */
 static void end_list(drawing *of, int64_t positives, int64_t count, int64_t *rows) {
     const int has_relatives = of->phase != ST_PHASE_ANGLES && of->from->hierarchy->nodes > 100 * of->from->negatives;
     int64_t *strangers = has_relatives ? add_relatives(of, count / 10, rows) : rows;

@@ -8,11 +8,15 @@
 
 enum { NEAREST = 5 };
 
-/* Distances that each measure looks at, at most: beyond, some nodes stand for all, every second or third one and so on. */
+/*
+ * The maximum number of distances that the rank metrics and the nearest-neighbor metric compute. If nodes x nodes is larger, a metric is
+ * estimated from every n-th node.
+ */
 #define MOST_RANKED 2e9
 #define MOST_SEARCHED 1e8
 
-enum { MOST_AT_ONCE = 50000000 }; /* distances, which take some tenths of a second */
+/* The number of distances to compute between two checks for cancellation. They take a few tenths of a second. */
+enum { MOST_AT_ONCE = 50000000 };
 
 static int64_t stride_for(int64_t nodes, double most) {
     const double all = (double)nodes * (double)nodes;
@@ -25,16 +29,19 @@ static int is_above(const st_hierarchy *of, int64_t node, int64_t other) {
     return 0;
 }
 
-/* Of nodes that stand `stride` apart, those to look at before the caller is asked whether to go on. */
+/* Returns how many nodes to evaluate between two checks for cancellation. Each needs its distance to all `nodes` nodes. */
 static int64_t part_for(int64_t nodes) { return 1 + MOST_AT_ONCE / nodes; }
 
-/* What was found so far of pairs that were learned from, and of those that were kept back. */
+/* Running totals for the rank metrics. Index 0 of the arrays is for training pairs, and index 1 for held-out pairs. */
 typedef struct rank_sums {
     double ranks[2], precisions;
     int64_t pairs[2], lists; /* lists that have a pair */
 } rank_sums;
 
-/* Ranks what is above `count` nodes from `first` on: a list for each, without negatives. */
+/*
+ * Adds to *sums the ranks of the ancestors of `count` nodes: first, first + stride, and so on. Each node gets a list of itself and its
+ * ancestors. The lists need no negatives, because st_ranking_ranks compares with all points.
+ */
 static st_status add_ranks(st_context *context, const st_hierarchy *of, double curvature, const st_tensor *points, int64_t first,
                            int64_t stride, int64_t count, rank_sums *sums) {
     int64_t size = count;
@@ -85,7 +92,7 @@ static st_status measure_ranks(st_context *context, const st_hierarchy *of, cons
     return status;
 }
 
-/* Each node's ancestors and descendants; one that is both, in a cycle, counts once. */
+/* Counts each node's ancestors and descendants into the zeroed array `kin`. In a cycle, a node can be both, and then counts once. */
 static void count_kin(const st_hierarchy *of, int64_t *kin) {
     for (int64_t node = 0; node < of->nodes; node++)
         for (int64_t i = of->above_start[node]; i < of->above_start[node + 1]; i++) {

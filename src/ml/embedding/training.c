@@ -26,11 +26,11 @@
 
 enum { ROOMY = 5 };
 
-enum { STEPS = 24 }; /* in an epoch, or more where lists are long */
+enum { STEPS = 24 }; /* the target number of batches per epoch; there are more if long lists fill batches early */
 
-enum { BETWEEN_QUESTIONS = 100000000 }; /* ns */
+enum { BETWEEN_QUESTIONS = 100000000 }; /* the minimum time between two checks for cancellation, in nanoseconds */
 
-/* Where a node of the batch has its lists, among the batch's rows. */
+/* One node of a batch. Its training lists begin at index `start` of the batch's `rows`. */
 typedef struct place {
     int64_t anchor, start;
     int32_t lists;
@@ -41,22 +41,23 @@ typedef struct st_training {
     st_blocks blocks;
     const st_embedding_options *options;
     const st_hierarchy *hierarchy;
-    st_ranking_call call; /* in the ball that is trained in */
+    st_ranking_call call; /* the loss kernels and their arguments, for the training curvature, which may differ from the requested one */
     st_sampler sampler;
     st_hypergrad *tape;
     st_tensor *points;
     uint64_t random;
     st_draw_turn turn;     /* of the epoch */
-    int64_t next_question; /* when to ask the caller whether to go on, by st_clock_ns */
-    int64_t *order;        /* the nodes that lists begin with, shuffled in every epoch */
+    int64_t next_question; /* the st_clock_ns time of the next check for cancellation */
+    int64_t *order;        /* the `anchors` nodes that have training lists, shuffled in every epoch */
     int64_t anchors, most_places, most_rows;
-    int64_t count; /* places of the batch */
+    int64_t count; /* the number of nodes in the current batch */
     place *places;
-    st_row_gradients *graded; /* beside places */
+    st_row_gradients *graded; /* parallel to `places` */
     int64_t *rows;
-    float *gradients;       /* beside rows */
-    int64_t epoch;          /* that comes next */
-    double rate, curvature; /* what the tape was made with */
+    float *gradients; /* parallel to `rows` */
+    int64_t epoch;    /* the next epoch to run */
+    double rate;      /* the base learning rate, before burn-in and decay */
+    double curvature; /* the curvature of the ball that the points are trained in */
 } training;
 
 double st_embedding_unit(double curvature) { return curvature > 2 * ST_FLAT_CURVATURE ? 1 : 1 / sqrt(-curvature); }
@@ -69,7 +70,7 @@ static void shuffle(training *of) {
     }
 }
 
-/* Draws the lists of a place, and grades them while they are in the cache. */
+/* Samples the training lists of one node of the batch, and computes their loss and gradients while the lists are still in the cache. */
 static void grade_item(void *argument, int64_t item, int32_t worker) {
     const training *of = argument;
     const st_hierarchy *from = of->hierarchy;
@@ -91,7 +92,7 @@ static void grade_item(void *argument, int64_t item, int32_t worker) {
     of->graded[item] = (st_row_gradients){begin, lists.rows, gradients};
 }
 
-/* Takes as many nodes into the batch as there is room for. */
+/* Fills the batch with as many nodes as fit, starting at order[next]. Returns the index in `order` of the first node that remains. */
 static int64_t fill_batch(training *of, int64_t next) {
     int64_t start = 0;
     for (of->count = 0; of->count < of->most_places && next < of->anchors; of->count++, next++) {
@@ -103,7 +104,10 @@ static int64_t fill_batch(training *of, int64_t next) {
     return next;
 }
 
-/* A batch may take much less time than the question, which may have to wait for an interpreter. */
+/*
+ * Checks for cancellation, at most once in BETWEEN_QUESTIONS nanoseconds. The caller's callback can take much longer than a batch, for
+ * example if it has to wait for Python's GIL.
+ */
 static st_status ask(training *of) {
     const int64_t now = st_clock_ns();
     if (now < of->next_question) return ST_OK;
@@ -134,7 +138,10 @@ static st_status run_epoch(training *of, double *loss) {
     return status;
 }
 
-/* A batch has room for somewhat more than the usual number of rows, and for the node that has the longest lists. */
+/*
+ * Opens the sampler, lists the nodes to train, and allocates a batch. Its capacity in rows is an eighth more than an average batch needs,
+ * plus the rows of the node with the longest lists.
+ */
 static st_status allocate(training *of) {
     const st_hierarchy *from = of->hierarchy;
     int64_t longest = 0, all = 0;
@@ -157,13 +164,14 @@ static st_status allocate(training *of) {
     return ST_OK;
 }
 
-/* The tape, and random places near the origin. */
+/* Initializes the points randomly near the origin, and creates the Riemannian Adam optimizer, of->tape. */
 static st_status start(training *of, st_context *context) {
     const st_embedding_options *options = of->options;
     const double unit = st_embedding_unit(of->curvature);
     st_hypergrad_options tape_options;
     float *points = st_tensor_data(of->points);
-    of->rate = unit * fmin(0.12, 15 / (double)options->epochs); /* as far in many small steps as in fewer large ones */
+    /* Up to a cap, the rate is inversely proportional to the epochs, so that points can travel equally far in short and long runs. */
+    of->rate = unit * fmin(0.12, 15 / (double)options->epochs);
     st_hypergrad_options_init(&tape_options, of->hierarchy->nodes, options->dimension, of->curvature, of->rate);
     tape_options.optimiser = ST_OPTIMISER_ADAM;
     for (int64_t i = 0; i < of->hierarchy->nodes * options->dimension; i++)

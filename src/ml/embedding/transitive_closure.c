@@ -5,17 +5,18 @@
 #include "base/fail.h"
 #include "embedding/hierarchy.h"
 
-/* A walk from one node upwards, the nearest first. */
+/* The state of a breadth-first search from one node through its ancestors. */
 typedef struct walk {
     const int64_t *start, *above;
-    int64_t *seen;     /* 1 + the node that the walk which met i last began at */
-    int64_t *queue;    /* nodes met */
-    int64_t *met_from; /* the node that i was met from */
+    int64_t *seen;     /* seen[i] is nonzero once node i was visited; `climb` stores 1 + its start node, so it needs no reset in between */
+    int64_t *queue;    /* the visited nodes, in order */
+    int64_t *met_from; /* met_from[i] is the node from which the search reached node i */
 } walk;
 
 /*
- * Depth-first from every node: a link to a node whose own links are still being followed closes a cycle. Returns such a node, or -1.
- * state[i]: 0 where i was not met, else 1 + the position of its next link; -1 where all are done.
+ * Returns a node that is on a cycle, or -1 if there is no cycle. In a depth-first search, a link to a node that is still on the stack
+ * closes a cycle. state[i] is 0 if node i is unvisited, and -1 if it is finished. While it is on the stack, state[i] is 1 + the index in
+ * `above` of its next link.
  */
 static int64_t find_member(const st_hierarchy *of, int64_t *state, int64_t *stack) {
     for (int64_t root = 0; root < of->nodes; root++) {
@@ -41,7 +42,10 @@ static int64_t find_member(const st_hierarchy *of, int64_t *state, int64_t *stac
     return -1;
 }
 
-/* The shortest way from a member back to itself. */
+/*
+ * Finds the shortest cycle through `member` by breadth-first search. Stores its length in of->cycle_length, and as many of its nodes as fit
+ * in of->cycle.
+ */
 static void name_cycle(st_hierarchy *of, int64_t member, const walk *way) {
     int64_t begin = 0, end = 0, last = -1;
     way->queue[end++] = member;
@@ -79,8 +83,9 @@ st_status st_hierarchy_find_cycle(st_hierarchy *of) {
 }
 
 /*
- * Counts what is above a node, and writes it where `above` is not NULL. Links are followed one after another, the heaviest first, each
- * to its end: so a node that several of them lead to is met by the heaviest.
+ * Returns the number of all ancestors of node `from`, and writes them to `above` unless that is NULL. The node's direct links are sorted by
+ * decreasing weight, and each is explored completely before the next. So an ancestor that several links lead to gets the weight of the
+ * heaviest.
  */
 static int64_t climb(const walk *way, int64_t from, const float *importance, int64_t *above, float *importance_above) {
     int64_t count = 0;

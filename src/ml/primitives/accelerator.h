@@ -7,7 +7,7 @@
  * st_accel_finish wait, and so does a call that checks indices after 256 others without a wait. All functions are thread-safe.
  *
  * Inputs are broadcast as in NumPy, and may overlap outputs in any way. An output must not address an element twice. Arrays may be empty,
- * and larger than one binding. Shapes are not validated. Two runs on one device give the same bits.
+ * and larger than one binding. Shapes are not validated. Two runs on one device give bit-identical results.
  *
  * Errors: ST_E_UNSUPPORTED if the device has no kernel for a call (an f64 or complex operand, a host-only operator, 2^31 or more elements),
  * in which case nothing has changed and the caller can compute on the host; ST_E_MEMORY; ST_E_DEVICE if the device is lost.
@@ -98,7 +98,7 @@ void st_accel_spoil_recording(const char *obstacle);
 /* Which copies of some elements are current. */
 enum { ST_ON_HOST = 1, ST_ON_DEVICE = 2 };
 
-/* Says where these bits are for a buffer's elements, until it is given back. A replay checks and updates them. */
+/* Registers the word that holds these flags for a buffer, until the buffer is given back. A replay checks and updates the flags. */
 void st_accel_track_copies(st_accel_buffer *buffer, _Atomic int *copies);
 
 /* ---- arrays ---- */
@@ -169,7 +169,7 @@ enum {
 typedef struct st_accel_update_call {
     int32_t kind;
     double numbers[9];
-    const st_accel_array *weights, *gradient, *state[2]; /* of one shape; weights and states lie in different buffers */
+    const st_accel_array *weights, *gradient, *state[2]; /* of one shape; weights and states must be in different buffers */
 } st_accel_update_call;
 
 st_status st_accel_update(st_accelerator *device, const st_accel_update_call *call);
@@ -186,7 +186,7 @@ typedef struct st_accel_reduce_call {
     const st_accel_array *operands[ST_ACCEL_OPERANDS]; /* at most 4 for ARGMAX and ARGMIN */
     /*
      * The operands and `out` are broadcast together. Axes that `out` lacks, or where it has size 1, are reduced. For ARGMAX and ARGMIN,
-     * `out` receives the positions, and `values` the extremes unless it is NULL. These two lie in different buffers.
+     * `out` receives the positions, and `values` the extremes unless it is NULL. These two must be in different buffers.
      */
     const st_accel_array *out, *values;
     double divisor; /* for ST_REDUCE_MEAN, which needs ST_F32: what the sum is divided by */
@@ -242,7 +242,7 @@ st_status st_accel_depthwise(st_accelerator *device, const st_accel_depthwise_ca
 
 /*
  * Fused kernels along the last axis, in f32. Inputs are broadcast to the shape of the first, and may be numbers. [name] has one element per
- * row, so its last axis has size 1. Outputs lie in different buffers.
+ * row, so its last axis has size 1. Outputs must be in different buffers.
  *
  * A norm is (x / 8 - first / 8 - mean) * scale, where `first` is the first element of the row, or 0 for an RMS norm. Subtracting it removes
  * a large offset exactly. Dividing by 8 keeps differences finite, and the scale a normal number.
@@ -326,6 +326,7 @@ static inline st_rank_request st_request_of_ranks(int descending, int64_t lo, in
         st_rank_request_init(&request, descending ? ST_TOPK : ST_BOTTOMK, 0, 0, count);
         return request;
     }
+
     st_rank_request_init(&request, ST_WINDOW, 0, 0, 0);
     request.descending = descending != 0;
     request.lo = lo;
@@ -372,7 +373,7 @@ st_status st_accel_fft(st_accelerator *device, const st_fft_request *request, st
 
 enum { ST_ACCEL_INDICES = 3 };
 
-/* As st_indexed, with several indices: the element at a position lies the sum of index * stride elements behind that of `frame`. */
+/* Like st_indexed, with several indices. At each position, the sum of index * stride over `axes` is added to the frame's element offset. */
 typedef struct st_accel_indexed {
     st_accel_array frame; /* has the shape of the call */
     int32_t count;

@@ -10,9 +10,9 @@
 #include "select_ops/topk_op.h"
 #include "spiraltorch/selection.h"
 
-/* ---- finding them ----------------------------------------------------------------------------------------------------- */
+/* ---- finding the top k ------------------------------------------------------------------------------------------------ */
 
-/* The tape's memory as a host's, so that the same step again takes none. */
+/* An st_host allocator that uses the tape's arena, so that a repeated training step reuses that memory instead of allocating more. */
 static void *reallocate(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
     st_tape *tape = user;
     void *made = new_size > 0 ? st_tape_try_alloc(tape, (size_t)new_size) : NULL;
@@ -41,9 +41,12 @@ static int find_f32(st_tape *tape, const st_value *x, const st_value *weight, co
     return 0;
 }
 
-enum { BLOCK_NUMBERS = 1 << 19 }; /* of a product that is there at a time */
+enum { BLOCK_NUMBERS = 1 << 19 }; /* the f64 path computes the product in blocks of rows with about this many elements */
 
-/* Some rows of the product, and what is selected from them. */
+/*
+ * Computes `rows` rows of the layer's output into `block`, starting at row `first`, and writes the top k values and indices of each.
+ * Returns 0 after an error.
+ */
 static int find_block(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, size_t first, size_t rows,
                       double *block, const st_rank_request *asked, double *values, int64_t *indices) {
     const size_t outputs = weight->tensor.rows, inputs = x->tensor.cols, k = (size_t)asked->k;
@@ -145,6 +148,6 @@ st_value *st_value_linear_topk(st_value *x, st_value *weight, st_value *bias, in
     if (indices != NULL && is_done)
         *indices = places;
     else if (tape->options.held)
-        st_value_release(places); /* the result holds it as long as it needs it */
+        st_value_release(places); /* the indices are not returned; the result has its own reference if its backward pass needs them */
     return is_done ? st_finish(result) : result;
 }

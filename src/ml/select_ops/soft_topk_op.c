@@ -14,7 +14,7 @@
 #include "select_ops/topk_op.h"
 #include "spiraltorch/selection.h"
 
-/* Halving an interval of doubles so often leaves nothing of it. */
+/* The maximum number of iterations of the search for a row's threshold, in soft_topk_rows.inc. It normally converges much sooner. */
 enum { MOST_STEPS = 128 };
 
 #define REAL float
@@ -28,7 +28,7 @@ enum { MOST_STEPS = 128 };
 
 typedef struct soft {
     const st_value *value, *x;
-    const int64_t *places; /* of each row's k-th largest element */
+    const int64_t *places; /* for each row, the column of its k-th largest element */
     void *dx;
     int add;
 } soft;

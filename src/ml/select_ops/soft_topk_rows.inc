@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* soft_topk_rows.inc - a template for soft_topk of one row. REAL is the element type, and F(name) appends the type suffix. */
 
-/* The threshold from -1 to 0 by which these elements, cut off at 1 above it, add up to `wanted`. */
+/*
+ * Returns the threshold in [-1, 0] for which the sum of clamp(element - threshold, 0, 1) equals `wanted`. It uses Newton's method, and
+ * bisects if a step would leave the bracket, and on every fourth step.
+ */
 static double F(threshold_of)(size_t count, const REAL *elements, double wanted) {
     double low = -1, high = 0, at = -0.5;
     for (int step = 1; step <= MOST_STEPS; step++) {
@@ -13,7 +16,8 @@ static double F(threshold_of)(size_t count, const REAL *elements, double wanted)
             parts += is_part;
             sum += is_part ? each : 0;
         }
-        /* Where this straight piece has the sum that is wanted; found twice, that is it. */
+        /* The sum is piecewise linear in the threshold. Solve the current piece for `wanted`; if that gives `at` again, it is the answer.
+         */
         const double next = parts > 0 ? (sum - (wanted - ones)) / parts : at;
         if (next == at && (parts > 0 || ones == wanted)) break;
         *(ones + (sum - parts * at) > wanted ? &low : &high) = at;
@@ -23,11 +27,11 @@ static double F(threshold_of)(size_t count, const REAL *elements, double wanted)
 }
 
 /*
- * kth: the row's k-th largest element. All are counted from it and in units of t, for a threshold beside a large element would be rounded
- * to that.
+ * Computes soft_topk of one row, whose k-th largest element is `kth`. Elements are first mapped to (x - kth) / t. Otherwise, if kth were
+ * much larger than t, the threshold would be rounded to kth itself.
  */
 static void F(soften)(size_t cols, double k, double t, double kth, const REAL *x, REAL *y) {
-    size_t between = 0; /* what decides is put into y for a while */
+    size_t between = 0; /* the number of mapped elements in (-1, 1); only they affect the threshold, and y serves as scratch for them */
     double wanted = k;
     if (!isfinite(kth)) {
         for (size_t i = 0; i < cols; i++) y[i] = (REAL)NAN;
@@ -46,7 +50,10 @@ static void F(soften)(size_t cols, double k, double t, double kth, const REAL *x
     }
 }
 
-/* Elements between 0 and 1 move against their mean, so that the sum stays. */
+/*
+ * The backward pass. Outputs that are clamped to 0 or 1 have no gradient. The others have a fixed sum, so each gets its dy minus their mean
+ * dy, divided by t.
+ */
 static void F(soften_back)(size_t rows, size_t cols, double t, const REAL *y, const REAL *dy, REAL *dx, int add) {
     for (size_t row = 0; row < rows; row++, y += cols, dy += cols, dx += cols) {
         double sum = 0, parts = 0;

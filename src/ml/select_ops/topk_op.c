@@ -47,7 +47,7 @@ int st_selection_check_along(const char *name, const st_value *x, int32_t axis, 
     return check_request(name, x->tape, given, ST_F32, 1, x->tensor.shape[axis], asked);
 }
 
-/* Without a context there are no plans, and the scalar reference has the same answer. */
+/* Selects with the scalar reference implementation, which gives the same results. It is for tapes without a context, which cannot plan. */
 static st_status rank_alone(const st_tape *tape, const st_rank_request *asked, const st_rank_buffers *buffers) {
     st_rank_buffers checked;
     const st_status status = st_buffers_check(asked, buffers, &checked);
@@ -99,7 +99,7 @@ st_value *st_value_select(st_value *x, const st_rank_request *request, st_value 
     if (indices != NULL && !st_is_error_value(result))
         *indices = places;
     else if (tape->options.held)
-        st_value_release(places); /* the result holds it as long as it needs it */
+        st_value_release(places); /* the indices are not returned; the result has its own reference if its backward pass needs them */
     return result;
 }
 

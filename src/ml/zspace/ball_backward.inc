@@ -16,7 +16,8 @@ static void F(back_row)(st_ball_map map, const st_ball *ball, size_t cols, const
     const st_ball_point from = x == NULL ? (st_ball_point){0, 1} : st_ball_place(ball, x_square);
     st_ball_point to = st_ball_place(ball, y_square);
     const double z = c * y_square / (from.gap * from.gap);
-    if (map == ST_BALL_EXP) { /* x + w, where w = reach v / gap(x) */
+    /* The exponential map of a tangent vector y at x is the Moebius sum of x and w = y * reach / gap(x). `to` then describes w. */
+    if (map == ST_BALL_EXP) {
         const double height = cosh(fmin(sqrt(z), 300));
         reach = st_ball_reach(z, &reach_slope);
         to = (st_ball_point){reach / from.gap, fmax(1 / (height * height), ball->least_gap)};
@@ -33,7 +34,7 @@ static void F(back_row)(st_ball_map map, const st_ball *ball, size_t cols, const
     const st_ball_slopes by = map == ST_BALL_DISTANCE ? st_ball_distance_slopes(between, from.gap, to.gap, ball->root, (double)g[0])
                               : map == ST_BALL_LOG    ? st_ball_log_slopes(between, from.gap, to.gap, along_x, along_y)
                                                       : st_ball_add_slopes(between, from.gap, to.gap, along_x, along_y);
-    /* What the length of v, and the gap of x, do to w. */
+    /* For the exponential map, w also depends on the norm of y and on the gap of x, which adds a chain-rule term for each. */
     double by_length = 0, by_gap = by.by_gap_x, of_y = 1;
     if (map == ST_BALL_EXP) {
         const double along = to.scale > 0 ? by.of_y * along_y / to.scale : 0;

@@ -17,7 +17,10 @@ typedef struct st_ball_slopes {
     double by_between, by_gap_x, by_gap_y;
 } st_ball_slopes;
 
-/* x + y, with a = (t + p) / d and b = p / d for t = c |x + y|^2, the gaps p and q, and d = t + p q. along_x is <g, x>. */
+/*
+ * Returns the derivatives for the Moebius sum of x and y. That is a x + b y, with a = (t + p) / d and b = p / d, where t = c |x + y|^2 and
+ * d = t + p q. along_x and along_y are the inner products <g, x> and <g, y>.
+ */
 static inline st_ball_slopes st_ball_add_slopes(double t, double p, double q, double along_x, double along_y) {
     const double d = t + p * q, a = (t + p) / d, b = p / d;
     return (st_ball_slopes){.of_x = a,
@@ -53,7 +56,10 @@ static inline st_ball_slopes st_ball_log_slopes(double t, double p, double q, do
                             .by_gap_y = -(slope * u + f) * sum / (q * q)};
 }
 
-/* The distance 2 asinh(sqrt(u)) / sqrt(c), times g. */
+/*
+ * Returns the derivatives of g times the distance 2 asinh(sqrt(u)) / sqrt(c), where u = t / (p q) and t = c |x - y|^2. g is a scalar here,
+ * and `root` is sqrt(c).
+ */
 static inline st_ball_slopes st_ball_distance_slopes(double t, double p, double q, double root, double g) {
     const double u = t / (p * q), by_u = u > 0 ? g / (root * sqrt(u * (1 + u))) : 0;
     return (st_ball_slopes){.by_between = by_u / (p * q), .by_gap_x = -by_u * u / p, .by_gap_y = -by_u * u / q};

@@ -43,7 +43,7 @@ static st_status run(st_ball_map map, st_dtype dtype, int64_t rows, int64_t cols
 
 /* ---- the operations: inputs are y, then x, which may be the origin ------------------------------------------------------ */
 
-/* Where a row of an input begins; one without other axes than the last goes with all. */
+/* Returns the offset, in elements, of a row of an input. An input with one axis is a single point, which is broadcast to all rows. */
 static size_t row_of(const st_value *value, size_t row) { return value->tensor.axes == 1 ? 0 : row * value->tensor.cols; }
 
 static void back_map(st_value *value) {
@@ -88,7 +88,7 @@ static st_value *apply(st_ball_map map, int32_t required, st_value *x, st_value 
     result->params.ball.map = (int32_t)map;
     result->params.ball.rows = rows;
     result->params.ball.curvature = curvature;
-    /* Rows of the same number go in one call. */
+    /* If no input is broadcast, one call handles all rows. Otherwise each row needs its own call. */
     const int together = x == NULL || x->tensor.axes == y->tensor.axes;
     st_status status = ST_OK;
     for (size_t row = 0; row < (together ? 1 : rows) && status == ST_OK; row++)
@@ -110,7 +110,7 @@ st_value *st_value_poincare_linear(st_value *x, st_value *weight, st_value *bias
     st_value *const plain = st_value_poincare_log(NULL, x, curvature), *const turned = st_value_linear(plain, weight, NULL);
     st_value *const there = st_value_poincare_exp(NULL, turned, curvature);
     st_value *const moved = bias == NULL ? there : st_value_poincare_add(there, bias, curvature);
-    if (moved != NULL && moved->tape->options.held) { /* what was made on the way belongs to nobody else */
+    if (moved != NULL && moved->tape->options.held) { /* values are reference-counted, so release the intermediates */
         st_value_release(plain);
         st_value_release(turned);
         if (bias != NULL) st_value_release(there);

@@ -17,7 +17,10 @@
 
 /* ---- doubles ---------------------------------------------------------------------------------------------------------- */
 
-/* Makes of distances (the positives' first) the loss's derivatives by them, and returns the loss. */
+/*
+ * Returns the loss of one list, given the distances from its anchor, with those of the positives first. Overwrites each distance with the
+ * derivative of the loss with respect to it.
+ */
 static double grade_distances(size_t positives, size_t count, double *distances) {
     double nearest = INFINITY, others = 0, loss = 0, inverses = 0;
     for (size_t i = 0; i < count; i++) nearest = fmin(nearest, distances[i]);

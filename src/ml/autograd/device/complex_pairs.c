@@ -19,11 +19,12 @@
 
 /* ---- layouts ---- */
 
-/* Each is a real array or a number. */
+/* The two parts of a complex operand. Each is a real array or a scalar. */
 typedef struct complex_parts {
     st_accel_array real, imaginary;
 } complex_parts;
 
+/* Returns an f32 view of the real parts of a c64 array, in which real and imaginary parts alternate. */
 static st_accel_array real_part_of(st_accel_array array) {
     array.dtype = ST_F32;
     array.offset *= 2;
@@ -58,13 +59,14 @@ st_ndarray st_flat_pairs(const st_ndarray *array) {
     return flat;
 }
 
-/* The parts of an array of any dtype. A single element that the host has becomes two numbers. */
+/* Returns the parts of an array of any dtype. A single complex element on the host is passed as two scalars, without an upload. */
 static complex_parts read_parts(st_task *task, const st_ndarray *array) {
     if (!st_is_complex_dtype(array->dtype) || st_strided_count(array) != 1 || !st_is_on_host(array))
         return parts_of(st_task_operand(task, array));
 
     const st_dtype part = st_real_dtype(array->dtype);
-    const double real = st_load_number(part, array->data), imaginary = st_load_number(part, array->data + st_tensor_dtype_size(part));
+    const double real = st_load_number(part, array->data);
+    const double imaginary = st_load_number(part, array->data + st_tensor_dtype_size(part));
     return (complex_parts){st_accel_real(real), st_accel_real(imaginary)};
 }
 
@@ -111,14 +113,16 @@ static expression choice(const complex_parts *condition, const complex_parts *if
 
 /* out (+)= the expression, or only its real part if `out` is real. */
 static void evaluate(st_task *task, expression value, st_accel_array out, int add) {
-    enum { SELECTOR = 4 };
+    /* The positions of the formula's operands c, d, e and f. */
+    enum { SECOND_REAL = 2, SECOND_IMAGINARY = 3, SELECTOR = 4, CONDITION = 5 };
     const int has_pairs = out.dtype == ST_C64;
-    const st_accel_array *operands[ST_ACCEL_OPERANDS] = {&value.first->real, &value.first->imaginary, [SELECTOR + 1] = value.condition};
+    const st_accel_array *operands[ST_ACCEL_OPERANDS] = {&value.first->real, &value.first->imaginary, [CONDITION] = value.condition};
     if (value.second != NULL) {
-        operands[2] = &value.second->real;
-        operands[3] = &value.second->imaginary;
+        operands[SECOND_REAL] = &value.second->real;
+        operands[SECOND_IMAGINARY] = &value.second->imaginary;
     }
 
+    /* Give each operand a last axis of size 1, so that it is broadcast to both parts of the result. */
     st_accel_array widened[ST_ACCEL_OPERANDS];
     for (int32_t i = 0; i < ST_ACCEL_OPERANDS && has_pairs; i++) {
         if (operands[i] == NULL) continue;
@@ -126,6 +130,7 @@ static void evaluate(st_task *task, expression value, st_accel_array out, int ad
         operands[i] = &widened[i];
     }
 
+    /* An i64 array without a buffer is a ramp, here 0, 1. For a real result, the selector is always 0. */
     const st_accel_array selector = has_pairs ? st_accel_contiguous(NULL, ST_I64, 1, (const int64_t[]){2}) : st_accel_real(0);
     const st_accel_array target = has_pairs ? st_task_pairs(task, out) : out;
     operands[SELECTOR] = &selector;
@@ -145,6 +150,7 @@ static complex_parts intermediate(st_task *task, const char *formula, const comp
 /* ---- copies ---- */
 
 void st_task_complex_copy(st_task *task, const st_ndarray *from, const st_ndarray *to, int add) {
+    /* Between two complex arrays, this is a plain copy of floats. */
     if (from->dtype == ST_C64 && to->dtype == ST_C64 && st_strided_count(from) > 1) {
         const st_accel_array source = st_task_pairs(task, st_task_read(task, from));
         const st_accel_array target = st_task_pairs(task, st_task_write(task, to, add));
@@ -164,7 +170,10 @@ void st_task_complex_copy(st_task *task, const st_ndarray *from, const st_ndarra
 
 /* ---- elementwise operators ---- */
 
-/* These return the last step of an operator, or of an operand's gradient. `x` has the operands of st_map_call. */
+/*
+ * These two return the last expression of an operator, or of an operand's gradient, after evaluating any earlier ones into *scratch. `x`
+ * has the operands of st_map_call.
+ */
 
 static expression forward(st_task *task, int32_t op, const complex_parts *x, complex_parts *scratch) {
     switch (op) {
@@ -186,13 +195,16 @@ static expression forward(st_task *task, int32_t op, const complex_parts *x, com
 }
 
 static expression backward(st_task *task, int32_t op, int32_t input, const complex_parts *x, complex_parts *scratch) {
-    const complex_parts *result = &x[ST_OPERAND_Y], *gradient = &x[ST_OPERAND_G];
+    const complex_parts *result = &x[ST_OPERAND_Y];
+    const complex_parts *gradient = &x[ST_OPERAND_G];
+
+    /* If a derivative reads only the incoming gradient, it is that gradient itself. */
     if (st_map_reads(op, input) == 1u << ST_OPERAND_G) return unary(COPY, gradient);
 
     switch (op) {
         case ST_MAP_CONJ: return unary(CONJUGATE, gradient);
         case ST_MAP_MUL: return binary(TIMES_CONJUGATE, gradient, &x[1 - input]);
-        case ST_MAP_ADD_SCALED: return binary(TIMES_CONJUGATE, gradient, &x[3 - input]);
+        case ST_MAP_ADD_SCALED: return binary(TIMES_CONJUGATE, gradient, &x[3 - input]); /* the other factor of x[1] * x[2] */
         case ST_MAP_SQUARE: return binary(TWICE_TIMES_CONJUGATE, gradient, &x[0]);
         case ST_MAP_EXP: return binary(TIMES_CONJUGATE, gradient, result);
         case ST_MAP_WHERE: return choice(&x[0], input == 1 ? gradient : &ZERO, input == 2 ? gradient : &ZERO);

@@ -23,9 +23,9 @@
 #include "spiraltorch/model.h"
 #include "spiraltorch/primitives.h"
 
-/* ---- where elements are, in placement.c ---- */
+/* ---- the location of elements, in placement.c ---- */
 
-/* Sets the members of an array that say where x is. x is on a device. */
+/* Sets the members of an array that identify the device and the block of x, which must be on a device. */
 void st_place_array(const st_value *x, st_ndarray *array);
 
 /* Describes a block with the size and device of a value, such as its gradient. st_block_like gives it the value's dtype and shape too. */
@@ -42,10 +42,13 @@ static inline void st_block_like(const st_value *like, void *block, st_ndarray *
 
 static inline int st_either_is_placed(const st_ndarray *a, const st_ndarray *b) { return a->device != NULL || b->device != NULL; }
 
-/* For a `back` that is placed, in gradients.c: like st_gradient_of, but leaves the elements where they are. Returns 0 in place of NULL. */
+/*
+ * In gradients.c, for a `back` whose operation has is_placed set: like st_gradient_of, but does not download the gradient. Returns 0 where
+ * that returns NULL.
+ */
 int st_gradient_array(st_value *value, int32_t input, st_ndarray *gradient, int *add);
 
-/* The block that has the elements of a value on a device. */
+/* Returns the memory block that holds the elements of a value on a device. */
 void *st_block_of(const st_value *x);
 
 /* Whether the host can read the elements without a download. */
@@ -89,12 +92,12 @@ int st_device_map(st_tape *tape, const char *name, const st_map_call *call, cons
 /* to (+)= from. The dtypes may differ. */
 int st_device_copy(st_tape *tape, const char *name, const st_ndarray *from, const st_ndarray *to, int add);
 
-/* st_strided_copy for arrays anywhere. */
+/* Like st_strided_copy, for arrays on the host or on a device. */
 static inline void st_placed_copy(st_tape *tape, const char *name, const st_ndarray *from, const st_ndarray *to) {
     if (!st_either_is_placed(from, to) || !st_device_copy(tape, name, from, to, 0)) st_strided_copy(st_tape_workers(tape), from, to);
 }
 
-/* Copies or adds contiguous elements anywhere to a block with the dtype, shape and device of `like`. */
+/* Copies or adds contiguous elements, from the host or a device, to a block with the dtype, shape and device of `like`. */
 static inline void st_accumulate_placed(st_tape *tape, const st_ndarray *from, const st_value *like, void *block, int add) {
     st_ndarray to;
     st_block_like(like, block, &to);
@@ -102,7 +105,7 @@ static inline void st_accumulate_placed(st_tape *tape, const st_ndarray *from, c
         st_accumulate(tape, to.dtype, st_count_of(like), from->data, block, add);
 }
 
-/* Sets contiguous elements anywhere to 0. */
+/* Sets contiguous elements to 0, on the host or on a device. */
 void st_placed_clear(st_tape *tape, const char *name, const st_ndarray *array);
 
 /* Says that a new array is about to be filled piece by piece, so that its undefined elements are not uploaded. */
@@ -149,7 +152,7 @@ st_status st_device_scale_gradient(st_value *leaf, double factor);
 
 /* A sum of squares over the gradients of leaves. It waits only once for each run of leaves on one device. Zero it, and set the formula. */
 typedef struct st_gradient_sum {
-    const char *formula; /* what is squared, of an element `a` */
+    const char *formula; /* the expression that is squared, in terms of the gradient's element `a` */
     st_status status;
     double total;
     st_accelerator *device;

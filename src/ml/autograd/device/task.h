@@ -16,7 +16,11 @@
 #include "autograd/device/mirror.h"
 #include "autograd/device/placement.h"
 
-enum { ST_TASK_BUFFERS = 24, ST_TASK_OUTPUTS = 6, ST_TASK_SAVED = 3 };
+enum {
+    ST_TASK_BUFFERS = 24, /* the maximum number of temporary buffers of a task */
+    ST_TASK_OUTPUTS = 6,  /* the maximum number of arrays that it writes */
+    ST_TASK_SAVED = 3     /* the maximum number of arrays that it saves for the backward pass */
+};
 
 typedef struct st_task {
     const st_host *host;
@@ -31,7 +35,7 @@ typedef struct st_task {
     st_accel_buffer *buffers[ST_TASK_BUFFERS];
     struct {
         void *block;
-        int state; /* before the task */
+        int state; /* which copies of the block were current before the task */
     } outputs[ST_TASK_OUTPUTS];
 } st_task;
 
@@ -74,7 +78,7 @@ int st_task_gradient(st_task *task, st_value *y, int32_t input, st_accel_array *
 
 /* ---- layouts. A task fails as unsupported if an array would get too many axes. ---- */
 
-/* Inserts an axis of size 1 before the last `behind` axes. */
+/* Inserts an axis of size 1, so that `behind` axes follow it. */
 st_accel_array st_task_unsqueeze(st_task *task, st_accel_array array, int32_t behind);
 
 /* The same elements in another shape. They are copied unless they are contiguous, or only axes of size 1 change. */
@@ -82,7 +86,7 @@ st_accel_array st_task_reshape(st_task *task, st_accel_array array, int32_t axes
 
 st_accel_array st_swap_axes(st_accel_array array, int32_t first, int32_t second);
 
-/* `count` positions of an axis, `step` apart. */
+/* Returns a view of `count` positions of an axis, starting at `first` and `step` apart. */
 st_accel_array st_narrow_axis(st_accel_array array, int32_t axis, int64_t first, int64_t count, int64_t step);
 
 /* ---- steps ---- */

@@ -16,7 +16,10 @@
 #define SOURCE(NAME, N, CLASS, EXPRESSION, ...) {#NAME, #EXPRESSION, #__VA_ARGS__},
 static const struct { const char *name, *expression, *derivatives; } sources[ST_MAP_COUNT] = {ST_ELEMENTWISE_LIST(SOURCE)};
 
-/* Longer symbols come before their prefixes. */
+/*
+ * The binary operators, with the WGSL functions that implement them for numbers and for truth values. is_test marks those that compare.
+ * Longer symbols come before their prefixes.
+ */
 static const struct {
     const char *symbol;
     int precedence, is_test;
@@ -28,6 +31,8 @@ static const struct {
                  {"/", 7, 0, "over", NULL}};
 
 enum { OPERATORS = sizeof operators / sizeof operators[0] };
+
+/* Whether the kernel calls an operator of elementwise_list.h, and whether its WGSL function has been written yet. */
 enum { UNUSED, NEEDED, WRITTEN };
 
 typedef struct parser {
@@ -36,9 +41,10 @@ typedef struct parser {
     int is_float;
     const char *problem;           /* the first one, or NULL */
     uint32_t operands;             /* bit i: slot i is read */
-    uint8_t entries[ST_MAP_COUNT]; /* UNUSED... */
+    uint8_t entries[ST_MAP_COUNT]; /* UNUSED, NEEDED or WRITTEN, for each operator */
 } parser;
 
+/* Records the first problem, and skips the rest of the input so that parsing ends. */
 static void refuse(parser *p, const char *problem) {
     if (p->problem == NULL) p->problem = problem;
     p->at += strlen(p->at);
@@ -55,6 +61,7 @@ static void expect(parser *p, const char *symbol) {
     if (!accept(p, symbol)) refuse(p, "is malformed");
 }
 
+/* Inserts a string at an offset of the text. If it does not fit, only the length grows, which the caller detects as an overflow. */
 static void insert(st_accel_text *text, size_t place, const char *string) {
     const size_t length = strlen(string);
     if (text->length + length < text->capacity) {
@@ -64,15 +71,16 @@ static void insert(st_accel_text *text, size_t place, const char *string) {
     text->length += length;
 }
 
-/* The inside of K(...). Its literals are copied as text, which is exact and does not depend on the locale. */
+/* Translates the inside of K(...). Its literals are copied as text, which is exact and does not depend on the locale. */
 static void parse_constant(parser *p) {
     st_accel_text_append(p->text, "number(");
     while (*p->at != ')' && *p->at != '\0') {
         size_t length = strspn(p->at, "0123456789.");
         const int is_literal = length > 0;
+        /* An exponent: the 'e', a sign or the first digit, and the other digits. */
         if (is_literal && p->at[length] == 'e') length += 2 + strspn(p->at + length + 2, "0123456789");
         const char *suffix = !is_literal || !p->is_float ? "" : length == strspn(p->at, "0123456789") ? ".0f" : "f";
-        length += !is_literal;
+        length += !is_literal; /* any other character is copied unchanged */
         st_accel_text_append(p->text, "%.*s%s", (int)length, p->at, suffix);
         p->at += length;
     }
@@ -88,17 +96,20 @@ static int is_named(const char *name, size_t length, const char *candidate) {
 static int parse_binary(parser *p, int lowest);
 
 static int parse_call(parser *p, const char *name, size_t length) {
-    if (strncmp(name, "host_", 5) == 0) refuse(p, "runs only on the CPU");
+    if (strncmp(name, "host_", strlen("host_")) == 0) refuse(p, "runs only on the CPU");
+
+    /* A call of another operator of the list goes to op_NAME, which write_entry defines later. */
     for (int32_t op = 0; op < ST_MAP_COUNT; op++) {
         if (!is_named(name, length, sources[op].name)) continue;
         if (p->entries[op] == UNUSED) p->entries[op] = NEEDED;
         st_accel_text_append(p->text, "op_");
     }
+
     st_accel_text_append(p->text, "%.*s(", (int)length, name);
     for (parse_binary(p, 0); accept(p, ","); parse_binary(p, 0)) st_accel_text_append(p->text, ", ");
     expect(p, ")");
     st_accel_text_append(p->text, ")");
-    return strncmp(name, "is_", 3) == 0 || strncmp(name, "has_", 4) == 0;
+    return strncmp(name, "is_", strlen("is_")) == 0 || strncmp(name, "has_", strlen("has_")) == 0;
 }
 
 static int parse_unary(parser *p) {
@@ -109,19 +120,24 @@ static int parse_unary(parser *p) {
         st_accel_text_append(p->text, ")");
         return is_test;
     }
+
     if (accept(p, "(")) {
         const int is_test = parse_binary(p, 0);
         expect(p, ")");
         return is_test;
     }
+
     if (accept(p, "K(")) {
         parse_constant(p);
         return 0;
     }
+
+    /* A name is a call if a parenthesis follows. Otherwise it is an operand: a to f, the result y, or its gradient g. */
     const char *name = p->at;
     const size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
     p->at += length;
     if (length > 0 && accept(p, "(")) return parse_call(p, name, length);
+
     const int slot = length != 1 ? -1 : *name == 'y' ? ST_OPERAND_Y : *name == 'g' ? ST_OPERAND_G : *name - 'a';
     if (slot < 0 || slot >= ST_ACCEL_OPERANDS) {
         refuse(p, "is malformed");
@@ -132,6 +148,7 @@ static int parse_unary(parser *p) {
     return 0;
 }
 
+/* Parses operands that are joined by operators with a precedence of at least `lowest`. */
 static int parse_binary(parser *p, int lowest) {
     const size_t start = p->text->length;
     int is_test = parse_unary(p);
@@ -143,6 +160,8 @@ static int parse_binary(parser *p, int lowest) {
             p->at = before;
             return is_test;
         }
+
+        /* The left operand has been written already, so the function's name is inserted before it. */
         const char *function = is_test ? operators[i].of_tests : operators[i].of_numbers;
         insert(p->text, start, "(");
         insert(p->text, start, function != NULL ? function : "");
@@ -162,11 +181,13 @@ static const char *item_of(const char *list, int count) {
     return list;
 }
 
+/* Writes the WGSL function op_NAME for an operator of the list. */
 static void write_entry(parser *p, int32_t op) {
     p->entries[op] = WRITTEN;
     st_accel_text_append(p->text, "fn op_%s(", sources[op].name);
     for (int i = 0; i < st_map_entries[op].operands; i++) st_accel_text_append(p->text, "%s%c: T", i > 0 ? ", " : "", 'a' + i);
     st_accel_text_append(p->text, ") -> T { return ");
+
     p->at = sources[op].expression;
     parse_binary(p, 0);
     st_accel_text_append(p->text, "; }\n");
@@ -180,19 +201,26 @@ st_status st_accel_expression_text(const st_accel_variant *variant, st_accel_tex
     p.at = variant->formula != NULL            ? variant->formula
            : variant->derivative == ST_FORWARD ? sources[variant->op].expression
                                                : item_of(sources[variant->op].derivatives, variant->derivative);
+
+    /* A scan passes its operands as arguments. Other kernels pass positions, from which the function loads them. */
     const int has_arguments = variant->kernel == ST_ACCEL_KERNEL_SCAN;
     st_accel_text_append(text, "fn evaluate(%s) -> T { ", has_arguments ? "a: T, b: T, c: T" : "at: Places");
     const size_t body = text->length;
     st_accel_text_append(text, "return ");
     if (parse_binary(&p, 0) || (*p.at != '\0' && *p.at != ',')) refuse(&p, "is malformed");
     st_accel_text_append(text, "; }\n");
+
+    /* Only now is it known which operands the expression reads. Insert their loads at the start of the body. */
     for (int slot = 0; slot < ST_ACCEL_OPERANDS && !has_arguments; slot++) {
         if (!(p.operands >> slot & 1)) continue;
         if (variant->slots[slot].role == ST_ROLE_NONE) refuse(&p, "reads an operand that is missing");
         insert(text, body, loads[slot]);
     }
+
+    /* Define the operators that were called. Each may call further ones. */
     for (const uint8_t *needed; (needed = memchr(p.entries, NEEDED, sizeof p.entries)) != NULL;)
         write_entry(&p, (int32_t)(needed - p.entries));
+
     if (p.problem == NULL) return ST_OK;
     return st_fail(ST_E_UNSUPPORTED, "%s %s", variant->formula != NULL ? variant->formula : st_map_entries[variant->op].name, p.problem);
 }
