@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// band.wgsl - which items of a part lie in a band of keys.
+// band.wgsl - band selection: tests whether an item's key is between two bounds, both included.
 //
-// Scratch begins with where each row starts among all that is found, and behind the last row, how much there is. How much each
-// piece of a row finds, later where it starts, stands from numbers.sink_base on.
+// Scratch begins with each row's offset in the packed outputs, followed by the total number of matches. From numbers.sink_base on, it holds
+// the number of matches of each piece of each row, which band_scan.wgsl later replaces by the piece's offset.
 
 fn in_band(item: Item) -> bool {
     let key = item_key(item);

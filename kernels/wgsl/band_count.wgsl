@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// band_count.wgsl - how many items of a piece lie in the band.
+// band_count.wgsl - counts the items of a piece whose keys are in the band.
 
 var<workgroup> counted: atomic<u32>;
 

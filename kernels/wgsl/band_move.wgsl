@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// band_move.wgsl - what a row's room holds goes to the outputs.
+// band_move.wgsl - copies the matches that band_room.wgsl listed for a row in scratch to the outputs.
 
 fn serve(part: Part, thread: u32) {
     if (!band_fits()) {

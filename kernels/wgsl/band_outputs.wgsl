@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// band_outputs.wgsl - a place in the packed outputs of a band.
+// band_outputs.wgsl - writes the packed outputs of a band selection.
 
-// Whether all that was found fits the outputs: else nothing is written.
+// Returns whether the total number of matches fits in the outputs. If it does not, the callers write nothing.
 fn band_fits() -> bool {
     return scratch[numbers.rows] <= numbers.extra[1].x;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// band_room.wgsl - the columns of a row that lie in the band go to a room of its own in scratch: the row is read once.
+// band_room.wgsl - lists a row's columns that are in the band in the row's own area of scratch, so the row is scanned only once.
 
 fn band_put(part: Part, place: u32, item: Item, column: u32) {
     scratch[numbers.room_base + part.row * numbers.full_cols + place] = column;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// band_scan.wgsl - one workgroup turns what each piece found into where it starts, and writes where rows start. To this kernel,
-// all rows are one whose columns they are.
+// band_scan.wgsl - one workgroup replaces the pieces' match counts by their exclusive prefix sums, and writes each row's offset. In this
+// kernel, numbers.cols is the number of rows.
 
 const TAKEN = 8u; // pieces that a thread adds up at a time
 

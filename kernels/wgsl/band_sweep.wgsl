@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// band_sweep.wgsl - the items of a part that lie in a band, each with its place in the order of columns.
+// band_sweep.wgsl - stream compaction: gives the items of a part that are in the band consecutive output positions, in column order.
 
 const WORDS = (STEP + 31u) / 32u;
 
@@ -7,13 +7,13 @@ var<workgroup> marks: array<atomic<u32>, WORDS>;
 var<workgroup> ahead: array<u32, WORDS>;
 var<workgroup> found: atomic<u32>;
 
-// The place of an item at a position of a step: behind all that is marked before it.
+// Returns the output position of the item at `position` in the current step, by counting the marked items before it.
 fn place_of(position: u32) -> u32 {
     return ahead[position / 32u] + countOneBits(atomicLoad(&marks[position / 32u]) & ((1u << (position % 32u)) - 1u));
 }
 
-// Calls band_put for each item in the band, with places from `first` on, which is the same in all threads; returns the place
-// behind the last. A bit marks each item that is found, so that counting the bits before it gives its place.
+// Calls band_put() for each item in the band, with consecutive output positions from `first` on, and returns the next free position. Each
+// step marks its matches in a bitmap, so counting the bits before a match gives its position. `first` must be the same in all threads.
 fn band_sweep(part: Part, first: u32, thread: u32) -> u32 {
     var place = first;
     for (var begin = 0u; begin < part.count; begin += STEP) {

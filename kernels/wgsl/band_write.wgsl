@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// band_write.wgsl - a piece reads its columns again, and writes those in the band from where it starts.
+// band_write.wgsl - reads a piece a second time, and writes its matches to the outputs at the offset that band_scan.wgsl computed.
 
 var<workgroup> begin_place: atomic<u32>; // all ones: nothing is to be written
 

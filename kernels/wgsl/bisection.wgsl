@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // bisection.wgsl - one thread finds a few ranks of one row, such as a pixel's median over a stack of images.
 //
-// It holds the row's keys in registers, and halves a range of keys by counting those up to its middle. A sorting network of this size
-// would take twice the machine code. Keys have one word. Places beyond the row repeat its last key, and are left out of every count.
+// The thread holds the row's keys in registers, and repeatedly halves a range of keys by counting the keys up to its midpoint. A sorting
+// network of this size would take twice the machine code. Keys have one word. Registers past the end of the row repeat its last key, and
+// are excluded from every count.
 
-const ROUNDS = 3u; // between two calls of `tightened`
+const ROUNDS = 3u; // halvings between two calls of tightened()
 
 var<private> keys: array<u32, UNROLL>; // every index is a constant
 
-// The keys from `low` to `high`, which have the ranks [first, end).
+// An inclusive range of key values. The row's keys in this range have the ranks [first, end).
 struct Range {
     low: u32,
     high: u32,
@@ -17,13 +18,14 @@ struct Range {
 }
 
 fn count_up_to(part: Part, bound: u32) -> u32 {
+    // The padding repeats the last key, so the count starts below 0 (modulo 2^32) if the padding is going to be counted.
     var count = select(0u, part.count - UNROLL, keys[UNROLL - 1u] <= bound);
     @each count += u32(keys[$] <= bound);
     return count;
 }
 
-// Moves both bounds to the nearest keys between them. The distance to a key outside wraps around, and is longer.
-// Without this, a range of equal keys would be halved up to 32 times.
+// Shrinks the range to the smallest and the largest of the row's keys inside it. Without this, a range of equal keys would be halved up to
+// 32 times. For a key outside the range the unsigned distance wraps around, so it is never the minimum.
 fn tightened(range: Range) -> Range {
     var rise = 0xffffffffu;
     var fall = 0xffffffffu;
@@ -35,7 +37,7 @@ fn is_at_a_bound(range: Range, rank: u32) -> bool {
     return (rank == range.first) | (rank + 1u == range.end) | (range.low == range.high);
 }
 
-// Narrows a range until one of its bounds is the key of a rank.
+// Bisects the range `wide` until its `low` or `high` bound is the key of rank `rank`, and returns the narrowed range.
 fn narrowed(part: Part, wide: Range, rank: u32) -> Range {
     var range = wide;
     loop {
@@ -43,6 +45,7 @@ fn narrowed(part: Part, wide: Range, rank: u32) -> Range {
         if (is_at_a_bound(range, rank)) {
             break;
         }
+
         for (var turn = 0u; turn < ROUNDS && !is_at_a_bound(range, rank); turn++) {
             let middle = range.low + (range.high - range.low) / 2u;
             let count = count_up_to(part, middle);
@@ -56,7 +59,7 @@ fn narrowed(part: Part, wide: Range, rank: u32) -> Range {
     return range;
 }
 
-// A bit for each column that has a key.
+// Returns a 128-bit mask of the row's columns whose key equals `key`.
 fn columns_with_key(part: Part, key: u32) -> vec4<u32> {
     var words: array<u32, 4>;
     @each words[$ / 32] |= u32(keys[$] == key) << ($u % 32u);
@@ -64,13 +67,14 @@ fn columns_with_key(part: Part, key: u32) -> vec4<u32> {
     return vec4(words[0], words[1], words[2], words[3]);
 }
 
-// The column that has so many others before it.
+// Returns the position of the n-th set bit of the mask `columns`, where n is `before` and counts from 0.
 fn nth_column(columns: vec4<u32>, before: u32) -> u32 {
     var left = before;
     var word = 0u;
     for (; word < 3u && left >= countOneBits(columns[word]); word++) {
         left -= countOneBits(columns[word]);
     }
+
     var bits = columns[word];
     for (; left > 0u; left--) {
         bits &= bits - 1u;
@@ -86,27 +90,33 @@ fn serve(part: Part) {
     } else {
         @each keys[$] = key_of(keys[$]);
     }
+
     var nans = 0u;
     if (flagged(FLAG_QUANTILES)) {
         nans = part.count - count_up_to(part, key_of_nan() - 1u);
     }
+
     var found = Range(0u, 0u, part.count, part.count); // the latest key, which later ranks start from
     var columns = vec4(0u);
     for (var number = 0u; number < windows_of_row(); number++) {
         let window = begin_window(part, number, nans);
         for (var rank = window.first; rank < window.first + part.hi - part.lo; rank++) {
+            // Search only if the rank is not among the copies of the key that was found last.
             let is_later = rank >= found.end;
             if (is_later || rank < found.first) {
                 let rest = Range(select(0u, found.low + 1u, is_later), 0xffffffffu, select(0u, found.end, is_later), part.count);
                 let range = narrowed(part, rest, rank);
                 let is_low = rank == range.first;
                 let key = select(range.high, range.low, is_low);
+
                 columns = columns_with_key(part, key);
                 let counts = countOneBits(columns);
                 let equal = counts.x + counts.y + counts.z + counts.w;
                 let start = select(range.end - equal, range.first, is_low);
                 found = Range(key, key, start, start + equal);
             }
+
+            // Equal keys are ranked by column. With FLAG_FIRST_EQUAL, the first of them is reported instead.
             let before = select(rank - found.first, 0u, flagged(FLAG_FIRST_EQUAL));
             output_entry(part, window.place + rank - window.first, found.low, nth_column(columns, before));
         }
@@ -119,10 +129,12 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
     if (part_is_idle(row)) {
         return;
     }
+
     let part = part_numbered(row);
     if (part.lo < part.hi) {
         serve(part);
     }
+
     for (var place = part.hi - part.lo; place < numbers.width; place++) {
         output_nothing(part, place);
     }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// bucket_sort.wgsl - gives each entry of a window its place, and passes it to deliver(). With MARKED, it marks the entry.
+// bucket_sort.wgsl - computes each entry's position in the window, and passes it to deliver(). With MARKED, it marks the entry instead.
 //
 // Only the buckets that overlap the window are moved to their slots. An entry's rank is then its bucket's start, plus the entries of that
 // bucket which precede it. A crowded bucket, as of a cluster beside an outlier, would make that slow, and a bitonic sort takes over.
 // Ties at the window's end are no such crowd: buckets.wgsl spreads them by their index.
 
-// The buckets at the window's ends have at most so many entries beyond it. The twin of ST_GPU_FILTER_SLACK.
+// The first and the last bucket of a window may each hold at most this many entries that are outside the window. Must equal
+// ST_GPU_FILTER_SLACK in the C code.
 const SORT_SLACK = 32u;
 
-// Sorts the first slots, as sort.wgsl does.
+// Sorts the first `count` slots with the same bitonic network as sort.wgsl.
 fn sort_slots(part: Part, count: u32, thread: u32) {
     for (var size = 2u; size / 2u < count; size *= 2u) {
         for (var half = size / 2u; half > 0u; half /= 2u) {
@@ -29,9 +30,9 @@ fn sort_slots(part: Part, count: u32, thread: u32) {
     }
 }
 
-// Moves the entries of the buckets from `first` to `last` to their slots. Each bin then has its bucket's end in place of its start.
-// Every entry has been loaded by then, so a first round may overwrite the list.
-// With MARKED, the entries of the buckets [x, y) of `whole` are marked instead.
+// The scatter step of a counting sort: moves the entries of buckets `first` to `last` to their slots. Afterward, the upper half of each of
+// these bins holds its bucket's end instead of its start. With MARKED, entries of the buckets [whole.x, whole.y) are marked, not moved.
+// After the final barrier, all entries have been loaded, so the first of two rounds may overwrite the candidate list with its results.
 fn scatter(part: Part, source: Source, first: u32, last: u32, whole: vec2<u32>, start: u32, thread: u32) {
     for (var at = thread; at < source.count; at += HELD_STEP) {
         let live = hold(part, source, at, false);
@@ -50,7 +51,8 @@ fn scatter_entry(part: Part, entry: Entry, first: u32, last: u32, whole: vec2<u3
     }
 }
 
-// Delivers ranks [lo, hi) of a source whose entries are within `bounds`. Unless `in_order`, they get their places in any order.
+// Sorts the entries of ranks [lo, hi) of `source`, and passes each to deliver() with its position in that window. If `in_order` is false,
+// the positions may be assigned in any order. All entries of `source` must be within `bounds`.
 fn sort_window(part: Part, source: Source, lo: u32, hi: u32, in_order: bool, round: u32, thread: u32) {
     let verdict = locate(part, source, vec2(lo, hi - 1u), SORT_SLACK, select(0u, 15u, round == 0u), true, thread);
     let first = atomicLoad(&cells[CELL_FIRST_BUCKET]);
@@ -74,7 +76,7 @@ fn sort_window(part: Part, source: Source, lo: u32, hi: u32, in_order: bool, rou
         let slot = number + select(marked, 0u, number < first_count);
         let entry = slot_load(part, slot, SORTED_SPILLS);
         var rank = slot;
-        // In any order, only the entries of a bucket that reaches beyond the window need their ranks.
+        // Without `in_order`, exact ranks are needed only in the first and the last bucket, which may extend past the window.
         if (!is_crowded && (in_order || slot < first_count || slot >= last_slot)) {
             let bin = atomicLoad(&bins[bucket_of(buckets, entry)]);
             let end = min(((bin >> 16u) - start) & 0xffffu, count);

@@ -28,19 +28,24 @@ struct Buckets {
     tie_down: u32,   // where so many low bits of an index do not count
 }
 
-// The word of a constant of the order that belongs to a key's first word.
+// Returns the word of a constant in `numbers` (such as numbers.flip) that lines up with a key's most significant word. These constants are
+// stored low word first.
 fn leading_word(pair: vec2<u32>) -> u32 {
     return select(pair.x, pair.y, KEY_WORDS == 2u);
 }
 
-// Nearly all keys between two floats of opposite signs are those of tiny numbers. So keys within `gap` of zero's count as one.
+// Maps all keys within `gap` of the key of zero to one value, and moves the greater keys down to close the hole. Nearly all keys between a
+// negative and a positive float, such as -1 and 1, belong to tiny numbers, which would otherwise take up most of the buckets.
 fn squeezed(word: u32, gap: u32) -> u32 {
     return min(word, max(word, leading_word(numbers.flip) + gap) - 2u * gap);
 }
 
-// The first ranks of a row crowd toward the last of them, and may begin with infinities or other outliers. So the keys before a knee move
-// together by `bend` bits, and leave half of the buckets to the last two octaves. `lift` keeps the knee in its place.
-// In a second round, the columns of ties crowd in the same way.
+// A piecewise linear map, which compresses the keys below a threshold (the knee) by map.bend bits. Adding map.lift makes the two pieces
+// meet at the knee.
+//
+// The best keys of a row are densest near the k-th one, and may begin with infinities or other outliers. The compression leaves half of the
+// buckets to the last two octaves (factors of 2 in value). In the second round, which sorts by column, the columns of ties cluster in the
+// same way.
 fn bent(map: Buckets, word: u32) -> u32 {
     return max(word, (word >> map.bend) + map.lift);
 }
@@ -49,7 +54,8 @@ fn octave_keys() -> u32 {
     return leading_word(numbers.negative_zero) - leading_word(numbers.infinity);
 }
 
-// The gap that leaves so many octaves below the smaller side's largest magnitude; 0 unless these keys of floats reach zero's.
+// Returns the `gap` for squeezed(), for float keys from `least` to `greatest`. It is chosen so that `octaves` powers of two stay distinct
+// below the largest magnitude on the shorter side of zero. Returns 0 if the range does not include the key of zero.
 fn gap_of(least: u32, greatest: u32, octaves: u32) -> u32 {
     let zero = leading_word(numbers.flip);
     if (zero < least || greatest < zero) {
@@ -71,13 +77,17 @@ fn major_of(map: Buckets, key: Key) -> u32 {
     return select(key_word(key, 1u), key_word(key, 0u), splits_high_words(map));
 }
 
-// A key's major on the scale of the buckets.
+// Returns the key's major word (see the top of this file) after squeezed() and bent(). Buckets divide this scale evenly.
 fn scaled(map: Buckets, key: Key) -> u32 {
     return bent(map, squeezed(major_of(map, key), map.gap));
 }
 
-// `indices` has the least and the greatest index that an entry may have. With 0 octaves, floats are neither squeezed nor bent.
-// All keys agree in their last `grid` bits, as do bfloat16 logits that were converted to float32. With `has_ties`, `greatest` omits them.
+// Fits a bucket map to the keys from `least` to `greatest`.
+//     grid             the number of low bits that are equal in all keys, as in bfloat16 logits that were converted to float32
+//     indices          the least and the greatest index that an entry may have
+//     octaves          passed to gap_of(); 0 disables squeezed() and bent() for floats
+//     are_first_ranks  the keys are only the best ones of their row, so bent() applies
+//     has_ties         entries with the key of bounds.high get the upper half of the buckets, and `greatest` excludes that key
 fn buckets_for(least: Key, greatest: Key, grid: u32, indices: vec2<u32>, octaves: u32, are_first_ranks: bool, has_ties: bool) -> Buckets {
     var map: Buckets;
     map.least = least;
@@ -87,7 +97,8 @@ fn buckets_for(least: Key, greatest: Key, grid: u32, indices: vec2<u32>, octaves
     var top = major_of(map, greatest);
     var crowded = select(0u, max(top - tied_columns, BINS), ROUNDS == 2u && tied_columns != 0u); // keys behind the knee
     if (octaves != 0u && leading_word(numbers.negative_zero) != 0u && (KEY_WORDS == 1u || splits_high_words(map))) {
-        // Before ties that are far off, such as a mask's infinities, the keys are all that a row has, and not just its first ranks.
+        // If the tied key is over an octave past all other keys, as with the -inf of masked logits, then these other keys are all of the
+        // row's remaining values, not only its best ones. They do not cluster at the end, so they are not compressed.
         let are_all_others = has_ties && key_word(bounds.high.key, 0u) - top > octave_keys();
         crowded = select(0u, 2u * octave_keys(), are_first_ranks && !are_all_others);
         map.gap = gap_of(map.base, top, octaves);
@@ -103,7 +114,7 @@ fn buckets_for(least: Key, greatest: Key, grid: u32, indices: vec2<u32>, octaves
     let bits = bit_length(top - map.base);
     let bucket_bits = select(LOG_BINS, LOG_BINS - 1u, has_ties);
     map.down = bits - min(bits, bucket_bits);
-    // Keys that count as one must not be ordered by their minors.
+    // squeezed() and bent() map different keys to one value. Splitting such a value by the minor word would break the order of keys.
     if ((map.gap | map.bend) == 0u) {
         map.down = max(map.down, min(bits, grid));
         map.up = bucket_bits - (bits - map.down);
@@ -115,7 +126,8 @@ fn buckets_for(least: Key, greatest: Key, grid: u32, indices: vec2<u32>, octaves
     return map;
 }
 
-// The result is below BINS for any entry, since the input may change during a call.
+// Returns the entry's bucket. The result is below BINS even for an entry outside the fitted range, which can occur if the input changes
+// during the call.
 fn bucket_of(map: Buckets, entry: Entry) -> u32 {
     let major = (scaled(map, entry.key) - map.base) >> map.down;
     let minor = (select(entry.index, key_word(entry.key, 1u), splits_high_words(map)) - map.minor_base) >> map.minor_down;
@@ -135,7 +147,7 @@ fn entry_of_words(map: Buckets, major: u32, minor: u32, rest: u32) -> Entry {
     return Entry(key_of_words(select(major, key_word(map.least, 0u), KEY_WORDS == 2u), major), minor);
 }
 
-// The entries of `within` that fall into a bucket which is not empty.
+// The inverse of bucket_of(): returns the range of entries that map to `bucket`, clamped to `within`. The bucket must not be empty.
 fn bucket_range(map: Buckets, bucket: u32, within: Range) -> Range {
     let lump = leading_word(numbers.flip) - map.gap;
     var first = map.base + ((bucket >> map.up) << map.down);

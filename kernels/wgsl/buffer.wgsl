@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// buffer.wgsl - candidates in workgroup memory, and cutting them back to the best.
+// buffer.wgsl - a buffer of candidate entries in workgroup memory, and a radix selection that reduces it to the best ones.
 
 var<workgroup> buffer_keys: array<Key, CAPACITY>;
 var<workgroup> buffer_indices: array<u32, CAPACITY>;
 var<workgroup> buffer_count: atomic<u32>;
 
-// Keys and the index, one after the other: the words by which entries order.
+// Returns word number `word` of the entry in `slot`. Entries sort lexicographically by these words: those of the key, then the index.
 fn buffer_word(slot: u32, word: u32) -> u32 {
     if (word < KEY_WORDS) {
         return key_word(buffer_keys[slot], word);
@@ -19,7 +19,7 @@ fn buffer_before(a: u32, b: u32) -> bool {
     return key_before(first, second) || (key_equal(first, second) && buffer_indices[a] < buffer_indices[b]);
 }
 
-// Entries up to (key, index), that one among them.
+// An inclusive upper bound on entries, which are compared by key and then by index.
 struct Bound {
     key: Key,
     index: u32,
@@ -37,7 +37,8 @@ fn buffer_put(slot: u32, key: Key, index: u32) {
 
 const REDUCERS = min(WG, 128u);
 
-// The least and the greatest word number `word` among the first `count` entries that agree with a key before it.
+// Returns the minimum (x) and the maximum (y) of buffer_word(slot, word) over the first `count` entries. Only entries whose key agrees with
+// `prefix` in its first `word` words are included.
 fn buffer_range(count: u32, prefix: Key, word: u32, thread: u32) -> vec2<u32> {
     if (thread < REDUCERS) {
         var least = 0xffffffffu;
@@ -77,8 +78,8 @@ fn buffer_range(count: u32, prefix: Key, word: u32, thread: u32) -> vec2<u32> {
     return vec2(first, workgroupUniformLoad(&found[1]));
 }
 
-// How often each of the 256 parts of [low, high], 2^shift words wide, occurs among word number `word` of the first `count`
-// entries that agree with a key before it.
+// Builds a histogram of buffer_word(slot, word) over the first `count` entries, with 256 bins of width 2^shift from `low` on. An entry is
+// counted only if that word is in [low, high], and its key agrees with `prefix` in its first `word` words.
 fn buffer_histogram(count: u32, prefix: Key, word: u32, low: u32, high: u32, shift: u32, thread: u32) {
     for (var bin = thread; bin < 256u; bin += WG) {
         atomicStore(&histogram[bin], 0u);
@@ -95,11 +96,13 @@ fn buffer_histogram(count: u32, prefix: Key, word: u32, low: u32, high: u32, shi
 
 struct Cut {
     bound: Bound,
-    held: u32, // entries within it
+    held: u32, // the number of entries within the bound
 }
 
-// A bound that `want` of the first `count` entries are within, or up to `slack` more. 0 < want < count, the same in all
-// threads. It narrows word by word, 256 parts of the range that is left at a time: entries are distinct, so it ends.
+// Radix selection: returns a bound such that between `want` and want + slack of the first `count` entries are within it. Requires 0 < want
+// < count, and the same arguments in all threads.
+// Each iteration narrows the range of one word to one of 256 bins, and goes on to the next word once a single value is left. The loop ends
+// because no two entries are equal.
 fn buffer_bound(count: u32, want: u32, slack: u32, thread: u32) -> Cut {
     var words = vec3(0xffffffffu);
     var word = 0u;
@@ -129,8 +132,8 @@ fn buffer_bound(count: u32, want: u32, slack: u32, thread: u32) -> Cut {
     return Cut(Bound(key_of_words(words.x, words.y), select(words.y, words.z, KEY_WORDS == 2u)), held);
 }
 
-// Moves the entries within a bound to the front, in no order. A strip is read before any of it is written, and what is kept
-// never stands behind the place that it is read from.
+// Compacts the entries that are within `bound` to the front of the buffer, in any order. This is safe in place: each strip of 4 * WG slots
+// is read before any of it is written, and no write goes past the current strip.
 fn buffer_pack(count: u32, bound: Bound, thread: u32) {
     workgroupBarrier();
     if (thread == 0u) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// butterflies.wgsl - the last levels of a transform, in a thread's registers.
+// butterflies.wgsl - up to three levels of FFT butterflies, in a thread's registers.
 
 const HALF_ROOT = 0.70710678f; // sqrt(1 / 2)
 
-// A number times exp(-pi i eighths / 4), for less than half a turn.
+// Multiplies a complex number by the twiddle factor exp(-pi i eighths / 4), for `eighths` from 0 to 3.
 fn turned(number: vec2<f32>, eighths: u32) -> vec2<f32> {
-    // In butterflies of four a quarter turn is no multiplication, but takes the place of a second level's.
+    // Radix-4 butterflies need no multiplication for the factors 1 and -i, unlike two levels of radix-2 butterflies.
     if (RADIX == 4u && eighths == 0u) {
         return number;
     }
@@ -18,7 +18,8 @@ fn turned(number: vec2<f32>, eighths: u32) -> vec2<f32> {
     return times(number, select(vec2(x, y), vec2(y, -x), quarter));
 }
 
-// Registers whose numbers differ in one bit become their sum and their difference; results stand in reverse order of bits.
+// Runs `levels` (at most 3) levels of decimation-in-frequency butterflies on `held`. Each level replaces two registers, whose indices
+// differ in one bit, by their sum and their twiddled difference. The results are in bit-reversed order.
 fn butterflies(levels: u32) {
     if (levels > 2u) {
         @apart 4 let sum$ = held[$] + held[$$];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// collect.wgsl - what lies between two edges, each item at its place in the order of indices.
+// collect.wgsl - the last step of radix select: collects the items between the two edges (digits.wgsl), in index order.
 
 const COLLECTED = WG * COMPACT;
 const WORDS = (COLLECTED + 31u) / 32u;
@@ -7,7 +7,8 @@ const WORDS = (COLLECTED + 31u) / 32u;
 var<workgroup> ahead: array<vec3<u32>, WORDS>;
 var<workgroup> touched: atomic<u32>;
 
-// How many of the items behind so many of each class are collected: the place of the next one.
+// Given the number of items seen so far in each of the three classes of class_of(), returns how many of them belong to the window. That is
+// also the output position of the next collected item. Of the ties with an edge's key, only some belong to the window.
 fn collected_of(part: Part, edges: Edges, tally: vec3<u32>) -> u32 {
     var skipped = 0u;
     var most = 0xffffffffu;
@@ -32,8 +33,8 @@ fn collect_item(part: Part, edges: Edges, start: vec3<u32>, group: u32, position
     }
 }
 
-// Collects a part's items; `before` counts the items of each class in the row's parts before it. In each step bits mark the
-// items of each class, so that counting the bits before an item gives its place.
+// Passes each of the part's items that belongs to the window to collect_put(). `before` holds the counts of each class (class_of) in the
+// row's earlier parts. Each step marks its items in one bitmap per class, so counting the bits before an item gives its position.
 fn collect(part: Part, edges: Edges, before: vec3<u32>, thread: u32) {
     var tally = before;
     for (var word = thread; word < 3u * WORDS; word += WG) {

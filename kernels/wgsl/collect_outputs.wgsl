@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// collect_outputs.wgsl - what is collected is in the order of indices: the outputs, where they are not to be sorted.
+// collect_outputs.wgsl - collects the window straight into the outputs, for unsorted results, which are in index order.
 
 fn collect_put(part: Part, place: u32, item: Item, i: u32) {
     output_column(part, place, item_index(part, i));

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // column_marks.wgsl - with MARKED, a bitmap of the window's columns puts unsorted outputs in index order, in place of a second sort.
 //
-// An entry's place is the number of marks before its column. The bitmap has a word for each bin, so a row has at most 32 * BINS columns.
+// An entry's output position is the number of marks before its column. The bitmap has a word for each bin, so a row has at most 32 * BINS
+// columns.
 
 const MARK_WORDS = select(1u, PADDED_BINS, MARKED);
 
 var<workgroup> marks: array<atomic<u32>, MARK_WORDS>;
 
-// If the input changed during the call, an entry may hold anything.
+// Returns the index of the bitmap word for `column`. It is clamped, because a column can be garbage if the input changed during the call.
 fn mark_word(column: u32) -> u32 {
     return min(column / 32u, MARK_WORDS - 1u);
 }
@@ -27,7 +28,7 @@ fn marks_in(word: u32) -> u32 {
     return countOneBits(atomicLoad(&marks[word]));
 }
 
-// Sets each bin to the number of marks before its word. `group_sums` must be 0.
+// Prefix sum over the bitmap: sets bins[i] to the number of bits set in the words before marks[i]. `group_sums` must be all 0 on entry.
 fn count_marks(thread: u32) {
     for (var scanner = thread; scanner < PADDED_SCANNERS; scanner += WG) {
         var sum = 0u;
@@ -45,14 +46,14 @@ fn count_marks(thread: u32) {
     workgroupBarrier();
 }
 
-// A marked entry's place, or else none that is in the window.
+// Returns the entry's output position, which is the number of marks before its column. Returns 0xffffffff if the entry is not marked.
 fn marked_place(entry: Entry) -> u32 {
     let column = index_of_column(entry.index);
     let up_to_it = atomicLoad(&marks[mark_word(column)]) << (31u - column % 32u);
     return select(0u, atomicLoad(&bins[mark_word(column)]) + countOneBits(up_to_it), up_to_it >= 0x80000000u) - 1u;
 }
 
-// Follows sort_window(), which has marked the window's entries in this source.
+// Delivers the marked entries of `source` in column order. Call it after sort_window(), which marks the entries of the window.
 fn deliver_marked(part: Part, source: Source, thread: u32) {
     slot_barrier(SORTED_SPILLS);
     count_marks(thread);
@@ -61,7 +62,7 @@ fn deliver_marked(part: Part, source: Source, thread: u32) {
         @compact let place$ = marked_place(held[$]);
         @compact if (((live & (1u << $u)) != 0u) & (place$ < part.hi - part.lo)) { slot_store(part, place$, SORTED_SPILLS, held[$]); }
     }
-    // By way of the slots, neighboring threads write neighboring outputs.
+    // The entries were staged in the slots so that adjacent threads now write adjacent outputs, which coalesces the stores.
     slot_barrier(SORTED_SPILLS);
     for (var place = thread; place < part.hi - part.lo; place += WG) {
         deliver(part, place, slot_load(part, place, SORTED_SPILLS), 0u);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// deliver_entries.wgsl - the filter writes what a piece of a row keeps to scratch, in any order.
+// deliver_entries.wgsl - the filter writes the best entries of a piece of a row to scratch, in any order.
 
 const SINK_ENTRIES = true;
 const ROUNDS = 1u;

@@ -14,7 +14,8 @@ fn deliver(part: Part, place: u32, entry: Entry, round: u32) {
         return;
     }
     if (ROUNDS == 2u) {
-        // The index becomes an entry's first word, and the key its others. As a complement, it puts the ties' columns last: see bent().
+        // A second round sorts by column. So round 0 stores each entry back to the list with its words rotated: the index first, then the
+        // key. The index is complemented, which puts the columns of ties last, where bent() has fine buckets. Round 1 undoes this.
         if (round == 0u) {
             slot_store(part, sorted_slots() + place, LIST_SPILLS, Entry(key_of_words(~entry.index, key_word(key, 0u)), key_word(key, 1u)));
             return;
@@ -22,6 +23,6 @@ fn deliver(part: Part, place: u32, entry: Entry, round: u32) {
         column = index_of_column(~key_word(entry.key, 0u));
         key = key_of_words(select(entry.index, key_word(entry.key, 1u), KEY_WORDS == 2u), entry.index);
     }
-    // If the input changed during the call, a slot may hold anything.
+    // The column is clamped, because a slot can hold garbage if the input changed during the call.
     output_entry(part, at, key, min(column, part.length - 1u));
 }

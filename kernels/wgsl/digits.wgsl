@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// digits.wgsl - digit by digit, from the leading one, histograms of 8-bit digits find the keys of two ranks.
+// digits.wgsl - MSD radix select: finds the keys at both ends of a window, with one histogram pass for each 8-bit digit.
 
-// The elements of a row before rank `rank` end within the elements of one key: its leading digits, and the elements whose
-// leading digits come before these.
+// One end of the window, as far as it is known. `key` holds the leading digits found so far of the key at that end. `before` is the number
+// of the row's elements whose leading digits are smaller.
 struct Edge {
     key: Key,
     before: u32,
 }
 
-// Ranks [part.lo, part.hi) lie between two edges. Where part.lo is 0, nothing stands before the low one, and it has no key.
+// The two ends of the window of ranks [part.lo, part.hi). If part.lo is 0, the window has no lower end, and `low` is unused.
 struct Edges {
     low: Edge,
     high: Edge,
@@ -16,24 +16,25 @@ struct Edges {
 
 const DIGITS = BITS / 8u;
 
-// The first digit needs only one histogram, so the next bin counts the NaNs for quantile_ranks.wgsl.
+// The first digit needs only the first histogram (bins 0 to 255), so the bin after it is free to count NaNs for quantile_ranks.wgsl.
 const NAN_BIN = 256u;
 
 fn counts_nan(digit: u32) -> bool {
     return digit == 0u && flagged(FLAG_QUANTILES);
 }
 
-// If a window of one rank is the row's first NaN, its whole key is known after the first digit, and no more are counted.
+// Returns whether the edge of a one-rank quantile window is at the row's first NaN. All NaNs have the same key, so the full key is then
+// known after the first digit, and the remaining digits need not be counted.
 fn is_first_nan(edge: Edge) -> bool {
     return flagged(FLAG_QUANTILES) && numbers.width == 1u && key_is_nan(edge.key);
 }
 
-// Whether the edges have parted in the first `digits` digits, so that each has a histogram of its own.
+// Returns whether the two edges differ in their first `digits` digits, in which case each needs its own histogram.
 fn edges_apart(part: Part, edges: Edges, digits: u32) -> bool {
     return part.lo > 0u && !key_leads(edges.low.key, edges.high.key, digits);
 }
 
-// Counts a key's digit if the key agrees with an edge in all digits before it. Returns whether it does.
+// Adds digit number `digit` of `key` to the histogram of the edge whose earlier digits the key shares. Returns false if it matches neither.
 fn digit_count(key: Key, digit: u32, edges: Edges, apart: bool) -> bool {
     let at_high = key_leads(key, edges.high.key, digit);
     let survives = at_high || (apart && key_leads(key, edges.low.key, digit));
@@ -53,7 +54,7 @@ fn histograms_clear(thread: u32) {
     workgroupBarrier();
 }
 
-// Counts a digit of the items that agree with an edge in all digits before it.
+// Builds the histograms of digit number `digit` over the part's items that match an edge in all earlier digits.
 fn digits_count(part: Part, digit: u32, edges: Edges, thread: u32) {
     let apart = edges_apart(part, edges, digit);
     histograms_clear(thread);
@@ -65,9 +66,12 @@ fn digits_count(part: Part, digit: u32, edges: Edges, thread: u32) {
     workgroupBarrier();
 }
 
-// The edges follow the keys of the window's first and last element. The part's window begins at rank 1, and only differences between it
-// and `before` matter. So `before` starts at the distance to the row's own rank, modulo 2^32. To collect the first element with a key, it
-// ends at part.lo.
+// digits_narrow() for quantiles, whose rank is known only after the first pass has counted the NaNs. Here the edges track the keys of the
+// window's first and last element.
+//
+// For quantiles, part.lo is a placeholder (1), and only differences between the part's ranks and Edge.before matter. So `before` starts at
+// part.lo minus the true rank, modulo 2^32. With FLAG_FIRST_EQUAL, the last digit sets `before` to part.lo, so that collect() takes the
+// first element with the key.
 fn quantile_narrow(part: Part, digit: u32, given: Edges, thread: u32) -> Edges {
     if (is_first_nan(given.high)) {
         return given;
@@ -96,7 +100,7 @@ fn quantile_narrow(part: Part, digit: u32, given: Edges, thread: u32) -> Edges {
     return Edges(Edge(key_with_digit(known.low.key, digit, first.x), known.low.before + first.y), high);
 }
 
-// The edges with one digit more, from its histograms.
+// Extends the keys of both edges by digit number `digit`, using the histograms of that digit, and returns the new edges.
 fn digits_narrow(part: Part, digit: u32, edges: Edges, thread: u32) -> Edges {
     if (flagged(FLAG_QUANTILES)) {
         return quantile_narrow(part, digit, edges, thread);
@@ -112,8 +116,9 @@ fn digits_narrow(part: Part, digit: u32, edges: Edges, thread: u32) -> Edges {
     return narrowed;
 }
 
-// An item lies between the edges, or has the low one's key, or the high one's: 1, 2, 3; else 0. Of one key, the first in the
-// order of indices stand before the edge. With the same key on both edges, that is the low one's.
+// Classifies a key: 1 if it is strictly between the edges, 2 if it equals the low edge's key, 3 if it equals the high edge's, and 0 if it
+// is outside. If both edges have the same key, that key is in class 2.
+// Ties are ranked by index, so the window omits the first items of class 2, and includes only the first items of class 3.
 fn class_of(part: Part, edges: Edges, key: Key) -> u32 {
     if (part.lo > 0u && !key_before(edges.low.key, key)) {
         return select(0u, 2u, key_equal(edges.low.key, key));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// entry.wgsl - where a kernel begins and ends: a workgroup serves its part.
+// entry.wgsl - the entry point that most selection kernels share: each workgroup calls serve() on its part.
 
 @compute @workgroup_size(WG)
 fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index) thread: u32) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// exchange_lanes.wgsl - a subgroup's threads exchange their numbers register by register.
+// exchange_lanes.wgsl - the FFT's data exchange between the threads of a subgroup, by shuffles.
 
 const TEAM_LEVELS = LANE_LEVELS; // 2^TEAM_LEVELS threads exchange among each other
 const SUBGROUPS = WG / LANES;
@@ -7,8 +7,9 @@ const SUBGROUPS = WG / LANES;
 var<workgroup> slots: atomic<u32>;
 var<private> lane: u32;
 
-// Hands registers on whose numbers were 2^left apart. A bit of the registers' numbers and one of the lanes' change places: of two
-// registers each lane keeps one, and has the other from the lane whose number differs in that bit.
+// Transposes data between lanes and registers, so that the next butterflies are again within one thread. `left` is the number of FFT levels
+// that remain. Each block swaps one bit of the register index with one bit of the lane index: of each pair of registers, a lane keeps one,
+// and trades the other with the lane whose index differs in that bit.
 fn exchange(left: u32, thread: u32) {
     let bits = min(left, LEVELS);
     let members = numbers.levels - LEVELS;
@@ -29,7 +30,8 @@ fn exchange(left: u32, thread: u32) {
     }
 }
 
-// Which result a register holds. Bits that changed places in the last exchange, as many as were left, stand below the others.
+// Returns the index in the column's transform of the result that register `index` holds. It rebuilds the result's in-place position and
+// reverses its bits. The last exchange swapped only `last` bits, which are the lowest of both the register index and seat.member.
 fn result_held(index: u32) -> u32 {
     let last = (numbers.levels - 1u) % LEVELS + 1u;
     let low = (1u << last) - 1u;

@@ -1,32 +1,32 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// factors.wgsl - lines whose length has no factor over 7, transformed on chip: one factor after the other, by Stockham's order.
+// factors.wgsl - a mixed-radix Stockham FFT in workgroup memory, for lengths N that have no prime factor over 7.
 //
-// Half of the chip is read while the other is written, so that one barrier a factor is enough. With P the product of the factors
-// before, and r the next one, butterfly j reads j + q N / r, turned by exp(-2 pi i q (j % P) / (P r)), and writes
-// (j - j % P) r + j % P + k P.
+// Each stage reads one half of `chip` and writes the other, so it needs only one barrier. Let r be the stage's radix, and P the product of
+// the earlier ones. Butterfly j reads input q from j + q N / r, multiplies it by the twiddle factor exp(-2 pi i q (j % P) / (P r)), and
+// writes output k to (j - j % P) r + j % P + k P.
 
 const HALF = HELD / 2u;
 
 var<workgroup> chip: array<vec2<f32>, HELD>;
 
-// A quarter turn back.
+// Multiplies by -i.
 fn quarter(a: vec2<f32>) -> vec2<f32> {
     return vec2(a.y, -a.x);
 }
 
 struct Butterfly {
-    reads: u32, // its first number, the others following
-    apart: u32, // so many places behind each other;
-    turn: u32,  // the root that turns the second, the third being turned by twice as much
-    writes: u32,
-    done: u32,  // between results
+    reads: u32, // the index in `chip` of the first input
+    apart: u32, // the stride between inputs
+    turn: u32,  // input q is multiplied by root of unity number q * turn
+    writes: u32, // the index in `chip` of the first output
+    done: u32,  // the stride between outputs
 }
 
 fn number_turned(butterfly: Butterfly, q: u32) -> vec2<f32> {
     return times(chip[butterfly.reads + q * butterfly.apart], lists[numbers.roots + q * butterfly.turn]);
 }
 
-// Results k and r - k: what they share, and what they differ in.
+// Writes the symmetric outputs k and `other` (radix - k) of a butterfly: even - i * odd, and even + i * odd.
 fn put_both(butterfly: Butterfly, k: u32, other: u32, even: vec2<f32>, odd: vec2<f32>) {
     chip[butterfly.writes + k * butterfly.done] = even + quarter(odd);
     chip[butterfly.writes + other * butterfly.done] = even - quarter(odd);
@@ -49,7 +49,7 @@ fn butterfly_four(b: Butterfly) {
     chip[b.writes + 2u * b.done] = first + third - (second + fourth);
 }
 
-// Of 2 pi / 3, then of 2 pi / 5 and twice that, and of 2 pi / 7 and two and three times that.
+// sin(2 pi / 3). Likewise below, SIN_n and COS_n are those of 2 pi / n, and SIN_n_m and COS_n_m those of 2 pi m / n.
 const SIN_3 = 0.8660254f;
 
 fn butterfly_three(b: Butterfly) {
@@ -110,7 +110,8 @@ fn butterfly_seven(b: Butterfly) {
              SIN_7_3 * near_odd - SIN_7 * middle_odd + SIN_7_2 * far_odd);
 }
 
-// Number i of a workgroup's: x its line, y its place there; `across`: neighbours among threads serve neighbouring lines.
+// Maps the workgroup's element number `i` to its line (x) and its position in that line (y). With `across`, consecutive values of `i` go to
+// consecutive lines. Otherwise they go to consecutive positions of one line.
 fn place_numbered(i: u32, length: u32, lines: u32, across: bool) -> vec2<u32> {
     if (across) {
         return vec2(i % lines, i / lines);

@@ -4,18 +4,18 @@
 // The part's own window is that of a row without NaN. A short row is counted in the registers from which it is then sorted, and a long one
 // during its sweep. To omit NaNs, the bounds are taken among the sample's numbers, which are a sample of the row's numbers.
 
-// With FLAG_FIRST_EQUAL: the entry before the quantile, if there is one, and the quantile.
+// Used only with FLAG_FIRST_EQUAL. They receive the entry ranked just before the quantile, if there is one, and then the quantile's entry.
 var<workgroup> last_keys: array<Key, 2>;
 var<workgroup> last_columns: array<u32, 2>;
 
-// A bit for each entry in `held` that has a key.
+// Returns a bit mask of the entries in `held` whose key equals `key`.
 fn held_with(key: Key) -> u32 {
     var mask = 0u;
     @compact mask |= select(0u, 1u << $u, key_equal(held[$].key, key));
     return mask;
 }
 
-// Adds some NaNs of the row to `cells`. `first` is the least of their columns.
+// Adds `count` NaNs to the row's total in `cells`, and updates the row's first NaN column. `first` is the lowest column of these NaNs.
 fn note_nans(count: u32, first: u32) {
     if (count != 0u) {
         atomicAdd(&cells[CELL_NANS], count);
@@ -23,7 +23,8 @@ fn note_nans(count: u32, first: u32) {
     }
 }
 
-// Counts the NaNs of the part or its sample, and leaves the source in `held` for locate().
+// Counts the NaNs in `source`, which is the part or its sample, into `cells`. A short source stays in `held`, so that the next locate()
+// need not load it again.
 fn count_nans(part: Part, source: Source, thread: u32) {
     var count = 0u;
     var first = 0xffffffffu;
@@ -45,7 +46,7 @@ fn count_nans(part: Part, source: Source, thread: u32) {
     }
 }
 
-// The ranks [x, y) to select in a row with so many NaNs.
+// Returns the ranks [x, y) to select in a row with `nans` NaNs. FLAG_FIRST_EQUAL adds the rank before the quantile, to detect ties.
 fn quantile_window(part: Part, nans: u32) -> vec2<u32> {
     var first = part.lo;
     if (nans != 0u) {
@@ -54,8 +55,8 @@ fn quantile_window(part: Part, nans: u32) -> vec2<u32> {
     return vec2(first - select(0u, 1u, flagged(FLAG_FIRST_EQUAL) && first > 0u), first + numbers.width);
 }
 
-// Outputs the first column with the quantile's key. Only if the entry before the quantile has that key too is the row searched, from its
-// start up to the first find. `last` is the quantile's place in last_keys.
+// Outputs the first column whose key equals the quantile's. That is the quantile's own column, unless the entry ranked before it has the
+// same key. Only then is the row searched from its start, up to the first match. `last` is the quantile's index in last_keys.
 fn output_first_equal(part: Part, last: u32, thread: u32) {
     workgroupBarrier();
     let key = last_keys[last];
@@ -74,7 +75,8 @@ fn output_first_equal(part: Part, last: u32, thread: u32) {
     }
 }
 
-// Serves a row whose NaNs have been counted. `before` entries come before those of the source.
+// Selects and outputs the quantile of a row whose NaNs have been counted. `before` is the number of the row's entries that rank before all
+// entries of `source`.
 fn serve_quantile(part: Part, source: Source, before: u32, thread: u32) {
     let nans = workgroupUniformLoad(&cells[CELL_NANS]);
     let ranks = quantile_window(part, nans);
@@ -85,7 +87,7 @@ fn serve_quantile(part: Part, source: Source, before: u32, thread: u32) {
         }
     }
     if (has_quantiles(part, nans)) {
-        // A short row's buckets leave out its NaNs, which would crowd the numbers into a few of them.
+        // Exclude a short row's NaNs from the buckets. Their distant key would squeeze all other values into a few buckets.
         if (is_held && nans != 0u && ranks.y <= part.count - nans) {
             bounds.high.key = key_of_nan() - Key(1u);
             bounded = true;

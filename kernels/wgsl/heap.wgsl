@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// heap.wgsl - so many threads share a heap of the first entries they have seen, its last one at the root. What is before the
-// root goes to an inbox, and one thread takes it in: the places of heaps are in the front of the buffer, the inboxes behind.
+// heap.wgsl - top-k by heaps. Each group of LANES threads shares a max-heap of the best (smallest) entries that it has seen, so the root is
+// the worst of these. Threads put the entries that beat the root into the group's inbox, and the group's first thread inserts them. The
+// heaps are at the front of the buffer, and the inboxes at its end.
 
 const HEAPS = WG / LANES;
-const INBOX = LANES * UNROLL;
-const INBOXES = CAPACITY - HEAPS * INBOX;
+const INBOX = LANES * UNROLL; // slots of one inbox: all that a group loads in a step
+const INBOXES = CAPACITY - HEAPS * INBOX; // the first slot of the inboxes
 
 var<workgroup> arrived: array<atomic<u32>, HEAPS>;
 var<workgroup> root_keys: array<Key, HEAPS>;
@@ -14,7 +15,7 @@ fn before(key: Key, index: u32, other_key: Key, other_index: u32) -> bool {
     return key_before(key, other_key) || (key_equal(key, other_key) && index < other_index);
 }
 
-// Puts an entry behind the `size` entries of a heap, then up: what stands above an entry is behind it.
+// Appends an entry to the max-heap of `size` entries that starts at slot `base`, and sifts it up.
 fn heap_push(base: u32, size: u32, key: Key, index: u32) {
     var at = size;
     while (at > 0u) {
@@ -25,10 +26,11 @@ fn heap_push(base: u32, size: u32, key: Key, index: u32) {
         buffer_put(base + at, buffer_keys[base + above], buffer_indices[base + above]);
         at = above;
     }
+
     buffer_put(base + at, key, index);
 }
 
-// Puts an entry in the root's place, then down.
+// Replaces the root of the max-heap of `size` entries at slot `base` by the given entry, and sifts that down.
 fn heap_replace(base: u32, size: u32, key: Key, index: u32) {
     var at = 0u;
     while (2u * at + 1u < size) {
@@ -36,20 +38,24 @@ fn heap_replace(base: u32, size: u32, key: Key, index: u32) {
         if (2u * at + 2u < size && buffer_before(below, below + 1u)) {
             below++;
         }
+
         if (!before(key, index, buffer_keys[below], buffer_indices[below])) {
             break;
         }
         buffer_put(base + at, buffer_keys[below], buffer_indices[below]);
         at = below - base;
     }
+
     buffer_put(base + at, key, index);
 }
 
-// Takes in what has arrived; returns the heap's new size.
+// Inserts the entries of a heap's inbox into the heap, and empties the inbox. The heap has `had` entries, and space for `room`. Returns its
+// new size.
 fn heap_take(heap: u32, room: u32, had: u32) -> u32 {
     let base = heap * room;
     let count = atomicLoad(&arrived[heap]);
     var size = had;
+
     for (var i = 0u; i < count; i++) {
         let offered = INBOXES + heap * INBOX + i;
         if (size < room) {
@@ -59,6 +65,8 @@ fn heap_take(heap: u32, room: u32, had: u32) -> u32 {
             heap_replace(base, size, buffer_keys[offered], buffer_indices[offered]);
         }
     }
+
+    // Until the heap is full, the published root stays at the maximum, so that every entry is accepted.
     if (size == room) {
         root_keys[heap] = buffer_keys[base];
         root_indices[heap] = buffer_indices[base];
@@ -67,7 +75,7 @@ fn heap_take(heap: u32, room: u32, had: u32) -> u32 {
     return size;
 }
 
-// Puts item i into the inbox of a heap where it is below `end` and before the root.
+// Adds item `i` to the inbox of heap number `heap`, if i < end and the item sorts before the heap's root.
 fn offer(part: Part, i: u32, end: u32, item: Item, heap: u32) {
     if (i < end) {
         let key = item_key(item);
@@ -78,7 +86,8 @@ fn offer(part: Part, i: u32, end: u32, item: Item, heap: u32) {
     }
 }
 
-// Sweeps over the items [begin, end), of which there is one; returns the size of the heap that a thread leads.
+// Offers the items of the nonempty range [begin, end) to the heaps. In the first thread of each group, `had` is the size of its heap, and
+// the result is the new size.
 fn sweep(part: Part, begin: u32, end: u32, had: u32, thread: u32) -> u32 {
     let steps = (end - begin - 1u) / STEP + 1u;
     var size = had;
@@ -100,6 +109,7 @@ fn serve(part: Part, thread: u32) {
         output_filler(part, thread);
         return;
     }
+
     let leads = thread % LANES == 0u;
     if (leads) {
         atomicStore(&arrived[thread / LANES], 0u);
@@ -107,17 +117,21 @@ fn serve(part: Part, thread: u32) {
         root_indices[thread / LANES] = 0xffffffffu;
     }
     workgroupBarrier();
+
     var size = 0u;
     for (var begin = 0u; begin < part.count; begin += min(numbers.chunk, part.count - begin)) {
         size = sweep(part, begin, begin + min(numbers.chunk, part.count - begin), size, thread);
     }
-    // What no heap filled comes behind every entry, since no column has its index.
+
+    // Pad the unused slots of each heap with a sentinel. It sorts after every real entry, because no column has the index 0xffffffff.
     if (leads) {
         for (var place = size; place < part.kept; place++) {
             buffer_put(thread / LANES * part.kept + place, key_of_words(0xffffffffu, 0xffffffffu), 0xffffffffu);
         }
     }
     workgroupBarrier();
+
+    // Select the best entries among those of all heaps.
     let kept = min(part.kept, part.count);
     if (kept < HEAPS * part.kept) {
         let cut = buffer_bound(HEAPS * part.kept, kept, 0u, thread);

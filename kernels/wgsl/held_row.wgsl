@@ -13,27 +13,29 @@
 //
 // Columns beyond the row's end get the greatest key. They lose every tie by their index, so they are never among the k.
 
-const RESIDENT_THREADS = 1024u;
+const RESIDENT_THREADS = 1024u; // threads of this kernel that should fit on a multiprocessor
 const RUN = min(UNROLL, 16u);
 const TURNS = UNROLL / RUN; // 1 or 2: the loads of a run that one thread places
 
-// A scanner sums 16 bins. Behind the histogram, each of 32 neighboring threads has a spare bin for the keys that it does not count.
+// A scanner is a thread that sums 16 bins for the prefix sum. The histogram is followed by 32 spare bins, one for each of 32 adjacent
+// threads. Keys outside the range being searched are counted there, and ignored.
 const LOG_SCANNERS = min(31u - countLeadingZeros(WG), 7u);
 const SCANNERS = 1u << LOG_SCANNERS;
 const DIGIT_BITS = LOG_SCANNERS + 4u;
 const BINS = 16u * SCANNERS;
-const BLOCKS = (WG + 63u) / 64u;
+const BLOCKS = (WG + 63u) / 64u; // blocks of 64 threads
 
 var<workgroup> bins: array<atomic<u32>, 17u * SCANNERS>; // later the threads' bits, and then the winners' columns
 var<workgroup> thread_sums: array<u32, WG>;
-var<workgroup> group_sums: array<atomic<u32>, 9u * BLOCKS>; // of 8 threads each, and behind these, of 64
+var<workgroup> group_sums: array<atomic<u32>, 9u * BLOCKS>; // the sums of each 8 threads, followed by those of each 64
 var<workgroup> found_bin: atomic<u32>;
-var<workgroup> found_winners: atomic<u32>; // of that bin's entries,
-var<workgroup> found_losers: atomic<u32>;  // and the others
+var<workgroup> found_winners: atomic<u32>; // the entries of that bin that are among the k
+var<workgroup> found_losers: atomic<u32>;  // the entries of that bin that are not
 
 var<private> keys: array<u32, UNROLL>;
 
-// The k-th key is one of low to low + span. Of the entries with these keys, the first `winners` are among the k.
+// The search state: the k-th key is in [low, low + span]. Of the entries with keys in this range, the first `winners` are among the top k,
+// and the other `losers` are not.
 struct Edge {
     low: u32,
     span: u32,
@@ -55,7 +57,7 @@ fn publish_sum(thread: u32, sum: u32) {
     }
 }
 
-// What the threads before this one, of so many, have published.
+// Exclusive prefix sum: returns the total that the threads before `thread` passed to publish_sum(). `threads` is how many took part.
 fn sum_before(thread: u32, threads: u32) -> u32 {
     var sum = 0u;
     @each 7 sum += select(0u, thread_sums[(thread & ~7u) + $u], $u < thread % 8u);
@@ -66,13 +68,15 @@ fn sum_before(thread: u32, threads: u32) -> u32 {
     return sum;
 }
 
-// Turns the elements in `keys` into keys that order as key_of()'s do, in fewer instructions. A float becomes a two's complement, so that
-// the zeros meet. That is rotated until the NaNs of both signs are at their end of the order, where a clamp makes them one.
+// Converts the raw elements in `keys` to keys that sort like those of key_of(), with fewer instructions. A float is first converted from
+// sign and magnitude to two's complement, which makes -0 equal to +0. A wrapping addition then moves the NaNs of both signs to the end of
+// the order where NaN belongs, and a clamp gives them all the same key.
 fn make_keys() {
     let sign_bit = numbers.negative_zero.x; // 0 for integers
     let last_positive = sign_bit - 1u;
     let direction = 1u - 2u * (numbers.flip.x & 1u);
     let first_nan = 2u * numbers.infinity.x + 1u;
+
     var rotation = numbers.flip.x;
     var least = 0u;
     var greatest = MASK;
@@ -83,22 +87,27 @@ fn make_keys() {
         rotation = numbers.infinity.x;
         greatest = first_nan;
     }
+
     @each keys[$] = select(keys[$], sign_bit - keys[$], keys[$] > last_positive);
     @each keys[$] = clamp((keys[$] * direction + rotation) & MASK, least, greatest);
 }
 
-// `first` is the first column of the thread's run.
+// Loads this thread's UNROLL elements into `keys`, and converts them to keys. A run of RUN adjacent threads loads RUN * UNROLL consecutive
+// columns, of which `first` is the first.
 fn load_keys(part: Part, first: u32, thread: u32) {
     let column = first + thread % RUN;
     let is_full = first + RUN * UNROLL <= part.count;
+
     if (is_full && numbers.col_stride == 1) {
-        // No binding has 2^30 words. Saying so lets compilers address all loads from one register.
+        // The mask changes nothing, as no binding has 2^30 words. But it rules out overflow, so compilers use one address register for all
+        // loads.
         let word = ((part.base + column) / PER_WORD) & 0x3fffffffu;
         @each keys[$] = (input[word + $u * RUN / PER_WORD] >> ((part.base + column) % PER_WORD * BITS)) & MASK;
         reads += UNROLL;
     } else {
         @each keys[$] = item_at(part, column + $u * RUN, part.count);
     }
+
     make_keys();
     if (!is_full) {
         let present = (part.count + RUN - 1u - column) / RUN;
@@ -106,26 +115,29 @@ fn load_keys(part: Part, first: u32, thread: u32) {
     }
 }
 
-// A key outside the edge gets a bin behind those of the edge.
+// Returns the key's histogram bin. A key outside the edge's range gets a bin after those of the range, at most `spare`.
 fn bin_of(key: u32, edge: Edge, shift: u32, spare: u32) -> u32 {
     return min((key - edge.low) >> shift, spare);
 }
 
-// Finds the bin of the histogram's entry of a rank.
+// Finds the histogram bin that contains the entry of rank `rank` (from 0), and stores it in found_bin. found_winners gets the number of
+// that bin's entries up to and including that rank, and found_losers the number of the others.
 fn find_bin(rank: u32, thread: u32) {
     var sum = 0u;
     if (thread < SCANNERS) {
-        // Neighbors take their bins in different orders, and so read different banks.
+        // The XOR makes adjacent threads visit their 16 bins in different orders, which avoids bank conflicts.
         for (var i = 0u; i < 16u; i++) {
             sum += atomicLoad(&bins[(thread * 16u + thread / 2u % 16u) ^ i]);
         }
         publish_sum(thread, sum);
     }
     workgroupBarrier();
+
     if (sum == 0u) {
         return;
     }
     let rest = rank - sum_before(thread, SCANNERS);
+    // Only one scanner's bins contain the rank.
     if (rest < sum) {
         var before = 0u;
         var found = vec3(0u); // the bin, its start and its end
@@ -134,6 +146,7 @@ fn find_bin(rank: u32, thread: u32) {
             found = select(found, vec3(i, before, end), before <= rest);
             before = end;
         }
+
         atomicStore(&found_bin, thread * 16u + found.x);
         atomicStore(&found_winners, rest + 1u - found.y);
         atomicStore(&found_losers, found.z - rest - 1u);
@@ -141,23 +154,27 @@ fn find_bin(rank: u32, thread: u32) {
 }
 
 fn find_edge(k: u32, has_keys: bool, thread: u32) -> Edge {
-    // Atomics on one address take turns. So a thread that meets one key often, such as zero's, counts its copies at once.
+    // Atomic additions to one address are serialized. So a thread guesses a frequent key (such as 0 after a ReLU) from three of its keys,
+    // and adds all copies of that key with a single atomic.
     let usual = select(keys[UNROLL - 1u], keys[0], keys[0] == keys[UNROLL / 2u]);
     var copies = 0u;
     if (has_keys && (usual == keys[0] || usual == keys[UNROLL / 2u])) {
         @each copies += select(0u, 1u, keys[$] == usual);
     }
+
     let spare = BINS + thread % 32u;
     var edge = Edge(0u, MASK, k, 0u);
     var shift = BITS;
     loop {
         shift -= min(shift, DIGIT_BITS);
+
         for (var first = 0u; first < BINS; first += WG) {
             atomicStore(&bins[select((first + thread) % BINS, first + thread, BINS % WG == 0u)], 0u);
         }
         atomicStore(&bins[spare], 0u);
         clear_sums(thread);
         workgroupBarrier();
+
         if (copies != 0u) {
             @each atomicAdd(&bins[select(bin_of(keys[$], edge, shift, spare), spare, keys[$] == usual)], 1u);
             atomicAdd(&bins[bin_of(usual, edge, shift, spare)], copies);
@@ -165,6 +182,7 @@ fn find_edge(k: u32, has_keys: bool, thread: u32) -> Edge {
             @each atomicAdd(&bins[bin_of(keys[$], edge, shift, spare)], 1u);
         }
         workgroupBarrier();
+
         find_bin(edge.winners - 1u, thread);
         let losers = workgroupUniformLoad(&found_losers);
         edge = Edge(edge.low + (atomicLoad(&found_bin) << shift), (1u << shift) - 1u, atomicLoad(&found_winners), losers);
@@ -175,14 +193,15 @@ fn find_edge(k: u32, has_keys: bool, thread: u32) -> Edge {
     return edge;
 }
 
-// A bit for each of the thread's keys up to `last`, in the order that transposed() needs.
+// Returns a bit mask of this thread's keys that are at most `last`, in the bit order that transposed() expects.
 fn keys_up_to(last: u32) -> u32 {
     var mask = 0u;
     @each mask |= select(0u, 1u << ($u % TURNS * RUN + $u / TURNS), keys[$] <= last);
     return mask;
 }
 
-// The bits of a thread's neighboring columns, from those that its run has stored from `bins[at]` on.
+// Transposes the masks from keys_up_to(), which the threads have stored at bins[at + thread]. Returns a mask of this thread's UNROLL
+// consecutive columns, as in the diagram at the top of this file.
 fn transposed(at: u32, thread: u32) -> u32 {
     var mask = 0u;
     for (var i = 0u; i < RUN; i++) {
@@ -191,7 +210,7 @@ fn transposed(at: u32, thread: u32) -> u32 {
     return mask;
 }
 
-// Returns a bit for each winner among the thread's neighboring columns, and the place of the first.
+// Returns a bit mask (x) of the top-k entries among this thread's UNROLL consecutive columns, and the output position (y) of the first.
 fn find_winners(part: Part, thread: u32) -> vec2<u32> {
     let first = thread / RUN * RUN * UNROLL;
     let has_keys = first < part.count;
@@ -199,6 +218,7 @@ fn find_winners(part: Part, thread: u32) -> vec2<u32> {
         load_keys(part, first, thread);
     }
     let edge = find_edge(part.hi, has_keys, thread);
+
     let has_ties = has_keys && edge.losers != 0u;
     clear_sums(thread);
     if (has_keys) {
@@ -208,6 +228,7 @@ fn find_winners(part: Part, thread: u32) -> vec2<u32> {
         atomicStore(&bins[WG + thread], select(0u, keys_up_to(edge.low - 1u), edge.low != 0u));
     }
     workgroupBarrier();
+
     var winners = 0u;
     var tied = 0u;
     if (has_keys) {
@@ -217,14 +238,18 @@ fn find_winners(part: Part, thread: u32) -> vec2<u32> {
         tied = winners & ~transposed(WG, thread);
         winners &= ~tied;
     }
+
+    // One prefix sum counts both the sure winners (low 16 bits) and the ties with the k-th key (high 16 bits).
     publish_sum(thread, countOneBits(winners) | (countOneBits(tied) << 16u));
     workgroupBarrier();
     if ((winners | tied) == 0u) {
         return vec2(0u);
     }
+
     let before = sum_before(thread, WG);
     let tied_before = min(before >> 16u, edge.winners);
-    // Only one thread has both winners and losers among its ties.
+
+    // Ties win in index order, up to edge.winners of them. At most one thread has both winning and losing ties, and needs this loop.
     var losers = select(0u, tied, countOneBits(tied) > edge.winners - tied_before);
     for (var place = tied_before; place < edge.winners && losers != 0u; place++) {
         losers &= losers - 1u;
@@ -232,12 +257,14 @@ fn find_winners(part: Part, thread: u32) -> vec2<u32> {
     return vec2(winners | (tied & ~losers), (before & 0xffffu) + tied_before);
 }
 
-// Threads whose columns are all winners would otherwise write to the same bank.
+// Returns the index in `bins` at which output `number` is staged. It skips one word in 17, because threads whose columns are all winners
+// would otherwise write to the same memory bank.
 fn staged_at(number: u32) -> u32 {
     return number + number / 16u;
 }
 
-// Writes so many outputs from place `start` on. Neighboring threads write neighboring words, also of 64-bit indices.
+// Writes the `count` columns staged in `bins` to the outputs, from position `start` on. Adjacent threads write adjacent words, even for
+// 64-bit indices, so the stores are coalesced.
 fn output_staged(part: Part, start: u32, count: u32, thread: u32) {
     if (flagged(FLAG_VALUES)) {
         let at = numbers.values_base + part.output_row * numbers.values_stride + start;
@@ -246,6 +273,7 @@ fn output_staged(part: Part, start: u32, count: u32, thread: u32) {
             @each 4 if (number + $u * WG < count) { value_store(at + number + $u * WG, value$); }
         }
     }
+
     if (flagged(FLAG_INDICES)) {
         let wide = select(0u, 1u, flagged(FLAG_WIDE_INDICES));
         let at = (numbers.indices_base + part.output_row * numbers.indices_stride + start) << wide;
@@ -258,6 +286,7 @@ fn output_staged(part: Part, start: u32, count: u32, thread: u32) {
 }
 
 fn serve(part: Part, thread: u32) {
+    // If the whole row is wanted, or none of it, there is nothing to select.
     let is_cut = part.hi < part.count && part.hi > 0u;
     var winners = 0u;
     var place = 0u;
@@ -266,20 +295,25 @@ fn serve(part: Part, thread: u32) {
         winners = found.x;
         place = found.y;
     }
+
+    // Stage the winners' columns in `bins`, BINS at a time, and write them out.
     let end = place + countOneBits(winners);
     for (var start = 0u; start < part.hi; start += BINS) {
         let count = min(part.hi - start, BINS);
         for (var number = thread; !is_cut && number < count; number += WG) {
             atomicStore(&bins[staged_at(number)], start + number);
         }
+
         while (place < min(end, start + BINS)) {
             atomicStore(&bins[staged_at(place % BINS)], thread * UNROLL + firstTrailingBit(winners));
             winners &= winners - 1u;
             place++;
         }
+
         workgroupBarrier();
         output_staged(part, start, count, thread);
         workgroupBarrier();
     }
+
     output_filler(part, thread);
 }

@@ -5,8 +5,8 @@ var<workgroup> histogram: array<atomic<u32>, 512>;
 var<workgroup> sums: array<u32, 32>;
 var<workgroup> found: array<atomic<u32>, 3>; // atomic, as is all that workgroupUniformLoad reads (docs/internals/gpu-kernels.md)
 
-// In the histogram of the 256 bins from `first` on, the bin with the want-th count (from 1): x the bin, y what stands before it,
-// z what it holds.
+// Searches the 256-bin histogram that starts at bin `first` for the element of rank `want`, counted from 1. Returns its bin (x), the total
+// count of the earlier bins (y), and the count of that bin (z).
 fn histogram_find(first: u32, want: u32, thread: u32) -> vec3<u32> {
     for (var part = thread; part < 16u; part += WG) {
         var sum = 0u;

@@ -8,7 +8,7 @@ const PER_WORD = 32u / BITS;
 alias Element = u32;
 alias Key = u32;
 
-// The bits of the element at an element's offset in the input.
+// Returns the raw bits of the input element at offset `at`, which is counted in elements.
 fn element_at(at: u32) -> Element {
     if (BITS == 32u) {
         return input[at];
@@ -20,7 +20,7 @@ fn is_nan(bits: Element) -> bool {
     return (bits & (MASK >> 1u)) > numbers.infinity.x;
 }
 
-// The key of an element's bits, as st_key_of has it. Without branches: lanes stay together.
+// Converts an element's bits to its order-preserving unsigned key, like st_key_of() in C. It is branch-free, so lanes do not diverge.
 fn key_of(bits: Element) -> Key {
     let plain = select(bits, 0u, bits == numbers.negative_zero.x);
     let key = plain ^ ((0u - (plain >> (BITS - 1u))) & numbers.negative_fill.x) ^ numbers.flip.x;
@@ -31,12 +31,12 @@ fn key_of_nan() -> Key {
     return numbers.nan_key.x;
 }
 
-// Whether several elements have this key: both zeros do, and all NaNs.
+// Returns whether several bit patterns map to this key, so that it cannot be inverted. That is so for floats: -0 and +0, and all NaNs.
 fn key_is_ambiguous(key: Key) -> bool {
     return (numbers.negative_zero.x != 0u) & ((key == numbers.flip.x) | (key == numbers.nan_key.x));
 }
 
-// The inverse of key_of, for any other key.
+// The inverse of key_of(). Valid only if key_is_ambiguous(key) is false.
 fn element_of_key(key: Key) -> Element {
     let folded = key ^ numbers.flip.x;
     return folded ^ ((0u - (folded >> (BITS - 1u))) & numbers.negative_fill.x);
@@ -58,17 +58,17 @@ fn key_of_words(high: u32, low: u32) -> Key {
     return high;
 }
 
-// Whether the first words of two keys, so many, are the same.
+// Returns whether the first `words` words of the two keys are equal.
 fn key_agrees(a: Key, b: Key, words: u32) -> bool {
     return words == 0u || a == b;
 }
 
-// The 8-bit digit of a key, counted from its leading one.
+// Returns the key's 8-bit digit number `digit`. Digit 0 is the most significant.
 fn key_digit(key: Key, digit: u32) -> u32 {
     return (key >> (BITS - 8u - digit * 8u)) & 0xffu;
 }
 
-// Whether the first digits of two keys, so many, are the same.
+// Returns whether the two keys are equal in their `digits` most significant 8-bit digits.
 fn key_leads(a: Key, b: Key, digits: u32) -> bool {
     return digits == 0u || ((a ^ b) & MASK) >> (BITS - digits * 8u) == 0u;
 }
@@ -77,7 +77,8 @@ fn key_with_digit(key: Key, digit: u32, value: u32) -> Key {
     return key | (value << (BITS - 8u - digit * 8u));
 }
 
-// Values of 8 and 16 bits share words with their neighbours, which other threads write: only their own bits change.
+// Stores an element at offset `at` of the output values. An 8- or 16-bit element shares its word with elements that other threads write, so
+// atomics change only its own bits.
 fn value_store(at: u32, bits: Element) {
     if (BITS == 32u) {
         atomicStore(&values[at], bits);
@@ -88,7 +89,7 @@ fn value_store(at: u32, bits: Element) {
     atomicOr(&values[at / PER_WORD], bits << shift);
 }
 
-// Keys in scratch: one plane of words.
+// Loads a key from scratch, where each key takes one word.
 fn key_load(at: u32) -> Key {
     return scratch[at];
 }

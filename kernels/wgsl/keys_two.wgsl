@@ -6,17 +6,17 @@ const KEY_WORDS = 2u;
 alias Element = vec2<u32>;
 alias Key = vec2<u32>;
 
-// The bits of the element at an element's offset in the input.
+// Returns the raw bits of the input element at offset `at`, which is counted in elements.
 fn element_at(at: u32) -> Element {
     return vec2(input[at * 2u + 1u], input[at * 2u]);
 }
 
-// Constants in the numbers have their low word first.
+// The 64-bit constants in `numbers` are stored low word first, whereas keys have the high word first. Hence the .yx here and below.
 fn is_nan(bits: Element) -> bool {
     return key_before(numbers.infinity.yx, vec2(bits.x & 0x7fffffffu, bits.y));
 }
 
-// The key of an element's bits, as st_key_of has it. Without branches: lanes stay together.
+// Converts an element's bits to its order-preserving unsigned key, like st_key_of() in C. It is branch-free, so lanes do not diverge.
 fn key_of(bits: Element) -> Key {
     let plain = select(bits, vec2(0u), key_equal(bits, numbers.negative_zero.yx));
     let key = plain ^ (vec2(0u - (plain.x >> 31u)) & numbers.negative_fill.yx) ^ numbers.flip.yx;
@@ -27,12 +27,12 @@ fn key_of_nan() -> Key {
     return numbers.nan_key.yx;
 }
 
-// Whether several elements have this key: both zeros do, and all NaNs.
+// Returns whether several bit patterns map to this key, so that it cannot be inverted. That is so for floats: -0 and +0, and all NaNs.
 fn key_is_ambiguous(key: Key) -> bool {
     return numbers.negative_zero.y != 0u && (key_equal(key, numbers.flip.yx) || key_equal(key, numbers.nan_key.yx));
 }
 
-// The inverse of key_of, for any other key.
+// The inverse of key_of(). Valid only if key_is_ambiguous(key) is false.
 fn element_of_key(key: Key) -> Element {
     let folded = key ^ numbers.flip.yx;
     return folded ^ (vec2(0u - (folded.x >> 31u)) & numbers.negative_fill.yx);
@@ -54,17 +54,17 @@ fn key_of_words(high: u32, low: u32) -> Key {
     return vec2(high, low);
 }
 
-// Whether the first words of two keys, so many, are the same.
+// Returns whether the first `words` words of the two keys are equal.
 fn key_agrees(a: Key, b: Key, words: u32) -> bool {
     return words == 0u || (a.x == b.x && (words == 1u || a.y == b.y));
 }
 
-// The 8-bit digit of a key, counted from its leading one.
+// Returns the key's 8-bit digit number `digit`. Digit 0 is the most significant.
 fn key_digit(key: Key, digit: u32) -> u32 {
     return (select(key.y, key.x, digit < 4u) >> (24u - (digit % 4u) * 8u)) & 0xffu;
 }
 
-// Whether the first digits of two keys, so many, are the same.
+// Returns whether the two keys are equal in their `digits` most significant 8-bit digits.
 fn key_leads(a: Key, b: Key, digits: u32) -> bool {
     let differ = a ^ b;
     let high = min(digits, 4u);
@@ -82,7 +82,7 @@ fn value_store(at: u32, bits: Element) {
     atomicStore(&values[at * 2u + 1u], bits.x);
 }
 
-// Keys in scratch: a plane of high words, then one of low words.
+// Loads a key from scratch, which holds an array of the high words, and numbers.plane words later an array of the low words.
 fn key_load(at: u32) -> Key {
     return vec2(scratch[at], scratch[at + numbers.plane]);
 }

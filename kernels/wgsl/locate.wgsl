@@ -22,7 +22,7 @@ struct Extent {
 
 const MAX_GRID = 1u << 23u; // an octave of float32
 
-// What threads tell each other. All start at 0.
+// Indices into `cells`, the workgroup variables through which threads share counts and results. All cells start at 0.
 const CELL_EXTENT = 0u; // four: the complement of the least key's words, and the greatest key's; or ones and zeros for the second words
 const CELL_FIRST_BUCKET = 4u;
 const CELL_FIRST_START = 5u;
@@ -49,13 +49,15 @@ const CROWDED_INSIDE = 16u; // or any from one to the other
 const TOP_BUCKET = 32u;     // the last rank's bucket has all entries with the greatest key
 const CROWD = 128u;
 
-// A short row's narrow window cannot have a crowd, and would only pay for the buckets of ties.
+// Whether ties may get buckets of their own (buckets.wgsl). A narrow window of a short row is too small for a bucket of over CROWD entries,
+// so there they would only cost time.
 const SPREADS_TIES = SAMPLED || CAPACITY > CROWD;
 
-// Each level takes at least 6 bits from one end's 96. The limit only matters if the input changes during the call.
+// Limits the loop in locate(). An entry has at most 96 bits (key and index), and each level resolves at least 6 bits of one of the two
+// ends. So the limit is reached only if the input changes during the call.
 const MAX_LEVELS = 48u;
 
-// A scanner sums an odd number of bins, so that neighbors read different banks.
+// A scanner is a thread that sums this many consecutive bins for the prefix sum. An odd number avoids bank conflicts between scanners.
 const SCANNER_BINS = 9u;
 const SCANNERS = (BINS + SCANNER_BINS - 1u) / SCANNER_BINS;
 const PADDED_BINS = SCANNERS * SCANNER_BINS;
@@ -72,17 +74,19 @@ const HELD_STEP = COMPACT * WG;
 var<private> held: array<Entry, COMPACT>;
 var<private> is_held: bool; // count_nans() has made the first pass over the source of the next locate()
 
-// The results of locate(). They are not returned, since WGSL would then take its verdict for non-uniform too.
+// The results of locate(). If they were returned in one struct with its verdict, WGSL's uniformity analysis would treat the verdict as
+// non-uniform too.
 var<private> buckets: Buckets;
 var<private> bounds: Range;
-var<private> bounded: bool;  // the last level left out entries that are not within `bounds`,
-var<private> skipped: u32; // of which so many come before
+var<private> bounded: bool;  // whether the last level excluded the entries outside `bounds`
+var<private> skipped: u32; // the number of excluded entries that come before bounds.low
 
-// In a second round, whose keys are complements of indices: those from this one on may all be ties that the first round took. Or 0.
+// Used in the second round, which sorts by column, and whose keys are complemented indices. All entries with keys from this one on may be
+// ties that the first round selected, so they can be dense. 0 if there are none.
 var<private> tied_columns: u32;
 
-// Loads entries at, at + WG, ... of a source into `held`, unless they are there: a short source is read once for all passes. Returns a
-// bit for each that exists and is within the bounds.
+// Loads the source's entries at, at + WG, at + 2 WG, ... into `held`. A source that fits in the registers is loaded only in the first pass.
+// Returns a bit mask of the entries of `held` that exist and, if `bounded` is set, are within `bounds`.
 fn hold(part: Part, source: Source, at: u32, is_first_pass: bool) -> u32 {
     if (is_first_pass || source.count > HELD_STEP) {
         if (source.kind == FROM_LIST) {
@@ -104,7 +108,8 @@ fn hold(part: Part, source: Source, at: u32, is_first_pass: bool) -> u32 {
     return live;
 }
 
-// Most threads have nothing to add, and skip the atomic. Returns a value that the cell has reached, which others may have raised since.
+// Raises cells[cell] to at least `value`. It reads the cell first, since most threads would not change it and can skip the atomicMax.
+// Returns a lower bound on the cell's new value: other threads may have raised it further.
 fn raise(cell: u32, value: u32) -> u32 {
     let seen = atomicLoad(&cells[cell]);
     if (value > seen) {
@@ -113,13 +118,13 @@ fn raise(cell: u32, value: u32) -> u32 {
     return max(seen, value);
 }
 
-// The least and the greatest index of a part's entries.
+// Returns the least (x) and the greatest (y) index that an entry of this part can have.
 fn indices_of(part: Part) -> vec2<u32> {
     let columns = select(vec2(part.first, part.first + part.count - 1u), vec2(0u, part.length - 1u), SOURCE_ENTRIES);
     return select(columns, vec2(~columns.y, ~columns.x), flagged(FLAG_REVERSED));
 }
 
-// With one more key, which cannot become the greatest if it is `tied_key`.
+// Returns `extent` extended to include `key`. A key equal to `tied_key` does not raise the maximum, as ties get buckets of their own.
 fn widened(extent: Extent, key: Key, tied_key: Key) -> Extent {
     return Extent(min(extent.least, key), max(extent.greatest, select(key, Key(0u), key_equal(key, tied_key))),
                   extent.ones | key_word(key, 0u), extent.zeros | ~key_word(key, 0u));
@@ -131,9 +136,9 @@ fn add_grid_bits(cell: u32, bits: u32) {
     }
 }
 
-// Fits `buckets` to the source's entries within the bounds, and clears the histogram.
+// Finds the least and the greatest key of the source's entries within `bounds`, fits `buckets` to them, and clears the histogram.
 fn fit_buckets(part: Part, source: Source, is_first_pass: bool, octaves: u32, for_sort: bool, thread: u32) {
-    // While a bucket is being split, ties get no buckets of their own, so that each level makes steady progress.
+    // `octaves` is 0 while locate() subdivides one bucket. Ties then get no buckets of their own, so that each level makes steady progress.
     let is_cut = SPREADS_TIES && for_sort && octaves != 0u && bounds.high.index != 0xffffffffu;
     let tied_key = select(Key(0u), bounds.high.key, is_cut);
     let finds_grid = SAMPLED && BITS == 32u && for_sort;
@@ -175,7 +180,7 @@ fn fit_buckets(part: Part, source: Source, is_first_pass: bool, octaves: u32, fo
     greatest = max(greatest, least); // if there are only ties
     var indices = indices_of(part);
     let tie_bits = bit_length(bounds.high.index - indices.x);
-    // Only if all keys are equal do the bounds limit the indices.
+    // The indices in `bounds` only break ties with the bounds' keys. So they narrow the range of indices only if all keys are equal.
     if (key_equal(least, greatest)) {
         indices.x = max(indices.x, select(0u, bounds.low.index, key_equal(least, bounds.low.key)));
         indices.y = min(indices.y, select(0xffffffffu, bounds.high.index, key_equal(least, bounds.high.key)));
@@ -185,8 +190,9 @@ fn fit_buckets(part: Part, source: Source, is_first_pass: bool, octaves: u32, fo
     buckets.tie_down = max(tie_bits + 1u, LOG_BINS) - LOG_BINS;
 }
 
-// Reports on the buckets of two ranks, if they are among a scanner's, whose entries have ranks [start, end). With `for_sort`, it turns each
-// bin into (entries before << 16) | count. Everyone waits for this, so it loads all bins first, and has no branch for each.
+// Scans one scanner's bins, whose entries have the ranks [start, end). If ranks.x or ranks.y is among these, its bucket and the verdict
+// bits go to `cells`. With `for_sort`, each bin is also rewritten as (entries before it << 16) | its count.
+// The whole workgroup waits for this function, so it loads all bins up front, and does not branch per bin.
 fn scan_bins(scanner: u32, start: u32, end: u32, ranks: vec2<u32>, slack: u32, for_sort: bool) {
     let base = scanner * SCANNER_BINS;
     @each 9 let count$ = atomicLoad(&bins[base + $u]);
@@ -237,7 +243,7 @@ fn publish_sum(scanner: u32, sum: u32) {
     }
 }
 
-// What the scanners before one have published.
+// Exclusive prefix sum: returns the total that the scanners before `scanner` passed to publish_sum().
 fn scanner_start(scanner: u32) -> u32 {
     var start = 0u;
     for (var group = 0u; group + 1u < SCANNER_GROUPS; group++) {
@@ -249,7 +255,8 @@ fn scanner_start(scanner: u32) -> u32 {
     return start;
 }
 
-// Counts the entries of each bucket, and finds the buckets of two ranks. Returns the verdict.
+// Builds the histogram of the source over `buckets`, and stores the buckets of ranks.x and ranks.y in `cells`. Returns the verdict: the
+// bits LOW_END, HIGH_END and so on, which are defined above.
 fn count_buckets(part: Part, source: Source, ranks: vec2<u32>, slack: u32, for_sort: bool, thread: u32) -> u32 {
     for (var at = thread; at < source.count; at += HELD_STEP) {
         let live = hold(part, source, at, false);
@@ -279,7 +286,7 @@ fn count_buckets(part: Part, source: Source, ranks: vec2<u32>, slack: u32, for_s
     return workgroupUniformLoad(&cells[CELL_VERDICT]);
 }
 
-// Keeps one end of the range that the last level found, while the next levels serve the other.
+// Saves the low or the high end of the range that the last level found in CELL_OTHER_END, while the next levels refine the opposite end.
 fn put_aside(is_low: bool) {
     let range = bucket_range(buckets, atomicLoad(&cells[select(CELL_LAST_BUCKET, CELL_FIRST_BUCKET, is_low)]), bounds);
     var end = range.high;
@@ -292,11 +299,12 @@ fn put_aside(is_low: bool) {
     atomicStore(&cells[CELL_OTHER_END + 3u], skipped + atomicLoad(&cells[CELL_FIRST_START]));
 }
 
-// Finds the first and the last of `ranks` in a source, all of whose entries are within `bounds`, to within `slack` entries each.
-// Without `for_sort`, it sets `bounds` to a range that holds both. With it, the last level spans both ranks, and leaves its histogram.
-// Returns that level's verdict.
+// Narrows down where ranks.x and ranks.y are in `source`, until the bucket of each has at most `slack` entries outside these ranks. All
+// entries of `source` must be within `bounds` on entry. Returns the verdict of the last level.
+// Without `for_sort`, it sets `bounds` to a range that contains both ranks. With `for_sort`, the last level covers both ranks, and its
+// histogram stays in `bins` for the bucket sort.
 fn locate(part: Part, source: Source, ranks: vec2<u32>, slack: u32, octaves: u32, for_sort: bool, thread: u32) -> u32 {
-    var ends = BOTH_ENDS;  // that a level serves
+    var ends = BOTH_ENDS;  // the ends that the current level refines
     var both_unsettled = false;
     var squeezes = true;   // not while a bucket is being split, so that each level makes steady progress
     var verdict = 0u;
@@ -318,7 +326,8 @@ fn locate(part: Part, source: Source, ranks: vec2<u32>, slack: u32, octaves: u32
         if (unsettled == 0u && ends == BOTH_ENDS) {
             break;
         }
-        // The top bucket is most likely full of ties with the greatest key. A bound that names this key spreads them.
+        // Only the high end is unsettled, and it is in the bucket of the greatest key, which is then probably full of ties. Retry with that
+        // key as the upper bound, so that fit_buckets() spreads the ties over buckets by index.
         if (SPREADS_TIES && for_sort && level == 0u && (verdict & (BOTH_ENDS | TOP_BUCKET)) == (HIGH_END | TOP_BUCKET)) {
             bounds.high = Entry(buckets.greatest, indices_of(part).y);
             bounded = bounded || (SAMPLED && buckets.has_ties); // the ties of a sample's bound are now beyond it
@@ -327,7 +336,7 @@ fn locate(part: Part, source: Source, ranks: vec2<u32>, slack: u32, octaves: u32
         let has_parted = (verdict & ONE_BUCKET) == 0u;
         let is_high = has_parted && unsettled == HIGH_END;
         if (has_parted) {
-            // If both ends are unsettled, the high one has its turn after the next level that spans both.
+            // If both ends need refining, the low end goes first. The high end follows after the next level that covers both ends.
             both_unsettled = unsettled == BOTH_ENDS;
             ends = select(LOW_END, HIGH_END, is_high);
             put_aside(is_high);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// merge.wgsl - selections of a row's parts become one: a thread counts the candidates that precede its own, which is its place.
+// merge.wgsl - merges the top-k results of a row's parts. A thread finds its candidate's rank by counting the candidates that precede it.
 //
 // Values are the input, indices are in the lists, and scratch has three words for each part: its width and its first column.
 
@@ -18,7 +18,8 @@ fn width_of(part: u32) -> u32 {
     return scratch[3u * part];
 }
 
-// From a block's first element. Without a stride each part's rows are packed.
+// Returns the offset of a candidate from the start of its part's block of results. If numbers.row_stride is 0, the block's rows are
+// contiguous, so the stride is the part's width.
 fn within_block(row: u32, part: u32, place: u32) -> u32 {
     return row * select(u32(numbers.row_stride), width_of(part), numbers.row_stride == 0) + place;
 }
@@ -36,7 +37,8 @@ fn candidate_of(row: u32, part: u32, place: u32) -> Candidate {
     return Candidate(key_of(value_of(row, part, place)), high, low, (last >> 31u) != 0u, part, place);
 }
 
-// No two are equal, whatever the parts hold: so each place of the outputs is written, and once.
+// Orders candidates by key and then by column, with missing ones last. Part and position break any remaining tie, so even for invalid input
+// all ranks are distinct, and each output is written exactly once.
 fn precedes(a: Candidate, b: Candidate) -> bool {
     if (a.missing != b.missing) {
         return b.missing;
@@ -80,7 +82,7 @@ fn bisect(row: u32, part: u32, own: Candidate) -> u32 {
     return first;
 }
 
-// Exact below k.
+// Returns the number of candidates that precede `own`. Counting stops at k, so only results below k are exact.
 fn rank_of(row: u32, own: Candidate, in_order: bool) -> u32 {
     var rank = select(0u, own.place, in_order);
     for (var part = 0u; part < numbers.all_pieces && rank < numbers.k; part++) {
@@ -102,7 +104,8 @@ fn output(row: u32, rank: u32, bits: Element, high: u32, low: u32) {
     indices[2u * (numbers.indices_base + at) + 1u] = high;
 }
 
-// Candidates are numbered through all parts; numbers behind the last stand for filler.
+// Writes candidate `number`, counted across all parts, to the output of its rank, if that rank is below k. A missing candidate, or a
+// `number` past the last candidate, writes padding (value 0, index -1).
 fn place_one(row: u32, number: u32, in_order: bool) {
     var rank = number;
     if (number < numbers.cols) {

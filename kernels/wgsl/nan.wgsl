@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// nan.wgsl - the lowest column of a part that holds a NaN.
+// nan.wgsl - finds the first column of a part that holds a NaN.
 
-// All ones: this thread has seen none.
+// Returns the lowest column with a NaN among the columns that this thread reads, or 0xffffffff if there is none.
 fn lowest_nan(part: Part, thread: u32) -> u32 {
     var lowest = 0xffffffffu;
     for (var begin = 0u; begin < part.count; begin += STEP) {

@@ -3,7 +3,7 @@
 
 fn serve(part: Part, thread: u32) {
     if (part.input_row < atomicLoad(&state[STATE_NAN_ROW]) && lowest_nan(part, thread) != 0xffffffffu) {
-        // A column that a program before this one found is another row's.
+        // If this row becomes the lowest one with a NaN, reset the NaN column: an earlier GPU program may have set it for another row.
         if (part.input_row < atomicMin(&state[STATE_NAN_ROW], part.input_row)) {
             atomicStore(&state[STATE_NAN_COLUMN], 0xffffffffu);
         }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // network_staged.wgsl - a workgroup loads its rows into shared memory together, so that the loads of contiguous rows are coalesced.
 
-// An odd stride spreads the rows over the banks of shared memory.
+// The distance between rows in `staged`. It is padded by one to be odd, so that threads reading their own rows avoid bank conflicts.
 const STAGED_STRIDE = UNROLL + 1u;
 
 var<workgroup> staged: array<Element, CAPACITY>;
 
-// Loads are numbered row by row, with UNROLL numbers for each row. The result is 0 where there is no element.
+// Loads element `number` of the workgroup's rows, which are numbered as a row-major matrix with UNROLL columns. Returns 0 if that row or
+// column does not exist.
 fn numbered_load(first_row: u32, number: u32) -> Element {
     let row = first_row + number / UNROLL;
     let column = number % UNROLL;

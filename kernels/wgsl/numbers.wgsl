@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// numbers.wgsl - what a dispatch is told, and what it is bound to: the twin of src/backends/gpu/gpu_program.h.
+// numbers.wgsl - the uniform block and the bindings of the selection kernels. st_gpu_numbers in src/backends/gpu/gpu_program.h has the same
+// layout, and documents the fields.
 
 struct Numbers {
     rows: u32,
@@ -78,8 +79,9 @@ fn flagged(flag: u32) -> bool {
     return (numbers.flags & flag) != 0u;
 }
 
-// Some drivers end an invocation's loops after one turn each once it has made so many turns, and say nothing: one that must make
-// two tells.
+// Detects truncated loops. Once an invocation has used up an iteration limit, some drivers silently end each further loop after one
+// iteration. This runs a loop that must take two iterations, and sets FLAG_CUT_LOOP if it did not. The bound is read from a uniform, in
+// which that bit is always set, so that the compiler cannot remove the loop.
 fn report_loops() {
     var turns = 0u;
     while (turns < (numbers.mask.x & 2u)) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// outputs.wgsl - writing a row's values and indices, and filler behind them.
+// outputs.wgsl - writes a row's output values and indices, and the padding ("filler") after them.
 
-// Writes output number `place` of a row: a column of it. Where the row is cut into ranges, other dispatches write the value.
+// Writes the value and the index of `column` to position `place` of the row's outputs. With FLAG_DEFERRED, the row is too long for one
+// binding, so the column is saved in scratch, and pick.wgsl writes its value later.
 fn output_column(part: Part, place: u32, column: u32) {
     if (flagged(FLAG_DEFERRED)) {
         scratch[numbers.picks_base + part.row * numbers.width + place] = column;
@@ -11,7 +12,7 @@ fn output_column(part: Part, place: u32, column: u32) {
     output_index(part, place, column);
 }
 
-// The same for a column whose key is known, which mostly saves reading its value from the row.
+// Like output_column(), for a column whose key is known. The value can usually be computed from the key, which saves a read of the input.
 fn output_entry(part: Part, place: u32, key: Key, column: u32) {
     if (flagged(FLAG_DEFERRED) || !flagged(FLAG_VALUES) || key_is_ambiguous(key)) {
         output_column(part, place, column);

@@ -1,22 +1,32 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// parts.wgsl - which part of which row a workgroup serves, and which ranks are asked of that row.
+// parts.wgsl - finds which part of which row a workgroup processes, and which ranks are requested from that row.
+//
+// Terms that all selection kernels use:
+//     key      an unsigned integer that sorts in the requested order of the elements
+//     entry    a key and the index of its column; entries sort by key, and then by index
+//     window   the range of ranks that is requested from a row
+//     piece    a range of a row's columns, if several workgroups share the row
+//     part     the input of one serve() call: a row, a piece, or the entries that a row's pieces left in scratch
+//     item     one element or entry of a part
+//     place    a position, usually in a row's outputs
+//     filler   the padding of outputs for which the row has no element
 
-// Everything here is the same for all threads that serve a part.
+// Describes the row, or piece of a row, that a group of threads processes. All of these threads have the same values in every field.
 struct Part {
-    row: u32,        // of this dispatch
+    row: u32,        // counted from the first row of this dispatch
     output_row: u32,
     input_row: u32,
-    piece: u32,      // of the row
+    piece: u32,      // the piece's number within its row
     length: u32,     // columns of the row
-    base: u32,       // the input's element at column 0; counted modulo 2^32, since a slice may begin behind it
+    base: u32,       // the input offset of column 0, modulo 2^32, since the bound slice may begin after it
     first: u32,      // the first column here, or the first entry in scratch
     count: u32,      // columns, or entries, here
-    lo: u32,         // ranks [lo, hi) are asked of the row,
+    lo: u32,         // the ranks [lo, hi) are requested from the row
     hi: u32,
-    kept: u32,       // which are among so many from the end that the order begins with
+    kept: u32,       // the entries to keep: the window's far end, counted from the side at which the order of keys begins
 }
 
-// Ranks [x, y) of a row, as st_window_of has them.
+// Returns the requested ranks [x, y) for a row of `length` columns, like st_window_of() in C.
 fn window_of(length: u32) -> vec2<u32> {
     let k = min(numbers.k, length);
     if (numbers.kind == KIND_MIDK) {
@@ -29,7 +39,8 @@ fn window_of(length: u32) -> vec2<u32> {
     return vec2(0u, k);
 }
 
-// With WINDOWED, each row of the input has so many windows of equal width, and each window counts as a row of the dispatch and the outputs.
+// Returns the number of windows per input row, all of equal width. With WINDOWED, each window counts as a separate row of the dispatch and
+// of the outputs.
 fn window_count() -> u32 {
     return numbers.extra[1].x;
 }
@@ -38,7 +49,8 @@ fn group_number(group: vec3<u32>) -> u32 {
     return group.x + group.y * numbers.groups_x;
 }
 
-// Whether there is no part of this number, or another program serves its row of the input.
+// Returns whether part `number` has no work: it is past the last part, or the row list names an input row that is outside the range which
+// this GPU program handles.
 fn part_is_idle(number: u32) -> bool {
     if (number >= numbers.rows * numbers.pieces) {
         return true;
@@ -50,7 +62,8 @@ fn part_is_idle(number: u32) -> bool {
     return row < numbers.extra[7].z || row >= numbers.extra[7].w;
 }
 
-// The entries that pieces of a row leave in scratch stand without gaps, since all pieces but the last have `kept` columns.
+// Returns the description of part `number` of this dispatch. With SOURCE_ENTRIES, the part is all entries that a row's pieces left in
+// scratch. These are contiguous, because every piece but the last leaves exactly `kept` entries.
 fn part_numbered(number: u32) -> Part {
     var part: Part;
     part.row = number / numbers.pieces;
@@ -62,7 +75,8 @@ fn part_numbered(number: u32) -> Part {
     }
     part.length = numbers.full_cols;
     if (flagged(FLAG_LENGTHS)) {
-        // A negative int32, which marks the padding of a batch, gives an empty row. Only a row of 2^31 columns has such a length itself.
+        // A negative int32 length marks a padding row of a batch, and is treated as 0. Comparing with full_cols as well keeps 2^31 valid as
+        // the length of a row that really has that many columns.
         let length = lists[numbers.lengths_base + part.input_row];
         let is_negative = length > max(numbers.full_cols, 0x7fffffffu);
         part.length = select(min(length, numbers.full_cols), 0u, is_negative);
@@ -94,7 +108,7 @@ fn part_of(group: vec3<u32>) -> Part {
     return part_numbered(group_number(group));
 }
 
-// An index complements with its key where the order runs from the far end.
+// Converts a column to the index stored in an entry, or back. With FLAG_REVERSED, indices are complemented like keys, to reverse ties too.
 fn index_of_column(column: u32) -> u32 {
     return select(column, ~column, flagged(FLAG_REVERSED));
 }
@@ -103,7 +117,8 @@ fn element_of(part: Part, column: u32) -> Element {
     return element_at(part.base + column * u32(numbers.col_stride));
 }
 
-// Entries in scratch: planes of words, first those of the keys, then the indices.
+// Returns the index of entry `at` in scratch. Entries are stored as separate arrays, numbers.plane words apart: one for each word of the
+// key, and then one for the index.
 fn entry_index(at: u32) -> u32 {
     return scratch[at + KEY_WORDS * numbers.plane];
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// pick.wgsl - the values of a row that no binding holds: those of outputs whose column is in the range that is bound.
+// pick.wgsl - for a row too long for one binding: writes the output values whose columns are in the range that is currently bound.
 
 fn serve(part: Part, thread: u32) {
     for (var place = thread; place < part.hi - part.lo; place += WG) {

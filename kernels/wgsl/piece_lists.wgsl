@@ -9,15 +9,17 @@
 //
 // Each piece overwrites counts of its own, so what scratch held before does not matter.
 
-// Two counts, the upper bound in three words, and two words about NaNs. The twin of piece_counts in compose_filter.c.
+// The words of scratch for each piece's results: two counts, the upper bound (three words), and with QUANTILES the number of NaNs and the
+// first NaN column. Must agree with piece_counts in compose_filter.c.
 const PIECE_COUNTS = select(5u, 7u, QUANTILES);
 
-// P is 2 to this power. It varies with the batch, so a constant would cost a compilation for each.
+// Returns log2 of P, the number of pieces per row. It is a uniform: P varies with the batch size, and a constant would need a recompilation
+// for each value.
 fn piece_bits() -> u32 {
     return numbers.extra[1].y;
 }
 
-// The same for the workgroups that sweep a part.
+// Returns log2 of the number of workgroups that sweep a part together: P with WRITES_LISTS, and otherwise 1.
 fn sweeper_bits() -> u32 {
     return select(0u, piece_bits(), WRITES_LISTS);
 }
@@ -26,7 +28,7 @@ fn counts_at(part: Part, piece: u32) -> u32 {
     return numbers.picks_base + PIECE_COUNTS * ((part.row << piece_bits()) + piece);
 }
 
-// Slots of the list that a sweep fills.
+// Returns the capacity of this workgroup's candidate list. The workgroups that sweep a part divide the list's slots equally.
 fn own_slots() -> u32 {
     return list_slots() >> sweeper_bits();
 }
@@ -55,16 +57,17 @@ fn write_counts(part: Part, thread: u32) {
     }
 }
 
-// Adds the pieces' counts to `cells`, as a sweep would. Returns the end of this thread's entries.
+// Adds up the counts that the pieces wrote with write_counts(), so that `cells` looks as after a single sweep. Returns the end, in the
+// interleaved list, of the entries of the piece that this thread reads.
 fn read_counts(part: Part, thread: u32) -> u32 {
     let pieces = 1u << piece_bits();
     let at = counts_at(part, thread & (pieces - 1u));
     let listed = scratch[at];
-    // All pieces have found the same bound. It tells the sort whether the list ends in ties.
+    // All pieces found the same upper bound, so take that of piece 0. The sort uses it to tell whether the list ends in ties.
     let first = counts_at(part, 0u);
     bounds.high = Entry(key_of_words(scratch[first + 2u], scratch[first + 3u]), scratch[first + 4u]);
     if (thread < pieces) {
-        // If one list overflowed, the sum says so.
+        // If this piece's list overflowed, add more than the total capacity, so that the sum shows an overflow too.
         atomicAdd(&cells[CELL_LISTED], select(listed, list_slots() + 1u, listed > (list_slots() >> piece_bits())));
         if (TWO_SIDED) {
             atomicAdd(&cells[CELL_BEFORE], scratch[at + 1u]);

@@ -12,7 +12,7 @@ fn marks_clear(thread: u32) {
     }
 }
 
-// Sets places to the exclusive prefix sums of the first histogram. Thread t writes bins t, t + WG and so on.
+// Sets `places` to the exclusive prefix sums of histogram[0..255]. Thread t writes places[t], places[t + WG] and so on.
 fn places_scan(thread: u32) {
     workgroupBarrier();
     for (var block = thread; block < 16u; block += WG) {
@@ -35,7 +35,8 @@ fn places_scan(thread: u32) {
     }
 }
 
-// All threads call this, each with the digit of one entry if it has one. Of equal digits, those of lower threads come first.
+// Returns the destination of this thread's entry, and advances places[digit]. Entries with equal digits are placed in thread order, which
+// keeps the sort stable. It has barriers, so all threads must call it, even those without an entry.
 fn place_take(has_entry: bool, digit: u32, thread: u32) -> u32 {
     let own_word = thread / 32u;
     let own_bit = 1u << (thread % 32u);

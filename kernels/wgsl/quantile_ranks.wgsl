@@ -19,7 +19,8 @@ fn quantile_method() -> u32 {
     return numbers.extra[6].x;
 }
 
-// Such methods have two windows for each quantile. Each index is followed by the weight of its element.
+// Returns whether the method interpolates between two elements. Each quantile then has two windows: its lower and its upper neighbor. In
+// the output indices, each neighbor's index is followed by its weight.
 fn interpolates() -> bool {
     return quantile_method() == METHOD_LINEAR || quantile_method() == METHOD_MIDPOINT;
 }
@@ -31,13 +32,14 @@ fn window_number(part: Part) -> u32 {
     return numbers.extra[6].y;
 }
 
+// Returns the high 32 bits of the 64-bit product a * b.
 fn high_product(a: u32, b: u32) -> u32 {
     let first = (a >> 16u) * (b & 0xffffu) + (((a & 0xffffu) * (b & 0xffffu)) >> 16u);
     let second = (a & 0xffffu) * (b >> 16u) + (first & 0xffffu);
     return (a >> 16u) * (b >> 16u) + (first >> 16u) + (second >> 16u);
 }
 
-// Fixed-point numbers have a whole part (x), and 64 bits of a fraction (y, z).
+// Adds two 96-bit fixed-point numbers: x is the integer part, and y and z are the high and the low word of the fraction.
 fn fixed_sum(a: vec3<u32>, b: vec3<u32>) -> vec3<u32> {
     let low = a.z + b.z;
     let middle = a.y + b.y;
@@ -45,7 +47,7 @@ fn fixed_sum(a: vec3<u32>, b: vec3<u32>) -> vec3<u32> {
     return vec3(a.x + b.x + select(0u, 1u, middle < a.y || carried < middle), carried, low);
 }
 
-// A word with so many low bits set. A count beyond 0 to 32 is clamped.
+// Returns a mask of the `count` lowest bits. `count` is clamped to the range 0 to 32.
 fn low_bits(count: i32) -> u32 {
     if (count <= 0) {
         return 0u;
@@ -53,27 +55,32 @@ fn low_bits(count: i32) -> u32 {
     return 0xffffffffu >> (32u - min(u32(count), 32u));
 }
 
-// Rounds to 53 significant bits, with ties to even.
+// Rounds a fixed-point number to the 53 significant bits of a float64, with ties to even.
 fn as_float64(exact: vec3<u32>) -> vec3<u32> {
+    // Of the 96 bits, 96 - 53 = 43 are dropped, less one for each leading zero.
     let dropped = 43 - i32(countLeadingZeros(exact.x) + select(0u, countLeadingZeros(exact.y), exact.x == 0u));
     if (dropped <= 0) {
         return exact;
     }
+
     let last_kept = (select(exact.y, exact.z, dropped < 32) >> (u32(dropped) % 32u)) & 1u;
     let raised = fixed_sum(fixed_sum(exact, vec3(0u, low_bits(dropped - 33), low_bits(dropped - 1))), vec3(0u, 0u, last_kept));
     return vec3(raised.x, raised.y & ~low_bits(dropped - 32), raised.z & ~low_bits(dropped));
 }
 
-// The position of a window's quantile among `count` >= 1 numbers. Each q is a fraction of 64 bits, low word first.
+// Returns q * (count - 1) in fixed point: the fractional rank of the window's quantile among count >= 1 values. numbers.extra holds each q
+// as a 64-bit binary fraction, low word first.
 fn quantile_position(window: u32, count: u32) -> vec3<u32> {
     let word = 2u * select(window, window / 2u, interpolates());
     let low = numbers.extra[2u + word / 4u][word % 4u];
     let high = numbers.extra[2u + word / 4u][word % 4u + 1u];
+
     let last = count - 1u;
     return as_float64(fixed_sum(vec3(high_product(high, last), high * last, 0u), vec3(0u, high_product(low, last), low * last)));
 }
 
-// The weight of the lower or the upper neighbor. Each is accurate by itself, however close to 0.
+// Returns the interpolation weight of the lower or the upper neighbor of `position`. The lower weight, 1 - fraction, is computed in fixed
+// point, so that both weights stay accurate close to 0.
 fn neighbor_weight(position: vec3<u32>, is_upper: bool) -> f32 {
     if ((position.y | position.z) == 0u) {
         return select(1.0, 0.0, is_upper);
@@ -81,6 +88,7 @@ fn neighbor_weight(position: vec3<u32>, is_upper: bool) -> f32 {
     if (quantile_method() == METHOD_MIDPOINT) {
         return 0.5;
     }
+
     var fraction = position;
     if (!is_upper) {
         fraction = fixed_sum(vec3(0u, ~position.y, ~position.z), vec3(0u, 0u, 1u));
@@ -89,7 +97,7 @@ fn neighbor_weight(position: vec3<u32>, is_upper: bool) -> f32 {
     return (f32(fraction.y) + f32(fraction.z) * unit) * unit;
 }
 
-// Whether a row with so many NaNs has quantiles. If not, its first NaN stands for them.
+// Returns whether a row with `nans` NaNs has quantiles that are not NaN. If it does not, its first NaN is selected instead.
 fn has_quantiles(part: Part, nans: u32) -> bool {
     return nans == 0u || (nans < part.length && flagged(FLAG_OMITS_NAN));
 }
@@ -105,21 +113,26 @@ fn is_upper_neighbor(window: u32) -> bool {
     return interpolates() && window % 2u == 1u;
 }
 
-// The first rank of a window in a row with so many NaNs, which sort last.
+// Returns the first rank of window number `window` in a row with `nans` NaNs. NaNs sort last.
 fn quantile_rank(part: Part, window: u32, nans: u32) -> u32 {
     if (nans == 0u && quantile_method() == METHOD_GIVEN) {
         return numbers.extra[2u + window / 4u][window % 4u];
     }
     let position = row_position(part, window, nans);
+
     var rises = (is_upper_neighbor(window) || quantile_method() == METHOD_HIGHER) && (position.y | position.z) != 0u;
     if (quantile_method() == METHOD_NEAREST) {
+        // Round half to even. A fraction of 0x80000000 is one half.
         rises = position.y > 0x80000000u || (position.y == 0x80000000u && (position.z | (position.x & 1u)) != 0u);
     }
+
     let rank = position.x + select(0u, 1u, rises);
+    // Center the window on that rank, and keep it inside the row.
     return min(rank - min(rank, (numbers.width - 1u) / 2u), part.length - numbers.width);
 }
 
-// Writes what the interpolation needs besides the elements of a window, which begins at rank `first` and at output `place`.
+// Writes the extra data for interpolation into the output indices, at position `place`. With FLAG_COUNTS, that is the row's number of
+// non-NaN values and the window's first rank, `first`. Otherwise, for methods that interpolate, it is the weight of the window's element.
 fn quantile_report(part: Part, window: u32, nans: u32, first: u32, place: u32) {
     let at = numbers.indices_base + part.output_row * numbers.indices_stride + place;
     if (flagged(FLAG_COUNTS)) {

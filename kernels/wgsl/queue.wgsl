@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// queue.wgsl - the first entries of a part of a row, sorted, in the registers of a subgroup: rank r stands in register r / LANES
-// of lane r % LANES. Registers are named by constants alone, or they would be no registers.
+// queue.wgsl - a sorted queue of a part's best entries, in the registers of a subgroup. Rank r is in queue[r / LANES] of lane r % LANES.
+// `queue` is indexed only by constants, because a dynamic index would move it from registers to memory.
 
 struct Entry {
     key: Key,
@@ -9,10 +9,10 @@ struct Entry {
 
 var<private> lane: u32;
 var<private> queue: array<Entry, QUEUE>;
-var<private> bound: Entry; // of the last rank that is wanted
-var<private> wanted: u32;  // so many ranks
+var<private> bound: Entry; // the entry at the last wanted rank; only entries before it can enter the queue
+var<private> wanted: u32;  // the number of ranks to keep
 
-// Stands behind every entry: no column has its index.
+// Returns the sentinel for an empty slot. It sorts after every real entry, because no column has the index 0xffffffff.
 fn nothing() -> Entry {
     return Entry(key_of_words(0xffffffffu, 0xffffffffu), 0xffffffffu);
 }
@@ -41,13 +41,14 @@ fn entry_of_lane_below(entry: Entry) -> Entry {
     return Entry(subgroupShuffleUp(entry.key, 1u), subgroupShuffleUp(entry.index, 1u));
 }
 
-// The earlier of two lanes' entries where `first` says so, else the later.
+// A compare-exchange with lane (lane ^ distance). Returns the earlier of the two lanes' entries if `first` is true, and otherwise the
+// later.
 fn meet(entry: Entry, distance: u32, first: bool) -> Entry {
     let other = Entry(subgroupShuffleXor(entry.key, distance), subgroupShuffleXor(entry.index, distance));
     return entry_if(entry_before(other, entry) == first, other, entry);
 }
 
-// The lanes' entries, the last one first.
+// Bitonic sort of one entry per lane, in descending order: lane 0 gets the entry that sorts last. Returns this lane's entry.
 fn sorted_down(entry: Entry) -> Entry {
     var sorted = entry;
     for (var size = 2u; size <= LANES; size *= 2u) {
@@ -58,8 +59,8 @@ fn sorted_down(entry: Entry) -> Entry {
     return sorted;
 }
 
-// A bitonic sorter wants a power of two of registers. Those that are missing are the first ones, as if they held what comes
-// before everything: no pair with them would ever change.
+// A bitonic merge needs a power of two of registers, so QUEUE is rounded up. The PADDING extra registers are imaginary. They count as the
+// first ones, holding entries that sort before all others, so the comparisons with them would change nothing and are skipped.
 const PADDED = 1u << (32u - countLeadingZeros(QUEUE - 1u));
 const PADDING = PADDED - QUEUE;
 
@@ -70,7 +71,7 @@ fn register_paired(number: u32, distance: u32, entry: Entry, up: Entry, down: En
     return earlier(entry, up);
 }
 
-// Sorts a queue whose entries rise, then fall.
+// Bitonic merge: sorts the queue, whose entries must first ascend and then descend. It compares across registers, and then across lanes.
 fn queue_sort() {
     if (PADDED > 16u) {
         @queue let pair$ = register_paired($u, 16u, queue[$], queue[min($u + 16u, QUEUE - 1u)], queue[max($u, 16u) - 16u]);
@@ -92,6 +93,7 @@ fn queue_sort() {
         @queue let pair$ = register_paired($u, 1u, queue[$], queue[min($u + 1u, QUEUE - 1u)], queue[max($u, 1u) - 1u]);
         @queue queue[$] = pair$;
     }
+
     for (var distance = LANES / 2u; distance > 0u; distance /= 2u) {
         @queue queue[$] = meet(queue[$], distance, (lane & distance) == 0u);
     }
@@ -106,14 +108,14 @@ fn queue_bound() {
     @queue if ((wanted - 1u) / LANES == $u) { bound = entry_of_lane(queue[$], (wanted - 1u) % LANES); }
 }
 
-// Takes in an entry of each lane, the last one first.
+// Merges one new entry per lane into the queue, and updates `bound`. The new entries must descend across the lanes, as from sorted_down().
 fn queue_merge(entry: Entry) {
     queue[QUEUE - 1u] = earlier(queue[QUEUE - 1u], entry);
     queue_sort();
     queue_bound();
 }
 
-// Takes in one entry, the same in all lanes: what comes behind it moves up by a rank.
+// Inserts one entry, which all lanes must pass, and updates `bound`. The entries after it move up by one rank, and the last drops out.
 fn queue_insert(entry: Entry) {
     @queue let left$ = entry_if($u == 0u, entry, entry_of_lane(queue[max($u, 1u) - 1u], LANES - 1u));
     @queue let below$ = entry_if(lane == 0u, left$, entry_of_lane_below(queue[$]));

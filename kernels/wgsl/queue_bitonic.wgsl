@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// queue_bitonic.wgsl - a lane keeps one entry that beats the bound; when one has a second, all of them are sorted and merged.
+// queue_bitonic.wgsl - each lane buffers one entry that beats the bound. When any lane gets a second, all are sorted and merged in.
 
 var<private> pending: Entry;
 

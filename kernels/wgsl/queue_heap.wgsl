@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// queue_heap.wgsl - few entries find their places one by one; many are sorted and merged, which takes as long as this many.
+// queue_heap.wgsl - inserts up to MOST_INSERTED entries into the queue one by one. For more, sorting and merging them is faster.
 
 const MOST_INSERTED = countOneBits(LANES - 1u) + 1u;
 

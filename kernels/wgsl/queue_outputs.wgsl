@@ -3,7 +3,7 @@
 
 var<private> ranked: array<Entry, QUEUE>;
 
-// Sorts what is wanted by index.
+// Re-sorts the first `wanted` entries of the queue by index, for unsorted output. Their keys are overwritten with their indices.
 fn queue_sort_by_index() {
     ranked = queue;
     queue_clear();

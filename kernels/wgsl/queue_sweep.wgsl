@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// queue_sweep.wgsl - subgroups sweep over parts of rows, each with a queue; those that share a part end by handing theirs on.
+// queue_sweep.wgsl - each subgroup sweeps over a part of a row with its own queue. Subgroups that share a part then merge their queues.
 
 const SUBGROUPS = WG / LANES;
 const TEAM = SUBGROUPS / PARTS; // subgroups that share a part
@@ -11,19 +11,19 @@ var<workgroup> slots: atomic<u32>;
 var<workgroup> handed_keys: array<Key, HANDED>;
 var<workgroup> handed_indices: array<u32, HANDED>;
 
-// Item i, where it is below `end`.
+// Returns the entry for item `i`, or the sentinel nothing() if i >= end.
 fn entry_of(part: Part, i: u32, end: u32, item: Item) -> Entry {
     return entry_if(i < end, Entry(item_key(item), item_index(part, min(i, end - 1u))), nothing());
 }
 
-// The items [begin, end), of which there is one.
+// Offers this subgroup's share of the nonempty item range [begin, end) to its queue. `member` is the subgroup's number in its team.
 fn sweep(part: Part, begin: u32, end: u32, member: u32) {
     let steps = (end - begin - 1u) / TEAM_STEP + 1u;
     for (var visit = 0u; visit < visits_of(steps); visit = next_visit(visit, steps)) {
         let at = begin + step_at(visit, steps) * TEAM_STEP + member * LANES * UNROLL + lane;
         @each let item$ = item_at(part, at + $u * LANES, end);
         @each var entry$ = entry_of(part, at + $u * LANES, end, item$);
-        // A lane's earliest entries come first: where no lane's beats the bound, no other does.
+        // Each lane offers its best remaining entry. Once no lane's best beats the bound, none of the other loaded entries can.
         loop {
             var first = entry0;
             @each first = earlier(first, entry$);
@@ -37,7 +37,8 @@ fn sweep(part: Part, begin: u32, end: u32, member: u32) {
     queue_end();
 }
 
-// What the lane LANES - 1 - lane of another subgroup has, to one that takes.
+// Passes one entry per lane from a subgroup that `gives` to one that `takes`, through workgroup memory at offset `place`. The lanes are
+// reversed: lane i receives the entry of lane LANES - 1 - i. Subgroups that do not take get nothing().
 fn handed(entry: Entry, gives: bool, takes: bool, place: u32) -> Entry {
     if (gives) {
         handed_keys[place + lane] = entry.key;
@@ -52,8 +53,9 @@ fn handed(entry: Entry, gives: bool, takes: bool, place: u32) -> Entry {
     return other;
 }
 
-// The first members of a team take in the queues of the last ones, until one is left: the earlier of a rank in one queue and
-// of its mirror in the other, for each rank, are the first of both, and rise, then fall.
+// Merges the queues of a team into that of its first subgroup, by a tree reduction. In each round, the first half of the remaining
+// subgroups takes the queues of the second half, reversed. The elementwise minimum of one queue and the reverse of another has the best
+// entries of both, and is a bitonic sequence, which queue_sort() sorts.
 fn hand_on(slot: u32) {
     let member = slot % TEAM;
     for (var left = TEAM; left > 1u; left = (left + 1u) / 2u) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// room_bitonic.wgsl - a workgroup sorts a whole row in scratch by a bitonic network: blocks that fit the buffer there, longer
-// distances in scratch.
+// room_bitonic.wgsl - a workgroup sorts a whole row in scratch with a bitonic network. Comparisons within a block that fits the workgroup's
+// buffer run in that buffer, and those over longer distances run in scratch.
 
 const LOG_BLOCK = 31u - countLeadingZeros(CAPACITY);
 const BLOCK = 1u << LOG_BLOCK;
@@ -16,7 +16,8 @@ fn room_order(low: u32, high: u32) {
     }
 }
 
-// Sorts every block in the buffer, or, where `bitonic` says they are, only merges them.
+// Sorts each block of BLOCK entries of the `count` entries at `room` in scratch, by way of the workgroup's buffer. If `bitonic` is true,
+// the blocks are already bitonic sequences, so a merge is enough.
 fn blocks_sort(room: u32, count: u32, bitonic: bool, thread: u32) {
     for (var begin = 0u; begin < count; begin += BLOCK) {
         let here = min(BLOCK, count - begin);
@@ -76,7 +77,7 @@ fn serve(part: Part, thread: u32) {
     let unsorted = flagged(FLAG_UNSORTED);
     for (var round = 0u; round < select(1u, 2u, unsorted); round++) {
         if (round == 1u) {
-            // By index: the window's entries get one key, and are sorted once more.
+            // Unsorted output is in index order: give all of the window's entries the same key, and sort them again.
             for (var i = thread; i < count; i += WG) {
                 entry_store(first + i, key_of_words(0u, 0u), index_of_column(entry_index(first + i)));
             }

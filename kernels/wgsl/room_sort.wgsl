@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// room_sort.wgsl - a workgroup sorts the entries in its row's room by stable passes over 8-bit digits, from the last one. They
-// came in the order of indices, and equal keys stay in it.
+// room_sort.wgsl - a workgroup sorts a row's collected entries in scratch, by a stable LSD radix sort with 8-bit digits. The entries arrive
+// in index order, so ties stay in that order.
 
 var<workgroup> alike: atomic<u32>;
 
-// Counts a digit of the entries from `from` on; where each digit's entries begin goes to places. False: they are all alike.
+// Builds the histogram of digit number `digit` of the `count` entries at `origin` in scratch, and stores its prefix sums in `places`.
+// Returns false if all entries have the same digit, so that the pass can be skipped.
 fn digit_places(origin: u32, count: u32, digit: u32, thread: u32) -> bool {
     for (var bin = thread; bin < 256u; bin += WG) {
         atomicStore(&histogram[bin], 0u);
@@ -20,7 +21,7 @@ fn digit_places(origin: u32, count: u32, digit: u32, thread: u32) -> bool {
     return workgroupUniformLoad(&alike) == 0u;
 }
 
-// Moves the entries to where their digits belong, a workgroup's worth at a time.
+// One stable pass of the radix sort: moves `count` entries from `origin` to `target_at`, WG at a time, ordered by digit number `digit`.
 fn digit_move(origin: u32, target_at: u32, count: u32, digit: u32, thread: u32) {
     for (var begin = 0u; begin < count; begin += WG) {
         let i = begin + thread;

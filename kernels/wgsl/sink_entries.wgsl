@@ -3,7 +3,7 @@
 
 const SINK_ENTRIES = true;
 
-// The buffer begins with what the piece keeps, min(part.kept, part.count) entries.
+// Writes the piece's best min(part.kept, part.count) entries, which must be at the front of the buffer, to the piece's area of scratch.
 fn sink(part: Part, held: u32, sorted: bool, thread: u32) {
     let base = numbers.sink_base + part.row * numbers.all_pieces * numbers.kept + part.piece * part.kept;
     workgroupBarrier();

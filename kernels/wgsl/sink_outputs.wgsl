@@ -3,14 +3,16 @@
 
 const SINK_ENTRIES = false;
 
-// The buffer holds the `held` first entries of the row, the window's among them; `sorted` says in which order.
+// Writes the row's window from the buffer to the outputs. The buffer holds the row's best `held` entries, which include the window.
+// `sorted` says whether they are already sorted by key.
 fn sink(part: Part, held: u32, sorted: bool, thread: u32) {
     let count = part.hi - part.lo;
     let reversed = flagged(FLAG_REVERSED);
     let unsorted = flagged(FLAG_UNSORTED);
-    // In the reversed order rank r stands at slot length - 1 - r.
+    // With FLAG_REVERSED, the keys sort in the opposite order, so rank r is at slot part.length - 1 - r.
     let first = select(part.lo, part.length - part.hi, reversed);
-    // By index: the window's entries get one key, others a later one, and a sort, perhaps the second, puts these last.
+    // Round 0 sorts by key, and is skipped if that is not needed. Round 1, only for unsorted output, sorts by column: it gives key 0 to the
+    // window's entries and key 1 to the others, which therefore go last.
     let rounds = select(1u, 2u, unsorted);
     for (var round = select(0u, 1u, sorted || (unsorted && count == held)); round < rounds; round++) {
         workgroupBarrier();

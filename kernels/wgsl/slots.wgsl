@@ -7,7 +7,7 @@
 //
 // The list is sized for unlucky samples, so its end is rarely used. LIST_SPILLS and SORTED_SPILLS say which part reaches into scratch.
 
-// A key and an index are distinct from all others of their row.
+// An element's key and index. The index breaks ties, so no two entries of a row are equal.
 struct Entry {
     key: Key,
     index: u32,
@@ -64,7 +64,7 @@ fn slot_store(part: Part, slot: u32, spills: bool, entry: Entry) {
     }
 }
 
-// What threads have stored in slots is seen by all after this.
+// A barrier that makes all threads' slot_store() calls visible to the workgroup. `spills` says whether some of the slots are in scratch.
 fn slot_barrier(spills: bool) {
     if (spills) {
         storageBarrier();

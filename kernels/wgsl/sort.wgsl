@@ -12,7 +12,7 @@ fn buffer_order(low: u32, high: u32) {
     }
 }
 
-// Half-cleaners of blocks of 2^top slots and less: in `count` slots from `first` on, bitonic blocks of 2^top become sorted ones.
+// Bitonic merge: sorts each block of 2^top slots among the `count` slots from `first` on. Each block must be a bitonic sequence.
 fn buffer_merge(first: u32, count: u32, top: u32, thread: u32) {
     for (var log = top; log > 0u; log--) {
         let half = 1u << (log - 1u);
@@ -27,9 +27,9 @@ fn buffer_merge(first: u32, count: u32, top: u32, thread: u32) {
     }
 }
 
-// Sorts `count` entries from slot `first` on in runs of 2^top, the same in all threads. Every comparison moves the later entry
-// up, and a block's first step pairs slots that mirror each other, so slots behind the end, as if they held what comes last,
-// never take part.
+// Bitonic sort of each run of 2^top entries among the `count` entries from slot `first` on. All threads must pass the same arguments.
+// `count` need not be a power of two. Each merge begins by comparing mirrored slots, so every comparator moves the greater entry to the
+// higher slot. Slots past `count` thus act as if they held infinity, and their comparisons are skipped.
 fn buffer_sort_runs(first: u32, count: u32, top: u32, thread: u32) {
     workgroupBarrier();
     for (var log = 1u; log <= top && (1u << (log - 1u)) < count; log++) {

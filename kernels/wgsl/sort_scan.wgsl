@@ -6,7 +6,7 @@
 
 var<workgroup> run_sums: array<u32, 256>;
 
-// The pieces [x, y) of a slot's run.
+// Returns the range [x, y) of pieces that run_sums[slot] covers. The pieces are divided into 16 runs, and slot / 16 is the run's number.
 fn run_of(slot: u32) -> vec2<u32> {
     let size = (numbers.all_pieces + 15u) / 16u;
     return vec2(slot / 16u * size, min((slot / 16u + 1u) * size, numbers.all_pieces));

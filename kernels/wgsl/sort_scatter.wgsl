@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // sort_scatter.wgsl - a piece moves its entries to their positions by one digit (wide_sort.wgsl).
 
-// The position is beyond the window only if the caller changes the input during the run.
+// Stores an entry at position `place`: in the outputs in the last pass (digit 0), and otherwise in scratch. `place` can be past the window
+// only if the caller changes the input during the run.
 fn scatter(part: Part, place: u32, key: Key, index: u32) {
     if (place >= part.hi - part.lo) {
         return;

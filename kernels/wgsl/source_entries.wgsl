@@ -5,7 +5,7 @@ const SOURCE_ENTRIES = true;
 
 alias Item = Key;
 
-// Item i of a part, or the one before `end` where i is not below it; 0 < end <= part.count.
+// Returns item min(i, end - 1) of the part, so that a load past `end` is harmless. Requires 0 < end <= part.count.
 fn item_at(part: Part, i: u32, end: u32) -> Item {
     return key_load(part.first + min(i, end - 1u));
 }
@@ -18,6 +18,6 @@ fn item_index(part: Part, i: u32) -> u32 {
     return entry_index(part.first + i);
 }
 
-// Entries are no elements of the input.
+// Does nothing: only reads of the input array are counted, and this source reads scratch.
 fn report_reads() {
 }

@@ -7,7 +7,7 @@ alias Item = Element;
 
 var<private> reads: u32;
 
-// Item i of a part, or the one before `end` where i is not below it; 0 < end <= part.count.
+// Returns item min(i, end - 1) of the part, so that a load past `end` is harmless. Requires 0 < end <= part.count.
 fn item_at(part: Part, i: u32, end: u32) -> Item {
     if (COUNT_READS) {
         reads += select(0u, 1u, i < end);

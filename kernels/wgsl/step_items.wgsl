@@ -26,7 +26,8 @@ fn load_step(part: Part, at: u32) {
     @each loaded[$] = item_at(part, at + $u * loaders(), part.count);
 }
 
-// An entry's index is in scratch, and is only read for a tie.
+// Returns whether the item at position `place`, whose key is `key`, sorts before `limit`, or equals an included limit. The index is fetched
+// only if the keys tie, because that can cost a read from scratch.
 fn item_before(part: Part, place: u32, key: Key, limit: Limit) -> bool {
     if (key_equal(key, limit.entry.key)) {
         let index = item_index(part, place);
@@ -35,7 +36,7 @@ fn item_before(part: Part, place: u32, key: Key, limit: Limit) -> bool {
     return key_before(key, limit.entry.key);
 }
 
-// A bit for each loaded item that comes before a limit.
+// Returns a bit mask of the items in `loaded` for which item_before() is true.
 fn step_before(part: Part, at: u32, limit: Limit) -> u32 {
     var mask = 0u;
     @each mask |= select(0u, 1u << $u, item_before(part, at + $u * loaders(), item_key(loaded[$]), limit));

@@ -14,15 +14,15 @@ const BELOW_TOP = 32u - BITS;    // the bits below a word's top element
 
 var<private> loaded: array<u32, UNROLL>;
 
-// What comes before an entry. Ordinals stand at the top of a word here.
+// A bound on entries, prepared for comparisons with ordinals (see above). The ordinals are shifted to the top bits of a word.
 struct Limit {
-    with_ties: u32,    // the greatest ordinal of the entry's key,
-    without_ties: u32, // and of the keys before it,
-    any_before: u32,   // if there are such: all ones, or else 0
-    cut: u32,          // ties count on one side of this position
+    with_ties: u32,    // the greatest ordinal that has the bound's key
+    without_ties: u32, // the greatest ordinal that has a smaller key
+    any_before: u32,   // all ones if a smaller key exists, and otherwise 0
+    cut: u32,          // ties pass if they are before this position, or with FLAG_REVERSED, from it on
 }
 
-// The NaNs of one sign; 0 for integers.
+// Returns the number of bit patterns that are NaNs of one sign, or 0 for an integer type.
 fn nan_count() -> u32 {
     return select(0u, (MASK >> 1u) - numbers.infinity.x, numbers.negative_zero.x != 0u);
 }
@@ -31,10 +31,11 @@ fn nan_is_first() -> bool {
     return numbers.negative_zero.x != 0u && numbers.nan_key.x == 0u;
 }
 
-// The greatest ordinal whose key is at most `key`. There must be one.
+// Returns the greatest ordinal whose key is at most `key`, shifted to the top of the word, with ones below. Such an ordinal must exist.
 fn last_ordinal(key: Key) -> u32 {
     var last = key;
-    // This is the key of both zeros in descending order, where -0 is one further. In ascending order it is where -0 is, but not its key.
+    // The two zeros share a key, but have two ordinals. In descending order, MASK >> 1 is their key, and -0 comes one ordinal later. In
+    // ascending order, MASK >> 1 is the position of -0, but their key is one greater, so -0 must be excluded.
     if (numbers.negative_zero.x != 0u && key == MASK >> 1u) {
         last = select(key - 1u, key + 1u, (numbers.flip.x & 1u) != 0u);
     }
@@ -63,7 +64,8 @@ fn loads_of(part: Part) -> u32 {
 }
 
 fn load_step(part: Part, at: u32) {
-    // No binding has 2^30 words. Saying so lets compilers address all loads from one register.
+    // The mask changes nothing, as no binding has 2^30 words. But it rules out overflow, so compilers use one address register for all
+    // loads.
     let word = ((part.base + part.first) / PER_WORD + at) & 0x3fffffffu;
     @each loaded[$] = input[word + $u * loaders()];
     if (COUNT_READS) {
@@ -87,7 +89,8 @@ fn step_up_to(ordinal: u32) -> u32 {
     return mask;
 }
 
-// A bit for each loaded element that comes before a limit. Only the step in which the ties stop counting compares twice.
+// Returns a bit mask of the loaded elements that sort before `limit`. Usually the ties of a step either all pass or all fail, and one
+// comparison per element is enough. Only the step that contains limit.cut needs two.
 fn step_before(part: Part, at: u32, limit: Limit) -> u32 {
     let ties = step_below(at, limit.cut) ^ select(0u, 0xffffffffu, flagged(FLAG_REVERSED));
     var mask = step_up_to(select(limit.with_ties, limit.without_ties, ties == 0u));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // sweep.wgsl - filling the buffer with the first items of a sweep.
 
-// The first items fill the buffer as they come, without a bound.
+// Loads the part's first items into the buffer, unfiltered, until it is full or the part ends. Returns their number.
 fn fill(part: Part, thread: u32) -> u32 {
     let filled = min(part.count, CAPACITY);
     for (var begin = 0u; begin < filled; begin += STEP) {

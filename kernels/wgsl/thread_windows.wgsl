@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// thread_windows.wgsl - a thread that has a row to itself serves all its windows: one, or with FLAG_QUANTILES those of the quantiles.
+// thread_windows.wgsl - for kernels with one thread per row: the row's windows. There is one, or with FLAG_QUANTILES one or two per
+// quantile.
 
 struct Window {
     first: u32, // rank
@@ -10,7 +11,7 @@ fn windows_of_row() -> u32 {
     return select(1u, window_count(), flagged(FLAG_QUANTILES));
 }
 
-// Also writes what a quantile's interpolation needs.
+// Returns the first rank and the output position of window `number`. For a quantile, it also writes the data that interpolation needs.
 fn begin_window(part: Part, number: u32, nans: u32) -> Window {
     if (!flagged(FLAG_QUANTILES)) {
         return Window(part.lo, 0u);

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// transform.wgsl - columns of 2^levels numbers each, transformed on chip.
+// transform.wgsl - FFTs of 2^levels complex numbers each, in registers and workgroup memory. Each such FFT is called a column.
 //
-// A line that fits is one column. A longer one, of N numbers, goes through several dispatches, whose columns have R numbers that
-// stand N / R apart: R transforms of so many are one of N, if what the dispatches before made of P numbers is turned by roots of
-// order P R, and if results go to where Stockham's order has them. So a dispatch reads and writes each number once:
+// A line is a one-dimensional slice of the array. If it fits on the chip, it is one column. A longer line, of N numbers, takes several
+// dispatches, each a Stockham stage whose columns have R numbers with stride N / R. If the earlier stages computed transforms of length P,
+// the inputs are first multiplied by twiddle factors of order P R. So a dispatch reads and writes each number once:
 //     column j reads j + r N / R, and writes (j / P) P R + j % P + k P.
 //
-// On chip the transform is in place. A thread holds UNROLL numbers, whose places differ in the highest bits. It goes through as many
-// levels as these allow, and exchanges them for the next bits, until none is left. Number k is then found at the place whose bits
-// are those of k in reverse.
+// A column is transformed in place. A thread holds UNROLL numbers, whose positions differ in the highest bits. It runs the butterfly levels
+// of these bits, and then exchanges numbers with other threads to get the next bits, until none is left. The results are in bit-reversed
+// order.
 
-// Which column of its team a thread serves, and which of those that share it this one is.
+// A thread's role. A team (a workgroup or a subgroup) transforms several columns at once. `column` is the one that this thread works on,
+// and `member` is the thread's number among those that share that column.
 struct Seat {
     column: u32,
     member: u32,
@@ -18,9 +19,9 @@ struct Seat {
 
 var<private> held: array<vec2<f32>, UNROLL>;
 var<private> seat: Seat;
-var<private> beyond: vec2<f32>; // what a real line's transform has behind the last number
+var<private> beyond: vec2<f32>; // the extra, last output of a real FFT (the Nyquist frequency)
 
-// `across`: neighbours among threads serve neighbouring columns, and not one.
+// Returns the role of thread number `thread` of a team. With `across`, adjacent threads work on adjacent columns. Otherwise they share one.
 fn seat_of(thread: u32, across: bool) -> Seat {
     let members = numbers.levels - LEVELS; // 2^members threads share a column
     if (across) {
@@ -43,12 +44,12 @@ fn column_numbered(number: u32) -> Column {
     return Column(numbers.first_line + (number >> levels), number & ((1u << levels) - 1u));
 }
 
-// exp(-2 pi i index / 2^levels), for up to as many levels as a column has.
+// Returns the twiddle factor exp(-2 pi i index / 2^levels) from a table. `levels` is at most that of a column.
 fn root(index: u32, levels: u32) -> vec2<f32> {
     return lists[numbers.roots + (index << (numbers.root_levels - levels))];
 }
 
-// exp(-2 pi i index / N) for a long line: the product of two.
+// Returns the twiddle factor exp(-2 pi i index / N) for a long line of N numbers, as a product from a coarse and a fine table.
 fn line_root(index: u32) -> vec2<f32> {
     let levels = numbers.line_levels - numbers.root_levels;
     return times(lists[numbers.roots + (index >> levels)], lists[numbers.fine_roots + (index & ((1u << levels) - 1u))]);
@@ -84,12 +85,12 @@ fn column_write(number: u32) {
     }
 }
 
-// A register's bits in reverse.
+// Reverses the LEVELS bits of a register index.
 fn reversed(index: u32) -> u32 {
     return (reverseBits(index) >> (31u - LEVELS)) >> 1u;
 }
 
-// Reads columns from one on, and leaves their transforms with the threads that serve them together.
+// Loads the team's columns, starting with column number `first`, and transforms them. The results stay in `held`: see result_held().
 fn columns_transform(first: u32, thread: u32) {
     seat = seat_of(thread, flagged(FLAG_READ_ACROSS));
     column_read(first + seat.column);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// transform_numbers.wgsl - what a transform's dispatch is told, and what it is bound to: the twin of st_gpu_transform_numbers.
+// transform_numbers.wgsl - the uniform block and the bindings of the FFT kernels. st_gpu_transform_numbers in
+// src/backends/gpu/gpu_program.h has the same layout, and documents the fields.
 
 struct Numbers {
     groups_x: u32,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// transform_pairs.wgsl - numbers whose parts stand side by side, from an even word on: both are read and written at once.
+// transform_pairs.wgsl - loads and stores interleaved complex numbers that start at an even word, with one 8-byte access each.
 
 alias Cell = vec2<f32>;
 

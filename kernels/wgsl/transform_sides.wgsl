@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// transform_sides.wgsl - a line's numbers, as they are read and written.
+// transform_sides.wgsl - the FFT's loads and stores, with the conversions for real, inverse and zero-padded transforms.
 
 fn cell_read(at: u32) -> Cell {
     if (SOURCE == SIDE_INPUT) {
@@ -19,8 +19,9 @@ fn cell_write(at: u32, cell: Cell) {
     }
 }
 
-// Twice the number n of half as many complex ones whose transform has the real numbers in pairs; `from_count` of them make a line.
-// With E and O the transforms of numbers in even and odd places, number n of the whole is E + w O, w being exp(-pi i n / from_count).
+// Preprocessing for an inverse real FFT, which is computed as a complex FFT of half the length, M = numbers.from_count. Returns input n of
+// that FFT, 2 (E + i O), from the spectrum's values n and M - n. Here E and O are value n of the transforms of the even and the odd
+// samples, and the spectrum's value n is E + w O, with w = exp(-pi i n / M).
 fn pair_folded(line: u32, n: u32) -> vec2<f32> {
     var low = pair_read(line, n);
     var high = conjugate(pair_read(line, numbers.from_count - n));
@@ -32,13 +33,14 @@ fn pair_folded(line: u32, n: u32) -> vec2<f32> {
     return low + high + vec2(-odd.y, odd.x);
 }
 
-// The way back: number k of a real line's transform, from number k of half as many complex ones and the one as far from the end.
+// Postprocessing for a real FFT, which is computed as a complex FFT of half the length, M. Returns value k of the real input's spectrum,
+// given outputs k (`number`) and M - k (`mirrored`) of the complex FFT.
 fn pair_unfolded(k: u32, number: vec2<f32>, mirrored: vec2<f32>) -> vec2<f32> {
     let odd = times(number - conjugate(mirrored), lists[numbers.halves + k]);
     return 0.5f * (number + conjugate(mirrored) + vec2(odd.y, -odd.x));
 }
 
-// Number n of an odd line of which the first half is there, the other being its conjugate.
+// Returns value n of a Hermitian spectrum of odd length, of which only the first half is stored. The second half is its mirrored conjugate.
 fn pair_mirrored(line: u32, n: u32) -> vec2<f32> {
     if (n > numbers.from_count / 2u) {
         return conjugate(pair_read(line, numbers.from_count - n));
@@ -46,7 +48,7 @@ fn pair_mirrored(line: u32, n: u32) -> vec2<f32> {
     return vec2(pair_read(line, n).x, select(pair_read(line, n).y, 0.0f, n == 0u));
 }
 
-// Number n of the line that begins at a word; there are no others behind its end than 0.
+// Returns input n of the line that starts at word `line`, with the preprocessing that the flags ask for. Past the line's end it returns 0.
 fn number_read(line: u32, n: u32) -> vec2<f32> {
     if (n >= numbers.from_count) {
         return vec2(0.0f, 0.0f);

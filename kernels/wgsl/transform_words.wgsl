@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// transform_words.wgsl - numbers whose parts stand anywhere, word by word. One without a second part is real.
+// transform_words.wgsl - loads and stores complex numbers word by word, in any layout. An offset of 0 to the imaginary part means real
+// data.
 
 alias Cell = f32;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// unfold.wgsl - the transform of a line of real numbers, from that of half as many complex ones, in place, where it went through several dispatches.
+// unfold.wgsl - converts a half-length complex FFT to that of the real input, in place, for lines whose FFT took several dispatches.
 
 @compute @workgroup_size(WG)
 fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index) thread: u32) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// view.wgsl - for each position of a strided view, the element that stands there and its segment.
+// view.wgsl - computes the element offset and the segment number for each position of a strided view.
 
 @compute @workgroup_size(WG)
 fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index) thread: u32) {

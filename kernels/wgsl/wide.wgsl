@@ -11,11 +11,13 @@
 // from then on, as in AIR top-k (Zhang et al., SC 2023). Their number is known before they are saved, so the buffer cannot overflow.
 // After the last digit, the counts give each piece's position in the output, and wide_collect reads only the pieces that contribute.
 
-// Scratch holds the edges of each row, then the progress of each piece, then its histograms of one digit.
+// Scratch has three areas, in this order: the two edges of each row (EDGE_WORDS), the progress record of each piece (PROGRESS_WORDS), and
+// each piece's two histograms of the current digit (512 words).
 const EDGE_WORDS = 6u;
 const PROGRESS_WORDS = 5u;
 
-// The words of a piece's progress. Keys are compared with the edges in the digits that are known so far.
+// Word offsets in a piece's progress record. The first four count the piece's keys that are below, or equal to, the high or the low edge,
+// comparing only the digits known so far.
 const BELOW_HIGH = 0u;
 const BELOW_LOW = 1u;
 const AT_HIGH = 2u;
@@ -40,7 +42,7 @@ fn histograms_at(part: Part, piece: u32) -> u32 {
     return first + (part.row * numbers.all_pieces + piece) * 512u;
 }
 
-// The low edge has a histogram of its own only once the edges differ.
+// Returns the number of histogram bins that the current digit uses: 256, or 512 once the edges differ, plus one if NaNs are being counted.
 fn bins_in_use(part: Part, edges: Edges) -> u32 {
     return select(256u, 512u, edges_apart(part, edges, numbers.digit)) + select(0u, 1u, counts_nan(numbers.digit));
 }
@@ -62,11 +64,12 @@ fn loaded_edge(first: u32) -> Edge {
     return Edge(key_of_words(high, low), workgroupUniformLoad(&loaded_edges[first + 2u]));
 }
 
-// The edges after so many digits. One thread loads them for the workgroup.
+// Returns the row's edges, of which `digits` digits are known. Thread 0 reads them from scratch, and broadcasts them to the workgroup.
 fn edges_load(part: Part, digits: u32, thread: u32) -> Edges {
     if (digits == 0u) {
         return Edges();
     }
+
     if (thread == 0u) {
         for (var word = 0u; word < EDGE_WORDS; word++) {
             atomicStore(&loaded_edges[word], scratch[edges_at(part) + word]);
@@ -86,18 +89,23 @@ fn edges_store(part: Part, edges: Edges) {
     scratch[at + 5u] = edges.high.before;
 }
 
-// Updates a piece's progress from its histograms of the last of `digits` digits. Returns its survivors (x) and saved candidates (y).
+// Updates the piece's progress record from its histograms of digit number digits - 1. Returns the number of its survivors (x), which are
+// the keys that still match an edge, and the number of candidates that it has saved (y).
 fn progress_update(part: Part, digits: u32, edges: Edges, thread: u32) -> vec2<u32> {
     let high_bins = histograms_at(part, part.piece);
+
+    // The search ended after the first digit. Only the piece's number of NaNs is needed, as its ties with the edge.
     if (is_first_nan(edges.high)) {
         if (digits == 1u && thread == 0u) {
             scratch[progress_at(part, part.piece) + AT_LOW] = scratch[high_bins + NAN_BIN];
         }
         return vec2(0u);
     }
+
     let low_bins = high_bins + select(0u, 256u, edges_apart(part, edges, digits - 1u));
     let high = key_digit(edges.high.key, digits - 1u);
     let low = key_digit(edges.low.key, digits - 1u); // 0 if there is no low edge
+
     if (thread == 0u) {
         atomicStore(&newly_below[BELOW_HIGH], 0u);
         atomicStore(&newly_below[BELOW_LOW], 0u);
@@ -110,6 +118,7 @@ fn progress_update(part: Part, digits: u32, edges: Edges, thread: u32) -> vec2<u
         atomicAdd(&newly_below[BELOW_LOW], scratch[low_bins + bin]);
     }
     workgroupBarrier();
+
     if (thread == 0u) {
         let at = progress_at(part, part.piece);
         let at_high = scratch[high_bins + high];
@@ -122,22 +131,25 @@ fn progress_update(part: Part, digits: u32, edges: Edges, thread: u32) -> vec2<u
         atomicStore(&survivors_and_saved[1], scratch[at + SAVED]);
     }
     storageBarrier(); // the histograms are about to be overwritten
+
     let survivors = workgroupUniformLoad(&survivors_and_saved[0]);
     return vec2(survivors, workgroupUniformLoad(&survivors_and_saved[1]));
 }
 
-// What a piece reads to count the digit of this dispatch.
+// Says which keys a piece reads to build the histograms of the current digit.
 struct Reading {
-    of_row: bool,    // its columns,
-    saves: bool,     // of which it saves the survivors;
-    candidates: u32, // or else so many candidates
+    of_row: bool,    // it reads its columns of the input row
+    saves: bool,     // while doing so, it saves the survivors as candidates
+    candidates: u32, // otherwise, the number of saved candidates that it reads
 }
 
-// The survivors (x) and saved candidates (y) of a piece, before the digit of this dispatch is counted.
+// Brings the piece's progress record up to date, or clears it before the first digit. Returns the numbers of its survivors (x) and of its
+// saved candidates (y).
 fn progress_of(part: Part, edges: Edges, thread: u32) -> vec2<u32> {
     if (numbers.digit > 0u) {
         return progress_update(part, numbers.digit, edges, thread);
     }
+
     for (var word = thread; word < PROGRESS_WORDS; word += WG) {
         scratch[progress_at(part, part.piece) + word] = 0u;
     }
@@ -151,6 +163,8 @@ fn reading_of(part: Part, progress: vec2<u32>, thread: u32) -> Reading {
     if (progress.y > 0u) {
         return Reading(false, false, progress.y);
     }
+
+    // Saving pays only if the survivors fit, and another digit follows. At the first digit, all keys survive.
     let saves = progress.x <= candidate_capacity() && numbers.digit > 0u && numbers.digit + 1u < DIGITS;
     if (saves && thread == 0u) {
         scratch[progress_at(part, part.piece) + SAVED] = progress.x;
@@ -159,7 +173,7 @@ fn reading_of(part: Part, progress: vec2<u32>, thread: u32) -> Reading {
     return Reading(true, saves, 0u);
 }
 
-// The slot is beyond the buffer only if the caller changes the input during the run.
+// Appends a key to the piece's saved candidates. The buffer can overflow only if the caller changes the input during the run.
 fn candidate_save(part: Part, key: Key) {
     let slot = atomicAdd(&candidate_count, 1u);
     if (slot < candidate_capacity()) {

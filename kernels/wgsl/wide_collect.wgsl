@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// wide_collect.wgsl - a piece collects what lies between its row's edges, behind what the pieces before it collect.
+// wide_collect.wgsl - a piece collects its items between the row's edges, and stores them after those of the earlier pieces.
 
 var<workgroup> classes: array<atomic<u32>, 3>;
 var<workgroup> contributes: atomic<u32>;
 
-// How many of a piece's items are of each class (class_of).
+// Returns how many items of piece number `piece` are in each of the classes 1, 2 and 3 of class_of(), from its progress record.
 fn classes_of(part: Part, edges: Edges, piece: u32) -> vec3<u32> {
     let at = progress_at(part, piece);
     let at_low = scratch[at + AT_LOW];

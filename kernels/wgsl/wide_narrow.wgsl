@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// wide_narrow.wgsl - a row's histograms of one digit, summed over its pieces, bring its edges one digit further.
+// wide_narrow.wgsl - sums the histograms of one digit over a row's pieces, and extends the row's edges by that digit.
 
 fn serve(part: Part, thread: u32) {
     if (part.hi == part.lo) {

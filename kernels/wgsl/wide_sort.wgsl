@@ -10,7 +10,8 @@
 // So piece 1 moves its entries with digit 0 to positions 2 to 5, in their order. The first pass reads the window that radix select
 // collected, or the row itself if all of it is wanted. The last pass writes the outputs.
 
-// Where the counts are. If the entries fill the scratch binding, an output that is not yet written holds them (compose_sort.c).
+// Values of numbers.extra[0].y, which says which buffer holds the digit counts. Normally that is scratch. If the entries fill the scratch
+// binding, the counts borrow an output buffer that is not written yet (compose_sort.c).
 const COUNTS_IN_INDICES = 1u;
 const COUNTS_IN_VALUES = 2u;
 
@@ -34,12 +35,12 @@ fn count_store(at: u32, count: u32) {
     }
 }
 
-// The 256 counts of a piece. The totals follow the last piece.
+// Returns the offset of a piece's 256 digit counts. With `piece` equal to numbers.all_pieces, it returns the offset of the row's totals.
 fn counts_at(part: Part, piece: u32) -> u32 {
     return numbers.extra[0].x + (part.row * (numbers.all_pieces + 1u) + piece) * 256u;
 }
 
-// The part with the items of its piece of the window.
+// Returns a copy of `whole` whose `first` and `count` describe this piece's share of the window's items, which are the ones being sorted.
 fn sorted_piece(whole: Part) -> Part {
     var part = whole;
     let count = part.hi - part.lo;

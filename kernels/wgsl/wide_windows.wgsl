@@ -13,24 +13,27 @@ fn window_part(number: u32, window: u32) -> Part {
     return part_numbered((number / numbers.pieces * window_count() + window) * numbers.pieces + number % numbers.pieces);
 }
 
-// The position of an edge among the prefixes, to which it is added if it is new. For one thread.
+// Returns the index in `prefixes` of the key's known leading digits, and appends the key if these are new. Only one thread may call this.
 fn prefix_insert(key: Key) -> u32 {
     let count = atomicLoad(&prefix_count);
     var prefix = 0u;
     while (prefix < count && !key_leads(key, prefixes[prefix], numbers.digit)) {
         prefix++;
     }
+
     prefixes[prefix] = key;
     atomicStore(&prefix_count, max(count, prefix + 1u));
     return prefix;
 }
 
-// Updates the progress of a batch's windows, and lists their prefixes. Returns what the piece has to read.
+// Updates the piece's progress records for the windows [first, end), and fills `prefixes` with their distinct edges. Returns which keys the
+// piece has to read for this batch.
 fn batch_begin(number: u32, first: u32, end: u32, thread: u32) -> Reading {
     var total = vec2(0u); // an upper bound on the survivors, and the saved candidates
     if (thread == 0u) {
         atomicStore(&prefix_count, 0u);
     }
+
     for (var window = first; window < end; window++) {
         let part = window_part(number, window);
         let edges = edges_load(part, numbers.digit, thread);
@@ -41,6 +44,7 @@ fn batch_begin(number: u32, first: u32, end: u32, thread: u32) -> Reading {
             window_prefixes[window - first] = vec2(high, prefix_insert(select(edges.high.key, edges.low.key, part.lo > 0u)));
         }
     }
+
     return reading_of(window_part(number, first), total, thread);
 }
 
@@ -48,6 +52,7 @@ fn key_count(owner: Part, key: Key, count: u32, saves: bool) {
     if (counts_nan(numbers.digit) && key_is_nan(key)) {
         atomicAdd(&prefix_bins[NAN_BIN], 1u);
     }
+
     for (var prefix = 0u; prefix < count; prefix++) {
         if (key_leads(key, prefixes[prefix], numbers.digit)) {
             atomicAdd(&prefix_bins[prefix * 256u + key_digit(key, numbers.digit)], 1u);
@@ -63,11 +68,13 @@ fn batch_count(number: u32, first: u32, reading: Reading, thread: u32) {
     let part = window_part(number, first);
     var owner = part; // of the candidates, whose buffers are numbered by batch
     owner.row = number / numbers.pieces * ((window_count() + CAPACITY - 1u) / CAPACITY) + first / CAPACITY;
+
     let count = workgroupUniformLoad(&prefix_count);
     for (var bin = thread; bin < 256u * count + select(0u, 1u, counts_nan(numbers.digit)); bin += WG) {
         atomicStore(&prefix_bins[bin], 0u);
     }
     workgroupBarrier();
+
     let columns = select(0u, part.count, reading.of_row);
     for (var at = thread; at < columns; at += STEP) {
         @each var item$ = Item();
@@ -78,6 +85,7 @@ fn batch_count(number: u32, first: u32, reading: Reading, thread: u32) {
         key_count(owner, key_load(candidates_at(owner) + i), count, false);
     }
     workgroupBarrier();
+
     if (reading.saves && thread == 0u) {
         scratch[progress_at(part, part.piece) + SAVED] = min(atomicLoad(&candidate_count), candidate_capacity());
     }
@@ -104,6 +112,7 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
     if (number >= numbers.rows / window_count() * numbers.pieces) {
         return;
     }
+
     for (var first = 0u; first < window_count(); first += CAPACITY) {
         let end = min(first + CAPACITY, window_count());
         batch_count(number, first, batch_begin(number, first, end, thread), thread);
