@@ -17,7 +17,7 @@ const TO_QUERIES = 1u;
 const TO_KEYS = 2u;
 const TO_VALUES = 3u;
 
-// Maxima start here, and not at -infinity, so that a hidden score minus the maximum is never NaN.
+// The lowest finite float32. Running maxima start here, not at -infinity, because a masked score (-infinity) minus -infinity would be NaN.
 const MIN_SCORE = -3.4028234e38f;
 
 struct Visible {
@@ -44,7 +44,8 @@ fn pair_at(head: Places, query: u32, key: u32) -> Places {
     return stepped(stepped(head, parameters.slowest[2], query), parameters.slowest[3], key);
 }
 
-// The score of a visible pair. All passes round it alike, so none finds a score above the saved maximum.
+// Scales the dot product of a query and a key, and applies the mask. opaque() fixes the rounding, so that all passes get bit-identical
+// scores, and a backward pass never finds one above the maximum that the forward pass saved.
 fn masked_score(product: f32, mask_at: u32) -> f32 {
     let score = opaque(product * the_scale());
     if (HAS_BOOL_MASK) {
@@ -57,7 +58,8 @@ fn exp_below(score: f32, largest: f32) -> f32 {
     return select(fn_exp(minus(score, largest)), 0.0f, bits_of(score) == (INFINITY_BITS | SIGN_BIT));
 }
 
-// A query that sees no key has a sum of 0, and so a result of 0.
+// Returns 1 / sum, the softmax's normalizing factor. If all keys of a query are masked, the sum is 0, and this returns 0 to give a 0
+// output.
 fn share_of(sum: f32) -> f32 {
     return select(over(1.0f, sum), 0.0f, size_bits(sum) == 0u);
 }

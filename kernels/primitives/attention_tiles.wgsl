@@ -21,11 +21,13 @@ const PITCH = QUADS + 1u; // the padding avoids bank conflicts
 const OWNS_KEYS = PASS >= TO_KEYS;
 const HAS_SLOPES = PASS == TO_QUERIES || PASS == TO_KEYS;
 
+// The slots of the operands.
 const QUERIES = 0u;
 const KEYS = 1u;
 const VALUES = 2u;
 const DY = 4u;
 
+// The offsets of a query's four statistics: its largest score, its sum of exponentials, 1 / that sum, and dy . y.
 const MAXIMUM = 0u;
 const SUM = 1u;
 const SHARE = 2u;
@@ -35,7 +37,7 @@ var<workgroup> staged: array<vec4<f32>, TILE * PITCH>; // half as many features 
 var<workgroup> weights: array<vec4<f32>, TILE * PITCH>; // by other line
 var<workgroup> by_thread: array<vec4<f32>, WG>;
 
-// The first query and key of a tile.
+// The position of a tile of scores: the operands' offsets for its head, its first query and first key, and which keys are visible.
 struct Corner {
     head: Places,
     query: u32,
@@ -43,7 +45,8 @@ struct Corner {
     visible: Visible,
 }
 
-// One operand's lines in a tile. Those after `last` do not exist.
+// The vectors ("lines") of one operand that a tile uses: its queries, keys, values or rows of dy. Line i has `width` features, and starts
+// at offset first + i * stride of slot `slot`. `last` is the number of the last line that exists.
 struct Lines {
     slot: u32,
     first: u32,
@@ -77,7 +80,7 @@ fn load_four(slot: u32, at: vec4<u32>) -> vec4<f32> {
     return vec4<f32>(load4(at.x), load4(at.y), load4(at.z), load4(at.w));
 }
 
-// Past the edge, the last one repeats. What is computed from it is never used.
+// Returns first, first + 1, first + 2 and first + 3, each clamped to `last` to keep loads in bounds. Results from clamped loads are unused.
 fn four_from(first: u32, last: u32) -> vec4<u32> {
     return vec4<u32>(min(first, last), min(first + 1u, last), min(first + 2u, last), min(first + 3u, last));
 }
@@ -89,7 +92,8 @@ fn feature_of_four(lines: Lines, quad: u32, feature: u32) -> vec4<f32> {
     return load_four(lines.slot, vec4<u32>(lines.first + feature) + lines.stride * four_from(4u * quad, lines.last));
 }
 
-// The dot products of a thread's four own lines with its four other lines, which are the rows of the result.
+// Computes this thread's 4 x 4 block of the tile's dot products. Row i of the result has those of the thread's i-th other line with its
+// four own lines. (See the top of the file for own and other lines.)
 fn dot_products(by_query: Lines, by_key: Lines, thread: u32) -> Block {
     const HALF = TILE / 2u;
     let own = select(0u, HALF, OWNS_KEYS);
@@ -102,6 +106,7 @@ fn dot_products(by_query: Lines, by_key: Lines, thread: u32) -> Block {
             staged[term * PITCH + quad] = feature_of_four(by_query, quad, first + term);
             staged[(HALF + term) * PITCH + quad] = feature_of_four(by_key, quad, first + term);
         }
+
         workgroupBarrier();
         for (var term = 0u; term < HALF; term++) {
             sums = accumulate(sums, staged[(HALF - own + term) * PITCH + thread % QUADS], staged[(own + term) * PITCH + thread / QUADS]);
@@ -110,10 +115,12 @@ fn dot_products(by_query: Lines, by_key: Lines, thread: u32) -> Block {
     return sums;
 }
 
-// Adds the weighted other lines to a thread's four columns, which are the rows of `sums`.
+// Multiplies `weights` by the tile's other lines, and returns `sums` plus this thread's 4 x 4 block of that product. Row i of a block is
+// the thread's i-th output column, and its four components are the thread's own lines.
 fn add_weighted(sums: Block, lines: Lines, first_column: u32, thread: u32) -> Block {
     let columns = four_from(first_column + 4u * (thread % QUADS), lines.width - 1u);
     workgroupBarrier();
+
     for (var item = 0u; item < TILE; item += QUADS) {
         let other = item + thread / QUADS;
         var four = vec4<f32>(0.0f);
@@ -123,6 +130,7 @@ fn add_weighted(sums: Block, lines: Lines, first_column: u32, thread: u32) -> Bl
         staged[other * PITCH + thread % QUADS] = four;
     }
     workgroupBarrier();
+
     var result = sums;
     for (var other = 0u; other < TILE; other++) {
         result = accumulate(result, staged[other * PITCH + thread % QUADS], weights[other * PITCH + thread / QUADS]);
@@ -144,11 +152,13 @@ fn score_of(corner: Corner, own: u32, other: u32, product: f32) -> f32 {
     return masked_score(product, pair_at(corner.head, pair.x, pair.y).low.w);
 }
 
-// The statistics are contiguous, so their offset tells the row of the score matrix.
+// Applies dropout to `number`, for one query and key. The random mask is indexed by the position in the full score matrix. The statistics
+// are contiguous, four per query, so their offset divided by 4 is the query's row in that matrix.
 fn dropped(corner: Corner, own: u32, other: u32, number: f32) -> f32 {
     if (!HAS_DROPOUT) {
         return number;
     }
+
     let pair = query_and_key(corner, own, other);
     let row = (pair_at(corner.head, pair.x, 0u).high.y - parameters.first.high.y) / 4u;
     let count = wide_sum(wide_product(Bits(row, 0u), Bits(parameters.args[1].z, 0u)), Bits(pair.y + 1u, 0u));
@@ -160,6 +170,7 @@ fn backward_weight(corner: Corner, own: u32, other: u32, product: f32, slope: f3
     if (bits_of(score) == (INFINITY_BITS | SIGN_BIT)) {
         return 0.0f;
     }
+
     let at = pair_at(corner.head, query_and_key(corner, own, other).x, 0u).high.y;
     let weight = exp_below(score, load5(at + MAXIMUM)) * load5(at + SHARE);
     if (PASS == TO_VALUES) {
@@ -168,12 +179,12 @@ fn backward_weight(corner: Corner, own: u32, other: u32, product: f32, slope: f3
     return weight * minus(dropped(corner, own, other, slope), load5(at + DY_DOT_Y)) * the_scale();
 }
 
-// A thread's entry of `weights` for one of its four other lines.
+// Returns the index in `weights` for the thread's other line number `row` (0 to 3). That vec4 covers the thread's four own lines.
 fn entry_of(thread: u32, row: u32) -> u32 {
     return (thread % QUADS * 4u + row) * PITCH + thread / QUADS;
 }
 
-// Loops take the rows of a block in turn, which keeps the code short without indexing registers.
+// Moves each row of the block up by one. A loop can so visit all rows as row0: it needs neither unrolling nor a dynamic register index.
 fn shifted_up(block: Block) -> Block {
     return Block(block.row1, block.row2, block.row3, block.row3);
 }
@@ -183,7 +194,8 @@ fn scaled_block(block: Block, factors: vec4<f32>) -> Block {
                  each_product(block.row3, factors));
 }
 
-// The maxima of the queries' scores so far, and this thread's part of their sums.
+// The state of the online softmax for a thread's four queries: the largest scores so far, and this thread's partial sums of exp(score -
+// largest).
 struct Running {
     largest: vec4<f32>,
     sums: vec4<f32>,
@@ -201,11 +213,13 @@ fn weigh_forward(corner: Corner, before: Running, thread: u32) -> Running {
         weights[entry_of(thread, row)] = scores;
         largest = each_max(largest, scores);
     }
+
     by_thread[thread] = largest;
     workgroupBarrier();
     for (var i = 0u; i < QUADS; i++) {
         largest = each_max(largest, by_thread[thread / QUADS * QUADS + i]);
     }
+
     let decay = each_exp_below(before.largest, largest);
     var sums = each_product(before.sums, decay);
     for (var row = 0u; row < 4u; row++) {
@@ -224,6 +238,7 @@ fn weigh_backward(corner: Corner, thread: u32) {
     if (HAS_SLOPES) {
         slopes = dot_products(lines_of(DY, corner), lines_of(VALUES, corner), thread);
     }
+
     for (var row = 0u; row < 4u; row++) {
         let other = thread % QUADS * 4u + row;
         let products = weights[entry_of(thread, row)];
@@ -237,7 +252,8 @@ fn weigh_backward(corner: Corner, thread: u32) {
 
 // ---- results ----
 
-// out = sum * share + out * carried, for one own line and up to four columns.
+// Writes component `lane` of the block's rows to up to four consecutive outputs from `at` on: out = sum * share, plus the old out * carried
+// if FLAG_ADD is set. `columns` is the number of output columns that remain.
 fn write_line(sums: Block, lane: u32, at: u32, columns: u32, share: f32, carried: f32) {
     var rest = sums;
     for (var i = 0u; i < min(columns, 4u); i++) {
@@ -250,12 +266,14 @@ fn write_line(sums: Block, lane: u32, at: u32, columns: u32, share: f32, carried
     }
 }
 
-// Replaces `by_thread` with each query's share and the share of the earlier output, and updates the statistics.
+// Completes the softmax of the tile's queries, and stores their statistics in slot 5. For each query q, it leaves two factors for
+// write_line() in by_thread[q]: x normalizes the new sums, and y rescales the earlier output (FLAG_ADD).
 fn finish_softmax(head: Places, first: u32, running: Running, thread: u32) {
     workgroupBarrier();
     by_thread[thread] = running.sums;
     weights[thread] = running.largest;
     workgroupBarrier();
+
     var shares = vec4<f32>(0.0f);
     if (thread < TILE && first + thread < parameters.counts.z) {
         let at = pair_at(head, first + thread, 0u).high.y;
@@ -264,14 +282,17 @@ fn finish_softmax(head: Places, first: u32, running: Running, thread: u32) {
         for (var i = 0u; i < QUADS; i++) {
             sum += by_thread[thread / 4u * QUADS + i][thread % 4u];
         }
+
         var own_factor = 1.0f;
         var earlier = 0.0f;
+        // Merge with the statistics that earlier keys left.
         if (has_flag(FLAG_ADD)) {
             let both = max(largest, load5(at + MAXIMUM));
             own_factor = exp_below(largest, both);
             earlier = load5(at + SUM) * exp_below(load5(at + MAXIMUM), both);
             largest = both;
         }
+
         sum = sum * own_factor + earlier;
         let share = share_of(sum);
         store5(at + MAXIMUM, largest);
@@ -279,6 +300,7 @@ fn finish_softmax(head: Places, first: u32, running: Running, thread: u32) {
         store5(at + SHARE, share);
         shares = vec4<f32>(own_factor * share, earlier * share, 0.0f, 0.0f);
     }
+
     workgroupBarrier();
     by_thread[thread] = shares;
     workgroupBarrier();
@@ -288,6 +310,7 @@ fn run(group: u32, thread: u32) {
     if (group >= parameters.count) {
         return;
     }
+
     let visible = find_visible();
     let own_lines = select(parameters.counts.z, parameters.counts.w, OWNS_KEYS);
     let tiles = (own_lines + TILE - 1u) / TILE;
@@ -295,7 +318,7 @@ fn run(group: u32, thread: u32) {
     let first = select(tiles - 1u - group % tiles, group % tiles, OWNS_KEYS) * TILE; // under a causal mask, the longest loops start first
     let start = stepped(walk(parameters.first, 0u, group / tiles / own_heads), parameters.slowest[1], group / tiles % own_heads);
 
-    // The other lines that some own line sees, or is seen by.
+    // Find the range [begin, end) of other lines that the causal mask pairs with at least one own line. The rest can be skipped.
     var begin = 0u;
     var end = u32(clamp(i32(first + TILE) + visible.diagonal, 0, i32(visible.keys)));
     if (OWNS_KEYS) {
@@ -311,6 +334,7 @@ fn run(group: u32, thread: u32) {
     var sums1: Block;
     var sums2: Block;
     var sums3: Block;
+
     for (var turn = 0u; turn < steps * select(1u, parameters.counts.y, OWNS_KEYS); turn++) {
         let other = begin + turn % steps * TILE;
         let corner = Corner(stepped(start, parameters.slowest[1], select(0u, turn / steps, OWNS_KEYS)), select(first, other, OWNS_KEYS),
@@ -320,6 +344,7 @@ fn run(group: u32, thread: u32) {
         weights[entry_of(thread, 1u)] = products.row1;
         weights[entry_of(thread, 2u)] = products.row2;
         weights[entry_of(thread, 3u)] = products.row3;
+
         if (PASS == FORWARD) {
             running = weigh_forward(corner, running, thread);
             sums0 = scaled_block(sums0, running.decay);
@@ -329,6 +354,7 @@ fn run(group: u32, thread: u32) {
         } else {
             weigh_backward(corner, thread);
         }
+
         let lines = lines_of(weighted, corner);
         sums0 = add_weighted(sums0, lines, column, thread);
         if (SUMS > 1u) {
@@ -345,6 +371,7 @@ fn run(group: u32, thread: u32) {
     if (PASS == FORWARD) {
         finish_softmax(start, first, running, thread);
     }
+
     let width = select(parameters.args[1].x, parameters.args[1].y, weighted >= VALUES);
     for (var block = 0u; block < SUMS; block++) {
         let own_column = column + block * TILE + thread % QUADS * 4u;
@@ -359,6 +386,7 @@ fn run(group: u32, thread: u32) {
                 write_line(sums0, lane, at + own_column, width - own_column, shares.x, shares.y);
             }
         }
+
         sums0 = sums1;
         sums1 = sums2;
         sums2 = sums3;

@@ -34,7 +34,7 @@ fn negative_if(a: Bits, condition: bool) -> Bits {
     return select(a, wide_negative(a), condition);
 }
 
-// The full product of two words, from their 16-bit halves.
+// Returns the 64-bit product of two u32, computed from their 16-bit halves.
 fn word_product(a: u32, b: u32) -> Bits {
     let inner = (a >> 16u) * (b & 0xffffu) + (((a & 0xffffu) * (b & 0xffffu)) >> 16u);
     let outer = (a & 0xffffu) * (b >> 16u) + (inner & 0xffffu);
@@ -46,7 +46,7 @@ fn wide_product(a: Bits, b: Bits) -> Bits {
     return Bits(low.x, low.y + a.x * b.y + a.y * b.x);
 }
 
-// Shifts by 0 to 63 bits. The bits that cross words move in two steps, since a shift by 32 is not defined.
+// Shifts left by 0 to 63 bits. The bits that cross into the other word are shifted in two steps, since a shift by 32 is not defined.
 fn wide_left(a: Bits, count: u32) -> Bits {
     let by = count & 31u;
     return select(Bits(a.x << by, (a.y << by) | ((a.x >> 1u) >> (31u - by))), Bits(0u, a.x << by), count >= 32u);
@@ -91,7 +91,7 @@ fn real_to_bool(a: Bits) -> Bits {
     return Bits(u32((a.x & ~SIGN_BIT) != 0u), 0u);
 }
 
-// Truncates. NaN and numbers out of range give the most negative integer, as on the CPU.
+// Converts a float to int64, rounding toward zero. NaN and out-of-range values give INT64_MIN, as on the CPU.
 fn real_to_i64(a: Bits) -> Bits {
     let exponent = (a.x >> 23u) & 0xffu;
     if (exponent < 127u) {
@@ -109,7 +109,8 @@ fn real_to_i32(a: Bits) -> Bits {
 
 // ---- conversions to floats, which round to nearest even ----
 
-// WGSL's own conversion may round either way, so it gets only 24 bits. The bits below the leading 31 matter only as a sticky bit.
+// Converts a u64 to the nearest float. WGSL's f32() may round in either direction, so the value is first rounded to 24 bits here, which
+// f32() converts exactly. All bits after the leading 31 are ORed into one sticky bit for that rounding.
 fn u64_to_real(a: Bits) -> Bits {
     let zeros = select(countLeadingZeros(a.y), 32u + countLeadingZeros(a.x | 1u), a.y == 0u);
     let aligned = wide_left(a, zeros);
@@ -121,7 +122,7 @@ fn i64_to_real(a: Bits) -> Bits {
     return Bits(u64_to_real(negative_if(a, a.y >= SIGN_BIT)).x | (a.y & SIGN_BIT), 0u);
 }
 
-// Rounds away the lowest 1 to 31 bits. The result must fit in a word.
+// Rounds `word` to the nearest multiple of 2^count, with ties to even. `count` is 1 to 31, and the result must not overflow.
 fn rounded_off(word: u32, count: u32) -> u32 {
     return ((word + (1u << (count - 1u)) - 1u + ((word >> count) & 1u)) >> count) << count;
 }
@@ -130,7 +131,7 @@ fn to_bf16(a: Bits) -> Bits {
     return Bits(select(rounded_off(a.x, 16u), 0x7fc00000u, (a.x & ~SIGN_BIT) > INFINITY_BITS), 0u);
 }
 
-// Below 2^-14, halves are multiples of 2^-24.
+// Rounds a float32 to the nearest float16 value, still stored as float32. Below 2^-14, float16 values are subnormal: multiples of 2^-24.
 fn to_f16(a: Bits) -> Bits {
     let size = a.x & ~SIGN_BIT;
     var result = rounded_off(size, 13u);
@@ -145,7 +146,7 @@ fn to_f16(a: Bits) -> Bits {
 
 // ---- the 16 bits in which halves are stored. WGSL's own conversions may flush subnormal halves. ----
 
-// These read the low 16 bits of a word.
+// decode_bf16 and decode_f16 convert the 16-bit float in the low half of `word` to the bits of a float32.
 fn decode_bf16(word: u32) -> u32 {
     return word << 16u;
 }
@@ -156,7 +157,7 @@ fn decode_f16(word: u32) -> u32 {
     return select(normal, bits_of(f32(size) * 5.9604644775390625e-8f), size < 0x400u) | ((word & 0x8000u) << 16u);
 }
 
-// These take a result of to_bf16 or to_f16.
+// encode_bf16 and encode_f16 convert the bits of a float32 to a 16-bit float. The value must already be rounded, by to_bf16 or to_f16.
 fn encode_bf16(bits: u32) -> u32 {
     return bits >> 16u;
 }

@@ -8,7 +8,7 @@ struct Block {
     row3: vec4<f32>,
 }
 
-// Adds the outer product of a and b.
+// Returns `sums` plus the outer product of a and b: row i gains a[i] * b.
 fn accumulate(sums: Block, a: vec4<f32>, b: vec4<f32>) -> Block {
     return Block(fma(vec4<f32>(a.x), b, sums.row0), fma(vec4<f32>(a.y), b, sums.row1), fma(vec4<f32>(a.z), b, sums.row2),
                  fma(vec4<f32>(a.w), b, sums.row3));

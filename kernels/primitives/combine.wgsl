@@ -22,7 +22,7 @@ fn identity() -> T {
     return truth(KIND == PROD || KIND == ALL);
 }
 
-// Whether b is more extreme than a. NaN beats all numbers.
+// Returns whether b should replace a: b is greater for MAX and ARGMAX, and otherwise smaller. NaN wins over any other value.
 fn is_beaten(a: T, b: T) -> bool {
     return select(is_less(b, a), is_less(a, b), KIND == MAX || KIND == ARGMAX) || (is_nan(b) && !is_nan(a));
 }

@@ -5,14 +5,16 @@
 // args[0]: the height and width of the result, and of the source. args[1]: those of a window, the stride and the padding. args[2]: the
 // strides of the source's rows and columns, and of a window's. The result's planes are contiguous.
 
-// The positions in a window that meet the source along one axis: `count` from `first` on. The first meets position `source`.
+// Along one axis, the filter taps whose inputs are inside the source, not in the padding. There are `count`, starting with tap `first`,
+// which reads position `source`.
 struct Taps {
     first: u32,
     count: u32,
     source: u32,
 }
 
-// In a convolution, tap t of result r meets r * stride + t - padding. In the transpose, it meets (r + padding - t) / stride.
+// Returns the valid taps of output position `result`, for a filter of `window` taps and a source of `size` positions. In a convolution, tap
+// t reads position result * stride + t - padding. In the transpose, it reads (result + padding - t) / stride, if that is an integer.
 fn taps_of(result: u32, window: u32, size: u32) -> Taps {
     let stride = parameters.args[1].z;
     let padding = parameters.args[1].w;

@@ -4,7 +4,7 @@
 //
 // LANES threads share a column, and their sums are added in order. So a row's result does not depend on the other rows.
 
-const LANES = 16u;
+const LANES = 16u; // threads that share one column of the matrix
 
 var<workgroup> sums: array<f32, SUMS * WG>;
 
@@ -12,6 +12,7 @@ fn run(group: u32, thread: u32) {
     if (group >= parameters.count) {
         return;
     }
+
     let counts = parameters.counts;
     let item = group * (WG / LANES) + thread / LANES;
     let lane = thread % LANES;
@@ -29,6 +30,7 @@ fn run(group: u32, thread: u32) {
             own[row] += fma(x.x, w.x, fma(x.y, w.y, fma(x.z, w.z, x.w * w.w)));
         }
     }
+
     for (var row = 0u; row < SUMS; row++) {
         sums[row * WG + thread] = own[row];
     }
@@ -39,6 +41,7 @@ fn run(group: u32, thread: u32) {
         for (var other = 0u; other < LANES; other++) {
             total += sums[lane * WG + thread - lane + other];
         }
+
         let to = stepped(at, parameters.slowest[0], lane);
         total *= the_scale();
         if (has_flag(FLAG_BIAS)) {

@@ -39,7 +39,8 @@ struct Division {
     remainder: T,
 }
 
-// Divides unsigned numbers of at most 2^63, by binary long division unless both fit in a word. Division by 0 gives 0.
+// Unsigned division of values of at most 2^63. It uses binary long division, unless both fit in 32 bits. Division by 0 gives 0, remainder
+// 0.
 fn divide_sizes(a: T, b: T) -> Division {
     if ((b.x | b.y) == 0u) {
         return Division(b, b);

@@ -10,7 +10,7 @@
 // - no subgroups, and no size in the text;
 // - a loop over data has at most 4096 iterations, and its kernel calls report_loops.
 
-// An element offset for each slot, modulo 2^32: slots 0 to 3, and 4 to 6.
+// One element offset, modulo 2^32, for each of the kernel's operand slots. `low` has those of slots 0 to 3, and `high` those of 4 to 6.
 struct Places {
     low: vec4<u32>,
     high: vec4<u32>,
@@ -20,7 +20,7 @@ struct Parameters {
     count: u32,    // of the threads or workgroups that have work
     groups_x: u32, // the width of the grid
     flags: u32,
-    two: u32,
+    two: u32, // always 2, but unknown to the compiler: see report_loops() here, and of_opaque_bits() in reals.wgsl
     ends: vec4<u32>,   // for each axis group, where its entries in `faster` end
     counts: vec4<u32>, // the number of positions in each axis group
     args: array<vec4<u32>, 3>,
@@ -46,17 +46,19 @@ fn stepped(at: Places, strides: Places, steps: u32) -> Places {
     return Places(at.low + steps * strides.low, at.high + steps * strides.high);
 }
 
-// Advances to a row-major position within an axis group.
+// Returns `start` advanced to the element at `position`, which is a row-major index over the axes of the group `axis_group`.
 fn walk(start: Places, axis_group: u32, position: u32) -> Places {
     if (IS_FLAT) {
         return stepped(start, parameters.slowest[axis_group], position);
     }
+
     var at = start;
     var rest = position;
     var axis = 0u;
     if (axis_group > 0u) {
         axis = parameters.ends[axis_group - 1u];
     }
+
     for (; axis < parameters.ends[axis_group]; axis++) {
         let strides = parameters.faster[axis];
         let next = rest / strides.high.w;
@@ -70,7 +72,7 @@ fn the_scale() -> T {
     return unpack(vec2<u32>(parameters.first.high.w, parameters.upper.high.w));
 }
 
-// Writes to the main output, or adds to it.
+// Stores `value` at offset `at` of the main output (slot 6). With FLAG_ADD, it is added to the element that is there.
 fn emit(at: u32, value: T) {
     var result = value;
     if (has_flag(FLAG_ADD)) {
@@ -79,13 +81,15 @@ fn emit(at: u32, value: T) {
     store6(at, result);
 }
 
-// Reports an index or label that is out of range, in the bit of this call's check.
+// Reports an out-of-range index or label to the host, by setting this call's bit in st_fault_words.checks, which begins at faults[4]. The
+// number of that bit is in parameters.flags, from bit 8 on.
 fn report_out_of_range() {
     let check = parameters.flags >> 8u;
     atomicOr(&faults[4u + check / 32u], 1u << (check % 32u));
 }
 
-// Lavapipe silently ends all loops of a thread after 65535 iterations in total. This loop then ends early, too.
+// Detects truncated loops. Lavapipe silently cuts a thread's loops short after 65535 iterations in total. If that has happened, the loop
+// below also stops before its two iterations, and FAULT_LOOP is set.
 fn report_loops() {
     var turns = 0u;
     while (turns < parameters.two) {

@@ -5,7 +5,7 @@ fn xor_shifted(a: Bits, count: u32) -> Bits {
     return a ^ wide_right(a, count);
 }
 
-// Whether element number `count`, from 1, stays. The generator is splitmix64 (Steele, Lea and Flood, 2014).
+// Returns whether dropout keeps element number `count`, counted from 1. The generator is splitmix64 (Steele, Lea and Flood, 2014).
 fn is_kept(count: Bits) -> bool {
     let start = Bits(parameters.args[0].x, parameters.args[0].y);
     var state = wide_sum(start, wide_product(Bits(0x7f4a7c15u, 0x9e3779b9u), count));

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // reduce.wgsl - reduces an expression over axis group 1, for each position of axis group 0, in a fixed order.
 //
-// A few lanes share a result: each folds every so many terms, and a tree joins them. The terms may be cut into pieces, whose results follow
-// each other in the output. args[0]: lanes, 1 if they are adjacent threads, terms per piece, workgroups per piece.
+// A few threads (lanes) share a result: lane i folds the terms i, i + lanes and so on, and a tree reduction joins the lanes. The terms may
+// be split into pieces, whose results follow each other in the output.
+// args[0]: lanes, 1 if they are adjacent threads, terms per piece, workgroups per piece.
 //
 // partials.wgsl or partial_norms.wgsl defines what is folded: HAS_TAG, no_terms, term_at, join and write_result.
 
@@ -32,6 +33,7 @@ fn run(group: u32, thread: u32) {
     if (group >= parameters.count) {
         return;
     }
+
     let args = parameters.args[0];
     let lanes = args.x;
     let width = WG / lanes;
@@ -55,6 +57,7 @@ fn run(group: u32, thread: u32) {
             own = join(own, shared_by(thread + select(apart * width, apart, args.y != 0u)));
         }
     }
+
     if (lane == 0u && result < parameters.counts.x) {
         write_result(start, piece * parameters.counts.x, own);
     }

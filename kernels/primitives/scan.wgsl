@@ -8,7 +8,7 @@
 // args[0]: lanes, 1 if they are adjacent threads, terms per piece, pieces.
 // args[1]: 1 to write only each piece's total, to slots 6 and 5; the number of the first piece. Slot 2 has the scanned totals.
 
-const RUN = 8u;
+const RUN = 8u; // terms that a lane scans in registers
 const HAS_FACTORS = KIND != 0u;
 
 struct Partial {
@@ -41,6 +41,7 @@ fn run(group: u32, thread: u32) {
     if (group >= parameters.count) {
         return;
     }
+
     let args = parameters.args[0];
     let lanes = args.x;
     let width = WG / lanes;
@@ -53,6 +54,7 @@ fn run(group: u32, thread: u32) {
     let first = piece * args.z + lane * RUN;
     let end = select(0u, min(parameters.counts.y, (piece + 1u) * args.z), piece < args.w);
 
+    // Each lane scans its own terms.
     var results: array<Partial, RUN>;
     var own = Partial(truth(false), truth(false));
     for (var i = 0u; i < RUN; i++) {
@@ -68,6 +70,7 @@ fn run(group: u32, thread: u32) {
         results[i] = own;
     }
 
+    // Scan the lanes' totals.
     share(thread, own);
     for (var apart = 1u; apart < lanes; apart *= 2u) {
         workgroupBarrier();
@@ -79,6 +82,7 @@ fn run(group: u32, thread: u32) {
     }
     workgroupBarrier();
 
+    // Write either the piece's total, or each result combined with the totals of the earlier pieces and lanes.
     let number = parameters.args[1].y + piece;
     if (parameters.args[1].x != 0u) {
         if (first < end && first + RUN >= end) {
@@ -95,6 +99,7 @@ fn run(group: u32, thread: u32) {
         } else if (lane > 0u) {
             before = shared_by(thread - to_next_lane);
         }
+
         for (var i = 0u; i < RUN; i++) {
             if (first + i < end) {
                 let value = select(results[i].value, join(before, results[i]).value, lane > 0u || number > 0u);

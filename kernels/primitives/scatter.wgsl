@@ -13,9 +13,11 @@ fn run(group: u32, thread: u32) {
     if (id >= parameters.count) {
         return;
     }
+
     let args = parameters.args[2];
     let owner = id / parameters.counts.x;
     let start = walk(parameters.first, 0u, id % parameters.counts.x);
+
     for (var position = args.x; position < args.y; position++) {
         let at = walk(start, 1u, position);
         let found = find(at);

@@ -11,7 +11,7 @@
 //
 // args[2]: how many positions an entry stands for, and what to add to a key to get its shift.
 
-const CHUNK = 32u;
+const CHUNK = 32u; // entries per thread
 
 fn position_at(start: Places, rank: u32) -> u32 {
     return read2(start.low.z + rank).x;
@@ -21,7 +21,7 @@ fn key_at(start: Places, rank: u32) -> u32 {
     return read1(start.low.y + position_at(start, rank)).x;
 }
 
-// The key at a rank if its run began earlier, or else 0.
+// Returns the key at sorted position `rank` if the previous position has the same key, so that a run continues here. Otherwise returns 0.
 fn continued_key(start: Places, rank: u32) -> u32 {
     if (rank == 0u) {
         return 0u;
@@ -35,6 +35,7 @@ fn run(group: u32, thread: u32) {
     if (id >= parameters.count) {
         return;
     }
+
     let span = parameters.args[2].x;
     let chunk = id / parameters.counts.x;
     let start = walk(parameters.first, 0u, id % parameters.counts.x);
@@ -45,6 +46,7 @@ fn run(group: u32, thread: u32) {
 
     var open = 0u; // the key of the run in `total`
     var total = truth(false);
+    // The last iteration, with entry == end and key 0, only flushes the open run.
     for (var entry = first; entry <= end; entry++) {
         var key = 0u;
         var term = entry;
@@ -54,6 +56,8 @@ fn run(group: u32, thread: u32) {
         } else if (entry < end) {
             key = continued_key(start, entry * span);
         }
+
+        // A run has ended: store its total.
         if (key != open && open != 0u) {
             if (open == deferred) {
                 store5(start.high.y + chunk, total);
@@ -61,6 +65,7 @@ fn run(group: u32, thread: u32) {
                 store6(frame + open, total);
             }
         }
+
         if (key != 0u) {
             let value = load0(walk(start, 1u, term).low.x);
             let to = frame + key;

@@ -14,12 +14,12 @@ fn blend(old: f32, value: f32, memory: f32, complement: f32) -> f32 {
     return memory * old + complement * value;
 }
 
-// pull * weight, except that no weight decay gives a zero for an infinite weight too.
+// Returns the weight decay term pull * weight. If `pull` is 0, the result is 0 even for an infinite weight, where the product would be NaN.
 fn l2_term(pull: f32, weight: f32) -> f32 {
     return pull * select(weight, fn_copysign(0.0f, weight), pull == 0.0f);
 }
 
-// An update needs no correctly rounded root, but WGSL does not define its builtin at 0.
+// A fast square root: optimizers do not need fn_sqrt's correct rounding. WGSL does not define sqrt(0), so 0, infinity and NaN pass through.
 fn root(a: f32) -> f32 {
     return select(a, sqrt(a), is_finite_nonzero(a));
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// digits.h - counting the digits of digits.wgsl by hand, for rows whose columns are neighbours.
+// digits.h - a handwritten version of the digit histograms of digits.wgsl, for contiguous rows.
 //
-// It leaves the same histograms. It is faster because a load takes 16 bytes; because the next step's loads are on their way while this
-// one's are counted; and because neighbouring threads count side by side, so that a row of few different digits does not make a
-// whole warp wait for one address.
+// It produces the same histograms, and is faster for three reasons. Each load reads 16 bytes. The next step's loads are in flight while the
+// current step is counted. And adjacent threads add to separate copies of each bin, so that a row with few distinct digits does not
+// serialize a whole warp on one address.
 //
 //     counts     bin 0: copy 0, 1, 2 .. | bin 1: copy 0, 1, 2 .. |      a thread's copy is its number modulo COPIES
 
@@ -14,17 +14,17 @@ constexpr u32 COPIES = CAPACITY * (KEY_WORDS + 1u) > 4096u ? 4u : 8u; // a block
 
 __shared__ u32 counts[512u * COPIES];
 
-// The digits of the two edges so far, as one digit more is compared with them.
+// The known prefixes of the two edges' keys, prepared so that count() can match a key and extract its next digit with one subtraction.
 struct Leads {
-    u32 word, below;           // the key's word that has the digit, and the bits below the digit there
-    u32 high, low;             // the edges' words, without those bits
-    u32 above_high, above_low; // where it is the second word, their first ones
+    u32 word, below;           // which word of a key has the digit, and the digit's shift in that word
+    u32 high, low;             // that word of each edge's key, shifted right by `below`
+    u32 above_high, above_low; // the first word of each edge's key; used if the digit is in the second
 };
 
 struct Digits : Kernel {
     u32 thread;
 
-    // The key of element e of a load.
+    // Returns the key of element number e of a 16-byte load.
     __device__ __forceinline__ Key key_in(const uint4 &load, u32 e) {
         const u32 words[4] = {load.x, load.y, load.z, load.w};
         if constexpr (BITS == 64u)
@@ -33,14 +33,15 @@ struct Digits : Kernel {
             return key_of(key_of_words(words[e * BITS / 32u] << (ABOVE - e * BITS % 32u) >> ABOVE, 0u));
     }
 
-    // Of equal edges low is the high one, too.
+    // Builds the Leads for digit number `digit`. While the two edges have the same prefix, the caller passes the high edge's key as `low`
+    // too.
     __device__ __forceinline__ Leads leads_of(const Key &high, const Key &low, u32 digit) {
         const u32 word = KEY_WORDS == 1u ? 0u : digit / 4u, below = (BITS < 32u ? BITS : 32u) - 8u - digit % 4u * 8u;
         return {word, below, key_word(high, word) >> below, key_word(low, word) >> below, key_word(high, 0u), key_word(low, 0u)};
     }
 
-    // Counts a key's digit in the histogram of the edge that it agrees with in all before it; false: it agrees with none. The edges end
-    // there, so that what a key has more is the digit.
+    // Adds the key's digit to the histogram of the edge whose earlier digits it shares. Returns false if it matches neither edge. The edges
+    // are 0 in this digit, so key minus edge is below 256 exactly if the prefixes match, and is then the digit.
     __device__ __forceinline__ bool count(const Key &key, const Leads &leads) {
         const u32 word = KEY_WORDS == 1u ? 0u : leads.word, lead = key_word(key, word) >> leads.below;
         u32 high = lead - leads.high, low = lead - leads.low;
@@ -51,7 +52,7 @@ struct Digits : Kernel {
         return agrees;
     }
 
-    // Between these two keys are counted.
+    // Starts a histogram pass: clears the counts, and returns the Leads to pass to count(). end() completes the pass.
     __device__ __forceinline__ Leads begin(const Part &part, u32 digit, const Edges &edges) {
         for (u32 i = thread; i < 512u * COPIES; i += WG) counts[i] = 0u;
         __syncthreads();
@@ -69,7 +70,7 @@ struct Digits : Kernel {
         __syncthreads();
     }
 
-    // Takes the place of digits_count, and calls agrees(key) for each key that is counted.
+    // The replacement for digits_count() of digits.wgsl. It also calls agrees(key) for each key that matches an edge's prefix.
     template <class Agrees> __device__ __forceinline__ void count_part(const Part &part, u32 digit, const Edges &edges, Agrees agrees) {
         constexpr u32 bytes = BITS / 8u;
         const u32 base = part.base + part.first;
@@ -81,7 +82,7 @@ struct Digits : Kernel {
             if (count(key, leads)) agrees(key);
             if (counts_nan(digit) && key_is_nan(key)) atomicAdd(&counts[NAN_BIN * COPIES + thread % COPIES], 1u);
         };
-        // What stands before the first whole load and behind the last.
+        // Count the unaligned elements before the first 16-byte load and after the last one, one at a time.
         for (u32 i = thread; i < part.count - all * IN_LOAD; i += WG) look(key_of(element_at(base + (i < head ? i : all * IN_LOAD + i))));
         uint4 next[LOADS];
         const auto ask = [&](u32 first, u32 i) { return loads[min(first + thread + i * WG, all - 1u)]; };

@@ -25,7 +25,7 @@ enum {                                                                  // ST_QU
 
 constexpr u64 INFINITY_BITS = 0x7ffull << 52, NAN_BITS = 0xfffull << 51, SIGN_BIT = 1ull << 63;
 
-// A rounded product. The compilers would otherwise fuse it with the next addition.
+// Returns a * b, rounded to double. This keeps compilers from fusing it with a later addition (FMA), which would differ from the CPU.
 ST_FN double product(double a, double b) {
 #ifdef __CUDA_ARCH__
     return __dmul_rn(a, b);
@@ -68,7 +68,7 @@ struct Dtype {
         }
     }
 
-    // Of the floats that are narrower than a double: the stored bits of the mantissa, the exponent's bias, and the bits of infinity.
+    // The format of F32, F16 or BF16: the number of stored mantissa bits, the exponent bias, and the bit pattern of +infinity.
     ST_FN int mantissa() const {
         if (code == F32) return 23;
         return code == F16 ? 10 : 7;
@@ -80,19 +80,23 @@ struct Dtype {
         const u32 unused = 64 - bits();
         if (code == F64) return bitcast<double>(element);
         if (code >= I8) return (code - I8) % 2 == 0 ? double(i64(element << unused) >> unused) : double(element);
+
         const u64 sign = (element << unused) & SIGN_BIT;
         const u32 rest = element & ((1u << (bits() - 1)) - 1);
         if (rest >= infinity()) return bitcast<double>(sign | (rest == infinity() ? INFINITY_BITS : NAN_BITS));
+
         const int field = max(int(rest >> mantissa()), 1); // subnormal numbers have the spacing of field 1
         const double size = (rest - (u32(field - 1) << mantissa())) * power_of_two(field - bias() - mantissa());
         return bitcast<double>(sign | bitcast<u64>(size));
     }
 
-    // Rounds to a float type, once and to nearest even. A carry out of the mantissa raises the exponent.
+    // Returns the bits of `value` in this float dtype, rounded once, to nearest even. If the mantissa rounds up and overflows, the addition
+    // carries into the exponent, as it should.
     ST_FN u64 element_of(double value) const {
         const u64 wide = bitcast<u64>(value), sign = (wide & SIGN_BIT) >> (64 - bits());
         if (code == F64) return wide;
         if (value != value) return infinity() | 1u << (mantissa() - 1);
+
         const int exponent = max(int(wide >> 52 & 0x7ff) - 1023, 1 - bias());
         if (exponent > bias()) return sign | infinity();
         const u32 digits = ::rint(magnitude(value) * power_of_two(mantissa() - exponent));
@@ -111,7 +115,7 @@ ST_FN double plotting_position(double n, double q, double alpha, double beta) {
     return product(n, q) + (alpha + product(q, 1 - alpha - beta)) - 1;
 }
 
-// The fractional rank of quantile q among n elements.
+// Returns the fractional rank, counted from 0, of quantile q among n elements, as `method` defines it.
 ST_FN double position_of(u32 method, double q, double n) {
     const double spread = product(n - 1, q), cdf = product(n, q) - 1;
     switch (method) {
@@ -131,7 +135,7 @@ ST_FN double position_of(u32 method, double q, double n) {
     }
 }
 
-// The rank below a quantile, and the weight of the next one.
+// The position of a quantile: it is interpolated between the elements of ranks `rank` and rank + 1. `weight` is that of the upper one.
 struct Place {
     u32 rank;
     double weight;
@@ -152,11 +156,13 @@ ST_FN double between_numbers(double a, double b, double weight) {
     return scale * (weight < 0.5 ? low + product(span, weight) : high - product(span, 1 - weight));
 }
 
-// For 64-bit integers that a double cannot hold: a compensated sum of exact halves.
+// Returns a + (b - a) * weight for 64-bit integers that a double cannot hold exactly. It splits a and b - a into 32-bit halves, which
+// convert exactly, and adds the terms by compensated summation.
 ST_FN double between_integers(bool is_signed, u64 a, u64 b, double weight) {
     const double upper = is_signed ? double(i32(a >> 32)) : double(u32(a >> 32)), wide = product(u32((b - a) >> 32), 0x1p32);
     const double terms[] = {double(u32(a)), product(wide, weight), product(u32(b - a), weight)};
     double sum = product(upper, 0x1p32), error = ::fma(wide, weight, -terms[1]);
+
     for (const double term : terms) {
         const double next = sum + term, added = next - sum;
         error += (sum - (next - added)) + (term - added);
@@ -169,6 +175,8 @@ ST_FN double between(Dtype dtype, u64 below, u64 above, double weight) {
     const double a = dtype.value_of(below), b = dtype.value_of(above);
     if (weight == 0 || weight == 1) return weight == 0 ? a : b;
     if (dtype.code >= I64 && max(magnitude(a), magnitude(b)) >= 0x1p53) return between_integers(dtype.code == I64, below, above, weight);
+
+    // If one neighbor is infinite, so is the result. Between -infinity and +infinity, the nearer one wins, and the midpoint is NaN.
     if (a == b) return a;
     if (is_infinite(a) != is_infinite(b)) return is_infinite(a) ? a : b;
     if (!is_infinite(a)) return between_numbers(a, b, weight);
@@ -178,7 +186,7 @@ ST_FN double between(Dtype dtype, u64 below, u64 above, double weight) {
 
 // ---- rows ------------------------------------------------------------------------------------------------------------
 
-// How many elements of a sorted row come before its NaNs.
+// Returns the number of non-NaN elements of a sorted row, by binary search. NaNs sort last.
 ST_FN u32 count_numbers(Dtype dtype, const void *array, u64 first, u32 cols) {
     u32 low = 0, high = cols;
     while (low < high) {
@@ -196,8 +204,11 @@ extern "C" __global__ void __launch_bounds__(WG, 1) st_main(const u32 *__restric
                                                             const u32 *, u32 *__restrict__ values, u32 *counts, u32 *, u32 *) {
     const u64 row = (blockIdx.x + u64(blockIdx.y) * numbers.groups_x) * WG + threadIdx.x, first = row * numbers.width;
     if (row >= numbers.rows) return;
+
     const Dtype dtype = {numbers.lo}, result = {numbers.hi};
     const bool has_counts = numbers.flags & FLAG_COUNTS, omits_nan = numbers.flags & FLAG_OMITS_NAN;
+
+    // n is the number of elements to take the quantiles of, or 0 if the result is NaN.
     u32 n = numbers.cols;
     if (dtype.code < I8 && !has_counts) {
         if (omits_nan) {
@@ -206,6 +217,7 @@ extern "C" __global__ void __launch_bounds__(WG, 1) st_main(const u32 *__restric
             n = 0;
         }
     }
+
     for (u32 i = 0; i < numbers.k; i++) {
         const vec4<u32> words = numbers.extra[i];
         u32 offset = words.z;
@@ -214,6 +226,7 @@ extern "C" __global__ void __launch_bounds__(WG, 1) st_main(const u32 *__restric
             n = omits_nan || window[0] == numbers.cols ? window[0] : 0;
             offset -= window[1];
         }
+
         u64 element = result.element_of(bitcast<double>(NAN_BITS));
         if (n > 0) {
             const Place place = place_of(numbers.kind, bitcast<double>(words.x | u64(words.y) << 32), n);
@@ -222,6 +235,7 @@ extern "C" __global__ void __launch_bounds__(WG, 1) st_main(const u32 *__restric
             if (place.weight > 0 || result.code != dtype.code)
                 element = result.element_of(between(dtype, element, dtype.load(selected, index + (place.weight > 0)), place.weight));
         }
+
         result.store(values, numbers.values_base + row * numbers.values_stride + u64(words.w) * numbers.indices_stride, element);
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// radix.h - radix.wgsl with the counting of digits.h, which reads the row once for each digit until few keys agree with the edges:
-// these are kept, and their other digits are counted without the row. Of 64 bits it is mostly read four times instead of nine.
+// radix.h - radix.wgsl with the faster histograms of digits.h. It reads the row once per digit, until few keys match the edges. Those are
+// saved in shared memory, and the remaining digits are counted from there. A row of 64-bit keys is usually read four times, not nine.
 
 constexpr u32 MOST_KEPT = DIGITS > 2u ? 1024u : 1u; // keys
 
@@ -8,7 +8,7 @@ __shared__ Key kept[MOST_KEPT];
 __shared__ u32 kept_count;
 
 struct Radix : Digits {
-    // How many keys agree with the edges after a digit, whose histograms are there still.
+    // Returns how many keys match an edge in all digits up to and including `digit`. `histogram` must still hold that digit's counts.
     __device__ __forceinline__ u32 agreeing(const Part &part, u32 digit, const Edges &edges, bool apart) {
         const u32 high = key_digit(edges.high.key, digit), low = key_digit(edges.low.key, digit);
         if (part.lo == 0u || (!apart && low == high)) return histogram[high];

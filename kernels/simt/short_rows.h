@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// short_rows.h - a warp for each short row, by hand: behind the translated texts that the kernels of queues stand on.
+// short_rows.h - a handwritten top-k kernel with one warp per short row. It is appended to the translated WGSL that the queue kernels
+// share.
 //
-// The whole row is in the warp's registers, element i in lane i % LANES, and nothing else is read. The lanes' best elements are
-// sorted, keys alone: as many elements as are wanted are within the key that stands last among so many. Those within it, a few more
-// than are wanted, are set side by side in shared memory, where each finds its rank by counting who comes before it.
+// The whole row is loaded once into the warp's registers, element i into lane i % LANES. The lanes sort their best keys, and the k-th of
+// these is a bound that at least k elements meet. The elements within that bound, usually only a few more than k, are compacted into shared
+// memory. There each finds its rank by counting the elements that precede it.
 
 constexpr u32 HELD = UNROLL; // elements of a lane
 
@@ -12,7 +13,7 @@ struct ShortRow : Kernel {
 
     __device__ __forceinline__ static u32 lanes_in(lanes_mask mask) { return sizeof(mask) == 8u ? __popcll(mask) : __popc(u32(mask)); }
 
-    // The key of rank `wanted` among the lanes' own; with fewer lanes than are wanted the last of all.
+    // Sorts the lanes' `best` keys with a bitonic network, and returns the wanted-th smallest, or the largest if wanted > LANES.
     __device__ __forceinline__ Key bound_of_lanes(Key best, u32 wanted) {
 #pragma unroll
         for (u32 size = 2u; size <= LANES; size *= 2u) {
@@ -26,7 +27,7 @@ struct ShortRow : Kernel {
         return subgroupShuffle(best, min(wanted, LANES) - 1u);
     }
 
-    // Those of the lanes below this one.
+    // Returns a mask of the lanes with a lower number than this one.
     __device__ __forceinline__ lanes_mask below() { return (lanes_mask(1) << lane) - 1u; }
 
     __device__ __forceinline__ void serve(const Part &part, Key *found_keys, u32 *found_indices) {
@@ -39,7 +40,8 @@ struct ShortRow : Kernel {
             best = select(best, keys[u], key_before(keys[u], best));
         }
         const Key bound = bound_of_lanes(best, wanted);
-        // Of elements equal to the bound the first ones are taken, as many as are missing.
+        // Compact the candidates: all keys below the bound, and as many ties with the bound as are needed to reach `wanted`, lowest index
+        // first.
         u32 before = 0u;
 #pragma unroll
         for (u32 u = 0u; u < HELD; u++) before += lanes_in(__ballot_sync(ALL_LANES, key_before(keys[u], bound)));
@@ -59,7 +61,7 @@ struct ShortRow : Kernel {
             found += lanes_in(entering);
         }
         __syncwarp();
-        // They stand in the order of their indices, so of equal keys the first comes first.
+        // Rank each candidate by counting those that precede it. They are stored in index order, so comparing slots breaks ties by index.
         u32 placed = 0u;
         for (u32 slot = lane; slot - lane < found; slot += LANES) {
             const bool is_there = slot < found;

@@ -51,7 +51,8 @@ template <class T> struct alignas(4 * sizeof(T)) vec4 { // so that one instructi
     vec4() = default;
     ST_CONSTANT vec4(T x, T y, T z, T w) : x(x), y(y), z(z), w(w) {}
     ST_CONSTANT explicit vec4(T all) : x(all), y(all), z(all), w(all) {}
-    // It selects among values. Selecting among addresses would make AMD's compiler copy a uniform block to private memory.
+    // This copies the components, and selects a value. Selecting an address would make AMD's compiler copy a uniform block to private
+    // memory.
     ST_CONSTANT T operator[](u32 i) const {
         const T a = x, b = y, c = z, d = w;
         return i == 0 ? a : i == 1 ? b : i == 2 ? c : d;
@@ -89,7 +90,7 @@ template <class T> ST_CONSTANT vec3<T> select(vec3<T> no, vec3<T> yes, vec3<bool
 
 // ---- numbers and their bits ------------------------------------------------------------------------------------------
 
-// The type is that of a + b, so a literal without a suffix takes that of the other operand, as in WGSL.
+// min and max return the type of a + b. So min(1, x) with a u32 x returns u32: as in WGSL, a plain literal adopts the other operand's type.
 template <class A, class B> ST_CONSTANT auto min(A a, B b) -> decltype(a + b) { return a < b ? a : b; }
 template <class A, class B> ST_CONSTANT auto max(A a, B b) -> decltype(a + b) { return a > b ? a : b; }
 ST_CONSTANT vec2<u32> min(vec2<u32> a, vec2<u32> b) { return {min(a.x, b.x), min(a.y, b.y)}; }
@@ -104,7 +105,7 @@ template <class To, class From> ST_FN To bitcast(From bits) {
     return word.after;
 }
 
-// These take f32 alone: with an integer, a kernel does not compile.
+// Defines a WGSL math function for f32 only. The deleted template makes a call with an integer fail to compile, instead of converting it.
 #define ST_REAL(name, function)                                                                                                            \
     template <class T> T name(T) = delete;                                                                                                 \
     ST_FN f32 name(f32 a) { return function(a); }
@@ -119,7 +120,7 @@ ST_FN vec4<f32> fma(vec4<f32> a, vec4<f32> b, vec4<f32> c) {
     return {fmaf(a.x, b.x, c.x), fmaf(a.y, b.y, c.y), fmaf(a.z, b.z, c.z), fmaf(a.w, b.w, c.w)};
 }
 
-// CUDA's functions are no constants, so constants are counted out.
+// CUDA's __popc and __clz are not constexpr, so in constant expressions these two functions count the bits with a loop.
 ST_CONSTANT u32 countOneBits(u32 a) {
     if (!__builtin_is_constant_evaluated()) return __popc(a);
     u32 count = 0;
