@@ -12,7 +12,7 @@ const site = fileURLToPath(new URL('../build/web/site/', import.meta.url));
 const usage = `usage: node web/serve.mjs [PORT]
 Shows the pages of build/web/site at http://127.0.0.1:PORT/; PORT defaults to 8400, and 0 picks a free port.`;
 
-/** The file of a request within a folder; undefined where there is none. */
+/** Returns the path of the file in `folder` that a request's URL names, or undefined if there is none, or it is outside the folder. */
 function fileOf(folder, url) {
     let name;
     try {
@@ -24,7 +24,7 @@ function fileOf(folder, url) {
     return file.startsWith(folder) && !file.includes('\0') && statSync(file, { throwIfNoEntry: false })?.isFile() ? file : undefined;
 }
 
-/** Answers a request for a file. isolated: with the headers. */
+/** Serves a file from `folder`, or a 404. If `isolated` is true, it adds the cross-origin isolation headers, which threads need. */
 export function answer(folder, request, response, isolated = true) {
     const file = fileOf(folder, request.url);
     if (isolated) {
@@ -40,7 +40,7 @@ export function answer(folder, request, response, isolated = true) {
     else createReadStream(file).pipe(response);
 }
 
-/** Ends the program with a reason. */
+/** Prints an error message, and sets the process's exit status. */
 function fail(status, reason) {
     console.error(`serve.mjs: ${reason}`);
     process.exitCode = status;

@@ -14,33 +14,33 @@ export class Disk {
     #y = 0;
     #strength = 1;
 
-    /** @param {Int32Array} parents of each node; -1: none */
+    /** @param {Int32Array} parents the parent of each node, or -1 for a root. The image is `side` pixels square. */
     constructor(side, parents, root) {
         this.side = side;
         this.parents = parents;
         this.pixels = new Uint8ClampedArray(side * side * 4);
         this.whole = new Uint32Array(this.pixels.buffer);
-        /** Where each node was drawn, in pixels. */
+        /** The pixel coordinates at which each node was last drawn: x and y, interleaved. */
         this.places = new Float32Array(2 * parents.length);
         this.view = new View(parents.length);
         const { order, sizes } = sizesOf(parents);
         this.sizes = sizes;
-        /** The nodes whose trees have a colour of their own. */
+        /** The roots of the subtrees that get a color of their own. */
         this.heads = headsOf(parents, sizes, root);
         this.order = order.sort((a, b) => sizes[b] - sizes[a]); // what is fine is drawn above what is coarse
         this.widths = Float32Array.from(sizes, (size) => 0.9 + 0.45 * Math.log2(size));
         this.colours = coloursOf(parents, this.order, this.heads);
-        /** 1 for the nodes of the tree that is looked at. */
+        /** 1 for each node of the highlighted subtree, and 0 for the others. */
         this.inTree = new Uint8Array(parents.length);
         this.choose(root);
     }
 
-    /** A node's children, the largest tree first. */
+    /** Returns a node's children, the one with the largest subtree first. */
     kindsOf(node) {
         return this.order.filter((each) => this.parents[each] === node);
     }
 
-    /** Looks at a node's tree from now on; at its parent's where it has no children. */
+    /** Highlights a node's subtree, or its parent's if the node is a leaf. */
     choose(node) {
         const { parents, inTree } = this, top = this.sizes[node] > 1 || parents[node] < 0 ? node : parents[node];
         for (const each of this.order) inTree[each] = each === top || inTree[parents[each]] === 1; // parents come first
@@ -87,8 +87,9 @@ export class Disk {
     }
 
     /**
-     * For each column, or row, whose middle the line passes, the pixels across it, by how much of each is covered. So the pieces of an arc
-     * share no pixel.
+     * Draws an antialiased line of half-width `half`, in the node's color. It steps along the longer axis, and blends the pixels across the
+     * line by their coverage. A column (or row) is drawn only if the line passes its center, so consecutive segments of an arc share no
+     * pixel.
      */
     #line(x0, y0, x1, y1, half, node) {
         const isFlat = Math.abs(x1 - x0) >= Math.abs(y1 - y0), [a0, b0, a1, b1] = isFlat ? [x0, y0, x1, y1] : [y0, x0, y1, x1];
@@ -121,7 +122,7 @@ export class Disk {
         pixels[at + 2] += (colours[3 * node + 2] - pixels[at + 2]) * share;
     }
 
-    /** The node that is drawn nearest to a pixel, within some pixels; -1: none. */
+    /** Returns the node that was drawn nearest to pixel (x, y), or -1 if none is closer than `within` pixels. */
     nearest(x, y, within = 12) {
         let best = -1, least = within * within;
         for (let node = 0; node < this.parents.length; node++) {
@@ -132,7 +133,7 @@ export class Disk {
     }
 }
 
-/** How many nodes are in each one's tree, itself included; and all nodes, children before their parents. */
+/** Returns `sizes`, the number of nodes in each node's subtree including itself, and `order`, all nodes with children before parents. */
 function sizesOf(parents) {
     const waiting = new Int32Array(parents.length), sizes = new Int32Array(parents.length).fill(1), order = [];
     for (const parent of parents) if (parent >= 0) waiting[parent]++;
@@ -146,7 +147,10 @@ function sizesOf(parents) {
     return { order, sizes };
 }
 
-/** Begins with the root, and takes the largest group apart into its children until there are enough. */
+/**
+ * Chooses up to GROUPS subtrees to color, and returns their roots. Starting from the whole tree, it repeatedly replaces the largest subtree
+ * by those of its children that have at least LEAST_PART of all nodes.
+ */
 function headsOf(parents, sizes, root) {
     let heads = [root];
     for (;;) {

@@ -2,7 +2,7 @@
 // arrays.js - validates arguments, and describes typed arrays as rows of one of the library's twelve dtypes.
 import { isDetached } from './module.js';
 
-/** Kinds of include/spiraltorch/rank.h, and bits of `how` of exports.h. */
+/** The selection kinds of include/spiraltorch/rank.h, followed by the bits of the exports' `how` argument (exports.h). */
 export const kinds = { topk: 1, midk: 2, bottomk: 3, window: 4 };
 export const DESCENDING = 1;
 const UNSORTED = 2, WIDE_INDICES = 4, NAN_SHIFT = 3;
@@ -29,7 +29,10 @@ export const dtypes = {
 };
 for (const [name, dtype] of Object.entries(dtypes)) Object.assign(dtype, { name, size: dtype.Type.BYTES_PER_ELEMENT });
 
-/** Arrays by their names, which hold for those of other windows, and for classes that extend them, such as Node's Buffer. */
+/**
+ * Maps a typed array's class name to its dtype. Unlike instanceof, a name also matches arrays from other realms, such as iframes.
+ * Subclasses, such as Node's Buffer, have their base class's Symbol.toStringTag, and so match too.
+ */
 const natural = new Map(Object.values(dtypes).filter(({ name }) => !name.endsWith('f16')).map((dtype) => [dtype.Type.name, { dtype, Type: dtype.Type }]));
 natural.set('Uint8ClampedArray', { dtype: dtypes.u8, Type: Uint8ClampedArray });
 if (typeof Float16Array === 'function') natural.set('Float16Array', { dtype: dtypes.f16, Type: Float16Array });
@@ -42,7 +45,7 @@ export function dtypeOf(name, argument = 'dtype') {
 
 export const dtypeByNumber = (number) => Object.values(dtypes)[number - 1];
 
-/** A value in a message: short, whatever it is. */
+/** Formats any value briefly, for an error message. */
 export function show(value) {
     if (typeof value === 'string') return `"${value.slice(0, 40)}"`;
     if (typeof value === 'bigint') return `${value}n`.slice(0, 40);
@@ -60,7 +63,7 @@ export function integer(value, argument, least = -Infinity) {
     return value;
 }
 
-/** A whole number that the module's 32-bit arguments can carry; the library says whether it is a good one. */
+/** Returns `value` if it is an integer that fits a 32-bit WebAssembly argument, and throws otherwise. The C library checks its range. */
 export function whole(value, argument) {
     if (typeof value !== 'number') throw wrongType(argument, 'a number', value);
     if (!Number.isInteger(value) || Math.abs(value) >= 2 ** 31) {
@@ -69,7 +72,7 @@ export function whole(value, argument) {
     return value;
 }
 
-/** The same, but not negative. */
+/** Like whole(), but also throws for a negative value. */
 export function countOf(value, argument) {
     if (whole(value, argument) < 0) throw new RangeError(`${argument}: ${value} is negative`);
     return value;
@@ -78,7 +81,7 @@ export function countOf(value, argument) {
 /** A number that asks for all there is, Infinity too, as one that no array exceeds. */
 export const atMost31Bits = (value) => (typeof value === 'number' ? Math.min(value, 2 ** 31 - 1) : value);
 
-/** One word of a list, by its position. */
+/** Returns the index of `value` in `words`, the allowed strings of an argument. Throws if it is not among them. */
 export function word(value, words, argument) {
     const position = words.indexOf(value);
     if (position < 0) throw new TypeError(`${argument}: ${show(value)} is not one of ${words.join(', ')}`);
@@ -95,7 +98,7 @@ export function optionsOf(options, names, argument = 'options') {
     return options;
 }
 
-/** The options of a kind of selection. */
+/** Validates the keys of a selection's options, and returns the options. Only a window accepts `descending`. */
 export function optionsFor(kind, options) {
     return optionsOf(options, kind === kinds.window ? windowOptions : selectOptions);
 }
@@ -105,7 +108,7 @@ export function ranksOf(kind, lo, hi, cols) {
     return kind === kinds.window && lo <= hi ? [Math.min(lo, cols), Math.min(hi, cols)] : [lo, hi];
 }
 
-/** An option that is on or off. */
+/** Returns `value` if it is a boolean, and throws otherwise. */
 export function flag(value, argument) {
     if (typeof value !== 'boolean') throw wrongType(argument, 'true or false', value);
     return value;
@@ -117,7 +120,7 @@ export function indexTypeOf(Type = Int32Array) {
     throw new TypeError(`indices: expected Int32Array or BigInt64Array, got ${typeof Type === 'function' ? Type.name : show(Type)}`);
 }
 
-/** The options that selections and streams share, as bits. */
+/** Validates the options that selections and streams share, and packs them into the exports' `how` bit mask. */
 export function howOf({ sorted = true, nan = 'greatest', descending = false, indices } = {}) {
     return (flag(descending, 'descending') ? DESCENDING : 0) | (flag(sorted, 'sorted') ? 0 : UNSORTED) |
         (indexTypeOf(indices) === BigInt64Array ? WIDE_INDICES : 0) | (word(nan, nanRules, 'nan') << NAN_SHIFT);
@@ -192,7 +195,10 @@ export function rowsOf(x, argument = 'x') {
     return { data, dtype, Type, shape, rows, cols }; // spreading the two would take as long as a small selection
 }
 
-/** The bits of a number in half precision, rounded to nearest, ties to even: f16 has 10 bits of fraction, and bf16 7. */
+/**
+ * Returns the bits of `value` as a 16-bit float, rounded to nearest even. `fraction` and `bias` are the format's mantissa bits and exponent
+ * bias: 10 and 15 for f16, 7 and 127 for bf16.
+ */
 function halfOf(value, fraction, bias) {
     const sign = value < 0 || Object.is(value, -0) ? 0x8000 : 0, size = Math.abs(value), infinity = (2 * bias + 1) << fraction;
     if (size === Infinity) return sign | infinity;

@@ -8,7 +8,7 @@
 
 typedef struct web_canvas {
     st_fractal_scheduler *scheduler;
-    st_fractal_patch patch; /* what is pushed next; its relation is filled by JavaScript */
+    st_fractal_patch patch; /* the next patch to push; JavaScript fills its relation matrix */
     st_canvas *canvas;
     const uint8_t *pixels;
 } web_canvas;
@@ -20,7 +20,7 @@ WEB_EXPORT(canvas_free) void web_canvas_free(web_canvas *canvas) {
     free(canvas);
 }
 
-/* NULL where it is refused, or there is no memory. */
+/* Creates a scheduler for rows x cols relations, and a canvas. Returns NULL if an argument is invalid or memory runs out. */
 WEB_EXPORT(canvas_create)
 web_canvas *web_canvas_create(int32_t capacity, int32_t rows, int32_t cols, int32_t width, int32_t height, int32_t palette) {
     web_canvas *made = calloc(1, sizeof *made);

@@ -5,7 +5,7 @@ import { compile, Instance, locateAll } from './module.js';
 
 let instance;
 
-/** Loads the module of the pictures; once, before the first FractalCanvas. wasm: as load() takes it. */
+/** Loads the WebAssembly module. Await it before creating a FractalCanvas. options.wasm overrides the module, as in load(). */
 export async function init(options) {
     const { wasm = locateAll } = optionsOf(options, ['wasm']);
     instance ??= await Instance.create(await compile(wasm));
@@ -20,13 +20,13 @@ export function palettes() {
     return names;
 }
 
-/** The module, for what is drawn. */
+/** Returns the WebAssembly instance that init() loaded. Throws if init() has not finished. */
 export function loaded() {
     if (instance === undefined) throw new Error('canvas: await init() first');
     return instance;
 }
 
-/** A ring of relations, and the one picture that is drawn of them. Nothing is allocated after it is made. */
+/** A ring buffer of relation matrices, and the image that is rendered from their blend. All memory is allocated in the constructor. */
 export class FractalCanvas {
     #handle;
     #size;
@@ -35,10 +35,10 @@ export class FractalCanvas {
     #frame;
 
     /**
-     * @param {number} capacity relations that the ring holds: the newest
-     * @param {number} width of the picture, in pixels
-     * @param {number} height of the picture
-     * @param {{ rows?: number, cols?: number, palette?: string }} [options] the relations' shape, else height x width
+     * @param {number} capacity how many relations the ring buffer holds
+     * @param {number} width the image's width in pixels
+     * @param {number} height the image's height in pixels
+     * @param {{ rows?: number, cols?: number, palette?: string }} [options] rows x cols is a relation's shape, height x width by default
      */
     constructor(capacity, width, height, options) {
         const { rows = height, cols = width, palette = 'aurora' } = optionsOf(options, ['rows', 'cols', 'palette']);
@@ -56,7 +56,7 @@ export class FractalCanvas {
         return this.#handle;
     }
 
-    /** Copies a relation, rows x cols numbers, into the ring, where it displaces the oldest if there is no room. */
+    /** Copies a relation, a Float32Array of rows x cols elements, into the ring buffer. If that is full, the oldest is dropped. */
     push(relation, options) {
         const { coherence = 1, tension = 0, depth = 0 } = optionsOf(options, ['coherence', 'tension', 'depth']);
         const handle = this.#canvas, [rows, cols] = this.#shape, { exports } = instance;
@@ -68,12 +68,12 @@ export class FractalCanvas {
         instance.check(exports.canvas_push(handle, coherence, tension, whole(depth, 'depth')));
     }
 
-    /** The values that get the first and the last colour; until this is called, each picture's own least and greatest. */
+    /** Sets the values that map to the palette's first and last color. By default, each frame uses its own minimum and maximum. */
     range(low, high) {
         instance.check(instance.exports.canvas_range(this.#canvas, low, high));
     }
 
-    /** Folds the ring and draws it: width x height pixels of red, green, blue and alpha, always in the same place. */
+    /** Blends the buffered relations, and returns the image as width x height RGBA pixels. Each call overwrites the same memory. */
     refresh() {
         return this.#draw(false);
     }
@@ -96,7 +96,7 @@ export class FractalCanvas {
         canvas.getContext('2d').putImageData(this.#frame, 0, 0);
     }
 
-    /** Draws into a texture of WebGPU, of format rgba8unorm and at least this size. */
+    /** Renders into a WebGPU texture, which must have the format rgba8unorm and be at least as large as the image. */
     upload(device, texture) {
         const [width, height] = this.#size;
         device.queue.writeTexture({ texture }, this.#draw(true), { bytesPerRow: width * 4 }, [width, height]);

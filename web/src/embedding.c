@@ -5,7 +5,10 @@
 #include "exports.h"
 #include "spiraltorch/spiraltorch.h"
 
-/* pairs: child and ancestor of each, one after the other. NULL where it is refused, or there is no memory. */
+/*
+ * Starts training. `pairs` has `count` pairs of node numbers, each a child and then its ancestor. Returns NULL if an argument is invalid or
+ * memory runs out.
+ */
 WEB_EXPORT(embedding_open)
 st_embedding_epochs *web_embedding_open(st_context *context, int32_t nodes, int32_t count, const int32_t *pairs, int32_t dimension,
                                         int32_t epochs, double seed) {
@@ -23,7 +26,7 @@ st_embedding_epochs *web_embedding_open(st_context *context, int32_t nodes, int3
     return opened;
 }
 
-/* 1: there are more epochs; 0: that was the last; below 0: a status. */
+/* Trains one epoch. Returns 1 if more epochs remain, 0 after the last one, or a negative st_status on failure. */
 WEB_EXPORT(embedding_next) int32_t web_embedding_next(st_embedding_epochs *epochs) {
     int32_t more = 0;
     const st_status status = st_embedding_next(epochs, &more, NULL);

@@ -8,10 +8,10 @@ const COMPLEX = 0, REAL = 1;
 export const norms = ['backward', 'ortho', 'forward'];
 const shared = ['axes', 'norm'];
 const MOST_AXES = 8;
-/** Transforms that are kept for the next call of their kind, with their tables; the one that was longest unused goes first. */
+/** The capacity of the LRU cache of FFT plans, with their twiddle tables. */
 const MOST_KEPT = 8;
 
-/** An array of real or complex numbers, with its shape and the axes that are transformed. */
+/** Validates an FFT's input and options. Returns its data, dtype and shape, the nonnegative axes to transform, and the norm's number. */
 function signalOf(x, isComplex, { axes = -1, norm = 'backward' }) {
     const { data, dtype, shape: given } = arrayOf(x), declared = Array.isArray(x) && given.length === 1 ? undefined : given;
     if (dtype.name !== 'f32' && dtype.name !== 'f64') throw wrongType('x', 'a Float32Array or a Float64Array', data);
@@ -31,7 +31,7 @@ function signalOf(x, isComplex, { axes = -1, norm = 'backward' }) {
 
 const withSize = (shape, axis, size) => shape.map((own, at) => (at === axis ? size : own));
 
-/** The module, with the transforms that were made last. */
+/** A WebAssembly instance that runs FFTs, with a cache of the most recently used plans. */
 class Transformer {
     #instance;
     #context;
@@ -74,13 +74,13 @@ class Transformer {
     }
 }
 
-/** Transforms of an engine. Arguments are read at once, so that the caller may change its arrays after a call. */
+/** An engine's FFT methods. The input is used or copied before the first await, so the caller may reuse its arrays right after a call. */
 export class Transforms {
     #source;
     #opening;
     #opened;
 
-    /** source: wasm and table, as load() has them */
+    /** `source` is { wasm, table }: the module to load on the first call, and an optional tuning table. */
     constructor(source) {
         this.#source = source;
     }
@@ -105,7 +105,7 @@ export class Transforms {
         return this.#run({ ...asked, form: REAL, inverse: true, sizes: shape, shape, parts: 1 });
     }
 
-    /** Refuses later calls; those under way end. */
+    /** Makes later calls reject. Calls that are already in progress still finish. */
     close() {
         this.#source = this.#opened = undefined;
     }

@@ -6,8 +6,8 @@
 #include "spiraltorch/spiraltorch.h"
 
 /*
- * sizes: the extents of the array, of its real side where a REAL transform has one; then the axes, of which that one halves the last.
- * NULL where it is refused.
+ * Creates an FFT plan. `sizes` holds the array's `dimensions` extents, followed by the `axis_count` axes to transform. For ST_FFT_REAL, the
+ * extents are those of the real array, and the complex one has n / 2 + 1 elements along the last listed axis. Returns NULL on failure.
  */
 WEB_EXPORT(fft_open)
 st_fft *web_fft_open(st_context *context, int32_t form, int32_t inverse, int32_t norm, st_dtype dtype, int32_t dimensions,
@@ -43,13 +43,14 @@ WEB_EXPORT(fft_run) st_status web_fft_run(const st_fft *fft, const void *input, 
 }
 
 /*
- * sin x and 1 - cos x for an angle of up to a turn, to more digits than a double has: by their series for a 64th of it, which is then
- * doubled six times. libc's own functions for 128 bits are as long as all that plans a transform.
+ * Computes sin(angle) in *sine and 1 - cos(angle) in *rest, for angles up to 2 pi, to more than double precision. It sums the Taylor series
+ * for angle / 64, and applies the double-angle formulas six times. libc's 128-bit sinl and cosl would add as much code as the whole FFT
+ * planner.
  */
 static void turn(long double angle, long double *sine, long double *rest) {
     const long double x = angle / 64, square = x * x;
     long double term = x, s = 0, r = 0;
-    for (int i = 1; i < 20; i += 2) { /* term: x^i / i!, with its sign in the sine's series */
+    for (int i = 1; i < 20; i += 2) { /* term is x^i / i!, with the alternating sign of the sine's series */
         s += term;
         r += term * x / (long double)(i + 1);
         term *= -square / (long double)((i + 1) * (i + 2));

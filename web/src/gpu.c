@@ -6,14 +6,14 @@
 #include "exports.h"
 #include "spiraltorch/spiraltorch.h"
 
-/* A device, as WebGPU describes it. */
+/* A GPU's limits and capabilities, as WebGPU reports them. */
 struct web_gpu {
     st_dispatch_limits limits;
     st_device_caps caps;
     int32_t is_software;
 };
 
-/* A plan, and the dispatches that were made of it last. */
+/* A GPU plan, and the dispatches that gpu_compose last generated from it. */
 struct web_gpu_plan {
     const web_gpu *gpu;
     st_plan plan;
@@ -26,8 +26,8 @@ struct web_gpu_plan {
     int32_t view_outputs;
     int64_t segment_length;
     st_dispatches *dispatches;
-    char kernel[32];    /* the name of the kernel of a dispatch that was shown last */
-    uint32_t shown[12]; /* of one dispatch: groups, parts of three buffers, numbers and key as address and bytes */
+    char kernel[32];    /* the kernel name of the dispatch that gpu_dispatch last returned */
+    uint32_t shown[12]; /* the array that gpu_dispatch returns to JavaScript */
 };
 
 const st_device_caps *web_gpu_caps(const web_gpu *gpu) { return &gpu->caps; }
@@ -66,7 +66,7 @@ web_gpu *web_gpu_create(int32_t invocations, int32_t shared_bytes, int32_t group
     return gpu;
 }
 
-/* After a run that left flags in its state. */
+/* Makes later plans avoid the driver faults that a run reported. `flags` is the first word of that run's state buffer. */
 WEB_EXPORT(gpu_avoid) void web_gpu_avoid(web_gpu *gpu, int32_t flags) { gpu->limits.avoid |= (uint32_t)flags; }
 
 WEB_EXPORT(gpu_plan_free) void web_gpu_plan_free(web_gpu_plan *plan) {
@@ -140,7 +140,7 @@ web_gpu_plan *web_gpu_plan_view(const web_gpu *gpu, int32_t dimensions, const in
     return made;
 }
 
-/* How many Choices are worth measuring for a plan's request; 0 where there is no memory. */
+/* Lists, once, the kernel configurations worth benchmarking for the plan's request. Returns their number, or 0 on failure. */
 WEB_EXPORT(gpu_candidates) int32_t web_gpu_candidates(web_gpu_plan *plan) {
     const st_rank_request *request = &plan->plan.request;
     int32_t count = 0;
@@ -153,7 +153,7 @@ WEB_EXPORT(gpu_candidates) int32_t web_gpu_candidates(web_gpu_plan *plan) {
     return count;
 }
 
-/* Puts one of them in the place of the planner's, which -1 brings back. */
+/* Switches the plan to configuration number `candidate` of gpu_candidates. -1 restores the planner's original choice. */
 WEB_EXPORT(gpu_try) void web_gpu_try(web_gpu_plan *plan, int32_t candidate) {
     plan->plan = plan->planned;
     if (candidate < 0) return;
@@ -185,7 +185,11 @@ WEB_EXPORT(gpu_count) int32_t web_gpu_count(const web_gpu_plan *plan) { return s
 
 WEB_EXPORT(gpu_scratch) double web_gpu_scratch(const web_gpu_plan *plan) { return (double)st_dispatches_scratch(plan->dispatches); }
 
-/* web_gpu_plan.shown of a dispatch: buffers of a browser are small enough for 32 bits. */
+/*
+ * Describes dispatch number `position` to JavaScript, in 12 words that are valid until the next call: the workgroup counts in x and y; the
+ * offset and size of the input, values and indices; and the address and size of the uniform data and of the pipeline's cache key. A
+ * browser's buffers are small enough for 32-bit sizes. Returns NULL if there is no such dispatch.
+ */
 WEB_EXPORT(gpu_dispatch) const uint32_t *web_gpu_dispatch(web_gpu_plan *plan, int32_t position) {
     st_dispatch dispatch = {.struct_size = sizeof dispatch};
     if (st_dispatches_at(plan->dispatches, position, &dispatch) != ST_OK) return NULL;
@@ -208,7 +212,7 @@ WEB_EXPORT(gpu_dispatch) const uint32_t *web_gpu_dispatch(web_gpu_plan *plan, in
 
 WEB_EXPORT(gpu_kernel) const char *web_gpu_kernel(const web_gpu_plan *plan) { return plan->kernel; }
 
-/* A dispatch's WGSL, to be released; NULL where there is no memory. */
+/* Returns the WGSL source of dispatch number `position`, which the caller must free with `release`. Returns NULL on failure. */
 WEB_EXPORT(gpu_text) char *web_gpu_text(const web_gpu_plan *plan, int32_t position) {
     uint64_t length = 0;
     (void)st_dispatches_text(plan->dispatches, position, NULL, 0, &length);

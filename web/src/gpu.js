@@ -14,7 +14,7 @@ import { byteView, closed, compile, Instance } from './module.js';
 /** One for each of the two faults that a driver may show, and one that avoids both. */
 const MAX_TRIALS = 3;
 
-/** An adapter, or why there is none. */
+/** Requests a WebGPU adapter. Resolves to { adapter, reason: '' }, or to { reason } with an explanation if there is none. */
 export async function findAdapter() {
     if (!globalThis.navigator?.gpu) return { reason: 'this runtime has no WebGPU' };
     const adapter = await navigator.gpu.requestAdapter({ powerPreference: 'high-performance' }).catch(() => null);
@@ -37,7 +37,7 @@ function warnIfSubgroupsDiffer(table, { lanes, device }) {
 /** Makes later plans avoid what a state's flags name. */
 const avoid = ({ instance, handle }, flags) => instance.exports.gpu_avoid(handle, flags);
 
-/** Selections on a GPU. Its inputs are typed arrays, or buffers of its device. */
+/** An engine's `gpu` object: runs selections on WebGPU. Inputs are arrays, or GPUBuffers that belong to its device. */
 export class Gpu {
     #adapter;
     #given;
@@ -50,11 +50,11 @@ export class Gpu {
     #context;
     #isClosed = false;
     #isTuning = false;
-    /** How many dispatches the last call made. */
+    /** The number of compute dispatches in the last call. */
     dispatches = 0;
     /** For the report page: the names of the kernels that the last call ran. */
     kernels = [];
-    /** For measuring and tests: called with the instance and each plan, whose Choice it may change. */
+    /** A hook for benchmarks and tests: onPlan(ready, plan) is called before each plan is compiled, and may change its configuration. */
     onPlan;
 
     constructor(adapter, { device, wasm, table, rules = '' } = {}) {
@@ -65,7 +65,7 @@ export class Gpu {
         this.#rules = rules;
     }
 
-    /** The GPUDevice that runs it: buffers must be its own. */
+    /** A promise of the GPUDevice in use. GPUBuffers that are passed in must have been created on this device. */
     get device() {
         return this.ready().then(({ device }) => device.device);
     }
@@ -152,12 +152,12 @@ export class Gpu {
         }
     }
 
-    /** Refuses later calls; those under way end. */
+    /** Makes later calls reject. Calls that are already in progress still finish. */
     close() {
         this.#isClosed = true;
     }
 
-    /** Rows in a buffer: f32, and one row, where nothing else is said. */
+    /** Like rowsOf(), but also accepts a GPUBuffer. Unless x gives a dtype or a shape, the buffer is read as one row of f32. */
     #rowsOf(x) {
         const data = isBuffer(x) ? x : x?.data;
         if (!isBuffer(data)) return rowsOf(x);

@@ -5,12 +5,15 @@ import { wrongType } from './arrays.js';
 /** ST_BINDING_* of include/spiraltorch/dispatch.h. A selection's LISTS are its lengths, and an FFT's are its twiddle factors. */
 export const BINDINGS = { input: 0, numbers: 1, lengths: 2, values: 3, indices: 4, scratch: 5, state: 6 };
 const READ_TYPES = { input: 'read-only-storage', numbers: 'uniform', lengths: 'read-only-storage' };
-/** What stands in for a buffer that a dispatch does not use: a part for each that is written, since no two may overlap. */
+/**
+ * The size in bytes of a dummy binding, which replaces a buffer that a dispatch does not use. Each writable binding gets its own range of
+ * the dummy buffer, because WebGPU forbids writable bindings to overlap.
+ */
 export const ASIDE = 256;
-/** Compiled kernels that a device keeps; the oldest goes first. */
+/** The capacity of a device's cache of compiled pipelines. When it is full, the oldest is evicted. */
 const MOST_PIPELINES = 256;
 
-/** Limits that large inputs and quick kernels profit from; all others stay at WebGPU's defaults. */
+/** The limits that are requested at the adapter's maximum, for large inputs and faster kernels. The others keep WebGPU's defaults. */
 const wanted = ['maxBufferSize', 'maxStorageBufferBindingSize', 'maxComputeInvocationsPerWorkgroup', 'maxComputeWorkgroupSizeX',
     'maxComputeWorkgroupStorageSize'];
 
@@ -57,7 +60,10 @@ async function explain(device, error) {
     throw error;
 }
 
-/** A device with what its kernels share. It may be lost at any time; then another takes its place. */
+/**
+ * A GPUDevice, with the layouts, dummy buffers and pipeline cache that its kernels share. If the device is lost, `lost` is set to the
+ * reason, and Gpu.ready() opens a new Device unless the application supplied this one.
+ */
 export class Device {
     #pipelines = new Map();
 
@@ -79,13 +85,13 @@ export class Device {
         return made;
     }
 
-    /** Threads of a subgroup, where all have so many. */
+    /** The subgroup size, or 0 if the device has no subgroups or their size can vary. */
     get lanes() {
         const { subgroupMinSize: least, subgroupMaxSize: most } = this.device.adapterInfo ?? {};
         return this.device.features.has('subgroups') && least > 0 && least === most ? least : 0;
     }
 
-    /** A compiled kernel; each is compiled once. text is asked for where it is new. */
+    /** Returns a promise of the compute pipeline for `key`, from the cache if possible. On a miss, text() is called for the WGSL source. */
     pipeline(key, label, text) {
         if (!this.#pipelines.has(key)) {
             const own = text(), code = (/subgroup/.test(own) ? 'enable subgroups;\ndiagnostic(off, subgroup_uniformity);\n' : '') + own;

@@ -5,7 +5,7 @@ import { ASIDE, BINDINGS, guarded } from './gpu_device.js';
 
 /** ST_OUT_VALUES and ST_OUT_INDICES of include/spiraltorch/rank.h, for those that are wanted. */
 export const outputsOf = ({ values, indices }) => (values ? 1 : 0) | (indices ? 2 : 0);
-/** Words of STATE: flags, then row and column of the first NaN. */
+/** The initial contents of the state buffer. Its first words are the fault flags, and the row and column of the first NaN (none yet). */
 export const FRESH_STATE = new Uint32Array([0, 0xffffffff, 0xffffffff, 0]);
 
 /** Throws if a run's state locates a NaN, which it does only with nan: 'error'. */
@@ -22,7 +22,10 @@ export function planOf({ instance, context, handle }, { kind, how, dtype, rows, 
     return plan;
 }
 
-/** The dispatches of a plan, copied out of the module's memory: other calls may come between this one and its answer. */
+/**
+ * Reads a plan's dispatches, and starts compiling their pipelines. The data is copied out of WebAssembly memory, because other calls may
+ * overwrite that while this one awaits.
+ */
 function readDispatches(instance, plan, device) {
     const { exports } = instance, parts = [];
     for (let position = 0; position < exports.gpu_count(plan); position++) {

@@ -40,7 +40,7 @@ export class Run {
             values: { buffer: values }, indices: { buffer: indices } });
     }
 
-    /** Runs it so often, and waits for the last: milliseconds of all. */
+    /** Runs the program `runs` times in one submission, and resolves to the total time in milliseconds. */
     async time(runs) {
         const { device, gpu } = this.#program, { queue } = gpu, encoder = gpu.createCommandEncoder();
         this.#program.record(encoder, this.#groups, runs);

@@ -3,7 +3,10 @@
 import { optionsOf, show, whole } from './arrays.js';
 import { loaded } from './canvas.js';
 
-/** Names and pairs of a table whose lines have a thing, a tab and what it is a kind of. Lines that begin with # are passed over. */
+/**
+ * Parses lines of the form "child<TAB>parent", skipping empty ones and those that start with #. Returns the distinct `names`, and `pairs`
+ * of indices into them: child, parent, child, parent and so on.
+ */
 export function readPairs(text) {
     if (typeof text !== 'string') throw new TypeError(`text: expected a string, got ${show(text)}`);
     const numbers = new Map(), pairs = [];
@@ -28,8 +31,8 @@ export class Hierarchy {
     #points;
 
     /**
-     * @param {number} nodes their numbers are 0 to nodes - 1
-     * @param {Int32Array} pairs a child and its parent, and so on
+     * @param {number} nodes the number of nodes, which are numbered from 0
+     * @param {Int32Array} pairs the edges as node numbers: child, parent, child, parent and so on
      */
     constructor(nodes, pairs, options) {
         const { dimension = 2, epochs = 300, seed = 1 } = optionsOf(options, ['dimension', 'epochs', 'seed']);
@@ -49,7 +52,7 @@ export class Hierarchy {
         this.#length = nodes * dimension;
     }
 
-    /** Trains one epoch; false after the last one. */
+    /** Trains one epoch, and returns whether more epochs remain. */
     next() {
         this.#used();
         const more = this.#instance.exports.embedding_next(this.#handle);
@@ -57,7 +60,7 @@ export class Hierarchy {
         return more === 1;
     }
 
-    /** The places as they are, one node after the other, in the Poincare ball. Always the same memory. */
+    /** The current embedding in the Poincare ball, as nodes x dimension floats. It is a view, not a copy, so training updates it. */
     get points() {
         this.#used();
         if (this.#points?.buffer !== this.#instance.memory.buffer) {

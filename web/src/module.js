@@ -2,17 +2,17 @@
 // module.js - loads a WebAssembly module, supplies its system imports, manages its memory, and turns its errors into exceptions.
 import { numbersOf } from './numbers.js';
 
-/** The errors that a status of include/spiraltorch/status.h becomes; others are an Error. */
+/** The exception class for each status code of include/spiraltorch/status.h. Codes that are not listed throw a plain Error. */
 const kinds = { '-1': RangeError, '-2': RangeError, '-3': RangeError, '-4': RangeError, '-8': TypeError, '-10': RangeError };
 const names = ['ST_OK', 'ST_E_ARGUMENT', 'ST_E_MEMORY', 'ST_E_CAPACITY', 'ST_E_NAN', 'ST_E_DEVICE', 'ST_E_UNSUPPORTED', 'ST_E_IO',
     'ST_E_FORMAT', 'ST_E_STATE', 'ST_E_RANGE', 'ST_E_CONVERGENCE'];
 
-/** Blocks for arguments and answers stay with the module up to this size, so that small calls allocate nothing. */
+/** The largest staging block for arguments and results that is kept between calls, so that small calls allocate nothing. */
 const KEPT_BYTES = 1 << 26;
-/** Where a block's parts begin: as malloc aligns, enough for any element. */
+/** Alignments in bytes. Each array in the staging block is aligned as by malloc, enough for any dtype. The first starts a cache line. */
 const ALIGNMENT = 16, CACHE_LINE = 64;
 
-/** What calls of an engine get after its close(). */
+/** Returns the error that an engine's methods throw after close(). */
 export const closed = () => new Error('the engine is closed; load() gives another');
 
 const BESIDE = "the package's .wasm files must be next to the bundled script, or be passed to load({ wasm }); on a server, keep the package out of the bundle";
@@ -23,7 +23,7 @@ export const hasNode = typeof process === 'object' && !!process.versions?.node;
 /** Frees what was not freed by hand, some time after its last use. */
 export const released = typeof FinalizationRegistry === 'function' ? new FinalizationRegistry((free) => free()) : undefined;
 
-/** A module of Node's own. Bundlers, which would look for it, do not see the name. */
+/** Imports one of Node's built-in modules. The name is computed at run time, so that bundlers do not try to resolve it. */
 export const node = async (name) => process.getBuiltinModule?.(name) ?? import(/* @vite-ignore */ /* webpackIgnore: true */ `node:${name}`);
 
 const addressOfPath = (path) => `file:///${path.replaceAll('\\', '/').replace(/^\//, '').replace(/[%#?]/g, encodeURIComponent)}`;
@@ -96,7 +96,10 @@ export async function compile(given) {
     }
 }
 
-/** What a module asks of a system: a clock. There are no files, no environment and nobody to print for. */
+/**
+ * Returns the WASI imports for a module. It gets a clock, an empty environment, and the number conversions of numbers.js. There are no
+ * files and no standard output, so all other calls fail with EBADF.
+ */
 export function systemOf(module, memoryOf) {
     const BAD_FILE = 8, system = {};
     const at = (address, size) => new DataView(memoryOf().buffer, address >>> 0, size);
@@ -125,7 +128,10 @@ const decoder = typeof TextDecoder === 'function' ? new TextDecoder('utf-8', { i
 export const textOf = (bytes) => decoder?.decode(bytes) ?? globalThis.Buffer.from(bytes).toString();
 export const bytesOf = (text) => (typeof TextEncoder === 'function' ? new TextEncoder().encode(text) : globalThis.Buffer.from(text));
 
-/** Whether an array's memory was transferred or grew away. A detached array looks like an empty one, but nothing can be made on it. */
+/**
+ * Returns whether a typed array's buffer is detached, by a transfer or by growth of WebAssembly memory. A detached array has length 0 like
+ * an empty one, but creating a view of its buffer throws.
+ */
 export function isDetached(array) {
     if (array.length > 0) return false;
     try {
@@ -147,8 +153,9 @@ export class Instance {
     onBytes;
 
     /**
+     * Instantiates and initializes a module.
      * @param {WebAssembly.Module} module
-     * @param {WebAssembly.Memory} [memory] for a module that has none of its own
+     * @param {WebAssembly.Memory} [memory] the shared memory, for a module that imports its memory
      */
     static async create(module, memory) {
         const made = new Instance();
@@ -167,12 +174,15 @@ export class Instance {
         return made;
     }
 
-    /** A view of the memory as it is now: any call may grow it, which detaches views. Past 2 GB, addresses come as numbers below 0. */
+    /**
+     * Returns a typed array over the module's memory. Any call into the module may grow the memory, which detaches earlier views. Addresses
+     * past 2 GiB arrive as negative numbers, hence the >>> 0.
+     */
     view(Type, address, length) {
         return new Type(this.memory.buffer, address >>> 0, length);
     }
 
-    /** A copy of that, which stays valid. */
+    /** Like view(), but returns a copy, which stays valid. */
     take(Type, address, length) {
         return this.view(Type, address, length).slice();
     }
@@ -188,7 +198,7 @@ export class Instance {
         return textOf(bytes.slice(0, bytes.indexOf(0)));
     }
 
-    /** Throws what a status other than ST_OK stands for, in the library's words. */
+    /** Throws an exception with the C library's error message, unless `status` is ST_OK. */
     check(status) {
         if (status !== 0) throw this.failure(status);
     }
@@ -209,7 +219,10 @@ export class Instance {
         return names[-status] === name;
     }
 
-    /** What a call that gave nothing, for want of memory or for its arguments, left as its message. */
+    /**
+     * Returns an exception with the C library's last error message. For an export that only returned NULL, omit `status`: the result is
+     * then a RangeError with the code ST_E_ARGUMENT.
+     */
     failure(status) {
         const message = this.text(this.exports.message());
         const error = new (kinds[status] ?? (status === undefined ? RangeError : Error))(message);
@@ -230,19 +243,22 @@ export class Instance {
         return text;
     }
 
-    /** Has a context go by a measured table, the text of a tuner.json. */
+    /** Makes a context plan its calls with a tuning table. `table` is the text of a tuner.json. */
     useTable(context, table) {
         this.check(this.exports.use_table(context, ...this.putText(table)));
     }
 
-    /** Memory that stays until it is released. */
+    /** Allocates memory in the module, and returns its address, or throws. The caller frees it with exports.release(). */
     allocate(bytes) {
         const address = bytes < 2 ** 32 ? this.exports.allocate(bytes) : 0;
         if (address === 0) throw Object.assign(new RangeError(`no memory for ${bytes} bytes`), { code: 'ST_E_MEMORY' });
         return address;
     }
 
-    /** Addresses for parts of so many bytes each, until the next call of this function or release. */
+    /**
+     * Lays out arrays of the given sizes in bytes in the reusable staging block, and returns their addresses. They are valid until the next
+     * call of lay() or release().
+     */
     lay(sizes) {
         let bytes = 0;
         const places = sizes.map((size) => {
@@ -261,14 +277,14 @@ export class Instance {
         return places.map((place) => start + place);
     }
 
-    /** Gives large blocks back; all of them where it is asked to. */
+    /** Frees the staging block if it is larger than `most` bytes. Without an argument, it always does. */
     release(most = 0) {
         if (this.#blockBytes <= most) return;
         this.exports.release(this.#block);
         this.#block = this.#blockBytes = 0;
     }
 
-    /** Runs a call on laid out memory, and keeps no more of that than small calls need. */
+    /** Runs call(), which may use lay(), and returns its result. Afterward, it frees the staging block if that exceeds KEPT_BYTES. */
     within(call) {
         try {
             return call();

@@ -3,11 +3,11 @@
 
 const MOST_DIGITS = 100; // that JavaScript writes
 
-/** An exponent has at least two digits in C. */
+/** Formats like printf's %e, which pads the exponent to two digits. JavaScript's toExponential() does not. */
 const exponential = (value, digits) => value.toExponential(digits).replace(/(?<=e[+-])\d$/, '0$&');
 const fixed = (value, digits) => (value < 1e21 ? value.toFixed(digits) : `${BigInt(value)}${digits > 0 ? `.${'0'.repeat(digits)}` : ''}`);
 
-/** A number from 0 on as printf's conversions e, f and g write it, but for ties, which go up. */
+/** Formats a nonnegative number like printf's %e, %f or %g, except that ties round up instead of to even. */
 export function numberText(value, conversion, precision) {
     if (!Number.isFinite(value)) return value > 0 ? 'inf' : 'nan';
     const digits = Math.min(precision, MOST_DIGITS);

@@ -6,7 +6,7 @@ import { DESCENDING, kinds } from './arrays.js';
 /** Chunk sizes in bytes: for one thread, and per thread if there are several. Rows are processed four at a time. */
 const PIECE_BYTES = 1 << 17, THREAD_BYTES = 1 << 19, SIDE_BY_SIDE = 4;
 
-/** Bytes beyond which one row is more than a piece, and of how many of its elements few are wanted then. */
+/** A row is streamed (isLong) if it has over LONG_ROW_BYTES bytes, and at most 1 / FEW_OF of its elements have to be kept. */
 const LONG_ROW_BYTES = 1 << 20, FEW_OF = 64;
 
 /** Returns the addresses of an input and of extra space. The input is copied unless it is already in the module's memory. */
@@ -19,25 +19,25 @@ export function bring(instance, { data, dtype }, sizes) {
     return [lies ?? copied, ...places];
 }
 
-/** The same input with some of its elements alone. */
+/** Returns an input of `rows` rows that views the elements [from, to) of `input`, without a copy. */
 export function partOf(input, from, to, rows) {
     return from === 0 && to >= input.data.length ? input : { ...input, rows, data: input.data.subarray(from, to) };
 }
 
-/** The ranks of a row that a selection gives, as a stream takes them. */
+/** Converts a selection to the arguments of a stream: the ranks [first, last), and `how` with DESCENDING set to match. */
 function windowOf(cols, { kind, how, lo, hi }) {
     if (kind === kinds.window) return { first: lo, last: hi, how };
     const first = kind === kinds.midk ? Math.floor((cols - hi) / 2) : 0;
     return { first, last: first + hi, how: kind === kinds.topk ? how | DESCENDING : how & ~DESCENDING };
 }
 
-/** Whether one row is read as a stream, which keeps no more of it than the best so far. */
+/** Returns whether to stream each row in chunks, which keeps only the best elements so far, instead of copying all of it. */
 function isLong({ dtype, cols }, request) {
     const { first, last } = windowOf(cols, request);
     return cols * dtype.size > LONG_ROW_BYTES && first >= 0 && first <= last && last <= cols && Math.min(last, cols - first) <= cols / FEW_OF;
 }
 
-/** Ranks one long row at a time. */
+/** Selects from each row in turn by pushing its chunks through a stream. Fills and returns `result`. */
 function selectLong(instance, context, input, request, result) {
     const { dtype, rows, cols } = input, { first, last, how } = windowOf(cols, request), width = last - first;
     const { stream_open: open, stream_push: push, stream_finish: finish, stream_close: close } = instance.exports;
@@ -66,8 +66,9 @@ function selectLong(instance, context, input, request, result) {
 }
 
 /**
- * Ranks an input's rows.
- * @param {object} request kind, how, lo and hi as the module takes them, and the type of indices; isWhole: no piece may fail by itself
+ * Runs a selection on each row of `input`, and returns { values, indices }.
+ * @param {object} request kind, how, lo and hi are the arguments of the `select` export, and IndexType is the array type of the indices.
+ * isWhole forbids splitting the input into chunks, so that an error message gives the right row number.
  */
 export function select(instance, context, input, request) {
     const { dtype, rows, cols } = input, { kind, how, lo, hi, IndexType, isWhole } = request, threads = instance.exports.threads(context);

@@ -12,7 +12,10 @@
 
 #define FROM_JAVASCRIPT(name) __attribute__((import_module("wasi_snapshot_preview1"), import_name(#name)))
 
-/* A number from 0 on as the conversions e, f and g have it, with so many digits; returns the bytes written, at most NUMBER_BYTES. */
+/*
+ * Formats a nonnegative `value` into `text` like %e, %f or %g, with the precision `digits`. Returns the number of bytes written, which is
+ * at most NUMBER_BYTES.
+ */
 FROM_JAVASCRIPT(write_number) int32_t write_number(double value, int32_t conversion, int32_t digits, char *text);
 FROM_JAVASCRIPT(read_number) double read_number(const char *text, int32_t length);
 
@@ -20,7 +23,7 @@ enum { NUMBER_BYTES = 512 };
 
 typedef struct page {
     char *text;
-    size_t size, length; /* the length may grow beyond the size */
+    size_t size, length; /* the buffer's capacity, and the output's full length, which may exceed it */
 } page;
 
 typedef struct field {
@@ -60,7 +63,7 @@ static void put_fraction(page *page, const field *field, char conversion, double
     put_field(page, field, signbit(value) ? "-" : "", text, (size_t)length);
 }
 
-/* A field's flags, width, precision and length; returns where its conversion is. */
+/* Parses the flags, width, precision and length modifier after a '%' into `field`. Returns a pointer to the conversion character. */
 static const char *read_field(const char *at, va_list *arguments, field *field) {
     for (; *at == '-' || *at == '0'; at++) *(*at == '-' ? &field->is_left : &field->has_zeros) = 1;
     int *number = &field->width;
@@ -74,7 +77,7 @@ static const char *read_field(const char *at, va_list *arguments, field *field) 
         else
             break;
     }
-    field->is_wide = *at == 'j' || (at[0] == 'l' && at[1] == 'l'); /* all others have 32 bits here */
+    field->is_wide = *at == 'j' || (at[0] == 'l' && at[1] == 'l'); /* on wasm32, only j and ll mean 64 bits */
     return at + strspn(at, "hljzt");
 }
 
@@ -142,5 +145,8 @@ double web_strtod(const char *text, char **end) {
     return is_number ? read_number(start, (int32_t)(at - start)) : 0;
 }
 
-/* Rounded twice, which differs from once by an ulp where the double is a tie: floats come as typed arrays here, and not as text. */
+/*
+ * Rounds twice, to double and then to float, which can be off by one ulp if the double is halfway between two floats. That is acceptable
+ * here, because float data arrives in typed arrays, not as text.
+ */
 float web_strtof(const char *text, char **end) { return (float)web_strtod(text, end); }

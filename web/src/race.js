@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // race.js - runs the races of tuner.c, which decides what to check and to time next, and which plan wins.
 
-/** Questions and answers of a race: tuner.c, and ST_RACE_* of include/spiraltorch/tune.h. */
+/**
+ * The values that tuner.c uses. NOTHING is its ASKS_NOTHING: the race is over. RIGHT, WRONG and REFUSED are the results of checking a
+ * candidate (ST_RACE_* in include/spiraltorch/tune.h).
+ */
 const NOTHING = 0;
 export const RIGHT = 0, WRONG = 1, REFUSED = 2;
 /** Most runs of one sample. */

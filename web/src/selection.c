@@ -11,7 +11,7 @@ WEB_EXPORT(release) void web_release(void *memory) { free(memory); }
 
 WEB_EXPORT(message) const char *web_message(void) { return st_last_message(); }
 
-/* A context; NULL where there is no memory. */
+/* Creates a context that uses up to `threads` threads. Returns NULL on failure. */
 WEB_EXPORT(open) st_context *web_open(int32_t threads) {
 #ifdef __wasm_atomics__ /* the module with threads */
     const st_host *host = &web_host;
@@ -49,8 +49,9 @@ st_status web_select(st_context *context, int32_t kind, int32_t how, st_dtype dt
 }
 
 /*
- * The band between two bounds, an element each. counts: a word a row. Where values is NULL it only counts, and the
- * next call, with room for what was counted, writes.
+ * Selects each row's elements between *lower and *upper, which are single elements of the dtype. `counts` receives each row's number of
+ * matches. If they exceed `capacity`, it returns ST_E_CAPACITY, and the caller can retry with outputs as large as the counts' sum.
+ * If `values` and `indices` are NULL, it only counts.
  */
 WEB_EXPORT(compact)
 st_status web_compact(st_context *context, int32_t how, st_dtype dtype, const void *input, int32_t rows, int32_t cols, const void *lower,
@@ -63,7 +64,10 @@ st_status web_compact(st_context *context, int32_t how, st_dtype dtype, const vo
     return st_band_compact(context, &request, &buffers);
 }
 
-/* A stream over ranks [lo, hi) of a row of `length` elements; -1: not known. NULL where it was refused. */
+/*
+ * Opens a stream that selects the ranks [lo, hi) of a row of `length` elements, or of unknown length if that is -1. Returns NULL on
+ * failure.
+ */
 WEB_EXPORT(stream_open) st_stream *web_stream_open(st_context *context, int32_t how, st_dtype dtype, double lo, double hi, double length) {
     st_stream_options options;
     st_stream *stream = NULL;

@@ -11,18 +11,18 @@ import { openIndex } from './search.js';
 import { quantile, rollingMad, rollingQuantile, rollingRank } from './statistics.js';
 import { openCpu } from './threads.js';
 
-/** ST_E_CAPACITY: a band has more elements than there was room for. */
+/** The status ST_E_CAPACITY, which compact() gets if the matches do not fit in its output buffers. */
 const CAPACITY = -3;
 
 const NO_SIMD = 'this runtime has no 128-bit SIMD in WebAssembly';
 
-/** Elements that a band has room for at first: rows seldom have more in it. */
+/** The initial capacity of compact()'s outputs, in elements. It is usually enough. If not, the call is repeated with the exact size. */
 const BAND_ROOM = 1 << 16;
 
-/** The most threads that are started: each has a stack, and an engine of JavaScript. */
+/** The limit on load({ threads }). Each thread is a worker, with its own stack and JavaScript engine. */
 const MOST_THREADS = 64;
 
-/** The smallest module with a 128-bit instruction: () => i8x16.splat(0), dropped. */
+/** The smallest module that uses a SIMD instruction (i8x16.splat). It validates only if the runtime supports WebAssembly SIMD. */
 const simdProbe = new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0, 1, 4, 1, 96, 0, 0, 3, 2, 1, 0, 10, 9, 1, 7, 0, 65, 0, 253, 15, 26, 11]);
 
 /** An array in the module's memory, which calls read without a copy. */
@@ -51,7 +51,7 @@ class EngineArray {
         return this.#view;
     }
 
-    /** Gives the memory back; else that happens some time after the last use. */
+    /** Frees the array's memory now, instead of at garbage collection. */
     free() {
         if (this.#address === 0) return;
         released?.unregister(this);
@@ -61,7 +61,7 @@ class EngineArray {
     }
 }
 
-/** A window of one long row that arrives in chunks. */
+/** Selects a range of ranks from one long row that arrives in chunks. */
 class Stream {
     #instance;
     #context;
@@ -69,7 +69,7 @@ class Stream {
     #dtype;
     #IndexType;
 
-    /** context: gives the engine's, unless that is closed. */
+    /** `context` is a function that returns the engine's context handle, and throws if the engine is closed. */
     constructor(instance, context, options) {
         const { dtype = 'f32', lo = 0, hi, length = -1, ...rest } = optionsOf(options, ['dtype', 'lo', 'hi', 'length', ...windowOptions]);
         this.#dtype = dtypeOf(dtype);
@@ -90,7 +90,7 @@ class Stream {
         return this.#handle;
     }
 
-    /** Elements that came so far. */
+    /** The number of elements pushed so far. */
     get pushed() {
         return this.#instance.exports.stream_pushed(this.#open);
     }
@@ -121,7 +121,7 @@ class Stream {
         return result;
     }
 
-    /** Ends it without an answer. */
+    /** Ends the stream without a result. */
     close() {
         if (this.#handle === 0) return;
         released?.unregister(this);
@@ -143,9 +143,9 @@ class Engine {
         released?.register(this, end, this);
         this.#handle = instance.address(instance.exports.open(threads));
         if (table !== undefined) instance.useTable(this.#handle, table);
-        /** What is on, and why the rest is not. */
+        /** For each of simd, threads and gpu: whether it is on, and if not, the reason. */
         this.features = features;
-        /** The same selections on the GPU; null where there is none. */
+        /** Runs the same selections on WebGPU. It is null if no GPU is available, or if load() was given gpu: false. */
         this.gpu = gpu;
         this.#transforms = transforms;
         this.#extension = new Extension(instance, () => this.#context, more, threads);
@@ -156,27 +156,27 @@ class Engine {
         return this.#handle;
     }
 
-    /** The k largest of each row, largest first; of equals the lowest index first. */
+    /** Returns the k largest elements of each row, largest first. Ties go to the lowest index. */
     topk(x, k, options) {
         return this.#select(kinds.topk, x, 0, whole(k, 'k'), options);
     }
 
-    /** The k in the middle of each row, ascending; k = 1 is the lower median. */
+    /** Returns the k middle elements of each row, in ascending order. k = 1 gives the lower median. */
     midk(x, k, options) {
         return this.#select(kinds.midk, x, 0, whole(k, 'k'), options);
     }
 
-    /** The k smallest of each row, smallest first. */
+    /** Returns the k smallest elements of each row, smallest first. */
     bottomk(x, k, options) {
         return this.#select(kinds.bottomk, x, 0, whole(k, 'k'), options);
     }
 
-    /** Ranks lo to hi - 1 of each row, ascending unless options.descending. */
+    /** Returns the elements at ranks lo to hi - 1 of each row, in ascending order unless options.descending is set. */
     window(x, lo, hi, options) {
         return this.#select(kinds.window, x, whole(lo, 'lo'), whole(atMost31Bits(hi), 'hi'), options);
     }
 
-    /** The elements from lower to upper of each row, in the order of their indices, and how many each row has. */
+    /** Returns each row's elements with lower <= value <= upper, in index order, and in `counts` their number per row. */
     compact(x, lower, upper, options) {
         const instance = this.#instance, input = rowsOf(x), { dtype, rows, cols } = input;
         const IndexType = indexTypeOf(optionsOf(options, ['indices']).indices);
@@ -224,12 +224,12 @@ class Engine {
         return rollingRank(this.#extension, x, window, options);
     }
 
-    /** A selection over one row that arrives in chunks, in memory for the window alone. */
+    /** Opens a selection over one long row that arrives in chunks. Memory use depends on the ranks requested, not on the row's length. */
     stream(options) {
         return new Stream(this.#instance, () => this.#context, options);
     }
 
-    /** An array of zeros that calls read without a copy; shape is a length, or sizes. */
+    /** Allocates a zeroed array in the module's memory, which calls read without a copy. `shape` is a length or a list of sizes. */
     array(dtype, shape) {
         void this.#context; // which a closed engine has not
         const sizes = (Array.isArray(shape) ? shape : [shape]).map((size, axis) => whole(size, Array.isArray(shape) ? `shape[${axis}]` : 'length'));
@@ -242,22 +242,22 @@ class Engine {
         return openIndex(this.#extension, x, options);
     }
 
-    /** The Fourier transform of complex numbers, or its inverse. */
+    /** Computes the FFT of interleaved complex numbers, or with options.inverse the inverse FFT. */
     fft(x, options) {
         return this.#transforms.fft(x, options);
     }
 
-    /** That of real numbers: the first half of the results, as the others are their conjugates. */
+    /** Computes the FFT of n real numbers. Returns the first floor(n / 2) + 1 results, since the others are their conjugates. */
     rfft(x, options) {
         return this.#transforms.rfft(x, options);
     }
 
-    /** The real numbers that rfft was given. */
+    /** Computes the inverse of rfft: real numbers from the first half of their spectrum. */
     irfft(x, options) {
         return this.#transforms.irfft(x, options);
     }
 
-    /** Ends its threads. Else they end some time after its last use, or with the page or program. */
+    /** Closes the engine, and stops its worker threads. Otherwise they stop at garbage collection, or when the page or process exits. */
     close() {
         if (this.#handle === 0) return;
         released?.unregister(this);
@@ -277,7 +277,7 @@ class Engine {
     }
 }
 
-/** The device that a caller shares with the GPU's selections; undefined where they take their own. */
+/** Validates load()'s `gpu` option. Returns the GPUDevice that it supplies, or undefined if the engine should request its own. */
 function deviceOf(asked) {
     const isDevice = (x) => typeof GPUDevice === 'function' && x instanceof GPUDevice;
     if (isDevice(asked)) return asked;
@@ -287,14 +287,14 @@ function deviceOf(asked) {
     throw wrongType('gpu.device', 'a GPUDevice', device);
 }
 
-/** The GPU, where the caller wants it and there is one; and why not. */
+/** Resolves to { gpu, reason }. If the GPU is disabled or unavailable, gpu is null, and reason says why. */
 async function openGpu(asked, device, wasm, table) {
     if (asked === false) return { gpu: null, reason: 'gpu: false was given' };
     const { adapter, reason } = device ? { reason: '' } : await findAdapter();
     return { gpu: reason ? null : new Gpu(adapter, { device, wasm: asked.wasm ?? wasm, table, rules: asked.rules }), reason };
 }
 
-/** A measured table as text; it may come as the text, or as what JSON.parse made of it. */
+/** Converts load()'s `table` option, which is the text of a tuner.json or its parsed array, to text. undefined stays undefined. */
 function tableText(table) {
     if (table === undefined || typeof table === 'string') return table;
     if (Array.isArray(table)) return JSON.stringify(table);

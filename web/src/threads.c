@@ -29,7 +29,7 @@ static void wake(_Atomic int *word, uint32_t sleepers) { __builtin_wasm_memory_a
 
 /* ---- locks ------------------------------------------------------------------------------------------------------------ */
 
-enum { FREE, HELD, AWAITED }; /* a mutex: AWAITED is held, and others may sleep until it is free */
+enum { FREE, HELD, AWAITED }; /* mutex states; AWAITED means held, and other threads may be waiting for it */
 
 static _Atomic int *word_of(pthread_mutex_t *mutex) { return (_Atomic int *)mutex; }
 
@@ -60,7 +60,10 @@ int pthread_mutex_unlock(pthread_mutex_t *mutex) {
     return 0;
 }
 
-/* A condition counts its signals. One that comes between unlocking and falling asleep has changed the count, and nobody sleeps. */
+/*
+ * A condition variable is a counter of signals. If a signal arrives after a waiter has unlocked the mutex but before it sleeps, the counter
+ * has changed, so the waiter does not sleep, and no wakeup is lost.
+ */
 int pthread_cond_init(pthread_cond_t *condition, const pthread_condattr_t *attributes) {
     (void)attributes;
     atomic_init((_Atomic int *)condition, 0);
@@ -109,7 +112,10 @@ int pthread_once(pthread_once_t *control, void (*call)(void)) {
 enum { IDLE, CALLED, ENDED };   /* a worker's state */
 enum { STACK_BYTES = 1 << 20 }; /* as the main thread has */
 
-/* It stands between the worker's stack, which grows down from here, and its thread-local variables. */
+/*
+ * A worker's control block. One allocation holds the worker's stack, which grows down from this struct's address, then the struct, and then
+ * the worker's thread-local storage (`variables`).
+ */
 typedef struct web_worker {
     _Alignas(16) _Atomic int state;
     void (*main)(void *argument);
@@ -120,13 +126,19 @@ typedef struct web_worker {
 
 static web_worker *workers; /* the main thread's alone */
 
-/* Whether the calling thread, the one that calls all other functions, may sleep; and how many processors there are. */
+/*
+ * Called once at startup, by the thread that makes all library calls. `sleeps` says whether that thread may block, which a page's main
+ * thread may not. `count` is the number of processors.
+ */
 WEB_EXPORT(settle) void web_settle(int32_t sleeps, int32_t count) {
     may_sleep = sleeps;
     processors = count;
 }
 
-/* A place for one more worker, which gives it to serve. It stays until the memory goes. NULL: no memory. */
+/*
+ * Allocates the stack and control block for one more worker, which passes the result to `serve`. It is never freed. Returns NULL if memory
+ * runs out.
+ */
 WEB_EXPORT(make_worker) web_worker *web_make_worker(void) {
     char *stack = malloc(STACK_BYTES + sizeof(web_worker) + __builtin_wasm_tls_size());
     if (stack == NULL) return NULL;
@@ -135,13 +147,16 @@ WEB_EXPORT(make_worker) web_worker *web_make_worker(void) {
     return worker;
 }
 
-/* Has the library use a worker, once it has begun: one that never does would be waited for. */
+/* Makes a worker available to start_thread. Call it only after the worker has started, or the library could wait for it forever. */
 WEB_EXPORT(add_worker) void web_add_worker(web_worker *worker) {
     worker->next = workers;
     workers = worker;
 }
 
-/* Apart from serve, so that no address of a thread-local variable is taken before there are any. */
+/*
+ * A worker's loop. It must not be inlined into web_serve, where the compiler could compute the address of a thread-local variable before
+ * thread-local storage is initialized.
+ */
 static __attribute__((noinline)) void run_calls(web_worker *worker) {
     may_sleep = 1;
     for (;;) {
@@ -153,7 +168,7 @@ static __attribute__((noinline)) void run_calls(web_worker *worker) {
     }
 }
 
-/* A worker's whole life. JavaScript has set its stack pointer to its place. */
+/* A worker's entry point, which never returns. JavaScript must first set the worker's stack pointer to the address `worker`. */
 WEB_EXPORT(serve) void web_serve(web_worker *worker) {
     extern void __wasm_init_tls(void *variables); /* the linker's */
     __wasm_init_tls(worker->variables);
@@ -183,7 +198,10 @@ static void join_thread(void *user, void *thread) {
     wake(&worker->state, 1);
 }
 
-/* malloc knows nothing of threads. JavaScript's own calls of it need no lock: meanwhile the library does nothing. */
+/*
+ * The library's allocator. It takes a lock, because this libc's malloc is not thread-safe. JavaScript calls malloc without the lock, which
+ * is safe because no library call is running then.
+ */
 static void *reallocate(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     void *block = NULL;
@@ -201,5 +219,5 @@ static void *reallocate(void *user, void *pointer, uint64_t old_size, uint64_t n
 const st_host web_host = {
     .struct_size = sizeof web_host, .reallocate = reallocate, .start_thread = start_thread, .join_thread = join_thread};
 
-/* By this the library learns how many threads can run at once. */
+/* Replaces libc's sysconf, which the library calls to get the number of processors. */
 long sysconf(int name) { return name == _SC_NPROCESSORS_ONLN ? processors : -1; }

@@ -3,9 +3,12 @@
 // instance of the module, and all instances share one memory (threads.c).
 import { compile, hasNode, Instance, locate, node } from './module.js';
 
-/** WebAssembly's pages. A shared memory begins with what tools/build_web.sh says, and may grow to 4 GiB. */
+/**
+ * Sizes of the shared memory, in WebAssembly pages of 64 KiB. INITIAL_PAGES must match tools/build_web.sh. The memory's limit is MOST_PAGES
+ * (4 GiB) if possible, and at least FEWEST_PAGES.
+ */
 const INITIAL_PAGES = 64, MOST_PAGES = 65536, FEWEST_PAGES = 4096;
-/** Milliseconds that a worker may take to begin. */
+/** The timeout for a worker to start, in milliseconds. */
 const PATIENCE = 30000;
 
 const ONE_WANTED = 'one thread is the default; pass load({ threads }) for more';
@@ -22,7 +25,7 @@ async function countProcessors() {
     return availableParallelism?.() ?? cpus().length;
 }
 
-/** Why this runtime has no threads; else empty. */
+/** Returns the reason why this runtime cannot use threads, or '' if it can. */
 function missing() {
     if (typeof SharedArrayBuffer !== 'function') {
         return globalThis.crossOriginIsolated === false ? NOT_ISOLATED : 'this runtime has no SharedArrayBuffer';
@@ -30,7 +33,7 @@ function missing() {
     return hasNode || typeof Worker === 'function' ? '' : 'this runtime has no workers';
 }
 
-/** Whether this thread may sleep: a page's own may not. */
+/** Returns whether this thread may block in Atomics.wait(). A page's main thread may not. */
 function maySleep() {
     try {
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 1); // which is 0: it does not sleep here
@@ -40,7 +43,7 @@ function maySleep() {
     }
 }
 
-/** Some systems set aside at once what a shared memory may grow to; where that is too much, it may grow less. */
+/** Creates the shared memory. Some systems reserve its maximum size up front, so if that fails, it retries with half the maximum. */
 function makeMemory(maximum = MOST_PAGES) {
     try {
         return new WebAssembly.Memory({ initial: INITIAL_PAGES, maximum, shared: true });
@@ -64,7 +67,7 @@ async function makeWorker() {
     }
 }
 
-/** Starts a worker, which then waits for work at its place. */
+/** Starts a worker, and resolves to it once it is running. `place` is the address of its control block, from make_worker in threads.c. */
 async function startWorker(module, memory, place) {
     const worker = await makeWorker();
     const once = (event, call) => (worker.addEventListener ? worker.addEventListener(event, call, { once: true }) : worker.once(event, call));
@@ -86,7 +89,7 @@ async function startWorker(module, memory, place) {
     return worker;
 }
 
-/** An instance on shared memory, with as many workers as are wanted beside the caller, or as can be had. */
+/** Instantiates the module on a shared memory, and starts threads - 1 workers. If some fail to start, it goes on with fewer. */
 async function openShared(module, threads) {
     const memory = makeMemory(), instance = await Instance.create(module, memory), { settle, make_worker: make, add_worker: add } = instance.exports;
     const workers = [];

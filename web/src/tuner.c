@@ -18,7 +18,10 @@
 #include "exports.h"
 #include "spiraltorch/spiraltorch.h"
 
-/* What a race may ask, and what was answered: ST_RACE_* and nanoseconds. */
+/*
+ * The measurements that a race can request from JavaScript: none, a correctness check, or timed runs. MOST_ANSWERS limits the number of
+ * results per race. Each result is an `answer`: an ST_RACE_* verdict, and a time in nanoseconds.
+ */
 enum { ASKS_NOTHING = 0, ASKS_CHECK = 1, ASKS_RUNS = 2, MOST_ANSWERS = 4096 };
 
 typedef struct answer {
@@ -34,13 +37,13 @@ enum { TIMED_CASE, SPREAD_CASE, NARROW_CASE, CASES };
 
 typedef struct web_tuner {
     st_context *context;
-    st_tuner *model; /* of the CPU; NULL: a GPU, which has none here */
+    st_tuner *model; /* the CPU's cost model; NULL when tuning a GPU */
     st_survey *survey;
     st_survey_device device;
     st_survey_cell cell;
     int32_t shown[5]; /* the cell: kind, dtype, rows, columns, k */
     int32_t count, most;
-    st_plan plans[ST_RACE_MOST]; /* the first is the engine's own */
+    st_plan plans[ST_RACE_MOST]; /* the candidates; plans[0] is the planner's default */
     web_gpu_plan *gpu_plan;      /* of the cell; NULL for the CPU */
     void *inputs[CASES];
     void *outputs[CASES + 1]; /* values, then indices: the CPU's for each input, and last a candidate's */
@@ -48,7 +51,7 @@ typedef struct web_tuner {
     int32_t is_duel, duel[2]; /* the best plan so far, and its challenger */
     double gain, gain_error;  /* of that best plan over the first */
     int32_t taken;            /* the candidate that runs */
-    st_fft *fft;              /* its transform, where the cell is one */
+    st_fft *fft;              /* the CPU's FFT plan, if the grid point is an FFT */
     int32_t question[3];      /* ASKS_*, candidate, runs */
     char name[256];           /* see tuner_name */
     int32_t answered, replayed;
@@ -83,8 +86,8 @@ WEB_EXPORT(tuner_close) void web_tuner_close(web_tuner *tuner) {
 }
 
 /*
- * gpu NULL: the CPU. name: what the browser calls the GPU. most_plans: that race for a cell. NULL where it is refused, or there is no
- * memory.
+ * Creates a tuner for `gpu`, or for the CPU if `gpu` is NULL. `name` is the GPU's name in the tuning table. `most_bytes` limits the data of
+ * a grid point, and `most_plans` its number of candidates (0 for the maximum). Returns NULL on failure.
  */
 WEB_EXPORT(tuner_open)
 web_tuner *web_tuner_open(st_context *context, const web_gpu *gpu, const char *name, int32_t most_bytes, int32_t most_plans) {
@@ -135,7 +138,7 @@ WEB_EXPORT(tuner_narrow) st_status web_tuner_narrow(web_tuner *tuner, web_gpu_pl
     return st_survey_create(NULL, &options, &tuner->survey);
 }
 
-/* 1: there is another cell, which tuner_cell shows; 0: all are measured; below 0: a status. */
+/* Advances to the next grid point, which tuner_cell then describes. Returns 1, or 0 if all are measured, or a negative st_status. */
 WEB_EXPORT(tuner_next) int32_t web_tuner_next(web_tuner *tuner) {
     int32_t more = 0;
     const st_status status = st_survey_next(tuner->survey, &tuner->cell, &more);
@@ -207,7 +210,7 @@ static st_status open_transform(web_tuner *tuner, const st_choice *choice) {
     return st_fft_create(tuner->context, &request, "cpu", choice, &tuner->fft);
 }
 
-/* Makes a candidate ready to run, which is no part of its time. */
+/* Selects the candidate to run next, and does its setup, such as creating an FFT plan, so that the setup is not timed. */
 WEB_EXPORT(tuner_take) st_status web_tuner_take(web_tuner *tuner, int32_t candidate) {
     tuner->taken = candidate;
     if (tuner->gpu_plan == NULL) return open_transform(tuner, &tuner->plans[candidate].choice);
@@ -304,7 +307,7 @@ WEB_EXPORT(tuner_poison) void *web_tuner_poison(const web_tuner *tuner) {
     return memset(tuner->outputs[CASES], 0xff, tuner->indices_at + tuner->indices_bytes);
 }
 
-/* Runs the candidate that was taken so many times. */
+/* Runs the candidate that tuner_take selected `runs` times, on the CPU. */
 WEB_EXPORT(tuner_run) st_status web_tuner_run(const web_tuner *tuner, int32_t runs) {
     st_status status = ST_OK;
     for (int32_t i = 0; i < runs && status == ST_OK; i++)
@@ -312,7 +315,10 @@ WEB_EXPORT(tuner_run) st_status web_tuner_run(const web_tuner *tuner, int32_t ru
     return status;
 }
 
-/* Transforms by different Choices differ in their last bits: by root mean square no more than rounding allows. */
+/*
+ * Returns whether an FFT's result `own` matches the reference `right`. Different kernel configurations round differently, so the root mean
+ * square error is compared with a bound on the rounding error of an FFT of this length.
+ */
 static int is_same_transform(const web_tuner *tuner, const float *right, const float *own) {
     const size_t count = tuner->values_bytes / sizeof *own;
     double power = 0, error = 0;
@@ -429,7 +435,7 @@ WEB_EXPORT(tuner_answer) void web_tuner_answer(web_tuner *tuner, int32_t said, d
 
 /* ---- what came of it --------------------------------------------------------------------------------------------------- */
 
-/* Cells recorded, and cells of the coarse steps: what progress goes by. */
+/* For progress reports: tuner_recorded returns the number of grid points measured so far, and tuner_coarse the size of the coarse grid. */
 WEB_EXPORT(tuner_recorded) int32_t web_tuner_recorded(const web_tuner *tuner) {
     int64_t recorded = 0, coarse = 0;
     st_survey_counts(tuner->survey, &recorded, &coarse);
@@ -441,7 +447,10 @@ WEB_EXPORT(tuner_coarse) int32_t web_tuner_coarse(const web_tuner *tuner) {
     return (int32_t)coarse;
 }
 
-/* ln(nanoseconds) of a recorded cell's winner, and how far the engine's own plan was behind; the cell is then the one that is shown. */
+/*
+ * Returns ln(nanoseconds) of the winner at recorded grid point number `position`, or with `is_gain`, ln(the default plan's time / the
+ * winner's). It also makes that the grid point which tuner_cell describes.
+ */
 WEB_EXPORT(tuner_time) double web_tuner_time(web_tuner *tuner, int32_t position, int32_t is_gain) {
     st_survey_finding finding = {.struct_size = sizeof finding};
     if (st_survey_at(tuner->survey, position, &finding) != ST_OK) return 0;
@@ -470,7 +479,10 @@ WEB_EXPORT(tuner_table) char *web_tuner_table(const web_tuner *tuner, const char
     return text;
 }
 
-/* Has a context go by a table. A browser names a GPU by its maker alone, so the caller vouches for the table. */
+/*
+ * Makes a context plan its calls with the tuning table in `text`. A browser identifies a GPU only by its vendor, so the table's device
+ * names are not checked: the caller is responsible for passing the right table.
+ */
 WEB_EXPORT(use_table) st_status web_use_table(st_context *context, const char *text, int32_t bytes) {
     st_table *table;
     st_status status = st_table_read_text(NULL, text, (uint64_t)bytes, "table", &table, NULL);

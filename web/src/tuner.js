@@ -39,8 +39,9 @@ export class Tuner {
     #gpu;
 
     /**
-     * @param {{ gpu?: import('./gpu.js').Gpu, name?: string, most?: number, wasm?: unknown }} [options] gpu: measure it instead of the
-     *   CPU; name: what the table calls it; most: plans that race for a cell, all by default
+     * Creates a tuner.
+     * @param {{ gpu?: import('./gpu.js').Gpu, name?: string, most?: number, wasm?: unknown }} [options] gpu: tune this GPU instead of the
+     * CPU; name: its device name in the table; most: the maximum number of plans to compare per grid point, all by default
      */
     static async open(options) {
         const { gpu, name = '', most = 0, wasm = locateAll } = optionsOf(options, ['gpu', 'name', 'most', 'wasm']);
@@ -53,13 +54,13 @@ export class Tuner {
         return made;
     }
 
-    /** Cells that are measured, and how many the coarse grid has. */
+    /** The number of grid points `measured` so far, and the number of points in the `coarse` grid. */
     get progress() {
         const { tuner_recorded: recorded, tuner_coarse: coarse } = this.#instance.exports;
         return { measured: recorded(this.#race.handle), coarse: coarse(this.#race.handle) };
     }
 
-    /** Measures the next cell, and says what it found; undefined where all are measured. */
+    /** Benchmarks the next grid point, and resolves to its shape and result, or to undefined if all points have been measured. */
     async next() {
         const { exports } = this.#instance, tuner = this.#race.handle;
         if (this.#isMeasuring) throw new Error('tuner: a measurement is in progress; await it first');
@@ -85,13 +86,13 @@ export class Tuner {
         return { kind, dtype, rows, cols, k };
     }
 
-    /** A recorded cell: the winner's nanoseconds, and ln(engine's own time / these). */
+    /** Returns recorded grid point number `position`, with the winner's time `ns`, and `gain`: ln(the default plan's time / ns). */
     #found(position) {
         const { tuner_time: time } = this.#instance.exports, ns = Math.exp(time(this.#race.handle, position, 0)), gain = time(this.#race.handle, position, 1);
         return { ...this.#cell(), ns, gain };
     }
 
-    /** What was found, as the text of a tuner.json. */
+    /** Returns the results so far as the text of a tuner.json. */
     table() {
         return this.#race.table('[]');
     }

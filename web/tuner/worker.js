@@ -13,7 +13,7 @@ async function open(device) {
     return Tuner.open({ gpu, name: deviceName(await gpu.device) });
 }
 
-/** One cell after the other, until the page says pause. */
+/** Measures grid points one by one, and posts each result to the page, until the page pauses the tuner or none is left. */
 async function run(device) {
     while (running) {
         tuner ??= await open(device);
