@@ -15,7 +15,10 @@ static void trim(const char **text, size_t *length) {
     while (*length > 0 && is_blank((*text)[*length - 1])) --*length;
 }
 
-/* A mark within a number: , or . or a blank, which Excel writes as U+00A0 or U+202F. Returns its bytes. */
+/*
+ * Reads a separator inside a number into *mark: a comma, a point or a space. Excel writes the space as U+00A0 or U+202F, which are reported
+ * as ' '. Returns the separator's length in bytes, or 0 if the text does not start with one.
+ */
 static size_t read_mark(const char *text, size_t length, char *mark) {
     *mark = text[0];
     if (text[0] == ',' || text[0] == '.' || text[0] == ' ') return 1;
@@ -24,7 +27,7 @@ static size_t read_mark(const char *text, size_t length, char *mark) {
     return length > 2 && memcmp(text, "\xe2\x80\xaf", 3) == 0 ? 3 : 0;
 }
 
-/* What one mark says, with so many digits before and after it. */
+/* Returns the ST_MARKS_* class of a number that has a single separator, with `before` digits before it and `after` digits after it. */
 static int judge_mark(char mark, int begins_with_0, size_t before, size_t after) {
     if (mark == '.') return ST_MARKS_POINT;
     const int may_group = after == 3 && before > 0 && before < 4 && !begins_with_0;
@@ -36,7 +39,7 @@ int st_number_marks(const st_plain_field *field, char *groups) {
     const char *text = field->text;
     size_t length = field->length, first = 0, digits = 0;
     char group = 0, last = 0;
-    int count = 0; /* of marks */
+    int count = 0; /* separators seen so far */
     trim(&text, &length);
     if (length > 0 && (text[0] == '-' || text[0] == '+')) text++, length--;
     for (size_t i = 0; i < length;) {
@@ -49,7 +52,8 @@ int st_number_marks(const st_plain_field *field, char *groups) {
         }
         if (count == 0) first = digits;
         if (count == 1) group = last;
-        if (count > 0 && (digits != 3 || last != group)) return ST_MARKS_NO_NUMBER; /* groups have three digits */
+        /* A separator that is followed by another must be the thousands separator, with three digits after it. */
+        if (count > 0 && (digits != 3 || last != group)) return ST_MARKS_NO_NUMBER;
         last = mark;
         digits = 0;
         count++;
@@ -57,13 +61,17 @@ int st_number_marks(const st_plain_field *field, char *groups) {
     }
     if (digits + first == 0) return ST_MARKS_NO_NUMBER;
     if (count < 2) return count == 0 ? ST_MARKS_NONE : judge_mark(last, text[0] == '0', first, digits);
-    if (first == 0 || first > 3 || (last == group && (digits != 3 || last == '.'))) return ST_MARKS_NO_NUMBER; /* an address: 10.0.0.100 */
+    /*
+     * The first group has one to three digits, and so must a thousands group at the end. Repeated points may be an IP address, such as
+     * 10.0.0.100.
+     */
+    if (first == 0 || first > 3 || (last == group && (digits != 3 || last == '.'))) return ST_MARKS_NO_NUMBER;
     if (group == ',') return ST_MARKS_THOUSANDS_COMMA;
     if (last == ',' && groups != NULL) *groups = group;
     return last == ',' ? ST_MARKS_DECIMAL_COMMA : last == '.' ? ST_MARKS_POINT : last == group ? ST_MARKS_NONE : ST_MARKS_NO_NUMBER;
 }
 
-/* Whether text is what may follow the digits of a size: K, MiB, B, kb, %. */
+/* Whether text is empty, or is a suffix of a size or a percentage, such as K, MiB, B, kb or %. */
 static int is_unit(const char *text, size_t length) {
     if (length > 0 && text[0] == ' ') text++, length--;
     if (length == 1 && text[0] == '%') return 1;
@@ -102,12 +110,16 @@ int st_has_apostrophe_groups(const char *text, size_t length) {
     char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     uint64_t measure;
     const size_t used = st_measure_take(text, length, bare, &measure);
-    if (strpbrk(bare, "'\x99\x92") == NULL) return 0; /* also the last byte of U+2019, in UTF-8 and in Windows-1252 */
+    /* Look for an ASCII apostrophe, or for the last byte of the typographic one, U+2019: 0x99 in UTF-8, and 0x92 in Windows-1252. */
+    if (strpbrk(bare, "'\x99\x92") == NULL) return 0;
     const st_cell_rules rules = {.cells = ST_CELLS_NUMBERS, .decimal = strchr(bare, ',') != NULL ? ',' : '.', .thousands = '\''};
     return st_cell_kind(&rules, (st_plain_field){.text = bare, .length = used}) == ST_CELL_NUMBER;
 }
 
-/* A number with a measure: SIZE beside a sign, MEASURED beside a word; -1: none. */
+/*
+ * Classifies a number with a unit. Returns ST_LOOKS_MEASURED if the unit starts with an ASCII letter (5 kg), ST_LOOKS_SIZE if it starts
+ * with a symbol ($5), and -1 if the text is not a number with a unit.
+ */
 static int look_at_measure(const char *text, size_t length) {
     char bare[ST_MEASURED_BYTES];
     uint64_t measure;
@@ -117,7 +129,7 @@ static int look_at_measure(const char *text, size_t length) {
     return measure < 0x80 && is_letter((char)measure) ? ST_LOOKS_MEASURED : ST_LOOKS_SIZE;
 }
 
-/* What is between the quotes of a cell, where quotes are characters like any other. */
+/* Strips a pair of quotes around a cell that the dialect did not treat as quoted. Returns any other cell unchanged. */
 static st_plain_field leave_out_quotes(const st_plain_field *field) {
     const char *text = field->text, *const last = text + field->length - 1;
     const int is_quoted = !field->is_quoted && field->length > 2 && text[0] == '"' && memchr(text + 1, '"', field->length - 1) == last;

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * cell_ends.c - decides whether a whitespace-delimited cell ends after one word or at the end of the line.
+ * cell_ends.c - decides whether a whitespace-delimited cell is one word, several words, or the rest of the line.
  *
  *     PID CMD                7 GET /a           web1 2024-05-06 10:00:00
  *     1   sh -c ls           10 my file.txt     web2 2024-05-07 11:30:00
  *
- * The header's last column takes the rest of the line. Without a header, so does the last field that all lines have, or text that follows
- * only numbers. A ranked date includes its time, and a ranked number its unit, unless an option names that column too.
+ * With a header, the last column takes the rest of the line (left). Without a header, the rest goes to the last field that all lines have,
+ * or to a text column that has only numbers before it (middle). In the ranked column, which is the one whose numbers are read, a date
+ * includes the time after it (right) and a number includes its unit, unless an option names that next word as a column of its own.
  */
 
 #include "delimited/durations.h"
@@ -16,7 +17,7 @@
 
 static int may_be_spans(int32_t cells) { return cells == ST_CELLS_NUMBERS || cells == ST_CELLS_DURATIONS; }
 
-/* Whether a column is named behind this one. */
+/* Whether the options name a column to the right of `position`. A column that is counted from the end of the line is assumed to be. */
 static int has_later(const st_dialect *dialect, int64_t position) {
     int found = dialect->column > position || st_counts_from_end(dialect->column);
     for (int i = 0; i < dialect->show_count + dialect->by_count; i++)
@@ -24,14 +25,14 @@ static int has_later(const st_dialect *dialect, int64_t position) {
     return found;
 }
 
-/* Whether a column is one of those whose text is wanted. */
+/* Whether the column at `position` is one of the `show` or `by` columns. */
 static int is_shown(const st_dialect *dialect, int64_t position) {
     int found = 0;
     for (int i = 0; i < dialect->show_count + dialect->by_count; i++) found |= dialect->columns[i] == position;
     return found;
 }
 
-/* Whether a line has a word like a timestamp or an address, as the records of a log do, and its stack traces do not. */
+/* Whether line `at` has a word that looks like a timestamp or an IP address. Log records have one; stack traces usually do not. */
 static int has_timestamp(const st_first_lines *lines, const st_dialect *dialect, int at) {
     st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
     st_plain_field field;
@@ -41,13 +42,14 @@ static int has_timestamp(const st_first_lines *lines, const st_dialect *dialect,
 }
 
 /*
- * The least number of fields of a line that is long enough for all named columns; dialect->fields, where none is. When a log is counted,
- * only its records matter.
+ * Returns the smallest number of fields among the lines that have all the requested columns, or the former dialect->fields if no line has
+ * them. `is_counted` means that records are only counted, and no numbers are read. In that case, if the file looks like a log, lines
+ * without a timestamp are ignored. Leaves dialect->fields at 0.
  */
 static int64_t count_fields(const st_first_lines *lines, st_dialect *dialect, int is_counted) {
     const int64_t most = dialect->fields;
     int64_t least = 0;
-    dialect->fields = 0; /* so that none takes the rest */
+    dialect->fields = 0; /* so that no field takes the rest of the line while the words are counted */
     const int is_log = is_counted && has_timestamp(lines, dialect, 0);
     for (int at = 0; at < lines->count; at++) {
         const int64_t count = st_first_lines_width(dialect, lines, at);
@@ -59,8 +61,9 @@ static int64_t count_fields(const st_first_lines *lines, st_dialect *dialect, in
 }
 
 /*
- * Whether a column has text, numbers alone stand before it, in all lines that have it, and no column of numbers follows: then blanks are
- * within the text.
+ * Whether the column at `position` is free text that may contain spaces, such as the file name in "10 my file.txt". It is if all columns
+ * before it have only numbers, its first word is usually not a number, and the word after that is a number or a date in at most half of the
+ * cases.
  */
 static int is_text_after_numbers(const st_first_lines *lines, const st_dialect *dialect, int64_t position) {
     const st_cell_rules rules = {.cells = ST_CELLS_NUMBERS, .decimal = dialect->cells.decimal};
@@ -81,8 +84,8 @@ static int is_text_after_numbers(const st_first_lines *lines, const st_dialect *
 }
 
 /*
- * Whether the ranked cell takes the rest of the line, as a day with its time and 10 Hours do: where that is read in most lines; or else, if
- * the column is the last, where the first word is no number.
+ * Whether the ranked cell takes the rest of the line. It does if, in most lines, the rest parses as one value of several words, such as
+ * "2024-05-06 10:00:00" or "10 Hours". In the last column, it also does if its first word is a number in at most half of the lines.
  */
 static int number_takes_rest(const st_first_lines *lines, const st_dialect *dialect, int is_last) {
     const int is_number = may_be_spans(dialect->cells.cells);
@@ -102,7 +105,10 @@ static int number_takes_rest(const st_first_lines *lines, const st_dialect *dial
     return read > others || (is_last && 2 * numbers <= read + others);
 }
 
-/* Whether spans of time have one word in some lines and more in others, as in "1min 2s a" and "7s b": else these may be two columns. */
+/*
+ * Whether the ranked durations have several words in some lines and one word in others, as in "1min 2s a" and "7s b". If every line has
+ * several, they may just as well be separate columns.
+ */
 static int have_spans_of_words(const st_first_lines *lines, const st_dialect *dialect) {
     int longer = 0, single = 0;
     for (int at = 0; at < lines->count; at++) {
@@ -119,13 +125,14 @@ static int have_spans_of_words(const st_first_lines *lines, const st_dialect *di
     return longer > 0 && single > 0;
 }
 
-/* The words behind the ranked numbers of the first lines. */
+/* Statistics about the word that follows the ranked number in the first lines, which may be its unit, as in "900 ms". */
 typedef struct next_words {
-    int numbers, units;
-    int joined;                 /* units that can be read with their number */
-    int measured;               /* and are the first one's measure, so that the number stays as it is */
-    int are_mixed, are_spelled; /* some unit has several letters: one alone may be any word */
-    double first;
+    int numbers, units; /* lines that have a ranked number, and those among them whose next word is a unit */
+    int joined;         /* units that can be parsed together with their number; see st_unit_end */
+    int measured;       /* units that st_measure_take recognizes and that equal the first unit, so that they need no conversion */
+    /* Whether the units differ, and whether some unit has several letters. A single letter is weak evidence of a unit. */
+    int are_mixed, are_spelled;
+    double first; /* st_unit_factor of the first unit */
 } next_words;
 
 static next_words look_behind(const st_first_lines *lines, const st_dialect *dialect) {
@@ -153,7 +160,10 @@ static next_words look_behind(const st_first_lines *lines, const st_dialect *dia
     return found;
 }
 
-/* Has the ranked number take its unit along where that is beyond doubt. Else the reader counts the units that differ. */
+/*
+ * Handles ranked numbers that are mostly followed by a unit, as in "900 ms". If the evidence is clear, the cell is extended over the unit.
+ * Otherwise only dialect->next_unit is set, so that the reader can count and report the lines that have a different unit.
+ */
 static void find_units(const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *takes = &dialect->takes[ST_DIALECT_COLUMNS];
     const uint8_t before = *takes;
@@ -166,7 +176,10 @@ static void find_units(const st_first_lines *lines, st_dialect *dialect) {
     if (found.are_mixed ? found.are_spelled : found.measured == found.numbers) *takes = ST_TAKES_UNIT;
 }
 
-/* A lone "-" before a number is usually an empty field of a log. If other lines have "+" there, both are probably signs. */
+/*
+ * A separate "-" before a number usually stands for an empty field of a log. But if other lines have a "+" in that position, both are
+ * probably signs that the reader would miss, so this raises a doubt or has the reader watch for one (see doubts.h).
+ */
 static void note_signs(const st_first_lines *lines, st_dialect *dialect) {
     st_doubt_set signs = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
@@ -177,7 +190,7 @@ static void note_signs(const st_first_lines *lines, st_dialect *dialect) {
     if (signs == ST_DOUBT_BIT(PLUS)) st_dialect_doubt(dialect, ST_DOUBT_MINUS, "");
 }
 
-/* Whether the words at a position are numbers or missing, in all lines that have one. */
+/* Whether the word at `position` is a number or a missing value in every one of the first lines. */
 static int has_only_numbers(const st_first_lines *lines, const st_dialect *dialect, int64_t position) {
     for (int at = 0; at < lines->count; at++) {
         const st_plain_field field = st_field_at(dialect, lines, at, position);
@@ -186,7 +199,10 @@ static int has_only_numbers(const st_first_lines *lines, const st_dialect *diale
     return 1;
 }
 
-/* Keeps the ranked timestamp, and the one that is cut into buckets, from extending into the next column. */
+/*
+ * Limits how many words a timestamp may span, so that it does not swallow the next column. This applies to the ranked timestamp, and to the
+ * one that options->bucket groups by.
+ */
 static void limit_timestamps(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *const ranked = &dialect->takes[ST_DIALECT_COLUMNS], *const key = &dialect->takes[dialect->show_count];
     if (options->cells == ST_CELLS_DATES && !dialect->has_time_column && *ranked != ST_TAKES_AS_IT_STANDS) {
@@ -205,7 +221,10 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
     const int64_t most = dialect->fields;
     const int is_counted = options->cells == ST_CELLS_NONE;
     int64_t fields = dialect->has_header ? most : count_fields(lines, dialect, is_counted);
-    /* A number that is counted begins no text, although a short line ends with it, such as that of a malformed request. */
+    /*
+     * When records are only counted, a requested column of numbers must not take the rest of the line just because it is the last word of
+     * one short line, such as the log entry of a malformed request.
+     */
     if (is_counted && fields < most && is_shown(dialect, fields - 1) && has_only_numbers(lines, dialect, fields - 1)) fields++;
     for (int i = 0; i <= count; i++) {
         const int at = i < count ? i : ST_DIALECT_COLUMNS;

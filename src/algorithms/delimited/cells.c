@@ -12,14 +12,14 @@
 #include "delimited/unit_affixes.h"
 #include "spiraltorch/delimited.h"
 
-/* As spreadsheets, databases, R, pandas and Stata write them; and what a spreadsheet could not work out. */
+/* The markers for a missing value that spreadsheets, databases, R, pandas and Stata write, and the error values of spreadsheets. */
 static const char *const missing_words[] = {"NA", "N/A", "n/a",    "#N/A",   "<NA>",    "NaT",     "NULL",  "null",  "None",  "\\N",
                                             ".",  "?",   "\u2013", "\u2014", "#DIV/0!", "#VALUE!", "#REF!", "#NUM!", "#NAME?"};
 
-/* Above it not every integer is a double. */
+/* 2^53. A double represents every integer up to this one exactly, but not all larger ones. */
 static const uint64_t all_exact = (uint64_t)1 << 53;
 
-enum { GROUPED_BYTES = 512 }; /* longest number with separators in it */
+enum { GROUPED_BYTES = 512 }; /* the longest number with thousands separators that is parsed */
 
 static int is_blank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
@@ -38,8 +38,9 @@ int st_cell_split(int is_negative, uint64_t size, double *value, uint32_t *rest)
 }
 
 /*
- * Digits with or without a point and more behind it that say an integer of 64 bits too large for each to be a double: the nearest such
- * integer, ties to even. So whole numbers and fractions compare as they should, and 9007199254740993.0 is what it says.
+ * Parses a decimal number whose magnitude is at least 2^53 and whose integer part fits in 64 bits, into the pair (*value, *rest) of
+ * st_delimited_block. A fraction is rounded to the nearest integer, ties to even. Rounding to a double instead would misorder such numbers
+ * relative to the exactly parsed integers, and would change 9007199254740993.0. Returns 0 for any other text.
  */
 static int read_large(const char *text, size_t length, char point, double *value, uint32_t *rest) {
     const char *at = text, *const end = text + length;
@@ -51,7 +52,7 @@ static int read_large(const char *text, size_t length, char point, double *value
     if (size < all_exact) return 0;
     if (at < end && *at == point) {
         const char *const first = ++at;
-        int beyond = 0; /* something after the first place */
+        int beyond = 0; /* whether a nonzero digit follows the first decimal */
         for (; at < end && st_is_digit(*at); at++) beyond |= at > first && *at != '0';
         const char tenths = at > first ? *first : '0';
         const int is_up = tenths > '5' || (tenths == '5' && (beyond || (size & 1) != 0));
@@ -60,13 +61,13 @@ static int read_large(const char *text, size_t length, char point, double *value
     return at == end && st_cell_split(is_negative, size, value, rest);
 }
 
-/* A number without anything around it or between its digits. */
+/* Parses a number that has no surrounding whitespace, no unit and no thousands separators. Returns 0 for any other text. */
 static inline int read_bare(const char *text, size_t length, char point, int has_slack, double *value, uint32_t *rest) {
     st_plain_number number;
     if (st_read_plain(text, length, point, has_slack, &number)) {
         if (number.digits > all_exact) {
             if (number.places == 0 && st_cell_split(number.is_negative, number.digits, value, rest)) return 1;
-            /* With more places, 19 digits leave too few before the point. */
+            /* There are at most 19 digits here, so with more than 3 decimals the integer part is below 2^53. */
             if (number.places <= 3 && read_large(text, length, point, value, rest)) return 1;
         }
         const double magnitude = st_nearest_double(number.digits, -number.places);
@@ -80,10 +81,12 @@ static inline int read_bare(const char *text, size_t length, char point, int has
     return 1;
 }
 
-/* How many bytes of text the separator between two groups takes; 0: there is none. */
+/* Returns the length in bytes of the thousands separator `wanted` at the start of the text, or 0 if it is not there. */
 static size_t separator_length(const char *text, size_t length, char wanted) {
-    /* Blanks that do not break the line, thin ones and plain; apostrophes as typewriters and printers have them. In UTF-8, and as Windows
-       saves them. */
+    /*
+     * A space also matches no-break and thin spaces, and an apostrophe also matches the typographic one. The lists have both the UTF-8 and
+     * the Windows-1252 encodings.
+     */
     static const char *const blanks[] = {" ", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x89", "\xa0", NULL};
     static const char *const apostrophes[] = {"'", "\xe2\x80\x99", "\x92", NULL};
     if (wanted != ' ' && wanted != '\'') return length > 0 && text[0] == wanted;
@@ -95,8 +98,8 @@ static size_t separator_length(const char *text, size_t length, char wanted) {
 }
 
 /*
- * Copies a number without the separators between its groups of digits, which must be of three, the first of one to three and no zero
- * before others. Returns its length; 0: it has no groups, or wrong ones.
+ * Copies a number to `joined` without its thousands separators. The first group must have one to three digits and no leading zero, and
+ * every other group three digits. Returns the length of the copy, or 0 if the number has no separators or is grouped wrongly.
  */
 static size_t join_groups(const char *text, size_t length, char thousands, char joined[GROUPED_BYTES + ST_CELL_SLACK]) {
     size_t at = 0, used = 0, group = 0, groups = 0;
@@ -118,7 +121,7 @@ static size_t join_groups(const char *text, size_t length, char thousands, char 
     return used;
 }
 
-/* 1,234 where neither a decimal comma nor separators were said. */
+/* Whether a number such as 1,234 is ambiguous: its only separator is not `decimal`, and could mark either thousands or a fraction. */
 static int has_two_readings(char decimal, const char *text, size_t length) {
     const char other = decimal == ',' ? '.' : ',';
     char joined[GROUPED_BYTES + ST_CELL_SLACK];
@@ -126,19 +129,19 @@ static int has_two_readings(char decimal, const char *text, size_t length) {
     return used > 0 && used == length - 1 && text[length - 4] == other; /* one separator, and one group after it */
 }
 
-/* Whether a number is written as programs write doubles: 1.358e-01. Its point parts a fraction, whatever the decimal sign is. */
+/* Whether a number has a point and an exponent, as in 1.358e-01. Such a point is a decimal point even in a file of decimal commas. */
 static int has_exponent(const char *text, size_t length) {
     return memchr(text, '.', length) != NULL && (memchr(text, 'e', length) != NULL || memchr(text, 'E', length) != NULL);
 }
 
-/* A number whose digits have separators between them, or one with a unit. */
+/* Parses a number with thousands separators or, for ST_CELLS_UNITS, a size such as 4.0K. Returns 0 for any other text. */
 static int read_grouped(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
     char joined[GROUPED_BYTES + ST_CELL_SLACK];
     char thousands = rules->thousands;
     if (rules->decimal == ',' && has_exponent(text, length) && read_bare(text, length, '.', 0, value, rest)) return 1;
-    /* Blanks that do not break the line stand between groups of digits, and mean nothing else. */
+    /* A no-break space between digits can only be a thousands separator, so it is accepted without an option. */
     if (thousands == 0 && memchr(text, ' ', length) == NULL) thousands = ' ';
-    /* So do commas in front of a point. */
+    /* A comma before a decimal point, as in 1,234.5, is likewise an unambiguous thousands separator. */
     if (rules->thousands == 0 && rules->decimal == '.' && memchr(text, ',', length) != NULL && memchr(text, '.', length) != NULL)
         thousands = ',';
     const size_t used = join_groups(text, length, thousands, joined);
@@ -160,7 +163,7 @@ int st_cell_is_missing(const char *text, size_t length) {
     return 0;
 }
 
-/* A duration, in the unit that the column has. */
+/* Parses a duration and converts it to the column's unit: seconds for ST_CELLS_DURATIONS, and otherwise rules->measure, such as ms. */
 static int read_duration(const st_cell_rules *rules, const char *text, size_t length, double *value) {
     char unit[ST_MEASURE_BYTES] = "s";
     int scale;
@@ -168,7 +171,7 @@ static int read_duration(const st_cell_rules *rules, const char *text, size_t le
     return st_duration_scale(unit, &scale) && st_duration_read(text, length, rules->decimal, scale, value);
 }
 
-/* A number with the suffix m, where the options say that it means thousandths or meters. */
+/* Parses a number with the suffix m, such as 250m, if the options say that m means thousandths or meters. Otherwise returns 0. */
 static int read_with_m(const st_cell_rules *rules, const char *text, size_t length, double *value) {
     st_plain_number number;
     if ((rules->cells != ST_CELLS_MILLI && rules->measure != 'm') || !st_has_lone_m(text, length)) return 0;
@@ -191,7 +194,7 @@ const char *st_cell_date_end(const st_cell_rules *rules, const char *text, const
     return stop > word_end && (stop == end || is_blank(*stop)) ? stop : word_end;
 }
 
-/* A plain number followed by the column's measure. This is faster than identifying the measure. */
+/* Parses a plain number followed by the column's unit, rules->measure. This shortcut is faster than identifying the unit first. */
 static int read_with_suffix(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
     for (uint64_t suffix = rules->measure; suffix != 0; suffix >>= 8)
         if (length == 0 || (unsigned char)text[--length] != (suffix & 0xff)) return 0;
@@ -199,7 +202,10 @@ static int read_with_suffix(const st_cell_rules *rules, const char *text, size_t
     return length > 0 && st_is_digit(text[length - 1]) && read_bare(text, length, rules->decimal, 1, value, rest);
 }
 
-/* Neither the plain number that nearly every cell is, nor one with blanks around it. */
+/*
+ * The slow path for a trimmed cell that is not a plain number: a missing value, a date, a duration, or a number with separators or a unit.
+ * Returns ST_CELL_*.
+ */
 static int read_other(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
     if (st_cell_is_missing(text, length)) return ST_CELL_MISSING;
     if (rules->cells == ST_CELLS_DATES) {

@@ -14,18 +14,18 @@
 typedef struct st_cell_rules {
     int32_t cells;           /* ST_CELLS_* of delimited.h */
     char decimal;            /* '.' or ',' */
-    char thousands;          /* ',' '.' ' ' '\'' or another; 0 for none. ' ' and '\'' also match their Unicode variants */
-    uint64_t measure;        /* the unit that numbers may have, numbered as in unit_affixes.h; 0 for none */
+    char thousands;          /* the thousands separator, or 0 for none. ' ' and '\'' also match their Unicode variants */
+    uint64_t measure;        /* the unit that numbers may have, encoded by st_measure_number; 0 for none */
     int32_t day;             /* ST_DAY_* */
     const char *time_format; /* as in st_delimited_options */
 } st_cell_rules;
 
-/* Whether this cell type yields numbers. Sizes, dates and durations do. */
+/* Whether cells of this type (ST_CELLS_*) are parsed to numbers, as sizes, dates and durations are too. */
 static inline int st_cells_are_numbers(int32_t cells) { return cells != ST_CELLS_TEXT && cells != ST_CELLS_NONE; }
 
 /*
- * AMBIGUOUS marks a cell with two readings. Without a thousands separator, 1,234 may be 1234 or 1.234. The same applies to 1.234 with a
- * decimal comma, and to 05/06/2024 without a date order.
+ * The results of parsing a cell. AMBIGUOUS marks a cell with two possible values. If no thousands separator is set, 1,234 may be 1234 or
+ * 1.234, and so may 1.234 in a file of decimal commas. If no date order is set, 05/06/2024 may be in May or in June.
  */
 enum { ST_CELL_NUMBER = 0, ST_CELL_MISSING, ST_CELL_TEXT, ST_CELL_AMBIGUOUS };
 
@@ -37,8 +37,8 @@ static inline int st_is_digit(char c) { return c >= '0' && c <= '9'; }
 static inline int st_is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
 
 /*
- * Parses text[0, length), an unquoted field, ignoring surrounding whitespace. *value and *rest are as in st_delimited_block, and are
- * written only for ST_CELL_NUMBER.
+ * Parses text[0, length), an unquoted field, ignoring surrounding whitespace, and returns ST_CELL_*. *value and *rest are as in
+ * st_delimited_block, and are written only for ST_CELL_NUMBER.
  */
 int st_cell_read_any(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest);
 
@@ -48,7 +48,10 @@ int st_cell_is_missing(const char *text, size_t length);
 /* Parses a trimmed cell as a timestamp, and returns ST_DATE, ST_NO_DATE or ST_EITHER_DATE. */
 int st_cell_read_date(const st_cell_rules *rules, const char *text, size_t length, st_date *date);
 
-/* Returns the end of a timestamp that starts a line and may span its words, as in st_date_length; `word_end` if there is none. */
+/*
+ * Returns the end of the timestamp at the start of [text, end), whose first word ends at `word_end`. Returns `word_end` if no timestamp
+ * extends beyond that word. `spans_words` is as in st_date_length.
+ */
 const char *st_cell_date_end(const st_cell_rules *rules, const char *text, const char *word_end, const char *end, int spans_words);
 
 /* The same as st_cell_read_any, with an inline fast path for short numbers. This is the hot spot of text input. */

@@ -25,7 +25,10 @@ static st_status reserve_arrays(st_chunk_keys *keys, const st_host *host, size_t
     return ST_OK;
 }
 
-/* Returns 1 and a field's text if that lies between two delimiters, or before the first, and needs no unquoting or trimming. */
+/*
+ * The fast path for finding the field at `position` in the record of the chunk's number `at`. Returns 1 and the field's text if a delimiter
+ * follows it, it needs no unquoting or trimming, and SHORT_FIELD bytes can be read from its start. Otherwise returns 0.
+ */
 static int find_plain_field(const st_text_chunk *piece, int64_t at, int64_t position, const char **text, size_t *length) {
     const uint32_t row = piece->column.rows[at], first = piece->scan.ends[row];
     if (position + 1 >= (int64_t)(piece->scan.ends[row + 1] - first)) return 0;
@@ -41,7 +44,7 @@ static int may_be_plain(const st_record_rules *rules, int32_t which) {
            dialect->takes[which] == ST_TAKES_FIELD;
 }
 
-/* Whether a log has already counted the record of number `at` as one without a key. */
+/* Whether the log record of the chunk's number `at` lacks a `by` field, and so is already counted in log.without_key. */
 static int lacks_log_key(const st_text_chunk *piece, const st_record_rules *rules, int64_t at) {
     const st_dialect *dialect = rules->dialect;
     for (int32_t i = dialect->show_count; rules->log != NULL && i < dialect->show_count + dialect->by_count; i++)
@@ -49,7 +52,10 @@ static int lacks_log_key(const st_text_chunk *piece, const st_record_rules *rule
     return 0;
 }
 
-/* Replaces the time of number `at` by the key of its bucket, which is empty if it has none. Returns 0 after recording an error. */
+/*
+ * Replaces *text, the timestamp in the record of the chunk's number `at`, by the key of its time bucket. The key is empty if the timestamp
+ * is missing or invalid and the rules tolerate that. If they do not, records an error in the chunk and returns 0.
+ */
 static int take_bucket(st_text_chunk *piece, const st_record_rules *rules, int64_t at, st_bucket *bucket, const char **text,
                        size_t *length) {
     const uint32_t *const marks = piece->scan.marks, *const ends = &piece->scan.ends[piece->column.rows[at]];
@@ -66,7 +72,7 @@ static int take_bucket(st_text_chunk *piece, const st_record_rules *rules, int64
         *length = bucket->key_length;
         return 1;
     }
-    /* A log that is being written may end within a timestamp. */
+    /* A log that is still being written may end in the middle of a timestamp. */
     const int is_cut = marks[ends[1]] == piece->length;
     if (!rules->refuses_missing && (kind == ST_CELL_MISSING || is_cut || (kind == ST_CELL_TEXT && rules->skips_unread))) {
         piece->keys.without_time += !lacks_log_key(piece, rules, at);

@@ -13,12 +13,19 @@
 #include "delimited/unit_affixes.h"
 #include "delimited/unquote.h"
 
+enum { BYTE_ORDER_MARK_BYTES = 3 };
+
+/* A longer quoted cell is not parsed as a number. */
+enum { MAX_QUOTED_NUMBER_BYTES = 128 };
+
+/* Allocates the column's four output arrays as one block, with space for a number from every record. */
 static st_status reserve_numbers(st_text_chunk *piece, const st_record_rules *rules) {
     st_column *column = &piece->column;
-    const size_t most = piece->scan.end_count; /* one more, so that there is memory */
+    const size_t most = piece->scan.end_count; /* one more than the number of records, so that it is never 0 */
     const size_t each = sizeof *column->values + sizeof *column->records + sizeof *column->rests + sizeof *column->rows;
     const st_status status = st_grow(rules->host, &piece->numbers, &piece->number_room, (most + 1) * each);
     if (status != ST_OK) return status;
+
     column->values = piece->numbers;
     column->records = (int64_t *)(column->values + most);
     column->rests = (uint32_t *)(column->records + most);
@@ -32,7 +39,7 @@ void st_text_chunk_stop(st_text_chunk *piece, int trouble, size_t at, size_t len
     piece->trouble_length = length;
 }
 
-/* How many fields a record has, those that are empty at its end left out. */
+/* Returns the number of fields of a record, not counting empty fields at its end. */
 static int64_t count_fields(const st_text_chunk *piece, const st_record_rules *rules, size_t row) {
     const char *text;
     size_t length;
@@ -45,18 +52,24 @@ static int64_t count_fields(const st_text_chunk *piece, const st_record_rules *r
     return count;
 }
 
-/* Whether a line has only whitespace. A tab that delimits fields does not count. */
+/* Whether a line has only whitespace. A tab does not count as whitespace if it is the delimiter. */
 static int is_empty_line(const st_record_rules *rules, const char *record, size_t length) {
     const char tab = rules->dialect->delimiter != '\t' ? '\t' : ' ';
-    /* From the end, because aligned rows often begin with spaces. */
+
+    /* Search from the end, because the rows of an aligned table often begin with spaces. */
     while (length > 0 && (record[length - 1] == ' ' || record[length - 1] == '\r' || record[length - 1] == tab)) length--;
     return length == 0;
 }
 
-/* Whether a record repeats a line of the header, as where files were concatenated or a logger restarted. */
+/* Whether a record repeats one of the header's lines, as happens if files were concatenated or a logger restarted. */
 static int repeats_header(const st_record_rules *rules, const char *record, size_t length) {
-    const char line_end = rules->dialect->line_end, *line = rules->header_lines;
-    if (length > 3 && memcmp(record, "\xef\xbb\xbf", 3) == 0) record += 3, length -= 3;
+    const char line_end = rules->dialect->line_end;
+    const char *line = rules->header_lines;
+
+    /* Each of the concatenated files may start with a byte-order mark. */
+    if (length > BYTE_ORDER_MARK_BYTES && memcmp(record, "\xef\xbb\xbf", BYTE_ORDER_MARK_BYTES) == 0)
+        record += BYTE_ORDER_MARK_BYTES, length -= BYTE_ORDER_MARK_BYTES;
+
     for (size_t left = rules->header_lines_length; left > length;) {
         if ((line[length] == line_end || line[length] == '\r') && memcmp(line, record, length) == 0) return 1;
         const char *const end = memchr(line, line_end, left);
@@ -67,47 +80,53 @@ static int repeats_header(const st_record_rules *rules, const char *record, size
     return 0;
 }
 
-/* Whether a comment is a #Fields line with other names than the header, as after a server was reconfigured. */
+/* Whether a comment is a #Fields line of a W3C log that differs from the header, as happens after a server was reconfigured. */
 static int changes_fields(const st_record_rules *rules, const char *comment, size_t length) {
     if (rules->directive == NULL || length < ST_DIRECTIVE_BYTES || memcmp(comment, rules->directive, ST_DIRECTIVE_BYTES) != 0) return 0;
     return length != rules->dialect->header_length || memcmp(comment, rules->directive, length) != 0;
 }
 
-/* Whether a record has fewer fields than the first one, or ends the file without a line break. */
+/* Whether a record may be truncated: it has fewer fields than the first record, or ends the file without a line break. */
 static int is_cut_short(const st_text_chunk *piece, const st_record_rules *rules, size_t row) {
     const st_scan *scan = &piece->scan;
     if (scan->marks[scan->ends[row + 1]] >= piece->length) return 1;
     return rules->dialect->delimiter != ST_DELIMITER_BLANKS && scan->ends[row + 1] - scan->ends[row] < rules->dialect->record_fields;
 }
 
-/* What a cell says that is no plain number: without its quotes it may be one. */
+/* Parses a cell after removing its quotes, and returns ST_CELL_*. A cell without quotes gives ST_CELL_TEXT. */
 static int read_quoted(const st_record_rules *rules, const char *cell, size_t length, double *value, uint32_t *rest) {
-    char copy[128 + ST_CELL_SLACK];
+    char copy[MAX_QUOTED_NUMBER_BYTES + ST_CELL_SLACK];
     if (!st_number_unquote(rules->dialect, &cell, &length)) return ST_CELL_TEXT;
-    if (length > 128) return ST_CELL_TEXT;
+    if (length > MAX_QUOTED_NUMBER_BYTES) return ST_CELL_TEXT;
+
     if (memchr(cell, '"', length) != NULL)
         length = st_field_unescape(cell, length, 0, copy);
     else
         memcpy(copy, cell, length);
     memset(copy + length, 0, ST_CELL_SLACK);
+
     return st_cell_read(&rules->dialect->cells, copy, length, value, rest);
 }
 
-/* Any text is in its place but an empty cell, with quotes or without. */
+/* Reads a cell for ST_CELLS_TEXT. Any text is valid, and counts as the number 0. A cell that is empty, even inside quotes, is missing. */
 static int read_text(const st_record_rules *rules, const char *cell, size_t length, double *value, uint32_t *rest) {
     st_field_unquote(rules->dialect->quotes, &cell, &length);
     while (length > 0 && (cell[length - 1] == ' ' || cell[length - 1] == '\t')) length--;
+
     *value = 0;
     *rest = 0;
     return length > 0 ? ST_CELL_NUMBER : ST_CELL_MISSING;
 }
 
-/* Cells of a printed table may say more than the number that ranks them: "12 (3h ago)", "12.5MiB / 7GiB". */
+/*
+ * Parses the first word of a cell in an aligned table, if a remark follows it, as in "12 (3h ago)" and "12.5MiB / 7GiB". Returns ST_CELL_*.
+ */
 static int read_first_word(const st_dialect *dialect, const char *cell, size_t length, double *value, uint32_t *rest) {
     char word[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     size_t size = 0;
     while (size < length && cell[size] != ' ') size++;
     if (size >= ST_MEASURED_BYTES || size + 1 >= length || (cell[size + 1] != '(' && cell[size + 1] != '/')) return ST_CELL_TEXT;
+
     memcpy(word, cell, size);
     return st_cell_read(&dialect->cells, word, size, value, rest);
 }
@@ -118,33 +137,41 @@ static int count_missing(st_text_chunk *piece) {
     return 1;
 }
 
-/* Leaves out a record of which no number can be had. */
+/* Skips the record at offset `at`, whose number cannot be read, and counts it as both unread and missing. Returns 1. */
 static int pass_over(st_text_chunk *piece, size_t at) {
     if (piece->unread++ == 0) piece->first_unread = at;
     return count_missing(piece);
 }
 
-/* Whether a cell is a number that an option reads, as 1,234,567: to leave it out would give a wrong answer. */
+/*
+ * Whether a cell is a number with separators, such as 1,234,567, that --thousands or --decimal would make readable. Skipping such a cell as
+ * text would silently give a wrong result.
+ */
 static int is_number_with_marks(const st_record_rules *rules, const char *cell, size_t length) {
     if (rules->dialect->cells.cells == ST_CELLS_DATES) return 0;
+
     st_number_unquote(rules->dialect, &cell, &length);
-    if (length > 0 && cell[length - 1] == ',') return 0; /* of a sentence or a list: "retry 1, waiting" */
+    if (length > 0 && cell[length - 1] == ',') return 0; /* a trailing comma is punctuation, as in "retry 1, waiting" */
+
     const int marks = st_number_marks(&(st_plain_field){.text = cell, .length = length}, NULL);
     return (marks != ST_MARKS_NO_NUMBER && marks != ST_MARKS_NONE) || st_has_apostrophe_groups(cell, length);
 }
 
-/* Whether options name the cell as missing. */
+/* Whether the cell is one of the missing values that options.null lists. */
 static int is_null(const st_record_rules *rules, const char *cell, size_t length, int kind, double value, uint32_t rest) {
     if (rules->nulls.count == 0) return 0;
     st_number_unquote(rules->dialect, &cell, &length);
     return st_nulls_have(&rules->nulls, cell, length, kind, value, rest);
 }
 
-/* What a cell says by itself. */
+/* Parses a cell, quoted or not, without regard to the rest of its record or to options.null. Returns ST_CELL_*. */
 static int read_cell(const st_record_rules *rules, const char *cell, size_t length, double *value, uint32_t *rest) {
     if (rules->dialect->cells.cells == ST_CELLS_TEXT) return read_text(rules, cell, length, value, rest);
+
+    /* Unquote first, because st_cell_read is slow to reject a cell. A time format may itself contain the quotes, though. */
     if (length > 2 && *cell == '"' && rules->dialect->cells.time_format == NULL && cell[length - 1] == '"')
         return read_quoted(rules, cell, length, value, rest);
+
     const int kind = st_cell_read(&rules->dialect->cells, cell, length, value, rest);
     return kind == ST_CELL_TEXT ? read_quoted(rules, cell, length, value, rest) : kind;
 }
@@ -154,6 +181,7 @@ size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules
     const st_dialect *dialect = rules->dialect;
     const int64_t positions[] = {dialect->column, dialect->time_column};
     size_t used = 0;
+
     for (int i = 0; i < 2; i++) {
         const char *text;
         size_t length;
@@ -161,11 +189,13 @@ size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules
         st_number_unquote(dialect, &text, &length);
         st_trim_blanks(&text, &length);
         if (st_cell_is_missing(text, length)) return 0;
-        if (length > LONGEST) length = LONGEST; /* still too long for a timestamp */
+
+        if (length > LONGEST) length = LONGEST; /* a truncated cell is still too long to parse as a timestamp */
         if (i > 0) joined[used++] = ' ';
         memcpy(joined + used, text, length);
         used += length;
     }
+
     memset(joined + used, 0, ST_CELL_SLACK);
     return used;
 }
@@ -182,29 +212,36 @@ int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rule
     const int takes = dialect->takes[ST_DIALECT_COLUMNS];
     *value = 0;
     *rest = 0;
+
+    /* With ST_CELLS_NONE, records are only counted, so every record is valid, even one that is too short to have the field. */
     if (!st_text_chunk_field(piece, rules, row, dialect->column, takes, cell, length)) {
         *cell += *length;
         *length = 0;
         return dialect->cells.cells == ST_CELLS_NONE ? ST_CELL_NUMBER : ST_CELL_MISSING;
     }
     if (dialect->cells.cells == ST_CELLS_NONE) return ST_CELL_NUMBER;
+
     int kind = dialect->has_time_column ? read_joined(piece, rules, row, value, rest) : read_cell(rules, *cell, *length, value, rest);
     if (kind == ST_CELL_TEXT && dialect->is_placed && !dialect->has_time_column) {
         kind = read_first_word(dialect, *cell, *length, value, rest);
     } else if (kind == ST_CELL_TEXT && (takes >= ST_TAKES_OFFSET || (takes == ST_TAKES_REST && !dialect->has_header))) {
-        /* Other text may follow. */
+        /* The cell was extended over further words, which may be other text. Try its first word by itself. */
         st_text_chunk_field(piece, rules, row, dialect->column, ST_TAKES_FIELD, cell, length);
         kind = read_cell(rules, *cell, *length, value, rest);
     }
+
     return is_null(rules, *cell, *length, kind, *value, *rest) ? ST_CELL_MISSING : kind;
 }
 
 void st_text_chunk_inspect(st_text_chunk *piece, const char *cell, size_t length, double value, size_t at, st_doubt_set raised) {
     st_column *const column = &piece->column;
     column->has_large |= st_is_large(value);
+
+    /* Each doubt is reported once, so stop watching for those that are raised now. */
     raised = (raised | st_doubts_of_cell(column->watched, column->cells, cell, length, value)) & column->watched;
     column->watched &= ~raised;
     piece->doubts.set |= raised;
+
     for (; raised != 0; raised &= raised - 1) {
         st_trim_blanks(&cell, &length);
         piece->doubts.offsets[__builtin_ctz(raised)] = at;
@@ -212,17 +249,20 @@ void st_text_chunk_inspect(st_text_chunk *piece, const char *cell, size_t length
     }
 }
 
-/* What only some numbers need: their units are counted, their doubts raised, and their size noted. */
+/* The checks that only some numbers need: counts the cell's unit, raises its doubts (see doubts.h), and notes if it may exceed 64 bits. */
 static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, size_t row, const char *cell, size_t length, double value) {
     const st_dialect *const dialect = rules->dialect;
     const st_doubt_set watched = piece->column.watched;
     const char *const stop = cell + length;
     const char *const record = (const char *)piece->text + (uint32_t)(piece->scan.marks[piece->scan.ends[row]] + 1);
+
+    /* These doubts depend on the text before the cell: a detached sign, or quoted text with an unusual number of words. */
     st_doubt_set raised = (watched & (ST_DOUBT_BIT(PLUS) | ST_DOUBT_BIT(MINUS))) != 0 ? st_doubts_of_sign(record, cell) & watched : 0;
     int32_t quotes;
     if ((watched & ST_DOUBT_BIT(SHIFT)) != 0 && !dialect->has_time_column &&
         st_count_quoted_blanks(record, cell, &quotes) != dialect->quoted_blanks && quotes > 0)
         raised |= ST_DOUBT_BIT(SHIFT);
+
     if (length > 0 && (stop[-1] == '"' || stop[-1] == ' ')) st_number_unquote(dialect, &cell, &length);
     if (piece->counts_units) {
         const char *text;
@@ -231,21 +271,26 @@ static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, s
         st_unit_counts_add_cell(&piece->units, dialect, cell, length, value);
         st_unit_counts_add_word(&piece->units, dialect, stop, text + record_length);
     }
+
+    /* The quick tests exclude nearly all cells. A short cell such as 0 has an extreme value, but cannot be out of range. */
     if (length > 0 &&
         (raised != 0 || (length > 3 && st_is_extreme(value)) || st_may_raise_doubt(watched, &dialect->cells, cell, length, value)))
         st_text_chunk_inspect(piece, cell, length, value, (size_t)(record - (const char *)piece->text), raised);
 }
 
-/* Reads records from `row` on as long as they are plain, and returns the first that is not. */
+/* Parses records from `row` on with the fast kernel. Returns the first row that needs the general path, or `rows`. */
 static size_t read_plain(st_text_chunk *piece, const st_record_rules *rules, size_t row, size_t rows) {
     st_column *column = &piece->column;
     const int64_t first = column->count;
     row = rules->kernels->read_numbers(column, piece->text, row, rows);
+
+    /* The kernel does not count units. */
     for (int64_t i = first; piece->counts_units && i < column->count; i++) {
         const uint32_t *marks = column->marks + column->ends[column->rows[i]] + column->position;
         const uint32_t from = marks[0] + 1;
         st_unit_counts_add_cell(&piece->units, rules->dialect, (const char *)piece->text + from, marks[1] - from, column->values[i]);
     }
+
     return row;
 }
 
@@ -254,13 +299,16 @@ int st_text_chunk_reject(st_text_chunk *piece, const st_record_rules *rules, siz
     const char *const cell = (const char *)piece->text + cell_at;
     if (kind == ST_CELL_MISSING && !rules->refuses_missing) return count_missing(piece);
     if (kind == ST_CELL_TEXT && rules->skips_unread && !is_number_with_marks(rules, cell, length)) return pass_over(piece, at);
+
     const int trouble = kind == ST_CELL_MISSING ? ST_TROUBLE_MISSING : kind == ST_CELL_TEXT ? ST_TROUBLE_TEXT : ST_TROUBLE_AMBIGUOUS;
     st_text_chunk_stop(piece, trouble, cell_at, length);
     piece->trouble_row = row;
     return 0;
 }
 
-/* Raises one of ST_DOUBTS_OF_RECORDS for the record at offset `at`, and returns the buffer for its example. */
+/*
+ * Raises `doubt`, one of ST_DOUBTS_OF_RECORDS, for the record at offset `at`. Returns the buffer in which the caller describes the record.
+ */
 static char *doubt_record(st_text_chunk *piece, st_doubt doubt, size_t at) {
     piece->watched_records = 0;
     piece->doubts.set |= (st_doubt_set)1 << doubt;
@@ -268,6 +316,7 @@ static char *doubt_record(st_text_chunk *piece, st_doubt doubt, size_t at) {
     return piece->doubts.examples[doubt];
 }
 
+/* Raises a doubt if a record's number of fields, `width`, is outside the range that the first lines have. */
 static void check_width(st_text_chunk *piece, const st_dialect *dialect, uint32_t width, size_t at) {
     if (width >= dialect->min_width && width <= dialect->max_width) return;
     const int64_t usual = width < dialect->min_width ? dialect->min_width : dialect->max_width;
@@ -275,6 +324,7 @@ static void check_width(st_text_chunk *piece, const st_dialect *dialect, uint32_
              (unsigned)usual);
 }
 
+/* Raises a doubt if a record lists another number of addresses than the first lines do, which shifts the fields after them. */
 static void check_addresses(st_text_chunk *piece, const st_dialect *dialect, size_t at, size_t length) {
     const char *const record = (const char *)piece->text + at;
     if (dialect->listed_addresses == 0 && memchr(record, ',', st_min(length, dialect->address_bytes)) == NULL) return;
@@ -282,13 +332,17 @@ static void check_addresses(st_text_chunk *piece, const st_dialect *dialect, siz
     snprintf(doubt_record(piece, ST_DOUBT_ADDRESSES, at), ST_DOUBT_EXAMPLE_BYTES, "field %lld", (long long)dialect->last_position + 1);
 }
 
+/* Raises a doubt if a record of an aligned table is out of line, so that the wrong cell may have been read. */
 __attribute__((noinline)) static void check_place(st_text_chunk *piece, const st_dialect *dialect, size_t at, size_t length) {
     const char *const record = (const char *)piece->text + at;
     if (!st_is_row_misplaced(dialect, record, length)) return;
     snprintf(doubt_record(piece, ST_DOUBT_PLACE, at), ST_DOUBT_EXAMPLE_BYTES, "has %lld words", (long long)st_count_words(record, length));
 }
 
-/* Raises the one of ST_DOUBTS_OF_RECORDS that is watched, if the record at offset `at` calls for it. Its ranked cell is at `cell`. */
+/*
+ * Checks the record at offset `at` for the one doubt of ST_DOUBTS_OF_RECORDS that is watched. `width` is its number of fields, and `cell`
+ * is the offset of its ranked cell.
+ */
 static inline void check_record(st_text_chunk *piece, const st_dialect *dialect, uint32_t width, size_t at, size_t length, size_t cell,
                                 size_t cell_length) {
     if (piece->watched_records == ST_DOUBT_BIT(WIDTH)) {
@@ -296,23 +350,30 @@ static inline void check_record(st_text_chunk *piece, const st_dialect *dialect,
     } else if (piece->watched_records == ST_DOUBT_BIT(ADDRESSES)) {
         check_addresses(piece, dialect, at, length);
     } else if (cell - at != dialect->ranked_start && cell + cell_length - at != dialect->ranked_end) {
+        /* The cell touches neither edge of its column, so the row may be misaligned. */
         check_place(piece, dialect, at, length);
     }
 }
 
-/* Reads the number of a record. Returns 0 where the record is wrong. */
+/* The general path for one record: appends its number, skips it, or counts it as missing. Returns 0 after storing an error in the chunk. */
 static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_t row) {
     const st_dialect *dialect = rules->dialect;
-    const char *record, *cell, *text = piece->text;
+    const char *record, *cell;
+    const char *text = piece->text;
     size_t length, cell_length;
     st_text_chunk_record(piece, rules, row, &record, &length);
     const size_t at = (size_t)(record - text);
     if (length > rules->limit) return st_text_chunk_stop(piece, ST_TROUBLE_LONG, at, 0), 0;
+
+    /* Skip the lines that are not records: empty lines, comments, and the horizontal rules of a drawn table. */
     if (is_empty_line(rules, record, length)) return piece->column.record_count += dialect->counts_empty_lines, 1;
     if (st_is_comment(rules, record, length))
         return !changes_fields(rules, record, length) || (st_text_chunk_stop(piece, ST_TROUBLE_DIRECTIVE, at, 0), 0);
+    /* A rule takes a record number, except in a series, where a gap in the numbers would mean a lost sample. */
     if (dialect->has_rules && st_is_drawing(dialect, (st_plain_field){.text = record, .length = length}))
-        return piece->column.record_count += !rules->is_series, 1; /* in a series, a gap in the indices would be a lost sample */
+        return piece->column.record_count += !rules->is_series, 1;
+
+    /* A record may have more fields than line 1 only if the extra ones are empty. */
     const uint32_t width = piece->scan.ends[row + 1] - piece->scan.ends[row];
     if (!rules->takes_wide && width > dialect->fields) {
         const int64_t fields = count_fields(piece, rules, row);
@@ -320,6 +381,7 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
         if (fields > dialect->fields && rules->skips_unread) return pass_over(piece, at);
         if (fields > dialect->fields) return st_text_chunk_stop(piece, ST_TROUBLE_FIELDS, at, (size_t)fields), 0;
     }
+
     st_column *column = &piece->column;
     double *value = &column->values[column->count];
     uint32_t *rest = &column->rests[column->count];
@@ -331,6 +393,8 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
         st_column_append(column, row);
         return 1;
     }
+
+    /* The cell is not a number. That is expected in a repeated header, and in a truncated line of a series. */
     if ((kind != ST_CELL_MISSING || rules->is_series) && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;
     if (kind == ST_CELL_MISSING && piece->watched_records == ST_DOUBT_BIT(PLACE)) check_place(piece, dialect, at, length);
     if (rules->allows_cut_lines && is_cut_short(piece, rules, row)) return count_missing(piece);
@@ -340,6 +404,7 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
 st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules *rules) {
     const st_dialect *dialect = rules->dialect;
     const st_scan *scan = &piece->scan;
+
     piece->missing = piece->unread = piece->repeated_headers = 0;
     piece->units = (st_unit_counts){0};
     piece->counts_units = st_units_are_counted(dialect);
@@ -351,17 +416,25 @@ st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules
     piece->may_be_cut = 0;
     piece->column.fields = (uint32_t)dialect->fields;
     piece->column.position = (uint32_t)dialect->column;
+
     const st_status status = reserve_numbers(piece, rules);
     if (status != ST_OK) return status;
+
     const size_t rows = piece->scan.end_count - 1;
+    /* Without quotes, no record spans lines, so the line breaks need no counting. */
     piece->lines = piece->scan.has_quotes ? st_text_chunk_lines(piece, rules, piece->next) : (int64_t)rows;
     if (rules->log != NULL) return st_log_chunk_read(piece, rules, rows);
-    /* The kernel reads the records that have as many fields as line 1, without checking their width. */
+
+    /*
+     * The fast kernel handles only a plain numeric field between delimiters. It accepts every record that has as many fields as line 1, so
+     * it cannot be used if that number of fields should itself raise a doubt.
+     */
     const int is_line_1_unusual =
         piece->watched_records == ST_DOUBT_BIT(WIDTH) && (dialect->fields < dialect->min_width || dialect->fields > dialect->max_width);
     const int is_plain = !is_line_1_unusual && dialect->delimiter != ST_DELIMITER_BLANKS && st_cells_are_numbers(dialect->cells.cells) &&
                          !dialect->has_time_column && rules->comment_length == 0 && !rules->nulls.has_numbers &&
                          piece->length <= rules->limit;
+
     for (size_t row = 0; row < rows; row++) {
         if (is_plain) row = read_plain(piece, rules, row, rows);
         if (row < rows && !read_record(piece, rules, row)) break;

@@ -9,10 +9,14 @@
 #include "delimited/chunk_keys.h"
 
 enum {
-    PIECES_A_THREAD = 4,   /* at a time: so that threads end together, and waking them costs little */
-    MAX_PIECES = 64,       /* unless there are more threads: more than this outgrow the last-level cache */
-    REST_OF_RECORD = 4096, /* read behind a piece at once: nearly all records that begin in it end there */
-    MOST_GUESSED = 1 << 20 /* behind a piece whose begin is a guess */
+    /* Chunks per thread in one batch: several, so that the threads finish together and the cost of waking them is amortized. */
+    PIECES_A_THREAD = 4,
+    /* The most chunks in a batch, unless there are more threads. A larger batch outgrows the last-level cache. */
+    MAX_PIECES = 64,
+    /* Extra bytes that are read after a chunk's range, enough to complete nearly any record that starts in the range. */
+    REST_OF_RECORD = 4096,
+    /* How many bytes past its range a chunk with a guessed start is read before the guess is abandoned. */
+    MOST_GUESSED = 1 << 20
 };
 
 st_status st_chunk_reader_open(st_chunk_reader *reader) {
@@ -45,8 +49,9 @@ void st_chunk_reader_seek(st_chunk_reader *reader, int64_t place) {
 }
 
 /*
- * Reads until all records that begin before `stop` are whole, or there is trouble. Returns whether they are with no more than `most`
- * bytes.
+ * Reads and scans text, first `wanted` bytes and then twice as much each time, until all records that start before `stop` are complete.
+ * Also stops at the end of the source, at an error, or if the chunk has its maximum number of records. If none of these has happened once
+ * the text exceeds `max_length` bytes, gives up and sets *is_complete to 0.
  */
 static st_status find_whole_records(const st_chunk_reader *reader, st_text_chunk *piece, size_t wanted, size_t stop, size_t most,
                                     int *is_whole) {
@@ -72,7 +77,7 @@ static st_status parse(const st_chunk_reader *reader, st_text_chunk *piece) {
     return status == ST_OK ? st_chunk_keys_copy(piece, reader->rules) : status;
 }
 
-/* The next records of a source that is read from its begin to its end. */
+/* Reads and parses the next chunk sequentially, starting with the text that the previous chunk left over. */
 static st_status read_on(st_chunk_reader *reader, st_text_chunk *piece) {
     char *text = piece->text;
     const size_t left = piece->length - piece->next;
@@ -86,7 +91,10 @@ static st_status read_on(st_chunk_reader *reader, st_text_chunk *piece) {
     return status == ST_OK ? parse(reader, piece) : status;
 }
 
-/* The records that begin between slot->from and slot->stop. is_guess: the first of them begins behind the first line end there. */
+/*
+ * Reads and parses the records that start in [slot->from, slot->stop). If `is_guess` is set, slot->from is not known to be the start of a
+ * record, and the first record is assumed to start at the next beginning of a line.
+ */
 static st_status read_range(const st_chunk_reader *reader, st_text_chunk_slot *slot, int is_guess) {
     st_text_chunk *piece = &slot->piece;
     begin_at(piece, slot->from - is_guess);
@@ -115,7 +123,10 @@ static void read_slot(void *argument, int64_t item, int32_t worker) {
     if (slot->status == ST_OK && slot->is_whole) st_chunk_keys_look_up(&slot->piece, reader->rules);
 }
 
-/* Has the pool read what comes next. Returns 0 where that is too little for several threads. */
+/*
+ * Reads the next batch of chunks in parallel. Returns 0, and reads nothing, if there is no thread pool, the source is not seekable, or
+ * fewer than two chunks remain.
+ */
 static int read_slots(st_chunk_reader *reader) {
     const int64_t step = (int64_t)reader->piece_bytes;
     int64_t pieces = (reader->source->size - reader->place) / step;
@@ -141,7 +152,7 @@ static st_status take_slot(st_chunk_reader *reader, st_text_chunk_slot *slot) {
 
 st_status st_chunk_reader_next(st_chunk_reader *reader, st_text_chunk **piece) {
     st_status status;
-    /* A long record may reach past pieces that were read with it. */
+    /* Skip the chunks of this batch whose whole range was covered by a long record of an earlier chunk. */
     while (reader->used < reader->filled && reader->slot[reader->used].stop <= reader->place) reader->used++;
     if (reader->used == reader->filled && reader->filled > 0) st_chunk_reader_seek(reader, reader->place);
     if (reader->used < reader->filled || read_slots(reader)) {

@@ -2,9 +2,9 @@
 /*
  * chunk_reader.h - reads and parses a source chunk by chunk, on one or more threads.
  *
- * Threads read chunks at equal offsets, each starting at the next line break. That break may be inside quotes, which becomes known when the
- * previous chunk ends. If it ends at a different offset, which is rare, the chunk is read again from there. The records are therefore the
- * same for any number of threads.
+ * Threads read chunks at evenly spaced offsets, and each guesses that its first record starts after the next line break. The guess is wrong
+ * if that line break is inside quotes, which shows when the previous chunk ends at a different offset. In that rare case the chunk is read
+ * again from the right offset. The records are therefore the same for any number of threads.
  */
 #ifndef ST_DELIMITED_CHUNK_READER_H
 #define ST_DELIMITED_CHUNK_READER_H
@@ -17,7 +17,7 @@
 #include "delimited/text_chunk.h"
 #include "io/source.h"
 
-/* Small enough that a chunk's text, marks and numbers fit in a core's private cache. */
+/* The size of a chunk: small enough that its text, its field offsets and its numbers fit in a core's private cache. */
 enum { ST_PIECE_BYTES = 128 << 10 };
 
 typedef struct st_text_chunk_slot {
@@ -35,21 +35,24 @@ typedef struct st_chunk_reader {
     st_pool *pool; /* NULL to use only the calling thread, as a pipe requires */
     int32_t threads;
     int64_t place;               /* source offset of the next record */
-    int32_t slots, filled, used; /* slots in total, filled by the last pool call, and already returned */
+    int32_t slots, filled, used; /* how many slots exist, how many the last batch filled, and how many of those are consumed */
     st_text_chunk_slot *slot;
 } st_chunk_reader;
 
 /*
- * Allocates reader->slot for reader->threads, and a pool if there are several. Set rules, source and piece_bytes first. Can return
- * ST_E_MEMORY.
+ * Allocates the array reader->slot, and creates a thread pool if reader->threads is more than 1. Set rules, source, threads and chunk_bytes
+ * first. Can return ST_E_MEMORY.
  */
 st_status st_chunk_reader_open(st_chunk_reader *reader);
 void st_chunk_reader_close(st_chunk_reader *reader);
 
-/* Continues at an offset of a seekable source. */
+/* Makes the next chunk start at `offset`, which must be the start of a record. The source must be seekable or restartable. */
 void st_chunk_reader_seek(st_chunk_reader *reader, int64_t place);
 
-/* Gets the next chunk, valid until the next call. At the end it has no records and no error. Can return ST_E_IO or ST_E_MEMORY. */
+/*
+ * Gets the next chunk, which is valid until the next call. At the end of the source, the chunk has no records and no error. Can return
+ * ST_E_IO or ST_E_MEMORY.
+ */
 st_status st_chunk_reader_next(st_chunk_reader *reader, st_text_chunk **piece);
 
 #endif

@@ -21,11 +21,13 @@ typedef struct wanted {
     size_t length;
 } wanted;
 
-/* How a name may differ from the field's text: not at all; by a "#" that some programs put before line 1; in its encoding; in that and in
- * its case. */
+/*
+ * The ways to match a column name with a header field, in the order in which they are tried: exactly; after a "#" that some programs put
+ * before the header; ignoring the encoding and Unicode normalization; and ignoring the case as well.
+ */
 enum { AS_IT_IS = 0, AFTER_MARK, IN_ANY_ENCODING, IN_ANY_CASE, WAYS };
 
-/* Whether the field says `text`, with one quote for two, and without the blanks around it. */
+/* Whether a header field equals `text`, matched in the given way. The field is trimmed, and a doubled quote in it counts as one. */
 static int says(const st_plain_field *field, const char *text, size_t length, int way) {
     st_plain_field own = *field;
     size_t at = 0;
@@ -47,8 +49,8 @@ static int says(const st_plain_field *field, const char *text, size_t length, in
 }
 
 /*
- * Between blanks, the column that the last words of line 1 name together, as "Mounted on" does for df; -1: none. The first word is none of
- * them, as all of them are no name.
+ * In a whitespace-delimited header, finds a name of several words that ends the line, such as "Mounted on" in the output of df. Returns the
+ * position of its first word, or -1. The name cannot start at the first word, because the whole line is not one name.
  */
 static int64_t find_last_words(const table *in, const char *text, size_t length) {
     st_plain_fields fields = st_first_lines_fields(in->dialect, in->lines, 0);
@@ -61,7 +63,7 @@ static int64_t find_last_words(const table *in, const char *text, size_t length)
     return -1;
 }
 
-/* How many columns of line 1 have this name; their positions in found[0] and, of a second one, found[1]. */
+/* Returns how many fields of line 1 have this name, and stores the positions of the first two in `found`. */
 static int find_name(const table *in, const char *text, size_t length, int64_t found[2]) {
     int count = 0;
     st_trim_blanks(&text, &length);
@@ -85,10 +87,10 @@ static int is_digits(const char *text, size_t length) {
     return length > 0;
 }
 
-/* Whether text asks for the file's own name, which goes behind a column that is called so. */
+/* Whether text is "file", which stands for the file's path unless the header has a column of that name. */
 static int is_file(const char *text, size_t length) { return length == 4 && memcmp(text, "file", length) == 0; }
 
-/* The cells of line 1, as many as a message has room for. */
+/* Writes the cells of line 1 as a comma-separated list for an error message, truncated with "..." to `size` bytes. Returns `list`. */
 static const char *list_line_1(const table *in, char *list, size_t size) {
     st_plain_fields fields = st_first_lines_fields(in->dialect, in->lines, 0);
     st_plain_field field;
@@ -121,7 +123,7 @@ static st_status fail_unknown(const table *in, const wanted *name) {
                    name->option, in->file, shown, (long long)in->lines->records[0].line, list);
 }
 
-/* Whether text says a field and all that follow: "9-". */
+/* Whether text is an open range such as "9-", which means field 9 and all fields after it. */
 static int is_range(const char *text, size_t length) { return length > 1 && text[length - 1] == '-' && is_digits(text, length - 1); }
 
 static int64_t read_position(const char *text, size_t length) {
@@ -130,7 +132,10 @@ static int64_t read_position(const char *text, size_t length) {
     return position;
 }
 
-/* Whether line 1 has the field if blanks part it, as in a log whose texts have commas. */
+/*
+ * Whether line 1 would have at least `position` fields if it were split at whitespace instead of at the detected delimiter. That can happen
+ * in a log whose messages contain commas.
+ */
 static int is_between_blanks(const table *in, int64_t position) {
     const st_dialect blanks = {.delimiter = ' ', .line_end = in->dialect->line_end, .quotes = ST_QUOTES_LINE};
     return in->dialect->delimiter != ' ' && st_first_lines_width(&blanks, in->lines, 0) >= position;
@@ -152,7 +157,7 @@ static st_status find_position(const table *in, const wanted *name, int64_t *pos
     return ST_OK;
 }
 
-/* What the column is called: by the header, or else by its position. */
+/* Writes the display name of a column: its name in the header, or else its 1-based position. */
 static void call(const table *in, int64_t position, char name[ST_DIALECT_NAME_BYTES]) {
     st_plain_fields fields = st_first_lines_fields(in->dialect, in->lines, 0);
     st_plain_field field;
@@ -185,7 +190,7 @@ static st_status find_from_end(const table *in, const wanted *name, int64_t *pos
     char list[160];
     const st_dialect *dialect = in->dialect;
     const int64_t back = read_position(name->text + 1, name->length - 1);
-    const int has_words = dialect->delimiter == ' ' && !dialect->is_placed; /* some lines may have more of them than others */
+    const int has_words = dialect->delimiter == ' ' && !dialect->is_placed; /* if so, the number of fields may differ from line to line */
     if (back < 1 || back > INT32_MAX)
         return st_fail(ST_E_ARGUMENT, "options.%s: positions from the end count from -1 to -%d; use -1 for the last field", name->option,
                        INT32_MAX);
@@ -199,7 +204,11 @@ static st_status find_from_end(const table *in, const wanted *name, int64_t *pos
     return ST_OK;
 }
 
-/* *takes becomes ST_TAKES_AS_IT_STANDS for a range, which is allowed where it says ST_TAKES_REST. */
+/*
+ * Resolves one column option to its *position and its display name, `called`. On entry, *takes is ST_TAKES_REST if the column may extend to
+ * the end of the line. It then becomes ST_TAKES_AS_IT_STANDS for a range such as "9-", or for a name of several words that ends the header.
+ * In all other cases it becomes ST_TAKES_FIELD.
+ */
 static st_status find_column(const table *in, const wanted *name, int64_t *position, char called[ST_DIALECT_NAME_BYTES], uint8_t *takes) {
     int64_t found[2] = {0};
     char shown[48];
@@ -232,7 +241,10 @@ static st_status find_column(const table *in, const wanted *name, int64_t *posit
     return status;
 }
 
-/* How much of a list is its first column: the longest piece up to a comma or the end that is a name, or else up to the first comma. */
+/*
+ * Returns the length of the first item in a comma-separated list of columns. Names may contain commas, so this is the longest prefix that
+ * is a name in the header and ends at a comma or at the end. If there is no such prefix, the item ends at the first comma.
+ */
 static size_t first_of_list(const table *in, const char *text) {
     int64_t found[2];
     size_t length = strlen(text);
@@ -243,7 +255,7 @@ static size_t first_of_list(const table *in, const char *text) {
     return in->dialect->has_header && length > 0 ? length : strcspn(text, ",");
 }
 
-/* Columns of a list go into dialect->columns from `first` on. */
+/* Resolves a comma-separated list of columns into dialect->columns, starting at index `first`, and sets *count to their number. */
 static st_status find_list(const table *in, const char *option, const char *text, int first, st_dialect *dialect, int32_t *count) {
     *count = 0;
     while (text != NULL) {
@@ -260,15 +272,15 @@ static st_status find_list(const table *in, const char *option, const char *text
     return ST_OK;
 }
 
-/* Whether a cell of record `at` overlaps a name of line 1. */
+/* Whether a cell of record `at` is below a name of line 1, that is, whether their offsets within their lines overlap. */
 static int is_below(const table *in, st_plain_field name, int at, st_plain_field cell) {
     const size_t above = (size_t)(name.text - st_line_at(in->lines, 0).text), below = (size_t)(cell.text - st_line_at(in->lines, at).text);
     return cell.length > 0 && below < above + name.length && above < below + cell.length;
 }
 
 /*
- * Names with blanks in them move the later ones off their columns, as in "CONTAINER ID   IMAGE": tells where the numbers do not stand below
- * the name that was given.
+ * In a whitespace-delimited header, a name that contains a space counts as two fields, so later names select the wrong column. "CONTAINER
+ * ID   IMAGE" is an example. Adds a note if most of the ranked cells are not below the name that the user gave.
  */
 static void check_alignment(const table *in, const char *option, st_dialect *dialect) {
     int below = 0;
@@ -298,12 +310,16 @@ static st_status find_only_column(const table *in, st_dialect *dialect) {
     return ST_OK;
 }
 
-/* Whether text names a column of line 1. Digits do only if they cannot be a position, as a year cannot in a narrow table. */
+/*
+ * Whether text is the name of a field in line 1. Digits count as a name only if they are implausible as a position: there are at least
+ * four, and their value exceeds the number of fields, as with the year 2024 in a narrow table.
+ */
 static int is_name(const table *in, const char *text, size_t length) {
     int64_t found[2];
     const int may_be_position =
         is_digits(text, length) && (length < 4 || read_position(text, length) <= st_first_lines_width(in->dialect, in->lines, 0));
-    if (in->dialect->delimiter == ' ' && length == 2 && memcmp(text, "-1", 2) == 0) return 0; /* logs write -1 for what they do not know */
+    /* In a whitespace-delimited log, -1 is a common placeholder for an unknown value, so it is not taken as a name. */
+    if (in->dialect->delimiter == ' ' && length == 2 && memcmp(text, "-1", 2) == 0) return 0;
     return !may_be_position && find_name(in, text, length, found) > 0;
 }
 
@@ -311,10 +327,10 @@ static int is_negative_name(const table *in, const char *text, size_t length) {
     return st_is_negative_position(text, length) && is_name(in, text, length);
 }
 
-/* options->column as a list, if it may name a date column and a time column; otherwise NULL. */
+/* Returns options->column if it may be a list of a date column and a time column, which it may for dates. Otherwise returns NULL. */
 static const char *date_columns(const st_delimited_options *options) { return options->cells == ST_CELLS_DATES ? options->column : NULL; }
 
-/* Whether any column that the options give passes a test. */
+/* Whether `passes` returns nonzero for any column that options->column, options->show or options->by names. */
 static int any_column(const st_delimited_options *options, const table *in, int (*passes)(const table *, const char *, size_t)) {
     const char *const lists[] = {options->show, options->by, date_columns(options)};
     if (options->column != NULL && passes(in, options->column, strlen(options->column))) return 1;
@@ -337,7 +353,11 @@ void st_columns_note_negative_name(const st_delimited_options *options, const st
                         (long long)lines->records[0].line);
 }
 
-/* Whether the cells of a column called so overlap its name, in all lines, and none but those of the last have words behind them. */
+/*
+ * Whether splitting at whitespace (`in`) finds the column with this name correctly. In every record, its word must be below the name.
+ * Unless it is the last column, the cell that the fixed-width layout (`placed`) gives must also not extend beyond that word. Returns 1 for
+ * a position or an unknown name, which cannot be checked.
+ */
 static int stands_below(const table *in, const table *placed, const char *text, size_t length) {
     int64_t found[2], place[2];
     if (is_digits(text, length) || find_name(in, text, length, found) == 0) return 1;
@@ -422,7 +442,7 @@ static st_status find_ranked(const table *in, const st_delimited_options *option
     return status;
 }
 
-/* Adds a note for the first number in a list of columns that is the name of one column, and the position of another. */
+/* Adds a note if a number in a list of columns was taken as the name of one column, although it is also the position of another. */
 static void note_number_as_name(const table *in, const char *option, const char *text, st_dialect *dialect) {
     while (text != NULL && dialect->has_header) {
         wanted name = {option, text, first_of_list(in, text)};

@@ -12,13 +12,13 @@
 enum { MINUTE = 60, HOUR = 3600, DAY = 86400, BILLION = 1000000000 };
 
 /*
- * Days since 1970-01-01 in the Gregorian calendar, whose rules repeat every 400 years of 146,097 days. A year that starts in March has
- * its odd day at the end, so that the days before a month are a line through five months of 153 (Hinnant, "chrono-compatible low-level
- * date algorithms").
+ * Returns the days since 1970-01-01 in the Gregorian calendar, which repeats every 400 years, or 146,097 days. Years are counted from
+ * March, which puts the leap day at the end. Month lengths then repeat every five months, or 153 days, so a linear formula gives the days
+ * before a month (Hinnant, "chrono-compatible low-level date algorithms").
  */
 static int64_t days_from_date(int64_t year, int month, int day) {
     year -= month < 3;
-    const int64_t era = year / 400, year_of_era = year % 400; /* the year is 0 or more */
+    const int64_t era = year / 400, year_of_era = year % 400; /* the year is not negative, so the division rounds down */
     const int64_t day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
     return era * 146097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719468;
 }
@@ -54,10 +54,14 @@ int st_date_fields_to_seconds(const st_date_fields *fields, int64_t *seconds) {
 
 int32_t st_format_date(double value, uint32_t rest, char text[32]) {
     ST_PLAIN_FLOATS;
-    /* From a day before the year 1 to one after 9999: offsets reach there, and back. */
+    /*
+     * The dates that are formatted range from one day before the year 1 to one day after the year 9999, because a UTC offset can move a
+     * valid timestamp that far. Any other value is written as a number.
+     */
     if (!(value >= -62135683200.0 && value < 253402387200.0)) return st_format_exact(value, rest, text);
     const double whole = floor(value);
-    const double part = round((value - whole) * BILLION) + rest; /* a value between two dates has a fraction of its own */
+    /* `value` itself can have a fraction if it was interpolated between two dates. */
+    const double part = round((value - whole) * BILLION) + rest;
     const int64_t carried = (int64_t)(part / BILLION);
     const int64_t seconds = (int64_t)whole + carried;
     uint32_t nanoseconds = (uint32_t)(part - (double)carried * BILLION);
@@ -112,7 +116,7 @@ int st_take_fraction(st_date_cursor *cursor, uint32_t *nanoseconds) {
     return 1;
 }
 
-/* A name, or its first three or more letters, as in Sept and Thurs. */
+/* Parses one of `names`, or its first three or more letters, as in Sept and Thurs. Returns its 1-based index, or 0 if none matches. */
 static int take_name(st_date_cursor *cursor, const char *const *names, int count) {
     const int length = count_letters(cursor);
     for (int i = 0; i < count && length >= 3; i++) {
@@ -156,7 +160,10 @@ typedef struct zone {
     int minutes, kind;
 } zone;
 
-/* Abbreviations of the tz database, sorted. Those of RFC 5322 have its meaning, except CST, which China uses too. */
+/*
+ * Time zone abbreviations of the tz database, sorted by name. Those that RFC 5322 defines have the offset that it gives them, except CST,
+ * which is ambiguous because China uses it too.
+ */
 static const zone zones[] = {
     {"ACDT", 630, ST_ZONE_KNOWN}, {"ACST", 570, ST_ZONE_KNOWN},  {"ADT", -180, ST_ZONE_KNOWN},  {"AEDT", 660, ST_ZONE_KNOWN},
     {"AEST", 600, ST_ZONE_KNOWN}, {"AKDT", -480, ST_ZONE_KNOWN}, {"AKST", -540, ST_ZONE_KNOWN}, {"AST", 0, ST_ZONE_AMBIGUOUS},

@@ -10,7 +10,7 @@
 
 typedef struct st_date_fields {
     int year, month, day;
-    int day_of_year; /* from 1; 0 if month and day apply */
+    int day_of_year; /* 1-based; 0 if the date is given by `month` and `day` instead */
     int hour, minute, second;
     uint32_t nanoseconds;
     int offset;    /* seconds ahead of UTC */
@@ -20,10 +20,10 @@ typedef struct st_date_fields {
 /* The defaults for fields that a timestamp lacks. */
 #define ST_NO_DATE_FIELDS ((st_date_fields){.year = ST_ASSUMED_YEAR, .month = 1, .day = 1})
 
-/* Converts to Unix time. Returns 0 if a field is out of range. 24:00 ends a day, and a leap second starts the next minute. */
+/* Converts to Unix time. Returns 0 if a field is out of range. 24:00 is the end of the day, and second 60 starts the next minute. */
 int st_date_fields_to_seconds(const st_date_fields *fields, int64_t *seconds);
 
-/* The unread part of a text. Each st_take_ function advances past what it parses, and does not move if it fails. */
+/* The unread part of a text. Each st_take_ function advances the cursor past what it parses, and leaves it unchanged on failure. */
 typedef struct st_date_cursor {
     const char *at, *end;
 } st_date_cursor;
@@ -44,7 +44,7 @@ static inline int st_count_digits(const st_date_cursor *cursor, int most) {
     return count;
 }
 
-/* Parses as many digits as there are, up to `most`, which is at most 9. Returns -1 if there are fewer than `least`. */
+/* Parses up to `most` digits, which may be at most 9, and returns their value. Returns -1 if there are fewer than `least`. */
 static inline int st_take_digits(st_date_cursor *cursor, int least, int most) {
     int count = 0, value = 0;
     for (unsigned digit; count < most && (digit = (unsigned)(st_peek(cursor, count) - '0')) < 10; count++) value = 10 * value + (int)digit;
@@ -53,27 +53,33 @@ static inline int st_take_digits(st_date_cursor *cursor, int least, int most) {
     return value;
 }
 
-/* Years 69 to 99 are in the twentieth century, as in POSIX strptime. */
+/* Expands a two-digit year as POSIX strptime does: 69 to 99 are 1969 to 1999, and 00 to 68 are 2000 to 2068. */
 static inline int st_full_year(int two_digits) { return two_digits + (two_digits < 69 ? 2000 : 1900); }
 
 /* Skips spaces, including no-break spaces. Returns whether there were any. */
 int st_take_spaces(st_date_cursor *cursor);
 
-/* The digits after a decimal separator. Fails if there are none, or if they are finer than a nanosecond. */
+/* Parses the digits after a decimal separator as nanoseconds. Returns 0 if there are none, or if a digit after the ninth is not 0. */
 int st_take_fraction(st_date_cursor *cursor, uint32_t *nanoseconds);
 
-/* English names, in full or abbreviated, in any case. Return the 1-based position in the year or the week, or 0. */
+/*
+ * These parse an English name, in full or abbreviated, in upper or lower case. They return 1 for January or Monday, 2 for February or
+ * Tuesday, and so on, or 0 if there is no such name.
+ */
 int st_take_month(st_date_cursor *cursor);
 int st_take_weekday(st_date_cursor *cursor);
 
-/* AM, PM, a.m. or p.m. Returns ST_AM or ST_PM, or 0. */
+/* st_take_half_day parses AM, PM, a.m. or p.m., and returns ST_AM or ST_PM. It returns 0 for any other text. */
 enum { ST_AM = 1, ST_PM };
 int st_take_half_day(st_date_cursor *cursor);
 
 /* Converts an hour from 1 to 12 to the 24-hour clock. Returns 0 for any other hour. */
 int st_apply_half_day(int half_day, int *hour);
 
-/* Z, an offset such as +02, -0530 or +02:00, an unambiguous abbreviation such as CET, or GMT+1. Sets fields->offset and parts. */
+/*
+ * Parses a time zone: Z, an offset such as +02, -0530 or +02:00, an unambiguous abbreviation such as CET, or GMT+1. Sets fields->offset,
+ * and ST_TIME_HAS_ZONE in fields->parts. Returns 0 if there is no zone.
+ */
 int st_take_zone(st_date_cursor *cursor, st_date_fields *fields);
 
 /*
@@ -82,7 +88,7 @@ int st_take_zone(st_date_cursor *cursor, st_date_fields *fields);
  */
 enum { ST_ZONE_UNKNOWN = 0, ST_ZONE_KNOWN, ST_ZONE_WORD, ST_ZONE_AMBIGUOUS };
 
-/* Parses an abbreviation and returns its class. *offset is in seconds, and is valid for KNOWN and WORD. */
+/* Parses a time zone abbreviation, and returns its class (ST_ZONE_*). *offset, in seconds ahead of UTC, is valid for KNOWN and WORD. */
 int st_take_zone_name(st_date_cursor *cursor, int *offset);
 
 #endif

@@ -11,7 +11,7 @@
  *     time        22:58   22:58:03.25   22:58:03:250   10:58 PM   22-58-03   22.58.03   225803
  *     zone        Z   +01:00   CET   GMT+1   +0000 UTC   +01:00[Europe/Paris]   +0100 (CET)
  *
- * The year comes last in the output of date(1), and syslog has none. The whole may be in brackets.
+ * The year comes last in the output of date(1), and syslog has no year. The whole timestamp may be in square brackets.
  */
 #include "delimited/dates.h"
 
@@ -23,21 +23,25 @@
 typedef struct parser {
     st_date_cursor in;
     st_date_fields fields;
-    int is_in_line;  /* other words may follow, so a doubtful word is not part of the timestamp */
-    int needs_order; /* the date is numbers[0, 3), and fields has no date yet */
+    int is_in_line; /* other columns may follow the timestamp, so an ambiguous word after it is not consumed */
+    /* The date is like 01/03/24. Its parts are in `numbers`, and apply_order has yet to assign them to day, month and year. */
+    int needs_order;
     int numbers[3];
-    char mark;            /* between the numbers */
+    char mark;            /* the separator between those numbers */
     const char *accepted; /* the end of the longest complete timestamp so far; NULL: none */
-    const char *time_end;
+    const char *time_end; /* the end of the date and the time, before any zone */
 } parser;
 
-/* Faster than strchr, because the compiler unrolls it for a literal. */
+/* Whether c is in `set`. This is faster than strchr, because the compiler unrolls the loop for a string literal. */
 static inline int is_one_of(char c, const char *set) {
     while (*set != '\0' && *set != c) set++;
     return *set != '\0';
 }
 
-/* Records that a complete timestamp ends here, if a word does. Returns whether the text ends too. */
+/*
+ * Called after a complete timestamp. If the cursor is at the end of a word, apart from a closing bracket, stores that end in
+ * state->accepted. Returns whether it is also the end of the text.
+ */
 static int accept(parser *state) {
     st_date_cursor after = state->in;
     st_take(&after, ']');
@@ -47,7 +51,7 @@ static int accept(parser *state) {
 
 /* ---- the date ---- */
 
-/* A year of four digits, or of two if they are allowed. */
+/* Parses a year of four digits, or of two if `allows_short` is set. Returns 0 if there is none. */
 static int take_year(parser *state, int allows_short) {
     const int digits = st_count_digits(&state->in, 5);
     if (digits != 4 && (digits != 2 || !allows_short)) return 0;
@@ -66,7 +70,10 @@ static void skip_ordinal_suffix(st_date_cursor *in) {
     }
 }
 
-/* What stands beside the name of a month: a dash or a slash, or punctuation and spaces, or nothing. Returns whether it has spaces. */
+/*
+ * Skips the optional separator next to the name of a month or weekday: a dash, a slash, or a point or comma and spaces. Returns whether it
+ * skipped spaces.
+ */
 static int skip_gap(st_date_cursor *in) {
     if (st_take(in, '-') || st_take(in, '/')) return 0;
     st_take(in, '.');
@@ -74,7 +81,10 @@ static int skip_gap(st_date_cursor *in) {
     return st_take_spaces(in);
 }
 
-/* The year after a named month and its day, if there is one. After a space, two digits may be the hour instead. */
+/*
+ * Parses the year after a named month and its day, if there is one. Two digits after a space may be the hour instead, as in "Mar 1 22:58".
+ * They are taken as a year only if `allows_spaced_short` is set and no colon follows them.
+ */
 static void take_optional_year(parser *state, int allows_spaced_short) {
     const st_date_cursor before = state->in;
     const int is_spaced = skip_gap(&state->in);
@@ -107,7 +117,7 @@ static int take_month_first(parser *state) {
     return 1;
 }
 
-/* A date that begins with one or two digits. */
+/* Parses a date that begins with one or two digits, such as 01/03/2024 or 1 March 2024. Returns 0 if the text is not such a date. */
 static int take_short_first(parser *state) {
     st_date_cursor *const in = &state->in;
     state->fields.day = state->numbers[0] = st_take_digits(in, 1, 2);
@@ -143,7 +153,10 @@ static int take_date(parser *state) {
 
 /* ---- the time ---- */
 
-/* Milliseconds may follow a colon. They have three digits, unlike the frames of a video timecode. */
+/*
+ * Parses the fraction of a second, if there is one, and returns 0 if it is malformed. It follows a point or a comma. It may also follow a
+ * colon if it has exactly three digits, which tells milliseconds from the frame number of a video timecode.
+ */
 static int take_optional_fraction(st_date_cursor *in, st_date_fields *fields) {
     st_date_cursor after = *in;
     const int has_point = st_take(&after, '.') || st_take(&after, ',');
@@ -152,7 +165,10 @@ static int take_optional_fraction(st_date_cursor *in, st_date_fields *fields) {
     return st_take_fraction(in, &fields->nanoseconds);
 }
 
-/* Seconds are optional only with colons or without marks, as 22-05 could be an hour and an offset. */
+/*
+ * Parses a time of day, and returns 0 if there is none. The seconds may be omitted in 22:05 and 2205, but not with other separators,
+ * because 22-05 could be an hour and a UTC offset.
+ */
 static int take_time(st_date_cursor *in, int needs_colons, st_date_fields *fields) {
     fields->hour = st_take_digits(in, 1, 2);
     const char mark = st_peek(in, 0);
@@ -173,7 +189,7 @@ static int take_time(st_date_cursor *in, int needs_colons, st_date_fields *field
     return half_day == 0 || st_apply_half_day(half_day, &fields->hour);
 }
 
-/* Returns whether the separator has spaces. */
+/* Skips the separator between a date and a time, and returns whether it contained spaces. */
 static int skip_separator(st_date_cursor *in) {
     const char next = st_peek(in, 0);
     if (is_one_of(next, "Tt_-:")) {
@@ -193,7 +209,10 @@ static void skip_enclosed(st_date_cursor *in, char open, char close) {
     if (end != NULL) in->at = end + 1;
 }
 
-/* After an offset, the zone's name adds nothing. Java writes it in brackets, Go as an abbreviation, and JavaScript in parentheses. */
+/*
+ * Skips a zone name after a UTC offset, where it is redundant. Java writes the name in brackets, Go as an abbreviation, and JavaScript in
+ * parentheses.
+ */
 static void skip_zone_comment(parser *state) {
     int offset;
     skip_enclosed(&state->in, '[', ']');
@@ -257,7 +276,10 @@ static parser start(const char *text, size_t length, int is_in_line) {
     return (parser){.in = {text, text + length}, .fields = ST_NO_DATE_FIELDS, .is_in_line = is_in_line};
 }
 
-/* With dashes, two-digit years often come first, so that 24-03-01 says nothing. With slashes and points they are taken to come last. */
+/*
+ * Whether a numeric date may start with its year. With dashes, a two-digit year often comes first, so 24-03-01 does not reveal its order.
+ * With slashes or points, the year is assumed to come last.
+ */
 static int may_be_year_first(const parser *state) { return state->mark == '-' && (state->fields.parts & ST_TIME_HAS_CENTURY) == 0; }
 
 static int implied_order(const parser *state) {
@@ -277,7 +299,10 @@ static int apply_order(parser *state, int order) {
     return ST_DATE;
 }
 
-/* Whether eight characters match a pattern, in which 0 is any digit. *pairs gets the two-digit number that starts at each byte. */
+/*
+ * Whether eight characters match a pattern in which 0 stands for any digit. Byte i of *pairs gets the two-digit number that starts at
+ * character i.
+ */
 static inline int match_digits(const char *text, const char pattern[9], uint64_t *pairs) {
     const uint64_t word = st_digits_load(text, 8, 1) ^ st_digits_load(pattern, 8, 1);
     uint64_t marks = 0;
@@ -288,7 +313,10 @@ static inline int match_digits(const char *text, const char pattern[9], uint64_t
 
 static inline int byte_of(uint64_t word, int at) { return (int)(word >> 8 * at & 0xff); }
 
-/* A shortcut for the commonest timestamps: 2024-03-01, or 2024-03-01T22:58:03 with an optional fraction and zone. Returns 0 for others. */
+/*
+ * A fast path for the most common timestamps: 2024-03-01, and 2024-03-01T22:58:03 with an optional fraction and zone. Returns 0 for any
+ * other text.
+ */
 static int read_iso(const char *text, size_t length, st_date *date) {
     uint64_t century, day, time;
     if ((length != 10 && length < 19) || text[4] != '-') return 0;

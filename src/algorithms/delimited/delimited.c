@@ -22,8 +22,16 @@
 #include "io/open_data.h"
 #include "io/unsupported_formats.h"
 
-/* Marks are places of 32 bits, and text is read on by doubling what there is. */
-enum { MOST_LIMIT = 1 << 30, DEFAULT_LIMIT = 64 << 20, MOST_THREADS = 4096 };
+/* The longest record that options.line_limit can allow. Offsets in a chunk have 32 bits, and its text grows by doubling. */
+enum { MOST_LIMIT = 1 << 30 };
+
+/* The longest record in bytes if options.line_limit is 0. */
+enum { DEFAULT_LIMIT = 64 << 20 };
+
+/* A larger number of threads is replaced by the number of processors. */
+enum { MOST_THREADS = 4096 };
+
+enum { BYTE_ORDER_MARK_BYTES = 3 };
 
 struct st_delimited {
     st_host host;
@@ -41,14 +49,14 @@ struct st_delimited {
     size_t path_room, comment_room, null_room, time_format_room, header_room, header_lines_room;
     st_text_buffer copy;
     int64_t first_record;
-    int64_t first_place, first_line; /* of the first record after the header */
+    int64_t first_place, first_line; /* the byte offset and the line number of the first record after the header */
 
-    const st_text_chunk *piece; /* whose numbers are the present block; NULL: none */
-    int64_t line;               /* where the next piece begins */
+    const st_text_chunk *piece; /* the chunk that holds the current block's numbers; NULL if there is no current block */
+    int64_t line;               /* the line number at which the next chunk begins */
     int64_t records, missing, unread, first_unread, beyond, repeated_headers;
-    int is_cut_counted; /* the last line, if it ends within quotes */
+    int is_cut_counted; /* a last line that ends inside quotes has already been counted as a missing record */
     int64_t non_records, first_non_record, without_key;
-    st_log_set seen; /* the fields of a log that some record has had, or that were reported as absent */
+    st_log_set seen; /* the requested fields of a log that have occurred in a record, or were already reported as absent */
     int is_cut_noted;
     st_unit_counts units;
     char late_note[ST_DOUBT_COUNT * ST_DOUBT_NOTE_BYTES];
@@ -59,6 +67,7 @@ struct st_delimited {
 static st_status copy_text(st_delimited *reader, void **copy, size_t *room, const char *text, size_t length) {
     const st_status status = st_grow(&reader->host, copy, room, length + 1);
     if (status != ST_OK) return status;
+
     memcpy(*copy, text, length);
     ((char *)*copy)[length] = '\0';
     return ST_OK;
@@ -70,11 +79,16 @@ static const char *find_line_end(const st_dialect *dialect, const char *text, si
     return end != NULL && end > text && end[-1] == '\r' ? "\r\n" : "\n";
 }
 
-/* What is wrong with the lines that the dialect was to be found from; `status` where no more is known. */
+/*
+ * Reports an error in the first lines, text[mark, end): a NUL byte, or an overlong line if `is_long` is set. If there is neither, returns
+ * `status`, the result of dialect detection. `mark` is the length of the byte-order mark.
+ */
 static st_status refuse_first(st_delimited *reader, size_t mark, size_t end, int is_long, st_status status) {
     st_text_chunk *piece = &reader->pieces.slot[0].piece;
-    const char *text = piece->text, *nul = end > mark ? memchr(text + mark, '\0', end - mark) : NULL;
+    const char *text = piece->text;
+    const char *nul = end > mark ? memchr(text + mark, '\0', end - mark) : NULL;
     piece->start = piece->next = mark;
+
     if (nul != NULL) {
         piece->trouble = ST_TROUBLE_NUL;
         piece->trouble_at = (size_t)(nul - text);
@@ -85,10 +99,11 @@ static st_status refuse_first(st_delimited *reader, size_t mark, size_t end, int
     } else {
         return status;
     }
+
     return st_text_chunk_fail(piece, &reader->rules, reader->source.name, 1);
 }
 
-/* Sets the unit as the cells write it, and as it is displayed. */
+/* Sets the two names of the column's unit: reader->unit, as the cells spell it, and dialect->column_unit, for display. */
 static void name_units(st_delimited *reader) {
     st_dialect *dialect = &reader->dialect;
     st_measure_name(dialect->cells.measure, reader->unit);
@@ -96,12 +111,18 @@ static void name_units(st_delimited *reader) {
     if (*unit != '\0') st_show_name(dialect->column_unit, sizeof dialect->column_unit, unit, strlen(unit));
 }
 
-/* Keeps the lines above the first record, except a long preamble. `text` starts the file. */
+/*
+ * Saves the lines above the first record, so that repetitions of them can be skipped. A long preamble before the header is not saved.
+ * `text` is the start of the file.
+ */
 static st_status keep_header_lines(st_delimited *reader, const char *text) {
-    enum { LONGEST_PREAMBLE = 4096 };
+    enum { LONGEST_PREAMBLE = 4096 }; /* bytes */
     const st_dialect *dialect = &reader->dialect;
     st_record_rules *rules = &reader->rules;
+
+    /* Outside a series, these two modes treat a repeated header like any other line without a number. */
     if (!rules->is_series && (rules->refuses_missing || rules->skips_unread)) return ST_OK;
+
     const size_t start = dialect->header > LONGEST_PREAMBLE ? dialect->header : 0;
     const st_status status = copy_text(reader, &reader->header_lines, &reader->header_lines_room, text + start, dialect->first - start);
     rules->header_lines = reader->header_lines;
@@ -110,49 +131,65 @@ static st_status keep_header_lines(st_delimited *reader, const char *text) {
 }
 
 /*
- * Returns how much of a text the detection sees. It gets only the start of a line that is unfinished or exceeds the limit: it could not use
- * that line, and would split all of it for each candidate delimiter.
+ * Returns how many bytes of the chunk to pass to dialect detection. The text is truncated in the first line that is unfinished or exceeds
+ * `limit`, so that only the start of that line is passed. Detection could not use such a line, but would split all of it for each candidate
+ * delimiter.
  */
 static size_t length_to_detect(const st_text_chunk *piece, size_t limit, int64_t skipped_lines) {
-    const char *const text = piece->text; /* zeros follow it */
+    const char *const text = piece->text; /* NUL-terminated, as strcspn requires */
     for (size_t start = 0; start + ST_PIECE_BYTES < piece->length;) {
-        const size_t length = strcspn(text + start, "\r\n"), end = start + length;
+        const size_t length = strcspn(text + start, "\r\n");
+        const size_t end = start + length;
         const int is_unfinished = end == piece->length && !piece->is_last;
         if (is_unfinished || (length > limit && length > ST_PIECE_BYTES && skipped_lines <= 0)) return start + ST_PIECE_BYTES;
+
+        /* Lines that options.skip_lines skips may be of any length. CR LF counts as one line break. */
         skipped_lines -= text[end] == '\n' || (text[end] == '\r' && text[end + 1] != '\n');
         start = end + 1;
     }
     return piece->length;
 }
 
-/* Reads until the dialect can be found, and leaves the text with the first piece. */
+/*
+ * Reads more and more text until the dialect can be detected, and then sets the reader up for it. The text stays in the first chunk, so
+ * that it need not be read again.
+ */
 static st_status read_first(st_delimited *reader, const st_delimited_options *options) {
     st_text_chunk *piece = &reader->pieces.slot[0].piece;
     const st_dialect *dialect = &reader->dialect;
+
     for (size_t wanted = ST_PIECE_BYTES;; wanted = 2 * piece->length) {
         st_status status = st_text_chunk_fill(piece, &reader->rules, &reader->source, wanted);
         if (status != ST_OK) return status;
+
         const char *text = piece->text;
         if ((status = st_refuse_tar(reader->source.name, text, piece->length)) != ST_OK) return status;
         reader->is_json_document = st_records_kind(text, piece->length) == ST_RECORDS_JSON;
-        const size_t mark = piece->length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+
+        const size_t mark =
+            piece->length >= BYTE_ORDER_MARK_BYTES && memcmp(text, "\xef\xbb\xbf", BYTE_ORDER_MARK_BYTES) == 0 ? BYTE_ORDER_MARK_BYTES : 0;
         const size_t length = length_to_detect(piece, reader->rules.limit + mark, options->skip_lines);
         const int is_whole = piece->is_last && length == piece->length;
         status = st_log_or_dialect_find(options, reader->source.name, text + mark, length - mark, is_whole, reader->names, &reader->dialect,
                                         &reader->log);
         reader->is_json_document &= dialect->format == ST_TEXT_FORMAT_TABLE;
+
+        /* ST_E_STATE means that detection needs more text. */
         const int is_long = status == ST_E_STATE ? piece->length > reader->rules.limit : dialect->header_length > reader->rules.limit;
         if (status == ST_E_STATE && !is_long && !piece->is_last) continue;
-        if (status == ST_E_STATE && length < piece->length) { /* so that the error names the line that was cut */
+        /* Drop the text that detection did not see, so that the error names the line at which it was truncated. */
+        if (status == ST_E_STATE && length < piece->length) {
             piece->length = length;
             piece->is_last = 0;
         }
+
         const size_t first = status == ST_OK ? mark + dialect->first : piece->length;
         status = refuse_first(reader, mark, first, is_long, status);
         if (status != ST_OK) return status;
         piece->next = first;
         break;
     }
+
     reader->first_place = reader->pieces.place = (int64_t)piece->next;
     reader->first_line = reader->line = dialect->first_line;
     reader->first_record = reader->records = options->first_record + dialect->first_index;
@@ -161,7 +198,9 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
     if (dialect->format != ST_TEXT_FORMAT_TABLE) reader->rules.log = &reader->log;
     name_units(reader);
     for (int i = 0; i < ST_DIALECT_COLUMNS; i++) reader->name_pointers[i] = dialect->names[i];
+
     if (!dialect->has_header) return ST_OK;
+
     if (dialect->comment != NULL) reader->rules.comment_length = strlen(dialect->comment);
     const char *const start = (const char *)piece->text + piece->next - dialect->first;
     const st_status status = copy_text(reader, &reader->header, &reader->header_room, start + dialect->header, dialect->header_length);
@@ -178,6 +217,7 @@ static st_status set_rules(st_delimited *reader, const st_delimited_options *opt
     if (options->encoder != NULL && options->by == NULL) return st_fail(ST_E_ARGUMENT, "options.encoder: needs options.by");
     if (options->bucket != NULL && options->by != NULL && options->encoder == NULL)
         return st_fail(ST_E_ARGUMENT, "options.bucket: needs options.encoder, which receives the buckets");
+
     rules->host = &reader->host;
     rules->encoder = options->encoder;
     rules->dialect = &reader->dialect;
@@ -195,7 +235,10 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
     st_status status = set_rules(reader, options, tuning->isa);
     if (status == ST_OK) status = st_source_open_cuttable(&reader->host, path, ST_DATA_TEXT, options->is_cut, &reader->source);
     if (status != ST_OK) return status;
+
     reader->is_part = options->is_part != 0;
+
+    /* The rules keep pointers to these strings, so they need copies that outlive the call. */
     if (options->comment != NULL) {
         status = copy_text(reader, &reader->comment, &reader->comment_room, options->comment, reader->rules.comment_length);
         if (status != ST_OK) return status;
@@ -206,6 +249,7 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
         if (status != ST_OK) return status;
         options->time_format = reader->time_format;
     }
+
     if ((status = st_bucket_rules_read(options, &reader->rules.buckets)) != ST_OK) return status;
     reader->pieces.rules = &reader->rules;
     reader->pieces.source = &reader->source;
@@ -213,28 +257,33 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
     reader->pieces.threads = reader->source.seekable ? tuning->threads : 1;
     status = st_chunk_reader_open(&reader->pieces);
     if (status == ST_OK) status = read_first(reader, options);
+
     for (int i = 0; i < reader->dialect.show_count + reader->dialect.by_count && status == ST_OK; i++)
         if (reader->dialect.columns[i] == ST_COLUMN_FILE) status = copy_text(reader, &reader->path, &reader->path_room, path, strlen(path));
     reader->rules.path = reader->path;
+
     if (status != ST_OK || options->null == NULL || options->cells == ST_CELLS_NONE) return status;
     status = copy_text(reader, &reader->null, &reader->null_room, options->null, strlen(options->null));
     return status == ST_OK ? st_nulls_read(&reader->dialect.cells, reader->null, &reader->rules.nulls) : status;
 }
 
-/* If JSON failed to parse as a table, the format is the cause to report. */
+/* If the input is JSON and failed to parse as a table, replaces the error by one that names the format as the cause. */
 static st_status explain(const st_delimited *reader, st_status status) {
     if (status != ST_E_FORMAT && status != ST_E_ARGUMENT) return status;
     if (reader->log.is_unnamed_json) return st_log_ask_for_names(&reader->log, ST_TEXT_FORMAT_JSON_LINES, reader->source.name);
     return reader->is_json_document ? st_refuse_json(reader->source.name) : status;
 }
 
-/* As a context has it where its options say nothing. */
+/* Chooses the instruction set and the number of threads as a default context does, from the CPU and the environment variables. */
 static st_status choose(st_delimited_tuning *tuning) {
-    const char *disabled = getenv("ST_CPU_DISABLE"), *threads = getenv("ST_NUM_THREADS");
+    const char *disabled = getenv("ST_CPU_DISABLE");
+    const char *threads = getenv("ST_NUM_THREADS");
+
     st_processor processor;
     st_processor_detect(&processor);
     const st_status status = disabled != NULL ? st_processor_disable(&processor, disabled) : ST_OK;
     tuning->isa = st_processor_best(&processor);
+
     if (tuning->threads == 0 && threads != NULL) tuning->threads = (int32_t)strtol(threads, NULL, 10);
     if (tuning->threads < 1 || tuning->threads > MOST_THREADS) tuning->threads = processor.cpus;
     return status;
@@ -246,13 +295,16 @@ st_status st_delimited_open_tuned(const st_host *host, const char *path, const s
     st_delimited_options own = {.struct_size = sizeof own};
     if (out == NULL) return st_fail(ST_E_ARGUMENT, "reader: is NULL; give the address of a st_delimited *");
     *out = NULL;
+
     st_status status = st_host_resolve(host, &resolved);
     if (status == ST_OK && options != NULL) status = ST_SIZED_READ(st_delimited_options, &own, options, "options");
     if (status != ST_OK) return status;
+
     st_delimited *reader = st_allocate_zeroed(&resolved, sizeof *reader);
     if (reader == NULL) return st_fail(ST_E_MEMORY, "no memory for a reader of text");
     reader->host = resolved;
     reader->source.file = -1;
+
     st_delimited_tuning chosen = {.piece_bytes = ST_PIECE_BYTES, .threads = own.threads};
     const int is_chosen = tuning == NULL || tuning->piece_bytes == 0;
     if (is_chosen) status = choose(&chosen);
@@ -263,6 +315,7 @@ st_status st_delimited_open_tuned(const st_host *host, const char *path, const s
         st_delimited_close(reader);
         return status;
     }
+
     *out = reader;
     return ST_OK;
 }
@@ -276,6 +329,7 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
     if (reader == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "%s: is NULL", reader == NULL ? "reader" : "info");
     const st_status status = ST_SIZED_CHECK(st_delimited_info, info, "info");
     if (status != ST_OK) return status;
+
     const st_dialect *dialect = &reader->dialect;
     const st_delimited_info own = {
         .struct_size = sizeof own,
@@ -319,20 +373,23 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .first_non_record = reader->first_non_record,
         .without_key = reader->without_key,
     };
+
     ST_SIZED_WRITE(st_delimited_info, info, &own);
     return ST_OK;
 }
 
 /* ---- blocks ---- */
 
-/* How many of the present block's numbers are integers that 64 bits do not hold, and a double may round. */
+/* Counts the numbers of the current block that are written as integers but do not fit in 64 bits, and so may have been rounded. */
 static int64_t count_beyond(st_delimited *reader) {
     const st_column *column = &reader->piece->column;
     int64_t count = 0;
     for (int64_t i = 0; column->has_large && i < column->count; i++) {
         if (column->values[i] < 0x1p64 && column->values[i] >= -0x1p63) continue;
+
         const char *text;
-        size_t length, digits = 0;
+        size_t length;
+        size_t digits = 0;
         if (reader->rules.log != NULL) {
             const st_log_value field = st_log_chunk_value(reader->piece, &reader->rules, i, ST_TEXT_NUMBER);
             text = field.text;
@@ -340,13 +397,15 @@ static int64_t count_beyond(st_delimited *reader) {
         } else {
             st_field_find(reader->piece, &reader->rules, column->rows[i], ST_TEXT_NUMBER, &text, &length);
         }
+
+        /* A number with a point or an exponent, or an infinity, is not an integer. */
         while (digits < length && strchr(".eEiI", text[digits]) == NULL) digits++;
         count += digits == length;
     }
     return count;
 }
 
-/* A line of 0 is left out. */
+/* Appends a note to reader->late_note, preceded by its line number unless `line` is 0. */
 static void add_late_note(st_delimited *reader, int64_t line, const char *note) {
     const size_t used = strlen(reader->late_note);
     char where[32] = "";
@@ -354,7 +413,10 @@ static void add_late_note(st_delimited *reader, int64_t line, const char *note) 
     snprintf(reader->late_note + used, sizeof reader->late_note - used, "%s%s%s", used > 0 ? "; " : "", where, note);
 }
 
-/* Notes the doubts that a chunk is the first to raise. No other thread runs now, so later chunks can stop watching for them. */
+/*
+ * Adds a note for each doubt (see doubts.h) that this chunk is the first to raise, and stops watching for those doubts. Changing the shared
+ * rules is safe, because no worker thread is running now.
+ */
 static void note_doubts(st_delimited *reader, const st_text_chunk *piece) {
     char note[ST_DOUBT_NOTE_BYTES];
     for (st_doubt_set raised = piece->doubts.set & reader->rules.watched; raised != 0; raised &= raised - 1) {
@@ -362,6 +424,7 @@ static void note_doubts(st_delimited *reader, const st_text_chunk *piece) {
         add_late_note(reader, reader->line + st_text_chunk_lines(piece, &reader->rules, piece->doubts.offsets[doubt]),
                       st_doubt_describe(doubt, piece->doubts.examples[doubt], note));
     }
+
     reader->rules.watched &= ~piece->doubts.set;
 }
 
@@ -373,15 +436,19 @@ static void count_log_lines(st_delimited *reader, const st_text_chunk *piece) {
     reader->seen |= piece->log.seen;
 }
 
+/* Adds a note, once, if the file's last line has no line break and its truncation would change a field that was read. */
 static void note_cut_line(st_delimited *reader, const st_text_chunk *piece) {
     const st_dialect *dialect = &reader->dialect;
     const st_column *column = &piece->column;
+
+    /* If the last line lost words, positions such as -2 select other fields in it. */
     int is_shifted = 0;
     if (column->count > 0 && piece->scan.marks[piece->scan.ends[column->rows[column->count - 1] + 1]] == piece->length) {
         is_shifted = dialect->column < -1;
         for (int i = 0; i < dialect->show_count + dialect->by_count; i++)
             is_shifted |= dialect->columns[i] < -1 && st_counts_from_end(dialect->columns[i]);
     }
+
     if (!(piece->may_be_cut || is_shifted) || reader->is_cut_noted) return;
     reader->is_cut_noted = 1;
     add_late_note(reader, reader->line + piece->lines - 1,
@@ -389,23 +456,29 @@ static void note_cut_line(st_delimited *reader, const st_text_chunk *piece) {
                              : "has no line break, so its last value may be cut short");
 }
 
-/* At the end of a log, reports a field that no record has had. */
+/*
+ * At the end of a log, checks that each requested field occurred in some record. If one did not, that is an error, or only a note if the
+ * file is one of several.
+ */
 static st_status check_log_fields(st_delimited *reader) {
     const st_status status =
         st_log_check_fields(&reader->log, &reader->dialect, reader->is_part ? "it" : reader->source.name, reader->seen);
     if (status == ST_OK || !reader->is_part) return status;
+
     add_late_note(reader, 0, st_last_message());
     reader->seen = reader->log.required;
     return ST_OK;
 }
 
-/* Takes the next piece that has numbers. */
+/* Reads chunks until one has numbers or the input ends, adds their counts to the totals, and makes the last one the current block. */
 static st_status read_block(st_delimited *reader) {
     st_text_chunk *piece;
     do {
         const st_status status = st_chunk_reader_next(&reader->pieces, &piece);
         if (status != ST_OK) return status;
         if (piece->trouble != ST_TROUBLE_NONE) return st_text_chunk_fail(piece, &reader->rules, reader->source.name, reader->line);
+
+        /* A chunk numbers its records from 0. */
         for (int64_t i = 0; i < piece->column.count; i++) piece->column.records[i] += reader->records;
         reader->records += piece->column.record_count;
         reader->missing += piece->missing;
@@ -414,17 +487,21 @@ static st_status read_block(st_delimited *reader) {
         reader->unread += piece->unread;
         reader->repeated_headers += piece->repeated_headers;
         reader->without_key += piece->keys.without_time;
+
         note_doubts(reader, piece);
         if (reader->rules.log != NULL) count_log_lines(reader, piece);
         note_cut_line(reader, piece);
         st_unit_counts_add(&reader->units, &piece->units);
         reader->line += piece->lines;
     } while (piece->column.count == 0 && piece->scan.end_count > 1);
+
+    /* A last line that was truncated inside quotes is in no chunk, so count it here as a missing record. */
     if (piece->column.count == 0 && piece->is_cut_in_quotes && !reader->is_cut_counted) {
         reader->is_cut_counted = 1;
         reader->records++;
         reader->missing++;
     }
+
     const st_status status = st_chunk_keys_add(piece, &reader->rules);
     if (status != ST_OK) return status;
     reader->piece = piece;
@@ -437,9 +514,12 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
     if (reader == NULL || block == NULL) return st_fail(ST_E_ARGUMENT, "%s: is NULL", reader == NULL ? "reader" : "block");
     st_status status = ST_SIZED_CHECK(st_delimited_block, block, "block");
     if (status != ST_OK) return status;
+
+    /* The caller's block is empty after an error, and every later call repeats that error. */
     st_delimited_block own = {.struct_size = sizeof own};
     ST_SIZED_WRITE(st_delimited_block, block, &own);
     if (reader->failed != ST_OK) return st_message_set(reader->failed, reader->message);
+
     reader->piece = NULL;
     status = explain(reader, read_block(reader));
     if (status != ST_OK) {
@@ -447,6 +527,7 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
         st_message_copy(reader->message);
         return status;
     }
+
     const st_text_chunk *piece = reader->piece;
     own.count = piece->column.count;
     own.values = piece->column.values;
@@ -465,6 +546,7 @@ st_status st_delimited_text(st_delimited *reader, int64_t at, int32_t which, con
         return st_fail(ST_E_ARGUMENT, "at: %lld is outside the current block", (long long)at);
     if (which < ST_TEXT_NUMBER || which >= dialect->show_count + dialect->by_count)
         return st_fail(ST_E_ARGUMENT, "which: %d; give a column of show or by, or ST_TEXT_*", which);
+
     size_t bytes;
     const st_status status = st_field_text(piece, &reader->rules, at, which, &reader->copy, text, &bytes);
     *length = (int64_t)bytes;
@@ -476,23 +558,34 @@ st_status st_delimited_line(const st_delimited *reader, int64_t at, int64_t *lin
     const st_text_chunk *piece = reader->piece;
     if (piece == NULL || at < 0 || at >= piece->column.count)
         return st_fail(ST_E_ARGUMENT, "at: %lld is outside the current block", (long long)at);
+
     const char *record;
     size_t bytes;
     st_text_chunk_record(piece, &reader->rules, piece->column.rows[at], &record, &bytes);
-    const int64_t first = reader->line - piece->lines; /* the reader has gone on */
+    const int64_t first = reader->line - piece->lines; /* reader->line is already past this chunk */
     *line = first + st_text_chunk_lines(piece, &reader->rules, (size_t)(record - (const char *)piece->text));
     return ST_OK;
 }
+
+/* A longer text is not parsed as a number. */
+enum { MAX_PARSED_BYTES = 128 };
+
+/* The size of the excerpt of a text that an error message shows. */
+enum { SHOWN_BYTES = 48 };
 
 st_status st_delimited_parse(const st_delimited *reader, const char *text, double *value, uint32_t *rest) {
     ST_PLAIN_FLOATS;
     if (reader == NULL || text == NULL || value == NULL || rest == NULL)
         return st_fail(ST_E_ARGUMENT, "reader, text, value or rest: is NULL");
-    char copy[128 + 1 + ST_CELL_SLACK] = "", shown[48];
+
+    /* Parse a copy, because st_cell_read reads past the end of its text. */
+    char copy[MAX_PARSED_BYTES + 1 + ST_CELL_SLACK] = "";
+    char shown[SHOWN_BYTES];
     const size_t length = strlen(text);
-    if (length <= 128) memcpy(copy, text, length + 1);
-    const int kind = length <= 128 ? st_cell_read(&reader->dialect.cells, copy, length, value, rest) : ST_CELL_TEXT;
+    if (length <= MAX_PARSED_BYTES) memcpy(copy, text, length + 1);
+    const int kind = length <= MAX_PARSED_BYTES ? st_cell_read(&reader->dialect.cells, copy, length, value, rest) : ST_CELL_TEXT;
     if (kind == ST_CELL_NUMBER) return ST_OK;
+
     st_show_text(shown, sizeof shown, text, length);
     if (kind != ST_CELL_AMBIGUOUS) return st_fail(ST_E_ARGUMENT, "\"%s\" is not a number in the file's format", shown);
     return st_fail(ST_E_ARGUMENT, "\"%s\" can be read in two ways; say %s", shown,
@@ -503,6 +596,7 @@ st_status st_delimited_rewind(st_delimited *reader) {
     if (reader == NULL) return st_fail(ST_E_ARGUMENT, "reader: is NULL");
     if (!reader->source.seekable && !reader->source.can_restart)
         return st_fail(ST_E_STATE, "%s: is a pipe, which cannot be rewound", reader->source.name);
+
     st_chunk_reader_seek(&reader->pieces, reader->first_place);
     reader->piece = NULL;
     reader->line = reader->first_line;
@@ -519,6 +613,7 @@ void st_delimited_close(st_delimited *reader) {
     if (reader == NULL) return;
     st_source_close(&reader->source);
     st_chunk_reader_close(&reader->pieces);
+
     const st_host host = reader->host;
     st_release(&host, reader->path, reader->path_room);
     st_release(&host, reader->comment, reader->comment_room);

@@ -7,13 +7,14 @@
 #include "spiraltorch/delimited.h"
 
 typedef struct st_delimited_tuning {
-    int takes_wide;     /* allow more fields than in the first line, as st_text_open does for a named column */
-    size_t piece_bytes; /* 0 chooses this and the following fields automatically */
+    /* Allow records with more fields than the first line, if options->column is given. st_text_open sets this. */
+    int takes_wide;
+    size_t piece_bytes; /* the size of a chunk; if 0, the reader chooses this, `threads` and `isa` itself */
     int32_t threads;    /* at least 1 */
     st_isa isa;
 } st_delimited_tuning;
 
-/* As st_delimited_open. A NULL tuning means all zeros. */
+/* The same as st_delimited_open, with internal options. A NULL `tuning` is equivalent to a zeroed struct. */
 st_status st_delimited_open_tuned(const st_host *host, const char *path, const st_delimited_options *options,
                                   const st_delimited_tuning *tuning, st_delimited **reader);
 

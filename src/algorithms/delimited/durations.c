@@ -14,9 +14,9 @@
 #include "base/decimal.h"
 #include "delimited/dates.h"
 
-/* One unit is so many seconds, times 10^-places; the largest stand first. */
+/* A unit of time, whose length is `seconds` * 10^-places seconds. The table below is sorted from the longest unit to the shortest. */
 typedef struct time_unit {
-    const char *names; /* each with a blank behind it */
+    const char *names; /* its spellings, each followed by a space */
     uint32_t seconds;
     int places;
 } time_unit;
@@ -37,7 +37,8 @@ enum { UNITS = sizeof units / sizeof units[0], DAYS = 2, HOURS, MINUTES, SECONDS
 typedef struct cursor {
     const char *at, *end;
     char decimal;
-    int scale, next; /* the largest unit that may follow */
+    /* The result is in seconds times 10^scale. `next` is the index in `units` of the longest unit that may still follow. */
+    int scale, next;
     int is_negative; /* the sign of the whole sum */
     double sum;
 } cursor;
@@ -52,14 +53,18 @@ static int take(cursor *in, char wanted) {
     return 1;
 }
 
-/* Adds digits, which may have a fraction, of a unit. Both are joined before they are rounded. */
+/*
+ * Adds one part to in->sum: a number, which may have a fraction, times units[unit]. The two are multiplied as integers, so the part is
+ * rounded only once. Returns 0 if the number is malformed or too large, or if the unit is out of order.
+ */
 static int add(cursor *in, const char *digits, size_t length, int unit) {
     st_plain_number number;
     uint64_t whole;
     if (length == 0 || !is_digit(digits[0]) || !is_digit(digits[length - 1]) || !st_read_plain(digits, length, in->decimal, 0, &number))
         return 0;
     if (unit < in->next || __builtin_mul_overflow(number.digits, (uint64_t)units[unit].seconds, &whole)) return 0;
-    if (in->sum < 0 && number.places > 0) { /* subtract integers, so that -60 + 59.999 is rounded once */
+    /* The sum is negative in "-1 days +23:59:59.999". Scale both terms to integers first, so that -60 + 59.999 is rounded only once. */
+    if (in->sum < 0 && number.places > 0) {
         const double power = st_nearest_double(1, number.places);
         in->sum = (in->sum * power + st_nearest_double(whole, in->scale)) / power;
     } else {
@@ -69,14 +74,17 @@ static int add(cursor *in, const char *digits, size_t length, int unit) {
     return 1;
 }
 
-/* The digits at the cursor, with a fraction or without. */
+/* Advances past digits and decimal separators, and returns how many bytes that was. */
 static size_t take_number(cursor *in) {
     const char *const from = in->at;
     while (in->at < in->end && (is_digit(*in->at) || *in->at == in->decimal)) in->at++;
     return (size_t)(in->at - from);
 }
 
-/* Which unit a name says; -1: none. Letters alone are small ones, as M and others are sizes. */
+/*
+ * Returns the index in `units` of the unit with this name, or -1. Case is ignored, except that a single letter must be lowercase, because
+ * capitals such as M are units of size.
+ */
 static int find_unit(const char *name, size_t length) {
     char small[16];
     if (length == 0 || length >= sizeof small - 1) return -1;
@@ -88,7 +96,10 @@ static int find_unit(const char *name, size_t length) {
     return -1;
 }
 
-/* 4:05:06, 12:30 and 1:23.45, where the last may have a fraction, and all but the first have two digits. */
+/*
+ * Parses the rest of the text as h:m:s or m:s, such as 4:05:06, 12:30 or 1:23.45. Only the last part may have a fraction, and all parts but
+ * the first must have two digits and be below 60. Returns 0 for any other text.
+ */
 static int read_clock(cursor *in) {
     const char *parts[3];
     size_t lengths[3];
@@ -108,7 +119,10 @@ static int read_clock(cursor *in) {
     return 1;
 }
 
-/* A clock after days has its own sign, as Python, pandas and PostgreSQL write it: "-1 days +23:00:00" is minus one hour. */
+/*
+ * Parses the h:m:s that follows a number of days. It has its own sign, as Python, pandas and PostgreSQL write it: "-1 days +23:00:00" is
+ * minus one hour.
+ */
 static int read_clock_after_days(cursor *in) {
     const int is_negative = take(in, '-');
     if (!is_negative) take(in, '+');
@@ -117,7 +131,7 @@ static int read_clock_after_days(cursor *in) {
     return in->next <= HOURS && read_clock(in);
 }
 
-/* 3d4h, 1h 30m, 1 hour, 20 minutes; and days before a clock. */
+/* Parses numbers with units (3d4h, 1h 30m, "1 hour, 20 minutes"), h:m:s, or days followed by h:m:s. Returns 0 for any other text. */
 static int read_parts(cursor *in) {
     while (in->at < in->end) {
         const char *const digits = in->at;
@@ -128,7 +142,8 @@ static int read_parts(cursor *in) {
             in->at = digits;
             return in->next == 0 ? read_clock(in) : read_clock_after_days(in);
         }
-        if (in->next == 0 && take(in, '-')) return add(in, digits, length, DAYS) && read_clock(in); /* as ps and Slurm have it */
+        /* The programs ps and Slurm write days and a time as 1-04:05:06. */
+        if (in->next == 0 && take(in, '-')) return add(in, digits, length, DAYS) && read_clock(in);
         take(in, ' ');
         const char *const name = in->at;
         while (in->at < in->end && !is_digit(*in->at) && *in->at != ' ' && *in->at != ',') in->at++;
@@ -140,7 +155,7 @@ static int read_parts(cursor *in) {
     return 1;
 }
 
-/* P3DT4H, PT1M30.5S, P2W. */
+/* Parses an ISO 8601 duration after its P, as in P3DT4H, PT1M30.5S and P2W. Returns 0 if it is malformed. */
 static int read_iso(cursor *in) {
     int is_time = 0;
     in->decimal = memchr(in->at, ',', (size_t)(in->end - in->at)) != NULL ? ',' : '.';
@@ -149,7 +164,7 @@ static int read_iso(cursor *in) {
         if (!is_time && take(in, 'T')) is_time = 1;
         const char *const digits = in->at;
         const size_t length = take_number(in);
-        static const char letters[] = {'W', 'D', 'H', 'M', 'S'}; /* of weeks, and the units below */
+        static const char letters[] = {'W', 'D', 'H', 'M', 'S'}; /* from weeks to seconds, in the order of `units` */
         const char *const unit = in->at < in->end ? memchr(letters, *in->at++, sizeof letters) : NULL;
         if (unit == NULL || (unit - letters >= 2) != is_time || !add(in, digits, length, DAYS - 1 + (int)(unit - letters))) return 0;
     }
@@ -185,7 +200,7 @@ size_t st_duration_end(const char *text, size_t length, size_t word) {
     size_t end = word, next = word;
     while (next + 1 < length && text[next] == ' ' && is_digit(text[next + 1])) {
         for (next++; next < length && text[next] != ' ' && text[next] != '\t';) next++;
-        /* The first word is a span by itself: a bare number is none, and what follows it is another column. */
+        /* The first word must be a duration by itself. If it is a bare number, the next word is another column. */
         if ((end == word && !st_duration_read(text, word, '.', 0, &value)) || !st_duration_read(text, next, '.', 0, &value)) break;
         end = next;
     }

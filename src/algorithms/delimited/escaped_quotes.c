@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* escaped_quotes.c - parses a record with doubled quotes and with escaped ones, and compares the two results. */
+/* escaped_quotes.c - parses a record twice, assuming doubled quotes and then backslash escapes, and compares the two results. */
 #include "delimited/escaped_quotes.h"
 
 #include <string.h>
@@ -8,10 +8,10 @@
 
 typedef struct parsed_record {
     enum { VALID, INVALID, INCOMPLETE } status;
-    size_t end; /* the line break, or where parsing stopped */
+    size_t end; /* the offset of the record's line break, or of the byte at which parsing stopped */
     int64_t fields;
-    int has_stray_quote; /* in a field that is not quoted */
-    int has_inner_quote; /* in one that is */
+    int has_stray_quote; /* an unquoted field contains a quote */
+    int has_inner_quote; /* a quoted field contains a quote */
 } parsed_record;
 
 int st_has_backslash_quote(const char *text, size_t length) {
@@ -89,8 +89,11 @@ st_escaping st_record_escaping(const st_dialect *dialect, const char *text, size
     while (text[*record_length - 1] == '\r') --*record_length;
 
     const int fits = !escaped.has_stray_quote && (dialect->fields == 0 || escaped.fields == dialect->fields);
-    /* In "27\"", the last two quotes may be one doubled quote. Only the next quote of the file can rule that out. */
+    /*
+     * If the text so far ends like "27\"", the last two quotes may be one doubled quote in a field that is still open. Only the next quote
+     * in the file can rule that out.
+     */
     if (doubled.status == INCOMPLETE && !(fits && dialect->has_escapes)) return ST_ESCAPING_NEEDS_MORE;
-    /* TSV has a third reading, in which the quotes are ordinary characters. */
+    /* In TSV, the quotes may also be ordinary characters, so invalid doubling is evidence of escapes only in CSV. */
     return fits || (is_csv && doubled.status == INVALID) ? ST_ESCAPING_BACKSLASH : ST_ESCAPING_NONE;
 }

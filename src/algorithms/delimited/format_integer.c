@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* format_integer.c - formats a (double, rest) pair as an exact integer. */
+/* format_integer.c - formats a (value, rest) pair of st_delimited_block, so that 64-bit integers are written exactly. */
 #include <string.h>
 
 #include "base/fp_env.h"
 #include "spiraltorch/delimited.h"
 #include "spiraltorch/number.h"
 
-/* From 2^53 on every double is an integer, whose shortest text may be that of another one: an identifier would be a wrong one. */
+/*
+ * Whether a value has a magnitude of at least 2^53 and fits in a 64-bit integer. The shortest text that round-trips such a double may spell
+ * a different integer, which would corrupt an ID, so all of its digits are written instead.
+ */
 static int is_long_integer(double value) { return (value >= 0x1p53 && value < 0x1p64) || (value <= -0x1p53 && value >= -0x1p63); }
 
 int32_t st_format_exact(double value, uint32_t rest, char text[32]) {

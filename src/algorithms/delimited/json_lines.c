@@ -2,24 +2,25 @@
 /*
  * json_lines.c - parses a line that holds one JSON object.
  *
- * The whole structure is checked, so that a line that was cut short or overwritten is not taken for a record. Bare words are not checked,
- * which admits the NaN and Infinity that Python writes.
+ * The whole structure is validated, so that a line that was truncated or overwritten is not mistaken for a record. Unquoted words are not
+ * validated, which admits the NaN and Infinity that Python writes.
  *
- * A line is first compared with the shape of the last one. If that often fails, as when keys change their order, the objects and arrays
- * that hold no named field become single values of the shape, and only their syntax is checked.
+ * As a fast path, a line is first compared with the shape of the previous one: its keys and punctuation (see st_json_shape). That may often
+ * fail, for example if keys change their order. In that case, each object or array that holds no requested field is treated as a single
+ * value of the shape, and only its syntax is checked.
  */
 #include "delimited/log_scan.h"
 
-/* The length of a path that no name can match: it is too long, or leads through an array. */
+/* A path length that marks a path that no field name can match, because it is too long or leads through an array. */
 enum { NO_PATH = ST_LOG_MAX_NAME + 1 };
 
-/* Subtrees are skipped once the lines with a new shape outnumber the others by this many. */
+/* Objects and arrays without a requested field are skipped once shape mismatches outnumber matches by this many lines. */
 enum { MAX_MISSES = 3 };
 
-/* An object or array that is open. */
+/* An object or array whose closing bracket has not been reached yet. */
 typedef struct container {
     const char *start;
-    st_log_set fields; /* whose value it is */
+    st_log_set fields; /* the requested fields whose value is this whole container */
     size_t path_length;
     char closer;
 } container;
@@ -27,9 +28,9 @@ typedef struct container {
 typedef struct parser {
     const st_log_fields *fields;
     const char *end;
-    char path[3 * NO_PATH]; /* of the current value */
+    char path[3 * NO_PATH]; /* the keys that lead to the current value, joined by dots */
     size_t path_length;
-    st_log_set named; /* the fields that have this path */
+    st_log_set named; /* the requested fields whose name is this path */
     int depth;
     container open[ST_LOG_MAX_DEPTH];
 } parser;
@@ -39,7 +40,7 @@ INLINE const char *skip_space(const char *at, const char *end) {
     return at;
 }
 
-/* Whether a character is a letter, a digit, or one of + - . */
+/* Whether a character can be part of a number or an unquoted word: a letter, a digit, a plus, a minus or a point. */
 INLINE int is_in_word(char c) {
     static const uint64_t members[4] = {0x03ff680000000000u, 0x07fffffe07fffffeu};
     return (int)(members[(unsigned char)c / 64] >> (unsigned char)c % 64 & 1);
@@ -58,7 +59,7 @@ INLINE const char *read_scalar(const char *at, const char *end, st_log_value *va
 
 INLINE int opens_container(char c) { return (c | ' ') == '{'; }
 
-/* Returns the position of the value after the key at `at`, or NULL. */
+/* Reads the key at `at` and the colon after it. Returns the position of the value, or NULL if the text is malformed. */
 INLINE const char *read_key(const char *at, const char *end, st_log_value *key) {
     if (*at != '"' || (at = st_log_read_string(at, end, key)) == NULL) return NULL;
     at = skip_space(at, end);
@@ -94,14 +95,14 @@ static const char *read_subtree(const char *at, const char *end, int max_depth, 
     }
 }
 
-/* A scalar, or a subtree if max_depth is not 0. */
+/* Reads a scalar, or an object or array of at most max_depth levels. Returns the position after it, or NULL. */
 INLINE const char *read_value(const char *at, const char *end, int max_depth, st_log_value *value) {
     return opens_container(*at) ? read_subtree(at, end, max_depth, value) : read_scalar(at, end, value);
 }
 
 /* ---- a record with the shape of the last one ---- */
 
-/* Compares texts of nonzero length. It may read seven bytes more. */
+/* Whether a and b have the same `length` bytes. `length` must not be 0. Up to seven bytes past the end of each may be read. */
 INLINE int are_equal(const char *a, const char *b, size_t length) {
     for (; length > 8; a += 8, b += 8, length -= 8)
         if (st_load_characters(a) != st_load_characters(b)) return 0;
@@ -147,7 +148,7 @@ static const char *begin_member(parser *state, const char *at) {
     return at;
 }
 
-/* Whether a field may lie inside the current value. */
+/* Whether a requested field may be nested inside the current value. */
 static int leads_to_field(const parser *state) {
     const size_t length = state->path_length;
     for (int i = 0; i < state->fields->count && length < NO_PATH; i++)
@@ -167,7 +168,7 @@ static const char *close_containers(parser *state, const char *at, st_log_value 
 
 static int read_any(const st_log_fields *fields, const char *at, const char *end, st_json_shape *shape, st_log_keys *keys,
                     st_log_value *values) {
-    parser state; /* too large to zero for every line */
+    parser state; /* not initialized here, because it is too large to zero for every line */
     state.fields = fields;
     state.end = end;
     state.path_length = state.named = 0;

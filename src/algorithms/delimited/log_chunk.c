@@ -46,7 +46,7 @@ static int read_number(st_text_chunk *piece, const st_record_rules *rules, const
         memset(copy + length, 0, ST_CELL_SLACK);
         cell = copy;
     }
-    /* A JSON number has a decimal point, whatever the numbers in strings have. */
+    /* An unquoted JSON number always uses a decimal point, even if the numbers inside strings use a decimal comma. */
     const int is_json_number = field->kind == ST_LOG_BARE && dialect->format == ST_TEXT_FORMAT_JSON_LINES && cells->cells != ST_CELLS_DATES;
     const int kind =
         cells->cells == ST_CELLS_TEXT ? ST_CELL_NUMBER : st_cell_read(is_json_number ? &json : cells, cell, length, value, rest);
@@ -57,7 +57,7 @@ static int read_number(st_text_chunk *piece, const st_record_rules *rules, const
     return kind;
 }
 
-/* Counts a record, and returns 0 if it is an error. */
+/* Appends the number of a parsed log record to the column, or counts it as missing. Returns 0 after recording an error in the chunk. */
 static int take_record(st_text_chunk *piece, const st_record_rules *rules, size_t row, const st_log_value *values, size_t at) {
     const st_dialect *const dialect = rules->dialect;
     const int count = rules->log->fields.count;
@@ -78,7 +78,7 @@ static int take_record(st_text_chunk *piece, const st_record_rules *rules, size_
     return 1;
 }
 
-/* Whether a field ends the file without a line break after it, so that 12 may be the start of 1234. */
+/* Whether an unquoted value reaches the end of the file, with no line break after it. It may be truncated: 12 may be the start of 1234. */
 static int ends_in_field(const st_text_chunk *piece, const st_record_rules *rules, const st_log_value *values) {
     for (int i = 0; i < rules->log->fields.count; i++)
         if (values[i].kind == ST_LOG_BARE && values[i].text + values[i].length == (const char *)piece->text + piece->length) return 1;

@@ -5,13 +5,15 @@
 
 #include "delimited/text_chunk.h"
 
-/* Appends the line breaks of text[piece->start, end) to the chunk's marks. Can return ST_E_MEMORY. */
+/* Finds the line breaks of text[chunk->start, end), and appends them to chunk->scan. Can return ST_E_MEMORY. */
 st_status st_log_chunk_find_lines(st_text_chunk *piece, const st_record_rules *rules, size_t end);
 
 /* Parses the first `rows` lines into the chunk's column, which has space for them. Can return ST_E_MEMORY. */
 st_status st_log_chunk_read(st_text_chunk *piece, const st_record_rules *rules, size_t rows);
 
-/* The value of a field in the record of number `at`. `which` is a text column, or ST_TEXT_NUMBER. */
+/*
+ * Returns a field of the record that the chunk's number `at` came from. `which` indexes the `show` and `by` columns, or is ST_TEXT_NUMBER.
+ */
 st_log_value st_log_chunk_value(const st_text_chunk *piece, const st_record_rules *rules, int64_t at, int32_t which);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* log_records.c - names, keys and escapes of structured logs. */
+/* log_records.c - helpers for structured logs: line prefixes, lists of field names and keys, and string escapes. */
 #include "delimited/log_records.h"
 
 #include <stdio.h>
@@ -15,7 +15,10 @@ const char *st_log_line_start(const char *at, const char *end) {
     }
 }
 
-/* The CRI log format tags every piece of a split line but the last with P. */
+/*
+ * Whether a line's prefix ends with the tag P. In the CRI log format of container runtimes, P marks every part of a split line except the
+ * last.
+ */
 static int ends_in_partial_tag(const char *at, const char *end) {
     enum { LENGTH = sizeof "stdout P " - 1 };
     return end - at >= LENGTH && (memcmp(end - LENGTH, "stdout P ", LENGTH) == 0 || memcmp(end - LENGTH, "stderr P ", LENGTH) == 0);
@@ -24,7 +27,10 @@ static int ends_in_partial_tag(const char *at, const char *end) {
 const char *st_json_skip_prefix(const char *at, const char *end) {
     const char *const brace = memchr(at, '{', (size_t)(end - at));
     if (brace == NULL || brace == at) return at;
-    /* After these, or after a quote, the object is a cell, the value of a pair, or part of a larger text of JSON. */
+    /*
+     * The text before the brace is not a prefix if it contains a quote or ends with one of these characters. The object is then a cell of a
+     * table, the value of a key=value pair, or part of a larger JSON text.
+     */
     const char last = brace[-1];
     if (last == ',' || last == ';' || last == '=' || last == '[' || memchr(at, '"', (size_t)(brace - at)) != NULL) return at;
     return ends_in_partial_tag(at, brace) ? at : brace;
@@ -46,7 +52,7 @@ void st_log_keys_add(st_log_keys *keys, const char *key, size_t length) {
     snprintf(keys->list + used, sizeof keys->list - used, "%s%s", used > 0 ? ", " : "", keys->is_full ? "..." : shown);
 }
 
-/* The code unit of the \uXXXX at `at`, or -1. */
+/* Returns the UTF-16 code unit of the escape \uXXXX at `at`, or -1 if there is no such escape. */
 static int32_t read_code_unit(const char *at, const char *end) {
     int32_t code = 0;
     if (end - at < 6 || at[0] != '\\' || at[1] != 'u') return -1;
@@ -76,7 +82,7 @@ size_t st_log_unescape(const char *text, size_t length, char *copy) {
             code = 0x10000 + (code - 0xd800) * 0x400 + (low - 0xdc00);
             at += 6;
         }
-        /* Callers keep text in C strings, so NUL is replaced like a lone surrogate. */
+        /* Callers keep text in C strings, so NUL is replaced by U+FFFD, as an unpaired surrogate is. */
         used += st_encode_utf8(code == 0 || (code >= 0xd800 && code < 0xe000) ? 0xfffd : (uint32_t)code, copy + used);
     }
     return used;

@@ -23,7 +23,10 @@ typedef struct st_log_fields {
     char names[ST_LOG_MAX_FIELDS][ST_LOG_MAX_NAME + 1];
 } st_log_fields;
 
-/* BARE: a number, a word, or a JSON object or array. STRING and ESCAPED: the text between quotes, without and with backslashes. */
+/*
+ * BARE is a number, an unquoted word, or a JSON object or array. STRING is the text between quotes, and ESCAPED is such a text that
+ * contains backslash escapes.
+ */
 typedef enum st_log_kind { ST_LOG_ABSENT = 0, ST_LOG_NULL, ST_LOG_BARE, ST_LOG_STRING, ST_LOG_ESCAPED } st_log_kind;
 
 typedef struct st_log_value {
@@ -39,35 +42,40 @@ typedef struct st_log_keys {
 } st_log_keys;
 
 /*
- * The text between the values of the last JSON record: its keys and punctuation. A logger repeats it in most records, which can then be
- * checked by comparison. It points into that record, so set `count` to 0 if the text moves. Start with `misses` at 0 too.
+ * st_json_shape holds the text between the values of the previous JSON record: its keys and punctuation. A logger repeats that text in most
+ * records, which can then be validated by comparing bytes. The shape points into the previous record, so set `count` to 0 if the text
+ * moves. Initialize both `count` and `misses` to 0.
  */
 enum { ST_JSON_MAX_STEPS = 128 };
 typedef struct st_json_shape {
     int count;
-    int misses; /* lines that had another shape, less those that did not */
+    int misses; /* lines that did not match the shape, minus lines that did */
     struct st_json_step {
-        const char *gap; /* what precedes a value; in the last step, what ends the line */
+        const char *gap; /* the text before a value; in the last step, the text that ends the line */
         size_t length;
-        st_log_set fields; /* that the value belongs to */
-        int max_depth;     /* levels of objects and arrays that the value may have */
+        st_log_set fields; /* the requested fields that get this value */
+        int max_depth;     /* how many levels of objects and arrays the value may have */
     } steps[ST_JSON_MAX_STEPS];
 } st_json_shape;
 
 /*
- * Parse a line into values[0, fields->count), which must be zeroed. They return 0 if it is not a record, and `values` is then undefined.
- * Otherwise JSON returns 1, and logfmt its number of pairs. `keys` may be NULL.
+ * These two parse a line into values[0, fields->count), which the caller must zero first. They return 0 if the line is not a record, and
+ * `values` is then undefined. Otherwise st_json_line_read returns 1, and st_logfmt_line_read returns the number of pairs. Unless `keys` is
+ * NULL, the line's keys are added to it.
  */
 int st_json_line_read(const st_log_fields *fields, const char *at, const char *end, st_json_shape *shape, st_log_keys *keys,
                       st_log_value *values);
 int st_logfmt_line_read(const st_log_fields *fields, const char *at, const char *end, st_log_keys *keys, st_log_value *values);
 
-/* Skips whitespace, byte-order marks, and the NUL bytes that a log has at its start after it was truncated while open. */
+/*
+ * Returns the start of a line's content. Skips whitespace, byte-order marks, and the NUL bytes that a log starts with if it was truncated
+ * while its writer had it open.
+ */
 const char *st_log_line_start(const char *at, const char *end);
 
 /*
- * Returns the first brace of a line if the text before it can be a prefix, such as a file's or a container's name, or a time. Otherwise
- * returns `at`.
+ * Returns the first opening brace of a line if the text before it can be a prefix that another program added, such as a file name, a
+ * container name or a timestamp. Otherwise returns `at`.
  */
 const char *st_json_skip_prefix(const char *at, const char *end);
 

@@ -12,16 +12,19 @@
 #include "base/inline.h"
 #include "delimited/log_records.h"
 
-/* Eight characters, the first in the low byte. */
+/* Loads eight characters into a word, with the first in the low byte. The XOR undoes the one that st_digits_load applies. */
 INLINE uint64_t st_load_characters(const char *text) { return st_digits_load(text, 8, 1) ^ 0x3030303030303030u; }
 
-/* Sets the top bit of the first byte of `word` that equals `wanted`, and of no earlier byte. */
+/* Returns a word in which the lowest set bit is the top bit of the first byte of `word` that equals `wanted`, or 0 if no byte does. */
 INLINE uint64_t st_mark_first(uint64_t word, unsigned char wanted) {
     const uint64_t ones = 0x0101010101010101u, other = word ^ wanted * ones;
     return (other - ones) & ~other & 0x80 * ones;
 }
 
-/* Returns a mask whose lowest bit, divided by STOP_BITS, is the offset of the first quote or backslash in STOP_BYTES bytes; 0: none. */
+/*
+ * st_find_string_stops searches STOP_BYTES bytes for a quote or a backslash, and returns 0 if there is none. Otherwise the index of the
+ * result's lowest set bit, divided by STOP_BITS, is the offset of the first one.
+ */
 #ifdef __SSE2__
 enum { STOP_BYTES = 16, STOP_BITS = 1 };
 INLINE uint64_t st_find_string_stops(const char *text) {
@@ -57,7 +60,7 @@ INLINE const char *st_log_read_string(const char *at, const char *end, st_log_va
     return NULL;
 }
 
-/* The fields that have this name. */
+/* Returns the set of requested fields that have this name. It has several members if a field was requested more than once. */
 INLINE st_log_set st_log_fields_named(const st_log_fields *fields, const char *name, size_t length) {
     st_log_set found = 0;
     for (st_log_set left = length <= ST_LOG_MAX_NAME ? fields->by_length[length] : 0; left != 0; left &= left - 1)

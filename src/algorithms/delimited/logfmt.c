@@ -9,7 +9,10 @@
 
 static int is_space(char c) { return (unsigned char)c <= ' '; }
 
-/* Returns the end of a word. Strings of JSON in it may contain spaces, and their text is no pair: {"msg":"took ms=9"}. */
+/*
+ * Returns the end of the word at `at`. A JSON string inside the word is skipped as a whole, even if it contains spaces, so that ms=9 in
+ * {"msg":"took ms=9"} is not mistaken for a pair.
+ */
 INLINE const char *skip_word(const char *at, const char *end) {
     st_log_value string;
     for (const char *const start = at;;) {
@@ -31,7 +34,7 @@ static const char *read_single_quoted(const char *at, const char *end, st_log_va
     return at + 1;
 }
 
-/* Returns the position after the value at `at`, or NULL if its double quote does not close. */
+/* Reads the value at `at`, and returns the position after it. Returns NULL if it opens a double quote that does not close. */
 static const char *read_value(const char *at, const char *end, st_log_value *value) {
     if (*at == '"') return st_log_read_string(at, end, value);
     const char *const after = *at == '\'' ? read_single_quoted(at, end, value) : NULL;

@@ -18,12 +18,15 @@
 #include "base/utf8.h"
 #include "spiraltorch/delimited.h"
 
-/* A character, its base and its combining mark, or 0. The table is sorted, and covers Latin, Greek, Cyrillic and kana. */
+/*
+ * Each entry has a character, its base character, and its combining mark (0 if it has none). The table is sorted by character, and covers
+ * Latin, Greek, Cyrillic and kana.
+ */
 static const uint16_t decompositions[][3] = {
 #include "delimited/decompositions.inc"
 };
 
-/* The characters 0x80 to 0x9f of Windows-1252. All others are those of Unicode. */
+/* The code points of the bytes 0x80 to 0x9f in Windows-1252. Every other byte equals its code point. */
 static const uint16_t windows_1252[32] = {0x20ac, 0x0081, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160,
                                           0x2039, 0x0152, 0x008d, 0x017d, 0x008f, 0x0090, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
                                           0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0x009d, 0x017e, 0x0178};
@@ -57,7 +60,10 @@ static int compare_characters(const void *key, const void *entry) {
     return (code > other) - (code < other);
 }
 
-/* Hangul syllables decompose arithmetically: The Unicode Standard, section 3.12. */
+/*
+ * Returns the first letter (jamo) of a Hangul syllable, and queues the others in in->marks. `syllable` counts from U+AC00. The formula is
+ * in section 3.12 of the Unicode Standard.
+ */
 static uint32_t decompose_hangul(decoder *in, uint32_t syllable) {
     enum { VOWELS = 21, FINALS = 28 };
     if (syllable % FINALS != 0) in->marks[in->pending++] = 0x11a7 + syllable % FINALS;

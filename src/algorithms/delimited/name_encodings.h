@@ -6,13 +6,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* As st_delimited_same_name. ignores_case applies to ASCII letters, with or without accents. */
+/* Whether two names are equal, as in st_delimited_same_name. `ignores_case` applies only to the letters A to Z and their accented forms. */
 int st_names_match(const char *a, size_t a_length, const char *b, size_t b_length, int ignores_case);
 
 /* As st_show_text, but bytes that are not valid UTF-8 are shown as the Windows-1252 characters that they encode. */
 const char *st_show_name(char *shown, size_t size, const char *text, size_t length);
 
-/* Returns the number of bytes written, from 1 to 4. */
+/* Writes a code point in UTF-8, and returns the number of bytes, from 1 to 4. */
 size_t st_encode_utf8(uint32_t code, char *bytes);
 
 #endif

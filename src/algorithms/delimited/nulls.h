@@ -19,13 +19,13 @@ typedef struct st_null {
     uint32_t rest;
 } st_null;
 
-/* A zeroed struct is an empty list. */
+/* The user's list of missing values. A zeroed struct is an empty list. */
 typedef struct st_nulls {
     int count, has_numbers;
     st_null list[ST_MOST_NULLS];
 } st_nulls;
 
-/* Splits a comma-separated list, which must outlive `nulls`. Returns ST_E_ARGUMENT if it is too long. */
+/* Parses a comma-separated list into `nulls`, which keeps pointers into `list`. Returns ST_E_ARGUMENT if it has too many items. */
 st_status st_nulls_read(const st_cell_rules *rules, const char *list, st_nulls *nulls);
 
 /* Whether an unquoted cell is in the list. kind, value and rest are the results of st_cell_read for it. */

@@ -20,10 +20,13 @@
 #include "delimited/escaped_quotes.h"
 #include "delimited/scalar_records.h"
 
-/* How a field ends: at its mark, not in the text that is there yet, or wrongly. */
+/*
+ * The result of scanning a field. ENDS: it ends at a delimiter or a line break. NEEDS_MORE: its end is not in the text read so far.
+ * NEVER_CLOSES and TEXT_AFTER are errors: a quote is never closed, or text follows the closing quote.
+ */
 enum { ENDS, NEEDS_MORE, NEVER_CLOSES, TEXT_AFTER };
 
-/* Text up to `end`, which is its last where is_last. */
+/* The text to scan, text[0, end), and its format. `is_last` means that the file ends at `end`. */
 typedef struct st_cursor {
     const char *text;
     size_t end;
@@ -40,7 +43,10 @@ static size_t find_byte(const st_cursor *cursor, size_t from, size_t end, char w
     return at != NULL ? (size_t)(at - cursor->text) : end;
 }
 
-/* The first quote from `at` on that is not doubled, or `end`; also where it is the last byte, and the next may double it. */
+/*
+ * Returns the position of the first undoubled quote in [at, end), or `end` if there is none. Also returns `end` if that quote is the last
+ * byte read so far, because the next byte may double it.
+ */
 static size_t find_closing(const st_cursor *cursor, size_t at, size_t end) {
     for (;;) {
         at = find_byte(cursor, at, end, '"');
@@ -74,7 +80,7 @@ static size_t end_of_line(const st_cursor *cursor, size_t begin, size_t end) {
     return end;
 }
 
-/* Whether text[at, end), a line, has as many fields as line 1, those that are empty at its end left out. */
+/* Whether the line text[at, end) has as many fields as line 1. Extra fields at its end are allowed if they are empty. */
 static int has_all_fields(const st_cursor *cursor, size_t at, size_t end) {
     int64_t count = 0, filled = 0;
     for (;; at++) {
@@ -92,7 +98,10 @@ static int has_all_fields(const st_cursor *cursor, size_t at, size_t end) {
     }
 }
 
-/* Whether a field that would span lines does not: all lines from that of `at` to that of `closing` are whole records. */
+/*
+ * Whether every line, from the one that contains `at` to the one that ends at `last_end`, is a complete record by itself. If so, quotes
+ * that seem to enclose a multi-line TSV field are ordinary characters.
+ */
 static int are_lines_apart(const st_cursor *cursor, size_t at, size_t last_end) {
     while (at > 0 && cursor->text[at - 1] != cursor->line_end) at--;
     while (at <= last_end) {
@@ -122,7 +131,10 @@ static int end_tsv_field(const st_cursor *cursor, size_t at, size_t *stop) {
     return ENDS;
 }
 
-/* st_record_escaping has validated the record, up to the limit of its length. */
+/*
+ * Finds the end of a field in a record with backslash escapes. It does not check the syntax, because st_record_escaping has already
+ * validated the record, up to the limit on a record's length.
+ */
 static int end_escaped_field(const st_dialect *dialect, const st_cursor *cursor, size_t at, size_t *stop) {
     at = st_escaped_field_start(dialect, cursor->text, cursor->end, at);
     if (at < cursor->end && cursor->text[at] == '"') at = st_unescaped_quote(cursor->text, cursor->end, at + 1);
@@ -131,7 +143,7 @@ static int end_escaped_field(const st_dialect *dialect, const st_cursor *cursor,
 
 static st_escaping find_escaping(const st_record_rules *rules, const st_cursor *cursor, size_t at) {
     if (!cursor->may_have_escapes) return ST_ESCAPING_NONE;
-    /* A reading that exceeds the limit of a record is as wrong as one that the file ends in. */
+    /* Treat the limit on a record's length like the end of the file: an interpretation whose quote is still open there is invalid. */
     const size_t length = st_min(cursor->end - at, rules->limit + 1);
     const int is_final = cursor->is_last || length > rules->limit;
     size_t record_length = 0;
@@ -139,7 +151,10 @@ static st_escaping find_escaping(const st_record_rules *rules, const st_cursor *
     return record_length > rules->limit ? ST_ESCAPING_NONE : escaping;
 }
 
-/* Marks the fields of the record at `at`, and sets *stop to its end, or to what is wrong. */
+/*
+ * Appends the end of each field of the record at `at` to the chunk's marks. *how gets the scan result of the last field. *stop gets the
+ * record's line break if that result is ENDS, or the position of the error if it is an error.
+ */
 static st_status mark_record(st_text_chunk *piece, const st_record_rules *rules, const st_cursor *cursor, size_t at, int *how,
                              size_t *stop) {
     const int is_csv = rules->dialect->quotes == ST_QUOTES_CSV;

@@ -32,14 +32,17 @@ static st_status fail_fields(const st_text_chunk *piece, const st_record_rules *
             "%s, line %lld: has %zu fields, and %s has 1; if the comma is part of a number, --decimal , or --thousands , reads it", file,
             line, piece->trouble_length, what);
     char skip[96] = "";
-    if (line == dialect->table_line + 1) /* a serial capture often begins in the middle of a line */
+    /* If the second line is too wide, the first may be partial: a capture from a serial port often begins in the middle of a line. */
+    if (line == dialect->table_line + 1)
         snprintf(skip, sizeof skip, "; if the table begins at this line, add options.skip_lines %lld", line - 1);
     return st_fail(ST_E_FORMAT,
                    "%s, line %lld: has %zu fields, and %s has %lld; quote a field that contains the delimiter, or specify the delimiter%s",
                    file, line, piece->trouble_length, what, (long long)dialect->fields - dialect->has_row_names, skip);
 }
 
-/* The cause, if a cell begins like a number and has a notation that is not supported; otherwise NULL. */
+/*
+ * Returns an explanation for a cell that resembles a number but has an unsupported notation, such as <5 or 5'11". Otherwise returns NULL.
+ */
 static const char *explain_notation(const char *cell, size_t length) {
     if (length > 1 && (cell[0] == '<' || cell[0] == '>'))
         return "a bound, not a number; replace it with a value, or skip such cells with --missing any";
@@ -58,7 +61,7 @@ static const char *explain_notation(const char *cell, size_t length) {
     return NULL;
 }
 
-/* Whether a cell is what pandas, polars or DuckDB print in place of the rows that they leave out. */
+/* Whether a cell is the ellipsis that pandas, polars or DuckDB print in place of omitted rows. */
 static int is_ellipsis(const char *cell, size_t length) {
     static const char *const marks[] = {"..", "...", "…", "·"};
     for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
@@ -66,7 +69,7 @@ static int is_ellipsis(const char *cell, size_t length) {
     return 0;
 }
 
-/* What helps where a cell is no number. */
+/* Returns advice for a cell that is not a number. It completes the message: "CELL" is ... */
 static const char *advise(const st_record_rules *rules, const char *cell, size_t length) {
     st_trim_blanks(&cell, &length);
     const st_dialect *dialect = rules->dialect;
@@ -110,7 +113,10 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
                : "not a number; write it in decimal with a point, or leave the cell empty; --missing any skips such cells";
 }
 
-/* Whether the text ends with an abbreviation such as CST, or with a name in brackets such as [Europe/Paris], after a valid timestamp. */
+/*
+ * Whether a cell is a valid timestamp followed by a zone that gives no fixed offset: an ambiguous abbreviation such as CST, or a name in
+ * brackets such as [Europe/Paris].
+ */
 static int has_unresolved_zone(const char *cell, size_t length) {
     const char *const bracket = length > 0 ? memchr(cell + 1, '[', length - 1) : NULL;
     size_t end = bracket != NULL ? (size_t)(bracket - cell) : length - (length < 3 ? length : 3);
@@ -120,7 +126,7 @@ static int has_unresolved_zone(const char *cell, size_t length) {
     return st_is_date(cell, end);
 }
 
-/* Excel counts days since 1899-12-30. These are the years 1954 to 2118. */
+/* Whether a cell may be one of Excel's serial dates, which count days since 1899-12-30. The range tested covers the years 1954 to 2118. */
 static int may_be_excel_date(const char *cell, size_t length) {
     st_date_cursor in = {cell, cell + length};
     const int days = st_take_digits(&in, 5, 5);
@@ -152,7 +158,7 @@ static st_status fail_date(const st_cell_rules *rules, const char *where, const 
                    hint);
 }
 
-/* Says which cell is wrong, and then what is wrong with it. */
+/* Reports an error in the ranked cell. The message gives the file, line and field, and then the cause. */
 static st_status fail_cell(const st_text_chunk *piece, const st_record_rules *rules, const char *file, long long line) {
     const st_dialect *dialect = rules->dialect;
     const char *name = dialect->column_name, *cell = (const char *)piece->text + piece->trouble_at;

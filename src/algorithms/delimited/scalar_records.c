@@ -12,7 +12,7 @@ static int separates(const st_dialect *dialect, char c) {
     return dialect->delimiter != 0 && c == dialect->delimiter;
 }
 
-/* Whether a line ends at `at`: returns the length of its end, and 0 where there is none. The end of the text counts as 1. */
+/* Returns the length of the line break at `at`, including carriage returns, or 0 if there is none. The end of the text counts as 1 byte. */
 static size_t line_end_at(const st_dialect *dialect, const char *text, size_t length, size_t at) {
     size_t end = at;
     if (dialect->line_end == '\n')
@@ -53,12 +53,12 @@ size_t st_skip_to_quote(char separator, char line_end, const char *text, size_t 
 }
 
 /*
- * Whether a line, read by itself, has as many fields as line 1; further ones that are empty do not count. 0 in *fields: this is line 1,
- * whose number is written there. *quoted: how many fields have quotes around them, added.
+ * Whether a line, parsed by itself, has *fields fields. Extra fields at its end are allowed if they are empty. If *fields is 0, this is the
+ * first line, and *fields is set to its count. The number of quoted fields is added to *quoted.
  */
 static int has_all_fields(const st_dialect *dialect, const char *line, size_t length, int64_t *fields, int *quoted) {
     int64_t count = 1, filled = 0;
-    int begins = 1; /* a field does here */
+    int begins = 1; /* whether a field begins at the current character */
     while (length > 0 && line[length - 1] == '\r') length--;
     for (size_t at = 0; at < length; at++) {
         if (begins && line[at] == '"') {
@@ -74,8 +74,9 @@ static int has_all_fields(const st_dialect *dialect, const char *line, size_t le
 }
 
 /*
- * Whether the lines from the one of `open` to the one of `close` are all records of their own. In the first record, whose fields are not
- * counted yet, that is so if the next line has as many, and no field has quotes around it. *reach: how far the text was read for that.
+ * Whether every line from the quote at `open` to the quote at `close` is a complete record by itself, so that the quotes are ordinary
+ * characters. In the first record, the number of fields is not known yet, so more evidence is required: the following line must have the
+ * same number, and none of these lines may have a quoted field. *reach gets the end of the text that was examined.
  */
 static int lines_stand_alone(const st_dialect *dialect, const char *text, size_t length, size_t open, size_t close, size_t *reach) {
     size_t line = open;
@@ -96,8 +97,9 @@ static int lines_stand_alone(const st_dialect *dialect, const char *text, size_t
 }
 
 /*
- * A field begins at `open` with a quote. Returns where the quote that ends it stands, `open` where the quote is a character like any
- * other, and `length` where a field of CSV never ends. *reach: how far the text was read for that; NULL: the text is one record.
+ * Returns the position of the quote that closes the field whose opening quote is at `open`. Returns `open` if that quote is an ordinary
+ * character, and `length` if a CSV field never closes. *reach gets the end of the text that was examined. Pass NULL for `reach` if the text
+ * is known to be a single record.
  */
 static size_t quoted_field_end(const st_dialect *dialect, const char *text, size_t length, size_t open, size_t *reach) {
     size_t unused;
@@ -119,7 +121,10 @@ static size_t quoted_field_end(const st_dialect *dialect, const char *text, size
     return !is_record && lines_stand_alone(dialect, text, length, open, close, reach) ? open : close;
 }
 
-/* Where the record at `start` ends: *end is the place of its line end, or of the mistake. *reach: how far the text was read for that. */
+/*
+ * Finds the end of the record at `start`. Returns ST_PLAIN_RECORD and sets *end to its line break, or returns a quoting error and sets *end
+ * to the position of that error. *reach gets how far the search for closing quotes looked ahead.
+ */
 static int find_record_end(const st_dialect *dialect, const char *text, size_t length, size_t start, size_t *end, size_t *reach) {
     int begins = 1;
     *reach = start;
@@ -152,7 +157,7 @@ static int is_comment(const st_dialect *dialect, const char *text, size_t length
     return size > 0 && size <= length && memcmp(text, dialect->comment, size) == 0;
 }
 
-/* Whether a line has nothing but blanks; a tab that parts fields is more than that. */
+/* Whether a line has only whitespace. A tab does not count as whitespace if it is the delimiter. */
 static int is_empty(const st_dialect *dialect, const char *line, size_t length) {
     for (size_t i = 0; i < length; i++)
         if (line[i] != ' ' && line[i] != '\r' && (line[i] != '\t' || dialect->delimiter == '\t')) return 0;
@@ -178,8 +183,8 @@ static size_t count_in_line(const st_dialect *dialect, const st_plain_text *text
 }
 
 /*
- * Whether two quotes enclose a whole row of a table, and so are ditto or inch marks. The last enclosed line is a row if it has a tab, or
- * as many delimiters as the two lines after it.
+ * Whether the quotes at `open` and `close` enclose a whole row of a table, which suggests that they are ditto or inch marks. The last
+ * complete line between them is taken for a row if it has a tab, or as many delimiters as each of the two lines after it.
  */
 static int encloses_row(const st_dialect *dialect, const st_plain_text *text, size_t open, size_t close) {
     size_t row = open, last = open;
@@ -233,7 +238,7 @@ int st_plain_next(const st_dialect *dialect, st_plain_text *text, st_plain_recor
     const int found = record->has_escapes ? ST_PLAIN_RECORD : find_record_end(dialect, text->text, text->length, text->next, &end, &reach);
     record->length = end - record->start;
     const size_t after = end + line_end_at(dialect, text->text, text->length, end);
-    /* What touches the end of the text may read otherwise once there is more. */
+    /* If parsing reached the end of an incomplete text, more text could change the result. */
     if (!text->is_whole && (reach == text->length || after > text->length)) return ST_PLAIN_CUT;
     if (found != ST_PLAIN_RECORD) return found;
     text->next = after < text->length ? after : text->length;

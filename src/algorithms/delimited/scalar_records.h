@@ -22,7 +22,10 @@
 
 #include "delimited/dialect.h"
 
-/* CUT: the text ends inside the record, but the file continues. The later values are CSV errors, `length` bytes into the record. */
+/*
+ * The results of st_plain_next. END: there are no more records. CUT: the text ends inside a record, but the file continues. OPEN_QUOTE and
+ * TEXT_AFTER_QUOTE are CSV syntax errors, which are located record->length bytes into the record.
+ */
 enum { ST_PLAIN_RECORD = 0, ST_PLAIN_END, ST_PLAIN_CUT, ST_PLAIN_OPEN_QUOTE, ST_PLAIN_TEXT_AFTER_QUOTE };
 
 typedef struct st_plain_text {
@@ -36,7 +39,8 @@ typedef struct st_plain_text {
 typedef struct st_plain_record {
     size_t start, length; /* without its line end */
     int64_t line;
-    int has_escapes; /* see escaped_quotes.h. For ST_PLAIN_CUT: only more text can tell */
+    /* Its quotes are escaped with backslashes (see escaped_quotes.h). With ST_PLAIN_CUT, it means that more text is needed to decide. */
+    int has_escapes;
 } st_plain_record;
 
 /* Gets the next record, and returns ST_PLAIN_*. Only ST_PLAIN_RECORD advances `next` past the record. */
@@ -48,13 +52,19 @@ int st_plain_skip_empty(const st_dialect *dialect, st_plain_text *text);
 /* Skips one line unconditionally. Returns 0 at the end of the text. */
 int st_plain_skip_line(const st_dialect *dialect, st_plain_text *text);
 
-/* Skips one line, and the further lines of its quoted fields. The delimiter need not be known. Returns 0 at the end of the text. */
+/*
+ * Skips one line and, if a quoted field in it spans lines, the continuation lines too. This works before the delimiter is known. Returns 0
+ * at the end of the text.
+ */
 int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text);
 
 /* Returns the position of the first undoubled quote from `at` on, or `length`. */
 size_t st_closing_quote(const char *text, size_t length, size_t at);
 
-/* Skips carriage returns if they are part of a line break. Returns `length` if they reach the end of the text, which leaves that open. */
+/*
+ * Skips the carriage returns at `at` if they are part of a line break, and otherwise returns `at`. If they reach the end of the text, it is
+ * not yet known whether they are, and `length` is returned.
+ */
 static inline size_t st_skip_returns(char line_end, const char *text, size_t length, size_t at) {
     size_t after = at;
     while (line_end == '\n' && after < length && text[after] == '\r') after++;
@@ -69,8 +79,8 @@ static inline size_t st_skip_closing_quote(const char *text, size_t length, size
 }
 
 /*
- * Returns the opening quote of a CSV field with leading spaces, as in: a, "b, c". The quote must close on the same line, at the end of the
- * field. Otherwise returns `at`, and the quotes are ordinary characters.
+ * Returns the position of the opening quote if the CSV field at `at` has spaces before it, like the second field of: a, "b, c". The quote
+ * must close on the same line, at the end of the field. Returns `at` in all other cases.
  */
 size_t st_skip_to_quote(char separator, char line_end, const char *text, size_t length, size_t at);
 
@@ -79,22 +89,25 @@ typedef struct st_plain_field {
     const char *text;
     size_t length;
     int is_quoted;
-    int has_escapes; /* as in its dialect */
+    int has_escapes; /* a copy of the dialect's has_escapes */
 } st_plain_field;
 
-/* An iterator over a record's fields. With whitespace, field number dialect->fields takes the rest of the line, unless it is 0. */
+/*
+ * An iterator over a record's fields. If whitespace is the delimiter and dialect->fields is not 0, the last of that many fields takes the
+ * rest of the line.
+ */
 typedef struct st_plain_fields {
     const st_dialect *dialect;
     const char *record;
     size_t length, at;
     int64_t count; /* fields returned so far */
     int has_more;
-    int has_escapes; /* as in its record */
+    int has_escapes; /* the record escapes its quotes with backslashes */
 } st_plain_fields;
 
 st_plain_fields st_plain_fields_of(const st_dialect *dialect, const char *record, size_t length);
 
-/* Returns 0 after the last field. */
+/* Gets the next field. Returns 0 if there are no more. */
 int st_plain_fields_next(st_plain_fields *fields, st_plain_field *field);
 
 static inline int st_is_blank(char c) { return c == ' ' || c == '\t'; }

@@ -7,8 +7,9 @@
  *
  *     a,b\nc,d\n      the marks are 1 3 5 7 and the ends 1 3
  *
- * A field can then be located without touching the rest of its record. Quotes are cheap if each pair encloses a whole field, because their
- * parity tells what is quoted. Any other quoting sets needs_care, and quoted_records.h produces the same marks field by field.
+ * A field can then be located without touching the rest of its record. Quotes are cheap if each pair encloses a whole field, because a byte
+ * is then quoted exactly if an odd number of quotes precedes it. Any other quoting sets has_irregular_quotes, and the slow path in
+ * quoted_records.h scans the text again, field by field.
  */
 #ifndef ST_DELIMITED_SCAN_H
 #define ST_DELIMITED_SCAN_H
@@ -24,7 +25,7 @@
 enum { ST_SCAN_SLACK = 64 };
 
 typedef struct st_scan {
-    char separator; /* equals line_end if a record is one field */
+    char separator; /* the delimiter; equals line_end if records are not split into fields */
     char line_end;
     int32_t quotes; /* ST_QUOTES_* */
     uint32_t *marks, *ends;
@@ -32,44 +33,45 @@ typedef struct st_scan {
     int has_quotes, has_nul;
     int needs_care; /* irregular quoting was found, so marks and ends are invalid */
 
-    /* State of the last byte, carried into bit 0 of the next 64 bytes. */
-    uint64_t inside; /* all ones inside quotes */
+    /* The state at the last byte of the previous block of 64 bytes, which the next block continues from. */
+    uint64_t inside; /* all ones if that byte is inside quotes, and otherwise 0 */
+    /* 1 if that byte is an unquoted delimiter or line break; a closing quote; or a carriage return after a closing quote. */
     uint64_t after_mark, after_quote, after_return;
 } st_scan;
 
-/* The column to parse, and the records that contain it. */
+/* The input and output of parsing one column: where its cells are in the scanned text, and the numbers that were read from them. */
 typedef struct st_column {
     const st_cell_rules *cells;
-    const uint32_t *marks, *ends; /* from a scan, after a virtual line break before the first record */
+    const uint32_t *marks, *ends; /* the arrays of st_scan, whose first elements stand for a line break before the first record */
     uint32_t fields, position;
-    st_doubt_set watched; /* the doubts that no cell has raised yet */
+    st_doubt_set watched; /* the doubts (see doubts.h) to check for, which no cell has raised yet */
     /* Output arrays with one element per number, and their count. */
     double *values;
-    int64_t *records; /* numbered from 0 within the chunk */
+    int64_t *records; /* the record number of each number, from 0 within the chunk */
     uint32_t *rests;
-    uint32_t *rows; /* index in ends[] of the line break before its record */
+    uint32_t *rows; /* for each number, the index in ends[] of the line break before its record */
     int64_t count;
     int64_t record_count; /* includes records without a number */
     int has_rests;        /* some rest is nonzero */
-    int has_large;        /* some magnitude is at least 2^63 */
+    int has_large;        /* some value has a magnitude of at least 2^63 */
 } st_column;
 
-/* Keeps the number that was parsed into element `count` of values and rests. */
+/* Appends the number that the caller has already written to values[count] and rests[count], and notes that it came from `row`. */
 static inline void st_column_append(st_column *column, size_t row) {
     column->has_rests |= column->rests[column->count] != 0;
     column->rows[column->count] = (uint32_t)row;
     column->records[column->count++] = column->record_count++;
 }
 
-/* Whether an integer of this magnitude may exceed 64 bits. */
+/* Whether a value's magnitude is at least 2^63, so that it may not fit in a 64-bit integer. */
 static inline int st_is_large(double value) { return value >= 0x1p63 || value <= -0x1p63; }
 
 typedef struct st_scan_kernels {
     /* Scans text[from, to), continuing from the last call. marks and ends need space for to - from + ST_SCAN_SLACK more elements. */
     void (*scan)(st_scan *scan, const char *text, size_t from, size_t to);
     /*
-     * Parses records from `row` on while each has as many fields as line 1 and an unquoted number that raises no watched doubt. Returns
-     * the first row that does not, or `rows`.
+     * The fast path for parsing numbers. Appends the numbers of the records from `row` on, and stops at the first record that has another
+     * number of fields than line 1, lacks an unquoted number, or raises a watched doubt. Returns that record's row, or `rows`.
      */
     size_t (*read_numbers)(st_column *column, const char *text, size_t row, size_t rows);
 } st_scan_kernels;

@@ -15,15 +15,16 @@
 #define read_short(text, length, point, rejected_places, value) ((void)(rejected_places), 0)
 #endif
 
-/* Bit i: whether an odd number of bits is set up to i. */
+/* Returns the prefix XOR: bit i of the result is set if an odd number of the bits 0 to i is set. */
 INLINE uint64_t count_odd(uint64_t bits) {
     for (int shift = 1; shift < 64; shift *= 2) bits ^= bits << shift;
     return bits;
 }
 
 /*
- * Takes what is quoted out of *marks and *ends. Quotes open and close by turns; that is right as long as an opening one stands at a
- * field's begin, or after a closing one as the second of a doubled quote, and after a closing one comes a field's end or an opening one.
+ * Clears the bits of *marks and *ends that are inside quotes, assuming that opening and closing quotes alternate. That holds if each
+ * opening quote starts a field, and each closing quote ends one, except where the two are adjacent and form a doubled quote. Any other
+ * quote sets scan->has_irregular_quotes.
  */
 static void mask_quoted(st_scan *scan, uint64_t valid, uint64_t quotes, uint64_t returns, uint64_t *marks, uint64_t *ends) {
     const uint64_t inside = count_odd(quotes) ^ scan->inside;
@@ -42,8 +43,8 @@ static void mask_quoted(st_scan *scan, uint64_t valid, uint64_t quotes, uint64_t
 }
 
 /*
- * Writes the places of a few bits too many rather than as many as there are: the next ones overwrite them, and nearly always no branch
- * depends on how many fields and lines 64 bytes have.
+ * write_marks and write_ends write this many entries at a time, even if fewer bits are set. The next block overwrites the surplus. One
+ * round is nearly always enough, so no branch depends on the exact number of fields and lines in a block.
  */
 enum { MARKS_AT_ONCE = 12, ENDS_AT_ONCE = 4 };
 
@@ -55,7 +56,7 @@ INLINE void write_marks(uint32_t *out, uint64_t marks, uint32_t at, int count) {
         }
 }
 
-/* Of each end, which mark it is: as many as there are marks before it, and `before` more. */
+/* For each line break in `ends`, writes its index among all marks: `before` for earlier blocks, plus the marks before it in this block. */
 INLINE void write_ends(uint32_t *out, uint64_t ends, uint64_t marks, uint32_t before, int count) {
     for (int done = 0; done < count; done += ENDS_AT_ONCE)
         for (int i = 0; i < ENDS_AT_ONCE; i++) {
@@ -64,7 +65,7 @@ INLINE void write_ends(uint32_t *out, uint64_t ends, uint64_t marks, uint32_t be
         }
 }
 
-/* Scans 64 bytes, of which those count that are `valid`. */
+/* Scans the 64 bytes at text + at. Only the bytes whose bits are set in `valid` are part of the text. */
 INLINE void scan_block(st_scan *scan, const char *text, size_t at, const uint64_t valid, const char quote) {
     const block bytes = load_block(text + at);
     uint64_t marks = find(bytes, scan->separator, scan->line_end) & valid, ends = find(bytes, scan->line_end, scan->line_end) & valid;
@@ -87,7 +88,7 @@ INLINE void scan_block(st_scan *scan, const char *text, size_t at, const uint64_
 }
 
 static void scan(st_scan *scan, const char *text, size_t from, size_t to) {
-    st_scan own = *scan; /* whose members stay in registers */
+    st_scan own = *scan; /* a local copy, so that its members can stay in registers */
     const char quote = scan->quotes != ST_QUOTES_NONE ? '"' : '\0';
     for (; to - from >= 64; from += 64) scan_block(&own, text, from, ~(uint64_t)0, quote);
     if (from < to) scan_block(&own, text, from, ~(uint64_t)0 >> (64 - (to - from)), quote);
@@ -95,8 +96,9 @@ static void scan(st_scan *scan, const char *text, size_t from, size_t to) {
 }
 
 /*
- * Nearly all text is read here. With the constant checks_all, every number is checked for doubts. Otherwise only those are that read_short
- * does not parse, and it leaves out the numbers with `doubtful_places` decimals.
+ * Implements read_numbers of st_scan_kernels, the loop that parses nearly all numbers. The last two parameters are compile-time constants.
+ * If `checks_all` is set, every number is checked for doubts (see doubts.h). Otherwise only the numbers that read_short rejects are
+ * checked, and read_short is told to reject those with exactly `doubtful_places` decimals, such as 2.500 for 3.
  */
 INLINE size_t read_watching(st_column *column, const char *text, size_t row, size_t rows, const int checks_all,
                             const uint32_t doubtful_places) {
@@ -118,7 +120,8 @@ INLINE size_t read_watching(st_column *column, const char *text, size_t row, siz
         const int is_short =
             cells.cells != ST_CELLS_DATES && read_short(text + from, end - from, cells.decimal, doubtful_places, &values[count]);
         if (!is_short) {
-            if (text[from] == '"') break; /* the caller unquotes it; trying every notation first would be slow */
+            /* Leave a quoted cell to the caller, which unquotes it. st_cell_read would try every notation before it failed. */
+            if (text[from] == '"') break;
             if (st_cell_read(&cells, text + from, end - from, &values[count], &rests[count]) != ST_CELL_NUMBER) break;
             if (__builtin_expect(st_is_extreme(values[count]), 0)) {
                 if (end - from > 4 && st_doubts_of_cell(column->watched, column->cells, text + from, end - from, values[count]) != 0) break;

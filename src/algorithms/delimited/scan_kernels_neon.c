@@ -10,13 +10,13 @@ typedef uint8x16x4_t block;
 
 INLINE block load_block(const char *text) { return vld1q_u8_x4((const uint8_t *)text); }
 
-/* All bits of the bytes that are a or b, of which each byte keeps the one of its place. */
+/* Returns a vector in which byte i is 1 << (i % 8) if byte i of `part` equals a or b, and otherwise 0. */
 INLINE uint8x16_t find_part(uint8x16_t part, uint8x16_t a, uint8x16_t b) {
     static const uint8_t places[16] = {1, 2, 4, 8, 16, 32, 64, 128, 1, 2, 4, 8, 16, 32, 64, 128};
     return vandq_u8(vorrq_u8(vceqq_u8(part, a), vceqq_u8(part, b)), vld1q_u8(places));
 }
 
-/* Adding neighbours three times brings the bits of eight bytes into one. */
+/* Returns a bit mask of the bytes that equal a or b. Three rounds of pairwise addition combine the bits of eight bytes into one byte. */
 INLINE uint64_t find(block bytes, char a, char b) {
     const uint8x16_t is_a = vdupq_n_u8((uint8_t)a), is_b = vdupq_n_u8((uint8_t)b);
     const uint8x16_t low = vpaddq_u8(find_part(bytes.val[0], is_a, is_b), find_part(bytes.val[1], is_a, is_b));

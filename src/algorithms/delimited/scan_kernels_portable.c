@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* scan_kernels_portable.c - the portable text scanner, on 8-byte words, and the dispatch by instruction set. */
+/* scan_kernels_portable.c - the portable text scanner, which works on 8-byte words. */
 #include <stdint.h>
 #include <string.h>
 
@@ -18,7 +18,10 @@ INLINE block load_block(const char *text) {
     return bytes;
 }
 
-/* The highest bit of each byte that is 0: the sum of the other seven does not reach it, and no byte's sum reaches the next. */
+/*
+ * Returns a word with the top bit set in each byte that is 0 in `word`. Adding 0x7f to a byte's low seven bits sets its top bit unless they
+ * are all 0, and never carries into the next byte.
+ */
 INLINE uint64_t find_zeros(uint64_t word) {
     const uint64_t low = 0x7f7f7f7f7f7f7f7f;
     return ~(((word & low) + low) | word | low);
@@ -29,7 +32,7 @@ INLINE uint64_t find(block bytes, char a, char b) {
     uint64_t found = 0;
     for (int i = 0; i < 8; i++) {
         const uint64_t hits = find_zeros(bytes.words[i] ^ all_a) | find_zeros(bytes.words[i] ^ all_b);
-        /* The product moves the bit of byte k to bit 56 + k, and no two to the same place. */
+        /* The multiplication moves the bit of byte k to bit 56 + k. No two partial products overlap, so there are no carries. */
         found |= ((hits >> 7) * 0x0102040810204080) >> 56 << 8 * i;
     }
     return found;

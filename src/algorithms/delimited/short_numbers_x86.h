@@ -16,8 +16,9 @@
 #include "base/x86_intrinsics.h"
 
 /*
- * Parses digits with an optional `point` and leading minus. Returns 0 for anything else, and for a number with exactly `rejected_places`
- * digits after its point, unless that is 0. 16 bytes must be readable.
+ * Parses a number of up to 16 characters: digits, with an optional leading minus and an optional decimal separator `point`. Returns 0 for
+ * any other text, or if the digits exceed 2^53. If `rejected_places` is not 0, also returns 0 for a number with exactly that many decimals.
+ * 16 bytes must be readable at `text`.
  */
 INLINE int st_short_number(const char *text, size_t length, char point, uint32_t rejected_places, double *value) {
     static const double powers[17] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16};

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * size_units.c - parses sizes as written by du -h, ls -lh and df -h (4.0K: 1024), their --si option (4.1k: 1000), free (15Gi), top (560m:
- * 1024^2), docker (1.2kB, 12.5MiB) and spreadsheets.
+ * size_units.c - parses sizes with a unit, as spreadsheets and these programs write them:
+ *
+ *     du -h, ls -lh, df -h    4.0K              K is 1024
+ *     the same with --si      4.1k              k is 1000
+ *     free                    15Gi
+ *     top                     560m              m is 1024^2
+ *     docker                  1.2kB, 12.5MiB
  */
 #include "delimited/size_units.h"
 
@@ -9,7 +14,10 @@
 
 #include "base/decimal.h"
 
-/* Takes the unit off the end: which power, of 1024 or of 1000. Returns 0 where there is none. */
+/*
+ * Removes a size's unit from the end of the text by reducing *length. The unit is 1024^*power if *is_binary is set, and otherwise
+ * 1000^*power. Returns 0 if there is no unit.
+ */
 static int take_unit(const char *text, size_t *length, int *power, int *is_binary) {
     static const char letters[] = "KMGTPE";
     size_t left = *length;
@@ -37,7 +45,7 @@ int st_units_read(const char *text, size_t length, char decimal, double *value, 
     for (int i = 0; i < power; i++) unit *= is_binary ? 1024 : 1000;
     if (number.places == 0 && !__builtin_mul_overflow(number.digits, unit, &whole) && st_cell_split(number.is_negative, whole, value, rest))
         return 1;
-    /* Powers of ten join the exponent, and those of two are exact in double: either way one rounding. */
+    /* The result is rounded only once: a power of ten is added to the decimal exponent, and multiplying by a power of two is exact. */
     const double magnitude = is_binary ? st_nearest_double(number.digits, -number.places) * (double)unit
                                        : st_nearest_double(number.digits, 3 * power - number.places);
     *value = number.is_negative ? -magnitude : magnitude;

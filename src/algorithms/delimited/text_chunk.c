@@ -15,24 +15,31 @@
 #include "delimited/shifted_fields.h"
 #include "delimited/unit_words.h"
 
-/* Marks get room for so many bytes at a time: wide records need much, and most need little. */
+/*
+ * The text is scanned in steps of this many bytes. Space for one mark per byte, the worst case, is reserved only for the next step, because
+ * most text needs far fewer marks.
+ */
 enum { SCANNED_AT_ONCE = 32 << 10 };
 
 st_status st_text_chunk_fill(st_text_chunk *piece, const st_record_rules *rules, const st_source *source, size_t wanted) {
     if (piece->is_last || piece->length >= wanted) return ST_OK;
     const st_status status = st_grow(rules->host, &piece->text, &piece->room, wanted + 1 + ST_SCAN_SLACK);
     if (status != ST_OK) return status;
+
     size_t got = 0;
     const size_t missing = wanted - piece->length;
     const st_status read =
         st_source_read(source, piece->offset + (int64_t)piece->length, (char *)piece->text + piece->length, missing, -1, &got);
     piece->length += got;
     piece->is_last = got < missing;
-    if (piece->is_last && source->is_cut != NULL && source->is_cut()) { /* "12" may be the start of "123" */
+
+    /* If the input was stopped early, drop its incomplete last line: "12" may be the start of "123". */
+    if (piece->is_last && source->is_cut != NULL && source->is_cut()) {
         const char *text = piece->text;
         while (piece->length > 0 && text[piece->length - 1] != '\n' && text[piece->length - 1] != '\r') piece->length--;
     }
-    memset((char *)piece->text + piece->length, 0, 1 + ST_SCAN_SLACK); /* wide loads read past the text */
+
+    memset((char *)piece->text + piece->length, 0, 1 + ST_SCAN_SLACK); /* SIMD loads read past the end of the text */
     return read;
 }
 
@@ -40,6 +47,7 @@ st_status st_text_chunk_reserve(st_text_chunk *piece, const st_record_rules *rul
     void *all_marks = piece->scan.marks, *all_ends = piece->scan.ends;
     st_status status = st_grow(rules->host, &all_marks, &piece->mark_room, (piece->scan.mark_count + marks) * sizeof(uint32_t));
     piece->scan.marks = all_marks;
+
     if (status == ST_OK) status = st_grow(rules->host, &all_ends, &piece->end_room, (piece->scan.end_count + marks) * sizeof(uint32_t));
     piece->scan.ends = all_ends;
     return status;
@@ -49,9 +57,13 @@ static st_status begin_scan(st_text_chunk *piece, const st_record_rules *rules) 
     const st_dialect *dialect = rules->dialect;
     st_scan *scan = &piece->scan;
     const int has_separators = dialect->delimiter != 0 && dialect->delimiter != ST_DELIMITER_BLANKS;
+
+    /* With whitespace as the delimiter, the scan finds only line breaks. Words and their quotes are found later, for each field. */
     *scan = (st_scan){.marks = scan->marks, .ends = scan->ends, .line_end = dialect->line_end, .after_mark = 1};
     scan->separator = has_separators ? dialect->delimiter : dialect->line_end;
     scan->quotes = dialect->delimiter != ST_DELIMITER_BLANKS ? dialect->quotes : ST_QUOTES_NONE;
+
+    /* A virtual line break precedes the first record. Its offset wraps around if the record starts at 0. */
     const st_status status = st_text_chunk_reserve(piece, rules, 1);
     if (status != ST_OK) return status;
     scan->marks[scan->mark_count++] = (uint32_t)piece->start - 1;
@@ -59,16 +71,20 @@ static st_status begin_scan(st_text_chunk *piece, const st_record_rules *rules) 
     return ST_OK;
 }
 
-/* The last line may have been given an end that lies behind the text. */
+/*
+ * Returns the offset after the last complete record. It is clamped to the text's length, because st_text_chunk_find_records may have
+ * appended a line break to the last line.
+ */
 static size_t find_next(const st_text_chunk *piece) {
     const size_t next = (uint32_t)(piece->scan.marks[piece->scan.ends[piece->scan.end_count - 1]] + 1);
     return next < piece->length ? next : piece->length;
 }
 
-/* A NUL byte is the trouble of its own record, unless one before has some. */
+/* Stores an error for the first NUL byte, and drops its record and all later ones. An error at an earlier offset takes precedence. */
 static void stop_at_nul(st_text_chunk *piece) {
     const char *text = piece->text, *nul = memchr(text + piece->start, '\0', piece->length - piece->start);
     if (nul == NULL || (piece->trouble != ST_TROUBLE_NONE && piece->trouble_at < (size_t)(nul - text))) return;
+
     while (piece->scan.end_count > 1 && piece->scan.marks[piece->scan.ends[piece->scan.end_count - 1]] > (size_t)(nul - text))
         piece->scan.end_count--;
     piece->next = find_next(piece);
@@ -76,11 +92,13 @@ static void stop_at_nul(st_text_chunk *piece) {
     piece->trouble_at = (size_t)(nul - text);
 }
 
-/* Whether the marks of the SIMD scan, which knows only regular quoting, may be wrong. */
+/* Whether the SIMD scan, which understands only regular quoting, may have found the wrong field boundaries. */
 static int needs_scalar_scan(const st_text_chunk *piece, const st_record_rules *rules) {
     const st_scan *scan = &piece->scan;
     if (scan->needs_care || (piece->is_last && scan->inside != 0)) return 1;
     if (!scan->has_quotes || scan->quotes != ST_QUOTES_CSV) return 0;
+
+    /* Even regular CSV quoting can mislead: a quote may be in a comment, or be escaped with a backslash. */
     const int may_open_in_comment = rules->comment_length > 0;
     const int may_prefer_escapes = rules->dialect->has_escapes || piece->length > rules->limit;
     return may_open_in_comment || (may_prefer_escapes && st_has_backslash_quote(piece->text, piece->length));
@@ -91,7 +109,8 @@ st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules
     size_t end = piece->length;
     piece->trouble = ST_TROUBLE_NONE;
     st_status status = begin_scan(piece, rules);
-    /* So that nothing needs to know that the last line may have no end. */
+
+    /* Append a line break to the file's last line if it has none, so that the scanners need no special case. */
     if (piece->is_last && end > piece->start && text[end - 1] != rules->dialect->line_end) text[end++] = rules->dialect->line_end;
     if (rules->log != NULL && status == ST_OK) status = st_log_chunk_find_lines(piece, rules, end);
     for (size_t at = piece->start; rules->log == NULL && at < end && status == ST_OK; at += SCANNED_AT_ONCE) {
@@ -99,15 +118,20 @@ st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules
         if (status == ST_OK) rules->kernels->scan(&piece->scan, text, at, end - at < SCANNED_AT_ONCE ? end : at + SCANNED_AT_ONCE);
     }
     if (status != ST_OK) return status;
+
     if (needs_scalar_scan(piece, rules)) {
         piece->scan.mark_count = piece->scan.end_count = 1;
         status = st_scan_quoted_records(piece, rules, end);
     }
+
+    /* If truncated lines are allowed, a quote that is still open in the last line is not an error. */
     piece->is_cut_in_quotes = rules->allows_cut_lines && piece->trouble == ST_TROUBLE_OPEN_QUOTE &&
                               memchr(text + piece->trouble_at, rules->dialect->line_end, piece->length - piece->trouble_at) == NULL;
     if (piece->is_cut_in_quotes) piece->trouble = ST_TROUBLE_NONE;
     piece->next = find_next(piece);
     if (piece->scan.has_nul) stop_at_nul(piece);
+
+    /* Leave the records beyond the maximum to the next chunk, along with any error, which comes after them. */
     if (piece->scan.end_count > ST_PIECE_RECORDS + 1) {
         piece->scan.end_count = ST_PIECE_RECORDS + 1;
         piece->next = find_next(piece);
@@ -117,12 +141,14 @@ st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules
 }
 
 st_status st_text_chunk_refuse_long(st_text_chunk *piece, const st_record_rules *rules) {
+    /* An unclosed quote is a likely cause. The scalar scan finds its offset, for the message. */
     piece->trouble_at = piece->length;
     if (piece->scan.has_quotes && piece->scan.quotes == ST_QUOTES_CSV) {
         piece->scan.mark_count = piece->scan.end_count = 1;
         const st_status status = st_scan_quoted_records(piece, rules, piece->length);
         if (status != ST_OK) return status;
     }
+
     piece->trouble = ST_TROUBLE_LONG;
     piece->trouble_length = piece->trouble_at < piece->length ? piece->trouble_at : 0;
     piece->trouble_at = piece->next;
@@ -134,6 +160,8 @@ void st_text_chunk_cut(st_text_chunk *piece, size_t stop) {
     const size_t all = scan->end_count;
     while (scan->end_count > 1 && (size_t)(uint32_t)(scan->marks[scan->ends[scan->end_count - 2]] + 1) >= stop) scan->end_count--;
     piece->next = find_next(piece);
+
+    /* An error in a record that starts at `stop` or later belongs to the next chunk. */
     if (scan->end_count < all || piece->next >= stop) piece->trouble = ST_TROUBLE_NONE;
 }
 
@@ -146,25 +174,35 @@ int64_t st_text_chunk_lines(const st_text_chunk *piece, const st_record_rules *r
 
 /* ---- fields ---- */
 
-/* The top bits of the bytes of `word` that are spaces or tabs. */
+/* Masks for eight characters in a 64-bit word. */
+static const uint64_t TOP_BITS = 0x8080808080808080u;    /* the top bit of each byte */
+static const uint64_t LOW_BITS = 0x0101010101010101u;    /* the low bit of each byte */
+static const uint64_t ASCII_ZEROS = 0x3030303030303030u; /* st_digits_load XORs the text with this, and a second XOR restores it */
+
+/* Returns a word with the top bit set in each byte that is a space or a tab in `word`. */
 static inline uint64_t find_blanks(uint64_t word) {
     typedef uint8_t eight_bytes __attribute__((vector_size(8)));
     const eight_bytes bytes = (eight_bytes)word;
-    return (uint64_t)((bytes == ' ') | (bytes == '\t')) & 0x8080808080808080u;
+    return (uint64_t)((bytes == ' ') | (bytes == '\t')) & TOP_BITS;
 }
 
-/* Where word number `position` begins, from 0; `end` where there are fewer. Looks at eight characters at a time, also behind the end. */
+/*
+ * Returns the start of the word with the 0-based index `position`, or `end` if there are too few words. Reads eight characters at a time,
+ * so it may read past `end`.
+ */
 static inline const char *find_word(const char *at, const char *end, int64_t position) {
-    uint64_t before = 0x80; /* whether the character before was a blank */
+    uint64_t before = 0x80; /* the top bit of the low byte is set if the previous character was whitespace */
     for (; at < end; at += 8) {
-        const uint64_t blanks = find_blanks(st_digits_load(at, 8, 1) ^ 0x3030303030303030u);
-        uint64_t begins = (blanks << 8 | before) & ~blanks & 0x8080808080808080u;
-        const int count = (int)((begins >> 7) * 0x0101010101010101u >> 56); /* its bits */
+        const uint64_t blanks = find_blanks(st_digits_load(at, 8, 1) ^ ASCII_ZEROS);
+        uint64_t begins = (blanks << 8 | before) & ~blanks & TOP_BITS;
+        const int count = (int)((begins >> 7) * LOW_BITS >> 56); /* the number of bits set in `begins` */
         before = blanks >> 56;
         if (position >= count) {
             position -= count;
             continue;
         }
+
+        /* The word starts within these eight characters. */
         while (position-- > 0) begins &= begins - 1;
         at += __builtin_ctzll(begins) / 8;
         break;
@@ -172,10 +210,10 @@ static inline const char *find_word(const char *at, const char *end, int64_t pos
     return at < end ? at : end;
 }
 
-/* The first blank from `at` on, or `end`. Also looks behind the end. */
+/* Returns the first space or tab from `at` on, or `end`. May read up to seven bytes past `end`. */
 static inline const char *find_blank(const char *at, const char *end) {
     for (; at < end; at += 8) {
-        const uint64_t blanks = find_blanks(st_digits_load(at, 8, 1) ^ 0x3030303030303030u);
+        const uint64_t blanks = find_blanks(st_digits_load(at, 8, 1) ^ ASCII_ZEROS);
         if (blanks == 0) continue;
         at += __builtin_ctzll(blanks) / 8;
         break;
@@ -183,7 +221,7 @@ static inline const char *find_blank(const char *at, const char *end) {
     return at < end ? at : end;
 }
 
-/* The end of a field that begins at `at`, of a record that ends at `end`: a blank in quotes is a character. */
+/* Returns the end of the whitespace-delimited field that starts at `at`, in a record that ends at `end`. Quoted spaces do not end it. */
 static inline const char *end_between_blanks(const st_dialect *dialect, const char *at, const char *end) {
     const char *stop = at;
     if (dialect->quotes != ST_QUOTES_NONE && *at == '"') {
@@ -195,10 +233,13 @@ static inline const char *end_between_blanks(const st_dialect *dialect, const ch
     return find_blank(stop, end);
 }
 
-/* A field of text[0, length). */
+/* Narrows *text and *length from a whitespace-delimited record to its field at `position`. Returns 0 if there is no such field. */
 static int find_between_blanks(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
-    const char *at = *text, *end = at + *length;
+    const char *at = *text;
+    const char *end = at + *length;
     while (end > at && st_is_blank(end[-1])) end--;
+
+    /* Find the field's start. Quoted fields may contain spaces, so they have to be skipped one at a time. */
     if (dialect->quotes == ST_QUOTES_NONE) {
         at = find_word(at, end, position);
     } else {
@@ -209,11 +250,14 @@ static int find_between_blanks(const st_dialect *dialect, int64_t position, int 
         }
     }
     if (at == end) return 0;
+
     *text = at;
     const int takes_rest = takes == ST_TAKES_REST || takes == ST_TAKES_AS_IT_STANDS;
     const char *stop = takes_rest ? end : end_between_blanks(dialect, at, end);
     *length = (size_t)(stop - at);
     if (takes == ST_TAKES_FIELD || takes_rest) return 1;
+
+    /* Extend the field over the other words of a timestamp, a duration, or a number with a unit. */
     if (takes != ST_TAKES_SPAN && takes != ST_TAKES_UNIT) stop = st_timestamp_end(dialect, takes, at, stop, end);
     if (takes == ST_TAKES_SPAN) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
     if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect->cells.cells, stop, end);
@@ -221,7 +265,10 @@ static int find_between_blanks(const st_dialect *dialect, int64_t position, int 
     return 1;
 }
 
-/* Returns the start of the field that is `back` from the end, or NULL if there are fewer. */
+/*
+ * Returns the start of a whitespace-delimited field that is counted from the end, where `back` is 1 for the last. Returns NULL if there are
+ * too few fields.
+ */
 static const char *find_from_end(const st_dialect *dialect, const char *start, const char *end, int64_t back) {
     const char *at = end;
     if (dialect->quotes == ST_QUOTES_NONE) {
@@ -232,7 +279,8 @@ static const char *find_from_end(const st_dialect *dialect, const char *start, c
         }
         return at;
     }
-    /* Quotes are parsed from the front, so one cursor trails the other. */
+
+    /* Quoted fields can only be parsed from left to right, so a second cursor trails the first by `back` fields. */
     const char *trailing = start;
     for (at = start;; back--) {
         while (at < end && st_is_blank(*at)) at++;
@@ -243,19 +291,27 @@ static const char *find_from_end(const st_dialect *dialect, const char *start, c
     }
 }
 
-/* Narrows a record to the field that counting words gives. */
+/*
+ * Narrows *text and *length from a record to the field at `position`, found by counting words. A negative position counts from the end.
+ * Returns 0 if there is no such field.
+ */
 static inline int count_words(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
     if (position < 0) {
-        const char *const end = *text + *length, *const start = find_from_end(dialect, *text, end, -position);
+        const char *const end = *text + *length;
+        const char *const start = find_from_end(dialect, *text, end, -position);
         *length = start != NULL ? (size_t)(end - start) : 0;
         if (start == NULL) return 0;
         *text = start;
         position = 0;
     }
+
     return find_between_blanks(dialect, position, takes, text, length);
 }
 
-/* Makes a cell of the record that ends at `end` the field, with the rest of the line if `takes` says so. */
+/*
+ * Sets *text and *length to the trimmed `cell`. For ST_TAKES_AS_IT_STANDS, the cell extends to `end`, the end of its record. Returns 0 if
+ * it is empty.
+ */
 static int take_cell(const char *cell, size_t size, const char *end, int takes, const char **text, size_t *length) {
     *text = cell;
     *length = takes == ST_TAKES_AS_IT_STANDS ? (size_t)(end - cell) : size;
@@ -263,6 +319,7 @@ static int take_cell(const char *cell, size_t size, const char *end, int takes, 
     return *length > 0;
 }
 
+/* Narrows *text and *length from a record of an aligned table to the cell in column `position`. Returns 0 if the cell is empty. */
 __attribute__((noinline)) static int find_by_place(const st_dialect *dialect, int64_t position, int takes, const char **text,
                                                    size_t *length) {
     const char *const end = *text + *length;
@@ -270,50 +327,75 @@ __attribute__((noinline)) static int find_by_place(const st_dialect *dialect, in
     return take_cell(*text, *length, end, takes, text, length);
 }
 
-/* Replaces a word that may not be its column's cell by that cell, if the row is in line. *length is 0 if there is no word. */
+/*
+ * In an aligned table, counting words gives the wrong field if a cell is empty or contains spaces. On entry, *text and *length are the word
+ * that counting found, with a length of 0 if it found none. This replaces that word by the cell that the alignment gives, if the alignment
+ * can be trusted for this record. Returns 0 if the resulting field is empty.
+ */
 __attribute__((noinline)) static int correct_word(const st_dialect *dialect, int64_t position, int takes, const char *record, size_t size,
                                                   const char **text, size_t *length) {
     const st_plain_field row = {.text = record, .length = size};
     const int column = st_column_of_word(dialect, position);
     st_plain_field cell = row;
+
+    /* Keep the word if the row is out of line, or if the column has no straight edge and the row has the usual number of words. */
     if (!st_aligned_cell(&dialect->alignment, column, &cell.text, &cell.length)) return *length > 0;
     const int64_t words = st_count_words(row.text, row.length);
     if (dialect->alignment.columns[column].sides == 0 && words == dialect->usual_words) return *length > 0;
-    /* A row without padding, or with less of it, may be in line by chance. It often seems to have empty cells. */
+
+    /*
+     * A row with little or no padding may fit the alignment by chance, and then often seems to have empty cells. Keep the word in such a
+     * row, unless the row lacks words, or counting them puts text into a column of numbers.
+     */
     const int is_ranked = position == dialect->column && dialect->cells.cells != ST_CELLS_NONE;
     const int is_doubtful = cell.length == 0 || st_is_loose_row(dialect, &dialect->alignment, row.text, row.length, is_ranked);
     if (is_doubtful && words >= dialect->usual_words && !st_has_text_for_number(dialect, row.text, row.length)) return *length > 0;
+
+    /* Keep a word inside the cell if it was counted from the end, or if it starts the cell and its own extent is the one wanted. */
     const int is_within = *length > 0 && *text >= cell.text && *text < cell.text + cell.length;
     if (is_within && (position < 0 || (*text == cell.text && (is_ranked || takes != ST_TAKES_FIELD)))) return 1;
     return take_cell(cell.text, cell.length, row.text + row.length, takes, text, length);
 }
 
-/* A quick test that passes nearly all fields: whether a word lies where the first lines have their cells, and ends its cell. */
+/*
+ * A quick test that confirms nearly all fields of an aligned table: whether a word is within the range that its column covers in the first
+ * lines, and is the last word of its cell.
+ */
 static inline int is_below_name(const st_aligned_column *column, st_plain_field row, const char *word, size_t length) {
-    const size_t start = (size_t)(word - row.text), end = start + length;
+    const size_t start = (size_t)(word - row.text);
+    const size_t end = start + length;
     if (start < column->start || end > column->end) return 0;
     return (end == column->end && column->sides == ST_ALIGN_RIGHT) || end + 1 >= row.length || row.text[end + 1] == ' ';
 }
 
+/*
+ * Narrows *text and *length from a whitespace-delimited record to a field. Counts words, and then checks the result against the table's
+ * alignment, if it has one. Returns 0 if there is no such field.
+ */
 __attribute__((noinline)) static int find_in_words(const st_dialect *dialect, int64_t position, int takes, const char **text,
                                                    size_t *length) {
     const st_plain_field row = {.text = *text, .length = *length};
     const int is_there = count_words(dialect, position, takes, text, length);
+
     const int column = dialect->alignment.count > 0 ? st_column_of_word(dialect, position) : -1;
     if (column < 0 || (is_there && is_below_name(&dialect->alignment.columns[column], row, *text, *length))) return is_there;
+
     if (!is_there) *length = 0;
     return correct_word(dialect, position, takes, row.text, row.length, text, length);
 }
 
-/* The same for the usual field, an unquoted word or the rest of a line, with few enough variables to stay in registers. */
+/* A faster find_in_words for the usual field: an unquoted word, or the rest of the line. Its few variables stay in registers. */
 static inline int find_plain_words(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
     const st_plain_field row = {.text = *text, .length = *length};
-    const char *stop = row.text + row.length, *const word = find_word(row.text, stop, position);
+    const char *stop = row.text + row.length;
+    const char *const word = find_word(row.text, stop, position);
     if (word == stop) return find_in_words(dialect, position, takes, text, length);
+
     if (takes == ST_TAKES_FIELD)
         stop = find_blank(word, stop);
     else
         while (st_is_blank(stop[-1])) stop--;
+
     const size_t size = (size_t)(stop - word);
     const int column = st_column_of_word(dialect, position);
     *text = word;
@@ -327,15 +409,21 @@ int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules
     const st_scan *scan = &piece->scan;
     const st_dialect *dialect = rules->dialect;
     st_text_chunk_record(piece, rules, row, text, length);
+
     if (dialect->delimiter == ST_DELIMITER_BLANKS) {
         if (dialect->is_placed) return find_by_place(dialect, position, takes, text, length);
         if (position < 0 || takes > ST_TAKES_AS_IT_STANDS || dialect->quotes != ST_QUOTES_NONE)
             return find_in_words(dialect, position, takes, text, length);
         return find_plain_words(dialect, position, takes, text, length);
     }
-    const uint32_t first = scan->ends[row], last = scan->ends[row + 1];
+
+    /* With any other delimiter, the scan has already found the field boundaries. */
+    const uint32_t first = scan->ends[row];
+    const uint32_t last = scan->ends[row + 1];
     if (position >= (int64_t)(last - first)) return 0;
-    const char *record_end = *text + *length, *all = piece->text;
+
+    const char *record_end = *text + *length;
+    const char *all = piece->text;
     const int is_last = takes != ST_TAKES_FIELD || first + (uint32_t)position + 1 == last;
     const char *end = is_last ? record_end : all + scan->marks[first + (uint32_t)position + 1];
     *text = all + (uint32_t)(scan->marks[first + (uint32_t)position] + 1);

@@ -2,8 +2,10 @@
 /*
  * text_chunk.h - one chunk of a file: its text, its record boundaries, and the numbers of one column.
  *
- * A chunk ends at the end of a record. An error in a record is stored as the chunk's `trouble`. The reader reports the first error in file
- * order, whichever chunk finished first.
+ * A chunk ends at the end of a record. An error in a record is not reported at once, but stored in the chunk's `error`. The reader can then
+ * report the first error in file order, whichever thread finished first.
+ *
+ * The column whose numbers are read is called the ranked column. A `row` is the index of a record in the chunk's scan (see scan.h).
  */
 #ifndef ST_DELIMITED_TEXT_CHUNK_H
 #define ST_DELIMITED_TEXT_CHUNK_H
@@ -32,10 +34,11 @@ typedef struct st_record_rules {
     int refuses_missing;
     int skips_unread;                /* skip cells that are not numbers */
     int is_series, allows_cut_lines; /* see st_delimited_options.is_series */
-    const char *header_lines;        /* the lines that are skipped if they recur, each with its line break */
+    /* The header and the lines above it, with their line breaks. A record that repeats one of them is skipped. */
+    const char *header_lines;
     size_t header_lines_length;
     const char *directive; /* the header, if it is a #Fields line; otherwise NULL */
-    st_doubt_set watched;  /* the dialect's, without those that earlier chunks raised */
+    st_doubt_set watched;  /* the doubts (see doubts.h) to check for, except those that earlier chunks have already raised */
     st_nulls nulls;
     int takes_wide; /* records may have more fields than line 1 */
     const st_scan_kernels *kernels;
@@ -47,13 +50,14 @@ typedef struct st_record_rules {
 enum {
     ST_TROUBLE_NONE = 0,
     ST_TROUBLE_NUL,
-    ST_TROUBLE_LONG, /* trouble_length: offset of an open quote that may be the cause, or 0 */
+    /* A record exceeds the length limit. error_length is the offset of an unclosed quote that may be the cause, or 0. */
+    ST_TROUBLE_LONG,
     ST_TROUBLE_OPEN_QUOTE,
     ST_TROUBLE_AFTER_QUOTE, /* text follows a closing quote */
     ST_TROUBLE_FIELDS,      /* more fields than in line 1 */
     ST_TROUBLE_DIRECTIVE,   /* a #Fields line differs from the header */
     ST_TROUBLE_NO_RECORD,   /* a line of a log is not a record */
-    ST_TROUBLE_TIME,        /* a record has no bucket */
+    ST_TROUBLE_TIME,        /* the timestamp that options.bucket groups by is missing or invalid */
     ST_TROUBLE_TEXT,
     ST_TROUBLE_MISSING,
     ST_TROUBLE_AMBIGUOUS
@@ -62,11 +66,11 @@ enum {
 /* Maximum records per chunk, as promised by delimited.h. */
 enum { ST_PIECE_RECORDS = 65536 };
 
-/* What only the chunks of a structured log have. */
+/* The additional state of a chunk of a structured log (JSON Lines or logfmt). */
 typedef struct st_log_chunk {
     void *values; /* for each number of the column, one st_log_value per field */
     size_t capacity;
-    st_log_set seen; /* the fields that some record has */
+    st_log_set seen; /* the requested fields that occur in at least one record */
     int64_t non_records, without_key;
     size_t first_non_record;
 } st_log_chunk;
@@ -76,47 +80,51 @@ typedef struct st_text_buffer {
     size_t capacity;
 } st_text_buffer;
 
-/* The keys of a chunk's numbers; see chunk_keys.h. */
+/* The group keys of a chunk's numbers; see chunk_keys.h. */
 typedef struct st_chunk_keys {
-    int32_t *codes;  /* by number */
-    int64_t pending; /* keys without a code so far. Key i is bytes [offsets[i], offsets[i + 1]) */
+    int32_t *codes;  /* the encoder's code for the key of each number */
+    int64_t pending; /* how many keys have no code yet. Pending key i is bytes[offsets[i], offsets[i + 1]) */
     void *bytes;
     int64_t *offsets;
-    int32_t *new_rows, *new_codes; /* of the pending keys, unless all are pending */
-    void *arrays;                  /* the memory of the four arrays */
+    /* For each pending key, the index of its number, and its code. These are unused if all keys are pending. */
+    int32_t *new_rows, *new_codes;
+    void *arrays; /* one allocation that holds `offsets`, `codes`, `new_rows` and `new_codes` */
     size_t capacity, array_capacity;
     st_text_buffer field;
-    int64_t without_time;                /* keys whose bucket is empty, unless the log's without_key counts them */
-    char bad_time[ST_MAX_TIMESTAMP + 1]; /* for ST_TROUBLE_TIME: the first trouble_length bytes of the field */
+    int64_t without_time;                /* records without a usable timestamp, except those that the log's without_key counts */
+    char bad_time[ST_MAX_TIMESTAMP + 1]; /* the invalid timestamp of an ST_CHUNK_ERROR_TIME, truncated to error_length bytes */
 } st_chunk_keys;
 
 typedef struct st_text_chunk {
     void *text;
     size_t room;
-    int64_t offset;       /* of the text in the source */
-    size_t start, length; /* the start of the first record, and the end of the text */
+    int64_t offset;       /* the position of text[0] in the source */
+    size_t start, length; /* the offsets in `text` of the first record and of the end */
     int is_last;          /* the source ends here */
 
     st_scan scan; /* marks[0] and ends[0] are a virtual line break before the first record */
     size_t mark_room, end_room;
-    size_t next; /* start of the first record after this chunk */
+    size_t next; /* the offset in `text` of the first record that is not in this chunk */
 
     int trouble;
-    size_t trouble_at;     /* offset whose line the error names */
-    size_t trouble_length; /* of the cell at trouble_at; for FIELDS, the field count */
-    size_t trouble_row;    /* of that cell */
+    size_t trouble_at;     /* the offset of the error in `text`, from which its line number is computed */
+    size_t trouble_length; /* the length of the bad cell; for ST_CHUNK_ERROR_FIELDS, the record's number of fields */
+    size_t trouble_row;    /* the row of the bad cell */
 
-    int64_t lines; /* up to `next` */
+    int64_t lines; /* the number of lines between `start` and `next` */
     int64_t missing;
-    int64_t unread; /* how many of `missing` were skipped by rules->skips_unread */
+    int64_t unread; /* how many of the `missing` cells have text that is not a number; see rules->skips_unread */
     size_t first_unread;
     int64_t repeated_headers;
-    int is_cut_in_quotes; /* the source ends within a quoted field of a line that was cut short, which is not among the records */
-    int may_be_cut;       /* the file ends, without a line break, in a value that is read */
+    /* The source ends inside a quoted field. That truncated last line is not among the chunk's records. */
+    int is_cut_in_quotes;
+    int may_be_cut; /* the file ends in a requested field, without a line break, so that the field may be truncated */
     st_raised_doubts doubts;
-    st_doubt_set watched_records; /* the one of ST_DOUBTS_OF_RECORDS that applies, until a record raises it */
+    /* The one doubt of ST_DOUBTS_OF_RECORDS to check records for; 0 if there is none, or once a record has raised it. */
+    st_doubt_set watched_records;
     st_unit_counts units;
-    int counts_units, inspects_all; /* the latter: each number needs a check of its unit or of a doubt */
+    /* Whether the cells' units are counted, and whether every number must be inspected for its unit or for a doubt. */
+    int counts_units, inspects_all;
     st_log_chunk log;
     st_chunk_keys keys;
     st_column column;
@@ -127,10 +135,10 @@ typedef struct st_text_chunk {
 /* Reads until the text has `wanted` bytes or the source ends. Can return ST_E_IO or ST_E_MEMORY. */
 st_status st_text_chunk_fill(st_text_chunk *piece, const st_record_rules *rules, const st_source *source, size_t wanted);
 
-/* Finds the complete records from `start` on. The source's last record needs no line break. Can return ST_E_MEMORY. */
+/* Finds the complete records from chunk->start on. The source's last record needs no line break. Can return ST_E_MEMORY. */
 st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules *rules);
 
-/* Records an error for the incomplete record at `next`, which exceeds the length limit. Can return ST_E_MEMORY. */
+/* Stores an error in the chunk for the incomplete record at chunk->next, which exceeds the length limit. Can return ST_E_MEMORY. */
 st_status st_text_chunk_refuse_long(st_text_chunk *piece, const st_record_rules *rules);
 
 /* Drops the records that begin at `stop` or later. */
@@ -139,20 +147,25 @@ void st_text_chunk_cut(st_text_chunk *piece, size_t stop);
 /* Parses the column's numbers. Can return ST_E_MEMORY. */
 st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules *rules);
 
-/* Records an error. The numbers before it are not returned either. */
+/* Stores an error (ST_CHUNK_ERROR_*) in the chunk. The reader then returns none of the chunk's numbers, not even those before the error. */
 void st_text_chunk_stop(st_text_chunk *piece, int trouble, size_t at, size_t length);
 
 /* Reports a chunk's recorded error, and returns its status. first_line is the line number of the chunk's first record. */
 st_status st_text_chunk_fail(const st_text_chunk *piece, const st_record_rules *rules, const char *file, int64_t first_line);
 
 /*
- * Handles a record at offset `at` whose cell has no number, but is `kind` (ST_CELL_*): counts it as missing and returns 1, or records an
- * error and returns 0.
+ * Handles a cell that is not a number, and for which parsing returned `kind` (ST_CELL_*). `at` is the offset of its record, and `cell_at`
+ * and `length` locate the cell. If the rules tolerate such a cell, counts it as missing and returns 1. Otherwise stores an error in the
+ * chunk and returns 0.
  */
 int st_text_chunk_reject(st_text_chunk *piece, const st_record_rules *rules, size_t row, int kind, size_t at, size_t cell_at,
                          size_t length);
 
-/* Checks the range of a number, and keeps its unquoted cell if it is the first to raise a doubt. `raised` has doubts found elsewhere. */
+/*
+ * Checks a parsed number: notes whether it may exceed 64 bits, and raises the watched doubts (see doubts.h) that apply to it. The unquoted
+ * `cell` and the offset `at` of its record are saved as the example of each doubt. `raised` has any doubts that the caller has already
+ * found.
+ */
 void st_text_chunk_inspect(st_text_chunk *piece, const char *cell, size_t length, double value, size_t at, st_doubt_set raised);
 
 static inline int st_is_comment(const st_record_rules *rules, const char *line, size_t length) {
@@ -160,10 +173,10 @@ static inline int st_is_comment(const st_record_rules *rules, const char *line, 
     return bytes > 0 && length >= bytes && memcmp(line, rules->dialect->comment, bytes) == 0;
 }
 
-/* How many lines begin before `place`, counted from the piece's first record on. */
+/* Returns the number of line breaks between the start of the chunk's first record and `offset`. */
 int64_t st_text_chunk_lines(const st_text_chunk *piece, const st_record_rules *rules, size_t place);
 
-/* Gets a record verbatim. `row` is as in column.rows. */
+/* Gets the text of record `row`, verbatim but without its line break. `row` is as in column.rows. */
 static inline void st_text_chunk_record(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **text,
                                         size_t *length) {
     const st_scan *scan = &piece->scan;
@@ -175,15 +188,21 @@ static inline void st_text_chunk_record(const st_text_chunk *piece, const st_rec
     *length = size;
 }
 
-/* Gets one of its fields with its quotes, or returns 0 if the field is absent. `takes` is ST_TAKES_*. */
+/*
+ * Gets the field at `position` of record `row`, including its quotes. Returns 0 if the record lacks that field. `takes` (ST_TAKES_*) says
+ * how far the field extends.
+ */
 int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules, size_t row, int64_t position, int takes,
                         const char **text, size_t *length);
 
-/* For a date and a time in two columns: joins them with a space, followed by ST_CELL_SLACK. Returns the length; 0 if either is missing. */
+/*
+ * st_text_chunk_join_time joins a date and a time that are in two columns with a space, and appends ST_CELL_SLACK zero bytes. It returns
+ * the length of the timestamp, or 0 if either cell is missing.
+ */
 enum { ST_JOINED_BYTES = 2 * 64 + 1 + ST_CELL_SLACK };
 size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules *rules, size_t row, char joined[ST_JOINED_BYTES]);
 
-/* Gets and parses the ranked cell, and returns ST_CELL_*. The cell is missing if the record is too short. */
+/* Finds and parses the cell of record `row` in the ranked column, and returns ST_CELL_*. A record that is too short has a missing cell. */
 int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
                          double *value, uint32_t *rest);
 

@@ -60,7 +60,7 @@ st_status st_text_open(const st_host *host, const char *path, const st_text_opti
     return ST_OK;
 }
 
-/* The sum is rounded once, and so is the double nearest to the number. */
+/* Combines each value with its remainder. The sum is rounded only once, so the result is the double nearest to the exact number. */
 static st_status copy_values(st_text_reader *reader, const st_delimited_block *block) {
     const st_status status = st_grow(&reader->host, &reader->values, &reader->value_room, (size_t)block->count * sizeof(double));
     if (status != ST_OK) return status;
@@ -82,7 +82,8 @@ static st_status copy_labels(st_text_reader *reader, int64_t count) {
         used += (size_t)length;
         ((char *)reader->text)[used++] = '\0';
     }
-    const char **labels = reader->labels, *label = reader->text; /* now that it moves no more */
+    /* Set the pointers only now, because the text buffer may move while it grows. */
+    const char **labels = reader->labels, *label = reader->text;
     for (int64_t i = 0; i < count && status == ST_OK; i++, label += strlen(label) + 1) labels[i] = label;
     return status;
 }

@@ -12,7 +12,10 @@
 
 enum { DAY = 86400, MAX_DAYS = 364, EPOCH_UNITS = 4 };
 
-/* Buckets count from Monday, 2000-01-03, as those of DuckDB and TimescaleDB do. Keys have the years 0001 to 9999. */
+/*
+ * In Unix time: the origin of the buckets, and the first and last second of the years 0001 to 9999, which keys are limited to. The origin
+ * is Monday, 2000-01-03, as in DuckDB and TimescaleDB.
+ */
 static const int64_t origin = 946857600, first_second = -62135596800, last_second = 253402300799;
 
 static st_status read_length(const char *text, int64_t *seconds) {
@@ -20,7 +23,7 @@ static st_status read_length(const char *text, int64_t *seconds) {
     const size_t length = strlen(text);
     double value = 0;
     if (length > 0 && length <= ST_MAX_TIMESTAMP) memcpy(copy, text, length + 1);
-    /* 1M may be a month, and 1:30 may be minutes or hours. */
+    /* Reject ambiguous lengths: 1M may mean a month or a minute, and 1:30 may mean 90 seconds or 90 minutes. */
     const int is_clear = copy[0] != '\0' && (copy[0] == 'P' || copy[length - 1] != 'M') && strchr(copy, ':') == NULL;
     if (!is_clear || !st_duration_read(copy, length, '.', 0, &value) || !(value >= 1 && value <= MAX_DAYS * DAY) || value != floor(value))
         return st_fail(ST_E_ARGUMENT,
@@ -45,7 +48,10 @@ st_status st_bucket_rules_read(const st_delimited_options *options, st_bucket_ru
 
 static int64_t divide_down(int64_t number, int64_t divisor) { return number / divisor - (number % divisor < 0); }
 
-/* Without a unit, only the years 2001 to 2286 are read. They have 10, 13, 16 or 19 digits, so no number fits two units. */
+/*
+ * Converts a Unix time in s, ms, us or ns to *seconds, and returns ST_CELL_*. If the options give no unit, it is inferred from the
+ * magnitude, and only the years 2001 to 2286 are accepted. Those have 10, 13, 16 or 19 digits, so no number fits two units.
+ */
 static int read_unix_time(const st_bucket_rules *rules, double value, uint32_t rest, int64_t *seconds, st_doubt_set *doubts) {
     int64_t ticks = rules->ticks_per_second;
     for (int64_t i = 0, unit = 1; ticks == 0 && i < EPOCH_UNITS; i++, unit *= 1000) {
@@ -84,10 +90,13 @@ static size_t without_fraction(const char *text, size_t length) {
     return point;
 }
 
-/* ST_CELL_SLACK bytes after the text must be readable. A fraction is left out, because a double may round it up into the next bucket. */
+/*
+ * Parses a numeric timestamp, and returns 0 if the text is not one. Its fraction is dropped first, because rounding it to a double could
+ * move the time into the next bucket. ST_CELL_SLACK bytes after the text must be readable.
+ */
 static int read_number(const st_bucket_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
     static const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = '.'};
-    const int may_be_number = text[0] <= '9' && !(length > 4 && text[4] == '-'); /* a quick test for most dates */
+    const int may_be_number = text[0] <= '9' && !(length > 4 && text[4] == '-'); /* quickly rules out most dates */
     return may_be_number && rules->dates.time_format == NULL &&
            st_cell_read(&plain, text, without_fraction(text, length), value, rest) == ST_CELL_NUMBER;
 }
@@ -100,7 +109,7 @@ static void write_key(st_bucket *bucket) {
     bucket->key_length += sizeof midnight - 1;
 }
 
-/* Whether a timestamp is the last one but for the seconds and their fraction, if that is in RFC 3339. */
+/* Whether text and the previous timestamp have the form of RFC 3339, and differ at most in their seconds and fraction. */
 static int is_in_same_minute(const st_bucket *last, const char *text, size_t length) {
     enum { SECONDS = sizeof "2024-03-01T12:00:" - 1 };
     if (length != last->timestamp_length || length < SECONDS + 3 || memcmp(text, last->timestamp, SECONDS) != 0) return 0;

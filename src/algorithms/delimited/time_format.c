@@ -44,7 +44,7 @@ static int take_number(parser *state, int digits, int *field, int32_t parts) {
     return *field >= 0;
 }
 
-/* Up to ten digits, so that %s%f reads milliseconds since 1970. */
+/* Parses the Unix time of %s. It takes at most ten digits, so that the format %s%f can read milliseconds since 1970. */
 static int take_unix_time(parser *state) {
     const int high = st_take_digits(&state->in, 1, 9), last = st_take_digits(&state->in, 1, 1);
     state->unix_time = last < 0 ? high : 10 * (int64_t)high + last;
@@ -90,7 +90,7 @@ static int take_field(parser *state, char code) {
     }
 }
 
-/* The format that a code abbreviates, or NULL. */
+/* Returns the format that a shorthand code such as %F stands for, or NULL if the code is not a shorthand. */
 static const char *expand(char code) {
     switch (code) {
         case 'F': return "%Y-%m-%d";
@@ -105,7 +105,7 @@ static const char *expand(char code) {
 }
 
 static int match(parser *state, const char *format) {
-    const char *resume = NULL; /* the rest of the format, during an expansion */
+    const char *resume = NULL; /* while a shorthand is expanded: the rest of the original format */
     while (*format != '\0' || resume != NULL) {
         if (*format == '\0') {
             format = resume;
@@ -140,7 +140,7 @@ size_t st_time_format_read(const char *format, const char *text, size_t length, 
 
 typedef struct draft {
     char *format;
-    size_t used; /* may exceed the buffer, which then holds only the start */
+    size_t used; /* the format's full length. If it exceeds the buffer, the buffer holds only a prefix */
 } draft;
 
 static void append(draft *guess, const char *text, size_t length) {
@@ -153,7 +153,10 @@ static void append(draft *guess, const char *text, size_t length) {
 
 static int has(const draft *guess, const char *code) { return strstr(guess->format, code) != NULL; }
 
-/* The first field not yet used. Each field of the date is in `order`. */
+/*
+ * Returns the code of the first field that the guessed format still lacks, or NULL. The date's fields are tried first, in an `order` such
+ * as "dmy", unless `is_time` is set. The hour, minute, second and fraction follow.
+ */
 static const char *next_field(const draft *guess, const char *order, int is_time) {
     static const char *const date[] = {"%y", "%m", "%d"}, *const time[] = {"%H", "%M", "%S", "%f"};
     const int has_day = has(guess, "%j");
@@ -167,7 +170,7 @@ static const char *next_field(const draft *guess, const char *order, int is_time
     return NULL;
 }
 
-/* The codes for a run of digits between the characters `before` and `after`. */
+/* Guesses the format codes for a run of `digits` digits between the characters `before` and `after`. Returns NULL if none fit. */
 static const char *guess_digits(const draft *guess, const char *order, int digits, char before, char after) {
     const int has_date = has(guess, "%d") || has(guess, "%j"), has_year = has(guess, "%Y") || has(guess, "%y");
     const char *const seconds = strstr(guess->format, "%S");

@@ -2,8 +2,9 @@
 /*
  * timestamp_words.c - decides whether the number after a whitespace-delimited timestamp is its UTC offset, or the next column.
  *
- *     2026-01-05 06:00:00 -0700    an offset: numbers are not written with a leading zero
- *     2026-01-05 06:00:00 -12      a column if it is ranked, has a name in the header, or varies; otherwise an offset, with a note
+ *     2026-01-05 06:00:00 -0700    an offset, because numbers are not written with a leading zero
+ *     2026-01-05 06:00:00 -12      a column if it is the one to rank, has a name in the header, or varies from line to line;
+ *                                  otherwise an offset, which is reported in a note
  */
 #include <string.h>
 #include <strings.h>
@@ -14,14 +15,18 @@ enum { MAX_OFFSET_HOURS = 14 };
 
 typedef enum word_kind { OTHER_WORD, NUMBER, NUMBER_OR_OFFSET, OFFSET, WORD_KINDS } word_kind;
 
-/* What the first lines have in the place of an offset. */
+/* Statistics from the first lines about the candidate word: the one after the time, which may be a UTC offset. */
 typedef struct evidence {
     int counts[WORD_KINDS];
-    int32_t words;         /* the most words of a timestamp before that place */
-    int32_t before_ranked; /* the most before the ranked number, if that is within the timestamp or directly after it; otherwise 0 */
-    st_plain_field first;  /* the first NUMBER_OR_OFFSET */
-    int varies;            /* another one differs from it */
-    int has_name;          /* the header has a name for every word of some line */
+    int32_t words; /* the largest number of timestamp words before the candidate word */
+    /*
+     * The largest number of timestamp words before the ranked number, if that number is inside the timestamp or directly after it;
+     * otherwise 0.
+     */
+    int32_t before_ranked;
+    st_plain_field first; /* the first candidate word of the kind NUMBER_OR_OFFSET */
+    int varies;           /* a later word of that kind differs from `first` */
+    int has_name;         /* some line has no more words than the header, so the header names the candidate word */
 } evidence;
 
 static int has_sign(const st_plain_field *word) { return word->length > 1 && (*word->text == '+' || *word->text == '-'); }
@@ -36,7 +41,7 @@ static word_kind classify_word(const st_plain_field *word) {
         value = 10 * value + (word->text[i] - '0');
     }
     const int hhmm = has_minutes ? value : 100 * value, hours = hhmm / 100, minutes = hhmm % 100;
-    if (hours > MAX_OFFSET_HOURS || minutes >= 60 || minutes % 15 != 0) return NUMBER; /* time zones differ by quarter hours */
+    if (hours > MAX_OFFSET_HOURS || minutes >= 60 || minutes % 15 != 0) return NUMBER; /* UTC offsets are multiples of 15 minutes */
     return word->text[1] == '0' || (has_minutes && word->text[0] == '+') ? OFFSET : NUMBER_OR_OFFSET;
 }
 
@@ -52,7 +57,10 @@ static void count_word(const st_plain_field *word, const char *timestamp_end, in
     found->varies |= word->length != found->first.length || memcmp(word->text, found->first.text, word->length) != 0;
 }
 
-/* No field of `dialect` may take the rest of the line. `ranked` is the position of the ranked number in this line, or -1. */
+/*
+ * Adds the evidence of one line, whose timestamp starts at word `position`. `ranked` is the position of the ranked number in this line, or
+ * -1. dialect->fields must be 0, so that no field takes the rest of the line.
+ */
 static void inspect_line(const st_dialect *dialect, st_plain_fields fields, int64_t position, int64_t ranked, evidence *found) {
     st_plain_field word = {0};
     while (fields.count <= position && st_plain_fields_next(&fields, &word)) continue;
@@ -95,7 +103,10 @@ static int is_named_as_zone(const st_first_lines *lines, const st_dialect *diale
 }
 
 int32_t st_timestamp_words_find(const st_delimited_options *options, const st_first_lines *lines, int64_t position, st_dialect *dialect) {
-    /* The header's last column takes the rest of the line, unless the ranked number is counted from the end. */
+    /*
+     * A timestamp in the header's last column needs no limit, because that column takes the rest of the line. The exception is a ranked
+     * column that is counted from the end, which may then follow the timestamp.
+     */
     const int is_last_column = dialect->has_header && position + 1 == dialect->fields;
     if (options->time_format != NULL || position == ST_COLUMN_FILE || (is_last_column && dialect->column >= 0)) return 0;
     const evidence found = gather_evidence(lines, dialect, position, options->column != NULL);

@@ -12,7 +12,10 @@
 
 static int is_digit(char c) { return c >= '0' && c <= '9'; }
 
-/* Plain blanks, and those that do not break the line: in UTF-8, and as Windows saves them. */
+/*
+ * Returns the length in bytes of the whitespace character at the start of the text, or 0 if there is none. No-break spaces count, in both
+ * UTF-8 and Windows-1252.
+ */
 static size_t blank_at_start(const char *text, size_t length) {
     if (length > 0 && (text[0] == ' ' || text[0] == '\t' || text[0] == '\r' || text[0] == '\xa0')) return 1;
     if (length > 1 && memcmp(text, "\xc2\xa0", 2) == 0) return 2;
@@ -31,7 +34,7 @@ static void trim(const char **text, size_t *length) {
     while ((bytes = blank_at_end(*text, *length)) > 0) *length -= bytes;
 }
 
-/* Three capital letters, as EUR: a currency, or another unit that is written so. */
+/* Whether text is three capital letters: a currency code such as EUR, or another unit of that form. */
 static int is_code(const char *text, size_t length) {
     for (size_t i = 0; i < length; i++)
         if (text[i] < 'A' || text[i] > 'Z') return 0;
@@ -45,7 +48,10 @@ static int is_currency_sign(const char *text, size_t length) {
     return 0;
 }
 
-/* Signs stand on either side of a number, words behind it. Units that have multiples are those of size_units.h. */
+/*
+ * Whether text is a percent sign, a currency sign or a three-letter code, which may precede or follow a number. If `is_suffix` is set,
+ * seconds and their fractions, degrees Celsius or Fahrenheit, and per mille are accepted too. For sizes, see size_units.h.
+ */
 static int is_measure(const char *text, size_t length, int is_behind) {
     static const char *const words[] = {"s", "ms", "us", "\u00b5s", "\u03bcs", "ns", "\u00b0C", "\u00b0F", "\u2030"};
     if ((length == 1 && text[0] == '%') || is_currency_sign(text, length)) return 1;
@@ -54,7 +60,10 @@ static int is_measure(const char *text, size_t length, int is_behind) {
     return is_code(text, length);
 }
 
-/* Durations are not among these, because they are converted. Directly after the digits, K, T and t are sizes. */
+/*
+ * Whether text is a physical unit such as kg or mV. Units of time are excluded, because durations are converted. So are K, T and t directly
+ * after the digits, which are sizes; `is_apart` says that a space precedes the unit.
+ */
 static int is_physical(const char *text, size_t length, int is_apart) {
     char one[1 + ST_MEASURE_BYTES + 32] = "1";
     double seconds;
@@ -63,7 +72,7 @@ static int is_physical(const char *text, size_t length, int is_apart) {
     return !st_duration_read(one, 1 + length, '.', 0, &seconds) && (is_apart || length > 1 || strchr("KTt", text[0]) == NULL);
 }
 
-/* A measure's number has the bytes of its name. */
+/* Encodes a unit's name as an integer by packing its bytes, with the last one in the low byte. */
 static uint64_t number_of(const char *text, size_t length) {
     uint64_t number = 0;
     for (size_t i = 0; i < length; i++) number = number << 8 | (unsigned char)text[i];
@@ -97,7 +106,7 @@ int st_is_accounting_zero(const char *text, size_t length, uint64_t measure) {
     return is_currency_sign(text, length) || (is_code(text, length) && number_of(text, length) == measure);
 }
 
-/* Removes an accountant's minus: parentheses around the text, or a minus after it. Returns whether there was one. */
+/* Removes the accounting notation for a negative number, (5) or 5-. Returns whether the text had it. */
 static int take_negation(const char **text, size_t *length) {
     if (*length < 2) return 0;
     const int has_parentheses = **text == '(' && (*text)[*length - 1] == ')';
@@ -109,7 +118,7 @@ static int take_negation(const char **text, size_t *length) {
 
 static int begins_number(char c) { return is_digit(c) || c == '.' || c == ',' || c == '-' || c == '('; }
 
-/* The length of what follows the last digit of the number. The exponent of a unit, as in m/s2, is not such a digit. */
+/* Returns the length of the suffix after a number's last digit. The exponent of a unit, such as the 2 of m/s2, is part of the suffix. */
 static size_t count_suffix(const char *text, size_t length) {
     const char base = length > 2 ? text[length - 2] : '\0';
     size_t count = base == 'm' || base == 's' || base == '^';
@@ -117,7 +126,7 @@ static size_t count_suffix(const char *text, size_t length) {
     return count;
 }
 
-/* A minus or plus, which may stand on either side of a currency. */
+/* Removes a leading plus, minus or Unicode minus, and returns '+', '-' or 0. A sign may precede or follow a currency: -$45 or $-45. */
 static char take_sign(const char **text, size_t *length) {
     size_t bytes = *length > 0 && (**text == '-' || **text == '+') ? 1 : 0;
     const char sign = bytes == 1 ? **text : '-';
@@ -134,7 +143,7 @@ size_t st_measure_take(const char *text, size_t length, char bare[ST_MEASURED_BY
     if (length >= ST_MEASURED_BYTES) return 0;
     int negations = take_negation(&text, &length);
     char sign = take_sign(&text, &length);
-    if (sign != 0) trim(&text, &length); /* instruments align their signs: "- 0.9" */
+    if (sign != 0) trim(&text, &length); /* instruments may put spaces after the sign to align it, as in "- 0.9" */
     while (before < length && !begins_number(text[before])) before++;
     if (before == length) return 0;
     if (before > 0) {

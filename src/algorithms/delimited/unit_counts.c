@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* unit_counts.c - counts cells by suffix. They are already parsed, so a quick check identifies the unit. */
+/* unit_counts.c - counts cells by the kind of unit that they end in. The cells are already parsed, so a quick check is enough. */
 #include "delimited/unit_counts.h"
 
 #include <math.h>
@@ -9,7 +9,7 @@
 #include "delimited/unit_affixes.h"
 #include "delimited/unit_words.h"
 
-/* Whether numbers measure seconds or a part of one: s, ms, us or ns, or microseconds with a micro sign or a mu. */
+/* Whether the column has durations: its type says so, or its unit is s, ms, us or ns. The u may also be a micro sign or a Greek mu. */
 static int has_spans(const st_cell_rules *rules) {
     if (rules->cells != ST_CELLS_NUMBERS || (rules->measure & 0xff) != 's') return rules->cells == ST_CELLS_DURATIONS;
     const uint64_t prefix = rules->measure >> 8;
@@ -22,14 +22,14 @@ int st_units_are_counted(const st_dialect *dialect) {
     return has_spans(&dialect->cells) || dialect->cells.cells == ST_CELLS_UNITS || dialect->next_unit != 0 || has_zones(dialect);
 }
 
-/* Whether a span is one number of this measure: 5m12s is none of s. */
+/* Whether a duration is a single number with the unit `wanted`. For seconds, 12s is, but 5m12s is not. */
 static int has_measure(const char *cell, size_t length, uint64_t wanted) {
     char bare[ST_MEASURED_BYTES];
     uint64_t measure = 0;
     size_t at = 0;
     while (at < length && (st_is_digit(cell[at]) || cell[at] == '.')) at++;
     for (size_t i = at; i < length && length - at < ST_MEASURE_BYTES; i++) measure = measure << 8 | (unsigned char)cell[i];
-    if (measure == wanted) return 1; /* nearly always */
+    if (measure == wanted) return 1; /* this quick test succeeds for nearly all cells */
     const size_t used = st_measure_take(cell, length, bare, &measure);
     for (size_t i = 0; i < used; i++)
         if (bare[i] >= 'A' && bare[i] <= 'z' && bare[i] != 'e' && bare[i] != 'E') return 0;
@@ -39,7 +39,7 @@ static int has_measure(const char *cell, size_t length, uint64_t wanted) {
 void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, const char *cell, size_t length, double value) {
     const st_cell_rules *rules = &dialect->cells;
     const int is_size = rules->cells == ST_CELLS_UNITS;
-    if ((!is_size && !has_spans(rules)) || value == 0 || !isfinite(value)) return; /* these are the same in any unit */
+    if ((!is_size && !has_spans(rules)) || value == 0 || !isfinite(value)) return; /* zero, infinity and NaN are the same in any unit */
     for (size_t i = 1; dialect->is_placed && i < length; i++)
         if (cell[i - 1] == ' ' && (cell[i] == '(' || cell[i] == '/')) length = i; /* a remark follows */
     while (length > 0 && (unsigned char)cell[length - 1] <= ' ') length--;

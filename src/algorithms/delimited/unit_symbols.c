@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* Each list has a space after every word. */
+/* In each of these lists, every word is followed by a space, including the last. */
 static const char prefixes[] = "p n u \u00b5 \u03bc \xb5 m c d h k M G T ";
 static const char prefixed[] =
     "m g s A K V W J N C F H S T Pa Hz Wh Ah VA var VAr eV l L t bar mol Ohm ohm \u03a9 \u2126 Sv Gy Bq cal rad lx lm "
@@ -27,7 +27,7 @@ static int is_listed(const char *list, const char *text, size_t length, int igno
     return 0;
 }
 
-/* The length without an exponent: m2, m^3, s-1, or a superscript 2 or 3. */
+/* Returns the length of a unit without its exponent, if it has one, as in m2, m^3, s-1, or with a superscript 2 or 3. */
 static size_t without_exponent(const char *text, size_t length) {
     if (length < 2) return length;
     const char last = text[length - 1];

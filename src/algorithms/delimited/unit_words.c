@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* unit_words.c - a word is a unit if prefixing it with 1 gives a valid size or duration. */
+/* unit_words.c - recognizes a unit or a time zone in a separate word. A word is a unit if "1" followed by it is a size or a duration. */
 #include "delimited/unit_words.h"
 
 #include <string.h>

@@ -11,10 +11,16 @@
 /* Returns the first word of [at, end) without trailing punctuation, or an empty field if there is none. */
 st_plain_field st_next_word(const char *at, const char *end);
 
-/* Returns a unit's factor: bytes for a size, negated seconds for a duration, or 0 if the word is not a unit. */
+/*
+ * Returns the value of the unit that `word` names: its bytes for a size, or minus its seconds for a duration. Returns 0 if the word is not
+ * a unit. A word that can be both, such as m, is a size only if `cells` is ST_CELLS_UNITS.
+ */
 double st_unit_factor(int32_t cells, const st_plain_field *word);
 
-/* Returns the end of the unit that follows a number after one space, or `stop`, the number's end, if there is none. */
+/*
+ * Returns the end of the unit that follows a number after one space. The unit must be a size for ST_CELLS_UNITS, and otherwise a duration.
+ * If there is no such unit, returns `stop`, which is the end of the number.
+ */
 const char *st_unit_end(int32_t cells, const char *stop, const char *end);
 
 /* Whether a word may name a time zone other than UTC. */

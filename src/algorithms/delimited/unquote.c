@@ -13,7 +13,7 @@ int st_field_unquote(int32_t quotes, const char **text, size_t *length) {
     if (quotes == ST_QUOTES_NONE || end - open < 2 || *open != '"') return 0;
     while (quotes == ST_QUOTES_CSV && end[-1] == ' ') end--;
     if (end - open < 2 || end[-1] != '"') return 0;
-    /* The closing quote must be the last character; in a CSV it is, unless blanks stand before the field. */
+    /* The field's last quote must be the one that closes it. The CSV scanner has already verified that, unless spaces precede the field. */
     const int is_sure = quotes == ST_QUOTES_CSV && open == *text;
     const size_t size = (size_t)(end - open);
     const int needs_check = !is_sure && memchr(open + 1, '"', size - 2) != NULL;
@@ -27,14 +27,18 @@ int st_number_unquote(const st_dialect *dialect, const char **text, size_t *leng
     return st_field_unquote(dialect->quotes == ST_QUOTES_NONE ? ST_QUOTES_LINE : dialect->quotes, text, length);
 }
 
-/* Whether every backslash is an escape. MySQL also escapes line breaks, and writes NUL as \0. */
+/* Whether every backslash starts an escape: of a quote, a backslash, or, as MySQL writes them, a line break or NUL (\0). */
 static int has_only_escapes(const char *text, size_t length) {
     for (size_t i = 0; i < length; i++)
         if (text[i] == '\\' && (++i == length || strchr("\"\\\r\n0", text[i]) == NULL)) return 0;
     return 1;
 }
 
-/* Some writers escape only quotes. The single backslash in \\host\share shows that, so the first two are kept as well. */
+/*
+ * Copies text without its escaping backslashes, and returns the bytes written. Some writers escape only quotes, and leave backslashes as
+ * they are. A backslash that escapes nothing reveals that, like the third one in \\host\share. Only quotes are unescaped then, so that the
+ * leading pair is kept.
+ */
 static size_t remove_escapes(const char *text, size_t length, char *copy) {
     const char *const escaped = has_only_escapes(text, length) ? "\"\\\r\n" : "\"";
     size_t used = 0;
