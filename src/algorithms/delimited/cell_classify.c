@@ -19,7 +19,7 @@ static void trim(const char **text, size_t *length) {
  * Reads a separator inside a number into *mark: a comma, a point or a space. Excel writes the space as U+00A0 or U+202F, which are reported
  * as ' '. Returns the separator's length in bytes, or 0 if the text does not start with one.
  */
-static size_t read_mark(const char *text, size_t length, char *mark) {
+static size_t read_separator(const char *text, size_t length, char *mark) {
     *mark = text[0];
     if (text[0] == ',' || text[0] == '.' || text[0] == ' ') return 1;
     *mark = ' ';
@@ -28,7 +28,7 @@ static size_t read_mark(const char *text, size_t length, char *mark) {
 }
 
 /* Returns the ST_MARKS_* class of a number that has a single separator, with `before` digits before it and `after` digits after it. */
-static int judge_mark(char mark, int begins_with_0, size_t before, size_t after) {
+static int classify_separator(char mark, int begins_with_0, size_t before, size_t after) {
     if (mark == '.') return ST_MARKS_POINT;
     const int may_group = after == 3 && before > 0 && before < 4 && !begins_with_0;
     if (mark == ',') return may_group ? ST_MARKS_EITHER : ST_MARKS_DECIMAL_COMMA;
@@ -44,7 +44,7 @@ int st_number_marks(const st_plain_field *field, char *groups) {
     if (length > 0 && (text[0] == '-' || text[0] == '+')) text++, length--;
     for (size_t i = 0; i < length;) {
         char mark;
-        const size_t bytes = st_is_digit(text[i]) ? 0 : read_mark(text + i, length - i, &mark);
+        const size_t bytes = st_is_digit(text[i]) ? 0 : read_separator(text + i, length - i, &mark);
         if (bytes == 0) {
             if (!st_is_digit(text[i++])) return ST_MARKS_NO_NUMBER;
             digits++;
@@ -60,7 +60,7 @@ int st_number_marks(const st_plain_field *field, char *groups) {
         i += bytes;
     }
     if (digits + first == 0) return ST_MARKS_NO_NUMBER;
-    if (count < 2) return count == 0 ? ST_MARKS_NONE : judge_mark(last, text[0] == '0', first, digits);
+    if (count < 2) return count == 0 ? ST_MARKS_NONE : classify_separator(last, text[0] == '0', first, digits);
     /*
      * The first group has one to three digits, and so must a thousands group at the end. Repeated points may be an IP address, such as
      * 10.0.0.100.
@@ -120,7 +120,7 @@ int st_has_apostrophe_groups(const char *text, size_t length) {
  * Classifies a number with a unit. Returns ST_LOOKS_MEASURED if the unit starts with an ASCII letter (5 kg), ST_LOOKS_SIZE if it starts
  * with a symbol ($5), and -1 if the text is not a number with a unit.
  */
-static int look_at_measure(const char *text, size_t length) {
+static int classify_with_unit(const char *text, size_t length) {
     char bare[ST_MEASURED_BYTES];
     uint64_t measure;
     const st_plain_field number = {.text = bare, .length = st_measure_take(text, length, bare, &measure)};
@@ -130,14 +130,14 @@ static int look_at_measure(const char *text, size_t length) {
 }
 
 /* Strips a pair of quotes around a cell that the dialect did not treat as quoted. Returns any other cell unchanged. */
-static st_plain_field leave_out_quotes(const st_plain_field *field) {
+static st_plain_field strip_quotes(const st_plain_field *field) {
     const char *text = field->text, *const last = text + field->length - 1;
     const int is_quoted = !field->is_quoted && field->length > 2 && text[0] == '"' && memchr(text + 1, '"', field->length - 1) == last;
     return is_quoted ? (st_plain_field){.text = text + 1, .length = field->length - 2} : *field;
 }
 
 int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell) {
-    const st_plain_field bare = leave_out_quotes(cell), *const field = &bare;
+    const st_plain_field bare = strip_quotes(cell), *const field = &bare;
     const char *text = field->text;
     size_t length = field->length;
     int letters = 0, digits = 0;
@@ -148,7 +148,7 @@ int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell) {
     if (kind != ST_CELL_TEXT || st_number_marks(field, NULL) != ST_MARKS_NO_NUMBER) return ST_LOOKS_NUMBER;
     trim(&text, &length);
     if (is_size(text, length) || st_is_complex(text, length)) return ST_LOOKS_SIZE;
-    const int measured = look_at_measure(text, length);
+    const int measured = classify_with_unit(text, length);
     if (measured >= 0) return measured;
     if (memchr(text, ':', length) == NULL && st_duration_read(text, length, rules->decimal, 0, &value)) return ST_LOOKS_MEASURED;
     for (size_t i = 0; i < length; i++) {

@@ -15,10 +15,10 @@
 #include "delimited/unit_affixes.h"
 #include "delimited/unit_words.h"
 
-static int may_be_spans(int32_t cells) { return cells == ST_CELLS_NUMBERS || cells == ST_CELLS_DURATIONS; }
+static int may_be_durations(int32_t cells) { return cells == ST_CELLS_NUMBERS || cells == ST_CELLS_DURATIONS; }
 
 /* Whether the options name a column to the right of `position`. A column that is counted from the end of the line is assumed to be. */
-static int has_later(const st_dialect *dialect, int64_t position) {
+static int has_later_column(const st_dialect *dialect, int64_t position) {
     int found = dialect->column > position || st_counts_from_end(dialect->column);
     for (int i = 0; i < dialect->show_count + dialect->by_count; i++)
         found |= dialect->columns[i] > position || st_counts_from_end(dialect->columns[i]);
@@ -53,9 +53,9 @@ static int64_t count_fields(const st_first_lines *lines, st_dialect *dialect, in
     const int is_log = is_counted && has_timestamp(lines, dialect, 0);
     for (int at = 0; at < lines->count; at++) {
         const int64_t count = st_first_lines_width(dialect, lines, at);
-        int is_whole = count > dialect->column;
-        for (int i = 0; i < dialect->show_count + dialect->by_count; i++) is_whole = is_whole && count > dialect->columns[i];
-        if (is_whole && (least == 0 || count < least) && (!is_log || has_timestamp(lines, dialect, at))) least = count;
+        int has_columns = count > dialect->column;
+        for (int i = 0; i < dialect->show_count + dialect->by_count; i++) has_columns = has_columns && count > dialect->columns[i];
+        if (has_columns && (least == 0 || count < least) && (!is_log || has_timestamp(lines, dialect, at))) least = count;
     }
     return least > 0 ? least : most;
 }
@@ -88,7 +88,7 @@ static int is_text_after_numbers(const st_first_lines *lines, const st_dialect *
  * "2024-05-06 10:00:00" or "10 Hours". In the last column, it also does if its first word is a number in at most half of the lines.
  */
 static int number_takes_rest(const st_first_lines *lines, const st_dialect *dialect, int is_last) {
-    const int is_number = may_be_spans(dialect->cells.cells);
+    const int is_number = may_be_durations(dialect->cells.cells);
     int read = 0, others = 0, numbers = 0;
     for (int at = 0; at < lines->count; at++) {
         const char *end = lines->text + lines->records[at].start + lines->records[at].length;
@@ -109,7 +109,7 @@ static int number_takes_rest(const st_first_lines *lines, const st_dialect *dial
  * Whether the ranked durations have several words in some lines and one word in others, as in "1min 2s a" and "7s b". If every line has
  * several, they may just as well be separate columns.
  */
-static int have_spans_of_words(const st_first_lines *lines, const st_dialect *dialect) {
+static int has_multiword_durations(const st_first_lines *lines, const st_dialect *dialect) {
     int longer = 0, single = 0;
     for (int at = 0; at < lines->count; at++) {
         const char *end = lines->text + lines->records[at].start + lines->records[at].length;
@@ -135,7 +135,7 @@ typedef struct next_words {
     double first; /* st_unit_factor of the first unit */
 } next_words;
 
-static next_words look_behind(const st_first_lines *lines, const st_dialect *dialect) {
+static next_words count_next_words(const st_first_lines *lines, const st_dialect *dialect) {
     const int32_t cells = dialect->cells.cells;
     next_words found = {0};
     uint64_t first = 0, measure;
@@ -168,7 +168,7 @@ static void find_units(const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *takes = &dialect->takes[ST_DIALECT_COLUMNS];
     const uint8_t before = *takes;
     *takes = ST_TAKES_FIELD;
-    const next_words found = look_behind(lines, dialect);
+    const next_words found = count_next_words(lines, dialect);
     *takes = before;
     if (2 * found.units <= found.numbers) return;
     dialect->next_unit = found.first;
@@ -230,7 +230,7 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
         const int at = i < count ? i : ST_DIALECT_COLUMNS;
         const int64_t position = i < count ? dialect->columns[i] : dialect->column;
         int takes_rest = position >= 0 && position + 1 == fields;
-        if (position >= 0 && !dialect->has_header && st_cells_are_numbers(options->cells) && !has_later(dialect, position)) {
+        if (position >= 0 && !dialect->has_header && st_cells_are_numbers(options->cells) && !has_later_column(dialect, position)) {
             if (i < dialect->show_count) takes_rest = takes_rest || is_text_after_numbers(lines, dialect, position);
             if (i == count) takes_rest = number_takes_rest(lines, dialect, takes_rest);
         }
@@ -239,7 +239,7 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
         if (takes_rest || i < count) continue;
         if (options->cells == ST_CELLS_DATES)
             dialect->takes[at] = dialect->has_header || is_shown(dialect, position + 1) ? ST_TAKES_OFFSET : ST_TAKES_MOMENT;
-        if (may_be_spans(options->cells) && !dialect->has_header && position >= 0 && have_spans_of_words(lines, dialect))
+        if (may_be_durations(options->cells) && !dialect->has_header && position >= 0 && has_multiword_durations(lines, dialect))
             dialect->takes[at] = ST_TAKES_SPAN;
     }
     limit_timestamps(options, lines, dialect);

@@ -17,7 +17,7 @@ static const char *const missing_words[] = {"NA", "N/A", "n/a",    "#N/A",   "<N
                                             ".",  "?",   "\u2013", "\u2014", "#DIV/0!", "#VALUE!", "#REF!", "#NUM!", "#NAME?"};
 
 /* 2^53. A double represents every integer up to this one exactly, but not all larger ones. */
-static const uint64_t all_exact = (uint64_t)1 << 53;
+static const uint64_t max_exact_integer = (uint64_t)1 << 53;
 
 enum { GROUPED_BYTES = 512 }; /* the longest number with thousands separators that is parsed */
 
@@ -25,7 +25,7 @@ static int is_blank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 int st_cell_split(int is_negative, uint64_t size, double *value, uint32_t *rest) {
     if (is_negative && size > (uint64_t)1 << 63) return 0;
-    const int excess = size <= all_exact ? 0 : 11 - __builtin_clzll(size); /* bits beyond the 53 that a double has */
+    const int excess = size <= max_exact_integer ? 0 : 11 - __builtin_clzll(size); /* bits beyond the 53 that a double has */
     const uint64_t unit = (uint64_t)1 << excess, below = size & (unit - 1);
     if (!is_negative) {
         *value = (double)(size - below);
@@ -49,7 +49,7 @@ static int read_large(const char *text, size_t length, char point, double *value
     uint64_t size = 0;
     for (; at < end && st_is_digit(*at); at++)
         if (__builtin_mul_overflow(size, (uint64_t)10, &size) || __builtin_add_overflow(size, (uint64_t)(*at - '0'), &size)) return 0;
-    if (size < all_exact) return 0;
+    if (size < max_exact_integer) return 0;
     if (at < end && *at == point) {
         const char *const first = ++at;
         int beyond = 0; /* whether a nonzero digit follows the first decimal */
@@ -65,7 +65,7 @@ static int read_large(const char *text, size_t length, char point, double *value
 static inline int read_bare(const char *text, size_t length, char point, int has_slack, double *value, uint32_t *rest) {
     st_plain_number number;
     if (st_read_plain(text, length, point, has_slack, &number)) {
-        if (number.digits > all_exact) {
+        if (number.digits > max_exact_integer) {
             if (number.places == 0 && st_cell_split(number.is_negative, number.digits, value, rest)) return 1;
             /* There are at most 19 digits here, so with more than 3 decimals the integer part is below 2^53. */
             if (number.places <= 3 && read_large(text, length, point, value, rest)) return 1;
@@ -122,7 +122,7 @@ static size_t join_groups(const char *text, size_t length, char thousands, char 
 }
 
 /* Whether a number such as 1,234 is ambiguous: its only separator is not `decimal`, and could mark either thousands or a fraction. */
-static int has_two_readings(char decimal, const char *text, size_t length) {
+static int has_ambiguous_separator(char decimal, const char *text, size_t length) {
     const char other = decimal == ',' ? '.' : ',';
     char joined[GROUPED_BYTES + ST_CELL_SLACK];
     const size_t used = join_groups(text, length, other, joined);
@@ -244,7 +244,7 @@ static int read_other(const st_cell_rules *rules, const char *text, size_t lengt
         *rest = 0;
         return ST_CELL_NUMBER;
     }
-    return rules->thousands == 0 && has_two_readings(rules->decimal, text, length) ? ST_CELL_AMBIGUOUS : ST_CELL_TEXT;
+    return rules->thousands == 0 && has_ambiguous_separator(rules->decimal, text, length) ? ST_CELL_AMBIGUOUS : ST_CELL_TEXT;
 }
 
 int st_cell_read_any(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {

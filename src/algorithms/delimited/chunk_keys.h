@@ -12,12 +12,12 @@
 #include "delimited/text_chunk.h"
 
 /* Copies the group key of each number of a parsed chunk into chunk->keys. Does nothing without rules->encoder. Can return ST_E_MEMORY. */
-st_status st_chunk_keys_copy(st_text_chunk *piece, const st_record_rules *rules);
+st_status st_chunk_keys_copy(st_text_chunk *chunk, const st_record_rules *rules);
 
 /* An optional step after st_chunk_keys_copy: looks up the codes of the keys that the encoder already has, and leaves the others pending. */
-void st_chunk_keys_look_up(st_text_chunk *piece, const st_record_rules *rules);
+void st_chunk_keys_look_up(st_text_chunk *chunk, const st_record_rules *rules);
 
-/* Adds the remaining keys to the encoder, which completes piece->keys.codes. Can return ST_E_CAPACITY or ST_E_MEMORY. */
-st_status st_chunk_keys_add(st_text_chunk *piece, const st_record_rules *rules);
+/* Adds the remaining keys to the encoder, which completes chunk->keys.codes. Can return ST_E_CAPACITY or ST_E_MEMORY. */
+st_status st_chunk_keys_add(st_text_chunk *chunk, const st_record_rules *rules);
 
 #endif

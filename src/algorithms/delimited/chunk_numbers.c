@@ -19,32 +19,32 @@ enum { BYTE_ORDER_MARK_BYTES = 3 };
 enum { MAX_QUOTED_NUMBER_BYTES = 128 };
 
 /* Allocates the column's four output arrays as one block, with space for a number from every record. */
-static st_status reserve_numbers(st_text_chunk *piece, const st_record_rules *rules) {
-    st_column *column = &piece->column;
-    const size_t most = piece->scan.end_count; /* one more than the number of records, so that it is never 0 */
+static st_status reserve_numbers(st_text_chunk *chunk, const st_record_rules *rules) {
+    st_column *column = &chunk->column;
+    const size_t most = chunk->scan.end_count; /* one more than the number of records, so that it is never 0 */
     const size_t each = sizeof *column->values + sizeof *column->records + sizeof *column->rests + sizeof *column->rows;
-    const st_status status = st_grow(rules->host, &piece->numbers, &piece->number_room, (most + 1) * each);
+    const st_status status = st_grow(rules->host, &chunk->numbers, &chunk->number_capacity, (most + 1) * each);
     if (status != ST_OK) return status;
 
-    column->values = piece->numbers;
+    column->values = chunk->numbers;
     column->records = (int64_t *)(column->values + most);
     column->rests = (uint32_t *)(column->records + most);
     column->rows = column->rests + most;
     return ST_OK;
 }
 
-void st_text_chunk_stop(st_text_chunk *piece, int trouble, size_t at, size_t length) {
-    piece->trouble = trouble;
-    piece->trouble_at = at;
-    piece->trouble_length = length;
+void st_text_chunk_stop(st_text_chunk *chunk, int error, size_t at, size_t length) {
+    chunk->error = error;
+    chunk->error_at = at;
+    chunk->error_length = length;
 }
 
 /* Returns the number of fields of a record, not counting empty fields at its end. */
-static int64_t count_fields(const st_text_chunk *piece, const st_record_rules *rules, size_t row) {
+static int64_t count_fields(const st_text_chunk *chunk, const st_record_rules *rules, size_t row) {
     const char *text;
     size_t length;
-    int64_t count = (int64_t)piece->scan.ends[row + 1] - (int64_t)piece->scan.ends[row];
-    for (; count > 0 && st_text_chunk_field(piece, rules, row, count - 1, ST_TAKES_FIELD, &text, &length); count--) {
+    int64_t count = (int64_t)chunk->scan.ends[row + 1] - (int64_t)chunk->scan.ends[row];
+    for (; count > 0 && st_text_chunk_field(chunk, rules, row, count - 1, ST_TAKES_FIELD, &text, &length); count--) {
         st_field_unquote(rules->dialect->quotes, &text, &length);
         st_trim_blanks(&text, &length);
         if (length > 0) break;
@@ -87,9 +87,9 @@ static int changes_fields(const st_record_rules *rules, const char *comment, siz
 }
 
 /* Whether a record may be truncated: it has fewer fields than the first record, or ends the file without a line break. */
-static int is_cut_short(const st_text_chunk *piece, const st_record_rules *rules, size_t row) {
-    const st_scan *scan = &piece->scan;
-    if (scan->marks[scan->ends[row + 1]] >= piece->length) return 1;
+static int is_cut_short(const st_text_chunk *chunk, const st_record_rules *rules, size_t row) {
+    const st_scan *scan = &chunk->scan;
+    if (scan->marks[scan->ends[row + 1]] >= chunk->length) return 1;
     return rules->dialect->delimiter != ST_DELIMITER_BLANKS && scan->ends[row + 1] - scan->ends[row] < rules->dialect->record_fields;
 }
 
@@ -131,23 +131,23 @@ static int read_first_word(const st_dialect *dialect, const char *cell, size_t l
     return st_cell_read(&dialect->cells, word, size, value, rest);
 }
 
-static int count_missing(st_text_chunk *piece) {
-    piece->missing++;
-    piece->column.record_count++;
+static int count_missing(st_text_chunk *chunk) {
+    chunk->missing++;
+    chunk->column.record_count++;
     return 1;
 }
 
 /* Skips the record at offset `at`, whose number cannot be read, and counts it as both unread and missing. Returns 1. */
-static int pass_over(st_text_chunk *piece, size_t at) {
-    if (piece->unread++ == 0) piece->first_unread = at;
-    return count_missing(piece);
+static int skip_unreadable(st_text_chunk *chunk, size_t at) {
+    if (chunk->unread++ == 0) chunk->first_unread = at;
+    return count_missing(chunk);
 }
 
 /*
  * Whether a cell is a number with separators, such as 1,234,567, that --thousands or --decimal would make readable. Skipping such a cell as
  * text would silently give a wrong result.
  */
-static int is_number_with_marks(const st_record_rules *rules, const char *cell, size_t length) {
+static int is_number_with_separators(const st_record_rules *rules, const char *cell, size_t length) {
     if (rules->dialect->cells.cells == ST_CELLS_DATES) return 0;
 
     st_number_unquote(rules->dialect, &cell, &length);
@@ -176,7 +176,7 @@ static int read_cell(const st_record_rules *rules, const char *cell, size_t leng
     return kind == ST_CELL_TEXT ? read_quoted(rules, cell, length, value, rest) : kind;
 }
 
-size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules *rules, size_t row, char joined[ST_JOINED_BYTES]) {
+size_t st_text_chunk_join_time(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, char joined[ST_JOINED_BYTES]) {
     enum { LONGEST = (ST_JOINED_BYTES - ST_CELL_SLACK) / 2 };
     const st_dialect *dialect = rules->dialect;
     const int64_t positions[] = {dialect->column, dialect->time_column};
@@ -185,7 +185,7 @@ size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules
     for (int i = 0; i < 2; i++) {
         const char *text;
         size_t length;
-        if (!st_text_chunk_field(piece, rules, row, positions[i], ST_TAKES_FIELD, &text, &length)) return 0;
+        if (!st_text_chunk_field(chunk, rules, row, positions[i], ST_TAKES_FIELD, &text, &length)) return 0;
         st_number_unquote(dialect, &text, &length);
         st_trim_blanks(&text, &length);
         if (st_cell_is_missing(text, length)) return 0;
@@ -200,13 +200,13 @@ size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules
     return used;
 }
 
-static int read_joined(const st_text_chunk *piece, const st_record_rules *rules, size_t row, double *value, uint32_t *rest) {
+static int read_joined(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, double *value, uint32_t *rest) {
     char joined[ST_JOINED_BYTES];
-    const size_t length = st_text_chunk_join_time(piece, rules, row, joined);
+    const size_t length = st_text_chunk_join_time(chunk, rules, row, joined);
     return length > 0 ? st_cell_read(&rules->dialect->cells, joined, length, value, rest) : ST_CELL_MISSING;
 }
 
-int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
+int st_text_chunk_number(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
                          double *value, uint32_t *rest) {
     const st_dialect *dialect = rules->dialect;
     const int takes = dialect->takes[ST_DIALECT_COLUMNS];
@@ -214,47 +214,47 @@ int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rule
     *rest = 0;
 
     /* With ST_CELLS_NONE, records are only counted, so every record is valid, even one that is too short to have the field. */
-    if (!st_text_chunk_field(piece, rules, row, dialect->column, takes, cell, length)) {
+    if (!st_text_chunk_field(chunk, rules, row, dialect->column, takes, cell, length)) {
         *cell += *length;
         *length = 0;
         return dialect->cells.cells == ST_CELLS_NONE ? ST_CELL_NUMBER : ST_CELL_MISSING;
     }
     if (dialect->cells.cells == ST_CELLS_NONE) return ST_CELL_NUMBER;
 
-    int kind = dialect->has_time_column ? read_joined(piece, rules, row, value, rest) : read_cell(rules, *cell, *length, value, rest);
+    int kind = dialect->has_time_column ? read_joined(chunk, rules, row, value, rest) : read_cell(rules, *cell, *length, value, rest);
     if (kind == ST_CELL_TEXT && dialect->is_placed && !dialect->has_time_column) {
         kind = read_first_word(dialect, *cell, *length, value, rest);
     } else if (kind == ST_CELL_TEXT && (takes >= ST_TAKES_OFFSET || (takes == ST_TAKES_REST && !dialect->has_header))) {
         /* The cell was extended over further words, which may be other text. Try its first word by itself. */
-        st_text_chunk_field(piece, rules, row, dialect->column, ST_TAKES_FIELD, cell, length);
+        st_text_chunk_field(chunk, rules, row, dialect->column, ST_TAKES_FIELD, cell, length);
         kind = read_cell(rules, *cell, *length, value, rest);
     }
 
     return is_null(rules, *cell, *length, kind, *value, *rest) ? ST_CELL_MISSING : kind;
 }
 
-void st_text_chunk_inspect(st_text_chunk *piece, const char *cell, size_t length, double value, size_t at, st_doubt_set raised) {
-    st_column *const column = &piece->column;
+void st_text_chunk_inspect(st_text_chunk *chunk, const char *cell, size_t length, double value, size_t at, st_doubt_set raised) {
+    st_column *const column = &chunk->column;
     column->has_large |= st_is_large(value);
 
     /* Each doubt is reported once, so stop watching for those that are raised now. */
     raised = (raised | st_doubts_of_cell(column->watched, column->cells, cell, length, value)) & column->watched;
     column->watched &= ~raised;
-    piece->doubts.set |= raised;
+    chunk->doubts.set |= raised;
 
     for (; raised != 0; raised &= raised - 1) {
         st_trim_blanks(&cell, &length);
-        piece->doubts.offsets[__builtin_ctz(raised)] = at;
-        st_show_text(piece->doubts.examples[__builtin_ctz(raised)], ST_DOUBT_EXAMPLE_BYTES, cell, length);
+        chunk->doubts.offsets[__builtin_ctz(raised)] = at;
+        st_show_text(chunk->doubts.examples[__builtin_ctz(raised)], ST_DOUBT_EXAMPLE_BYTES, cell, length);
     }
 }
 
 /* The checks that only some numbers need: counts the cell's unit, raises its doubts (see doubts.h), and notes if it may exceed 64 bits. */
-static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, size_t row, const char *cell, size_t length, double value) {
+static void inspect_number(st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char *cell, size_t length, double value) {
     const st_dialect *const dialect = rules->dialect;
-    const st_doubt_set watched = piece->column.watched;
+    const st_doubt_set watched = chunk->column.watched;
     const char *const stop = cell + length;
-    const char *const record = (const char *)piece->text + (uint32_t)(piece->scan.marks[piece->scan.ends[row]] + 1);
+    const char *const record = (const char *)chunk->text + (uint32_t)(chunk->scan.marks[chunk->scan.ends[row]] + 1);
 
     /* These doubts depend on the text before the cell: a detached sign, or quoted text with an unusual number of words. */
     st_doubt_set raised = (watched & (ST_DOUBT_BIT(PLUS) | ST_DOUBT_BIT(MINUS))) != 0 ? st_doubts_of_sign(record, cell) & watched : 0;
@@ -264,180 +264,182 @@ static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, s
         raised |= ST_DOUBT_BIT(SHIFT);
 
     if (length > 0 && (stop[-1] == '"' || stop[-1] == ' ')) st_number_unquote(dialect, &cell, &length);
-    if (piece->counts_units) {
+    if (chunk->counts_units) {
         const char *text;
         size_t record_length;
-        st_text_chunk_record(piece, rules, row, &text, &record_length);
-        st_unit_counts_add_cell(&piece->units, dialect, cell, length, value);
-        st_unit_counts_add_word(&piece->units, dialect, stop, text + record_length);
+        st_text_chunk_record(chunk, rules, row, &text, &record_length);
+        st_unit_counts_add_cell(&chunk->units, dialect, cell, length, value);
+        st_unit_counts_add_word(&chunk->units, dialect, stop, text + record_length);
     }
 
     /* The quick tests exclude nearly all cells. A short cell such as 0 has an extreme value, but cannot be out of range. */
     if (length > 0 &&
         (raised != 0 || (length > 3 && st_is_extreme(value)) || st_may_raise_doubt(watched, &dialect->cells, cell, length, value)))
-        st_text_chunk_inspect(piece, cell, length, value, (size_t)(record - (const char *)piece->text), raised);
+        st_text_chunk_inspect(chunk, cell, length, value, (size_t)(record - (const char *)chunk->text), raised);
 }
 
 /* Parses records from `row` on with the fast kernel. Returns the first row that needs the general path, or `rows`. */
-static size_t read_plain(st_text_chunk *piece, const st_record_rules *rules, size_t row, size_t rows) {
-    st_column *column = &piece->column;
+static size_t read_plain(st_text_chunk *chunk, const st_record_rules *rules, size_t row, size_t rows) {
+    st_column *column = &chunk->column;
     const int64_t first = column->count;
-    row = rules->kernels->read_numbers(column, piece->text, row, rows);
+    row = rules->kernels->read_numbers(column, chunk->text, row, rows);
 
     /* The kernel does not count units. */
-    for (int64_t i = first; piece->counts_units && i < column->count; i++) {
+    for (int64_t i = first; chunk->counts_units && i < column->count; i++) {
         const uint32_t *marks = column->marks + column->ends[column->rows[i]] + column->position;
         const uint32_t from = marks[0] + 1;
-        st_unit_counts_add_cell(&piece->units, rules->dialect, (const char *)piece->text + from, marks[1] - from, column->values[i]);
+        st_unit_counts_add_cell(&chunk->units, rules->dialect, (const char *)chunk->text + from, marks[1] - from, column->values[i]);
     }
 
     return row;
 }
 
-int st_text_chunk_reject(st_text_chunk *piece, const st_record_rules *rules, size_t row, int kind, size_t at, size_t cell_at,
+int st_text_chunk_reject(st_text_chunk *chunk, const st_record_rules *rules, size_t row, int kind, size_t at, size_t cell_at,
                          size_t length) {
-    const char *const cell = (const char *)piece->text + cell_at;
-    if (kind == ST_CELL_MISSING && !rules->refuses_missing) return count_missing(piece);
-    if (kind == ST_CELL_TEXT && rules->skips_unread && !is_number_with_marks(rules, cell, length)) return pass_over(piece, at);
+    const char *const cell = (const char *)chunk->text + cell_at;
+    if (kind == ST_CELL_MISSING && !rules->rejects_missing) return count_missing(chunk);
+    if (kind == ST_CELL_TEXT && rules->skips_unread && !is_number_with_separators(rules, cell, length)) return skip_unreadable(chunk, at);
 
-    const int trouble = kind == ST_CELL_MISSING ? ST_TROUBLE_MISSING : kind == ST_CELL_TEXT ? ST_TROUBLE_TEXT : ST_TROUBLE_AMBIGUOUS;
-    st_text_chunk_stop(piece, trouble, cell_at, length);
-    piece->trouble_row = row;
+    const int error = kind == ST_CELL_MISSING ? ST_CHUNK_ERROR_MISSING
+                      : kind == ST_CELL_TEXT  ? ST_CHUNK_ERROR_TEXT
+                                              : ST_CHUNK_ERROR_AMBIGUOUS;
+    st_text_chunk_stop(chunk, error, cell_at, length);
+    chunk->error_row = row;
     return 0;
 }
 
 /*
  * Raises `doubt`, one of ST_DOUBTS_OF_RECORDS, for the record at offset `at`. Returns the buffer in which the caller describes the record.
  */
-static char *doubt_record(st_text_chunk *piece, st_doubt doubt, size_t at) {
-    piece->watched_records = 0;
-    piece->doubts.set |= (st_doubt_set)1 << doubt;
-    piece->doubts.offsets[doubt] = at;
-    return piece->doubts.examples[doubt];
+static char *doubt_record(st_text_chunk *chunk, st_doubt doubt, size_t at) {
+    chunk->watched_records = 0;
+    chunk->doubts.set |= (st_doubt_set)1 << doubt;
+    chunk->doubts.offsets[doubt] = at;
+    return chunk->doubts.examples[doubt];
 }
 
 /* Raises a doubt if a record's number of fields, `width`, is outside the range that the first lines have. */
-static void check_width(st_text_chunk *piece, const st_dialect *dialect, uint32_t width, size_t at) {
+static void check_width(st_text_chunk *chunk, const st_dialect *dialect, uint32_t width, size_t at) {
     if (width >= dialect->min_width && width <= dialect->max_width) return;
     const int64_t usual = width < dialect->min_width ? dialect->min_width : dialect->max_width;
-    snprintf(doubt_record(piece, ST_DOUBT_WIDTH, at), ST_DOUBT_EXAMPLE_BYTES, "has %u field%s instead of %u", width, width == 1 ? "" : "s",
+    snprintf(doubt_record(chunk, ST_DOUBT_WIDTH, at), ST_DOUBT_EXAMPLE_BYTES, "has %u field%s instead of %u", width, width == 1 ? "" : "s",
              (unsigned)usual);
 }
 
 /* Raises a doubt if a record lists another number of addresses than the first lines do, which shifts the fields after them. */
-static void check_addresses(st_text_chunk *piece, const st_dialect *dialect, size_t at, size_t length) {
-    const char *const record = (const char *)piece->text + at;
+static void check_addresses(st_text_chunk *chunk, const st_dialect *dialect, size_t at, size_t length) {
+    const char *const record = (const char *)chunk->text + at;
     if (dialect->listed_addresses == 0 && memchr(record, ',', st_min(length, dialect->address_bytes)) == NULL) return;
     if (st_count_listed_addresses(record, length, dialect->last_position) == dialect->listed_addresses) return;
-    snprintf(doubt_record(piece, ST_DOUBT_ADDRESSES, at), ST_DOUBT_EXAMPLE_BYTES, "field %lld", (long long)dialect->last_position + 1);
+    snprintf(doubt_record(chunk, ST_DOUBT_ADDRESSES, at), ST_DOUBT_EXAMPLE_BYTES, "field %lld", (long long)dialect->last_position + 1);
 }
 
 /* Raises a doubt if a record of an aligned table is out of line, so that the wrong cell may have been read. */
-__attribute__((noinline)) static void check_place(st_text_chunk *piece, const st_dialect *dialect, size_t at, size_t length) {
-    const char *const record = (const char *)piece->text + at;
+__attribute__((noinline)) static void check_alignment(st_text_chunk *chunk, const st_dialect *dialect, size_t at, size_t length) {
+    const char *const record = (const char *)chunk->text + at;
     if (!st_is_row_misplaced(dialect, record, length)) return;
-    snprintf(doubt_record(piece, ST_DOUBT_PLACE, at), ST_DOUBT_EXAMPLE_BYTES, "has %lld words", (long long)st_count_words(record, length));
+    snprintf(doubt_record(chunk, ST_DOUBT_PLACE, at), ST_DOUBT_EXAMPLE_BYTES, "has %lld words", (long long)st_count_words(record, length));
 }
 
 /*
  * Checks the record at offset `at` for the one doubt of ST_DOUBTS_OF_RECORDS that is watched. `width` is its number of fields, and `cell`
  * is the offset of its ranked cell.
  */
-static inline void check_record(st_text_chunk *piece, const st_dialect *dialect, uint32_t width, size_t at, size_t length, size_t cell,
+static inline void check_record(st_text_chunk *chunk, const st_dialect *dialect, uint32_t width, size_t at, size_t length, size_t cell,
                                 size_t cell_length) {
-    if (piece->watched_records == ST_DOUBT_BIT(WIDTH)) {
-        check_width(piece, dialect, width, at);
-    } else if (piece->watched_records == ST_DOUBT_BIT(ADDRESSES)) {
-        check_addresses(piece, dialect, at, length);
+    if (chunk->watched_records == ST_DOUBT_BIT(WIDTH)) {
+        check_width(chunk, dialect, width, at);
+    } else if (chunk->watched_records == ST_DOUBT_BIT(ADDRESSES)) {
+        check_addresses(chunk, dialect, at, length);
     } else if (cell - at != dialect->ranked_start && cell + cell_length - at != dialect->ranked_end) {
         /* The cell touches neither edge of its column, so the row may be misaligned. */
-        check_place(piece, dialect, at, length);
+        check_alignment(chunk, dialect, at, length);
     }
 }
 
 /* The general path for one record: appends its number, skips it, or counts it as missing. Returns 0 after storing an error in the chunk. */
-static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_t row) {
+static int read_record(st_text_chunk *chunk, const st_record_rules *rules, size_t row) {
     const st_dialect *dialect = rules->dialect;
     const char *record, *cell;
-    const char *text = piece->text;
+    const char *text = chunk->text;
     size_t length, cell_length;
-    st_text_chunk_record(piece, rules, row, &record, &length);
+    st_text_chunk_record(chunk, rules, row, &record, &length);
     const size_t at = (size_t)(record - text);
-    if (length > rules->limit) return st_text_chunk_stop(piece, ST_TROUBLE_LONG, at, 0), 0;
+    if (length > rules->limit) return st_text_chunk_stop(chunk, ST_CHUNK_ERROR_LONG, at, 0), 0;
 
     /* Skip the lines that are not records: empty lines, comments, and the horizontal rules of a drawn table. */
-    if (is_empty_line(rules, record, length)) return piece->column.record_count += dialect->counts_empty_lines, 1;
+    if (is_empty_line(rules, record, length)) return chunk->column.record_count += dialect->counts_empty_lines, 1;
     if (st_is_comment(rules, record, length))
-        return !changes_fields(rules, record, length) || (st_text_chunk_stop(piece, ST_TROUBLE_DIRECTIVE, at, 0), 0);
+        return !changes_fields(rules, record, length) || (st_text_chunk_stop(chunk, ST_CHUNK_ERROR_DIRECTIVE, at, 0), 0);
     /* A rule takes a record number, except in a series, where a gap in the numbers would mean a lost sample. */
     if (dialect->has_rules && st_is_drawing(dialect, (st_plain_field){.text = record, .length = length}))
-        return piece->column.record_count += !rules->is_series, 1;
+        return chunk->column.record_count += !rules->is_series, 1;
 
     /* A record may have more fields than line 1 only if the extra ones are empty. */
-    const uint32_t width = piece->scan.ends[row + 1] - piece->scan.ends[row];
-    if (!rules->takes_wide && width > dialect->fields) {
-        const int64_t fields = count_fields(piece, rules, row);
-        if (fields > dialect->fields && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;
-        if (fields > dialect->fields && rules->skips_unread) return pass_over(piece, at);
-        if (fields > dialect->fields) return st_text_chunk_stop(piece, ST_TROUBLE_FIELDS, at, (size_t)fields), 0;
+    const uint32_t width = chunk->scan.ends[row + 1] - chunk->scan.ends[row];
+    if (!rules->allows_extra_fields && width > dialect->fields) {
+        const int64_t fields = count_fields(chunk, rules, row);
+        if (fields > dialect->fields && repeats_header(rules, record, length)) return chunk->repeated_headers++, 1;
+        if (fields > dialect->fields && rules->skips_unread) return skip_unreadable(chunk, at);
+        if (fields > dialect->fields) return st_text_chunk_stop(chunk, ST_CHUNK_ERROR_FIELDS, at, (size_t)fields), 0;
     }
 
-    st_column *column = &piece->column;
+    st_column *column = &chunk->column;
     double *value = &column->values[column->count];
     uint32_t *rest = &column->rests[column->count];
-    const int kind = st_text_chunk_number(piece, rules, row, &cell, &cell_length, value, rest);
+    const int kind = st_text_chunk_number(chunk, rules, row, &cell, &cell_length, value, rest);
     if (kind == ST_CELL_NUMBER) {
         const int is_extreme = st_is_extreme(*value) && dialect->cells.cells != ST_CELLS_NONE; /* a counted record has the value 0 */
-        if (piece->inspects_all || is_extreme) inspect_number(piece, rules, row, cell, cell_length, *value);
-        if (piece->watched_records != 0) check_record(piece, dialect, width, at, length, (size_t)(cell - text), cell_length);
+        if (chunk->inspects_all || is_extreme) inspect_number(chunk, rules, row, cell, cell_length, *value);
+        if (chunk->watched_records != 0) check_record(chunk, dialect, width, at, length, (size_t)(cell - text), cell_length);
         st_column_append(column, row);
         return 1;
     }
 
     /* The cell is not a number. That is expected in a repeated header, and in a truncated line of a series. */
-    if ((kind != ST_CELL_MISSING || rules->is_series) && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;
-    if (kind == ST_CELL_MISSING && piece->watched_records == ST_DOUBT_BIT(PLACE)) check_place(piece, dialect, at, length);
-    if (rules->allows_cut_lines && is_cut_short(piece, rules, row)) return count_missing(piece);
-    return st_text_chunk_reject(piece, rules, row, kind, at, (size_t)(cell - text), cell_length);
+    if ((kind != ST_CELL_MISSING || rules->is_series) && repeats_header(rules, record, length)) return chunk->repeated_headers++, 1;
+    if (kind == ST_CELL_MISSING && chunk->watched_records == ST_DOUBT_BIT(PLACE)) check_alignment(chunk, dialect, at, length);
+    if (rules->allows_cut_lines && is_cut_short(chunk, rules, row)) return count_missing(chunk);
+    return st_text_chunk_reject(chunk, rules, row, kind, at, (size_t)(cell - text), cell_length);
 }
 
-st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules *rules) {
+st_status st_text_chunk_read_numbers(st_text_chunk *chunk, const st_record_rules *rules) {
     const st_dialect *dialect = rules->dialect;
-    const st_scan *scan = &piece->scan;
+    const st_scan *scan = &chunk->scan;
 
-    piece->missing = piece->unread = piece->repeated_headers = 0;
-    piece->units = (st_unit_counts){0};
-    piece->counts_units = st_units_are_counted(dialect);
-    piece->column = (st_column){.cells = &dialect->cells, .marks = scan->marks, .ends = scan->ends};
-    piece->column.watched = rules->watched & ~ST_DOUBTS_OF_RECORDS;
-    piece->watched_records = rules->takes_wide ? 0 : rules->watched & ST_DOUBTS_OF_RECORDS;
-    piece->inspects_all = piece->counts_units || (piece->column.watched & ~(ST_DOUBT_BIT(RANGE) | ST_DOUBTS_OF_KEYS)) != 0;
-    piece->doubts.set = 0;
-    piece->may_be_cut = 0;
-    piece->column.fields = (uint32_t)dialect->fields;
-    piece->column.position = (uint32_t)dialect->column;
+    chunk->missing = chunk->unread = chunk->repeated_headers = 0;
+    chunk->units = (st_unit_counts){0};
+    chunk->counts_units = st_units_are_counted(dialect);
+    chunk->column = (st_column){.cells = &dialect->cells, .marks = scan->marks, .ends = scan->ends};
+    chunk->column.watched = rules->watched & ~ST_DOUBTS_OF_RECORDS;
+    chunk->watched_records = rules->allows_extra_fields ? 0 : rules->watched & ST_DOUBTS_OF_RECORDS;
+    chunk->inspects_all = chunk->counts_units || (chunk->column.watched & ~(ST_DOUBT_BIT(RANGE) | ST_DOUBTS_OF_KEYS)) != 0;
+    chunk->doubts.set = 0;
+    chunk->may_be_cut = 0;
+    chunk->column.fields = (uint32_t)dialect->fields;
+    chunk->column.position = (uint32_t)dialect->column;
 
-    const st_status status = reserve_numbers(piece, rules);
+    const st_status status = reserve_numbers(chunk, rules);
     if (status != ST_OK) return status;
 
-    const size_t rows = piece->scan.end_count - 1;
+    const size_t rows = chunk->scan.end_count - 1;
     /* Without quotes, no record spans lines, so the line breaks need no counting. */
-    piece->lines = piece->scan.has_quotes ? st_text_chunk_lines(piece, rules, piece->next) : (int64_t)rows;
-    if (rules->log != NULL) return st_log_chunk_read(piece, rules, rows);
+    chunk->lines = chunk->scan.has_quotes ? st_text_chunk_lines(chunk, rules, chunk->next) : (int64_t)rows;
+    if (rules->log != NULL) return st_log_chunk_read(chunk, rules, rows);
 
     /*
      * The fast kernel handles only a plain numeric field between delimiters. It accepts every record that has as many fields as line 1, so
      * it cannot be used if that number of fields should itself raise a doubt.
      */
     const int is_line_1_unusual =
-        piece->watched_records == ST_DOUBT_BIT(WIDTH) && (dialect->fields < dialect->min_width || dialect->fields > dialect->max_width);
+        chunk->watched_records == ST_DOUBT_BIT(WIDTH) && (dialect->fields < dialect->min_width || dialect->fields > dialect->max_width);
     const int is_plain = !is_line_1_unusual && dialect->delimiter != ST_DELIMITER_BLANKS && st_cells_are_numbers(dialect->cells.cells) &&
                          !dialect->has_time_column && rules->comment_length == 0 && !rules->nulls.has_numbers &&
-                         piece->length <= rules->limit;
+                         chunk->length <= rules->limit;
 
     for (size_t row = 0; row < rows; row++) {
-        if (is_plain) row = read_plain(piece, rules, row, rows);
-        if (row < rows && !read_record(piece, rules, row)) break;
+        if (is_plain) row = read_plain(chunk, rules, row, rows);
+        if (row < rows && !read_record(chunk, rules, row)) break;
     }
     return ST_OK;
 }

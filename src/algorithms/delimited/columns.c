@@ -25,13 +25,13 @@ typedef struct wanted {
  * The ways to match a column name with a header field, in the order in which they are tried: exactly; after a "#" that some programs put
  * before the header; ignoring the encoding and Unicode normalization; and ignoring the case as well.
  */
-enum { AS_IT_IS = 0, AFTER_MARK, IN_ANY_ENCODING, IN_ANY_CASE, WAYS };
+enum { EXACTLY = 0, AFTER_HASH, IN_ANY_ENCODING, IN_ANY_CASE, WAYS };
 
 /* Whether a header field equals `text`, matched in the given way. The field is trimmed, and a doubled quote in it counts as one. */
-static int says(const st_plain_field *field, const char *text, size_t length, int way) {
+static int field_equals(const st_plain_field *field, const char *text, size_t length, int way) {
     st_plain_field own = *field;
     size_t at = 0;
-    if (way == AFTER_MARK) {
+    if (way == AFTER_HASH) {
         if (own.length < 2 || own.text[0] != '#') return 0;
         own.text++;
         own.length--;
@@ -58,7 +58,7 @@ static int64_t find_last_words(const table *in, const char *text, size_t length)
     if (in->dialect->delimiter != ' ' || in->dialect->is_placed || memchr(text, ' ', length) == NULL) return -1;
     while (st_plain_fields_next(&fields, &field)) {
         field.length = (size_t)(fields.record + fields.length - field.text);
-        if (fields.count > 1 && says(&field, text, length, IN_ANY_CASE)) return fields.count - 1 + in->dialect->has_row_names;
+        if (fields.count > 1 && field_equals(&field, text, length, IN_ANY_CASE)) return fields.count - 1 + in->dialect->has_row_names;
     }
     return -1;
 }
@@ -67,11 +67,11 @@ static int64_t find_last_words(const table *in, const char *text, size_t length)
 static int find_name(const table *in, const char *text, size_t length, int64_t found[2]) {
     int count = 0;
     st_trim_blanks(&text, &length);
-    for (int way = AS_IT_IS; way < WAYS && count == 0 && length > 0; way++) {
+    for (int way = EXACTLY; way < WAYS && count == 0 && length > 0; way++) {
         st_plain_fields fields = st_first_lines_fields(in->dialect, in->lines, 0);
         st_plain_field field;
         while (st_first_lines_next_name(in->lines, &fields, &field)) {
-            if ((way == AFTER_MARK && fields.count > 1) || !says(&field, text, length, way)) continue;
+            if ((way == AFTER_HASH && fields.count > 1) || !field_equals(&field, text, length, way)) continue;
             if (count < 2) found[count] = fields.count - 1 + in->dialect->has_row_names;
             count++;
         }
@@ -136,7 +136,7 @@ static int64_t read_position(const char *text, size_t length) {
  * Whether line 1 would have at least `position` fields if it were split at whitespace instead of at the detected delimiter. That can happen
  * in a log whose messages contain commas.
  */
-static int is_between_blanks(const table *in, int64_t position) {
+static int fits_whitespace_split(const table *in, int64_t position) {
     const st_dialect blanks = {.delimiter = ' ', .line_end = in->dialect->line_end, .quotes = ST_QUOTES_LINE};
     return in->dialect->delimiter != ' ' && st_first_lines_width(&blanks, in->lines, 0) >= position;
 }
@@ -152,13 +152,13 @@ static st_status find_position(const table *in, const wanted *name, int64_t *pos
                        (long long)*position, (long long)in->lines->records[0].line, in->file,
                        (long long)st_first_lines_width(in->dialect, in->lines, 0) + in->dialect->has_row_names - 2 * outer,
                        list_line_1(in, list, sizeof list),
-                       is_between_blanks(in, *position) ? "; options.delimiter blanks splits it at whitespace" : "");
+                       fits_whitespace_split(in, *position) ? "; options.delimiter blanks splits it at whitespace" : "");
     *position += outer - 1;
     return ST_OK;
 }
 
 /* Writes the display name of a column: its name in the header, or else its 1-based position. */
-static void call(const table *in, int64_t position, char name[ST_DIALECT_NAME_BYTES]) {
+static void name_column(const table *in, int64_t position, char name[ST_DIALECT_NAME_BYTES]) {
     st_plain_fields fields = st_first_lines_fields(in->dialect, in->lines, 0);
     st_plain_field field;
     snprintf(name, ST_DIALECT_NAME_BYTES, "%lld", (long long)position + 1 - in->dialect->outer_bars);
@@ -180,7 +180,7 @@ void st_position_note(const char *option, const st_first_lines *lines, const st_
     const int64_t columns[] = {taken, other};
     for (int i = 0; i < 2; i++)
         if (columns[i] >= cut->outer_bars && columns[i] < cut->fields - cut->outer_bars)
-            call(&(table){"", lines, cut}, columns[i], names[i]);
+            name_column(&(table){"", lines, cut}, columns[i], names[i]);
     if (strcmp(option, "column") == 0) memcpy(dialect->column_name, names[0], sizeof names[0]);
     st_dialect_note(dialect, "the position in options.%s was taken as \"%s%s%s\"; options.%s NAME is unambiguous", option, names[0],
                     *names[1] != '\0' ? "\", not as \"" : "", names[1], option);
@@ -198,7 +198,7 @@ static st_status find_from_end(const table *in, const wanted *name, int64_t *pos
     if (back > count)
         return st_fail(ST_E_ARGUMENT, "options.%s: there is no field -%lld, %s has %lld: %s", name->option, (long long)back, in->file,
                        (long long)count, list_line_1(in, list, sizeof list));
-    call(in, end - back, called);
+    name_column(in, end - back, called);
     *position = has_words ? -back : end - back;
     if (has_words && !dialect->has_header) snprintf(called, ST_DIALECT_NAME_BYTES, "-%lld", (long long)back);
     return ST_OK;
@@ -235,7 +235,7 @@ static st_status find_column(const table *in, const wanted *name, int64_t *posit
     *takes = is_rest || has_last_words ? ST_TAKES_AS_IT_STANDS : ST_TAKES_FIELD;
     if (count == 0 && !is_rest && !is_digits(name->text, name->length)) return fail_unknown(in, name);
     const st_status status = count == 0 ? find_position(in, name, position) : ST_OK;
-    if (status == ST_OK) call(in, *position, called);
+    if (status == ST_OK) name_column(in, *position, called);
     if (status == ST_OK && has_last_words) st_show_text(called, ST_DIALECT_NAME_BYTES, name->text, name->length);
     if (status == ST_OK && is_rest) strncat(called, "-", ST_DIALECT_NAME_BYTES - 1 - strlen(called));
     return status;
@@ -305,7 +305,7 @@ static st_status find_only_column(const table *in, st_dialect *dialect) {
                        "options.column: %s has several fields per line: %s; say which has the numbers, by name or position%s", in->file,
                        list_line_1(in, list, sizeof list),
                        is_number ? "; if the commas are part of the numbers, options.decimal , or options.thousands , reads them" : "");
-    call(in, 0, dialect->column_name);
+    name_column(in, 0, dialect->column_name);
     if (!dialect->has_header) memcpy(dialect->column_name, "value", sizeof "value");
     return ST_OK;
 }
@@ -358,7 +358,7 @@ void st_columns_note_negative_name(const st_delimited_options *options, const st
  * Unless it is the last column, the cell that the fixed-width layout (`placed`) gives must also not extend beyond that word. Returns 1 for
  * a position or an unknown name, which cannot be checked.
  */
-static int stands_below(const table *in, const table *placed, const char *text, size_t length) {
+static int is_found_by_words(const table *in, const table *placed, const char *text, size_t length) {
     int64_t found[2], place[2];
     if (is_digits(text, length) || find_name(in, text, length, found) == 0) return 1;
     const st_plain_field name = st_field_at(in->dialect, in->lines, 0, found[0]);
@@ -377,13 +377,13 @@ int st_columns_stand_below(const st_delimited_options *options, const st_first_l
     const table in = {"", lines, dialect}, other = {"", lines, placed};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         for (const char *text = lists[i]; text != NULL; text = st_list_rest(text))
-            if (!stands_below(&in, &other, text, strcspn(text, ","))) return 0;
+            if (!is_found_by_words(&in, &other, text, strcspn(text, ","))) return 0;
     }
     return 1;
 }
 
 /* Whether line 1 has the column, by name or position. */
-static int is_there(const table *in, const char *text, size_t length) {
+static int has_column(const table *in, const char *text, size_t length) {
     int64_t found[2];
     if (find_name(in, text, length, found) > 0) return 1;
     if (st_is_negative_position(text, length)) text++, length--;
@@ -394,11 +394,11 @@ static int is_there(const table *in, const char *text, size_t length) {
 int st_columns_are_there(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
     const char *const lists[] = {options->show, options->by, date_columns(options)};
     const table in = {"", lines, dialect};
-    if (options->column != NULL && date_columns(options) == NULL && !is_there(&in, options->column, strlen(options->column))) return 0;
+    if (options->column != NULL && date_columns(options) == NULL && !has_column(&in, options->column, strlen(options->column))) return 0;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        for (const char *text = lists[i]; text != NULL && !is_there(&in, text, strlen(text)); text = st_list_rest(text)) {
+        for (const char *text = lists[i]; text != NULL && !has_column(&in, text, strlen(text)); text = st_list_rest(text)) {
             const size_t length = strcspn(text, ",");
-            if (!is_there(&in, text, length) && !is_file(text, length)) return 0;
+            if (!has_column(&in, text, length) && !is_file(text, length)) return 0;
         }
     }
     return 1;

@@ -23,13 +23,13 @@
 #include "io/unsupported_formats.h"
 
 /* The longest record that options.line_limit can allow. Offsets in a chunk have 32 bits, and its text grows by doubling. */
-enum { MOST_LIMIT = 1 << 30 };
+enum { MAX_LINE_LIMIT = 1 << 30 };
 
 /* The longest record in bytes if options.line_limit is 0. */
-enum { DEFAULT_LIMIT = 64 << 20 };
+enum { DEFAULT_LINE_LIMIT = 64 << 20 };
 
 /* A larger number of threads is replaced by the number of processors. */
-enum { MOST_THREADS = 4096 };
+enum { MAX_THREADS = 4096 };
 
 enum { BYTE_ORDER_MARK_BYTES = 3 };
 
@@ -40,18 +40,18 @@ struct st_delimited {
     st_column_name names[ST_DIALECT_COLUMNS];
     st_log log;
     st_record_rules rules;
-    st_chunk_reader pieces;
+    st_chunk_reader chunks;
     const char *name_pointers[ST_DIALECT_COLUMNS];
     const char *line_end;
     char unit[ST_MEASURE_BYTES];
     int is_json_document, is_part;
     void *path, *comment, *null, *time_format, *header, *header_lines;
-    size_t path_room, comment_room, null_room, time_format_room, header_room, header_lines_room;
+    size_t path_capacity, comment_capacity, null_capacity, time_format_capacity, header_capacity, header_lines_capacity;
     st_text_buffer copy;
     int64_t first_record;
-    int64_t first_place, first_line; /* the byte offset and the line number of the first record after the header */
+    int64_t first_offset, first_line; /* the byte offset and the line number of the first record after the header */
 
-    const st_text_chunk *piece; /* the chunk that holds the current block's numbers; NULL if there is no current block */
+    const st_text_chunk *chunk; /* the chunk that holds the current block's numbers; NULL if there is no current block */
     int64_t line;               /* the line number at which the next chunk begins */
     int64_t records, missing, unread, first_unread, beyond, repeated_headers;
     int is_cut_counted; /* a last line that ends inside quotes has already been counted as a missing record */
@@ -64,8 +64,8 @@ struct st_delimited {
     char message[ST_MESSAGE_BYTES];
 };
 
-static st_status copy_text(st_delimited *reader, void **copy, size_t *room, const char *text, size_t length) {
-    const st_status status = st_grow(&reader->host, copy, room, length + 1);
+static st_status copy_text(st_delimited *reader, void **copy, size_t *capacity, const char *text, size_t length) {
+    const st_status status = st_grow(&reader->host, copy, capacity, length + 1);
     if (status != ST_OK) return status;
 
     memcpy(*copy, text, length);
@@ -83,24 +83,24 @@ static const char *find_line_end(const st_dialect *dialect, const char *text, si
  * Reports an error in the first lines, text[mark, end): a NUL byte, or an overlong line if `is_long` is set. If there is neither, returns
  * `status`, the result of dialect detection. `mark` is the length of the byte-order mark.
  */
-static st_status refuse_first(st_delimited *reader, size_t mark, size_t end, int is_long, st_status status) {
-    st_text_chunk *piece = &reader->pieces.slot[0].piece;
-    const char *text = piece->text;
+static st_status check_first_lines(st_delimited *reader, size_t mark, size_t end, int is_long, st_status status) {
+    st_text_chunk *chunk = &reader->chunks.slot[0].chunk;
+    const char *text = chunk->text;
     const char *nul = end > mark ? memchr(text + mark, '\0', end - mark) : NULL;
-    piece->start = piece->next = mark;
+    chunk->start = chunk->next = mark;
 
     if (nul != NULL) {
-        piece->trouble = ST_TROUBLE_NUL;
-        piece->trouble_at = (size_t)(nul - text);
+        chunk->error = ST_CHUNK_ERROR_NUL;
+        chunk->error_at = (size_t)(nul - text);
     } else if (is_long) {
-        status = st_text_chunk_find_records(piece, &reader->rules);
-        if (status == ST_OK) status = st_text_chunk_refuse_long(piece, &reader->rules);
+        status = st_text_chunk_find_records(chunk, &reader->rules);
+        if (status == ST_OK) status = st_text_chunk_reject_long(chunk, &reader->rules);
         if (status != ST_OK) return status;
     } else {
         return status;
     }
 
-    return st_text_chunk_fail(piece, &reader->rules, reader->source.name, 1);
+    return st_text_chunk_fail(chunk, &reader->rules, reader->source.name, 1);
 }
 
 /* Sets the two names of the column's unit: reader->unit, as the cells spell it, and dialect->column_unit, for display. */
@@ -121,10 +121,10 @@ static st_status keep_header_lines(st_delimited *reader, const char *text) {
     st_record_rules *rules = &reader->rules;
 
     /* Outside a series, these two modes treat a repeated header like any other line without a number. */
-    if (!rules->is_series && (rules->refuses_missing || rules->skips_unread)) return ST_OK;
+    if (!rules->is_series && (rules->rejects_missing || rules->skips_unread)) return ST_OK;
 
     const size_t start = dialect->header > LONGEST_PREAMBLE ? dialect->header : 0;
-    const st_status status = copy_text(reader, &reader->header_lines, &reader->header_lines_room, text + start, dialect->first - start);
+    const st_status status = copy_text(reader, &reader->header_lines, &reader->header_lines_capacity, text + start, dialect->first - start);
     rules->header_lines = reader->header_lines;
     rules->header_lines_length = status == ST_OK ? dialect->first - start : 0;
     return status;
@@ -135,19 +135,19 @@ static st_status keep_header_lines(st_delimited *reader, const char *text) {
  * `limit`, so that only the start of that line is passed. Detection could not use such a line, but would split all of it for each candidate
  * delimiter.
  */
-static size_t length_to_detect(const st_text_chunk *piece, size_t limit, int64_t skipped_lines) {
-    const char *const text = piece->text; /* NUL-terminated, as strcspn requires */
-    for (size_t start = 0; start + ST_PIECE_BYTES < piece->length;) {
+static size_t length_to_detect(const st_text_chunk *chunk, size_t limit, int64_t skipped_lines) {
+    const char *const text = chunk->text; /* NUL-terminated, as strcspn requires */
+    for (size_t start = 0; start + ST_CHUNK_BYTES < chunk->length;) {
         const size_t length = strcspn(text + start, "\r\n");
         const size_t end = start + length;
-        const int is_unfinished = end == piece->length && !piece->is_last;
-        if (is_unfinished || (length > limit && length > ST_PIECE_BYTES && skipped_lines <= 0)) return start + ST_PIECE_BYTES;
+        const int is_unfinished = end == chunk->length && !chunk->is_last;
+        if (is_unfinished || (length > limit && length > ST_CHUNK_BYTES && skipped_lines <= 0)) return start + ST_CHUNK_BYTES;
 
         /* Lines that options.skip_lines skips may be of any length. CR LF counts as one line break. */
         skipped_lines -= text[end] == '\n' || (text[end] == '\r' && text[end + 1] != '\n');
         start = end + 1;
     }
-    return piece->length;
+    return chunk->length;
 }
 
 /*
@@ -155,45 +155,45 @@ static size_t length_to_detect(const st_text_chunk *piece, size_t limit, int64_t
  * that it need not be read again.
  */
 static st_status read_first(st_delimited *reader, const st_delimited_options *options) {
-    st_text_chunk *piece = &reader->pieces.slot[0].piece;
+    st_text_chunk *chunk = &reader->chunks.slot[0].chunk;
     const st_dialect *dialect = &reader->dialect;
 
-    for (size_t wanted = ST_PIECE_BYTES;; wanted = 2 * piece->length) {
-        st_status status = st_text_chunk_fill(piece, &reader->rules, &reader->source, wanted);
+    for (size_t wanted = ST_CHUNK_BYTES;; wanted = 2 * chunk->length) {
+        st_status status = st_text_chunk_fill(chunk, &reader->rules, &reader->source, wanted);
         if (status != ST_OK) return status;
 
-        const char *text = piece->text;
-        if ((status = st_refuse_tar(reader->source.name, text, piece->length)) != ST_OK) return status;
-        reader->is_json_document = st_records_kind(text, piece->length) == ST_RECORDS_JSON;
+        const char *text = chunk->text;
+        if ((status = st_refuse_tar(reader->source.name, text, chunk->length)) != ST_OK) return status;
+        reader->is_json_document = st_records_kind(text, chunk->length) == ST_RECORDS_JSON;
 
         const size_t mark =
-            piece->length >= BYTE_ORDER_MARK_BYTES && memcmp(text, "\xef\xbb\xbf", BYTE_ORDER_MARK_BYTES) == 0 ? BYTE_ORDER_MARK_BYTES : 0;
-        const size_t length = length_to_detect(piece, reader->rules.limit + mark, options->skip_lines);
-        const int is_whole = piece->is_last && length == piece->length;
+            chunk->length >= BYTE_ORDER_MARK_BYTES && memcmp(text, "\xef\xbb\xbf", BYTE_ORDER_MARK_BYTES) == 0 ? BYTE_ORDER_MARK_BYTES : 0;
+        const size_t length = length_to_detect(chunk, reader->rules.limit + mark, options->skip_lines);
+        const int is_whole = chunk->is_last && length == chunk->length;
         status = st_log_or_dialect_find(options, reader->source.name, text + mark, length - mark, is_whole, reader->names, &reader->dialect,
                                         &reader->log);
         reader->is_json_document &= dialect->format == ST_TEXT_FORMAT_TABLE;
 
         /* ST_E_STATE means that detection needs more text. */
-        const int is_long = status == ST_E_STATE ? piece->length > reader->rules.limit : dialect->header_length > reader->rules.limit;
-        if (status == ST_E_STATE && !is_long && !piece->is_last) continue;
+        const int is_long = status == ST_E_STATE ? chunk->length > reader->rules.limit : dialect->header_length > reader->rules.limit;
+        if (status == ST_E_STATE && !is_long && !chunk->is_last) continue;
         /* Drop the text that detection did not see, so that the error names the line at which it was truncated. */
-        if (status == ST_E_STATE && length < piece->length) {
-            piece->length = length;
-            piece->is_last = 0;
+        if (status == ST_E_STATE && length < chunk->length) {
+            chunk->length = length;
+            chunk->is_last = 0;
         }
 
-        const size_t first = status == ST_OK ? mark + dialect->first : piece->length;
-        status = refuse_first(reader, mark, first, is_long, status);
+        const size_t first = status == ST_OK ? mark + dialect->first : chunk->length;
+        status = check_first_lines(reader, mark, first, is_long, status);
         if (status != ST_OK) return status;
-        piece->next = first;
+        chunk->next = first;
         break;
     }
 
-    reader->first_place = reader->pieces.place = (int64_t)piece->next;
+    reader->first_offset = reader->chunks.offset = (int64_t)chunk->next;
     reader->first_line = reader->line = dialect->first_line;
     reader->first_record = reader->records = options->first_record + dialect->first_index;
-    reader->line_end = find_line_end(dialect, (const char *)piece->text, piece->length);
+    reader->line_end = find_line_end(dialect, (const char *)chunk->text, chunk->length);
     reader->rules.watched = dialect->watched | (options->bucket != NULL ? ST_DOUBTS_OF_KEYS : 0);
     if (dialect->format != ST_TEXT_FORMAT_TABLE) reader->rules.log = &reader->log;
     name_units(reader);
@@ -202,8 +202,8 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
     if (!dialect->has_header) return ST_OK;
 
     if (dialect->comment != NULL) reader->rules.comment_length = strlen(dialect->comment);
-    const char *const start = (const char *)piece->text + piece->next - dialect->first;
-    const st_status status = copy_text(reader, &reader->header, &reader->header_room, start + dialect->header, dialect->header_length);
+    const char *const start = (const char *)chunk->text + chunk->next - dialect->first;
+    const st_status status = copy_text(reader, &reader->header, &reader->header_capacity, start + dialect->header, dialect->header_length);
     if (dialect->directive_length > 0) reader->rules.directive = reader->header;
     return status == ST_OK ? keep_header_lines(reader, start) : status;
 }
@@ -222,11 +222,13 @@ static st_status set_rules(st_delimited *reader, const st_delimited_options *opt
     rules->encoder = options->encoder;
     rules->dialect = &reader->dialect;
     rules->comment_length = options->comment != NULL ? strlen(options->comment) : 0;
-    rules->limit = options->line_limit > MOST_LIMIT ? MOST_LIMIT : options->line_limit > 0 ? (size_t)options->line_limit : DEFAULT_LIMIT;
-    rules->refuses_missing = options->missing == ST_MISSING_REFUSED;
+    rules->limit = options->line_limit > MAX_LINE_LIMIT ? MAX_LINE_LIMIT
+                   : options->line_limit > 0            ? (size_t)options->line_limit
+                                                        : DEFAULT_LINE_LIMIT;
+    rules->rejects_missing = options->missing == ST_MISSING_REFUSED;
     rules->skips_unread = options->missing == ST_MISSING_ANY;
     rules->is_series = options->is_series != 0;
-    rules->allows_cut_lines = rules->is_series && !rules->refuses_missing;
+    rules->allows_cut_lines = rules->is_series && !rules->rejects_missing;
     rules->kernels = st_scan_kernels_for(isa);
     return ST_OK;
 }
@@ -240,30 +242,31 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
 
     /* The rules keep pointers to these strings, so they need copies that outlive the call. */
     if (options->comment != NULL) {
-        status = copy_text(reader, &reader->comment, &reader->comment_room, options->comment, reader->rules.comment_length);
+        status = copy_text(reader, &reader->comment, &reader->comment_capacity, options->comment, reader->rules.comment_length);
         if (status != ST_OK) return status;
         options->comment = reader->comment;
     }
     if (options->time_format != NULL) {
-        status = copy_text(reader, &reader->time_format, &reader->time_format_room, options->time_format, strlen(options->time_format));
+        status = copy_text(reader, &reader->time_format, &reader->time_format_capacity, options->time_format, strlen(options->time_format));
         if (status != ST_OK) return status;
         options->time_format = reader->time_format;
     }
 
     if ((status = st_bucket_rules_read(options, &reader->rules.buckets)) != ST_OK) return status;
-    reader->pieces.rules = &reader->rules;
-    reader->pieces.source = &reader->source;
-    reader->pieces.piece_bytes = tuning->piece_bytes;
-    reader->pieces.threads = reader->source.seekable ? tuning->threads : 1;
-    status = st_chunk_reader_open(&reader->pieces);
+    reader->chunks.rules = &reader->rules;
+    reader->chunks.source = &reader->source;
+    reader->chunks.piece_bytes = tuning->piece_bytes;
+    reader->chunks.threads = reader->source.seekable ? tuning->threads : 1;
+    status = st_chunk_reader_open(&reader->chunks);
     if (status == ST_OK) status = read_first(reader, options);
 
     for (int i = 0; i < reader->dialect.show_count + reader->dialect.by_count && status == ST_OK; i++)
-        if (reader->dialect.columns[i] == ST_COLUMN_FILE) status = copy_text(reader, &reader->path, &reader->path_room, path, strlen(path));
+        if (reader->dialect.columns[i] == ST_COLUMN_FILE)
+            status = copy_text(reader, &reader->path, &reader->path_capacity, path, strlen(path));
     reader->rules.path = reader->path;
 
     if (status != ST_OK || options->null == NULL || options->cells == ST_CELLS_NONE) return status;
-    status = copy_text(reader, &reader->null, &reader->null_room, options->null, strlen(options->null));
+    status = copy_text(reader, &reader->null, &reader->null_capacity, options->null, strlen(options->null));
     return status == ST_OK ? st_nulls_read(&reader->dialect.cells, reader->null, &reader->rules.nulls) : status;
 }
 
@@ -275,7 +278,7 @@ static st_status explain(const st_delimited *reader, st_status status) {
 }
 
 /* Chooses the instruction set and the number of threads as a default context does, from the CPU and the environment variables. */
-static st_status choose(st_delimited_tuning *tuning) {
+static st_status choose_tuning(st_delimited_tuning *tuning) {
     const char *disabled = getenv("ST_CPU_DISABLE");
     const char *threads = getenv("ST_NUM_THREADS");
 
@@ -285,7 +288,7 @@ static st_status choose(st_delimited_tuning *tuning) {
     tuning->isa = st_processor_best(&processor);
 
     if (tuning->threads == 0 && threads != NULL) tuning->threads = (int32_t)strtol(threads, NULL, 10);
-    if (tuning->threads < 1 || tuning->threads > MOST_THREADS) tuning->threads = processor.cpus;
+    if (tuning->threads < 1 || tuning->threads > MAX_THREADS) tuning->threads = processor.cpus;
     return status;
 }
 
@@ -305,10 +308,10 @@ st_status st_delimited_open_tuned(const st_host *host, const char *path, const s
     reader->host = resolved;
     reader->source.file = -1;
 
-    st_delimited_tuning chosen = {.piece_bytes = ST_PIECE_BYTES, .threads = own.threads};
+    st_delimited_tuning chosen = {.piece_bytes = ST_CHUNK_BYTES, .threads = own.threads};
     const int is_chosen = tuning == NULL || tuning->piece_bytes == 0;
-    if (is_chosen) status = choose(&chosen);
-    reader->rules.takes_wide = tuning != NULL && tuning->takes_wide && own.column != NULL;
+    if (is_chosen) status = choose_tuning(&chosen);
+    reader->rules.allows_extra_fields = tuning != NULL && tuning->allows_extra_fields && own.column != NULL;
     if (status == ST_OK) status = open_reader(reader, path, &own, is_chosen ? &chosen : tuning);
     if (status != ST_OK) {
         status = explain(reader, status);
@@ -344,7 +347,7 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .header_length = (int64_t)dialect->header_length,
         .note = dialect->note,
         .size = reader->source.size,
-        .bytes = reader->pieces.place,
+        .bytes = reader->chunks.offset,
         .records = reader->records,
         .missing = reader->missing,
         .line_end = reader->line_end,
@@ -382,7 +385,7 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
 
 /* Counts the numbers of the current block that are written as integers but do not fit in 64 bits, and so may have been rounded. */
 static int64_t count_beyond(st_delimited *reader) {
-    const st_column *column = &reader->piece->column;
+    const st_column *column = &reader->chunk->column;
     int64_t count = 0;
     for (int64_t i = 0; column->has_large && i < column->count; i++) {
         if (column->values[i] < 0x1p64 && column->values[i] >= -0x1p63) continue;
@@ -391,11 +394,11 @@ static int64_t count_beyond(st_delimited *reader) {
         size_t length;
         size_t digits = 0;
         if (reader->rules.log != NULL) {
-            const st_log_value field = st_log_chunk_value(reader->piece, &reader->rules, i, ST_TEXT_NUMBER);
+            const st_log_value field = st_log_chunk_value(reader->chunk, &reader->rules, i, ST_TEXT_NUMBER);
             text = field.text;
             length = field.length;
         } else {
-            st_field_find(reader->piece, &reader->rules, column->rows[i], ST_TEXT_NUMBER, &text, &length);
+            st_field_find(reader->chunk, &reader->rules, column->rows[i], ST_TEXT_NUMBER, &text, &length);
         }
 
         /* A number with a point or an exponent, or an infinity, is not an integer. */
@@ -417,41 +420,41 @@ static void add_late_note(st_delimited *reader, int64_t line, const char *note) 
  * Adds a note for each doubt (see doubts.h) that this chunk is the first to raise, and stops watching for those doubts. Changing the shared
  * rules is safe, because no worker thread is running now.
  */
-static void note_doubts(st_delimited *reader, const st_text_chunk *piece) {
+static void note_doubts(st_delimited *reader, const st_text_chunk *chunk) {
     char note[ST_DOUBT_NOTE_BYTES];
-    for (st_doubt_set raised = piece->doubts.set & reader->rules.watched; raised != 0; raised &= raised - 1) {
+    for (st_doubt_set raised = chunk->doubts.set & reader->rules.watched; raised != 0; raised &= raised - 1) {
         const st_doubt doubt = (st_doubt)__builtin_ctz(raised);
-        add_late_note(reader, reader->line + st_text_chunk_lines(piece, &reader->rules, piece->doubts.offsets[doubt]),
-                      st_doubt_describe(doubt, piece->doubts.examples[doubt], note));
+        add_late_note(reader, reader->line + st_text_chunk_lines(chunk, &reader->rules, chunk->doubts.offsets[doubt]),
+                      st_doubt_describe(doubt, chunk->doubts.examples[doubt], note));
     }
 
-    reader->rules.watched &= ~piece->doubts.set;
+    reader->rules.watched &= ~chunk->doubts.set;
 }
 
-static void count_log_lines(st_delimited *reader, const st_text_chunk *piece) {
-    if (reader->non_records == 0 && piece->log.non_records > 0)
-        reader->first_non_record = reader->line + st_text_chunk_lines(piece, &reader->rules, piece->log.first_non_record);
-    reader->non_records += piece->log.non_records;
-    reader->without_key += piece->log.without_key;
-    reader->seen |= piece->log.seen;
+static void count_log_lines(st_delimited *reader, const st_text_chunk *chunk) {
+    if (reader->non_records == 0 && chunk->log.non_records > 0)
+        reader->first_non_record = reader->line + st_text_chunk_lines(chunk, &reader->rules, chunk->log.first_non_record);
+    reader->non_records += chunk->log.non_records;
+    reader->without_key += chunk->log.without_key;
+    reader->seen |= chunk->log.seen;
 }
 
 /* Adds a note, once, if the file's last line has no line break and its truncation would change a field that was read. */
-static void note_cut_line(st_delimited *reader, const st_text_chunk *piece) {
+static void note_cut_line(st_delimited *reader, const st_text_chunk *chunk) {
     const st_dialect *dialect = &reader->dialect;
-    const st_column *column = &piece->column;
+    const st_column *column = &chunk->column;
 
     /* If the last line lost words, positions such as -2 select other fields in it. */
     int is_shifted = 0;
-    if (column->count > 0 && piece->scan.marks[piece->scan.ends[column->rows[column->count - 1] + 1]] == piece->length) {
+    if (column->count > 0 && chunk->scan.marks[chunk->scan.ends[column->rows[column->count - 1] + 1]] == chunk->length) {
         is_shifted = dialect->column < -1;
         for (int i = 0; i < dialect->show_count + dialect->by_count; i++)
             is_shifted |= dialect->columns[i] < -1 && st_counts_from_end(dialect->columns[i]);
     }
 
-    if (!(piece->may_be_cut || is_shifted) || reader->is_cut_noted) return;
+    if (!(chunk->may_be_cut || is_shifted) || reader->is_cut_noted) return;
     reader->is_cut_noted = 1;
-    add_late_note(reader, reader->line + piece->lines - 1,
+    add_late_note(reader, reader->line + chunk->lines - 1,
                   is_shifted ? "has no line break; if it was cut short, positions from the end are other fields there"
                              : "has no line break, so its last value may be cut short");
 }
@@ -472,41 +475,41 @@ static st_status check_log_fields(st_delimited *reader) {
 
 /* Reads chunks until one has numbers or the input ends, adds their counts to the totals, and makes the last one the current block. */
 static st_status read_block(st_delimited *reader) {
-    st_text_chunk *piece;
+    st_text_chunk *chunk;
     do {
-        const st_status status = st_chunk_reader_next(&reader->pieces, &piece);
+        const st_status status = st_chunk_reader_next(&reader->chunks, &chunk);
         if (status != ST_OK) return status;
-        if (piece->trouble != ST_TROUBLE_NONE) return st_text_chunk_fail(piece, &reader->rules, reader->source.name, reader->line);
+        if (chunk->error != ST_CHUNK_ERROR_NONE) return st_text_chunk_fail(chunk, &reader->rules, reader->source.name, reader->line);
 
         /* A chunk numbers its records from 0. */
-        for (int64_t i = 0; i < piece->column.count; i++) piece->column.records[i] += reader->records;
-        reader->records += piece->column.record_count;
-        reader->missing += piece->missing;
-        if (reader->unread == 0 && piece->unread > 0)
-            reader->first_unread = reader->line + st_text_chunk_lines(piece, &reader->rules, piece->first_unread);
-        reader->unread += piece->unread;
-        reader->repeated_headers += piece->repeated_headers;
-        reader->without_key += piece->keys.without_time;
+        for (int64_t i = 0; i < chunk->column.count; i++) chunk->column.records[i] += reader->records;
+        reader->records += chunk->column.record_count;
+        reader->missing += chunk->missing;
+        if (reader->unread == 0 && chunk->unread > 0)
+            reader->first_unread = reader->line + st_text_chunk_lines(chunk, &reader->rules, chunk->first_unread);
+        reader->unread += chunk->unread;
+        reader->repeated_headers += chunk->repeated_headers;
+        reader->without_key += chunk->keys.without_time;
 
-        note_doubts(reader, piece);
-        if (reader->rules.log != NULL) count_log_lines(reader, piece);
-        note_cut_line(reader, piece);
-        st_unit_counts_add(&reader->units, &piece->units);
-        reader->line += piece->lines;
-    } while (piece->column.count == 0 && piece->scan.end_count > 1);
+        note_doubts(reader, chunk);
+        if (reader->rules.log != NULL) count_log_lines(reader, chunk);
+        note_cut_line(reader, chunk);
+        st_unit_counts_add(&reader->units, &chunk->units);
+        reader->line += chunk->lines;
+    } while (chunk->column.count == 0 && chunk->scan.end_count > 1);
 
     /* A last line that was truncated inside quotes is in no chunk, so count it here as a missing record. */
-    if (piece->column.count == 0 && piece->is_cut_in_quotes && !reader->is_cut_counted) {
+    if (chunk->column.count == 0 && chunk->is_cut_in_quotes && !reader->is_cut_counted) {
         reader->is_cut_counted = 1;
         reader->records++;
         reader->missing++;
     }
 
-    const st_status status = st_chunk_keys_add(piece, &reader->rules);
+    const st_status status = st_chunk_keys_add(chunk, &reader->rules);
     if (status != ST_OK) return status;
-    reader->piece = piece;
+    reader->chunk = chunk;
     reader->beyond += count_beyond(reader);
-    return piece->column.count == 0 && reader->rules.log != NULL ? check_log_fields(reader) : ST_OK;
+    return chunk->column.count == 0 && reader->rules.log != NULL ? check_log_fields(reader) : ST_OK;
 }
 
 st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
@@ -520,7 +523,7 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
     ST_SIZED_WRITE(st_delimited_block, block, &own);
     if (reader->failed != ST_OK) return st_message_set(reader->failed, reader->message);
 
-    reader->piece = NULL;
+    reader->chunk = NULL;
     status = explain(reader, read_block(reader));
     if (status != ST_OK) {
         reader->failed = status;
@@ -528,12 +531,12 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
         return status;
     }
 
-    const st_text_chunk *piece = reader->piece;
-    own.count = piece->column.count;
-    own.values = piece->column.values;
-    own.rests = piece->column.has_rests ? piece->column.rests : NULL;
-    own.records = piece->column.records;
-    own.codes = piece->keys.codes;
+    const st_text_chunk *chunk = reader->chunk;
+    own.count = chunk->column.count;
+    own.values = chunk->column.values;
+    own.rests = chunk->column.has_rests ? chunk->column.rests : NULL;
+    own.records = chunk->column.records;
+    own.codes = chunk->keys.codes;
     ST_SIZED_WRITE(st_delimited_block, block, &own);
     return ST_OK;
 }
@@ -541,29 +544,29 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
 st_status st_delimited_text(st_delimited *reader, int64_t at, int32_t which, const char **text, int64_t *length) {
     if (reader == NULL || text == NULL || length == NULL) return st_fail(ST_E_ARGUMENT, "reader, text or length: is NULL");
     const st_dialect *dialect = &reader->dialect;
-    const st_text_chunk *piece = reader->piece;
-    if (piece == NULL || at < 0 || at >= piece->column.count)
+    const st_text_chunk *chunk = reader->chunk;
+    if (chunk == NULL || at < 0 || at >= chunk->column.count)
         return st_fail(ST_E_ARGUMENT, "at: %lld is outside the current block", (long long)at);
     if (which < ST_TEXT_NUMBER || which >= dialect->show_count + dialect->by_count)
         return st_fail(ST_E_ARGUMENT, "which: %d; give a column of show or by, or ST_TEXT_*", which);
 
     size_t bytes;
-    const st_status status = st_field_text(piece, &reader->rules, at, which, &reader->copy, text, &bytes);
+    const st_status status = st_field_text(chunk, &reader->rules, at, which, &reader->copy, text, &bytes);
     *length = (int64_t)bytes;
     return status;
 }
 
 st_status st_delimited_line(const st_delimited *reader, int64_t at, int64_t *line) {
     if (reader == NULL || line == NULL) return st_fail(ST_E_ARGUMENT, "%s: is NULL", reader == NULL ? "reader" : "line");
-    const st_text_chunk *piece = reader->piece;
-    if (piece == NULL || at < 0 || at >= piece->column.count)
+    const st_text_chunk *chunk = reader->chunk;
+    if (chunk == NULL || at < 0 || at >= chunk->column.count)
         return st_fail(ST_E_ARGUMENT, "at: %lld is outside the current block", (long long)at);
 
     const char *record;
     size_t bytes;
-    st_text_chunk_record(piece, &reader->rules, piece->column.rows[at], &record, &bytes);
-    const int64_t first = reader->line - piece->lines; /* reader->line is already past this chunk */
-    *line = first + st_text_chunk_lines(piece, &reader->rules, (size_t)(record - (const char *)piece->text));
+    st_text_chunk_record(chunk, &reader->rules, chunk->column.rows[at], &record, &bytes);
+    const int64_t first = reader->line - chunk->lines; /* reader->line is already past this chunk */
+    *line = first + st_text_chunk_lines(chunk, &reader->rules, (size_t)(record - (const char *)chunk->text));
     return ST_OK;
 }
 
@@ -597,8 +600,8 @@ st_status st_delimited_rewind(st_delimited *reader) {
     if (!reader->source.seekable && !reader->source.can_restart)
         return st_fail(ST_E_STATE, "%s: is a pipe, which cannot be rewound", reader->source.name);
 
-    st_chunk_reader_seek(&reader->pieces, reader->first_place);
-    reader->piece = NULL;
+    st_chunk_reader_seek(&reader->chunks, reader->first_offset);
+    reader->chunk = NULL;
     reader->line = reader->first_line;
     reader->records = reader->first_record;
     reader->missing = reader->unread = reader->first_unread = reader->beyond = reader->repeated_headers = 0;
@@ -612,15 +615,15 @@ st_status st_delimited_rewind(st_delimited *reader) {
 void st_delimited_close(st_delimited *reader) {
     if (reader == NULL) return;
     st_source_close(&reader->source);
-    st_chunk_reader_close(&reader->pieces);
+    st_chunk_reader_close(&reader->chunks);
 
     const st_host host = reader->host;
-    st_release(&host, reader->path, reader->path_room);
-    st_release(&host, reader->comment, reader->comment_room);
-    st_release(&host, reader->null, reader->null_room);
-    st_release(&host, reader->header, reader->header_room);
-    st_release(&host, reader->header_lines, reader->header_lines_room);
-    st_release(&host, reader->time_format, reader->time_format_room);
+    st_release(&host, reader->path, reader->path_capacity);
+    st_release(&host, reader->comment, reader->comment_capacity);
+    st_release(&host, reader->null, reader->null_capacity);
+    st_release(&host, reader->header, reader->header_capacity);
+    st_release(&host, reader->header_lines, reader->header_lines_capacity);
+    st_release(&host, reader->time_format, reader->time_format_capacity);
     st_release(&host, reader->copy.bytes, reader->copy.capacity);
     st_release(&host, reader, sizeof *reader);
 }

@@ -8,7 +8,7 @@
 
 typedef struct st_delimited_tuning {
     /* Allow records with more fields than the first line, if options->column is given. st_text_open sets this. */
-    int takes_wide;
+    int allows_extra_fields;
     size_t piece_bytes; /* the size of a chunk; if 0, the reader chooses this, `threads` and `isa` itself */
     int32_t threads;    /* at least 1 */
     st_isa isa;

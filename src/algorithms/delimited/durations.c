@@ -86,12 +86,12 @@ static size_t take_number(cursor *in) {
  * capitals such as M are units of size.
  */
 static int find_unit(const char *name, size_t length) {
-    char small[16];
-    if (length == 0 || length >= sizeof small - 1) return -1;
-    for (size_t i = 0; i < length; i++) small[i] = length > 1 ? lower(name[i]) : name[i];
-    memcpy(small + length, " ", 2);
+    char lowercase[16];
+    if (length == 0 || length >= sizeof lowercase - 1) return -1;
+    for (size_t i = 0; i < length; i++) lowercase[i] = length > 1 ? lower(name[i]) : name[i];
+    memcpy(lowercase + length, " ", 2);
     for (int i = 0; i < UNITS; i++)
-        for (const char *at = strstr(units[i].names, small); at != NULL; at = strstr(at + 1, small))
+        for (const char *at = strstr(units[i].names, lowercase); at != NULL; at = strstr(at + 1, lowercase))
             if (at == units[i].names || at[-1] == ' ') return i;
     return -1;
 }

@@ -9,11 +9,11 @@
 #include "delimited/scalar_records.h"
 #include "delimited/unquote.h"
 
-int st_field_find(const st_text_chunk *piece, const st_record_rules *rules, size_t row, int32_t which, const char **text, size_t *length) {
+int st_field_find(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, int32_t which, const char **text, size_t *length) {
     double value;
     uint32_t rest;
-    if (which == ST_TEXT_NUMBER) return st_text_chunk_number(piece, rules, row, text, length, &value, &rest) == ST_CELL_NUMBER;
-    return st_text_chunk_field(piece, rules, row, rules->dialect->columns[which], rules->dialect->takes[which], text, length);
+    if (which == ST_TEXT_NUMBER) return st_text_chunk_number(chunk, rules, row, text, length, &value, &rest) == ST_CELL_NUMBER;
+    return st_text_chunk_field(chunk, rules, row, rules->dialect->columns[which], rules->dialect->takes[which], text, length);
 }
 
 static st_status log_text(st_log_value field, const st_host *host, st_text_buffer *copy, const char **text, size_t *length) {
@@ -27,10 +27,10 @@ static st_status log_text(st_log_value field, const st_host *host, st_text_buffe
     return ST_OK;
 }
 
-static st_status table_text(const st_text_chunk *piece, const st_record_rules *rules, size_t row, int32_t which, st_text_buffer *copy,
+static st_status table_text(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, int32_t which, st_text_buffer *copy,
                             const char **text, size_t *length) {
     const st_dialect *dialect = rules->dialect;
-    if (!st_field_find(piece, rules, row, which, text, length)) {
+    if (!st_field_find(chunk, rules, row, which, text, length)) {
         *length = 0;
         return ST_OK;
     }
@@ -46,9 +46,9 @@ static st_status table_text(const st_text_chunk *piece, const st_record_rules *r
     return ST_OK;
 }
 
-st_status st_field_text(const st_text_chunk *piece, const st_record_rules *rules, int64_t at, int32_t which, st_text_buffer *copy,
+st_status st_field_text(const st_text_chunk *chunk, const st_record_rules *rules, int64_t at, int32_t which, st_text_buffer *copy,
                         const char **text, size_t *length) {
-    const size_t row = piece->column.rows[at];
+    const size_t row = chunk->column.rows[at];
     *text = "";
     *length = 0;
     if (which >= 0 && rules->dialect->columns[which] == ST_COLUMN_FILE) {
@@ -57,14 +57,14 @@ st_status st_field_text(const st_text_chunk *piece, const st_record_rules *rules
         return ST_OK;
     }
     if (which == ST_TEXT_RECORD) {
-        st_text_chunk_record(piece, rules, row, text, length);
+        st_text_chunk_record(chunk, rules, row, text, length);
         return ST_OK;
     }
-    if (rules->log != NULL) return log_text(st_log_chunk_value(piece, rules, at, which), rules->host, copy, text, length);
-    if (which != ST_TEXT_NUMBER || !rules->dialect->has_time_column) return table_text(piece, rules, row, which, copy, text, length);
+    if (rules->log != NULL) return log_text(st_log_chunk_value(chunk, rules, at, which), rules->host, copy, text, length);
+    if (which != ST_TEXT_NUMBER || !rules->dialect->has_time_column) return table_text(chunk, rules, row, which, copy, text, length);
     const st_status status = st_grow(rules->host, &copy->bytes, &copy->capacity, ST_JOINED_BYTES);
     if (status != ST_OK) return status;
-    *length = st_text_chunk_join_time(piece, rules, row, copy->bytes);
+    *length = st_text_chunk_join_time(chunk, rules, row, copy->bytes);
     *text = copy->bytes;
     return ST_OK;
 }

@@ -6,14 +6,14 @@
 #include "delimited/text_chunk.h"
 
 /* Finds the line breaks of text[chunk->start, end), and appends them to chunk->scan. Can return ST_E_MEMORY. */
-st_status st_log_chunk_find_lines(st_text_chunk *piece, const st_record_rules *rules, size_t end);
+st_status st_log_chunk_find_lines(st_text_chunk *chunk, const st_record_rules *rules, size_t end);
 
 /* Parses the first `rows` lines into the chunk's column, which has space for them. Can return ST_E_MEMORY. */
-st_status st_log_chunk_read(st_text_chunk *piece, const st_record_rules *rules, size_t rows);
+st_status st_log_chunk_read(st_text_chunk *chunk, const st_record_rules *rules, size_t rows);
 
 /*
  * Returns a field of the record that the chunk's number `at` came from. `which` indexes the `show` and `by` columns, or is ST_TEXT_NUMBER.
  */
-st_log_value st_log_chunk_value(const st_text_chunk *piece, const st_record_rules *rules, int64_t at, int32_t which);
+st_log_value st_log_chunk_value(const st_text_chunk *chunk, const st_record_rules *rules, int64_t at, int32_t which);
 
 #endif

@@ -23,7 +23,7 @@ st_status st_nulls_read(const st_cell_rules *rules, const char *list, st_nulls *
         list = list[null.length] == ',' ? list + null.length + 1 : NULL;
         st_trim_blanks(&null.text, &null.length);
         if (null.length == 0) continue; /* an empty cell is missing anyway */
-        if (nulls->count == ST_MOST_NULLS) return st_fail(ST_E_ARGUMENT, "options.null: names more than %d cells", ST_MOST_NULLS);
+        if (nulls->count == ST_MAX_NULLS) return st_fail(ST_E_ARGUMENT, "options.null: names more than %d cells", ST_MAX_NULLS);
         if (st_cells_are_numbers(rules->cells)) read_number(rules, &null);
         nulls->has_numbers |= null.is_number;
         nulls->list[nulls->count++] = null;

@@ -9,7 +9,7 @@
 #include "delimited/cells.h"
 #include "spiraltorch/status.h"
 
-enum { ST_MOST_NULLS = 64 };
+enum { ST_MAX_NULLS = 64 };
 
 typedef struct st_null {
     const char *text;
@@ -22,7 +22,7 @@ typedef struct st_null {
 /* The user's list of missing values. A zeroed struct is an empty list. */
 typedef struct st_nulls {
     int count, has_numbers;
-    st_null list[ST_MOST_NULLS];
+    st_null list[ST_MAX_NULLS];
 } st_nulls;
 
 /* Parses a comma-separated list into `nulls`, which keeps pointers into `list`. Returns ST_E_ARGUMENT if it has too many items. */

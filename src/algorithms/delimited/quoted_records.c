@@ -102,7 +102,7 @@ static int has_all_fields(const st_cursor *cursor, size_t at, size_t end) {
  * Whether every line, from the one that contains `at` to the one that ends at `last_end`, is a complete record by itself. If so, quotes
  * that seem to enclose a multi-line TSV field are ordinary characters.
  */
-static int are_lines_apart(const st_cursor *cursor, size_t at, size_t last_end) {
+static int are_separate_records(const st_cursor *cursor, size_t at, size_t last_end) {
     while (at > 0 && cursor->text[at - 1] != cursor->line_end) at--;
     while (at <= last_end) {
         const size_t end = find_byte(cursor, at, last_end, cursor->line_end);
@@ -125,7 +125,7 @@ static int end_tsv_field(const st_cursor *cursor, size_t at, size_t *stop) {
     if (find_byte(cursor, at, closing, cursor->line_end) < closing) {
         const size_t last_end = find_byte(cursor, after, cursor->end, cursor->line_end);
         if (last_end == cursor->end && !cursor->is_last) return NEEDS_MORE;
-        if (are_lines_apart(cursor, at, last_end)) return end_plain(cursor, at, stop);
+        if (are_separate_records(cursor, at, last_end)) return end_plain(cursor, at, stop);
     }
     *stop = after;
     return ENDS;
@@ -155,7 +155,7 @@ static st_escaping find_escaping(const st_record_rules *rules, const st_cursor *
  * Appends the end of each field of the record at `at` to the chunk's marks. *how gets the scan result of the last field. *stop gets the
  * record's line break if that result is ENDS, or the position of the error if it is an error.
  */
-static st_status mark_record(st_text_chunk *piece, const st_record_rules *rules, const st_cursor *cursor, size_t at, int *how,
+static st_status mark_record(st_text_chunk *chunk, const st_record_rules *rules, const st_cursor *cursor, size_t at, int *how,
                              size_t *stop) {
     const int is_csv = rules->dialect->quotes == ST_QUOTES_CSV;
     const st_escaping escaping = find_escaping(rules, cursor, at);
@@ -167,45 +167,45 @@ static st_status mark_record(st_text_chunk *piece, const st_record_rules *rules,
         else
             *how = is_csv ? end_csv_field(cursor, at, stop) : end_tsv_field(cursor, at, stop);
         if (*how != ENDS) return ST_OK;
-        if (piece->scan.mark_count * sizeof(uint32_t) == piece->mark_room) {
-            const st_status status = st_text_chunk_reserve(piece, rules, 1);
+        if (chunk->scan.mark_count * sizeof(uint32_t) == chunk->mark_capacity) {
+            const st_status status = st_text_chunk_reserve(chunk, rules, 1);
             if (status != ST_OK) return status;
         }
-        piece->scan.marks[piece->scan.mark_count++] = (uint32_t)*stop;
+        chunk->scan.marks[chunk->scan.mark_count++] = (uint32_t)*stop;
         if (cursor->text[*stop] == cursor->line_end) return ST_OK;
     }
 }
 
-st_status st_scan_quoted_records(st_text_chunk *piece, const st_record_rules *rules, size_t end) {
-    const st_cursor cursor = {.text = piece->text,
+st_status st_scan_quoted_records(st_text_chunk *chunk, const st_record_rules *rules, size_t end) {
+    const st_cursor cursor = {.text = chunk->text,
                               .end = end,
-                              .is_last = piece->is_last,
-                              .separator = piece->scan.separator,
-                              .line_end = piece->scan.line_end,
+                              .is_last = chunk->is_last,
+                              .separator = chunk->scan.separator,
+                              .line_end = chunk->scan.line_end,
                               .fields = rules->dialect->fields,
-                              .may_have_escapes = st_has_backslash_quote(piece->text, end)};
+                              .may_have_escapes = st_has_backslash_quote(chunk->text, end)};
     st_status status = ST_OK;
-    size_t at = piece->start;
+    size_t at = chunk->start;
     while (status == ST_OK && at < end) {
-        const size_t marks = piece->scan.mark_count;
+        const size_t marks = chunk->scan.mark_count;
         size_t stop = at;
         int how;
         if (st_is_comment(rules, cursor.text + at, end - at)) {
             stop = find_byte(&cursor, at, end, cursor.line_end);
             how = stop < end ? ENDS : NEEDS_MORE;
-            status = st_text_chunk_reserve(piece, rules, 1);
-            if (status == ST_OK) piece->scan.marks[piece->scan.mark_count++] = (uint32_t)stop;
+            status = st_text_chunk_reserve(chunk, rules, 1);
+            if (status == ST_OK) chunk->scan.marks[chunk->scan.mark_count++] = (uint32_t)stop;
         } else {
-            status = mark_record(piece, rules, &cursor, at, &how, &stop);
+            status = mark_record(chunk, rules, &cursor, at, &how, &stop);
         }
-        if (status == ST_OK && how == ENDS) status = st_text_chunk_reserve(piece, rules, 1);
+        if (status == ST_OK && how == ENDS) status = st_text_chunk_reserve(chunk, rules, 1);
         if (status != ST_OK || how != ENDS) {
-            piece->scan.mark_count = marks;
-            piece->trouble_at = stop;
-            if (how != NEEDS_MORE) piece->trouble = how == NEVER_CLOSES ? ST_TROUBLE_OPEN_QUOTE : ST_TROUBLE_AFTER_QUOTE;
+            chunk->scan.mark_count = marks;
+            chunk->error_at = stop;
+            if (how != NEEDS_MORE) chunk->error = how == NEVER_CLOSES ? ST_CHUNK_ERROR_OPEN_QUOTE : ST_CHUNK_ERROR_AFTER_QUOTE;
             break;
         }
-        piece->scan.ends[piece->scan.end_count++] = (uint32_t)piece->scan.mark_count - 1;
+        chunk->scan.ends[chunk->scan.end_count++] = (uint32_t)chunk->scan.mark_count - 1;
         at = stop + 1;
     }
     return status;

@@ -9,9 +9,9 @@
  * Scans text[chunk->start, end) into chunk->scan (see scan.h), and records any quoting error in the chunk. If the last record is
  * incomplete, chunk->error_at is the offset of its unclosed quote, or `end` if it has none. Can return ST_E_MEMORY.
  */
-st_status st_scan_quoted_records(st_text_chunk *piece, const st_record_rules *rules, size_t end);
+st_status st_scan_quoted_records(st_text_chunk *chunk, const st_record_rules *rules, size_t end);
 
 /* Reserves space for `marks` more elements in both chunk->scan.marks and chunk->scan.ends. Can return ST_E_MEMORY. */
-st_status st_text_chunk_reserve(st_text_chunk *piece, const st_record_rules *rules, size_t marks);
+st_status st_text_chunk_reserve(st_text_chunk *chunk, const st_record_rules *rules, size_t marks);
 
 #endif

@@ -14,30 +14,30 @@
 #include "delimited/unit_affixes.h"
 #include "delimited/unquote.h"
 
-static st_status fail_long(const st_text_chunk *piece, const st_record_rules *rules, const char *file, long long line, int64_t first_line) {
+static st_status fail_long(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, long long line, int64_t first_line) {
     char quote[64] = "";
-    if (piece->trouble_length > 0)
+    if (chunk->error_length > 0)
         snprintf(quote, sizeof quote, " (the quote of line %lld is still open)",
-                 (long long)(first_line + st_text_chunk_lines(piece, rules, piece->trouble_length)));
+                 (long long)(first_line + st_text_chunk_lines(chunk, rules, chunk->error_length)));
     return st_fail(ST_E_FORMAT, "%s, line %lld: is over %zu bytes long%s; is this text? If so, break its lines up", file, line,
                    rules->limit, quote);
 }
 
-static st_status fail_fields(const st_text_chunk *piece, const st_record_rules *rules, const char *file, long long line) {
+static st_status fail_fields(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, long long line) {
     const st_dialect *dialect = rules->dialect;
     const char *what = dialect->has_header ? "the header" : "the first line";
     if (dialect->fields == 1 && dialect->delimiter == ',')
         return st_fail(
             ST_E_FORMAT,
             "%s, line %lld: has %zu fields, and %s has 1; if the comma is part of a number, --decimal , or --thousands , reads it", file,
-            line, piece->trouble_length, what);
+            line, chunk->error_length, what);
     char skip[96] = "";
     /* If the second line is too wide, the first may be partial: a capture from a serial port often begins in the middle of a line. */
     if (line == dialect->table_line + 1)
         snprintf(skip, sizeof skip, "; if the table begins at this line, add options.skip_lines %lld", line - 1);
     return st_fail(ST_E_FORMAT,
                    "%s, line %lld: has %zu fields, and %s has %lld; quote a field that contains the delimiter, or specify the delimiter%s",
-                   file, line, piece->trouble_length, what, (long long)dialect->fields - dialect->has_row_names, skip);
+                   file, line, chunk->error_length, what, (long long)dialect->fields - dialect->has_row_names, skip);
 }
 
 /*
@@ -105,7 +105,7 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
     if (st_cell_read(&dates, cell, length, &value, &rest) != ST_CELL_TEXT) return "a date, not a number; --type date reads it";
     const char *const cause = explain_notation(cell, length);
     if (cause != NULL) return cause;
-    if (rules->refuses_missing) return "not a number, and missing values are not allowed; fill one in";
+    if (rules->rejects_missing) return "not a number, and missing values are not allowed; fill one in";
     if (is_ellipsis(cell, length))
         return "not a number; if it stands for omitted rows, export the whole table; if for a missing value, add --missing any";
     return dialect->cells.decimal == ','
@@ -159,9 +159,9 @@ static st_status fail_date(const st_cell_rules *rules, const char *where, const 
 }
 
 /* Reports an error in the ranked cell. The message gives the file, line and field, and then the cause. */
-static st_status fail_cell(const st_text_chunk *piece, const st_record_rules *rules, const char *file, long long line) {
+static st_status fail_cell(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, long long line) {
     const st_dialect *dialect = rules->dialect;
-    const char *name = dialect->column_name, *cell = (const char *)piece->text + piece->trouble_at;
+    const char *name = dialect->column_name, *cell = (const char *)chunk->text + chunk->error_at;
     const long long position = (long long)dialect->column + (dialect->column >= 0);
     char where[ST_SHOWN_PATH_BYTES + ST_DIALECT_NAME_BYTES + 64], shown[80], field[32] = "last field";
     const int is_named = dialect->has_header && name[0] != '\0';
@@ -169,19 +169,20 @@ static st_status fail_cell(const st_text_chunk *piece, const st_record_rules *ru
     snprintf(where, sizeof where, "%s, line %lld, %s%s%s%s", file, line, field, is_named ? " (" : "", is_named ? name : "",
              is_named ? ")" : "");
     if (rules->log != NULL) snprintf(where, sizeof where, "%s, line %lld, field %s", file, line, name);
-    if (piece->trouble == ST_TROUBLE_MISSING)
+    if (chunk->error == ST_CHUNK_ERROR_MISSING)
         return st_fail(ST_E_FORMAT, "%s: is missing, which is not allowed; fill it in%s", where,
                        rules->is_series ? ", or interpolate it with --missing skip" : "");
     char joined[ST_JOINED_BYTES];
-    size_t length = piece->trouble_length;
+    size_t length = chunk->error_length;
     st_number_unquote(dialect, &cell, &length);
     if (dialect->has_time_column) {
-        length = st_text_chunk_join_time(piece, rules, piece->trouble_row, joined);
+        length = st_text_chunk_join_time(chunk, rules, chunk->error_row, joined);
         cell = joined;
     }
-    if (dialect->cells.cells == ST_CELLS_DATES && piece->trouble == ST_TROUBLE_TEXT) return fail_date(&dialect->cells, where, cell, length);
+    if (dialect->cells.cells == ST_CELLS_DATES && chunk->error == ST_CHUNK_ERROR_TEXT)
+        return fail_date(&dialect->cells, where, cell, length);
     st_show_text(shown, sizeof shown, cell, length);
-    if (piece->trouble == ST_TROUBLE_AMBIGUOUS)
+    if (chunk->error == ST_CHUNK_ERROR_AMBIGUOUS)
         return st_fail(ST_E_FORMAT, "%s: \"%s\" can be read in two ways; say %s", where, shown,
                        dialect->cells.cells == ST_CELLS_DATES ? "--type dmy or --type mdy, or --type ymd if a two-digit year comes first"
                        : dialect->cells.decimal == ','        ? "--decimal . or --thousands ."
@@ -189,34 +190,34 @@ static st_status fail_cell(const st_text_chunk *piece, const st_record_rules *ru
     return st_fail(ST_E_FORMAT, "%s: \"%s\" is %s", where, shown, advise(rules, cell, length));
 }
 
-static st_status fail_time(const st_text_chunk *piece, const st_record_rules *rules, const char *file, long long line) {
-    char where[ST_SHOWN_PATH_BYTES + ST_DIALECT_NAME_BYTES + 64], shown[48], time[sizeof piece->keys.bad_time + ST_CELL_SLACK] = "";
-    const size_t length = piece->trouble_length;
-    memcpy(time, piece->keys.bad_time, length);
+static st_status fail_time(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, long long line) {
+    char where[ST_SHOWN_PATH_BYTES + ST_DIALECT_NAME_BYTES + 64], shown[48], time[sizeof chunk->keys.bad_time + ST_CELL_SLACK] = "";
+    const size_t length = chunk->error_length;
+    memcpy(time, chunk->keys.bad_time, length);
     snprintf(where, sizeof where, "%s, line %lld, field %s", file, line, rules->dialect->names[rules->dialect->show_count]);
     if (has_unresolved_zone(time, length)) return fail_date(&rules->buckets.dates, where, time, length);
     return st_fail(ST_E_FORMAT, "%s: \"%s\" %s", where, st_show_text(shown, sizeof shown, time, length),
                    st_bucket_explain(&rules->buckets, time, length));
 }
 
-st_status st_text_chunk_fail(const st_text_chunk *piece, const st_record_rules *rules, const char *file, int64_t first_line) {
-    const long long line = (long long)(first_line + st_text_chunk_lines(piece, rules, piece->trouble_at));
-    switch (piece->trouble) {
-        case ST_TROUBLE_NUL:
+st_status st_text_chunk_fail(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, int64_t first_line) {
+    const long long line = (long long)(first_line + st_text_chunk_lines(chunk, rules, chunk->error_at));
+    switch (chunk->error) {
+        case ST_CHUNK_ERROR_NUL:
             return st_fail(ST_E_FORMAT, "%s, line %lld: has a NUL byte; is it binary, compressed, or UTF-16? Text is read as UTF-8", file,
                            line);
-        case ST_TROUBLE_LONG: return fail_long(piece, rules, file, line, first_line);
-        case ST_TROUBLE_OPEN_QUOTE: return st_fail(ST_E_FORMAT, "%s, line %lld: a quote opens and never closes", file, line);
-        case ST_TROUBLE_AFTER_QUOTE:
+        case ST_CHUNK_ERROR_LONG: return fail_long(chunk, rules, file, line, first_line);
+        case ST_CHUNK_ERROR_OPEN_QUOTE: return st_fail(ST_E_FORMAT, "%s, line %lld: a quote opens and never closes", file, line);
+        case ST_CHUNK_ERROR_AFTER_QUOTE:
             return st_fail(ST_E_FORMAT, "%s, line %lld: text follows a closing quote; double the quotes inside a quoted field", file, line);
-        case ST_TROUBLE_FIELDS: return fail_fields(piece, rules, file, line);
-        case ST_TROUBLE_TIME: return fail_time(piece, rules, file, line);
-        case ST_TROUBLE_NO_RECORD:
+        case ST_CHUNK_ERROR_FIELDS: return fail_fields(chunk, rules, file, line);
+        case ST_CHUNK_ERROR_TIME: return fail_time(chunk, rules, file, line);
+        case ST_CHUNK_ERROR_NO_RECORD:
             return st_fail(ST_E_FORMAT, "%s, line %lld: is not %s; remove the line, or allow missing values", file, line,
                            rules->dialect->format == ST_TEXT_FORMAT_LOGFMT ? "a logfmt record" : "a complete JSON object");
-        case ST_TROUBLE_DIRECTIVE:
+        case ST_CHUNK_ERROR_DIRECTIVE:
             return st_fail(ST_E_FORMAT, "%s, line %lld: declares other fields than line %lld; split the file there, and pass both parts",
                            file, line, (long long)rules->dialect->table_line);
-        default: return fail_cell(piece, rules, file, line);
+        default: return fail_cell(chunk, rules, file, line);
     }
 }

@@ -78,7 +78,7 @@ static int has_all_fields(const st_dialect *dialect, const char *line, size_t le
  * characters. In the first record, the number of fields is not known yet, so more evidence is required: the following line must have the
  * same number, and none of these lines may have a quoted field. *reach gets the end of the text that was examined.
  */
-static int lines_stand_alone(const st_dialect *dialect, const char *text, size_t length, size_t open, size_t close, size_t *reach) {
+static int are_separate_records(const st_dialect *dialect, const char *text, size_t length, size_t open, size_t close, size_t *reach) {
     size_t line = open;
     int64_t fields = dialect->fields;
     int quoted = 0;
@@ -118,7 +118,7 @@ static size_t quoted_field_end(const st_dialect *dialect, const char *text, size
     if (dialect->quotes == ST_QUOTES_CSV) return close;
     if (close == end || !ends_field(dialect, text, length, close + 1)) return open;
     if (find_line_end(dialect, text, close, open) == close) return close; /* on one line */
-    return !is_record && lines_stand_alone(dialect, text, length, open, close, reach) ? open : close;
+    return !is_record && are_separate_records(dialect, text, length, open, close, reach) ? open : close;
 }
 
 /*

@@ -31,7 +31,7 @@ typedef struct st_scan {
     uint32_t *marks, *ends;
     size_t mark_count, end_count;
     int has_quotes, has_nul;
-    int needs_care; /* irregular quoting was found, so marks and ends are invalid */
+    int has_irregular_quotes; /* irregular quoting was found, so marks and ends are invalid */
 
     /* The state at the last byte of the previous block of 64 bytes, which the next block continues from. */
     uint64_t inside; /* all ones if that byte is inside quotes, and otherwise 0 */

@@ -16,7 +16,7 @@
 #endif
 
 /* Returns the prefix XOR: bit i of the result is set if an odd number of the bits 0 to i is set. */
-INLINE uint64_t count_odd(uint64_t bits) {
+INLINE uint64_t prefix_xor(uint64_t bits) {
     for (int shift = 1; shift < 64; shift *= 2) bits ^= bits << shift;
     return bits;
 }
@@ -27,7 +27,7 @@ INLINE uint64_t count_odd(uint64_t bits) {
  * quote sets scan->has_irregular_quotes.
  */
 static void mask_quoted(st_scan *scan, uint64_t valid, uint64_t quotes, uint64_t returns, uint64_t *marks, uint64_t *ends) {
-    const uint64_t inside = count_odd(quotes) ^ scan->inside;
+    const uint64_t inside = prefix_xor(quotes) ^ scan->inside;
     const uint64_t opening = quotes & inside, closing = quotes & ~inside;
     *marks &= ~inside;
     *ends &= ~inside;
@@ -35,7 +35,7 @@ static void mask_quoted(st_scan *scan, uint64_t valid, uint64_t quotes, uint64_t
     const uint64_t return_after = after_quote & returns & ~*marks, after_return = return_after << 1 | scan->after_return;
     const uint64_t wrong =
         (opening & ~(after_mark | after_quote)) | (after_quote & ~(*marks | opening | return_after)) | (after_return & ~*ends);
-    scan->needs_care |= (wrong & valid) != 0;
+    scan->has_irregular_quotes |= (wrong & valid) != 0;
     scan->inside = (uint64_t)0 - (inside >> 63);
     scan->after_mark = *marks >> 63;
     scan->after_quote = closing >> 63;
@@ -77,7 +77,7 @@ INLINE void scan_block(st_scan *scan, const char *text, size_t at, const uint64_
         if (scan->quotes == ST_QUOTES_CSV)
             mask_quoted(scan, valid, quotes, find(bytes, '\r', '\r'), &marks, &ends);
         else if ((quotes & (marks << 1 | scan->after_mark)) != 0)
-            scan->needs_care = 1;
+            scan->has_irregular_quotes = 1;
     }
     scan->after_mark = marks >> 63;
     const int mark_count = __builtin_popcountll(marks), end_count = __builtin_popcountll(ends);

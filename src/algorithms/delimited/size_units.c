@@ -26,8 +26,8 @@ static int take_unit(const char *text, size_t *length, int *power, int *is_binar
     const int has_i = left > 0 && text[left - 1] == 'i';
     left -= (size_t)has_i;
     const char letter = left > 0 ? text[left - 1] : '\0';
-    const int is_small = letter == 'k' || (letter != '\0' && !has_b && !has_i && strchr("mgtp", letter) != NULL);
-    const char *const found = letter == '\0' ? NULL : strchr(letters, is_small ? letter - ('a' - 'A') : letter);
+    const int is_lowercase = letter == 'k' || (letter != '\0' && !has_b && !has_i && strchr("mgtp", letter) != NULL);
+    const char *const found = letter == '\0' ? NULL : strchr(letters, is_lowercase ? letter - ('a' - 'A') : letter);
     if (found == NULL && (has_i || !has_b)) return 0;
     *power = found != NULL ? (int)(found - letters) + 1 : 0;
     *is_binary = has_i || (!has_b && letter != 'k');

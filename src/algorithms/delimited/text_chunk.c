@@ -21,41 +21,41 @@
  */
 enum { SCANNED_AT_ONCE = 32 << 10 };
 
-st_status st_text_chunk_fill(st_text_chunk *piece, const st_record_rules *rules, const st_source *source, size_t wanted) {
-    if (piece->is_last || piece->length >= wanted) return ST_OK;
-    const st_status status = st_grow(rules->host, &piece->text, &piece->room, wanted + 1 + ST_SCAN_SLACK);
+st_status st_text_chunk_fill(st_text_chunk *chunk, const st_record_rules *rules, const st_source *source, size_t wanted) {
+    if (chunk->is_last || chunk->length >= wanted) return ST_OK;
+    const st_status status = st_grow(rules->host, &chunk->text, &chunk->capacity, wanted + 1 + ST_SCAN_SLACK);
     if (status != ST_OK) return status;
 
     size_t got = 0;
-    const size_t missing = wanted - piece->length;
+    const size_t missing = wanted - chunk->length;
     const st_status read =
-        st_source_read(source, piece->offset + (int64_t)piece->length, (char *)piece->text + piece->length, missing, -1, &got);
-    piece->length += got;
-    piece->is_last = got < missing;
+        st_source_read(source, chunk->offset + (int64_t)chunk->length, (char *)chunk->text + chunk->length, missing, -1, &got);
+    chunk->length += got;
+    chunk->is_last = got < missing;
 
     /* If the input was stopped early, drop its incomplete last line: "12" may be the start of "123". */
-    if (piece->is_last && source->is_cut != NULL && source->is_cut()) {
-        const char *text = piece->text;
-        while (piece->length > 0 && text[piece->length - 1] != '\n' && text[piece->length - 1] != '\r') piece->length--;
+    if (chunk->is_last && source->is_cut != NULL && source->is_cut()) {
+        const char *text = chunk->text;
+        while (chunk->length > 0 && text[chunk->length - 1] != '\n' && text[chunk->length - 1] != '\r') chunk->length--;
     }
 
-    memset((char *)piece->text + piece->length, 0, 1 + ST_SCAN_SLACK); /* SIMD loads read past the end of the text */
+    memset((char *)chunk->text + chunk->length, 0, 1 + ST_SCAN_SLACK); /* SIMD loads read past the end of the text */
     return read;
 }
 
-st_status st_text_chunk_reserve(st_text_chunk *piece, const st_record_rules *rules, size_t marks) {
-    void *all_marks = piece->scan.marks, *all_ends = piece->scan.ends;
-    st_status status = st_grow(rules->host, &all_marks, &piece->mark_room, (piece->scan.mark_count + marks) * sizeof(uint32_t));
-    piece->scan.marks = all_marks;
+st_status st_text_chunk_reserve(st_text_chunk *chunk, const st_record_rules *rules, size_t marks) {
+    void *all_marks = chunk->scan.marks, *all_ends = chunk->scan.ends;
+    st_status status = st_grow(rules->host, &all_marks, &chunk->mark_capacity, (chunk->scan.mark_count + marks) * sizeof(uint32_t));
+    chunk->scan.marks = all_marks;
 
-    if (status == ST_OK) status = st_grow(rules->host, &all_ends, &piece->end_room, (piece->scan.end_count + marks) * sizeof(uint32_t));
-    piece->scan.ends = all_ends;
+    if (status == ST_OK) status = st_grow(rules->host, &all_ends, &chunk->end_capacity, (chunk->scan.end_count + marks) * sizeof(uint32_t));
+    chunk->scan.ends = all_ends;
     return status;
 }
 
-static st_status begin_scan(st_text_chunk *piece, const st_record_rules *rules) {
+static st_status begin_scan(st_text_chunk *chunk, const st_record_rules *rules) {
     const st_dialect *dialect = rules->dialect;
-    st_scan *scan = &piece->scan;
+    st_scan *scan = &chunk->scan;
     const int has_separators = dialect->delimiter != 0 && dialect->delimiter != ST_DELIMITER_BLANKS;
 
     /* With whitespace as the delimiter, the scan finds only line breaks. Words and their quotes are found later, for each field. */
@@ -64,9 +64,9 @@ static st_status begin_scan(st_text_chunk *piece, const st_record_rules *rules) 
     scan->quotes = dialect->delimiter != ST_DELIMITER_BLANKS ? dialect->quotes : ST_QUOTES_NONE;
 
     /* A virtual line break precedes the first record. Its offset wraps around if the record starts at 0. */
-    const st_status status = st_text_chunk_reserve(piece, rules, 1);
+    const st_status status = st_text_chunk_reserve(chunk, rules, 1);
     if (status != ST_OK) return status;
-    scan->marks[scan->mark_count++] = (uint32_t)piece->start - 1;
+    scan->marks[scan->mark_count++] = (uint32_t)chunk->start - 1;
     scan->ends[scan->end_count++] = 0;
     return ST_OK;
 }
@@ -75,100 +75,100 @@ static st_status begin_scan(st_text_chunk *piece, const st_record_rules *rules) 
  * Returns the offset after the last complete record. It is clamped to the text's length, because st_text_chunk_find_records may have
  * appended a line break to the last line.
  */
-static size_t find_next(const st_text_chunk *piece) {
-    const size_t next = (uint32_t)(piece->scan.marks[piece->scan.ends[piece->scan.end_count - 1]] + 1);
-    return next < piece->length ? next : piece->length;
+static size_t find_next(const st_text_chunk *chunk) {
+    const size_t next = (uint32_t)(chunk->scan.marks[chunk->scan.ends[chunk->scan.end_count - 1]] + 1);
+    return next < chunk->length ? next : chunk->length;
 }
 
 /* Stores an error for the first NUL byte, and drops its record and all later ones. An error at an earlier offset takes precedence. */
-static void stop_at_nul(st_text_chunk *piece) {
-    const char *text = piece->text, *nul = memchr(text + piece->start, '\0', piece->length - piece->start);
-    if (nul == NULL || (piece->trouble != ST_TROUBLE_NONE && piece->trouble_at < (size_t)(nul - text))) return;
+static void stop_at_nul(st_text_chunk *chunk) {
+    const char *text = chunk->text, *nul = memchr(text + chunk->start, '\0', chunk->length - chunk->start);
+    if (nul == NULL || (chunk->error != ST_CHUNK_ERROR_NONE && chunk->error_at < (size_t)(nul - text))) return;
 
-    while (piece->scan.end_count > 1 && piece->scan.marks[piece->scan.ends[piece->scan.end_count - 1]] > (size_t)(nul - text))
-        piece->scan.end_count--;
-    piece->next = find_next(piece);
-    piece->trouble = ST_TROUBLE_NUL;
-    piece->trouble_at = (size_t)(nul - text);
+    while (chunk->scan.end_count > 1 && chunk->scan.marks[chunk->scan.ends[chunk->scan.end_count - 1]] > (size_t)(nul - text))
+        chunk->scan.end_count--;
+    chunk->next = find_next(chunk);
+    chunk->error = ST_CHUNK_ERROR_NUL;
+    chunk->error_at = (size_t)(nul - text);
 }
 
 /* Whether the SIMD scan, which understands only regular quoting, may have found the wrong field boundaries. */
-static int needs_scalar_scan(const st_text_chunk *piece, const st_record_rules *rules) {
-    const st_scan *scan = &piece->scan;
-    if (scan->needs_care || (piece->is_last && scan->inside != 0)) return 1;
+static int needs_scalar_scan(const st_text_chunk *chunk, const st_record_rules *rules) {
+    const st_scan *scan = &chunk->scan;
+    if (scan->has_irregular_quotes || (chunk->is_last && scan->inside != 0)) return 1;
     if (!scan->has_quotes || scan->quotes != ST_QUOTES_CSV) return 0;
 
     /* Even regular CSV quoting can mislead: a quote may be in a comment, or be escaped with a backslash. */
     const int may_open_in_comment = rules->comment_length > 0;
-    const int may_prefer_escapes = rules->dialect->has_escapes || piece->length > rules->limit;
-    return may_open_in_comment || (may_prefer_escapes && st_has_backslash_quote(piece->text, piece->length));
+    const int may_prefer_escapes = rules->dialect->has_escapes || chunk->length > rules->limit;
+    return may_open_in_comment || (may_prefer_escapes && st_has_backslash_quote(chunk->text, chunk->length));
 }
 
-st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules *rules) {
-    char *text = piece->text;
-    size_t end = piece->length;
-    piece->trouble = ST_TROUBLE_NONE;
-    st_status status = begin_scan(piece, rules);
+st_status st_text_chunk_find_records(st_text_chunk *chunk, const st_record_rules *rules) {
+    char *text = chunk->text;
+    size_t end = chunk->length;
+    chunk->error = ST_CHUNK_ERROR_NONE;
+    st_status status = begin_scan(chunk, rules);
 
     /* Append a line break to the file's last line if it has none, so that the scanners need no special case. */
-    if (piece->is_last && end > piece->start && text[end - 1] != rules->dialect->line_end) text[end++] = rules->dialect->line_end;
-    if (rules->log != NULL && status == ST_OK) status = st_log_chunk_find_lines(piece, rules, end);
-    for (size_t at = piece->start; rules->log == NULL && at < end && status == ST_OK; at += SCANNED_AT_ONCE) {
-        status = st_text_chunk_reserve(piece, rules, SCANNED_AT_ONCE + ST_SCAN_SLACK);
-        if (status == ST_OK) rules->kernels->scan(&piece->scan, text, at, end - at < SCANNED_AT_ONCE ? end : at + SCANNED_AT_ONCE);
+    if (chunk->is_last && end > chunk->start && text[end - 1] != rules->dialect->line_end) text[end++] = rules->dialect->line_end;
+    if (rules->log != NULL && status == ST_OK) status = st_log_chunk_find_lines(chunk, rules, end);
+    for (size_t at = chunk->start; rules->log == NULL && at < end && status == ST_OK; at += SCANNED_AT_ONCE) {
+        status = st_text_chunk_reserve(chunk, rules, SCANNED_AT_ONCE + ST_SCAN_SLACK);
+        if (status == ST_OK) rules->kernels->scan(&chunk->scan, text, at, end - at < SCANNED_AT_ONCE ? end : at + SCANNED_AT_ONCE);
     }
     if (status != ST_OK) return status;
 
-    if (needs_scalar_scan(piece, rules)) {
-        piece->scan.mark_count = piece->scan.end_count = 1;
-        status = st_scan_quoted_records(piece, rules, end);
+    if (needs_scalar_scan(chunk, rules)) {
+        chunk->scan.mark_count = chunk->scan.end_count = 1;
+        status = st_scan_quoted_records(chunk, rules, end);
     }
 
     /* If truncated lines are allowed, a quote that is still open in the last line is not an error. */
-    piece->is_cut_in_quotes = rules->allows_cut_lines && piece->trouble == ST_TROUBLE_OPEN_QUOTE &&
-                              memchr(text + piece->trouble_at, rules->dialect->line_end, piece->length - piece->trouble_at) == NULL;
-    if (piece->is_cut_in_quotes) piece->trouble = ST_TROUBLE_NONE;
-    piece->next = find_next(piece);
-    if (piece->scan.has_nul) stop_at_nul(piece);
+    chunk->is_cut_in_quotes = rules->allows_cut_lines && chunk->error == ST_CHUNK_ERROR_OPEN_QUOTE &&
+                              memchr(text + chunk->error_at, rules->dialect->line_end, chunk->length - chunk->error_at) == NULL;
+    if (chunk->is_cut_in_quotes) chunk->error = ST_CHUNK_ERROR_NONE;
+    chunk->next = find_next(chunk);
+    if (chunk->scan.has_nul) stop_at_nul(chunk);
 
     /* Leave the records beyond the maximum to the next chunk, along with any error, which comes after them. */
-    if (piece->scan.end_count > ST_PIECE_RECORDS + 1) {
-        piece->scan.end_count = ST_PIECE_RECORDS + 1;
-        piece->next = find_next(piece);
-        piece->trouble = ST_TROUBLE_NONE;
+    if (chunk->scan.end_count > ST_CHUNK_RECORDS + 1) {
+        chunk->scan.end_count = ST_CHUNK_RECORDS + 1;
+        chunk->next = find_next(chunk);
+        chunk->error = ST_CHUNK_ERROR_NONE;
     }
     return status;
 }
 
-st_status st_text_chunk_refuse_long(st_text_chunk *piece, const st_record_rules *rules) {
+st_status st_text_chunk_reject_long(st_text_chunk *chunk, const st_record_rules *rules) {
     /* An unclosed quote is a likely cause. The scalar scan finds its offset, for the message. */
-    piece->trouble_at = piece->length;
-    if (piece->scan.has_quotes && piece->scan.quotes == ST_QUOTES_CSV) {
-        piece->scan.mark_count = piece->scan.end_count = 1;
-        const st_status status = st_scan_quoted_records(piece, rules, piece->length);
+    chunk->error_at = chunk->length;
+    if (chunk->scan.has_quotes && chunk->scan.quotes == ST_QUOTES_CSV) {
+        chunk->scan.mark_count = chunk->scan.end_count = 1;
+        const st_status status = st_scan_quoted_records(chunk, rules, chunk->length);
         if (status != ST_OK) return status;
     }
 
-    piece->trouble = ST_TROUBLE_LONG;
-    piece->trouble_length = piece->trouble_at < piece->length ? piece->trouble_at : 0;
-    piece->trouble_at = piece->next;
+    chunk->error = ST_CHUNK_ERROR_LONG;
+    chunk->error_length = chunk->error_at < chunk->length ? chunk->error_at : 0;
+    chunk->error_at = chunk->next;
     return ST_OK;
 }
 
-void st_text_chunk_cut(st_text_chunk *piece, size_t stop) {
-    st_scan *scan = &piece->scan;
+void st_text_chunk_cut(st_text_chunk *chunk, size_t stop) {
+    st_scan *scan = &chunk->scan;
     const size_t all = scan->end_count;
     while (scan->end_count > 1 && (size_t)(uint32_t)(scan->marks[scan->ends[scan->end_count - 2]] + 1) >= stop) scan->end_count--;
-    piece->next = find_next(piece);
+    chunk->next = find_next(chunk);
 
     /* An error in a record that starts at `stop` or later belongs to the next chunk. */
-    if (scan->end_count < all || piece->next >= stop) piece->trouble = ST_TROUBLE_NONE;
+    if (scan->end_count < all || chunk->next >= stop) chunk->error = ST_CHUNK_ERROR_NONE;
 }
 
-int64_t st_text_chunk_lines(const st_text_chunk *piece, const st_record_rules *rules, size_t place) {
-    const char *text = piece->text;
+int64_t st_text_chunk_lines(const st_text_chunk *chunk, const st_record_rules *rules, size_t offset) {
+    const char *text = chunk->text;
     int64_t lines = 0;
-    for (size_t i = piece->start; i < place; i++) lines += text[i] == rules->dialect->line_end;
+    for (size_t i = chunk->start; i < offset; i++) lines += text[i] == rules->dialect->line_end;
     return lines;
 }
 
@@ -222,7 +222,7 @@ static inline const char *find_blank(const char *at, const char *end) {
 }
 
 /* Returns the end of the whitespace-delimited field that starts at `at`, in a record that ends at `end`. Quoted spaces do not end it. */
-static inline const char *end_between_blanks(const st_dialect *dialect, const char *at, const char *end) {
+static inline const char *find_field_end(const st_dialect *dialect, const char *at, const char *end) {
     const char *stop = at;
     if (dialect->quotes != ST_QUOTES_NONE && *at == '"') {
         const char *quote = at + 1;
@@ -234,7 +234,7 @@ static inline const char *end_between_blanks(const st_dialect *dialect, const ch
 }
 
 /* Narrows *text and *length from a whitespace-delimited record to its field at `position`. Returns 0 if there is no such field. */
-static int find_between_blanks(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
+static int find_whitespace_field(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
     const char *at = *text;
     const char *end = at + *length;
     while (end > at && st_is_blank(end[-1])) end--;
@@ -245,7 +245,7 @@ static int find_between_blanks(const st_dialect *dialect, int64_t position, int 
     } else {
         while (at < end && st_is_blank(*at)) at++;
         for (int64_t i = 0; i < position && at < end; i++) {
-            at = end_between_blanks(dialect, at, end);
+            at = find_field_end(dialect, at, end);
             while (at < end && st_is_blank(*at)) at++;
         }
     }
@@ -253,7 +253,7 @@ static int find_between_blanks(const st_dialect *dialect, int64_t position, int 
 
     *text = at;
     const int takes_rest = takes == ST_TAKES_REST || takes == ST_TAKES_AS_IT_STANDS;
-    const char *stop = takes_rest ? end : end_between_blanks(dialect, at, end);
+    const char *stop = takes_rest ? end : find_field_end(dialect, at, end);
     *length = (size_t)(stop - at);
     if (takes == ST_TAKES_FIELD || takes_rest) return 1;
 
@@ -285,8 +285,8 @@ static const char *find_from_end(const st_dialect *dialect, const char *start, c
     for (at = start;; back--) {
         while (at < end && st_is_blank(*at)) at++;
         if (at == end) return back <= 0 ? trailing : NULL;
-        at = end_between_blanks(dialect, at, end);
-        if (back <= 0) trailing = end_between_blanks(dialect, trailing, end);
+        at = find_field_end(dialect, at, end);
+        if (back <= 0) trailing = find_field_end(dialect, trailing, end);
         while (st_is_blank(*trailing)) trailing++;
     }
 }
@@ -305,7 +305,7 @@ static inline int count_words(const st_dialect *dialect, int64_t position, int t
         position = 0;
     }
 
-    return find_between_blanks(dialect, position, takes, text, length);
+    return find_whitespace_field(dialect, position, takes, text, length);
 }
 
 /*
@@ -320,8 +320,8 @@ static int take_cell(const char *cell, size_t size, const char *end, int takes, 
 }
 
 /* Narrows *text and *length from a record of an aligned table to the cell in column `position`. Returns 0 if the cell is empty. */
-__attribute__((noinline)) static int find_by_place(const st_dialect *dialect, int64_t position, int takes, const char **text,
-                                                   size_t *length) {
+__attribute__((noinline)) static int find_aligned_field(const st_dialect *dialect, int64_t position, int takes, const char **text,
+                                                        size_t *length) {
     const char *const end = *text + *length;
     st_aligned_field(&dialect->alignment, position, text, length);
     return take_cell(*text, *length, end, takes, text, length);
@@ -345,7 +345,7 @@ __attribute__((noinline)) static int correct_word(const st_dialect *dialect, int
 
     /*
      * A row with little or no padding may fit the alignment by chance, and then often seems to have empty cells. Keep the word in such a
-     * row, unless the row lacks words, or counting them puts text into a column of numbers.
+     * row, unless the row has fewer words than usual, or has text where the usual rows have a number.
      */
     const int is_ranked = position == dialect->column && dialect->cells.cells != ST_CELLS_NONE;
     const int is_doubtful = cell.length == 0 || st_is_loose_row(dialect, &dialect->alignment, row.text, row.length, is_ranked);
@@ -404,14 +404,14 @@ static inline int find_plain_words(const st_dialect *dialect, int64_t position, 
     return correct_word(dialect, position, takes, row.text, row.length, text, length);
 }
 
-int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules, size_t row, int64_t position, int takes,
+int st_text_chunk_field(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, int64_t position, int takes,
                         const char **text, size_t *length) {
-    const st_scan *scan = &piece->scan;
+    const st_scan *scan = &chunk->scan;
     const st_dialect *dialect = rules->dialect;
-    st_text_chunk_record(piece, rules, row, text, length);
+    st_text_chunk_record(chunk, rules, row, text, length);
 
     if (dialect->delimiter == ST_DELIMITER_BLANKS) {
-        if (dialect->is_placed) return find_by_place(dialect, position, takes, text, length);
+        if (dialect->is_placed) return find_aligned_field(dialect, position, takes, text, length);
         if (position < 0 || takes > ST_TAKES_AS_IT_STANDS || dialect->quotes != ST_QUOTES_NONE)
             return find_in_words(dialect, position, takes, text, length);
         return find_plain_words(dialect, position, takes, text, length);
@@ -423,7 +423,7 @@ int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules
     if (position >= (int64_t)(last - first)) return 0;
 
     const char *record_end = *text + *length;
-    const char *all = piece->text;
+    const char *all = chunk->text;
     const int is_last = takes != ST_TAKES_FIELD || first + (uint32_t)position + 1 == last;
     const char *end = is_last ? record_end : all + scan->marks[first + (uint32_t)position + 1];
     *text = all + (uint32_t)(scan->marks[first + (uint32_t)position] + 1);
@@ -431,13 +431,13 @@ int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules
     return 1;
 }
 
-void st_text_chunk_release(st_text_chunk *piece, const st_host *host) {
-    st_release(host, piece->text, piece->room);
-    st_release(host, piece->scan.marks, piece->mark_room);
-    st_release(host, piece->scan.ends, piece->end_room);
-    st_release(host, piece->log.values, piece->log.capacity);
-    st_release(host, piece->numbers, piece->number_room);
-    st_release(host, piece->keys.bytes, piece->keys.capacity);
-    st_release(host, piece->keys.arrays, piece->keys.array_capacity);
-    st_release(host, piece->keys.field.bytes, piece->keys.field.capacity);
+void st_text_chunk_release(st_text_chunk *chunk, const st_host *host) {
+    st_release(host, chunk->text, chunk->capacity);
+    st_release(host, chunk->scan.marks, chunk->mark_capacity);
+    st_release(host, chunk->scan.ends, chunk->end_capacity);
+    st_release(host, chunk->log.values, chunk->log.capacity);
+    st_release(host, chunk->numbers, chunk->number_capacity);
+    st_release(host, chunk->keys.bytes, chunk->keys.capacity);
+    st_release(host, chunk->keys.arrays, chunk->keys.array_capacity);
+    st_release(host, chunk->keys.field.bytes, chunk->keys.field.capacity);
 }

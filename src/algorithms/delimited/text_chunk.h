@@ -31,7 +31,7 @@ typedef struct st_record_rules {
     const st_log *log;     /* NULL for a table */
     size_t comment_length; /* of dialect->comment; 0 without comments */
     size_t limit;          /* longest record in bytes */
-    int refuses_missing;
+    int rejects_missing;
     int skips_unread;                /* skip cells that are not numbers */
     int is_series, allows_cut_lines; /* see st_delimited_options.is_series */
     /* The header and the lines above it, with their line breaks. A record that repeats one of them is skipped. */
@@ -40,7 +40,7 @@ typedef struct st_record_rules {
     const char *directive; /* the header, if it is a #Fields line; otherwise NULL */
     st_doubt_set watched;  /* the doubts (see doubts.h) to check for, except those that earlier chunks have already raised */
     st_nulls nulls;
-    int takes_wide; /* records may have more fields than line 1 */
+    int allows_extra_fields; /* records may have more fields than line 1 */
     const st_scan_kernels *kernels;
     const char *path;               /* the text of ST_COLUMN_FILE */
     struct st_key_encoder *encoder; /* of the `by` fields; NULL: they are not encoded */
@@ -48,23 +48,23 @@ typedef struct st_record_rules {
 } st_record_rules;
 
 enum {
-    ST_TROUBLE_NONE = 0,
-    ST_TROUBLE_NUL,
+    ST_CHUNK_ERROR_NONE = 0,
+    ST_CHUNK_ERROR_NUL,
     /* A record exceeds the length limit. error_length is the offset of an unclosed quote that may be the cause, or 0. */
-    ST_TROUBLE_LONG,
-    ST_TROUBLE_OPEN_QUOTE,
-    ST_TROUBLE_AFTER_QUOTE, /* text follows a closing quote */
-    ST_TROUBLE_FIELDS,      /* more fields than in line 1 */
-    ST_TROUBLE_DIRECTIVE,   /* a #Fields line differs from the header */
-    ST_TROUBLE_NO_RECORD,   /* a line of a log is not a record */
-    ST_TROUBLE_TIME,        /* the timestamp that options.bucket groups by is missing or invalid */
-    ST_TROUBLE_TEXT,
-    ST_TROUBLE_MISSING,
-    ST_TROUBLE_AMBIGUOUS
+    ST_CHUNK_ERROR_LONG,
+    ST_CHUNK_ERROR_OPEN_QUOTE,
+    ST_CHUNK_ERROR_AFTER_QUOTE, /* text follows a closing quote */
+    ST_CHUNK_ERROR_FIELDS,      /* more fields than in line 1 */
+    ST_CHUNK_ERROR_DIRECTIVE,   /* a #Fields line differs from the header */
+    ST_CHUNK_ERROR_NO_RECORD,   /* a line of a log is not a record */
+    ST_CHUNK_ERROR_TIME,        /* the timestamp that options.bucket groups by is missing or invalid */
+    ST_CHUNK_ERROR_TEXT,
+    ST_CHUNK_ERROR_MISSING,
+    ST_CHUNK_ERROR_AMBIGUOUS
 };
 
 /* Maximum records per chunk, as promised by delimited.h. */
-enum { ST_PIECE_RECORDS = 65536 };
+enum { ST_CHUNK_RECORDS = 65536 };
 
 /* The additional state of a chunk of a structured log (JSON Lines or logfmt). */
 typedef struct st_log_chunk {
@@ -97,19 +97,19 @@ typedef struct st_chunk_keys {
 
 typedef struct st_text_chunk {
     void *text;
-    size_t room;
+    size_t capacity;
     int64_t offset;       /* the position of text[0] in the source */
     size_t start, length; /* the offsets in `text` of the first record and of the end */
     int is_last;          /* the source ends here */
 
     st_scan scan; /* marks[0] and ends[0] are a virtual line break before the first record */
-    size_t mark_room, end_room;
+    size_t mark_capacity, end_capacity;
     size_t next; /* the offset in `text` of the first record that is not in this chunk */
 
-    int trouble;
-    size_t trouble_at;     /* the offset of the error in `text`, from which its line number is computed */
-    size_t trouble_length; /* the length of the bad cell; for ST_CHUNK_ERROR_FIELDS, the record's number of fields */
-    size_t trouble_row;    /* the row of the bad cell */
+    int error;
+    size_t error_at;     /* the offset of the error in `text`, from which its line number is computed */
+    size_t error_length; /* the length of the bad cell; for ST_CHUNK_ERROR_FIELDS, the record's number of fields */
+    size_t error_row;    /* the row of the bad cell */
 
     int64_t lines; /* the number of lines between `start` and `next` */
     int64_t missing;
@@ -129,36 +129,36 @@ typedef struct st_text_chunk {
     st_chunk_keys keys;
     st_column column;
     void *numbers;
-    size_t number_room;
+    size_t number_capacity;
 } st_text_chunk;
 
 /* Reads until the text has `wanted` bytes or the source ends. Can return ST_E_IO or ST_E_MEMORY. */
-st_status st_text_chunk_fill(st_text_chunk *piece, const st_record_rules *rules, const st_source *source, size_t wanted);
+st_status st_text_chunk_fill(st_text_chunk *chunk, const st_record_rules *rules, const st_source *source, size_t wanted);
 
 /* Finds the complete records from chunk->start on. The source's last record needs no line break. Can return ST_E_MEMORY. */
-st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules *rules);
+st_status st_text_chunk_find_records(st_text_chunk *chunk, const st_record_rules *rules);
 
 /* Stores an error in the chunk for the incomplete record at chunk->next, which exceeds the length limit. Can return ST_E_MEMORY. */
-st_status st_text_chunk_refuse_long(st_text_chunk *piece, const st_record_rules *rules);
+st_status st_text_chunk_reject_long(st_text_chunk *chunk, const st_record_rules *rules);
 
 /* Drops the records that begin at `stop` or later. */
-void st_text_chunk_cut(st_text_chunk *piece, size_t stop);
+void st_text_chunk_cut(st_text_chunk *chunk, size_t stop);
 
 /* Parses the column's numbers. Can return ST_E_MEMORY. */
-st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules *rules);
+st_status st_text_chunk_read_numbers(st_text_chunk *chunk, const st_record_rules *rules);
 
 /* Stores an error (ST_CHUNK_ERROR_*) in the chunk. The reader then returns none of the chunk's numbers, not even those before the error. */
-void st_text_chunk_stop(st_text_chunk *piece, int trouble, size_t at, size_t length);
+void st_text_chunk_stop(st_text_chunk *chunk, int error, size_t at, size_t length);
 
 /* Reports a chunk's recorded error, and returns its status. first_line is the line number of the chunk's first record. */
-st_status st_text_chunk_fail(const st_text_chunk *piece, const st_record_rules *rules, const char *file, int64_t first_line);
+st_status st_text_chunk_fail(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, int64_t first_line);
 
 /*
  * Handles a cell that is not a number, and for which parsing returned `kind` (ST_CELL_*). `at` is the offset of its record, and `cell_at`
  * and `length` locate the cell. If the rules tolerate such a cell, counts it as missing and returns 1. Otherwise stores an error in the
  * chunk and returns 0.
  */
-int st_text_chunk_reject(st_text_chunk *piece, const st_record_rules *rules, size_t row, int kind, size_t at, size_t cell_at,
+int st_text_chunk_reject(st_text_chunk *chunk, const st_record_rules *rules, size_t row, int kind, size_t at, size_t cell_at,
                          size_t length);
 
 /*
@@ -166,7 +166,7 @@ int st_text_chunk_reject(st_text_chunk *piece, const st_record_rules *rules, siz
  * `cell` and the offset `at` of its record are saved as the example of each doubt. `raised` has any doubts that the caller has already
  * found.
  */
-void st_text_chunk_inspect(st_text_chunk *piece, const char *cell, size_t length, double value, size_t at, st_doubt_set raised);
+void st_text_chunk_inspect(st_text_chunk *chunk, const char *cell, size_t length, double value, size_t at, st_doubt_set raised);
 
 static inline int st_is_comment(const st_record_rules *rules, const char *line, size_t length) {
     const size_t bytes = rules->comment_length;
@@ -174,14 +174,14 @@ static inline int st_is_comment(const st_record_rules *rules, const char *line, 
 }
 
 /* Returns the number of line breaks between the start of the chunk's first record and `offset`. */
-int64_t st_text_chunk_lines(const st_text_chunk *piece, const st_record_rules *rules, size_t place);
+int64_t st_text_chunk_lines(const st_text_chunk *chunk, const st_record_rules *rules, size_t offset);
 
 /* Gets the text of record `row`, verbatim but without its line break. `row` is as in column.rows. */
-static inline void st_text_chunk_record(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **text,
+static inline void st_text_chunk_record(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char **text,
                                         size_t *length) {
-    const st_scan *scan = &piece->scan;
+    const st_scan *scan = &chunk->scan;
     const uint32_t begin = scan->marks[scan->ends[row]] + 1, end = scan->marks[scan->ends[row + 1]];
-    const char *const record = (const char *)piece->text + begin;
+    const char *const record = (const char *)chunk->text + begin;
     size_t size = end - begin;
     while (size > 0 && record[size - 1] == '\r' && rules->dialect->line_end == '\n') size--;
     *text = record;
@@ -192,7 +192,7 @@ static inline void st_text_chunk_record(const st_text_chunk *piece, const st_rec
  * Gets the field at `position` of record `row`, including its quotes. Returns 0 if the record lacks that field. `takes` (ST_TAKES_*) says
  * how far the field extends.
  */
-int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules, size_t row, int64_t position, int takes,
+int st_text_chunk_field(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, int64_t position, int takes,
                         const char **text, size_t *length);
 
 /*
@@ -200,12 +200,12 @@ int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules
  * the length of the timestamp, or 0 if either cell is missing.
  */
 enum { ST_JOINED_BYTES = 2 * 64 + 1 + ST_CELL_SLACK };
-size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules *rules, size_t row, char joined[ST_JOINED_BYTES]);
+size_t st_text_chunk_join_time(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, char joined[ST_JOINED_BYTES]);
 
 /* Finds and parses the cell of record `row` in the ranked column, and returns ST_CELL_*. A record that is too short has a missing cell. */
-int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
+int st_text_chunk_number(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
                          double *value, uint32_t *rest);
 
-void st_text_chunk_release(st_text_chunk *piece, const st_host *host);
+void st_text_chunk_release(st_text_chunk *chunk, const st_host *host);
 
 #endif

@@ -15,7 +15,7 @@ struct st_text_reader {
     st_delimited *records;
     int has_labels;
     void *values, *labels, *text;
-    size_t value_room, label_room, text_room;
+    size_t value_capacity, label_capacity, text_capacity;
     st_status failed; /* the first failure, which every later call repeats */
     char message[ST_MESSAGE_BYTES];
 };
@@ -50,7 +50,7 @@ st_status st_text_open(const st_host *host, const char *path, const st_text_opti
     if (reader == NULL) return st_fail(ST_E_MEMORY, "no memory for a text reader");
     reader->host = resolved;
     reader->has_labels = own.show != NULL;
-    status = st_delimited_open_tuned(host, path, &records, &(st_delimited_tuning){.takes_wide = 1}, &reader->records);
+    status = st_delimited_open_tuned(host, path, &records, &(st_delimited_tuning){.allows_extra_fields = 1}, &reader->records);
     if (status == ST_OK) status = check_label(reader);
     if (status != ST_OK) {
         st_text_close(reader);
@@ -62,7 +62,7 @@ st_status st_text_open(const st_host *host, const char *path, const st_text_opti
 
 /* Combines each value with its remainder. The sum is rounded only once, so the result is the double nearest to the exact number. */
 static st_status copy_values(st_text_reader *reader, const st_delimited_block *block) {
-    const st_status status = st_grow(&reader->host, &reader->values, &reader->value_room, (size_t)block->count * sizeof(double));
+    const st_status status = st_grow(&reader->host, &reader->values, &reader->value_capacity, (size_t)block->count * sizeof(double));
     if (status != ST_OK) return status;
     double *values = reader->values;
     for (int64_t i = 0; i < block->count; i++) values[i] = block->values[i] + block->rests[i];
@@ -71,12 +71,12 @@ static st_status copy_values(st_text_reader *reader, const st_delimited_block *b
 
 static st_status copy_labels(st_text_reader *reader, int64_t count) {
     size_t used = 0;
-    st_status status = st_grow(&reader->host, &reader->labels, &reader->label_room, (size_t)count * sizeof(char *));
+    st_status status = st_grow(&reader->host, &reader->labels, &reader->label_capacity, (size_t)count * sizeof(char *));
     for (int64_t i = 0; i < count && status == ST_OK; i++) {
         const char *text;
         int64_t length;
         status = st_delimited_text(reader->records, i, 0, &text, &length);
-        if (status == ST_OK) status = st_grow(&reader->host, &reader->text, &reader->text_room, used + (size_t)length + 1);
+        if (status == ST_OK) status = st_grow(&reader->host, &reader->text, &reader->text_capacity, used + (size_t)length + 1);
         if (status != ST_OK) break;
         memcpy((char *)reader->text + used, text, (size_t)length);
         used += (size_t)length;
@@ -123,8 +123,8 @@ void st_text_close(st_text_reader *reader) {
     if (reader == NULL) return;
     st_delimited_close(reader->records);
     const st_host host = reader->host;
-    st_release(&host, reader->values, reader->value_room);
-    st_release(&host, reader->labels, reader->label_room);
-    st_release(&host, reader->text, reader->text_room);
+    st_release(&host, reader->values, reader->value_capacity);
+    st_release(&host, reader->labels, reader->label_capacity);
+    st_release(&host, reader->text, reader->text_capacity);
     st_release(&host, reader, sizeof *reader);
 }

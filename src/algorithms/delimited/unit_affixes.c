@@ -52,10 +52,10 @@ static int is_currency_sign(const char *text, size_t length) {
  * Whether text is a percent sign, a currency sign or a three-letter code, which may precede or follow a number. If `is_suffix` is set,
  * seconds and their fractions, degrees Celsius or Fahrenheit, and per mille are accepted too. For sizes, see size_units.h.
  */
-static int is_measure(const char *text, size_t length, int is_behind) {
+static int is_measure(const char *text, size_t length, int is_suffix) {
     static const char *const words[] = {"s", "ms", "us", "\u00b5s", "\u03bcs", "ns", "\u00b0C", "\u00b0F", "\u2030"};
     if ((length == 1 && text[0] == '%') || is_currency_sign(text, length)) return 1;
-    for (size_t i = 0; is_behind && i < sizeof words / sizeof words[0]; i++)
+    for (size_t i = 0; is_suffix && i < sizeof words / sizeof words[0]; i++)
         if (strlen(words[i]) == length && memcmp(text, words[i], length) == 0) return 1;
     return is_code(text, length);
 }
@@ -156,16 +156,16 @@ size_t st_measure_take(const char *text, size_t length, char bare[ST_MEASURED_BY
         length -= before;
         if (sign == 0) sign = take_sign(&text, &length);
     }
-    size_t behind = count_suffix(text, length);
-    if (behind == length) return 0;
-    behind -= behind > 0 && (text[length - behind] == ')' || text[length - behind] == '-');
-    if (behind > 0) {
-        const char *const suffix = text + length - behind, *name = suffix;
-        size_t size = behind;
+    size_t suffix_length = count_suffix(text, length);
+    if (suffix_length == length) return 0;
+    suffix_length -= suffix_length > 0 && (text[length - suffix_length] == ')' || text[length - suffix_length] == '-');
+    if (suffix_length > 0) {
+        const char *const suffix = text + length - suffix_length, *name = suffix;
+        size_t size = suffix_length;
         trim(&name, &size);
         if (*measure != 0 || !(is_measure(name, size, 1) || is_physical(name, size, name > suffix))) return 0;
         *measure = number_of(name, size);
-        length -= behind;
+        length -= suffix_length;
     }
     negations += take_negation(&text, &length);
     if (negations > (sign == 0) || (negations > 0 && (text[0] == '-' || text[0] == '+'))) return 0;

@@ -10,7 +10,7 @@
 #include "delimited/unit_words.h"
 
 /* Whether the column has durations: its type says so, or its unit is s, ms, us or ns. The u may also be a micro sign or a Greek mu. */
-static int has_spans(const st_cell_rules *rules) {
+static int has_durations(const st_cell_rules *rules) {
     if (rules->cells != ST_CELLS_NUMBERS || (rules->measure & 0xff) != 's') return rules->cells == ST_CELLS_DURATIONS;
     const uint64_t prefix = rules->measure >> 8;
     return prefix == 0 || prefix == 'm' || prefix == 'u' || prefix == 'n' || prefix == 0xc2b5 || prefix == 0xcebc;
@@ -19,7 +19,7 @@ static int has_spans(const st_cell_rules *rules) {
 static int has_zones(const st_dialect *dialect) { return dialect->cells.cells == ST_CELLS_DATES && dialect->delimiter == ' '; }
 
 int st_units_are_counted(const st_dialect *dialect) {
-    return has_spans(&dialect->cells) || dialect->cells.cells == ST_CELLS_UNITS || dialect->next_unit != 0 || has_zones(dialect);
+    return has_durations(&dialect->cells) || dialect->cells.cells == ST_CELLS_UNITS || dialect->next_unit != 0 || has_zones(dialect);
 }
 
 /* Whether a duration is a single number with the unit `wanted`. For seconds, 12s is, but 5m12s is not. */
@@ -39,7 +39,7 @@ static int has_measure(const char *cell, size_t length, uint64_t wanted) {
 void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, const char *cell, size_t length, double value) {
     const st_cell_rules *rules = &dialect->cells;
     const int is_size = rules->cells == ST_CELLS_UNITS;
-    if ((!is_size && !has_spans(rules)) || value == 0 || !isfinite(value)) return; /* zero, infinity and NaN are the same in any unit */
+    if ((!is_size && !has_durations(rules)) || value == 0 || !isfinite(value)) return; /* zero, infinity and NaN are the same in any unit */
     for (size_t i = 1; dialect->is_placed && i < length; i++)
         if (cell[i - 1] == ' ' && (cell[i] == '(' || cell[i] == '/')) length = i; /* a remark follows */
     while (length > 0 && (unsigned char)cell[length - 1] <= ' ') length--;
