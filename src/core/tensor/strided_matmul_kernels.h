@@ -12,8 +12,8 @@ enum { ST_DOUBLE_ROWS = 8, ST_DOUBLE_COLS = 16 };
 
 typedef struct st_product_kernels {
     /* These transpose a rows x cols matrix: to[col * to_stride + row] = from[row * stride + col]. */
-    void (*turn_f32)(size_t rows, size_t cols, const float *from, size_t stride, float *to, size_t to_stride);
-    void (*turn_f64)(size_t rows, size_t cols, const double *from, size_t stride, double *to, size_t to_stride);
+    void (*transpose_f32)(size_t rows, size_t cols, const float *from, size_t stride, float *to, size_t to_stride);
+    void (*transpose_f64)(size_t rows, size_t cols, const double *from, size_t stride, double *to, size_t to_stride);
     /*
      * Multiplies packed operands into one tile of doubles, with up to ST_DOUBLE_ROWS rows and ST_DOUBLE_COLS columns. It adds to `out` if
      * `add` is set. This is the double-precision version of st_matmul_kernel's `tile`.
@@ -31,9 +31,9 @@ const st_product_kernels *st_product_kernels_for(st_isa isa);
 static inline void st_turn(const st_product_kernels *kernels, size_t size, size_t rows, size_t cols, const void *from, size_t stride,
                            void *to, size_t to_stride) {
     if (size == sizeof(float))
-        kernels->turn_f32(rows, cols, from, stride, to, to_stride);
+        kernels->transpose_f32(rows, cols, from, stride, to, to_stride);
     else
-        kernels->turn_f64(rows, cols, from, stride, to, to_stride);
+        kernels->transpose_f64(rows, cols, from, stride, to, to_stride);
 }
 
 extern const st_product_kernels st_product_kernels_portable, st_product_kernels_avx2, st_product_kernels_avx512;

@@ -162,9 +162,9 @@ static void transpose(const transfer *t, const void *from, void *to) {
     const st_product_kernels *kernels = st_product_kernels_for(t->tape->resources->isa);
     const loop along = t->loops[0], across = t->loops[1];
     if (t->size == sizeof(float))
-        kernels->turn_f32((size_t)along.size, (size_t)across.size, from, (size_t)along.from, to, (size_t)across.to);
+        kernels->transpose_f32((size_t)along.size, (size_t)across.size, from, (size_t)along.from, to, (size_t)across.to);
     else
-        kernels->turn_f64((size_t)along.size, (size_t)across.size, from, (size_t)along.from, to, (size_t)across.to);
+        kernels->transpose_f64((size_t)along.size, (size_t)across.size, from, (size_t)along.from, to, (size_t)across.to);
 }
 
 static void run_loops(const transfer *t, int32_t count, const char *from, char *to) {
