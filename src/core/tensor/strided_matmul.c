@@ -75,7 +75,7 @@ static void pack_right(const work *w, size_t depth, size_t cols, const char *fro
 
     /* A column-major b is transposed. */
     if (cols < w->tile_cols) memset(to, 0, depth * width);
-    st_turn(w->kernels, w->size, cols, depth, from, w->p.b.col, to, w->tile_cols);
+    st_transpose_matrix(w->kernels, w->size, cols, depth, from, w->p.b.col, to, w->tile_cols);
 }
 
 /*
@@ -102,7 +102,7 @@ static void pack_left(const work *w, size_t rows, size_t depth, const char *from
         for (size_t row = 0; row < rows; row++)
             memcpy(to + row * ST_MATMUL_PITCH * w->size, from + row * w->p.a.row * w->size, depth * w->size);
     else
-        st_turn(w->kernels, w->size, depth, rows, from, w->p.a.col, to, ST_MATMUL_PITCH);
+        st_transpose_matrix(w->kernels, w->size, depth, rows, from, w->p.a.col, to, ST_MATMUL_PITCH);
 }
 
 /* ---- tiles ------------------------------------------------------------------------------------------------------------ */

@@ -28,8 +28,8 @@ typedef struct st_product_kernels {
 const st_product_kernels *st_product_kernels_for(st_isa isa);
 
 /* Transposes a matrix of `size`-byte elements. */
-static inline void st_turn(const st_product_kernels *kernels, size_t size, size_t rows, size_t cols, const void *from, size_t stride,
-                           void *to, size_t to_stride) {
+static inline void st_transpose_matrix(const st_product_kernels *kernels, size_t size, size_t rows, size_t cols, const void *from,
+                                       size_t stride, void *to, size_t to_stride) {
     if (size == sizeof(float))
         kernels->transpose_f32(rows, cols, from, stride, to, to_stride);
     else

@@ -87,12 +87,12 @@ static void turn_exchanged(const work *w, size_t first_output, size_t outputs, s
         if (all_taps == 1) {
             memcpy(to, from, outputs * c->size);
         } else if (taps == all_taps) {
-            st_turn(w->turning, c->size, outputs, taps, from, taps, to, w->block);
+            st_transpose_matrix(w->turning, c->size, outputs, taps, from, taps, to, w->block);
         } else {
             for (size_t i = 0; i < c->rows; i++)
                 for (size_t j = 0; j < c->cols; j++)
-                    st_turn(w->turning, c->size, outputs, 1, from + (i * whole->cols + j) * whole->stride * c->size, all_taps,
-                            to + (i * c->cols + j) * row, w->block);
+                    st_transpose_matrix(w->turning, c->size, outputs, 1, from + (i * whole->cols + j) * whole->stride * c->size, all_taps,
+                                        to + (i * c->cols + j) * row, w->block);
         }
         to += taps * row;
     }
@@ -125,10 +125,10 @@ static void place_block(const work *w, const piece *p, size_t first_output, size
         const char *sums = p->sums + image * (w->woven > 1 ? 1 : places) * w->block * c->size;
         char *to = w->y + ((p->image + image) * c->y_image + first_output * plane + p->line * line_step) * c->size;
         if (!adds) {
-            st_turn(w->turning, c->size, places, outputs, sums, w->woven * w->block, to, plane);
+            st_transpose_matrix(w->turning, c->size, places, outputs, sums, w->woven * w->block, to, plane);
             continue;
         }
-        st_turn(w->turning, c->size, places, outputs, sums, w->woven * w->block, turned, places);
+        st_transpose_matrix(w->turning, c->size, places, outputs, sums, w->woven * w->block, turned, places);
         for (size_t i = 0; i < outputs; i++) add_to_plane(w, p->lines, turned + i * places * c->size, to + i * plane * c->size);
     }
 }
@@ -171,8 +171,8 @@ static void convolve_block(const work *w, const piece *p, size_t first_output) {
         if (w->back != NULL)
             turn_exchanged(w, first_output, outputs, first, depth, p->weights);
         else
-            st_turn(w->turning, c->size, outputs, depth, c->weight + (first_output * w->terms + first) * c->size, w->terms, p->weights,
-                    w->block);
+            st_transpose_matrix(w->turning, c->size, outputs, depth, c->weight + (first_output * w->terms + first) * c->size, w->terms,
+                                p->weights, w->block);
         add_terms(w, p, first, depth, next_weights(w, first_output, first + depth));
     }
     place_block(w, p, first_output, outputs);
@@ -194,7 +194,7 @@ static void convolve_item(void *argument, int64_t item, int32_t worker) {
     char *apart = w->woven > 1 ? p.copy + w->copy_bytes / 2 : p.copy;
     for (size_t image = 0; image < p.images; image++)
         st_copy_planes(&copy, c->size, c->x + (p.image + image) * c->x_image * c->size, apart + image * padded * c->size);
-    if (w->woven > 1) st_turn(w->turning, c->size, w->woven, padded, apart, padded, p.copy, w->woven);
+    if (w->woven > 1) st_transpose_matrix(w->turning, c->size, w->woven, padded, apart, padded, p.copy, w->woven);
     for (size_t block = st_part_begin(group, w->groups, blocks); block < st_part_begin(group + 1, w->groups, blocks); block++)
         convolve_block(w, &p, block * w->block);
 }

@@ -399,7 +399,7 @@ typedef struct to_weights {
 /* Transposes a matrix: to[col][row] = from[row][col]. Each row of the result is padded with zeros to to_stride elements. */
 static void turn(const to_weights *f, size_t rows, size_t cols, const char *from, size_t stride, char *to, size_t to_stride) {
     if (rows < to_stride) memset(to, 0, cols * to_stride * f->c.size);
-    st_turn(f->turning, f->c.size, rows, cols, from, stride, to, to_stride);
+    st_transpose_matrix(f->turning, f->c.size, rows, cols, from, stride, to, to_stride);
 }
 
 static void correlate_band(const to_weights *f, size_t lines, const char *x, const char *dy, char *sums) {

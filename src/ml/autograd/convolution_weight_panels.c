@@ -57,9 +57,9 @@ static void pack_dy(void *argument, int64_t block, int32_t worker) {
     (void)worker;
     if (outputs < w->block) memset(panel, 0, w->pixels * w->block * c->size);
     for (size_t image = 0; image < w->images; image++)
-        st_turn(w->turning, c->size, outputs, pixels,
-                c->dy + ((w->image + image) * c->y_image + first * plane + w->line * c->out_width) * c->size, plane,
-                panel + image * pixels * w->block * c->size, w->block);
+        st_transpose_matrix(w->turning, c->size, outputs, pixels,
+                            c->dy + ((w->image + image) * c->y_image + first * plane + w->line * c->out_width) * c->size, plane,
+                            panel + image * pixels * w->block * c->size, w->block);
 }
 
 /* Copies one row of one channel to every `tile`-th element of a line of a panel. */
@@ -131,10 +131,10 @@ static void store_sums(const work *w, size_t channels, size_t outputs, char *sum
             for (size_t channel = first; channel < st_min(first + w->tile, channels); channel++, from += row)
                 memcpy(ordered + (channel * w->taps + tap) * row, from, row);
     if (!w->add) {
-        st_turn(w->turning, c->size, terms, outputs, ordered, w->block, dw, dw_row);
+        st_transpose_matrix(w->turning, c->size, terms, outputs, ordered, w->block, dw, dw_row);
         return;
     }
-    st_turn(w->turning, c->size, terms, outputs, ordered, w->block, sums, terms);
+    st_transpose_matrix(w->turning, c->size, terms, outputs, ordered, w->block, sums, terms);
     for (size_t output = 0; output < outputs; output++)
         c->tape->kernels->add_scaled(terms, 1, sums + output * terms * c->size, dw + output * dw_row * c->size, w->add);
 }

@@ -87,11 +87,11 @@ static void cover_inputs(const work *w, piece *p, size_t band) {
 static void to_lanes(const work *w, const piece *p, size_t elements, const char *planes, size_t stride, char *lanes) {
     const st_convolution *c = w->c;
     if (p->count < c->kernels->lanes) memset(lanes, 0, elements * c->kernels->lanes * c->size);
-    if (elements > 0) st_turn(w->transposing, c->size, p->count, elements, planes, stride, lanes, c->kernels->lanes);
+    if (elements > 0) st_transpose_matrix(w->transposing, c->size, p->count, elements, planes, stride, lanes, c->kernels->lanes);
 }
 
 static void to_planes(const work *w, const piece *p, size_t elements, const char *lanes, char *planes, size_t stride) {
-    st_turn(w->transposing, w->c->size, elements, p->count, lanes, w->c->kernels->lanes, planes, stride);
+    st_transpose_matrix(w->transposing, w->c->size, elements, p->count, lanes, w->c->kernels->lanes, planes, stride);
 }
 
 static size_t x_offset(const work *w, const piece *p) {
