@@ -16,10 +16,17 @@
 #include "robust/stable_order.h"
 
 /* A plane is one column of a batch of rows. Its stride is an odd number of cache lines, so that planes use different cache sets. */
-enum { BATCH_ROWS = ST_NETWORK_MIN_BATCH, PLANE_STRIDE = BATCH_ROWS + 8, LINE_BYTES = 64 };
+enum {
+    LINE_BYTES = 64,                                        /* of a cache line */
+    BATCH_ROWS = ST_NETWORK_MIN_BATCH,                      /* the rows that are sorted together */
+    PLANE_STRIDE = BATCH_ROWS + LINE_BYTES / sizeof(double) /* in doubles */
+};
 
-/* The rows that are sorted without a network. Every vector has two lanes. Shorter rows have a cheap network. */
-enum { MAX_LONE_ROWS = 2, MIN_LONE_COLS = 64 };
+/* Lone rows are sorted without a network. */
+enum {
+    MAX_LONE_ROWS = 2, /* every vector has at least two lanes, so one vector holds these rows */
+    MIN_LONE_COLS = 64 /* shorter rows have a cheap network */
+};
 
 typedef struct batch_memory {
     double lower[BATCH_ROWS], upper[BATCH_ROWS], kept_lower[BATCH_ROWS], kept_upper[BATCH_ROWS];
@@ -58,10 +65,11 @@ static void load(const st_clip_job *job, size_t first, size_t rows, batch_memory
     for (size_t col = 0; col < (size_t)request->cols; col++) {
         const char *from = st_clip_input(job, first, col);
         double *plane = memory->elements + col * PLANE_STRIDE;
+
         if (request->row_stride == 1)
             for (size_t at = 0; at < bytes; at += LINE_BYTES) __builtin_prefetch((const void *)((uintptr_t)from + 2 * bytes + at), 0, 2);
         job->kernels->convert(request->dtype, from, (ptrdiff_t)request->row_stride, rows, plane);
-        if (rows < BATCH_ROWS) memset(plane + rows, 0xff, LINE_BYTES); /* no vector reads further */
+        if (rows < BATCH_ROWS) memset(plane + rows, 0xff, LINE_BYTES); /* all ones is a NaN; no vector reads further */
     }
 }
 
@@ -74,7 +82,8 @@ static void mark_planes(const st_clip_job *job, size_t first, size_t rows, const
 /* Clips a sorted batch, and stores the bounds of its rows. Returns the bounds that decide which elements are marked. */
 static st_clip_bounds clip_batch(const st_clip_job *job, size_t first, size_t rows, const st_network_batch *sorted, batch_memory *memory,
                                  st_clip_summary *summary) {
-    const st_clip_bounds last = {memory->lower, memory->upper}, kept = {memory->kept_lower, memory->kept_upper};
+    const st_clip_bounds last = {memory->lower, memory->upper};
+    const st_clip_bounds kept = {memory->kept_lower, memory->kept_upper};
     const int64_t iterations = job->kernels->clip_sorted(&job->request, sorted, last, kept);
     memcpy(job->bounds.lower + first, last.lower, rows * sizeof(double));
     memcpy(job->bounds.upper + first, last.upper, rows * sizeof(double));
@@ -95,11 +104,14 @@ static size_t sort_into_lane(const st_stable_sorter *sorter, const double *x, si
 /* The memory of the planes holds one tile, the converted rows and the sort's words, which is less than half of it. */
 static st_status clip_lone_rows(const st_clip_job *job, size_t first, size_t rows, batch_memory *memory, st_clip_summary *summary) {
     ST_NOTE_PATH("robust/clipped_alone");
-    const size_t cols = (size_t)job->request.cols, height = cols + cols % 2;
+    const size_t cols = (size_t)job->request.cols;
+    const size_t height = cols + cols % 2;
     const size_t lanes = st_quantile_kernels_for(job->resources->isa)->vector_bytes / sizeof(double);
-    double *const tile = memory->elements, *const converted = tile + height * lanes;
+    double *const tile = memory->elements;
+    double *const converted = tile + height * lanes;
     uint64_t *const words = (uint64_t *)(void *)(converted + rows * cols);
     _Alignas(ST_MAX_VECTOR_BYTES) int64_t nans[ST_MAX_VECTOR_BYTES / sizeof(double)] = {0};
+
     for (size_t i = 0; i < height * lanes; i++) tile[i] = (double)INFINITY;
     for (size_t lane = 0; lane < lanes; lane++) nans[lane] = (int64_t)cols;
 
@@ -127,6 +139,7 @@ st_status st_clip_short_rows(const st_clip_job *job, size_t first, size_t rows, 
     ST_NOTE_PATH("robust/clipped_lanes");
     const st_network_spec spec = network_for(job);
     st_network *network = st_network_init(&spec, scratch + batch_bytes(job));
+
     for (size_t col = 0; col < spec.cols; col++) memory->planes[col] = memory->elements + col * PLANE_STRIDE;
     for (const size_t end = first + rows; first < end; first += BATCH_ROWS) {
         const size_t count = end - first < BATCH_ROWS ? end - first : BATCH_ROWS;

@@ -36,10 +36,12 @@ typedef struct quantile_job {
     char *values; /* at the ranks */
 } quantile_job;
 
+/* The callback of st_wanted_ranks. Lists no rank if the quantiles are NaN. */
 static void place_ranks(st_wanted_ranks *wanted) {
     quantile_job *job = (quantile_job *)wanted;
     wanted->count = 0;
     if (wanted->numbers <= job->fillers || (wanted->numbers < job->column.row.count && !job->omits_nan)) return;
+
     st_quantile_points_set(&job->points, (int64_t)(wanted->numbers - job->fillers));
     wanted->count = (size_t)st_quantile_points_ranks(&job->points, wanted->ranks);
     for (size_t i = 0; i < wanted->count; i++) wanted->ranks[i] += (int64_t)job->fillers;
@@ -54,12 +56,14 @@ static st_status worded(st_status status) {
 }
 
 static st_status find_by_buckets(quantile_job *job) {
-    enum { MIN_ROWS_PER_QUANTILE = 64 }; /* as in statistic_methods.c */
+    enum { MIN_ROWS_PER_QUANTILE = 64 }; /* with fewer rows, a copy is used; as in statistic_methods.c */
     const st_bucket_row *row = &job->column.row;
     if ((size_t)job->points.count > row->count / MIN_ROWS_PER_QUANTILE) return ST_E_UNSUPPORTED;
+
     const st_status status = worded(st_bucket_select(&job->column.call, row, 0, &job->wanted));
     if (status != ST_OK) return status;
     ST_NOTE_PATH("column/buckets");
+
     const st_order order = st_order_of(row->dtype, 0, ST_NAN_GREATEST);
     for (size_t i = 0; i < job->wanted.count; i++)
         st_store_bits(row->size, st_bits_of(&order, job->wanted.keys[i]), job->values + i * row->size);
@@ -79,6 +83,7 @@ static st_status find_in_copy(quantile_job *job, const char *copy) {
     const st_order order = st_order_of(row->dtype, 0, ST_NAN_GREATEST);
     const size_t nans = st_is_float(row->dtype) ? job->column.call.cpu.count(&order, copy, 1, row->count, order.nan_key, order.nan_key) : 0;
     st_place_ranks(&job->wanted, row->count - nans);
+
     st_order_statistics_request request;
     st_order_statistics_request_init(&request, 1, (int64_t)row->count, (int64_t)job->wanted.count);
     request.dtype = row->dtype;
@@ -91,6 +96,7 @@ static st_status find_by_copying(quantile_job *job) {
     const st_bucket_row *row = &job->column.row;
     char *copy = st_column_allocate(&job->column, row->count, row->size);
     if (copy == NULL) return ST_E_MEMORY;
+
     ST_NOTE_PATH("column/quantiles_of_copy");
     st_status status = st_column_copy(&job->column, copy);
     if (status == ST_OK) status = find_in_copy(job, copy);
@@ -102,10 +108,11 @@ static st_status find_by_copying(quantile_job *job) {
 
 /* Returns the first of the first `count` rows that is null or NaN, or `count`. */
 static size_t first_missing_row(const st_column *column, size_t count) {
-    enum { BLOCK = 512 };
+    enum { BLOCK = 512 }; /* the rows that are read at a time */
     int64_t null = (int64_t)count;
     if (column->nulls > 0) st_chunked_find_nulls(&column->chunked, 1, &null);
     const size_t end = st_min((size_t)null, count);
+
     const st_order order = st_order_of(column->row.dtype, 0, ST_NAN_GREATEST);
     uint64_t buffer[BLOCK];
     for (size_t first = 0; first < end && st_is_float(column->row.dtype); first += BLOCK) {
@@ -118,7 +125,7 @@ static size_t first_missing_row(const st_column *column, size_t count) {
 
 /* Columns with NaN usually have one near the start. Looking there costs little beside the pass that it may spare. */
 static int is_known_to_give_nan(const quantile_job *job) {
-    enum { EARLY = 4096 };
+    enum { EARLY = 4096 }; /* the first rows, which are searched for a NaN */
     const st_column *column = &job->column;
     if (job->omits_nan) return column->nulls == column->row.count;
     return column->nulls > 0 || (column->row.count >= ST_MIN_SAMPLED_ROWS && first_missing_row(column, EARLY) < EARLY);
@@ -128,14 +135,18 @@ static int is_known_to_give_nan(const quantile_job *job) {
 
 static st_status find_and_write(quantile_job *job, const st_quantile_request *request, char *values, int64_t *ranked) {
     const st_column *column = &job->column;
+    /* ST_E_UNSUPPORTED passes the column on to the next method. */
     st_status status = is_known_to_give_nan(job) ? ST_OK : ST_E_UNSUPPORTED;
     if (status == ST_E_UNSUPPORTED && column->row.count >= ST_MIN_SAMPLED_ROWS) status = find_in_place(job);
     if (status == ST_E_UNSUPPORTED) status = find_by_copying(job);
     if (status != ST_OK) return status;
+
+    /* Without ranks, the quantiles are NaN, which may be an error. */
     if (job->wanted.count == 0) {
         st_quantile_points_clear(&job->points, values, request->value_stride);
         return request->nan == ST_QUANTILE_NAN_REFUSED ? st_column_refuse_row(first_missing_row(column, column->row.count)) : ST_OK;
     }
+
     for (size_t i = 0; i < job->wanted.count; i++) job->wanted.ranks[i] -= (int64_t)job->fillers;
     st_quantile_points_write(&job->points, job->wanted.ranks, job->values, values, request->value_stride);
     if (ranked != NULL) *ranked = (int64_t)(job->wanted.numbers - job->fillers);
@@ -143,18 +154,26 @@ static st_status find_and_write(quantile_job *job, const st_quantile_request *re
 }
 
 static st_status run(quantile_job *job, const st_quantile_request *request, const double *q, char *values, int64_t *ranked) {
-    /* A quantile has a point and a place in the sorted list, and each of its two ranks has a key and a value. */
-    const size_t count = (size_t)request->count, bytes = sizeof(st_quantile_point) + 8 * sizeof(int64_t);
+    /* One allocation has these arrays, one after the other. Each starts at this many 8-byte words per quantile from `order`. */
+    enum {
+        KEYS_AT = 3,   /* after `order` and the two ranks of each quantile */
+        VALUES_AT = 5, /* after the keys of both ranks */
+        POINTS_AT = 7  /* after their values */
+    };
+    const size_t count = (size_t)request->count;
+    const size_t bytes = sizeof(st_quantile_point) + (1 + POINTS_AT) * sizeof(int64_t); /* the sorted q precede `order` */
     double *sorted = st_column_allocate(&job->column, count, bytes);
     if (sorted == NULL) return ST_E_MEMORY;
+
     int64_t *order = (int64_t *)(sorted + count);
-    job->wanted = (st_wanted_ranks){.place = place_ranks, .ranks = order + count, .keys = (uint64_t *)(order + 3 * count)};
-    job->values = (char *)(order + 5 * count);
-    job->points.points = (st_quantile_point *)(order + 7 * count);
+    job->wanted = (st_wanted_ranks){.place = place_ranks, .ranks = order + count, .keys = (uint64_t *)(order + KEYS_AT * count)};
+    job->values = (char *)(order + VALUES_AT * count);
+    job->points.points = (st_quantile_point *)(order + POINTS_AT * count);
     job->points.q = sorted;
     job->points.order = order;
     st_quantile_points_sort(q, request->count, sorted, order, job->wanted.ranks);
     job->fillers = st_is_float(request->dtype) ? 0 : job->column.nulls;
+
     st_stoppable call;
     st_stoppable_begin(&call, &job->column.call.resources->stops);
     const st_status status = st_stoppable_end(&call, find_and_write(job, request, values, ranked));
@@ -165,10 +184,12 @@ static st_status run(quantile_job *job, const st_quantile_request *request, cons
 static st_status check(const st_context *context, const st_quantile_request *request, const double *q, st_dtype result, void *values) {
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_quantile_request, request) != ST_OK) return ST_E_ARGUMENT;
+
     st_quantile_request one_row = *request;
     one_row.rows = one_row.cols = one_row.row_stride = one_row.col_stride = one_row.value_row_stride = 1;
     const st_status status = st_quantiles_check(context, &one_row, &one_row, q, values); /* the chunks are checked later */
     if (status != ST_OK) return status;
+
     if (request->device != NULL && strcmp(request->device, "auto") != 0 && strcmp(request->device, "cpu") != 0)
         return st_fail(ST_E_ARGUMENT, "device is %s, but chunks are read on the CPU; use \"cpu\"", request->device);
     if (result != ST_F64 && result != st_quantile_dtype(request->dtype, request->method))
@@ -183,9 +204,11 @@ st_status st_column_quantiles(st_context *context, const st_quantile_request *re
     context = st_context_or_default(context);
     st_status status = check(context, request, q, result, values);
     if (status != ST_OK) return status;
+
     quantile_job job = {.omits_nan = request->nan == ST_QUANTILE_NAN_OMITTED,
                         .points = {.dtype = request->dtype, .result = result, .method = request->method, .count = request->count}};
     if (ranked != NULL) *ranked = 0;
+
     status = st_column_open(context, request->dtype, request->threads, chunks, chunk_count, 0, &job.column);
     if (status == ST_OK && request->count > 0 && job.column.row.count == 0)
         status = st_fail(ST_E_ARGUMENT, "chunks have no rows; a column without elements has no quantiles");

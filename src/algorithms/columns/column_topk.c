@@ -52,11 +52,13 @@ static int has_fillers(const st_column *column) { return column->nulls > 0 && !s
 static st_status select_from(topk_job *job, const void *elements, const int64_t *rows, size_t count, void *values, int64_t *indices) {
     const size_t nan = job->rejects_nan ? job->column.call.cpu.find_nan(&job->order, elements, 1, count) : count;
     if (nan < count) return st_column_refuse_row(rows == NULL ? nan : (size_t)rows[nan]);
+
     job->request.cols = job->request.row_stride = (int64_t)count;
     st_plan plan;
     const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = elements, .values = values, .indices = indices};
     st_status status = st_plan_request(job->column.context, &job->request, "cpu", NULL, &plan);
     if (status == ST_OK) status = st_execute_rank(job->column.context, &plan, &buffers);
+
     for (int64_t i = 0; i < job->request.k && rows != NULL && status == ST_OK; i++) indices[i] = rows[indices[i]];
     return status;
 }
@@ -80,6 +82,7 @@ static st_status merge_ties(const st_column *column, size_t ties, size_t k, char
     int64_t *rows = st_column_allocate(column, ties, sizeof *rows);
     if (rows == NULL) return ST_E_MEMORY;
     memcpy(rows, indices, ties * sizeof *rows);
+
     for (size_t tie = 0, other = ties, to = 0; tie < ties; tie++, to++) {
         const int64_t row = rows[tie];
         for (; other < k && indices[other] < row; other++, to++) {
@@ -90,6 +93,7 @@ static st_status merge_ties(const st_column *column, size_t ties, size_t k, char
         indices[to] = row;
         if (is_tie != NULL) is_tie[to] = 1;
     }
+
     st_column_release(column, rows, ties, sizeof *rows);
     return ST_OK;
 }
@@ -98,9 +102,11 @@ static st_status merge_ties(const st_column *column, size_t ties, size_t k, char
 
 /* Writes the first `count` copies of the worst integer that are not null. */
 static st_status find_worst(const topk_job *job, const char *copy, size_t count, char *values, int64_t *indices) {
-    enum { BLOCK = 256 };
-    const size_t rows = job->column.row.count, size = job->column.row.size;
+    enum { BLOCK = 256 }; /* the rows that are searched at a time */
+    const size_t rows = job->column.row.count;
+    const size_t size = job->column.row.size;
     const uint64_t worst = job->order.mask;
+
     size_t found = 0;
     for (size_t first = 0; first < rows && found < count; first += BLOCK) {
         uint64_t elements[BLOCK];
@@ -108,24 +114,32 @@ static st_status find_worst(const topk_job *job, const char *copy, size_t count,
         const size_t length = st_min(BLOCK, rows - first);
         const st_collection block = {&job->order, copy + first * size, 1, length, first, .low = worst, .high = worst, .limit = length};
         const size_t collected = job->column.call.cpu.copy_range(&block, &(st_cpu_outputs){(char *)elements, positions, sizeof *positions});
+
         const size_t taken = st_min(st_chunked_drop_nulls(&job->column.chunked, (char *)elements, positions, collected), count - found);
         memcpy(values + found * size, elements, taken * size);
         memcpy(indices + found, positions, taken * sizeof *positions);
         found += taken;
     }
+
     return found == count ? ST_OK : refuse_changed_bitmaps();
 }
 
 /* Null integers in a copy tie with the worst integer, such as the unsigned 0. So st_rank selects only the results that are better. */
 static st_status select_from_filled(topk_job *job, const char *copy, char *values, int64_t *indices) {
-    const size_t rows = job->column.row.count, size = job->column.row.size, k = (size_t)job->request.k;
+    const size_t rows = job->column.row.count;
+    const size_t size = job->column.row.size;
+    const size_t k = (size_t)job->request.k;
     const size_t better = job->column.call.cpu.count(&job->order, copy, 1, rows, 0, job->order.mask - 1);
     if (better >= k) return select_from(job, copy, NULL, rows, values, indices);
+
+    /* The remaining results tie with the worst integer. Sorted, they come last; otherwise they are merged into row order. */
     const int is_sorted = job->request.order == ST_SORTED;
-    const size_t ties = k - better, first_tie = is_sorted ? better : 0;
+    const size_t ties = k - better;
+    const size_t first_tie = is_sorted ? better : 0;
     const size_t first_better = is_sorted ? 0 : ties;
     st_status status = find_worst(job, copy, ties, values + first_tie * size, indices + first_tie);
     if (status != ST_OK || better == 0) return status;
+
     job->request.k = (int64_t)better;
     status = select_from(job, copy, NULL, rows, values + first_better * size, indices + first_better);
     return status != ST_OK || is_sorted ? status : merge_ties(&job->column, ties, k, values, indices, NULL);
@@ -135,12 +149,14 @@ static st_status select_from_copy(topk_job *job, void *values, int64_t *indices)
     const st_bucket_row *row = &job->column.row;
     char *copy = st_column_allocate(&job->column, row->count, row->size);
     if (copy == NULL) return ST_E_MEMORY;
+
     ST_NOTE_PATH("column/topk_of_copy");
     st_status status = st_column_copy(&job->column, copy);
     if (status == ST_OK && has_fillers(&job->column))
         status = select_from_filled(job, copy, values, indices);
     else if (status == ST_OK)
         status = select_from(job, copy, NULL, row->count, values, indices);
+
     st_column_release(&job->column, copy, row->count, row->size);
     return status;
 }
@@ -164,24 +180,32 @@ static st_status collect_stripe(void *argument, int64_t item, int32_t worker) {
     candidates list = job->stripes[item]; /* a copy, because the stripes share cache lines */
     st_status status = ST_OK;
     int must_fill = 0;
+
     list.count = 0;
     for (size_t first = (size_t)st_stripe_start((int64_t)row->count, (int64_t)job->stripe_count, item); first < end; first += job->block) {
+        /* Keys ascend from the best element, so no key is better than a threshold of 0. */
         const int takes_ties = list.count < (size_t)job->request.k;
         if (!takes_ties && job->threshold == 0) break;
         const uint64_t high = job->threshold - !takes_ties;
-        const size_t count = st_min(job->block, end - first), before = list.count;
+
+        const size_t count = st_min(job->block, end - first);
+        const size_t before = list.count;
         status = st_is_stopped() ? st_stopped() : reserve(job, &list, before + count);
         if (status != ST_OK) break;
+
+        /* Null floats are candidates if NaN is. Otherwise nulls are dropped afterward, or replaced first if they were many. */
         const int takes_nulls = st_is_float(row->dtype) && job->order.nan_key <= high;
         chunked.leaves_nulls = !takes_nulls && !must_fill;
         const char *elements = st_chunked_read(&chunked, first, count, job->buffers + (size_t)worker * job->block * row->size);
         const st_collection block = {&job->order, elements, 1, count, first, .high = high, .limit = count};
         const st_cpu_outputs to = {(char *)list.values + before * row->size, (int64_t *)list.rows + before, sizeof(int64_t)};
         const size_t collected = list.count += job->column.call.cpu.copy_range(&block, &to);
+
         if (!takes_nulls && job->column.nulls > 0)
             list.count = before + st_chunked_drop_nulls(&chunked, to.values, to.indices, collected - before);
         must_fill |= collected - list.count > count / ROWS_PER_DROPPED_NULL;
     }
+
     job->stripes[item] = list;
     return status;
 }
@@ -192,6 +216,7 @@ static st_status collect(topk_job *job, size_t workers) {
     candidates *all = job->stripes;
     st_status status =
         st_run_tasks((st_workers){job->column.call.resources->pool, (int32_t)workers}, (int64_t)job->stripe_count, collect_stripe, job);
+
     for (const candidates *next = all + 1; next < all + job->stripe_count && status == ST_OK; next++) {
         if (next->count == 0 || (status = reserve(job, all, all->count + next->count)) != ST_OK) continue;
         memcpy((char *)all->values + all->count * size, next->values, next->count * size);
@@ -203,13 +228,17 @@ static st_status collect(topk_job *job, size_t workers) {
 
 /* ---- The threshold ---- */
 
+static const double SAMPLES_PER_ROOT = 3;    /* the sample has this many times sqrt(rows) elements */
+static const double MARGIN_DEVIATIONS = 3.1; /* a normal variable exceeds this many standard deviations once in a thousand times */
+enum { RETRY_FACTOR = 8 };                   /* after too few candidates, the threshold's rank in the sample grows by this factor */
+
 /* A sample of n elements lets about rows / n candidates through for each rank of its margin, so the best n grows as the square root. */
-static size_t sample_size(size_t rows) { return (size_t)(3 * sqrt((double)rows)); }
+static size_t sample_size(size_t rows) { return (size_t)(SAMPLES_PER_ROOT * sqrt((double)rows)); }
 
 /* The number of sampled elements among the best k has about a Poisson distribution. It exceeds this rank once in a thousand calls. */
 static size_t threshold_rank(size_t k, size_t rows) {
     const double expected = (double)k / (double)rows * (double)sample_size(rows);
-    return (size_t)(expected + 3.1 * sqrt(expected) + 2);
+    return (size_t)(expected + MARGIN_DEVIATIONS * sqrt(expected) + 2);
 }
 
 /* `keys` has room for twice the sample. */
@@ -217,7 +246,8 @@ static st_status collect_enough(topk_job *job, size_t workers, uint64_t *keys) {
     const st_bucket_row *row = &job->column.row;
     const st_cpu_kernels *cpu = &job->column.call.cpu;
     const size_t count = sample_size(row->count);
-    for (size_t rank = threshold_rank((size_t)job->request.k, row->count);; rank *= 8) {
+    for (size_t rank = threshold_rank((size_t)job->request.k, row->count);; rank *= RETRY_FACTOR) {
+        /* A rank beyond the sample makes every element a candidate. */
         job->threshold = job->order.mask;
         if (rank < count) {
             st_bucket_sample(row, count, 0, count, keys + count);
@@ -225,6 +255,7 @@ static st_status collect_enough(topk_job *job, size_t workers, uint64_t *keys) {
             cpu->sort_first_narrow(keys, count, rank + 1);
             job->threshold = keys[rank];
         }
+
         const st_status status = collect(job, workers);
         if (status != ST_OK || job->stripes->count >= (size_t)job->request.k) return status;
         if (rank >= count) return refuse_changed_bitmaps();
@@ -235,17 +266,22 @@ static st_status collect_enough(topk_job *job, size_t workers, uint64_t *keys) {
 static st_status select_by_threshold(topk_job *job, void *values, int64_t *indices) {
     enum { STRIPES_PER_WORKER = 4 }; /* so that a thread that starts late leaves its part to the others */
     const st_column *column = &job->column;
-    const size_t workers = st_column_workers(column), key_count = 2 * sample_size(column->row.count);
+    const size_t workers = st_column_workers(column);
+    const size_t key_count = 2 * sample_size(column->row.count);
     job->block = ST_COLUMN_BLOCK_BYTES / column->row.size;
     job->stripe_count = workers == 1 ? 1 : STRIPES_PER_WORKER * workers;
+
     const size_t bytes = key_count * sizeof(uint64_t) + job->stripe_count * sizeof(candidates) + workers * job->block * column->row.size;
     uint64_t *keys = st_column_allocate(column, bytes, 1);
     if (keys == NULL) return ST_E_MEMORY;
+
     ST_NOTE_PATH("column/threshold");
     job->buffers = (char *)(keys + key_count) + job->stripe_count * sizeof(candidates);
     job->stripes = memset(keys + key_count, 0, job->stripe_count * sizeof(candidates));
+
     st_status status = collect_enough(job, workers, keys);
     if (status == ST_OK) status = select_from(job, job->stripes->values, job->stripes->rows, job->stripes->count, values, indices);
+
     for (const candidates *list = job->stripes; list < job->stripes + job->stripe_count; list++) {
         st_column_release(column, list->values, list->value_bytes, 1);
         st_column_release(column, list->rows, list->row_bytes, 1);
@@ -256,7 +292,7 @@ static st_status select_by_threshold(topk_job *job, void *values, int64_t *indic
 
 /* A candidate takes 8 bytes more than a copied element, so a copy is smaller for a large k. */
 static st_status select_numbers(topk_job *job, void *values, int64_t *indices) {
-    enum { MIN_ROWS_PER_RANK = 8 };
+    enum { MIN_ROWS_PER_RANK = 8 }; /* with fewer rows for each of the k results, the column is copied */
     const size_t rows = job->column.row.count;
     if (job->request.k == 0) return ST_OK;
     if (rows < ST_MIN_SAMPLED_ROWS || (size_t)job->request.k > rows / MIN_ROWS_PER_RANK) return select_from_copy(job, values, indices);
@@ -268,15 +304,21 @@ static st_status select_numbers(topk_job *job, void *values, int64_t *indices) {
 /* is_null is NULL or all zero, here and below. */
 static st_status select_with_null_integers(topk_job *job, char *values, int64_t *indices, uint8_t *is_null) {
     const st_column *column = &job->column;
-    const size_t k = (size_t)job->request.k, size = column->row.size, numbers = column->row.count - column->nulls;
+    const size_t k = (size_t)job->request.k;
+    const size_t size = column->row.size;
+    const size_t numbers = column->row.count - column->nulls;
+
     const int32_t first_rule = job->request.kind == ST_TOPK ? ST_NAN_GREATEST : ST_NAN_LEAST;
-    const int ranks_nulls_first = job->request.nan_rule == first_rule, is_sorted = job->request.order == ST_SORTED;
+    const int ranks_nulls_first = job->request.nan_rule == first_rule;
+    const int is_sorted = job->request.order == ST_SORTED;
     const size_t nulls = ranks_nulls_first ? st_min(k, column->nulls) : k - st_min(k, numbers);
     const size_t first_null = ranks_nulls_first || !is_sorted ? 0 : k - nulls;
     const size_t first_number = first_null == 0 ? nulls : 0;
+
     memset(values + first_null * size, 0, nulls * size);
     if (st_chunked_find_nulls(&column->chunked, nulls, indices + first_null) < nulls) return refuse_changed_bitmaps();
     if (job->rejects_nan) return st_column_refuse_row((size_t)indices[0]);
+
     job->request.k -= (int64_t)nulls;
     const st_status status = select_numbers(job, values + first_number * size, indices + first_number);
     if (status == ST_OK && !is_sorted && nulls > 0 && nulls < k) return merge_ties(column, nulls, k, values, indices, is_null);
@@ -287,9 +329,11 @@ static st_status select_with_null_integers(topk_job *job, char *values, int64_t 
 /* For floats, and for integers without nulls. */
 static st_status select_with_nulls_as_nan(topk_job *job, char *values, int64_t *indices, uint8_t *is_null) {
     const st_chunked_row *chunked = &job->column.chunked;
-    const size_t k = (size_t)job->request.k, size = chunked->size;
+    const size_t k = (size_t)job->request.k;
+    const size_t size = chunked->size;
     const st_status status = select_numbers(job, values, indices);
     if (status != ST_OK || is_null == NULL || job->column.nulls == 0) return status;
+
     for (size_t i = 0; i < k; i++)
         if (bits_of(size, values + i * size) == chunked->filler) is_null[i] = (uint8_t)st_chunked_is_null(chunked, (size_t)indices[i]);
     return ST_OK;
@@ -299,14 +343,17 @@ static st_status select_with_nulls_as_nan(topk_job *job, char *values, int64_t *
 
 static st_status run(topk_job *job, char *values, int64_t *indices, uint8_t *is_null) {
     const st_column *column = &job->column;
-    const size_t k = (size_t)job->request.k, size = column->row.size;
+    const size_t k = (size_t)job->request.k;
+    const size_t size = column->row.size;
     if (values == NULL || indices == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", values == NULL ? "values" : "indices");
     if ((uintptr_t)values % size != 0 || (uintptr_t)indices % _Alignof(int64_t) != 0)
         return st_fail(ST_E_ARGUMENT, "values or indices is not aligned to its element");
+
     const int is_descending = job->request.kind == ST_TOPK;
     job->rejects_nan = job->request.nan_rule == ST_NAN_ERROR;
     if (job->rejects_nan) job->request.nan_rule = is_descending ? ST_NAN_GREATEST : ST_NAN_LEAST; /* the first NaN is then a candidate */
     job->order = st_order_of(column->row.dtype, is_descending, job->request.nan_rule);
+
     if (is_null != NULL) memset(is_null, 0, k);
     st_stoppable call;
     st_stoppable_begin(&call, &column->call.resources->stops);
@@ -322,6 +369,7 @@ static st_status check(const st_context *context, const st_rank_request *request
     if (request->kind != ST_TOPK && request->kind != ST_BOTTOMK)
         return st_fail(ST_E_ARGUMENT, "kind is %d; use ST_TOPK or ST_BOTTOMK", request->kind);
     if (request->index_dtype != ST_I64) return st_fail(ST_E_ARGUMENT, "index_dtype is %d; use ST_I64", request->index_dtype);
+
     *one_row = *request;
     one_row->rows = one_row->col_stride = 1;
     one_row->cols = one_row->row_stride = request->k < 0 ? 0 : request->k;
@@ -337,6 +385,7 @@ st_status st_column_topk(st_context *context, const st_rank_request *request, co
     context = st_context_or_default(context);
     st_status status = check(context, request, &job.request);
     if (status != ST_OK) return status;
+
     status = st_column_open(context, request->dtype, request->threads, chunks, chunk_count, request->kind == ST_BOTTOMK, &job.column);
     if (status == ST_OK && (uint64_t)request->k > job.column.row.count)
         status = st_fail(ST_E_ARGUMENT, "k is %lld; the chunks have only %zu rows", (long long)request->k, job.column.row.count);

@@ -23,14 +23,17 @@
 
 /* ---- Outputs ---- */
 
-enum { OUTPUTS_PER_ITEM = 1 << 13 };
+enum { OUTPUTS_PER_ITEM = 1 << 13 }; /* the outputs of a work item */
 
 /* Returns the address of a row's element, `nan` for a null, or zeros for row -1. firsts has each chunk's first row. */
 INLINE const void *element_of(const st_keyed_rows *rows, const int64_t *firsts, const void *nan, int64_t row) {
     static const uint64_t zeros = 0;
     if (row < 0 || row >= rows->count) return &zeros;
+
+    /* Find the row's chunk by a branchless binary search. */
     size_t number = 0;
     for (size_t left = (size_t)rows->chunk_count; left > 1; left -= left / 2) number += firsts[number + left / 2] <= row ? left / 2 : 0;
+
     const st_chunk *chunk = &rows->chunks[number];
     const int64_t at = row - firsts[number];
     if (chunk->validity != NULL && st_is_null(chunk->validity, chunk->validity_offset + at)) return nan;
@@ -45,12 +48,14 @@ typedef struct gathering {
 } gathering;
 
 static st_status gather_some(void *argument, int64_t item, int32_t worker) {
-    enum { PREFETCH_DISTANCE = 16 };
+    enum { PREFETCH_DISTANCE = 16 }; /* in outputs */
     const gathering job = *(const gathering *)argument;
-    const size_t size = job.rows->size, end = st_min((size_t)(item + 1) * OUTPUTS_PER_ITEM, job.count);
+    const size_t size = job.rows->size;
+    const size_t end = st_min((size_t)(item + 1) * OUTPUTS_PER_ITEM, job.count);
     uint64_t nan;
     (void)worker;
     st_store_bits(size, job.rows->nan_bits, &nan);
+
     for (size_t i = (size_t)item * OUTPUTS_PER_ITEM; i < end; i++) {
         if (i + PREFETCH_DISTANCE < end) __builtin_prefetch(element_of(job.rows, job.firsts, &nan, job.indices[i + PREFETCH_DISTANCE]));
         st_store_bits(size, st_load_bits(size, element_of(job.rows, job.firsts, &nan, job.indices[i])), job.values + i * size);
@@ -62,8 +67,10 @@ static st_status gather_values(const st_keyed_rows *rows, const int64_t *indices
     const size_t chunks = (size_t)rows->chunk_count;
     int64_t *firsts = st_allocate(rows->host, (chunks + 1) * sizeof *firsts);
     if (firsts == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu chunks", chunks);
+
     firsts[0] = 0;
     for (size_t i = 0; i < chunks; i++) firsts[i + 1] = firsts[i] + rows->chunks[i].length;
+
     gathering job = {rows, firsts, indices, count, values};
     const st_status status = st_run_tasks(rows->workers, (int64_t)((count - 1) / OUTPUTS_PER_ITEM + 1), gather_some, &job);
     st_release(rows->host, firsts, (chunks + 1) * sizeof *firsts);
@@ -81,8 +88,10 @@ static size_t groups_per_item(const renumbering *job) { return OUTPUTS_PER_ITEM 
 
 static st_status renumber_some(void *argument, int64_t item, int32_t worker) {
     const renumbering job = *(const renumbering *)argument;
-    const size_t first = (size_t)item * groups_per_item(&job), end = st_min(first + groups_per_item(&job), job.groups);
+    const size_t first = (size_t)item * groups_per_item(&job);
+    const size_t end = st_min(first + groups_per_item(&job), job.groups);
     (void)worker;
+
     for (size_t group = first; group < end; group++) {
         const int64_t *const row_numbers = job.row_numbers + (job.offsets != NULL ? job.offsets[group] : 0);
         int64_t *const indices = job.indices + group * job.width;
@@ -113,12 +122,14 @@ static st_status rank_by_partition(const ranking *job, const st_keyed_rows *rows
     segments.threads = rows->workers.threads;
     segments.outputs = job->values != NULL ? ST_OUT_VALUES | ST_OUT_INDICES : ST_OUT_INDICES;
     if (segments.nan_rule == ST_NAN_ERROR) segments.nan_rule = ST_NAN_GREATEST; /* sorting reports it, with its row */
+
     st_status status = st_partition_rows(rows, ST_NULL_KEPT, 1, &sorted);
     const st_rank_buffers buffers = {
         .struct_size = sizeof buffers, .input = sorted.elements, .values = job->values, .indices = job->indices};
     if (status == ST_OK) status = st_group_rank(job->context, &segments, sorted.offsets, &buffers);
     if (status == ST_OK)
         status = renumber(rows->workers, (renumbering){sorted.row_numbers, sorted.offsets, rows->groups, job->width, job->indices});
+
     st_partition_free(rows, &sorted);
     return status;
 }
@@ -126,7 +137,9 @@ static st_status rank_by_partition(const ranking *job, const st_keyed_rows *rows
 static st_status rank_directly(const ranking *job, const st_keyed_rows *rows) {
     int is_complete = 0;
     const st_status status = st_tries_heaps(rows, job->request) ? st_rank_by_heaps(rows, job->request, job->indices, &is_complete) : ST_OK;
+    /* Sort by group if heaps were not tried, or gave up. */
     if (status == ST_OK && !is_complete) return rank_by_partition(job, rows);
+
     ST_NOTE_PATH("groups/heaps");
     if (status != ST_OK || job->values == NULL) return status;
     return gather_values(rows, job->indices, rows->groups * job->width, job->values);
@@ -136,6 +149,7 @@ static st_status rank_range(void *argument, const st_group_range *range) {
     ranking part = *(const ranking *)argument;
     part.indices += range->first_group * part.width;
     if (part.values != NULL) part.values += range->first_group * part.width * range->rows.size;
+
     const st_status status = rank_directly(&part, &range->rows);
     if (status != ST_OK) return status;
     return renumber(range->rows.workers, (renumbering){range->row_numbers, NULL, range->rows.groups, part.width, part.indices});
@@ -143,11 +157,13 @@ static st_status rank_range(void *argument, const st_group_range *range) {
 
 /* The first pass checks all rows, so an error still names the first invalid one. */
 static st_status rank_skewed(ranking *job, const st_keyed_rows *rows, size_t frequent_groups) {
-    st_keyed_rows frequent = *rows, rare = *rows;
+    st_keyed_rows frequent = *rows;
+    st_keyed_rows rare = *rows;
     ST_NOTE_PATH("groups/frequent_heaps");
     frequent.groups = frequent_groups;
     frequent.later_groups = rows->groups - frequent_groups;
     rare.rejects_nan = 0;
+
     const st_status status = rank_directly(job, &frequent);
     return status == ST_OK ? st_visit_group_ranges(&rare, frequent_groups, rank_range, job) : status;
 }
@@ -161,12 +177,14 @@ static st_status rank_rows(ranking *job, const st_keyed_rows *rows) {
 /* Checks the request as one for rows that are long enough for its window. */
 static st_status check_request(const st_rank_request *request, int32_t max_threads, st_rank_request *resolved) {
     if (request == NULL || request->struct_size != sizeof *request) return st_request_check(request, max_threads, resolved);
+
     st_rank_request wide = *request;
     const int64_t end = request->kind == ST_WINDOW ? request->hi : request->k;
     wide.cols = end > 0 ? end : 0;
     wide.row_stride = 0;
     wide.col_stride = 1;
     wide.outputs = ST_OUT_VALUES | ST_OUT_INDICES;
+
     if (request->index_dtype != ST_I64) return st_fail(ST_E_ARGUMENT, "index_dtype is %d; it must be ST_I64", request->index_dtype);
     return st_request_check(&wide, max_threads, resolved);
 }
@@ -176,17 +194,21 @@ st_status st_keyed_rank(st_context *context, const st_rank_request *request, con
     ST_PLAIN_FLOATS;
     st_rank_request resolved = {.struct_size = 0};
     st_stoppable call;
+
     context = st_context_or_default(context);
     const st_resources *resources = st_resources_of(context);
     st_status status = check_request(request, resources->threads, &resolved);
     if (status != ST_OK) return status;
+
     st_keyed_rows rows = st_keyed_rows_of(resources, resolved.threads, resolved.dtype, chunks, chunk_count, codes);
     rows.rejects_nan = resolved.nan_rule == ST_NAN_ERROR;
     if ((status = st_keyed_rows_check(&rows, resolved.rows)) != ST_OK || resolved.rows == 0 || st_request_width(&resolved) == 0)
         return status;
+
     if (indices == NULL) return st_fail(ST_E_ARGUMENT, "indices is NULL");
     if ((uintptr_t)values % rows.size != 0 || (uintptr_t)indices % sizeof *indices != 0)
         return st_fail(ST_E_ARGUMENT, "values or indices is not aligned to its elements");
+
     ranking job = {context, &resolved, (size_t)st_request_width(&resolved), values, indices};
     st_stoppable_begin(&call, &resources->stops);
     return st_stoppable_end(&call, rank_rows(&job, &rows));

@@ -22,8 +22,10 @@
 #include "rankdata/rankdata_kernels.h"
 #include "spiraltorch/rankdata.h"
 
-/* A slice of at least ST_MIN_SHARED_SLICE elements may be shared among up to ST_MAX_SLICE_THREADS threads. */
-enum { ST_MIN_SHARED_SLICE = 1 << 17, ST_MAX_SLICE_THREADS = 64 };
+enum {
+    ST_MIN_SHARED_SLICE = 1 << 17, /* the fewest elements of a slice that threads share */
+    ST_MAX_SLICE_THREADS = 64      /* the most threads that share one */
+};
 
 /* What all slices of a call have in common. */
 typedef struct st_rankdata_job {
@@ -91,7 +93,8 @@ static inline st_rank_counter st_rank_counter_of(const st_slice *slice) {
 
 /* Returns the rank of the first element of the next run. */
 static inline double st_count_run(st_rank_counter *counter, size_t length) {
-    const double others = (double)(int64_t)(length - 1), rank = counter->last + 1 + counter->share * others;
+    const double others = (double)(int64_t)(length - 1);
+    const double rank = counter->last + 1 + counter->share * others;
     counter->last += 1 + counter->weight * others;
     return rank;
 }

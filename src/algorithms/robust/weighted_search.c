@@ -20,7 +20,7 @@
 #include "robust/stable_order.h"
 #include "robust/weighted_rows.h"
 
-enum { CHUNK_RUNS = ST_ROW_CHUNK / ST_WEIGHT_RUN };
+enum { CHUNK_RUNS = ST_ROW_CHUNK / ST_WEIGHT_RUN }; /* the runs of a chunk */
 
 typedef struct chunk_result {
     st_weight_summary summary;
@@ -60,6 +60,7 @@ static void load_chunk(const search *state, const st_row_chunk *chunk, loaded_ch
     to->x = st_robust_load(state->row, chunk, state->origin, to->x_buffer);
     to->weights =
         state->job->kernels->load(ST_F64, state->weights + (ptrdiff_t)chunk->first * stride, stride, chunk->count, 0, to->weight_buffer);
+
     if (chunk->count % ST_WEIGHT_RUN == 0) return;
     for (size_t i = 0; i < to->runs * ST_WEIGHT_RUN; i++) {
         to->x_buffer[i] = i < chunk->count ? to->x[i] : (double)NAN;
@@ -73,6 +74,7 @@ static void weigh_chunk(const void *argument, const st_row_chunk *chunk) {
     const search *state = argument;
     loaded_chunk loaded;
     load_chunk(state, chunk, &loaded);
+
     st_weight_summary *summary = &state->chunks[chunk->number].summary;
     *summary = state->job->kernels->weigh(loaded.x, loaded.weights, loaded.runs, state->run_weights + chunk->number * CHUNK_RUNS);
     summary->nans -= (int64_t)(loaded.runs * ST_WEIGHT_RUN - chunk->count);
@@ -82,6 +84,7 @@ static void split_chunk(const void *argument, const st_row_chunk *chunk) {
     const search *state = argument;
     loaded_chunk loaded;
     load_chunk(state, chunk, &loaded);
+
     chunk_result *result = &state->chunks[chunk->number];
     uint32_t *between = state->between + chunk->number * CHUNK_RUNS;
     result->split = state->job->kernels->split(loaded.x, loaded.weights, loaded.runs, state->bounds[0], state->bounds[1], between);
@@ -92,6 +95,7 @@ static void split_chunk(const void *argument, const st_row_chunk *chunk) {
 static st_status weigh_row(search *state) {
     const st_status status = st_row_pass(state->row, weigh_chunk, state);
     if (status != ST_OK) return status;
+
     state->all = state->chunks[0].summary;
     state->chunks[0].weight_before = 0;
     for (size_t i = 1; i < state->chunk_count; i++) {
@@ -114,17 +118,25 @@ static double value_at(const search *state, size_t col) {
 
 /* ---- The sample ---- */
 
+/* A sample's point within its share is a random fraction of FRACTION_BITS bits. */
+enum { FRACTION_BITS = 16 };
+static const double FRACTION_UNIT = 1.0 / (1 << FRACTION_BITS);
+
 /* Sample i is the element at a pseudorandom point of the i-th equal share of the total weight. This takes those of one chunk. */
 static void sample_chunk(const void *argument, const st_row_chunk *chunk) {
     const search *state = argument;
-    const double share = state->all.total / (double)state->sample_count, start = state->chunks[chunk->number].weight_before;
+    const double share = state->all.total / (double)state->sample_count;
+    const double start = state->chunks[chunk->number].weight_before;
     const double end = chunk->number + 1 < state->chunk_count ? state->chunks[chunk->number + 1].weight_before : state->all.total;
     const size_t last_col = chunk->first + chunk->count - 1;
+
     size_t run = chunk->first / ST_WEIGHT_RUN;
     double before = start;
     for (size_t i = (size_t)(start / share); i < state->sample_count && (double)i * share < end; i++) {
-        const double point = ((double)i + (double)(st_random_bits_at(0, i) >> 48) * 0x1p-16) * share;
+        const double point = ((double)i + (double)(st_random_bits_at(0, i) >> (64 - FRACTION_BITS)) * FRACTION_UNIT) * share;
         if (point < start || point >= end) continue;
+
+        /* Skip whole runs up to the point, and then single elements. */
         while (run < last_col / ST_WEIGHT_RUN && before + state->run_weights[run] <= point) before += state->run_weights[run++];
         size_t col = run * ST_WEIGHT_RUN;
         for (double sum = before; col < last_col; col++) {
@@ -141,9 +153,10 @@ static void sample_chunk(const void *argument, const st_row_chunk *chunk) {
  * and a wider band would have much of the row.
  */
 static st_status draw_sample(search *state) {
-    enum { MIN_UNCERTAIN = 16 };
+    enum { MIN_UNCERTAIN = 16 }; /* this many samples count as uncertain besides those next to a change */
     for (size_t i = 0; i < state->sample_count; i++) state->sample[i] = (double)NAN;
     const st_status status = st_row_pass(state->row, sample_chunk, state);
+
     size_t changes = 0;
     for (size_t i = 1; i < state->sample_count; i++) changes += state->sample[i] != state->sample[i - 1];
     state->margin = 2 * sqrt((double)st_min(2 * changes + MIN_UNCERTAIN, state->sample_count)) / (double)state->sample_count;
@@ -156,6 +169,8 @@ static st_status choose_bounds(search *state, double q) {
     st_row_batch sample = *state->row;
     sample.set = (st_row_set){(const char *)state->sample, 1, state->sample_count, 0, 1, NULL};
     const st_status status = st_batch_find_quantiles(&sample, &around, state->bounds);
+
+    /* A margin that passes an end of the sample leaves the band open on that side. */
     if (q <= margin) state->bounds[0] = -(double)INFINITY;
     if (q + margin >= 1) state->bounds[1] = (double)INFINITY;
     return status;
@@ -172,15 +187,20 @@ typedef struct band {
     int knows_bound[2]; /* whether all elements that equal a bound have the bits of its step */
 } band;
 
+/* Integers of a smaller magnitude are exact as doubles. */
+static const double EXACT_INTEGER_LIMIT = 0x1p53;
+
+/* Writes the bits of the element that equals a bound. Returns 0 if they are uncertain: for a zero of either sign, or a rounded integer. */
 static int find_bound_element(const search *state, double bound, int has_negative_zero, uint64_t *bits) {
     const st_dtype dtype = state->row->job->dtype;
     uint64_t element = 0;
     if (st_is_float(dtype)) {
-        st_element_store(dtype, &element, bound + 0.0);
+        st_element_store(dtype, &element, bound + 0.0); /* adding 0 turns -0 into +0 */
         *bits = st_bits_at(state->row->size, &element);
         return bound != 0 || !has_negative_zero;
     }
-    const int is_exact = fabs(bound) < 0x1p53;
+
+    const int is_exact = fabs(bound) < EXACT_INTEGER_LIMIT;
     *bits = is_exact ? state->origin + (uint64_t)(int64_t)bound : 0;
     return is_exact;
 }
@@ -203,10 +223,12 @@ static void gather_chunk(const void *argument, const st_row_chunk *chunk) {
     const st_row_batch *row = state->row;
     const uint32_t *between = state->between + chunk->number * CHUNK_RUNS;
     const size_t start = state->chunks[chunk->number].band_start;
+
     uint16_t cols[ST_ROW_CHUNK];
     size_t count = 0;
     for (size_t first = 0; first < chunk->count; first += ST_WEIGHT_RUN)
         for (uint32_t bits = *between++; bits != 0; bits &= bits - 1) cols[count++] = (uint16_t)(first + (size_t)__builtin_ctz(bits));
+
     for (size_t i = 0; i < count; i++) {
         const size_t col = chunk->first + cols[i];
         st_store_bits(row->size, st_bits_at(row->size, st_row_element(row, 0, col)), state->band_elements + (start + i) * row->size);
@@ -221,18 +243,23 @@ static st_status sort_band(search *state, band *steps) {
     size_t count = 0;
     for (size_t i = 0; i < state->chunk_count; count += state->chunks[i++].band_count) state->chunks[i].band_start = count;
     if ((uint64_t)count >= UINT32_MAX) return ST_OK;
+
+    enum { WORD_ARRAYS = 3 }; /* the sort's words, which become the steps' elements; the order; and the gathered elements */
     const size_t length = count + 2;
-    uint64_t *words = st_row_scratch(row, ST_SLOT_COPY, length, 3 * sizeof *words);
+    uint64_t *words = st_row_scratch(row, ST_SLOT_COPY, length, WORD_ARRAYS * sizeof *words);
     double *weights = st_row_scratch(row, ST_SLOT_SUMS, length, 2 * sizeof *weights);
     if (words == NULL || weights == NULL) return ST_E_MEMORY;
+
     uint64_t *order = words + length;
     const char *elements = state->band_elements = (char *)(order + length);
     state->band_weights = weights;
     const st_status status = st_row_pass(row, gather_chunk, state);
     if (status != ST_OK) return status;
+
     st_stable_sorter sorter;
     st_stable_sorter_init(row->job->resources->isa, row->job->dtype, &sorter);
     if (count > 0) st_stable_order(&sorter, elements, count, words, order);
+
     *steps = (band){.count = length, .below = split.below, .sums = weights + length, .elements = words};
     double sum = steps->sums[0] = split.below + split.at_low;
     for (size_t i = 0; i < count; i++) {
@@ -240,6 +267,7 @@ static st_status sort_band(search *state, band *steps) {
         steps->elements[i + 1] = st_bits_at(row->size, elements + order[i] * row->size);
     }
     steps->sums[count + 1] = sum + split.at_high;
+
     steps->knows_bound[0] = find_bound_element(state, state->bounds[0], split.has_negative_zero, &steps->elements[0]);
     steps->knows_bound[1] = find_bound_element(state, state->bounds[1], split.has_negative_zero, &steps->elements[count + 1]);
     return ST_OK;
@@ -257,15 +285,27 @@ static int is_known(const band *steps, size_t step) {
     return step < steps->count && (step > 0 || steps->knows_bound[0]) && (step + 1 < steps->count || steps->knows_bound[1]);
 }
 
+/* A sum of n nonnegative terms has a relative error below n * UNIT_ROUNDOFF. */
+static const double UNIT_ROUNDOFF = 0x1p-53;
+enum {
+    ERROR_FACTOR = 5, /* exceeds the four sums that are involved: two here, and two in the definition */
+    SPARE_TERMS = 16  /* a sum is taken to have this many terms more than the row */
+};
+
 /* Returns the step that the definition takes, or SIZE_MAX if only a sort can tell. */
 static size_t find_step(const search *state, const band *steps, double q) {
-    /* A sum of n nonnegative terms has a relative error below n * 2^-53. Two sums here and two in the definition are involved. */
-    const double total = state->all.total, target = q * total, error = target * (double)(state->row->set.cols + 16) * 5 * 0x1p-53;
+    const double total = state->all.total;
+    const double target = q * total;
+    const double error = target * (double)(state->row->set.cols + SPARE_TERMS) * ERROR_FACTOR * UNIT_ROUNDOFF;
+
+    /* If all steps within the error of the target have the same element, rounding cannot change the answer. */
     size_t first = 0;
     while (first < steps->count && steps->sums[first] < target - error) first++;
     size_t last = first;
     while (is_known(steps, last) && steps->elements[last] == steps->elements[first] && steps->sums[last] < target + error) last++;
     if (steps->below < target - error && is_known(steps, last) && steps->elements[last] == steps->elements[first]) return first;
+
+    /* Otherwise the sums must be exact, and then the definition applies directly. */
     while (first < steps->count && steps->sums[first] / total < q) first++;
     return steps->below / total < q && is_known(steps, first) && has_exact_sums(state) ? first : SIZE_MAX;
 }
@@ -277,6 +317,7 @@ static st_status search_band(search *state, size_t i, int *is_found) {
     if (status == ST_OK) status = st_row_pass(state->row, split_chunk, state);
     if (status == ST_OK) status = sort_band(state, &steps);
     if (status != ST_OK) return status;
+
     const size_t step = find_step(state, &steps, q);
     *is_found = step != SIZE_MAX;
     if (*is_found) st_store_bits(state->row->size, steps.elements[step], st_weighted_value(state->row, 0, i));
@@ -285,15 +326,21 @@ static st_status search_band(search *state, size_t i, int *is_found) {
 
 /* ---- Rows that need no band ---- */
 
+/* A sum below this fraction of q times the total cannot reach q, however the division rounds. That spares most divisions. */
+static const double JUST_BELOW_ONE = 1 - 0x1p-50;
+
 static st_status select_with_equal_weights(const search *state) {
     const st_row_batch *row = state->row;
     const size_t count = row->set.cols - (size_t)state->all.nans;
     const double weight = state->all.common;
+
     double total = 0;
     for (size_t i = 0; i < count; i++) total += weight;
+
     st_status status = ST_OK;
     for (size_t i = 0; i < state->job->count && status == ST_OK; i++) {
-        const double q = state->job->q[i], almost = q * total * (1 - 0x1p-50); /* spares most divisions */
+        const double q = state->job->q[i];
+        const double almost = q * total * JUST_BELOW_ONE;
         size_t rank = 0;
         for (double sum = weight; sum < almost || sum / total < q; rank++) sum += weight;
         status = st_batch_find_shared_ranks(row, count, &(int64_t){(int64_t)rank}, 1, st_weighted_value(row, 0, i));
@@ -316,6 +363,7 @@ static st_status allocate(search *state) {
     state->chunk_count = (cols - 1) / ST_ROW_CHUNK + 1;
     state->run_count = (cols - 1) / ST_WEIGHT_RUN + 1;
     state->sample_count = (size_t)(root * root);
+
     state->chunks = st_row_scratch(state->row, ST_SLOT_RANKS, state->chunk_count, sizeof *state->chunks);
     state->between = st_row_scratch(state->row, ST_SLOT_KEYS, state->run_count, sizeof *state->between);
     state->sample = st_row_scratch(state->row, ST_SLOT_SELECTED, state->sample_count + state->run_count, sizeof(double));
@@ -324,10 +372,13 @@ static st_status allocate(search *state) {
     return ST_OK;
 }
 
-/* The error bound of find_step excludes underflow and overflow. */
+/* The error bound of find_step excludes underflow and overflow, so q times the total, and the total, must be within these limits. */
+static const double MIN_TARGET = 1e-250;
+static const double MAX_TOTAL = 1e300;
+
 static int has_ordinary_targets(const search *state) {
     for (size_t i = 0; i < state->job->count; i++)
-        if (!(state->job->q[i] * state->all.total > 1e-250 && state->all.total < 1e300)) return 0;
+        if (!(state->job->q[i] * state->all.total > MIN_TARGET && state->all.total < MAX_TOTAL)) return 0;
     return 1;
 }
 
@@ -335,17 +386,22 @@ st_status st_weighted_search(const st_row_batch *row, int *is_done) {
     search state = {.row = row, .job = st_robust_job_of(row), .weights = st_row_weights(row, 0)};
     if (st_is_wide_integer(row->job->dtype)) state.origin = st_bits_at(row->size, row->set.input);
     *is_done = 0;
+
     st_status status = allocate(&state);
     if (status == ST_OK) status = weigh_row(&state);
     if (status != ST_OK || state.all.has_invalid) return status;
+
+    /* If there is no number, or a NaN is not omitted, every quantile is NaN. */
     if ((size_t)state.all.nans == row->set.cols || (state.all.nans > 0 && !state.job->omits_nan)) {
         put_last_nan(&state);
         *is_done = 1;
         return ST_OK;
     }
+
     if (!has_ordinary_targets(&state)) return ST_OK;
     *is_done = 1;
     if (!isnan(state.all.common)) return select_with_equal_weights(&state);
+
     status = draw_sample(&state);
     for (size_t i = 0; i < state.job->count && status == ST_OK && *is_done; i++) status = search_band(&state, i, is_done);
     return status;

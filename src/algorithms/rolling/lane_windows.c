@@ -28,11 +28,18 @@
 #include "rolling/lane_kernels.h"
 #include "rolling/moving_job.h"
 
-/* A tile's cache lines stay in L1 for the next row, if rows are adjacent. A thread takes about ITEM_WINDOWS at a time. */
-enum { TILE = 256, ITEM_WINDOWS = 1 << 13 };
+enum {
+    TILE = 256,            /* the windows of a tile of ranks. Its cache lines stay in L1 for the next row, if rows are adjacent */
+    ITEM_WINDOWS = 1 << 13 /* about how many windows a thread takes at a time */
+};
 
-/* A lane's segment has at least MIN_SEGMENT windows, and SEGMENT_WINDOWS times the length of one, since it starts by sorting one. */
-enum { MIN_SEGMENT = 56, SEGMENT_WINDOWS = 3 };
+/* A lane starts its segment by sorting a window, so the segment must be long enough to repay that. */
+enum {
+    MIN_SEGMENT = 56,   /* the fewest windows of a segment */
+    SEGMENT_WINDOWS = 3 /* the same in window lengths */
+};
+
+enum { CACHE_LINE = 64, DOUBLES_PER_LINE = CACHE_LINE / sizeof(double) };
 
 typedef struct lanes_job {
     const st_moving_job *moving;
@@ -54,14 +61,17 @@ typedef struct buffers {
 } buffers;
 
 static uint64_t lay_out(const lanes_job *job, char *base, buffers *own) {
-    const int64_t lanes = (int64_t)job->kernels->lanes, length = (int64_t)job->windows.length;
-    const int64_t bytes = (job->tile + length + 2 * ST_LANE_STEP) * 8;
+    const int64_t lanes = (int64_t)job->kernels->lanes;
+    const int64_t length = (int64_t)job->windows.length;
+    const int64_t bytes = (job->tile + length + 2 * ST_LANE_STEP) * (int64_t)sizeof(double);
     uint64_t used = 0;
+
     own->x = st_rolling_reserve(base, &used, bytes);
     own->results = st_rolling_reserve(base, &used, bytes);
     if (job->moving->statistic != &st_mad_statistic) return used;
-    own->segments = st_rolling_reserve(base, &used, bytes + length * lanes * 8);
-    own->sorted = st_rolling_reserve(base, &used, (length + 2) * lanes * 8);
+
+    own->segments = st_rolling_reserve(base, &used, bytes + length * lanes * (int64_t)sizeof(double));
+    own->sorted = st_rolling_reserve(base, &used, (length + 2) * lanes * (int64_t)sizeof(double));
     return used;
 }
 
@@ -98,10 +108,13 @@ static void store_doubles(const st_rolling_job *job, const double *from, int64_t
     }
 }
 
+/* Transposes the tile so that each lane has one segment, finds the deviations, and transposes the results back. */
 static void deviate_segments(const lanes_job *job, const buffers *own, size_t windows) {
     const st_quantile_kernels *kernels = st_quantile_kernels_for(job->moving->rolling.resources->isa);
-    const size_t lanes = job->kernels->lanes, segment = windows / lanes;
+    const size_t lanes = job->kernels->lanes;
+    const size_t segment = windows / lanes;
     const int doubles = st_size_class(sizeof(double));
+
     kernels->transpose[doubles](own->x, (ptrdiff_t)segment, lanes, segment + job->windows.length - 1, own->segments, (ptrdiff_t)lanes);
     job->kernels->mads(&job->windows, own->segments, segment, own->sorted);
     kernels->transpose[doubles](own->segments, (ptrdiff_t)lanes, segment, lanes, own->results, (ptrdiff_t)segment);
@@ -109,25 +122,35 @@ static void deviate_segments(const lanes_job *job, const buffers *own, size_t wi
 
 static void run_tile(lanes_job *job, const buffers *own, int64_t row, int64_t first) {
     const st_rolling_job *rolling = &job->moving->rolling;
-    const int64_t cols = rolling->request.cols, count = st_rolling_min(job->tile, cols - first), origin = first - job->before;
-    const int64_t start = st_rolling_max(origin, 0), end = st_rolling_min(first + count + job->after, cols);
-    const size_t windows = st_round_up((size_t)count, ST_LANE_STEP), padded = windows + st_round_up(job->windows.length, ST_LANE_STEP);
+    const int64_t cols = rolling->request.cols;
+    const int64_t count = st_rolling_min(job->tile, cols - first);
+    const int64_t origin = first - job->before;
+    const int64_t start = st_rolling_max(origin, 0);
+    const int64_t end = st_rolling_min(first + count + job->after, cols);
+    const size_t windows = st_round_up((size_t)count, ST_LANE_STEP);
+    const size_t padded = windows + st_round_up(job->windows.length, ST_LANE_STEP);
     ST_INVARIANT(start <= end && (size_t)(end - origin) <= padded);
+
+    /* Convert the tile to doubles. Positions outside the row are NaN, or 0 in the checking pass, in which NaN may decline the job. */
     double *const x = own->x;
     const double outside = job->limit != 0 ? 0 : (double)NAN;
     for (int64_t i = 0; i < start - origin; i++) x[i] = outside;
     load_doubles(rolling, st_rolling_input(rolling, row, start), end - start, own->results, x + (start - origin));
     for (size_t i = (size_t)(end - origin); i < padded; i++) x[i] = outside;
+
+    /* The checking pass computes no results. */
     if (job->limit != 0) {
         if (job->kernels->reaches(x, padded, job->limit, job->declines_nan)) atomic_store(&job->declines, 1);
         return;
     }
+
     if (job->moving->statistic == &st_rank_statistic)
         job->kernels->ranks(&job->windows, x, windows, own->results);
     else if (job->windows.length <= ST_MAX_SHORT_MAD)
         job->kernels->short_mads(&job->windows, x, windows, own->results);
     else
         deviate_segments(job, own, windows);
+
     store_doubles(rolling, own->results, count, st_rolling_output(rolling, 0, row, first));
 }
 
@@ -137,6 +160,7 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
     const int64_t end = st_rolling_min((item + 1) * job->tiles_per_item, rows * job->tiles_per_row);
     buffers own = {0};
     lay_out(job, job->scratch + (uint64_t)worker * job->worker_bytes, &own);
+
     for (int64_t tile = item * job->tiles_per_item; tile < end && !atomic_load(&job->declines); tile++) {
         if (st_rolling_is_transposed(&job->moving->rolling)) /* neighboring rows share their cache lines */
             run_tile(job, &own, tile % rows, tile / rows * job->tile);
@@ -147,9 +171,12 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
 
 /* ---- The call ---- */
 
-/* The magnitude that lanes cannot take, or 0. Differences of floats must be finite. */
+/* Deviations subtract floats, and the differences must be finite. They are for magnitudes below this limit. */
+static const double MAX_DEVIATED_MAGNITUDE = 0x1p1021;
+
+/* Returns the least magnitude that lanes cannot take, or 0 if they take any. */
 static double limit_of(const st_moving_job *job) {
-    if (st_is_float(job->rolling.request.dtype)) return job->statistic == &st_mad_statistic ? 0x1p1021 : 0;
+    if (st_is_float(job->rolling.request.dtype)) return job->statistic == &st_mad_statistic ? MAX_DEVIATED_MAGNITUDE : 0;
     return job->rolling.size < 8 ? 0 : st_inexact_magnitude(job);
 }
 
@@ -163,6 +190,7 @@ static st_status run_passes(lanes_job *job, int32_t workers, int64_t items) {
     /* A quick first pass, so that an infinity near the end does not waste all results. */
     if (job->limit != 0 && !st_pool_run_stoppable(pool, workers, items, run_item, job)) return st_stopped();
     if (job->declines) return ST_UNFINISHED;
+
     ST_NOTE_PATH(job->moving->statistic == &st_rank_statistic ? "rolling/lane_ranks" : "rolling/lane_mads");
     job->limit = 0;
     return st_pool_run_stoppable(pool, workers, items, run_item, job) ? ST_OK : st_stopped();
@@ -174,6 +202,7 @@ st_status st_moving_lanes(const st_moving_job *moving) {
     const int64_t before = st_rolling_min(moving->bounds.before, rolling->request.cols);
     const int64_t after = st_rolling_min(moving->bounds.after, rolling->request.cols - 1);
     const size_t length = (size_t)(before + 1 + after);
+
     lanes_job job = {.moving = moving,
                      .kernels = kernels,
                      .windows = {.length = length,
@@ -188,18 +217,23 @@ st_status st_moving_lanes(const st_moving_job *moving) {
                      .limit = limit_of(moving),
                      .declines_nan = moving->lanes_decline_nan,
                      .tile = TILE};
+
     if (moving->statistic == &st_mad_statistic) /* an odd number of cache lines for each segment */
-        job.tile = (int64_t)kernels->lanes * 8 * (st_rolling_max(MIN_SEGMENT, SEGMENT_WINDOWS * (int64_t)length) / 8 | 1);
+        job.tile = (int64_t)kernels->lanes * DOUBLES_PER_LINE *
+                   (st_rolling_max(MIN_SEGMENT, SEGMENT_WINDOWS * (int64_t)length) / DOUBLES_PER_LINE | 1);
     job.tile = st_rolling_min(job.tile, rolling->request.cols);
+
     job.tiles_per_row = st_rolling_parts(rolling->request.cols, job.tile);
     job.tiles_per_item = st_rolling_parts(ITEM_WINDOWS, job.tile);
     job.worker_bytes = lay_out(&job, NULL, &(buffers){0});
+
     const int64_t items = st_rolling_parts(rolling->request.rows * job.tiles_per_row, job.tiles_per_item);
     const int32_t workers = (int32_t)st_rolling_min(rolling->request.threads, items);
-    const size_t bytes = (size_t)job.worker_bytes * (size_t)workers + 63;
+    const size_t bytes = (size_t)job.worker_bytes * (size_t)workers + (CACHE_LINE - 1);
     char *memory = st_scratch_acquire(st_context_of(rolling->resources), bytes);
     if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes of scratch; use fewer threads", bytes);
-    job.scratch = memory + (0 - (uintptr_t)memory) % 64;
+    job.scratch = memory + (0 - (uintptr_t)memory) % CACHE_LINE;
+
     const st_status status = run_passes(&job, workers, items);
     st_scratch_release(st_context_of(rolling->resources), memory);
     return status;

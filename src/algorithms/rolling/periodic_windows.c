@@ -19,8 +19,12 @@
 #include "rolling/sampled_tiles.h"
 #include "rolling/sorted_block.h"
 
-/* The moves that a tile may take for each step, and besides for each element of the window, since that may have to grow. */
-enum { MOVES_PER_STEP = 1, MOVES_PER_ELEMENT = 16 };
+/* The heaps give up on a tile once they have made more moves than this budget allows. */
+enum {
+    MOVES_PER_STEP = 1,                 /* for each column that is done */
+    MOVES_PER_ELEMENT = 16,             /* and besides for each element of the window, since the window may have to grow */
+    SPARE_ELEMENTS = ST_SLIDE_CHUNK / 4 /* the budget counts the window as longer by this many elements */
+};
 
 struct tiles {
     const st_rolling_job *job;
@@ -54,15 +58,17 @@ struct window {
 };
 
 static uint64_t lay_out(const struct tiles *all, char *base, struct window *window) {
-    const int64_t slots = all->job->window, nodes = (int64_t)st_double_heap_nodes((size_t)slots);
+    const int64_t slots = all->job->window;
+    const int64_t nodes = (int64_t)st_double_heap_nodes((size_t)slots);
     uint64_t used = 0;
+
     window->heaps.capacity = (size_t)slots;
-    window->heaps.keys = st_rolling_reserve(base, &used, nodes * 8);
-    window->heaps.slots = st_rolling_reserve(base, &used, nodes * 4);
+    window->heaps.keys = st_rolling_reserve(base, &used, nodes * (int64_t)sizeof(int64_t));
+    window->heaps.slots = st_rolling_reserve(base, &used, nodes * (int64_t)sizeof(uint32_t));
     window->heaps.places = st_rolling_reserve(base, &used, slots * (int64_t)sizeof(st_heap_place));
     window->elements = st_rolling_reserve(base, &used, slots * all->job->size);
-    window->keys = st_rolling_reserve(base, &used, slots * 8);
-    window->order = st_rolling_reserve(base, &used, slots * 4);
+    window->keys = st_rolling_reserve(base, &used, slots * (int64_t)sizeof(int64_t));
+    window->order = st_rolling_reserve(base, &used, slots * (int64_t)sizeof(uint32_t));
     window->changes = st_rolling_reserve(base, &used, sizeof *window->changes);
     window->chunk = st_rolling_reserve(base, &used, sizeof *window->chunk);
     window->workspace = st_rolling_reserve(base, &used, (int64_t)all->workspace_bytes);
@@ -82,13 +88,16 @@ static int has_close_pairs(const void *argument, st_row_span tile) {
     const st_rolling_job *job = all->job;
     uint64_t state = (uint64_t)(tile.row + tile.first);
     int between = 0;
-    if (all->finished->flags != NULL && *st_tile_flag(all->finished, tile)) return 0;
+    if (all->finished->flags != NULL && *st_tile_flag(all->finished, tile)) return 0; /* the tile is already finished */
+
     for (int64_t i = 0; i < ST_TILE_SAMPLES && between <= all->max_between; i++) {
-        const int64_t entering = st_sample_column(&state, tile.first, tile.end, i) + job->after, leaving = entering - job->window;
+        const int64_t entering = st_sample_column(&state, tile.first, tile.end, i) + job->after;
+        const int64_t leaving = entering - job->window;
         if (leaving < 0 || entering >= job->request.cols) {
             between++;
             continue;
         }
+
         const uint64_t other = key_at(all, tile.row, leaving + (int64_t)st_sample_offset(&state, (size_t)job->window));
         between += (other < key_at(all, tile.row, entering)) != (other < key_at(all, tile.row, leaving));
     }
@@ -120,15 +129,18 @@ INLINE int encode(struct key_code code, uint64_t bits, int64_t *zero_key, int64_
         *key = (int64_t)(bits ^ code.flip);
         return 1;
     }
-    const uint64_t magnitude = bits & UINT64_MAX >> (65 - 8 * code.size), is_negative = bits >> (8 * code.size - 1);
+
+    const uint64_t magnitude = bits & UINT64_MAX >> (65 - 8 * code.size);
+    const uint64_t is_negative = bits >> (8 * code.size - 1);
     *key = (int64_t)((magnitude + ZERO_KEYS) ^ -is_negative);
-    if (__builtin_expect(magnitude - 1 < code.infinity, 1)) return 1;
+    if (__builtin_expect(magnitude - 1 < code.infinity, 1)) return 1; /* neither zero nor NaN */
     if (magnitude == 0) *key = *zero_key += (*zero_key ^ (int64_t)is_negative) & 1;
     return magnitude == 0;
 }
 
 INLINE uint64_t decode(struct key_code code, int64_t key) {
-    const uint64_t bits = (uint64_t)key, is_negative = bits >> 63;
+    const uint64_t bits = (uint64_t)key;
+    const uint64_t is_negative = bits >> 63;
     if (!code.is_float) return bits ^ code.flip;
     if (bits < ZERO_KEYS) return (bits & 1) << (8 * code.size - 1);
     return ((bits ^ -is_negative) - ZERO_KEYS) | is_negative << (8 * code.size - 1);
@@ -141,7 +153,8 @@ static size_t lower_count(const st_quantile_places *places, size_t count) { retu
 /* Fills the heaps with the window of the column before the tile. In sorted order, parents and children are far apart in rank. */
 static st_status begin_tile(const struct tiles *all, struct window *window, st_row_span tile, const st_quantile_places *places) {
     const st_rolling_job *job = all->job;
-    const int64_t origin = tile.first - 1 - job->before, first = st_rolling_max(origin, 0);
+    const int64_t origin = tile.first - 1 - job->before;
+    const int64_t first = st_rolling_max(origin, 0);
     const int64_t length = st_rolling_min(tile.first + job->after, job->request.cols) - first;
     const st_rank_buffers arrays = {.struct_size = sizeof arrays,
                                     .input = window->elements,
@@ -149,9 +162,11 @@ static st_status begin_tile(const struct tiles *all, struct window *window, st_r
                                     .indices = window->order,
                                     .workspace = window->workspace,
                                     .workspace_size = all->workspace_bytes};
+
     st_rolling_copy(job->size, length, st_rolling_input(job, tile.row, first), job->request.col_stride, window->elements, 1);
     const st_status status = st_execute_rank(st_context_of(job->resources), &all->plan, &arrays);
     if (status != ST_OK) return status;
+
     const struct key_code code = code_of(all, (size_t)job->size, all->order.negative_zero != 0);
     size_t count = 0; /* of the numbers; NaN sorts last */
     window->slot = 0;
@@ -159,6 +174,8 @@ static st_status begin_tile(const struct tiles *all, struct window *window, st_r
     for (int64_t i = 0; i < length; i++)
         count +=
             (size_t)encode(code, st_element_bits(window->elements + i * job->size, all->order.bits), &window->zero_key, window->keys + i);
+
+    /* Push the numbers in the order of their distance from the quantile, so that none has to move up in its heap. */
     st_double_heap_clear(&window->heaps);
     for (size_t i = 0, lower = lower_count(places, count); i < count; i++) {
         const uint32_t index = window->order[i < lower ? lower - 1 - i : i];
@@ -179,11 +196,16 @@ static void change_count(st_double_heap *heaps, const st_quantile_places *places
 /* Any step. `key` counts only if a number enters. Returns whether the result may have changed. */
 INLINE int change_slot(st_double_heap *heaps, const st_quantile_places *places, uint32_t slot, int enters, int64_t key) {
     const int leaves = heaps->places[slot].node != 0;
+    /* A replacement keeps the count, so the result changes only if a root that it uses does. */
     if (enters && leaves) {
-        const int64_t *roots = heaps->keys + ST_HEAP_ROOT, lower = roots[ST_LOWER_HEAP], upper = roots[ST_UPPER_HEAP];
+        const int64_t *roots = heaps->keys + ST_HEAP_ROOT;
+        const int64_t lower = roots[ST_LOWER_HEAP];
+        const int64_t upper = roots[ST_UPPER_HEAP];
         st_double_heap_replace(heaps, slot, key);
         return lower != roots[ST_LOWER_HEAP] || (places->may_interpolate && upper != roots[ST_UPPER_HEAP]);
     }
+
+    /* A NaN or the end of the row is on at least one side of the step. */
     if (enters || leaves) change_count(heaps, places, slot, enters, key);
     return enters || leaves;
 }
@@ -193,6 +215,7 @@ INLINE void record_change(struct key_code code, struct window *window, size_t of
     struct changes *changes = window->changes;
     const size_t number = offset == 0 ? 0 : (size_t)changes->count;
     const int64_t *roots = window->heaps.keys + ST_HEAP_ROOT;
+
     st_store_bits(code.size, decode(code, ~roots[ST_LOWER_HEAP]), (char *)changes->roots + number * code.size);
     st_store_bits(code.size, decode(code, roots[ST_UPPER_HEAP]), (char *)changes->roots + (ST_SLIDE_CHUNK + number) * code.size);
     window->chunk->counts[number] = (uint32_t)st_double_heap_count(&window->heaps);
@@ -205,11 +228,16 @@ INLINE void slide_with(struct key_code code, const struct tiles *all, struct win
                        st_row_span span) {
     const st_rolling_job *job = all->job;
     const int64_t entering = st_rolling_min(span.first + job->after, job->request.cols);
-    const size_t steps = (size_t)(span.end - span.first), inside = st_min(steps, (size_t)(job->request.cols - entering));
+    const size_t steps = (size_t)(span.end - span.first);
+    const size_t inside = st_min(steps, (size_t)(job->request.cols - entering));
     const ptrdiff_t stride = (ptrdiff_t)job->request.col_stride * (ptrdiff_t)code.size;
     const char *from = st_rolling_input(job, span.row, inside > 0 ? entering : 0);
-    const st_heap_place *const first = window->heaps.places, *const end = first + window->heaps.capacity, *place = first + window->slot;
-    int64_t *const keys = window->heaps.keys, zero_key = window->zero_key;
+    const st_heap_place *const first = window->heaps.places;
+    const st_heap_place *const end = first + window->heaps.capacity;
+    const st_heap_place *place = first + window->slot;
+    int64_t *const keys = window->heaps.keys;
+    int64_t zero_key = window->zero_key;
+
     record_change(code, window, 0);
     for (size_t i = 0; i < inside; i++) {
         int64_t key;
@@ -219,10 +247,13 @@ INLINE void slide_with(struct key_code code, const struct tiles *all, struct win
             record_change(code, window, i);
         if (++place == end) place = first;
     }
+
+    /* Beyond the end of the row, elements only leave. */
     for (size_t i = inside; i < steps; i++) {
         if (change_slot(&window->heaps, places, (uint32_t)(place - first), 0, 0)) record_change(code, window, i);
         if (++place == end) place = first;
     }
+
     window->changes->offsets[window->changes->count] = (uint32_t)steps;
     window->slot = (uint32_t)(place - first);
     window->zero_key = zero_key;
@@ -250,9 +281,12 @@ static int slide_tile(const struct tiles *all, struct window *window, st_row_spa
     const st_quantile_places *places = &all->scratch.places[quantile];
     struct changes *changes = window->changes;
     st_slide_chunk *chunk = window->chunk;
+
+    /* The recorded roots serve as a sorted block in which each element's rank is its index. */
     const st_sorted_block roots = {(const char *)changes->roots, changes->identity, 2 * (int64_t)ST_SLIDE_CHUNK};
     const st_slide_output found = {changes->identity, places->may_interpolate ? changes->identity + ST_SLIDE_CHUNK : NULL, chunk->counts};
-    const int64_t spare_moves = MOVES_PER_ELEMENT * (job->window + ST_SLIDE_CHUNK / 4);
+    const int64_t spare_moves = MOVES_PER_ELEMENT * (job->window + SPARE_ELEMENTS);
+
     for (int64_t col = tile.first; col < tile.end; col += ST_SLIDE_CHUNK) {
         if (window->heaps.moves > MOVES_PER_STEP * (col - tile.first) + spare_moves || st_is_stopped()) return 0;
         slide(all, window, places, (st_row_span){tile.row, col, st_rolling_min(col + ST_SLIDE_CHUNK, tile.end)});
@@ -268,13 +302,16 @@ static st_status run_tile(void *argument, int64_t item, int32_t worker) {
     const struct tiles *all = argument;
     const st_row_span tile = st_tile_span(all->job, all->finished, item);
     if (!has_close_pairs(all, tile)) return ST_OK;
+
     struct window window;
     lay_out(all, all->scratch.workers + (uint64_t)worker * all->scratch.worker_bytes, &window);
     for (uint32_t i = 0; i < 2 * ST_SLIDE_CHUNK; i++) window.changes->identity[i] = i;
+
     for (int64_t i = 0; i < all->job->request.count; i++) {
         const st_status status = begin_tile(all, &window, tile, &all->scratch.places[i]);
         if (status != ST_OK || !slide_tile(all, &window, tile, i)) return status;
     }
+
     *st_tile_flag(all->finished, tile) = 1;
     return ST_OK;
 }
@@ -286,6 +323,7 @@ static st_status run_tiles(struct tiles *all, int64_t tiles) {
     st_status status = st_plan_shared_sort(job, 1, job->window, 1, &all->plan, &all->workspace_bytes);
     if (status == ST_OK) status = st_block_scratch_acquire(job, workers, lay_out(all, NULL, &unused), &all->scratch);
     if (status != ST_OK) return status;
+
     status = st_run_tasks((st_workers){job->resources->pool, workers}, tiles, run_tile, all);
     st_scratch_release(st_context_of(job->resources), all->scratch.workers);
     if (st_is_stopped()) return st_stopped();
@@ -298,6 +336,7 @@ st_status st_rolling_periodic_windows(const st_rolling_job *job, int max_samples
     const int64_t tiles = st_cut_tiles(job, finished);
     all.max_between = st_preview_tiles(job, finished, max_samples, has_close_pairs, &all);
     if (all.max_between < 0) return ST_OK;
+
     ST_NOTE_PATH("rolling/periodic");
     const st_status status = st_allocate_tile_flags(job, finished);
     return status == ST_OK ? run_tiles(&all, tiles) : status;

@@ -8,7 +8,7 @@
 #include "base/fast_paths.h"
 #include "rolling/moving_job.h"
 
-enum { CHUNK = 256 };
+enum { CHUNK = 256 }; /* the bounds or times that are examined at a time */
 
 /* A row with gaps may have this many slots for each column. */
 enum { MAX_SLOTS_PER_COLUMN = 2 };
@@ -37,18 +37,23 @@ static void compare_bounds(st_moving_job *job) {
     st_moving_bounds *bounds = &job->bounds;
     const int64_t cols = bounds->cols;
     const int is_listed = bounds->starts != NULL;
-    int64_t starts[CHUNK], ends[CHUNK];
+    int64_t starts[CHUNK];
+    int64_t ends[CHUNK];
+
     st_moving_bounds_fill(bounds, 0, 1, starts, ends);
     st_moving_bounds_fill(bounds, cols - 1, 1, starts + 1, ends + 1);
-    const int64_t before = cols - 1 - starts[1], after = ends[0] - 1;
+    const int64_t before = cols - 1 - starts[1];
+    const int64_t after = ends[0] - 1;
     if (before < 0 || before + after < 0) return;
     if (is_listed && after > 0 && job->statistic == &st_rank_statistic) return; /* it ranks the last element, not its own */
+
     for (int64_t first = 0; first < cols; first += CHUNK) {
         const int64_t count = st_rolling_min(CHUNK, cols - first);
         if (!is_listed) st_moving_bounds_fill(bounds, first, count, starts, ends);
         if (!follow_positions(is_listed ? bounds->starts + first : starts, first, count, -before, cols)) return;
         if (!follow_positions(is_listed ? bounds->ends + first : ends, first, count, after + 1, cols)) return;
     }
+
     ST_NOTE_PATH("rolling/regular_bounds");
     set_one_size(bounds, before, after);
 }
@@ -76,12 +81,14 @@ static uint64_t common_divisor(uint64_t a, uint64_t b) {
 
 /* Adds the pauses before the positions [first, end). Returns 0 if a time repeats. */
 static int survey_pauses(const int64_t *times, int64_t first, int64_t end, time_survey *survey) {
+    /* The common case is that all pauses equal the step. */
     uint64_t differences = 0;
     for (int64_t i = first; i < end; i++) differences |= pause_before(times, i) ^ survey->step;
     if (differences == 0) {
         survey->covered += (double)survey->step * (double)(end - first);
         return survey->step != 0;
     }
+
     double per_tick = survey->step != 0 ? 1 / (double)survey->step : 0;
     for (int64_t i = first; i < end; i++) {
         const uint64_t pause = pause_before(times, i);
@@ -90,12 +97,14 @@ static int survey_pauses(const int64_t *times, int64_t first, int64_t end, time_
             survey->breaks++;
             continue;
         }
+
         /* Holes are unpredictable, but a new step is rare. A quotient that rounding spoils only leads to the exact division. */
         if ((uint64_t)st_steps_in(pause, per_tick) * survey->step != pause) {
             survey->has_holes |= survey->step != 0;
             survey->step = common_divisor(pause, survey->step);
             per_tick = 1 / (double)survey->step;
         }
+
         survey->has_holes |= pause != survey->step;
         survey->covered += (double)pause;
     }
@@ -104,11 +113,14 @@ static int survey_pauses(const int64_t *times, int64_t first, int64_t end, time_
 
 /* Returns 0 as soon as the times turn out to have no grid, which for random times is in the first chunk. */
 static int survey_times(const st_moving_bounds *bounds, time_survey *survey) {
-    const int64_t whole_row[] = {0, bounds->cols}, *offsets = bounds->offsets != NULL ? bounds->offsets : whole_row;
+    const int64_t whole_row[] = {0, bounds->cols};
+    const int64_t *offsets = bounds->offsets != NULL ? bounds->offsets : whole_row;
     const int64_t groups = bounds->offsets != NULL ? bounds->group_count : 1;
+
     for (int64_t group = 0; group < groups; group++)
         for (int64_t first = offsets[group] + 1; first < offsets[group + 1]; first += CHUNK) {
             if (!survey_pauses(bounds->times, first, st_rolling_min(first + CHUNK, offsets[group + 1]), survey)) return 0;
+            /* Give up if the grid would have too many empty slots. */
             if (survey->covered > (double)survey->step * MAX_SLOTS_PER_COLUMN * (double)bounds->cols) return 0;
         }
     return survey->step != 0;
@@ -119,11 +131,13 @@ static int survey_times(const st_moving_bounds *bounds, time_survey *survey) {
 /* The row has `slots` slots, and `breaks` gaps besides. */
 static void set_grid(st_moving_job *job, st_window_grid grid, double slots, int64_t breaks) {
     if (grid.before > ST_MAX_COVERED || grid.before + grid.after < 0) return;
+
     /* If a window needs all of its elements, one missing element separates as well as many. */
     const int needs_all = job->rolling.request.min_count > grid.before + grid.after;
     grid.gap = needs_all ? 1 : st_rolling_max(grid.before, grid.after);
     grid.slots_per_column = (slots + (double)breaks * (double)grid.gap) / (double)job->bounds.cols;
     if (grid.slots_per_column > MAX_SLOTS_PER_COLUMN) return;
+
     grid.window = grid.before + 1 + grid.after;
     job->grid = grid;
 }
@@ -138,24 +152,31 @@ static void find_time_grid(st_moving_job *job) {
     st_moving_bounds *bounds = &job->bounds;
     time_survey survey = {.reach = (uint64_t)st_rolling_max(bounds->before, bounds->after)};
     if (!survey_times(bounds, &survey)) return;
-    const int64_t step = (int64_t)survey.step, breaks = survey.breaks + count_group_breaks(bounds);
+
+    const int64_t step = (int64_t)survey.step;
+    const int64_t breaks = survey.breaks + count_group_breaks(bounds);
     const st_window_grid grid = {.per_tick = 1 / (double)step,
                                  .reach = (int64_t)survey.reach,
                                  .before = bounds->before / step,
                                  .after = bounds->after < 0 ? -1 : bounds->after / step};
+
+    /* Evenly spaced times need no gaps. */
     if (bounds->offsets == NULL && breaks == 0 && !survey.has_holes) {
         ST_NOTE_PATH("rolling/regular_times");
         set_one_size(bounds, grid.before, grid.after);
         return;
     }
+
     /* A window that ends before its column ranks its last element, which need not be in its last slot. */
     if (grid.after < 0 && job->statistic == &st_rank_statistic) return;
     set_grid(job, grid, survey.covered / (double)step + (double)breaks + 1, breaks);
 }
 
+/* Only a job with one window for each column can be regular. */
 void st_find_regular_windows(st_moving_job *job) {
     const st_moving_bounds *bounds = &job->bounds;
     if (job->rolling.outputs != bounds->cols) return;
+
     if (bounds->starts != NULL || bounds->time_keys != NULL) {
         if (bounds->offsets == NULL) compare_bounds(job);
     } else if (bounds->times != NULL) {

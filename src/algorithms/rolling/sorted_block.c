@@ -22,7 +22,9 @@
 int st_place_quantile(const st_rolling_job *job, double q, int64_t first, int64_t end, uint32_t *targets, double *weights) {
     int may_interpolate = 0;
     for (int64_t n = first; n < end; n++) {
-        int64_t below = n == 0 ? 0 : (int64_t)((double)(n - 1) * q), above;
+        /* The estimate of `below` remains only for windows with too few numbers. */
+        int64_t below = n == 0 ? 0 : (int64_t)((double)(n - 1) * q);
+        int64_t above;
         weights[n] = 0;
         if (n >= job->request.min_count) st_quantile_place_unchecked(job->request.method, q, n, &below, &above, &weights[n]);
         ST_INVARIANT(below + (weights[n] > 0) < n || n == 0);
@@ -33,14 +35,19 @@ int st_place_quantile(const st_rolling_job *job, double q, int64_t first, int64_
 }
 
 st_status st_block_scratch_acquire(const st_rolling_job *job, int32_t workers, uint64_t worker_bytes, st_block_scratch *scratch) {
-    const int64_t count = job->request.count, entries = st_rolling_min(job->window, job->request.cols) + 1;
+    const int64_t count = job->request.count;
+    const int64_t entries = st_rolling_min(job->window, job->request.cols) + 1;
     const double quantile_bytes = (double)entries * (sizeof(double) + sizeof(uint32_t)) + sizeof(st_quantile_places);
     const double bytes = (double)worker_bytes * workers + (double)count * quantile_bytes;
+
+    /* One allocation has the workers' memory, then the weights, the places and the targets of all quantiles. */
     char *memory = bytes < (double)PTRDIFF_MAX ? st_scratch_acquire(st_context_of(job->resources), (size_t)bytes) : NULL;
     if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for %.0f bytes of scratch; use a smaller window or fewer threads", bytes);
+
     double *weights = (void *)(memory + worker_bytes * (uint64_t)workers);
     st_quantile_places *places = (void *)(weights + count * entries);
     uint32_t *targets = (void *)(places + count);
+
     for (int64_t i = 0; i < count; i++, targets += entries, weights += entries)
         places[i] = (st_quantile_places){targets, weights, st_place_quantile(job, job->q[i], 0, entries, targets, weights)};
     *scratch = (st_block_scratch){memory, worker_bytes, places};
@@ -57,6 +64,7 @@ st_status st_plan_shared_sort(const st_rolling_job *job, int64_t blocks, int64_t
     request.index_dtype = ST_I32;
     request.outputs = ST_OUT_INDICES;
     request.threads = threads;
+
     st_status status = st_plan_request(context, &request, "cpu", NULL, plan);
     if (status == ST_OK) status = st_rank_workspace(context, plan, &bytes);
     if (bytes > *workspace_bytes) *workspace_bytes = bytes;
@@ -76,7 +84,8 @@ static inline int is_inverse(const uint32_t *order, const uint32_t *ranks, uint3
 }
 
 int64_t st_rank_block(const st_rolling_job *job, const st_sorted_block *block, uint32_t *ranks) {
-    const uint32_t *order = block->order, length = (uint32_t)block->length;
+    const uint32_t *order = block->order;
+    const uint32_t length = (uint32_t)block->length;
     for (uint32_t rank = 0; rank < length; rank++) ranks[order[rank]] = rank;
     ST_INVARIANT(is_inverse(order, ranks, length));
     return st_count_block_numbers(job, block);
@@ -85,7 +94,9 @@ int64_t st_rank_block(const st_rolling_job *job, const st_sorted_block *block, u
 /* NaN sorts last, so bisection finds the first. */
 int64_t st_count_block_numbers(const st_rolling_job *job, const st_sorted_block *block) {
     const uint32_t *order = block->order;
-    int64_t low = 0, high = block->length;
+    int64_t low = 0;
+    int64_t high = block->length;
+    /* The first probe is the last element, which settles a block without NaN at once. */
     for (int64_t probe = high - 1; low < high; probe = (low + high) / 2) {
         if (isnan(st_element_load(job->request.dtype, block->elements + order[probe] * job->size)))
             high = probe;
@@ -100,7 +111,8 @@ int64_t st_count_block_numbers(const st_rolling_job *job, const st_sorted_block 
 /* Only a window without enough numbers has a rank beyond the block, and any element will do for it. */
 INLINE void gather_sized(size_t size, const st_sorted_block *block, const uint32_t *ranks, int64_t count, char *to) {
     const char *elements = block->elements;
-    const uint32_t *order = block->order, last = (uint32_t)block->length - 1;
+    const uint32_t *order = block->order;
+    const uint32_t last = (uint32_t)block->length - 1;
     for (size_t i = 0; i < (size_t)count; i++) memcpy(to + i * size, elements + order[ranks[i] < last ? ranks[i] : last] * size, size);
 }
 
@@ -118,6 +130,7 @@ INLINE void clear_sized(size_t size, const st_rolling_job *job, const uint32_t *
     uint64_t element;
     st_element_store(job->result, &element, NAN);
     const uint64_t nan = st_load_bits(size, &element);
+
     for (size_t i = 0; i < windows; i++) {
         const uint64_t bits = st_load_bits(size, to + i * size);
         st_store_bits(size, bits ^ ((bits ^ nan) & -(uint64_t)(counts[i] < min_count)), to + i * size);
@@ -130,6 +143,7 @@ static void clear_incomplete(const st_rolling_job *job, const uint32_t *counts, 
     int64_t first = 0;
     while (first < windows && counts[first] >= min_count) first += job->window > 0 ? counts[first] - min_count + 1 : 1;
     if (first >= windows || !st_is_float(job->result)) return;
+
     const size_t rest = (size_t)(windows - first);
     switch (job->result_size) { /* of a float */
         case 2: clear_sized(2, job, counts + first, rest, to + first * 2); break;
@@ -140,15 +154,18 @@ static void clear_incomplete(const st_rolling_job *job, const uint32_t *counts, 
 
 /* A weight of 0 gives the lower element, whatever the other one is. A mask selects it, because the weights are unpredictable. */
 INLINE void interpolate_as_pandas(int is_midpoint, st_window_pairs pairs, size_t count, char *restrict results) {
-    const char *restrict below = pairs.below, *restrict above = pairs.above;
+    const char *restrict below = pairs.below;
+    const char *restrict above = pairs.above;
     const double *restrict weights = pairs.weights;
     for (size_t i = 0; i < count; i++) {
-        double low, high;
-        memcpy(&low, below + i * 8, sizeof low);
-        memcpy(&high, above + i * 8, sizeof high);
+        double low;
+        double high;
+        memcpy(&low, below + i * sizeof(double), sizeof low);
+        memcpy(&high, above + i * sizeof(double), sizeof high);
         const double between = is_midpoint ? (low + high) / 2 : low + (high - low) * weights[i];
         const uint64_t is_low = -(uint64_t)(weights[i] == 0);
-        st_store_bits(8, (st_load_bits(8, &low) & is_low) | (st_load_bits(8, &between) & ~is_low), results + i * 8);
+        st_store_bits(sizeof(double), (st_load_bits(sizeof(double), &low) & is_low) | (st_load_bits(sizeof(double), &between) & ~is_low),
+                      results + i * sizeof(double));
     }
 }
 
@@ -158,8 +175,11 @@ void st_interpolate_windows(const st_rolling_job *job, st_window_pairs pairs, si
         kernels->interpolate(pairs.dtype, pairs.below, NULL, NULL, count, results); /* only converts */
         return;
     }
+
+    /* Try the kernel for one weight in all windows. The others need a weight for each window. */
     if (!job->rounds_as_pandas && kernels->interpolate_evenly(pairs.dtype, pairs.below, pairs.above, pairs.weight, count, results)) return;
     for (size_t i = 0; i < (pairs.weight != ST_WEIGHTS_DIFFER ? count : 0); i++) pairs.weights[i] = pairs.weight;
+
     if (!job->rounds_as_pandas)
         kernels->interpolate(pairs.dtype, pairs.below, pairs.above, pairs.weights, count, results);
     else if (job->request.method == ST_QUANTILE_MIDPOINT)
@@ -182,6 +202,7 @@ static void interpolate(const st_rolling_job *job, const double *weights, const 
 
 void st_evaluate_ranks(const st_rolling_job *job, const st_sorted_block *block, const st_quantile_places *places,
                        const st_slide_output *found, int64_t count, st_slide_chunk *chunk, void *results) {
+    /* Without interpolation or conversion, the results are the elements themselves. */
     if (found->above == NULL && job->result == job->request.dtype) {
         gather(job, block, found->below, count, results);
     } else {
@@ -194,12 +215,13 @@ void st_evaluate_ranks(const st_rolling_job *job, const st_sorted_block *block, 
 
 /* Bursts avoid a branch, and the next result overwrites the excess. */
 INLINE void repeat_sized(size_t size, const char *results, const uint32_t *offsets, int64_t count, char *to, ptrdiff_t stride) {
-    enum { BURST = 16 };
+    enum { BURST = 16 }; /* the results that are written at a time, if they are contiguous */
     const size_t limit = stride == 1 ? offsets[count] : 0;
     for (int64_t i = 0; i < count; i++) {
         const uint64_t bits = st_load_bits(size, results + (size_t)i * size);
         const size_t end = offsets[i + 1];
         size_t col = offsets[i];
+
         for (; col < end && col + BURST <= limit; col += BURST)
             for (size_t j = 0; j < BURST; j++) st_store_bits(size, bits, to + (col + j) * size);
         for (; col < end; col++) st_store_bits(size, bits, to + (ptrdiff_t)(col * size) * stride);

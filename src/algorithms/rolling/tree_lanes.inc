@@ -25,9 +25,14 @@ typedef UNSIGNED_LANE NAME(unsigned_lanes) __attribute__((vector_size(VECTOR_BYT
 #define UNSIGNED_LANES NAME(unsigned_lanes)
 #define BITS (8 * (int)sizeof(LANE))
 #define MAGNITUDE ((LANE)(sign_bit(sizeof(LANE)) - 1))
+#define DOUBLE_INFINITY 0x7ff0000000000000          /* the bits of +inf */
+#define DOUBLE_NEGATIVE_INFINITY 0xfff0000000000000 /* the bits of -inf */
+
+/* The keys of a block at the lowest level of a tree, which are sorted in registers. tree_kernels.h sizes the trees for this number. */
+#define LEAF 8
 
 INLINE vec NAME(extreme_key)(int is_greatest) {
-    if (TYPE == ST_F64) return v_splat(8, is_greatest ? 0x7ff0000000000000 : 0xfff0000000000000);
+    if (TYPE == ST_F64) return v_splat(8, is_greatest ? DOUBLE_INFINITY : DOUBLE_NEGATIVE_INFINITY);
     return v_splat(sizeof(LANE), sign_bit(sizeof(LANE)) - (uint64_t)is_greatest);
 }
 
@@ -43,6 +48,7 @@ INLINE void NAME(order)(vec *v, int i, int j) {
     v[i] = low;
 }
 
+/* Sorts a bitonic sequence of up to 16 vectors, which takes up to four levels. */
 INLINE void NAME(sort_bitonic)(vec *v, int count) {
     UNROLL for (int level = 3; level >= 0; level--) {
         UNROLL for (int i = 0; i < count; i++) if (1 << level < count && (i >> level & 1) == 0) NAME(order)(v, i, i + (1 << level));
@@ -66,8 +72,9 @@ INLINE void NAME(sort)(const vec *keys, vec *v, int count) {
 INLINE void NAME(pass)(enum source source, int radix, const vec *a, const vec *b, vec *to, size_t n, vec *next) {
     const size_t step = n / (size_t)radix;
     vec following = source == NARROWED_WITH_NEXT ? *next : v_zero();
+
     for (size_t first = 0; first < step; first++) {
-        vec v[16];
+        vec v[16]; /* for the largest radix */
         UNROLL for (int i = 0; i < radix; i++) {
             const size_t at = first + (size_t)i * step;
             if (source == IN_PLACE)
@@ -78,9 +85,11 @@ INLINE void NAME(pass)(enum source source, int radix, const vec *a, const vec *b
                 v[i] = v_max(TYPE, a[at], v_min(TYPE, a[n + at], b[n - 1 - at]));
             if (source == NARROWED_WITH_NEXT) following = v_min(TYPE, following, v_max(TYPE, a[n + at], b[n - 1 - at]));
         }
+
         NAME(sort_bitonic)(v, radix);
         UNROLL for (int i = 0; i < radix; i++) to[first + (size_t)i * step] = v[i];
     }
+
     if (source == NARROWED_WITH_NEXT) *next = following;
 }
 
@@ -128,7 +137,8 @@ INLINE vec NAME(narrow)(int half, int is_second, const vec *keys, size_t window,
 /* Finishes the four windows from number `first` of the span on. Without has_above, compilers drop all work for `next`. */
 INLINE void NAME(finish_four)(int has_above, size_t window, window_span span, int first, const vec *candidates, vec next) {
     UNROLL for (int pair = 0; pair < 4; pair += 2) {
-        vec two[2], one;
+        vec two[2];
+        vec one;
         const vec after_two = NAME(narrow)(2, pair > 0, span.keys + first, window, candidates, next, two);
         UNROLL for (int i = 0; i < 2; i++) {
             const vec after_one = NAME(narrow)(1, i, span.keys + first + pair, window, two, after_two, &one);
@@ -148,19 +158,23 @@ INLINE void NAME(finish_eight)(int has_above, size_t window, window_span span, c
 
 /* Finishes `count` windows, a power of two from 8 on. *next is the element that follows their candidates. */
 NOT_INLINE void NAME(descend)(const group_trees *trees, const window_span *span, size_t count, const vec *candidates, const vec *next) {
-    if (count == 8) {
+    if (count == LEAF) {
         if (span->above != NULL)
             NAME(finish_eight)(1, trees->window, *span, candidates, *next);
         else
             NAME(finish_eight)(0, trees->window, *span, candidates, *next);
         return;
     }
-    const size_t half = count / 2, block = st_tree_size(trees->group) - (size_t)__builtin_ctzll(trees->group / half) * (trees->group + 1);
+
+    /* Each half of the windows narrows the candidates by its block of the left or the right tree. */
+    const size_t half = count / 2;
+    const size_t block = st_tree_size(trees->group) - (size_t)__builtin_ctzll(trees->group / half) * (trees->group + 1);
     vec *kept = trees->kept + half;
     for (size_t first = 0; first < count; first += half) {
         const vec *added = (first == 0 ? trees->left + half : trees->right) + block + span->offset;
         window_span part = {span->keys + first, span->offset + first, span->below + first, NULL};
         vec after = *next;
+
         if (span->above != NULL) {
             part.above = span->above + first;
             NAME(sort_from)(NARROWED_WITH_NEXT, candidates, added, kept, half, &after);
@@ -175,19 +189,20 @@ NOT_INLINE void NAME(descend)(const group_trees *trees, const window_span *span,
 
 /* A merge sort that keeps its levels. No window needs the last blocks of a right tree, nor first blocks longer than `longest_first`. */
 NOT_INLINE void NAME(grow)(const vec *keys, size_t group, size_t longest_first, int is_right, vec *tree) {
-    for (size_t at = longest_first >= 8 ? 0 : 8; at < group - (is_right ? 8 : 0); at += 8) {
-        vec v[8];
-        NAME(sort)(keys + at, v, 8);
-        UNROLL for (int i = 0; i < 8; i++) tree[at + (size_t)i] = v[i];
+    for (size_t at = longest_first >= LEAF ? 0 : LEAF; at < group - (is_right ? LEAF : 0); at += LEAF) {
+        vec v[LEAF];
+        NAME(sort)(keys + at, v, LEAF);
+        UNROLL for (int i = 0; i < LEAF; i++) tree[at + (size_t)i] = v[i];
     }
-    for (size_t n = 16; n < group; n *= 2, tree += group + 1)
+
+    for (size_t n = 2 * LEAF; n < group; n *= 2, tree += group + 1)
         for (size_t at = longest_first >= n ? 0 : n; at < group - (is_right ? n : 0); at += n)
             NAME(merge)(tree + at, tree + at + n / 2, tree + group + 1 + at, n);
 }
 
 /* Sorts fewer than `size` keys, and fills up with the greatest key. */
 INLINE void NAME(sort_few)(int size, const vec *keys, size_t count, vec *to) {
-    vec v[8];
+    vec v[LEAF];
     UNROLL for (int i = 0; i < size; i++) v[i] = (size_t)i < count && i + 1 < size ? keys[i] : NAME(extreme_key)(1);
     NAME(sort)(v, v, size);
     UNROLL for (int i = 0; i < size; i++) to[i] = v[i];
@@ -196,13 +211,15 @@ INLINE void NAME(sort_few)(int size, const vec *keys, size_t count, vec *to) {
 /* The common elements are one block of the next left tree for each bit of their count. These are merged from the shortest on. */
 INLINE void NAME(sort_common)(const group_trees *trees, const vec *keys) {
     const size_t count = trees->window + 1 - trees->group;
-    size_t rest = count / 8 * 8;
-    if (count > rest) NAME(sort_few)(8, keys + rest, count - rest, rest == 0 ? trees->common : trees->partial + (rest & -rest));
+    size_t rest = count / LEAF * LEAF;
+    if (count > rest) NAME(sort_few)(LEAF, keys + rest, count - rest, rest == 0 ? trees->common : trees->partial + (rest & -rest));
+
     while (rest > 0) {
         const size_t n = rest & -rest;
         rest -= n;
-        const vec *block = trees->next_left + (size_t)__builtin_ctzll(n / 8) * (trees->group + 1) + rest;
+        const vec *block = trees->next_left + (size_t)__builtin_ctzll(n / LEAF) * (trees->group + 1) + rest;
         vec *to = rest == 0 ? trees->common : trees->partial + (rest & -rest);
+        /* The shortest block has nothing to be merged with yet. */
         if ((count & (n - 1)) == 0)
             memcpy(to, block, n * sizeof *to);
         else
@@ -210,10 +227,13 @@ INLINE void NAME(sort_common)(const group_trees *trees, const vec *keys) {
     }
 }
 
+/* Divides tile->trees among the arrays of group_trees, and pads the common elements with least and greatest keys. */
 INLINE group_trees NAME(empty_trees)(const st_tree_tile *tile) {
-    const size_t group = tile->group, size = st_tree_size(group);
-    vec *const memory = tile->trees, *const padded = memory + 3 * size + group;
-    for (size_t i = 0; i < 4 * group + 8; i++) padded[i] = NAME(extreme_key)(i >= group);
+    const size_t group = tile->group;
+    const size_t size = st_tree_size(group);
+    vec *const memory = tile->trees;
+    vec *const padded = memory + 3 * size + group;
+    for (size_t i = 0; i < 4 * group + LEAF; i++) padded[i] = NAME(extreme_key)(i >= group);
     return (group_trees){.window = tile->window,
                          .group = group,
                          .left = memory,
@@ -221,13 +241,15 @@ INLINE group_trees NAME(empty_trees)(const st_tree_tile *tile) {
                          .right = memory + 2 * size,
                          .kept = memory + 3 * size,
                          .common = padded + group,
-                         .partial = padded + 3 * group + 8};
+                         .partial = padded + 3 * group + LEAF};
 }
 
 /* Groups of four need no tree, and so few instructions that a call would double their time. */
 INLINE void NAME(rank_fours)(int has_above, const st_tree_tile *tile, vec *common, size_t rank, vec *below, vec *above) {
-    const vec *const keys = tile->elements, *const candidates = common + rank - 3;
-    const size_t window = tile->window, count = tile->count;
+    const vec *const keys = tile->elements;
+    const vec *const candidates = common + rank - 3;
+    const size_t window = tile->window;
+    const size_t count = tile->count;
     for (size_t at = 0; at < count; at += 4) {
         NAME(sort_few)(4, keys + at + 3, window - 3, common);
         NAME(finish_four)(has_above, window, (window_span){keys + at, 0, below + at, above + at}, 0, candidates, candidates[4]);
@@ -236,26 +258,32 @@ INLINE void NAME(rank_fours)(int has_above, const st_tree_tile *tile, vec *commo
 
 /* Writes the keys of some ranks of every window to tile->ranked. */
 NOT_INLINE void NAME(rank_windows)(const st_tree_tile *tile, st_rank_range ranks) {
-    const size_t group = tile->group, window = tile->window;
+    const size_t group = tile->group;
+    const size_t window = tile->window;
     const vec *keys = tile->elements;
     group_trees trees = NAME(empty_trees)(tile);
     ST_INVARIANT(ranks.first + ranks.count <= window && ranks.count <= ST_MAX_TREE_RANKS);
+
     if (group == 4) {
         size_t i = 0;
         for (; i + 1 < ranks.count; i += 2) NAME(rank_fours)(1, tile, trees.common, ranks.first + i, tile->ranked[i], tile->ranked[i + 1]);
         if (i < ranks.count) NAME(rank_fours)(0, tile, trees.common, ranks.first + i, tile->ranked[i], tile->ranked[i]);
         return;
     }
-    if (group > 8) NAME(grow)(keys - 1, group, 0, 0, trees.next_left);
+
+    /* A group of LEAF windows needs no trees either: descend finishes it in registers. */
+    if (group > LEAF) NAME(grow)(keys - 1, group, 0, 0, trees.next_left);
     for (size_t at = 0; at < tile->count; at += group, keys += group) {
-        if (group > 8) {
+        if (group > LEAF) {
             vec *const spent = trees.left;
             trees.left = trees.next_left;
             trees.next_left = spent;
             NAME(grow)(keys + group - 1, group, window + 1 - group, 0, trees.next_left);
             NAME(grow)(keys + window, group, group, 1, trees.right);
         }
+
         NAME(sort_common)(&trees, keys + group - 1);
+        /* One descent finds two consecutive ranks. */
         for (size_t i = 0; i < ranks.count; i += 2) {
             const vec *candidates = trees.common + ranks.first + i + 1 - group;
             const window_span all = {keys, 0, (vec *)tile->ranked[i] + at, i + 1 < ranks.count ? (vec *)tile->ranked[i + 1] + at : NULL};
@@ -293,13 +321,17 @@ INLINE LANES NAME(is_negative)(LANES v) { return v >> (BITS - 1); }
 INLINE int NAME(make_keys)(const st_tree_tile *tile, int *has_negative_zero) {
     const NAME(code) code = NAME(code_of)(tile);
     const size_t positions = tile->count + tile->window - 1;
-    LANES *const elements = tile->elements, is_nan = {0}, is_negative_zero = {0};
+    LANES *const elements = tile->elements;
+    LANES is_nan = {0};
+    LANES is_negative_zero = {0};
+
     for (size_t i = 0; i < positions; i++) {
         const LANES v = elements[i];
         is_nan |= code.infinity - (v & MAGNITUDE); /* in the top bit */
         is_negative_zero |= v == (LANE)~MAGNITUDE;
         if (TYPE != ST_F64) elements[i] = NAME(recode)(code, v);
     }
+
     *has_negative_zero = tile->infinity != 0 && v_any((vec)is_negative_zero);
     return v_any((vec)(is_nan < 0));
 }
@@ -313,25 +345,39 @@ INLINE int NAME(make_keys)(const st_tree_tile *tile, int *has_negative_zero) {
 NOT_INLINE void NAME(replace_missing)(const st_tree_tile *tile, LANE low_share) {
     const NAME(code) code = NAME(code_of)(tile);
     const int64_t positions = (int64_t)(tile->count + tile->window - 1);
-    const LANES least = (LANES)NAME(extreme_key)(0), greatest = (LANES)NAME(extreme_key)(1);
-    LANES *const keys = tile->elements, *const missing = tile->missing, *const lows = tile->lows;
-    LANE starts[VECTOR_BYTES / sizeof(LANE)], ends[VECTOR_BYTES / sizeof(LANE)];
+    const LANES least = (LANES)NAME(extreme_key)(0);
+    const LANES greatest = (LANES)NAME(extreme_key)(1);
+    LANES *const keys = tile->elements;
+    LANES *const missing = tile->missing;
+    LANES *const lows = tile->lows;
+
+    /* Each lane's positions [start, end) are inside the row. */
+    LANE starts[VECTOR_BYTES / sizeof(LANE)];
+    LANE ends[VECTOR_BYTES / sizeof(LANE)];
     for (size_t i = 0; i < VECTOR_BYTES / sizeof(LANE); i++) {
         const int64_t column = tile->origin + (int64_t)i * tile->lane_step;
         starts[i] = (LANE)(tile->is_truncated && column < 0 ? -column : 0);
         ends[i] = (LANE)(tile->is_truncated && column + positions > tile->cols ? tile->cols - column : positions);
     }
-    const LANES start = (LANES)v_load(starts), end = (LANES)v_load(ends);
+    const LANES start = (LANES)v_load(starts);
+    const LANES end = (LANES)v_load(ends);
+
     const int is_truncated = tile->is_truncated;
-    LANES all = {0}, low = {0}, debt = {0};
+    LANES all = {0};
+    LANES low = {0};
+    LANES debt = {0};
     missing[0] = lows[0] = all;
+
     for (int64_t i = 0; i < positions; i++) {
         LANES margin = code.infinity - (NAME(recode)(code, keys[i]) & MAGNITUDE);
         if (is_truncated) margin |= ((LANE)i - start) | (end - (LANE)(i + 1));
         const LANES is_missing = NAME(is_negative)(margin);
+
+        /* As in Bresenham's algorithm, a missing element becomes the least key whenever the accumulated share wraps around. */
         debt -= is_missing & low_share;
         const LANES is_low = NAME(is_negative)(debt);
         debt &= (1 << ST_SHARE_BITS) - 1;
+
         keys[i] = NAME(pick)(is_missing, NAME(pick)(is_low, least, greatest), keys[i]);
         missing[i + 1] = all -= is_missing;
         lows[i + 1] = low -= is_low;
@@ -340,22 +386,29 @@ NOT_INLINE void NAME(replace_missing)(const st_tree_tile *tile, LANE low_share) 
 
 /* Turns each window's count of missing elements into its place, and writes its weight if the quantile has weights. */
 INLINE void NAME(find_places)(const st_tree_tile *tile, const st_tree_quantile *quantile) {
-    const size_t count = tile->count, window = tile->window, windows = count * (VECTOR_BYTES / sizeof(LANE));
+    const size_t count = tile->count;
+    const size_t window = tile->window;
+    const size_t windows = count * (VECTOR_BYTES / sizeof(LANE));
     const int16_t *const table = quantile->places;
     const double *const weights = quantile->weights;
     double *const found_weights = tile->weights;
     LANES *const places = tile->missing;
     LANE *const each = tile->missing;
     for (size_t i = 0; i < count; i++) places[i] = places[i + window] - places[i];
+
     for (size_t i = 0; weights != NULL && i < windows; i++) {
         KEEP_SCALAR;
         found_weights[i] = weights[each[i]];
     }
+
+    /* For a central quantile, such as the median, the places follow from the counts without a table. */
     if (quantile->is_central) {
-        const LANE full = table[0], max_missing = (LANE)quantile->max_missing;
+        const LANE full = table[0];
+        const LANE max_missing = (LANE)quantile->max_missing;
         for (size_t i = 0; i < count; i++) places[i] = full - places[i] + (NAME(is_negative)(max_missing - places[i]) & ST_NO_PLACE);
         return;
     }
+
     _Pragma("GCC unroll 4") for (size_t i = 0; i < windows; i++) {
         KEEP_SCALAR;
         each[i] = table[each[i]];
@@ -365,15 +418,21 @@ INLINE void NAME(find_places)(const st_tree_tile *tile, const st_tree_quantile *
 /* Leaves the elements around each window's quantile in the first two arrays of tile->ranked. */
 NOT_INLINE void NAME(pick_ranks)(const st_tree_tile *tile, const st_tree_quantile *quantile) {
     const NAME(code) code = NAME(code_of)(tile);
-    const size_t count = tile->count, window = tile->window, ranks = quantile->padded.count;
-    const LANES *const lows = tile->lows, *const places = tile->missing;
+    const size_t count = tile->count;
+    const size_t window = tile->window;
+    const size_t ranks = quantile->padded.count;
+    const LANES *const lows = tile->lows;
+    const LANES *const places = tile->missing;
     const LANES nan = (LANES)v_splat(sizeof(LANE), tile->infinity | tile->infinity >> 1);
     LANES *ranked[ST_MAX_TREE_RANKS];
     for (size_t i = 0; i < ST_MAX_TREE_RANKS; i++) ranked[i] = tile->ranked[i];
+
     NAME(find_places)(tile, quantile);
     for (size_t i = 0; i < count; i++) {
         const LANES low = lows[i + window] - lows[i];
-        LANES place = places[i] + low + low, below = NAME(pick)(NAME(is_negative)(place), nan, ranked[0][i]), above = below;
+        LANES place = places[i] + low + low;
+        LANES below = NAME(pick)(NAME(is_negative)(place), nan, ranked[0][i]);
+        LANES above = below;
         for (size_t rank = 1; rank < ranks; rank++, place -= 2) {
             above = NAME(pick)(NAME(is_negative)(place - 1), above, ranked[rank][i]);
             below = NAME(pick)(NAME(is_negative)(place - 2), below, ranked[rank][i]);
@@ -391,14 +450,22 @@ NOT_INLINE void NAME(pick_ranks)(const st_tree_tile *tile, const st_tree_quantil
  */
 NOT_INLINE void NAME(restore_zeros)(const st_tree_tile *tile, size_t rank, LANES *found) {
     const NAME(code) code = NAME(code_of)(tile);
-    const size_t count = tile->count, window = tile->window, words = (window - rank - 1) / BITS + 1;
+    const size_t count = tile->count;
+    const size_t window = tile->window;
+    const size_t words = (window - rank - 1) / BITS + 1;
     const LANES *const keys = tile->elements;
-    LANES has_zero = {0}, age = (LANES){0} - (LANE)(rank + 1);
+
+    /* Most tiles have no zero among their results. */
+    LANES has_zero = {0};
+    LANES age = (LANES){0} - (LANE)(rank + 1);
     for (size_t i = 0; i < count; i++) has_zero |= (NAME(recode)(code, found[i]) & MAGNITUDE) == 0;
     if (!v_any((vec)has_zero)) return;
-    UNSIGNED_LANES newest = {0}, *const signs = memset(tile->trees, 0, words * sizeof newest); /* word 0 is `newest` */
+
+    UNSIGNED_LANES newest = {0};
+    UNSIGNED_LANES *const signs = memset(tile->trees, 0, words * sizeof newest); /* word 0 is `newest` */
     for (size_t i = 0; i < count + window - 1; i++) {
-        const LANES element = NAME(recode)(code, keys[i]), is_zero = (element & MAGNITUDE) == 0;
+        const LANES element = NAME(recode)(code, keys[i]);
+        const LANES is_zero = (element & MAGNITUDE) == 0;
         UNSIGNED_LANES carry = newest >> (BITS - 1);
         newest += (UNSIGNED_LANES)is_zero & (newest + ((UNSIGNED_LANES)element >> (BITS - 1)));
         for (size_t word = 1; word < words; word++) {
@@ -409,6 +476,8 @@ NOT_INLINE void NAME(restore_zeros)(const st_tree_tile *tile, size_t rank, LANES
         age -= keys[i] <= 0; /* as integers, the keys of both zeros and of all negative numbers */
         if (i + 1 < window) continue;
         const size_t oldest = i + 1 - window;
+
+        /* A window is complete. If its result is a zero, take the sign from bit `age` of the register. */
         LANES bits = (LANES)newest;
         for (size_t word = 1; word < words; word++) bits = NAME(pick)(age >= (LANE)(word * BITS), (LANES)signs[word], bits);
         const LANES zero = (LANES)((UNSIGNED_LANES)bits >> (UNSIGNED_LANES)(age & (BITS - 1)) << (BITS - 1));
@@ -424,10 +493,14 @@ static int NAME(select_quantile)(const st_tree_tile *tile, const st_tree_quantil
     int has_negative_zero;
     const int has_missing = NAME(make_keys)(tile, &has_negative_zero) | tile->is_truncated;
     const st_rank_range ranks = has_missing ? quantile->padded : quantile->full;
+
     if (has_missing) NAME(replace_missing)(tile, (LANE)quantile->low_share);
     NAME(rank_windows)(tile, ranks);
+
     for (size_t i = 0; TYPE != ST_I64 && has_negative_zero && i < ranks.count; i++)
         NAME(restore_zeros)(tile, ranks.first + i, tile->ranked[i]);
+
+    /* Turn the keys of the results back into elements, unless they are the same. */
     if (has_missing) {
         NAME(pick_ranks)(tile, quantile);
     } else if (TYPE != ST_F64 && (tile->infinity | tile->flip) != 0) {
@@ -441,6 +514,9 @@ static int NAME(select_quantile)(const st_tree_tile *tile, const st_tree_quantil
     return has_missing;
 }
 
+#undef LEAF
+#undef DOUBLE_NEGATIVE_INFINITY
+#undef DOUBLE_INFINITY
 #undef MAGNITUDE
 #undef BITS
 #undef UNSIGNED_LANES

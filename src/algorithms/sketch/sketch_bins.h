@@ -24,9 +24,9 @@
 #include "spiraltorch/sketch.h"
 
 enum {
-    ST_SKETCH_MOST_BITS = 16,
-    ST_SKETCH_PAGE = 512,
-    ST_SKETCH_OCTAVES = 2100 /* on each side of zero: 2^-1074 to 2^1024, plus space for the 1 in a distance */
+    ST_SKETCH_MOST_BITS = 16, /* the largest `bits` */
+    ST_SKETCH_PAGE = 512,     /* the bins of a page */
+    ST_SKETCH_OCTAVES = 2100  /* on each side of zero: 2^-1074 to 2^1024, plus space for the 1 in a distance */
 };
 
 /* A sketch's state other than its bin counts. */
@@ -53,17 +53,28 @@ static inline int64_t st_sketch_zero_bin(int32_t bits) { return (int64_t)ST_SKET
 
 /* The bin of a finite number. */
 static inline int64_t st_sketch_bin_of(double number, int32_t bits) {
-    int64_t word, octaves = 51; /* from a double's exponent field to e + 1074 */
+    enum {
+        FRACTION_BITS = 52,      /* of a double */
+        EXPONENT_BIAS = 1023,    /* of its exponent field */
+        SUBNORMAL_OCTAVES = 1074 /* the least positive double is 2^-1074 */
+    };
+    int64_t word;
+    int64_t octaves = SUBNORMAL_OCTAVES - EXPONENT_BIAS; /* from a double's exponent field to e + 1074 */
     memcpy(&word, &number, sizeof word);
     const int64_t sign = word < 0 ? -1 : 0;
     word &= INT64_MAX;
-    if (__builtin_expect(word < INT64_C(1) << 52, 0)) {
+
+    /* Zero has its own bin, and a subnormal number is normalized. */
+    if (__builtin_expect(word < INT64_C(1) << FRACTION_BITS, 0)) {
         if (word == 0) return st_sketch_zero_bin(bits);
         const double normal = (double)word; /* the number times 2^1074 */
         memcpy(&word, &normal, sizeof word);
-        octaves -= 1074;
+        octaves -= SUBNORMAL_OCTAVES;
     }
-    const int64_t distance = 1 + ((word + (INT64_C(1) << (51 - bits))) >> (52 - bits)) + octaves * (INT64_C(1) << bits);
+
+    /* Adding half of the last kept bit rounds. A carry moves on into the exponent. */
+    const int64_t distance =
+        1 + ((word + (INT64_C(1) << (FRACTION_BITS - 1 - bits))) >> (FRACTION_BITS - bits)) + octaves * (INT64_C(1) << bits);
     return st_sketch_zero_bin(bits) + ((distance ^ sign) - sign); /* branchless, because signs may be random */
 }
 
