@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* exact_kernels.inc - sums in double precision, for one instruction set. KERNELS is the table's name. */
+/* exact_kernels.inc - double-precision sums for one instruction set. The including file defines KERNELS as the table's name. */
 #include <stdint.h>
 #include <string.h>
 #if defined(__F16C__)
@@ -21,8 +21,8 @@ enum { WIDTH = 2 };
 enum { REGISTERS = ST_EXACT_LANES / WIDTH };
 typedef double lanes __attribute__((vector_size(WIDTH * sizeof(double))));
 
-/* Rows that are summed together, because each addition waits for the one before it. */
-enum { SIDE_BY_SIDE = 4 };
+/* The rows that are summed in one loop. Their sums are independent, which hides the latency of each addition. */
+enum { INTERLEAVED_ROWS = 4 };
 
 /* is_wide is a constant wherever this is used: the row has doubles, and not floats. */
 INLINE void load(const int is_wide, const void *row, size_t col, lanes *x) {
@@ -77,7 +77,7 @@ INLINE double total_of(const lanes *parts) {
 
 INLINE void add_rows(const st_exact_sum sum, const int is_wide, const size_t count, size_t cols, const double *query,
                      const void *const *rows, double *sums) {
-    lanes parts[SIDE_BY_SIDE][REGISTERS];
+    lanes parts[INTERLEAVED_ROWS][REGISTERS];
     for (size_t i = 0; i < count; i++)
         for (size_t part = 0; part < REGISTERS; part++) parts[i][part] = (lanes){0};
     size_t col = 0;
@@ -97,7 +97,7 @@ INLINE void add_rows(const st_exact_sum sum, const int is_wide, const size_t cou
 INLINE void add_all(const st_exact_sum sum, const int is_wide, size_t cols, const double *query, const void *const *rows, size_t count,
                     double *sums) {
     size_t i = 0;
-    for (; i + SIDE_BY_SIDE <= count; i += SIDE_BY_SIDE) add_rows(sum, is_wide, SIDE_BY_SIDE, cols, query, rows + i, sums + i);
+    for (; i + INTERLEAVED_ROWS <= count; i += INTERLEAVED_ROWS) add_rows(sum, is_wide, INTERLEAVED_ROWS, cols, query, rows + i, sums + i);
     for (; i < count; i++) add_rows(sum, is_wide, 1, cols, query, rows + i, sums + i);
 }
 
@@ -137,7 +137,10 @@ static void add_pairs(st_exact_sum sum, size_t cols, const void *const *queries,
         for (size_t i = 0; i < count; i++) sums[i] = add_pair(ST_SQUARED_DIFFERENCES, cols, queries[i], rows[i]);
 }
 
-/* binary16 has 10 bits of mantissa and its exponents 15 too high; what has the least exponent is a multiple of 2^-24. */
+/*
+ * Converts a float16 to the bits of a float. A float16 has 10 mantissa bits and an exponent bias of 15. If its exponent field is 0, it is
+ * zero or subnormal, and equals its mantissa times 2^-24.
+ */
 INLINE uint32_t widen_half(uint16_t half) {
     const uint32_t magnitude = half & 0x7fffu, exponent = magnitude >> 10, shift = (127 - 15) << 23;
     const float small = (float)(int32_t)magnitude * 0x1p-24f;
@@ -148,7 +151,7 @@ INLINE uint32_t widen_half(uint16_t half) {
 }
 
 static void widen_halves(size_t count, const uint16_t *from, float *to) {
-    enum { AHEAD = 2048 }; /* to what is fetched meanwhile: most likely one of the next rows */
+    enum { AHEAD = 2048 }; /* the prefetch distance in elements, which most likely reaches into one of the next rows */
     size_t i = 0;
 #if defined(__AVX512F__)
     for (; i + 16 <= count; i += 16) {

@@ -110,13 +110,13 @@ void st_keep_row(st_searcher *searcher, st_wide row, st_best *best) {
 st_status st_nearest_measure(const st_resources *resources, st_dtype dtype, int64_t rows, int64_t cols, const void *vectors,
                              double *squares) {
     const st_exact_kernels *exact = st_exact_kernels_for(resources->isa);
-    const int is_there = dtype == ST_F32 || dtype == ST_F64;
+    const int is_in_place = dtype == ST_F32 || dtype == ST_F64;
     const size_t bytes = (size_t)cols * sizeof(double);
-    double *space = is_there ? NULL : st_allocate(&resources->host, bytes);
-    if (!is_there && space == NULL) return st_fail(ST_E_MEMORY, "no memory for a vector of %lld numbers", (long long)cols);
+    double *space = is_in_place ? NULL : st_allocate(&resources->host, bytes);
+    if (!is_in_place && space == NULL) return st_fail(ST_E_MEMORY, "no memory for a vector of %lld numbers", (long long)cols);
     for (int64_t row = 0; row < rows; row++) {
         const void *elements = (const char *)vectors + row * cols * st_dtype_size(dtype);
-        if (!is_there) {
+        if (!is_in_place) {
             exact->widen_fully(dtype, (size_t)cols, elements, space);
             elements = space;
         }

@@ -37,7 +37,7 @@ static st_dtype dtype_in_place(const st_nearest_search *search) {
     return dtype == ST_F32 || (is_narrow && search->filter->reads_narrow && search->cols >= search->filter->cols) ? dtype : 0;
 }
 
-size_t st_most_few_queries(const st_nearest_search *search) {
+size_t st_max_few_queries(const st_nearest_search *search) {
     const int32_t metric = search->request.metric;
     /* Rows are converted once per query, or may have to be. */
     if (metric == ST_NEAREST_L2 && search->is_wide) return 1;

@@ -99,7 +99,7 @@ typedef struct st_filter_kernel {
      */
     void (*pack)(size_t depth, const float *const *rows, uintptr_t ahead, const float *centre, const float *factors, float *panel,
                  float *squares);
-    /* Multiplies each column of a panel by its factor. */
+    /* Multiplies column i of a panel by factors[i], in place. */
     void (*stretch)(size_t depth, const float *factors, float *panel);
     /* Compares a few queries with `cols` unpacked rows. */
     void (*compare)(const st_few *few, const void *const *rows, st_few_found *found);

@@ -13,7 +13,7 @@
 #define MAXIMUM _mm512_max_ps
 #define SIGNS(v) _mm512_movepi32_mask((__m512i)(v))
 #define LOAD_FIRST(from, count) _mm512_maskz_loadu_ps((__mmask16)((1U << (count)) - 1), from)
-/* Lane i of the first, or of the second from 16 on. */
+/* Builds a vector from the listed lanes: 0 to 15 are the lanes of a, and 16 to 31 those of b. */
 #define PICK(a, b, ...) _mm512_permutex2var_ps(a, _mm512_setr_epi32(__VA_ARGS__), b)
 #define FIRST_HALVES(a, b) PICK(a, b, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23)
 #define LAST_HALVES(a, b) PICK(a, b, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13, 29, 14, 30, 15, 31)

@@ -18,7 +18,11 @@
 #include "base/invariant.h"
 #include "nearest/filter_kernels.h"
 
-enum { VECTORS = 2, COLS = VECTORS * LANES, AHEAD = 16 }; /* AHEAD: terms between a column's load and its prefetch */
+enum {
+    VECTORS = 2,            /* registers per row of a tile */
+    COLS = VECTORS * LANES, /* the columns of a panel, each of which is one database row */
+    AHEAD = 16              /* the prefetch distance within a panel, in dimensions */
+};
 
 typedef float vector __attribute__((vector_size(LANES * sizeof(float))));
 typedef int32_t signs __attribute__((vector_size(LANES * sizeof(int32_t))));
@@ -166,12 +170,13 @@ static void run(const st_filter *filter) {
 }
 
 /*
- * LANES rows for a panel. As many terms of each are turned at a time: in each round neighbours are what was half a matrix apart, which does
- * it after log2(LANES) rounds.
+ * Packs LANES database rows into columns of a panel, centered and scaled, and writes their squared norms. Each block of LANES x LANES
+ * elements is transposed in registers: a round interleaves vector i with vector i + LANES / 2, and log2(LANES) rounds complete the
+ * transposition.
  */
 static void pack_lanes(size_t depth, const float *const *rows, uintptr_t ahead, const float *centre, const float *factors, float *panel,
                        float *squares) {
-    /* Four sums for each column, since one must wait for the one before. */
+    /* The squares are added to four independent accumulators, which hides the latency of the additions. */
     vector total = {0}, sums[4] = {{0}}, factor;
     size_t term = 0;
     memcpy(&factor, factors, sizeof factor);

@@ -81,7 +81,7 @@ static size_t most_pending(size_t k) { return LOOSENESS * k + CHUNK; }
 /* ---- workspace ------------------------------------------------------------------------------------------------------------------------
  */
 
-size_t st_first_pass_furnish(const st_part *part, char *memory, st_searcher *searcher) {
+size_t st_first_pass_lay_out(const st_part *part, char *memory, st_searcher *searcher) {
     const st_nearest_search *search = part->search;
     const size_t queries = (part->group + ST_CODE_LANES - 1) / ST_CODE_LANES * ST_CODE_LANES, depth = st_code_depth(search->cols);
     st_first_pass pass = {.kernel = st_code_kernel_for(search->resources)};

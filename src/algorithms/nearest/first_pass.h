@@ -42,7 +42,7 @@ int st_first_pass_pays(const st_nearest_search *search, int64_t rows);
  * Lays out one thread's workspace for a part that has codes, and returns its size, a multiple of 64. memory is aligned to 64 bytes, or NULL
  * to get only the size.
  */
-size_t st_first_pass_furnish(const st_part *part, char *memory, st_searcher *searcher);
+size_t st_first_pass_lay_out(const st_part *part, char *memory, st_searcher *searcher);
 
 /* Quantizes the searcher's group of queries. */
 void st_first_pass_begin(st_searcher *searcher);

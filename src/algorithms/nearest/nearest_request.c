@@ -39,7 +39,10 @@ void st_nearest_request_init(st_nearest_request *request, int64_t queries, int64
                                     .col_stride = 1};
 }
 
-/* The bytes of a matrix must fit in the address space, for which the check of a selection has the arithmetic. */
+/*
+ * Checks that a matrix is not NULL, is aligned, and spans fewer than 2^63 bytes. It is described as an st_rank_request so that
+ * st_request_extent can compute its extent.
+ */
 static st_status check_matrix(const st_nearest_request *request, st_dtype dtype, const char *name, const void *data, int64_t rows,
                               int64_t row_stride, int64_t col_stride) {
     const st_rank_request matrix = {
@@ -137,7 +140,7 @@ st_status st_nearest_check_rows(const st_nearest_request *request, int64_t rows,
     return check_matrix(request, request->dtype, name, data, rows, request->row_stride, request->col_stride);
 }
 
-/* The bytes that `rows` checked rows of a matrix reach. */
+/* Sets *piece to the name and the address range of a validated matrix, for the check that outputs do not overlap inputs. */
 static void add_matrix(const st_nearest_request *request, st_dtype dtype, const char *name, const void *data, int64_t rows,
                        int64_t row_stride, int64_t col_stride, st_piece *piece) {
     const st_rank_request matrix = {

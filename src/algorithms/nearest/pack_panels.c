@@ -44,12 +44,12 @@ static int is_finite_row(const double *row, size_t cols) {
 }
 
 /*
- * Far from the origin, squares are so large that their rounding hides the distances. Where the mean is farther from it than the rows are
- * from the mean, it becomes the centre. Rows that are not finite have no part in it, because no tile compares them.
+ * Far from the origin, squared norms are so large that their rounding errors hide the distances. So for l2, the sample's mean becomes the
+ * center if it is farther from the origin than the rows are from it. Rows that are not finite are ignored, because no tile compares them.
  */
-void st_settle_frame(st_part *part, const st_searcher *searcher) {
+void st_choose_frame(st_part *part, const st_searcher *searcher) {
     const st_nearest_search *search = part->search;
-    double *sums = (double *)(void *)searcher->panels; /* which are free as yet, and have room for more than two rows of doubles */
+    double *sums = (double *)(void *)searcher->panels; /* the panels are not in use yet, and hold more than two rows of doubles */
     const size_t cols = search->cols;
     const int64_t most = search->request.queries < SAMPLE / SAMPLE_PER_QUERY ? search->request.queries * SAMPLE_PER_QUERY : SAMPLE;
     const int64_t rows = part->end - part->first, count = rows < most ? rows : most;
@@ -86,14 +86,20 @@ void st_settle_frame(st_part *part, const st_searcher *searcher) {
     }
 }
 
-/* Takes columns whose offset is infinite out of a panel: zeros have products with all queries. */
+/*
+ * Zeroes the columns of a panel whose offset is infinite. Their elements may be infinite or NaN, whereas zeros have a finite product with
+ * every query, so that the column's value stays infinite.
+ */
 static void clear_columns(const st_filter_kernel *kernel, size_t depth, const float *offsets, float *panel) {
     for (size_t col = 0; col < kernel->cols; col++)
         if (isinf(offsets[col]))
             for (size_t term = 0; term < depth; term++) panel[term * kernel->cols + col] = 0;
 }
 
-/* What a row is multiplied by to get length 1: 0 for zeros, NaN for what has no length. Squares beyond floats are added up in double. */
+/*
+ * Returns the factor that normalizes a packed row: 0 for a row of zeros, and NaN if the norm is not finite. `squares` is the row's squared
+ * norm as a float. If that is near underflow or overflow, the norm is computed again in double precision.
+ */
 static double factor_of(const st_searcher *searcher, size_t row, float squares) {
     const st_part *part = searcher->part;
     if (squares > 1e-25F && squares < 1e25F) return 1 / sqrt((double)squares);
@@ -104,21 +110,22 @@ static double factor_of(const st_searcher *searcher, size_t row, float squares) 
     return sum == 0 ? 0 : 1 / (sqrt(sum) * (double)part->scale);
 }
 
-/* What is farther from 1 than the floats' range is wide loses digits where it is multiplied by. */
+/* Whether a normalizing factor is safe to apply in float32. One that is too far from 1 would lose precision. */
 static int is_usual(double factor) { return factor == 0 || (factor > 1e-18 && factor < 1e18); }
 
-/* For "cosine" with squares that are known: factors that give rows length 1; 0 for rows that no tile compares. */
+/* For cosine with precomputed squared norms: writes the factors that normalize the rows, and 0 for rows that no tile compares. */
 static void factors_of(const st_searcher *searcher, size_t first, size_t count, float *factors) {
     const st_part *part = searcher->part;
-    const double done = part->search->is_wide ? (double)part->scale : 1; /* what such rows are multiplied by already */
+    const double done = part->search->is_wide ? (double)part->scale : 1; /* wide rows have already been multiplied by this */
     for (size_t row = 0; row < count; row++) {
         const double square = part->squares[searcher->numbers[first + row]], factor = square == 0 ? 0 : 1 / (sqrt(square) * done);
         factors[row] = is_usual(factor) ? (float)factor : 0;
     }
 }
 
-/* The same afterwards: offsets becomes 0, or infinite for those rows. */
-static void part_usual(const st_searcher *searcher, size_t first, size_t count, const float *factors, float *panel, float *offsets) {
+/* The step after packing with those factors: sets each offset to 0, or to infinity for padding and rows that no tile compares. */
+static void mark_cosine_outliers(const st_searcher *searcher, size_t first, size_t count, const float *factors, float *panel,
+                                 float *offsets) {
     const st_filter_kernel *kernel = searcher->part->search->filter;
     int has_unusual = count < kernel->cols;
     for (size_t col = 0; col < kernel->cols; col++) {
@@ -130,7 +137,10 @@ static void part_usual(const st_searcher *searcher, size_t first, size_t count, 
     if (has_unusual) clear_columns(kernel, searcher->part->search->cols, offsets, panel);
 }
 
-/* For "cosine": rows of length 1. offsets has the squares, and becomes 0, or infinite for what has no length. */
+/*
+ * For cosine: scales the packed rows of a panel to norm 1. On entry, `offsets` has their squared norms. Each is replaced by 0, or by
+ * infinity for padding and for a row that cannot be normalized in float32, such as one with a NaN.
+ */
 static void normalise(const st_searcher *searcher, size_t first, size_t count, float *panel, float *offsets) {
     const st_filter_kernel *kernel = searcher->part->search->filter;
     float factors[ST_FILTER_COLS];
@@ -148,13 +158,14 @@ enum { OUTLIER_RATIO = 64 };
 static const float MAX_SQUARED_NORM = 1e30F;
 
 /*
- * One long row makes the bound on the errors of all its chunk large. So those that are more than 8 times as long as the others are on
- * average are left to exact sums, which are at most one in 64 of them each time the average is taken.
+ * Returns the largest squared norm that does not count as an outlier. A single row with a large norm would loosen the error bound of its
+ * whole chunk. So rows whose squared norm is more than OUTLIER_RATIO times the mean are compared exactly instead. The mean is then taken
+ * again without them. Each such round excludes at most one in OUTLIER_RATIO rows.
  */
-static float longest_usual(const float *squares, size_t count) {
-    enum { MOST_ROUNDS = 8 };
+static float outlier_threshold(const float *squares, size_t count) {
+    enum { MAX_ROUNDS = 8 };
     float most = MAX_SQUARED_NORM;
-    for (int round = 0; round < MOST_ROUNDS; round++) {
+    for (int round = 0; round < MAX_ROUNDS; round++) {
         double sum = 0;
         size_t usual = 0;
         for (size_t i = 0; i < count; i++)
@@ -169,8 +180,8 @@ static float longest_usual(const float *squares, size_t count) {
 /* An upper bound on a norm whose squares may have underflowed. */
 static double norm_above(const st_nearest_search *search, double squares) { return sqrt(squares + (double)search->cols * 0x1p-149); }
 
-/* settle_offsets for the common chunk without a bias or outliers, in loops that vectorize. Returns 0 and changes nothing for any other. */
-static int settle_plain_offsets(st_searcher *searcher, size_t count) {
+/* compute_offsets for the common chunk without a bias or outliers, in loops that vectorize. Returns 0 and changes nothing for any other. */
+static int compute_plain_offsets(st_searcher *searcher, size_t count) {
     enum { CHAINS = 8 };
     const st_nearest_search *search = searcher->part->search;
     float *offsets = searcher->offsets, sums[CHAINS] = {0}, maxima[CHAINS] = {0}, sum = 0, largest = 0;
@@ -192,11 +203,14 @@ static int settle_plain_offsets(st_searcher *searcher, size_t count) {
     return 1;
 }
 
-/* For "l2" and "dot": offsets has the squares, and becomes what products are added to. */
-static void settle_offsets(st_searcher *searcher, size_t count) {
+/*
+ * For l2 and dot: replaces the squared norms in searcher->offsets by the terms that the tile kernel adds to the products. These are half
+ * the squared norm for l2, the negated and scaled bias (or 0) for dot, and infinity for an outlier.
+ */
+static void compute_offsets(st_searcher *searcher, size_t count) {
     const st_part *part = searcher->part;
     const st_filter_kernel *kernel = part->search->filter;
-    const float most = longest_usual(searcher->offsets, count);
+    const float most = outlier_threshold(searcher->offsets, count);
     const double bias_scale = (double)part->scale * (double)searcher->query_scale;
     double longest = 0;
     for (size_t row = 0; row < count; row++) {
@@ -227,8 +241,8 @@ int st_are_equal_rows(const st_part *part, uint32_t one, uint32_t other) {
 }
 
 /*
- * Whether enough rows before are equal to this one. Of equals the lowest come first, so that it is nearest to no query; and no float would
- * tell it from them. An element from each end and the middle say which row to compare it with: the one that came most among those alike.
+ * Whether enough earlier rows equal this one that it cannot be in any result, since ties go to the lowest row numbers. No float comparison
+ * could exclude it. A hash of the first, middle and last element selects a slot, which tracks its most frequent row by majority vote.
  */
 static int is_superfluous(st_searcher *searcher, uint32_t number) {
     const st_part *part = searcher->part;
@@ -308,13 +322,13 @@ void st_fill_panels(st_searcher *searcher, size_t count) {
         if (is_measured) factors_of(searcher, first, here, factors);
         kernel->pack(search->cols, rows, st_address_ahead(search, rows), part->kernel_centre, factors, panel, offsets);
         if (is_measured)
-            part_usual(searcher, first, here, factors, panel, offsets);
+            mark_cosine_outliers(searcher, first, here, factors, panel, offsets);
         else if (is_cosine)
             normalise(searcher, first, here, panel, offsets);
         for (size_t col = here; col < kernel->cols; col++) offsets[col] = INFINITY;
     }
-    if (!is_cosine && settle_plain_offsets(searcher, count)) return;
-    if (!is_cosine) settle_offsets(searcher, count);
+    if (!is_cosine && compute_plain_offsets(searcher, count)) return;
+    if (!is_cosine) compute_offsets(searcher, count);
     for (size_t row = 0; row < count; row++)
         if (isinf(searcher->offsets[row])) searcher->outliers[searcher->outlier_count++] = searcher->numbers[row];
 }

@@ -12,22 +12,25 @@
 #include "nearest/scan_order.h"
 #include "nearest/search_state.h"
 
-/*
- * Bytes of a chunk's panels, which stay in a second-level cache while all queries of a group meet them, and rows that are enough for the
- * work around them; bytes for a group's queries and lists; queries that are worth a thread's own panels.
- */
-enum { CHUNK_BYTES = 1 << 19, MOST_CHUNK = 2048, GROUP_BYTES = 1 << 22, MOST_GROUP = 1024, ENOUGH_QUERIES = 256 };
-enum { RANGES_FOR_EACH = 8, CACHE_LINE = 64 };
+enum {
+    CHUNK_BYTES = 1 << 19,    /* of a chunk's panels, which stay in the L2 cache while all queries of a group are compared with them */
+    MAX_CHUNK_ROWS = 2048,    /* the most rows of a chunk; these are enough to amortize its overhead */
+    GROUP_BYTES = 1 << 22,    /* of a group's queries and shortlists */
+    MAX_GROUP_QUERIES = 1024, /* the most queries of a group */
+    ENOUGH_QUERIES = 256      /* from this many queries per thread on, it pays for each thread to pack all rows itself */
+};
+enum { RANGES_PER_THREAD = 8 }; /* row ranges per thread, if the threads divide the rows */
+enum { CACHE_LINE = 64 };
 /* Candidates beyond k that a shortlist takes before it is pruned. More would keep its limit loose for longer. */
 enum { MIN_SPARE = 48 };
-/* Rows of one part: their numbers have 32 bits. */
+/* The most rows of one part, because row numbers within a part are stored in 32 bits. */
 enum { MOST_ROWS = INT32_MAX };
 
 static int is_coded(const st_part *part) { return part->coded != NULL; }
 
 /* ---- memory --------------------------------------------------------------------------------------------------------------------- */
 
-/* Gives a searcher its arrays in memory that begins at `memory`, and returns the bytes they take. NULL: only these. */
+/* Lays out a searcher's arrays in `memory`, and returns their size in bytes. Pass NULL as memory to get only the size. */
 static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) {
     const st_nearest_search *search = part->search;
     const size_t height = search->filter->rows, padded_group = (part->group + height - 1) / height * height, k = search->k;
@@ -58,7 +61,7 @@ static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) 
     for (size_t query = 0; memory != NULL && query < own; query++) best[query] = (st_best){best_rows + query * k, 0};
     searcher->best = best;
     if (part->has_few_rows) st_few_rows_lay_out(part, memory, &used, &searcher->few_rows);
-    if (is_coded(part)) used += st_first_pass_furnish(part, memory == NULL ? NULL : memory + used, searcher);
+    if (is_coded(part)) used += st_first_pass_lay_out(part, memory == NULL ? NULL : memory + used, searcher);
     return used;
 }
 
@@ -114,7 +117,7 @@ void st_scan_group(st_searcher *searcher, size_t first, size_t count, int64_t fi
     for (size_t query = 0; query < searcher->count && !st_is_stopped(); query++) settle_query(searcher, query, searcher);
 }
 
-/* All rows for a group of queries. */
+/* A work item if the threads divide the queries: searches all rows of the part for one group of queries. */
 static void answer_group(void *argument, int64_t item, int32_t worker) {
     st_workspace *of = argument;
     const st_part *part = &of->part;
@@ -129,7 +132,7 @@ static void answer_group(void *argument, int64_t item, int32_t worker) {
     st_scan_group(searcher, first, count, part->first, part->end);
 }
 
-/* A range of rows for all queries. */
+/* A work item if the threads divide the rows: searches one range of rows for all queries. */
 static void search_item(void *argument, int64_t item, int32_t worker) {
     st_workspace *of = argument;
     const st_part *part = &of->part;
@@ -139,13 +142,13 @@ static void search_item(void *argument, int64_t item, int32_t worker) {
     search_range(searcher, first, part->end - first < part->range_rows ? part->end : first + part->range_rows);
 }
 
-/* A query that goes to its own rows alone. */
+/* A work item for one query: if its own list restricts it to a few rows, compares it with these directly. */
 static void search_listed(void *argument, int64_t item, int32_t worker) {
     st_workspace *of = argument;
     if (st_is_listed(of->part.search, (size_t)item)) st_search_listed(&of->searchers[worker], (size_t)item);
 }
 
-/* Brings together what threads have found for a query. */
+/* A work item for one query, after the threads divided the rows: finishes each thread's candidates, and merges their best rows. */
 static void merge_query(void *argument, int64_t item, int32_t worker) {
     st_workspace *of = argument;
     const st_nearest_search *search = of->part.search;
@@ -159,33 +162,33 @@ static void merge_query(void *argument, int64_t item, int32_t worker) {
     }
 }
 
-/* ---- sharing out --------------------------------------------------------------------------------------------------------------------- */
+/* ---- partitioning -------------------------------------------------------------------------------------------------------------------- */
 
 static void share_out(st_part *part) {
     const st_nearest_search *search = part->search;
     const size_t cols = search->cols, queries = (size_t)search->request.queries, threads = (size_t)search->request.threads;
     const size_t width = search->filter->cols, rows = (size_t)(part->end - part->first);
-    part->chunk = st_min(CHUNK_BYTES / sizeof(float) / cols, st_min(MOST_CHUNK, rows)) / width * width;
+    part->chunk = st_min(CHUNK_BYTES / sizeof(float) / cols, st_min(MAX_CHUNK_ROWS, rows)) / width * width;
     if (part->chunk == 0) part->chunk = width;
-    /* Half of a full list goes, or more. */
+    /* A shortlist holds at least 2 k candidates, so pruning a full one to k frees at least half of it. */
     part->capacity = search->k + st_max(search->k, MIN_SPARE) + ST_FILTER_COLS;
     const size_t each = cols * sizeof(float) + part->capacity * sizeof(st_narrow);
-    size_t most = st_min(GROUP_BYTES / each, MOST_GROUP);
+    size_t most = st_min(GROUP_BYTES / each, MAX_GROUP_QUERIES);
     if (most < search->filter->rows) most = search->filter->rows;
     part->ranges = 1;
     part->group = queries;
-    part->is_for_few = search->request.metric == ST_NEAREST_HAMMING || (queries <= st_most_few_queries(search) && part->bias == NULL);
+    part->is_for_few = search->request.metric == ST_NEAREST_HAMMING || (queries <= st_max_few_queries(search) && part->bias == NULL);
     part->has_few_rows = !part->is_for_few && !is_coded(part) && !part->has_tree && st_few_rows_pay(search, rows);
     if (part->has_few_rows) {
         part->chunk = st_round_up(rows, width);
         part->capacity = 0;
     } else if (threads > 1 && !part->has_tree && queries <= most && queries < threads * ENOUGH_QUERIES) {
-        const size_t ranges = st_min(threads * RANGES_FOR_EACH, (rows + part->chunk - 1) / part->chunk);
+        const size_t ranges = st_min(threads * RANGES_PER_THREAD, (rows + part->chunk - 1) / part->chunk);
         part->range_rows = (int64_t)((rows + ranges - 1) / ranges);
         part->ranges = (int64_t)((rows + (size_t)part->range_rows - 1) / (size_t)part->range_rows);
         if (part->ranges > 1) return;
     }
-    /* As many groups for each thread, of nearly equal size. */
+    /* Choose the group size so that all threads get the same number of groups, and the groups are nearly equal in size. */
     const size_t rounds = (queries + threads * most - 1) / (threads * most);
     part->group = (queries + rounds * threads - 1) / (rounds * threads);
 }
@@ -217,7 +220,7 @@ int st_open_workspace(st_workspace *workspace) {
         workspace->searchers[worker] = (st_searcher){0};
         used += furnish(part, aligned + used, &workspace->searchers[worker]);
     }
-    st_settle_frame(part, &workspace->searchers[0]);
+    st_choose_frame(part, &workspace->searchers[0]);
     return 1;
 }
 

@@ -35,7 +35,7 @@ static int append(const st_host *host, st_found_list *list, const st_found *rows
 void st_keep_found(st_searcher *searcher, st_wide row) {
     st_nearest_search *search = searcher->part->search;
     const st_found found = {searcher->taken, row.index, row.key};
-    if (row.key > search->most_key || row.key == search->order.nan_key) return;
+    if (row.key > search->max_key || row.key == search->order.nan_key) return;
     if (!append(&search->resources->host, &searcher->found, &found, 1)) atomic_store(&search->lacks_memory, 1);
 }
 

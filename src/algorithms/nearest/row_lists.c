@@ -36,7 +36,7 @@ st_status st_row_list_make(const st_host *host, const int64_t *rows, int64_t cou
     *list = (st_row_list){.count = (size_t)count};
     for (int64_t i = 1; i < count; i++) ascending &= rows[i - 1] < rows[i];
     if (count == 0) return ST_OK;
-    /* The second half is there to sort in. */
+    /* A list that is not strictly ascending gets twice the memory, because the merge sort needs a second buffer. */
     if (!st_multiply_size((size_t)count, (ascending ? 1 : 2) * sizeof *rows, &list->bytes)) list->bytes = SIZE_MAX;
     list->rows = st_allocate(host, list->bytes);
     if (list->rows == NULL) return st_fail(ST_E_MEMORY, "no memory for a list of %lld rows", (long long)count);
@@ -54,7 +54,7 @@ void st_row_list_free(const st_host *host, st_row_list *list) {
     *list = (st_row_list){0};
 }
 
-/* The position of the first row that is not below `row`. */
+/* Returns the position of the first entry that is at least `row`, or the list's count if there is none. */
 static size_t place_of(const st_row_list *list, int64_t row) { return (size_t)st_bisect(list->rows, 0, (int64_t)list->count, row); }
 
 int st_row_list_has(const st_row_list *list, int64_t row) {

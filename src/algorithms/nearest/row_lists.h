@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* row_lists.h - which rows of a database are searched. */
+/* row_lists.h - the lists of included and excluded rows that restrict a search to a subset of the database. */
 #ifndef ST_NEAREST_ROW_LISTS_H
 #define ST_NEAREST_ROW_LISTS_H
 

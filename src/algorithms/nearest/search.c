@@ -13,8 +13,8 @@
 #include "nearest/search_state.h"
 #include "spiraltorch/rank.h"
 
-/* Bytes for the best rows of the queries that are answered in one go; their answers take as much. */
-enum { MOST_BEST = 1 << 24 };
+/* The memory limit, in bytes, for the k best rows of one batch of queries. The batch's outputs are as large again. */
+enum { MAX_BEST_BYTES = 1 << 24 };
 
 /* ---- making and freeing ----------------------------------------------------------------------------------------------------- */
 
@@ -46,7 +46,7 @@ static st_status make_best(st_nearest_search *search) {
     return ST_OK;
 }
 
-/* The queries of a search by blocks must outlive the caller's. */
+/* Copies the queries, because a streaming search still needs them after st_nearest_open has returned. */
 static st_status copy_queries(st_nearest_search *search) {
     st_nearest_request *request = &search->request;
     const int64_t size = st_dtype_size(search->query_dtype);
@@ -64,7 +64,7 @@ static st_status copy_queries(st_nearest_search *search) {
     return ST_OK;
 }
 
-/* What a search is made of: what was checked, and perhaps a part of the queries alone. */
+/* The validated arguments of make_search. They may cover only a batch of the caller's queries. */
 typedef struct asked {
     const st_nearest_request *request;
     const st_nearest_options *options;
@@ -100,7 +100,7 @@ static st_status make_search(const st_resources *resources, const asked *by, st_
     if (by->radius != NULL) {
         search->is_within = 1;
         search->radius = *by->radius;
-        search->most_key = st_key_of_value(search, *by->radius);
+        search->max_key = st_key_of_value(search, *by->radius);
     }
     st_status status = make_lists(search, by->options, by->first);
     if (status == ST_OK && by->radius == NULL && by->outputs == NULL) status = make_best(search);
@@ -220,9 +220,9 @@ static void write_query(const st_nearest_search *search, size_t query, const st_
     const st_wide *rows = sort_best(search, best, space);
     const size_t width = (size_t)search->request.k;
     for (size_t i = 0, at = query * width; i < width; i++, at++) {
-        const int is_there = i < best->count, is_number = is_there && rows[i].key != search->order.nan_key;
+        const int is_found = i < best->count, is_number = is_found && rows[i].key != search->order.nan_key;
         const uint64_t bits = is_number ? st_bits_of(&search->order, rows[i].key) : 0;
-        if (indices != NULL) indices[at] = is_there ? (int64_t)rows[i].index : -1;
+        if (indices != NULL) indices[at] = is_found ? (int64_t)rows[i].index : -1;
         if (values != NULL) values[at] = (double)NAN;
         if (values != NULL && is_number) memcpy(&values[at], &bits, sizeof bits);
     }
@@ -284,12 +284,12 @@ st_status st_nearest_finish(st_nearest_search *search, int64_t *indices, double 
     return status;
 }
 
-/* Answers so many queries at a time that their best rows take little memory. */
+/* Answers the queries in batches, whose size keeps the memory for their best rows within MAX_BEST_BYTES bytes if possible. */
 static st_status search_groups(const st_resources *resources, st_nearest_request request, const st_nearest_options *options,
                                const st_nearest_arrays *arrays) {
     const char *queries = arrays->queries;
     const int64_t all = request.queries, k = request.k < request.rows ? request.k : request.rows;
-    const int64_t fit = MOST_BEST / (int64_t)sizeof(st_wide) / (k > 0 ? k : 1), most = fit < 1 ? 1 : fit;
+    const int64_t fit = MAX_BEST_BYTES / (int64_t)sizeof(st_wide) / (k > 0 ? k : 1), most = fit < 1 ? 1 : fit;
     st_status status = ST_OK;
     for (int64_t first = 0; first < all && status == ST_OK; first += most) {
         st_nearest_search *search = NULL;

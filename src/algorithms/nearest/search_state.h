@@ -72,7 +72,7 @@ struct st_nearest_search {
     uint64_t coded_pairs; /* the pairs of a query and a row that the int8 first pass has decided */
     int broken;
     int is_within; /* radius search: collect all rows whose key is at most this one, unranked */
-    uint64_t most_key;
+    uint64_t max_key;
     double radius;
     st_found_list found;
     atomic_int lacks_memory; /* a thread could not store its matches */
@@ -105,7 +105,7 @@ typedef struct st_part {
     /* The centering and scaling left for the kernel to do. Wide rows are centered and scaled before they reach it. */
     float *kernel_centre, kernel_scale;
     size_t chunk;       /* rows packed into panels at a time */
-    size_t group;       /* queries that a thread answers together */
+    size_t group;       /* the number of queries that a thread answers together */
     size_t capacity;    /* of a shortlist */
     int64_t ranges;     /* if above 1, there is one group, and threads divide this many row ranges */
     int64_t range_rows; /* rows per range */
@@ -153,10 +153,10 @@ typedef struct st_searcher {
     st_best *best;   /* shared with the search, or private in a tree and if several threads answer one query */
     st_wide *sorted; /* in a tree, space for 2 k rows */
     float *panels, *offsets;
-    uint32_t *numbers; /* the chunk's rows, counted from the part's first */
+    uint32_t *numbers; /* the row numbers of the current chunk, relative to part->first */
     int64_t *rows;
     st_repeated repeated[ST_REPEATED]; /* indexed by a hash of the row; copies is 0 in a free slot */
-    double longest, highest;           /* the greatest |x'| and |b'| of the chunk */
+    double longest, highest;           /* the chunk's greatest norm |x'|, and the greatest magnitude of its offsets */
     uint32_t *outliers;                /* rows that tiles cannot compare: huge, infinite or NaN */
     size_t outlier_count;
     uint32_t *outlier_masks;   /* for few queries: a bit per query and row of the chunk, in one word per block of filter->cols rows */
@@ -216,10 +216,13 @@ double st_bias_at(const st_part *part, uint32_t number);
 /* Loads a query into searcher->query. Returns its squared norm for cosine, and 0 for the other metrics, which need none. */
 double st_take_query(st_searcher *searcher, size_t query);
 
-/* Compares rows of the part with that query by v, and keeps the best. */
+/*
+ * Computes v for the listed rows of the part and the query that st_take_query loaded, and passes each row to st_keep_row. `squares` is the
+ * value that st_take_query returned.
+ */
 void st_compare_exactly(st_searcher *searcher, double squares, const uint32_t *numbers, size_t count, st_best *best);
 
-/* Keeps a row if it is among the k best. */
+/* Inserts a row into `best` if that has fewer than k rows, or in place of its worst row if the new one is better. */
 void st_offer(st_best *best, size_t k, st_wide row);
 
 /* Keeps a row for the searcher's current query, if its filters allow the row and it is among the best or within the radius. */
@@ -296,11 +299,11 @@ size_t st_count_searched(const st_part *part);
 
 /* pack_panels.c ------------------------------------------------------------------------------------------------------------------- */
 
-/* The power of two that brings a number to [0.5, 1). */
+/* Returns the power of two that scales `greatest` into [0.5, 1), limited to 2^-120 to 2^120. Returns 1 unless it is positive and finite. */
 float st_scale_for(double greatest);
 
 /* Estimates the part's center and scale from a sample of its rows, using a searcher's workspace. May also set is_for_few. */
-void st_settle_frame(st_part *part, const st_searcher *searcher);
+void st_choose_frame(st_part *part, const st_searcher *searcher);
 
 /*
  * Takes the next chunk of rows from [*at, end), advances *at, and returns their count. Skips a row that duplicates k earlier rows, since it
@@ -322,7 +325,7 @@ void st_fill_panels(st_searcher *searcher, size_t count);
 /* Assigns queries [first, first + count) to the searcher, with empty shortlists. */
 void st_take_group(st_searcher *searcher, size_t first, size_t count);
 
-/* Compares the chunk's rows with all queries of the group. */
+/* Runs the tile kernel on the packed rows of the current chunk and all queries of the group, which updates their shortlists. */
 void st_search_chunk(st_searcher *searcher, size_t rows);
 
 /* Compares the remaining candidates of a searcher's query by v. `with` provides the workspace, and may be another searcher. */
@@ -331,7 +334,7 @@ void st_settle_list(st_searcher *searcher, size_t query, st_searcher *with);
 /* few_queries.c ------------------------------------------------------------------------------------------------------------- */
 
 /* The number of queries up to which unpacked rows are faster than panels. */
-size_t st_most_few_queries(const st_nearest_search *search);
+size_t st_max_few_queries(const st_nearest_search *search);
 
 /* Chooses the form of the query in searcher->query. */
 st_query_form st_form_of_query(const st_searcher *searcher);

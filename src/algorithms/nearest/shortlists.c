@@ -16,14 +16,14 @@ double st_error_after(double n) {
 }
 
 /*
- * e, the farthest that a tile's values can be from s for a query and the chunk. A value is an offset and products, added up in parts of
- * ST_FILTER_DEPTH terms; products are rounded too where there is no fused operation. Their magnitudes add up to |q'| |x'| and the offset
- * at most (Cauchy and Schwarz).
- *   l2      the offset is half a sum of squares, in four chains. Moving has changed each number by its rounding, and with it distances by
- *           u (|q'| + |x'|), squares of them by 2 u (|q'| + |x'|)^2.
- *   cosine  lengths come from such a sum; dividing by them rounds a few times more.
- * Numbers that are no floats are rounded to these before, each once. What falls below the least float adds a little for each term. Errors
- * of double precision are far below all that.
+ * Returns e, the bound on |c - s| for a query and the current chunk (see search_state.h). A value c is an offset plus products, summed in
+ * blocks of ST_FILTER_DEPTH terms. Without a fused multiply-add, the products are rounded too. By the Cauchy-Schwarz inequality, the
+ * magnitudes of the terms sum to at most |q'| |x'| plus that of the offset.
+ *   l2      the offset is half a sum of squares, in four accumulators. Centering rounds each element, which changes a distance by up to
+ *           u (|q'| + |x'|), and its square by 2 u (|q'| + |x'|)^2.
+ *   cosine  the norms come from such a sum, and dividing by them adds a few roundings.
+ * Elements that float32 cannot represent are first rounded to it, once each. Underflow adds a little for each term. Errors in double
+ * precision are negligible by comparison.
  */
 st_tile_error st_tile_error_of(const st_searcher *searcher) {
     const st_nearest_search *search = searcher->part->search;
@@ -48,7 +48,10 @@ float st_limit_above(double value) {
     return value <= -(double)FLT_MAX ? -FLT_MAX : nextafterf((float)value, FLT_MAX);
 }
 
-/* The greatest s that a value can stand for, and the greatest value that s can have. */
+/*
+ * Adds a query's error bound to `value`. The bound is symmetric, so this gives both the greatest exact score s of a row whose approximation
+ * c is `value`, and the greatest c of a row whose s is `value`.
+ */
 static double farthest(const st_searcher *searcher, size_t query, double value) {
     if (searcher->tree_scale != 0) {
         const double distance = (sqrt(fabs(value)) + searcher->errors[query]) * (1 + searcher->relative);
@@ -61,7 +64,7 @@ void st_settle_limit(st_searcher *searcher, size_t query) {
     searcher->lists[query].limit = st_limit_above(farthest(searcher, query, searcher->bounds[query]));
 }
 
-/* Rows whose v is behind this one are not wanted. */
+/* Lowers a query's bound B to the score of v, if that is lower. Rows that rank after v are not wanted. */
 static void learn_bound(st_searcher *searcher, size_t query, double v) {
     const st_part *part = searcher->part;
     const st_nearest_search *search = part->search;
@@ -78,7 +81,7 @@ static void learn_bound(st_searcher *searcher, size_t query, double v) {
     if (s < searcher->bounds[query]) searcher->bounds[query] = s;
 }
 
-/* Where a query has its k best, the worst of them is a bound. */
+/* If a query already has k best rows, the worst of them gives a bound. */
 static void learn_from_best(st_searcher *searcher, size_t query, const st_best *best) {
     const st_nearest_search *search = searcher->part->search;
     double v;
@@ -120,8 +123,11 @@ double st_query_factor(const st_searcher *searcher, double squares) {
     return squares > 1e-150 && squares < 1e150 ? 1 / sqrt(squares) : (double)NAN;
 }
 
-/* Writes -q' to its place in a tile, or q' for few queries, and returns |q'|. Where that is no usual number the place has zeros. */
-static double place_query(st_searcher *searcher, size_t query, float *to) {
+/*
+ * Writes a centered and scaled query to `to`: as -q' with the stride of a tile, or as contiguous q' if the part has few queries. Returns
+ * |q'|. If that is huge or not finite, writes zeros instead and returns NaN.
+ */
+static double prepare_query(st_searcher *searcher, size_t query, float *to) {
     const st_part *part = searcher->part;
     const st_nearest_search *search = part->search;
     const double squares = st_take_query(searcher, st_query_number(searcher, query));
@@ -159,7 +165,7 @@ void st_take_group(st_searcher *searcher, size_t first, size_t count) {
         const size_t top = st_part_begin(tile, tiles, count), end = st_part_begin(tile + 1, tiles, count);
         for (size_t query = top; query < end; query++) {
             st_shortlist *list = &searcher->lists[query];
-            const double length = place_query(searcher, query, searcher->queries + tile * height * search->cols + (query - top));
+            const double length = prepare_query(searcher, query, searcher->queries + tile * height * search->cols + (query - top));
             list->count = 0;
             list->room = part->capacity - ST_FILTER_COLS;
             list->is_open = !isnan(length);
@@ -180,8 +186,8 @@ static double value_of(st_narrow entry) {
     return (double)value;
 }
 
-/* Drops rows that the query's own lists do not have it look at: k others must be as near as the bound. */
-static void drop_others(const st_searcher *searcher, size_t query, st_shortlist *list) {
+/* Drops the candidates that the query's own row lists exclude, because the bound must come from k rows that are allowed. */
+static void drop_excluded(const st_searcher *searcher, size_t query, st_shortlist *list) {
     const st_part *part = searcher->part;
     size_t kept = 0;
     if (part->search->own_search == NULL && part->search->own_leave_out == NULL) return;
@@ -192,11 +198,11 @@ static void drop_others(const st_searcher *searcher, size_t query, st_shortlist 
     list->count = kept;
 }
 
-/* Drops what cannot be among the k nearest by the values alone. */
+/* Lowers the query's bound by its k-th lowest approximate value, and drops the candidates beyond the new limit. Computes no exact sums. */
 static void drop_far(st_searcher *searcher, size_t query) {
     st_shortlist *list = &searcher->lists[query];
     const size_t k = searcher->part->search->k;
-    drop_others(searcher, query, list);
+    drop_excluded(searcher, query, list);
     if (searcher->part->search->is_within || list->count <= k) return;
     searcher->part->search->select(list->entries, list->count, k);
     const double bound = farthest(searcher, query, value_of(list->entries[k - 1]));
@@ -214,7 +220,7 @@ void st_settle_list(st_searcher *searcher, size_t query, st_searcher *with) {
     st_shortlist *list = &searcher->lists[query];
     drop_far(searcher, query);
     if (list->count == 0) return;
-    /* The numbers of the rows, in the place of the entries that had them: each is read before it is written over. */
+    /* Compact the entries to their 32-bit row numbers, in place. Each entry is read before it is overwritten. */
     uint32_t *numbers = (uint32_t *)(void *)list->entries;
     for (size_t i = 0; i < list->count; i++) {
         const uint32_t number = (uint32_t)list->entries[i];

@@ -127,7 +127,7 @@ enum { EXTRA_ROUNDINGS = 8 };                       /* r is cols + EXTRA_ROUNDIN
 enum { SPARE_CANDIDATES = 8 };
 
 /* Gives a query its coordinates and an empty shortlist. Returns 0 if it is too large for the tree, or not finite. */
-static uint32_t place_query(st_packet *packet, size_t query) {
+static uint32_t prepare_query(st_packet *packet, size_t query) {
     st_searcher *searcher = packet->searcher;
     const st_nearest_search *search = searcher->part->search;
     st_shortlist *list = &packet->lists[query];
@@ -175,7 +175,7 @@ static void traverse_packet(st_packet *packet, size_t count) {
     searcher->tree_scale = packet->tree->scale;
     searcher->relative = st_error_after((double)search->cols + EXTRA_ROUNDINGS);
 
-    for (size_t query = 0; query < count; query++) active |= place_query(packet, query) << query;
+    for (size_t query = 0; query < count; query++) active |= prepare_query(packet, query) << query;
     if (!search->is_within) visit_homes(packet, active);
     search->filter->traverse(packet, 0, packet->tree->root.end, active);
 
