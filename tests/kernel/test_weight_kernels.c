@@ -78,7 +78,7 @@ static void check_maxima(const st_weight_kernels *kernels, size_t count, st_rand
 static void check_positions(const st_weight_kernels *kernels, size_t count, st_random *random) {
     float floats[MAX_COUNT];
     double doubles[MAX_COUNT];
-    uint32_t positions[MAX_COUNT + ST_PLACES_BEYOND];
+    uint32_t positions[MAX_COUNT + ST_SPARE_POSITIONS];
     fill_logits(count, random, floats, doubles);
     const size_t hit = (size_t)st_random_below(random, count), nan_position = hit ^ 4 << st_random_below(random, 2);
     floats[hit] = 21;

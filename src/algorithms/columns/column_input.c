@@ -87,4 +87,4 @@ st_status st_column_copy(const st_column *column, char *to) {
     return st_bucket_run(&column->call, count, (count - 1) / COPIED_ROWS + 1, copy_block, &(copy_job){column, to}) ? ST_OK : st_stopped();
 }
 
-st_status st_column_refuse_row(size_t row) { return st_fail(ST_E_NAN, "row 0, column %zu is NaN, and the NaN policy is error", row); }
+st_status st_column_nan_error(size_t row) { return st_fail(ST_E_NAN, "row 0, column %zu is NaN, and the NaN policy is error", row); }

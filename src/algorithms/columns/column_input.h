@@ -40,7 +40,7 @@ size_t st_column_workers(const st_column *column);
 st_status st_column_copy(const st_column *column, char *to);
 
 /* Returns ST_E_NAN with the message of st_rank for this row. */
-st_status st_column_refuse_row(size_t row);
+st_status st_column_nan_error(size_t row);
 
 /*
  * Defined in column_filter.c. Places the ranks of `count` ascending quantiles, and writes their elements to values, with either sign for a

@@ -50,7 +50,7 @@ static void place_ranks(st_wanted_ranks *wanted) {
 /* ---- The methods ---- */
 
 /* Gives a status of bucket_select.h its message. */
-static st_status worded(st_status status) {
+static st_status with_message(st_status status) {
     if (status == ST_E_MEMORY) return st_fail(status, "no memory to rank the column");
     return status == ST_E_STATE ? st_stopped() : status;
 }
@@ -60,7 +60,7 @@ static st_status find_by_buckets(quantile_job *job) {
     const st_bucket_row *row = &job->column.row;
     if ((size_t)job->points.count > row->count / MIN_ROWS_PER_QUANTILE) return ST_E_UNSUPPORTED;
 
-    const st_status status = worded(st_bucket_select(&job->column.call, row, 0, &job->wanted));
+    const st_status status = with_message(st_bucket_select(&job->column.call, row, 0, &job->wanted));
     if (status != ST_OK) return status;
     ST_NOTE_PATH("column/buckets");
 
@@ -75,7 +75,7 @@ static st_status find_in_place(quantile_job *job) {
     st_status status = st_column_filter(column, job->points.q, (size_t)job->points.count, &job->wanted, job->values);
     if (status == ST_E_UNSUPPORTED) status = find_by_buckets(job);
     if (status != ST_OK) return status;
-    return worded(st_resolve_ties(&column->call, &column->row, ST_NAN_GREATEST, job->wanted.ranks, job->wanted.count, job->values));
+    return with_message(st_resolve_ties(&column->call, &column->row, ST_NAN_GREATEST, job->wanted.ranks, job->wanted.count, job->values));
 }
 
 static st_status find_in_copy(quantile_job *job, const char *copy) {
@@ -144,7 +144,7 @@ static st_status find_and_write(quantile_job *job, const st_quantile_request *re
     /* Without ranks, the quantiles are NaN, which may be an error. */
     if (job->wanted.count == 0) {
         st_quantile_points_clear(&job->points, values, request->value_stride);
-        return request->nan == ST_QUANTILE_NAN_REFUSED ? st_column_refuse_row(first_missing_row(column, column->row.count)) : ST_OK;
+        return request->nan == ST_QUANTILE_NAN_REFUSED ? st_column_nan_error(first_missing_row(column, column->row.count)) : ST_OK;
     }
 
     for (size_t i = 0; i < job->wanted.count; i++) job->wanted.ranks[i] -= (int64_t)job->fillers;

@@ -51,7 +51,7 @@ static int has_fillers(const st_column *column) { return column->nulls > 0 && !s
 /* Selects from contiguous elements. `rows` has the row of each, or is NULL if they are the whole column. */
 static st_status select_from(topk_job *job, const void *elements, const int64_t *rows, size_t count, void *values, int64_t *indices) {
     const size_t nan = job->rejects_nan ? job->column.call.cpu.find_nan(&job->order, elements, 1, count) : count;
-    if (nan < count) return st_column_refuse_row(rows == NULL ? nan : (size_t)rows[nan]);
+    if (nan < count) return st_column_nan_error(rows == NULL ? nan : (size_t)rows[nan]);
 
     job->request.cols = job->request.row_stride = (int64_t)count;
     st_plan plan;
@@ -63,7 +63,7 @@ static st_status select_from(topk_job *job, const void *elements, const int64_t 
     return status;
 }
 
-static st_status refuse_changed_bitmaps(void) { return st_fail(ST_E_STATE, "the validity bitmaps changed during the call"); }
+static st_status changed_bitmaps_error(void) { return st_fail(ST_E_STATE, "the validity bitmaps changed during the call"); }
 
 /* A constant size makes each load one instruction. */
 INLINE uint64_t bits_of(size_t size, const char *element) {
@@ -121,7 +121,7 @@ static st_status find_worst(const topk_job *job, const char *copy, size_t count,
         found += taken;
     }
 
-    return found == count ? ST_OK : refuse_changed_bitmaps();
+    return found == count ? ST_OK : changed_bitmaps_error();
 }
 
 /* Null integers in a copy tie with the worst integer, such as the unsigned 0. So st_rank selects only the results that are better. */
@@ -258,7 +258,7 @@ static st_status collect_enough(topk_job *job, size_t workers, uint64_t *keys) {
 
         const st_status status = collect(job, workers);
         if (status != ST_OK || job->stripes->count >= (size_t)job->request.k) return status;
-        if (rank >= count) return refuse_changed_bitmaps();
+        if (rank >= count) return changed_bitmaps_error();
         ST_NOTE_PATH("column/threshold_missed");
     }
 }
@@ -316,8 +316,8 @@ static st_status select_with_null_integers(topk_job *job, char *values, int64_t 
     const size_t first_number = first_null == 0 ? nulls : 0;
 
     memset(values + first_null * size, 0, nulls * size);
-    if (st_chunked_find_nulls(&column->chunked, nulls, indices + first_null) < nulls) return refuse_changed_bitmaps();
-    if (job->rejects_nan) return st_column_refuse_row((size_t)indices[0]);
+    if (st_chunked_find_nulls(&column->chunked, nulls, indices + first_null) < nulls) return changed_bitmaps_error();
+    if (job->rejects_nan) return st_column_nan_error((size_t)indices[0]);
 
     job->request.k -= (int64_t)nulls;
     const st_status status = select_numbers(job, values + first_number * size, indices + first_number);

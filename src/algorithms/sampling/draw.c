@@ -12,7 +12,10 @@ st_status st_row_changed(const st_row *row) {
     return st_fail(ST_E_STATE, "row %lld of the logits was changed while it was read", (long long)row->number);
 }
 
-/* The place of a span at which the sum of the weights that are kept exceeds `drawn`. of_blocks: their sums. */
+/*
+ * Returns the position in the row's span at which the cumulative weight of the kept tokens first exceeds `drawn`, and sets *logit to the
+ * logit there. of_blocks has the kept weight of each block. Returns -1 if that block has no kept token, because the logits changed.
+ */
 static int64_t find_drawn(const st_row *row, const uint64_t *of_blocks, st_weight_sum drawn, double *logit) {
     const st_span *span = &row->span;
     double logits[ST_LOGIT_BLOCK];
@@ -41,7 +44,10 @@ st_status st_row_draw(const st_row *row, uint64_t sequence, int64_t *token, doub
     uint32_t random[4];
     double logit = 0;
     st_philox(row->sampling->seed, sequence, row->sampling->step, random);
-    /* The sum, which is below 2^84, times 64 random bits, over 2^64: by its upper and its lower half. */
+    /*
+     * Draw a point below the total weight: sum * share / 2^64, where share has 64 random bits. The sum is below 2^84, so its low 32 bits
+     * and its other bits are multiplied separately, which keeps the products within 128 bits.
+     */
     const uint64_t share = (uint64_t)random[1] << 32 | random[0];
     const st_weight_sum low = (st_weight_sum)share * (uint32_t)sum, high = (st_weight_sum)share * (uint64_t)(sum >> 32);
     const int64_t place = find_drawn(row, of_blocks, (high + (low >> 32)) >> 32, &logit);
@@ -75,7 +81,10 @@ void st_row_count(const st_row *row, st_kept *kept) {
             const int64_t token = st_token_at(span, first + (int64_t)i);
             if (!st_is_kept(&row->cut, logits[i], token)) continue;
             kept->count++;
-            /* The last one by rank: the span may be without tokens that row->cut does not rule out. */
+            /*
+             * Make the cut the lowest-ranked kept token. row->cut is not enough for the whole row, because earlier filters may have removed
+             * tokens from the span that row->cut would keep.
+             */
             if (logits[i] <= kept->cut.logit) kept->cut = (st_cut){logits[i], token};
         }
     }

@@ -17,6 +17,9 @@ double st_logarithm(double x) {
     const double f = part - 1, s = f / (2 + f), square = s * s;
     double tail = 0;
     for (int i = 21; i >= 3; i -= 2) tail = square * (1.0 / i + tail);
-    /* 2 s = f - s f: the larger part of the answer is exact. ln 2 has two parts, of which the first has room for n. */
+    /*
+     * log(x) = n ln 2 + 2 s + 2 s tail. Since 2 s = f - s f, the largest term of log(1 + f) is f, which is exact. ln 2 is split into a high
+     * and a low part, and the high part has so few bits that its product with n is exact.
+     */
     return n * 0x1.62e42feep-1 + (f - (s * (f - 2 * tail) - n * 0x1.a39ef35793c76p-33));
 }

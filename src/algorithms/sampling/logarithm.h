@@ -3,7 +3,7 @@
 #ifndef ST_SAMPLING_LOGARITHM_H
 #define ST_SAMPLING_LOGARITHM_H
 
-/* For finite x > 0. Within 1.5 units in the last place. */
+/* Returns the natural logarithm of a finite x > 0, with an error of at most 1.5 units in the last place. */
 double st_logarithm(double x);
 
 #endif

@@ -35,7 +35,10 @@ st_span st_span_of_list(const st_span *from, const st_token_list *list) {
                      .tokens = list->tokens};
 }
 
-/* Logits of a type that is no wider than floats, as these: where they are, or in `space`. */
+/*
+ * Returns `count` logits from position `first` on as floats, for dtypes up to float32. The pointer is into the span if it has contiguous
+ * floats that need no change. Otherwise they are converted into `space`.
+ */
 static const float *singles_of(const st_span *span, int64_t first, size_t count, float *space) {
     if (span->dtype == ST_F32 && span->stride == 1 && !span->has_infinity) return (const float *)(const void *)span->data + first;
     double logits[ST_LOGIT_BLOCK];
@@ -47,7 +50,7 @@ static const float *singles_of(const st_span *span, int64_t first, size_t count,
     return space;
 }
 
-/* The least float that is no less. */
+/* Returns the least float that is at least `bound`, but never -inf. */
 static float single_from(double bound) {
     if (bound > (double)FLT_MAX) return INFINITY;
     if (bound < -(double)FLT_MAX) return -FLT_MAX;
@@ -55,16 +58,16 @@ static float single_from(double bound) {
     return (double)near < bound ? nextafterf(near, INFINITY) : near;
 }
 
-/* Appends the logits of a block with least <= logit < below. */
+/* Appends the tokens of a block of floats with least <= logit < below to a list. The block starts at position `first` of the span. */
 static void append_singles(const st_span *span, int64_t first, const float *logits, size_t count, float least, float below,
                            st_token_list *list) {
-    uint32_t places[ST_SINGLE_BLOCK + ST_PLACES_BEYOND];
+    uint32_t places[ST_SINGLE_BLOCK + ST_SPARE_POSITIONS];
     const size_t found = span->kernels->pick(logits, count, least, below, places);
     double *const to = list->logits + list->count;
     int64_t *const tokens = list->tokens + list->count;
     for (size_t i = 0; i < found; i++) {
         to[i] = (double)logits[places[i]];
-        tokens[i] = first + places[i]; /* lists of tokens have doubles */
+        tokens[i] = first + places[i]; /* the position is the token, since only spans of doubles have a token list */
     }
     list->count += (int64_t)found;
 }
@@ -73,8 +76,11 @@ static size_t singles_count(const st_span *span, int64_t first) {
     return span->count - first < ST_SINGLE_BLOCK ? (size_t)(span->count - first) : ST_SINGLE_BLOCK;
 }
 
-/* Takes a block's greatest logit into account. What was added up before is in weights of another one. */
-static void take_greatest(double greatest, double inverse, st_survey *survey) {
+/*
+ * Updates the running maximum with a block's greatest logit, and propagates NaN. The sum of weights so far is relative to the old maximum,
+ * so it is rescaled to the new one, as in an online softmax.
+ */
+static void update_greatest(double greatest, double inverse, st_survey *survey) {
     if (isnan(greatest) || isnan(survey->greatest)) survey->greatest = (double)NAN;
     if (!(greatest > survey->greatest)) return;
     survey->sum *= st_decay_of((greatest - survey->greatest) * inverse).left;
@@ -82,11 +88,12 @@ static void take_greatest(double greatest, double inverse, st_survey *survey) {
 }
 
 /*
- * How far an estimated sum of n weights can be off, as a part of it. In roundings of floats, which are 2^-24:
- *   a difference of logits, as a power of two, has three, which puts a weight w 3 |ln w| off. Of the weights' average |ln w| is at most
- *     ln(n / sum), since the entropy of their shares, which is that plus ln(sum), is at most ln(n);
- *   adding up a block takes 32, and its series, 2^-22.6 off itself, up to 6;
- *   a double l is rounded first, and the greatest, g, up to the next float: |l| is at most |g| + |l - g|, and the last is |ln w| again.
+ * Returns a bound on the relative error of an estimated sum of n weights. Counted in float roundings of 2^-24:
+ *   - The exponent of a weight w takes three roundings, which change w by a relative 3 |ln w|. The weighted mean of |ln w| is at most
+ *     ln(n / sum), because that mean plus ln(sum) is the entropy of the distribution, which is at most ln(n).
+ *   - Summing a block takes 32 roundings. The polynomial, whose own error is 2^-22.6, takes up to 6.
+ *   - A float64 logit l is first rounded to a float, and the greatest logit g is rounded up. |l| is at most |g| + |l - g|, and the last
+ *     term gives |ln w| again.
  */
 static double error_of(const st_span *span, double inverse, const st_survey *survey) {
     const double spread = st_logarithm((double)span->count / survey->sum);
@@ -100,11 +107,11 @@ static void load_both(const st_span *span, int64_t first, size_t count, double *
     for (size_t i = 0; i < count; i++) singles[i] = (float)logits[i];
 }
 
-/* Appends the logits of a block that are no less than a bound, and perhaps some that are next to it. */
+/* Appends the tokens of a block whose logits are at least `least`, and perhaps some just below it, since floats are compared. */
 static void append_doubles(const st_span *span, int64_t first, const double *logits, const float *singles, size_t count, double least,
                            st_token_list *list) {
-    uint32_t places[ST_SINGLE_BLOCK + ST_PLACES_BEYOND];
-    /* Rounding keeps the order: what is no less than the bound is no less than it afterwards. */
+    uint32_t places[ST_SINGLE_BLOCK + ST_SPARE_POSITIONS];
+    /* Rounding is monotonic, so a logit that reaches the bound still does after both are rounded to floats. */
     const size_t found = span->kernels->pick(singles, count, least < -(double)FLT_MAX ? -FLT_MAX : (float)least, INFINITY, places);
     for (size_t i = 0; i < found; i++) {
         list->logits[list->count] = logits[places[i]];
@@ -112,7 +119,7 @@ static void append_doubles(const st_span *span, int64_t first, const double *log
     }
 }
 
-/* One block of a survey. is_summed 0: the greatest logit alone is wanted. */
+/* Adds one block to a survey. If is_summed is 0, only the greatest logit is updated. */
 static void survey_block(const st_span *span, int64_t first, size_t count, int is_summed, double inverse, double *least,
                          st_token_list *heavy, st_survey *survey) {
     const float scale = is_summed ? (float)(inverse * 0x1.71547652b82fep0) : 0; /* 1 / log(2) */
@@ -124,14 +131,14 @@ static void survey_block(const st_span *span, int64_t first, size_t count, int i
         load_both(span, first, count, wide, space);
     else
         logits = singles_of(span, first, count, space);
-    if (is_double) take_greatest(span->kernels->greatest(wide, count), inverse, survey);
+    if (is_double) update_greatest(span->kernels->greatest(wide, count), inverse, survey);
     if (!is_summed || first == 0 || !span->kernels->estimate(logits, count, single_from(survey->greatest), scale, &sum)) {
-        if (!is_double) take_greatest((double)span->kernels->greatest_single(logits, count), inverse, survey);
+        if (!is_double) update_greatest((double)span->kernels->greatest_single(logits, count), inverse, survey);
         if (!is_summed || !isfinite(survey->greatest)) return;
-        (void)span->kernels->estimate(logits, count, single_from(survey->greatest), scale, &sum); /* few blocks have a new greatest */
+        (void)span->kernels->estimate(logits, count, single_from(survey->greatest), scale, &sum); /* rare: the block had a new maximum */
     }
     survey->sum += sum;
-    /* The sum only grows, and with it what is heavy. */
+    /* Update the logit from which a token counts as heavy. The sum only grows, so this threshold only rises, and misses no heavy token. */
     *least = survey->greatest + st_logarithm(survey->sum * (ST_HEAVY * 0.99)) / inverse;
     if (is_double)
         append_doubles(span, first, wide, space, count, *least, heavy);
@@ -146,11 +153,11 @@ void st_span_survey(const st_span *span, double inverse, st_token_list *heavy, s
     heavy->count = 0;
     for (int64_t first = 0; first < span->count; first += ST_SINGLE_BLOCK)
         survey_block(span, first, singles_count(span, first), is_summed, inverse, &least, heavy, survey);
-    if (!(fabs(survey->greatest) < 1e30)) survey->sum = 0; /* floats have no such doubles */
+    if (!(fabs(survey->greatest) < 1e30)) survey->sum = 0; /* such logits are too large for an estimate in floats */
     if (survey->sum == 0) return;
     survey->error = error_of(span, inverse, survey);
     const st_span listed = st_span_of_list(span, heavy);
-    st_span_gather(&listed, least, INFINITY, heavy); /* what seemed to be heavy at first */
+    st_span_gather(&listed, least, INFINITY, heavy); /* drops the tokens that passed only an earlier, lower threshold */
 }
 
 static void gather_singles(const st_span *span, float least, float below, st_token_list *list) {
@@ -172,7 +179,7 @@ void st_span_gather(const st_span *span, double least, double below, st_token_li
     for (int64_t first = 0; first < from.count; first += ST_LOGIT_BLOCK) {
         const size_t count = st_block_count(&from, first);
         st_span_load(&from, first, count, logits);
-        for (size_t i = 0; i < count; i++) { /* each is written, and those that do not belong there are written over */
+        for (size_t i = 0; i < count; i++) { /* branchless: every token is written, but only those in the range advance the count */
             const int64_t token = st_token_at(&from, first + (int64_t)i);
             list->logits[list->count] = logits[i];
             list->tokens[list->count] = token;
@@ -181,7 +188,7 @@ void st_span_gather(const st_span *span, double least, double below, st_token_li
     }
 }
 
-/* How many logits of a block belong to tokens up to one. */
+/* Returns how many of the `count` positions from `first` on have a token number of at most `token`. Token numbers ascend. */
 static size_t count_up_to(const st_span *span, int64_t first, size_t count, int64_t token) {
     if (st_token_at(span, first) > token) return 0;
     if (st_token_at(span, first + (int64_t)count - 1) <= token) return count;

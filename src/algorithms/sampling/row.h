@@ -7,19 +7,19 @@
 #include "spiraltorch/sample.h"
 
 /* One thread's workspace, for rows of a given length. */
-typedef struct st_row_room {
+typedef struct st_row_workspace {
     st_token_list lists[2];  /* the row's remaining tokens, and the candidates for the last kept token */
     st_token_list ranked;    /* holds positions instead of tokens */
-    uint64_t *weights;       /* of lists[1]; they share their memory with ranked.tokens */
+    uint64_t *weights;       /* the weights of the tokens in lists[1]; uses the same memory as ranked.tokens */
     uint64_t *block_weights; /* the kept weight of each block */
     void *changed;           /* the row's logits after penalties and masks */
-} st_row_room;
+} st_row_workspace;
 
-/* A row that went through the filters. */
+/* One row of logits, and the state that the filters (top-k, min-p and top-p) build up for it. */
 typedef struct st_row {
     st_context *context;
     const st_sampling *sampling;
-    st_row_room *room;
+    st_row_workspace *room;
     int32_t min_p_last;
     double temperature; /* as used by the filters */
     int64_t number;     /* for messages */

@@ -18,7 +18,7 @@
 #include "rank/request.h"
 #include "sampling/row.h"
 
-/* A call, for all its threads. */
+/* The state of one call, which all of its threads share. */
 struct call {
     st_context *context;
     const st_resources *resources;
@@ -26,20 +26,20 @@ struct call {
     st_logit_changes changes;
     const char *logits;
     int32_t workers;
-    st_row_room *rooms; /* of each thread, in `memory` */
+    st_row_workspace *rooms; /* of each thread, in `memory` */
     char *memory;
     size_t bytes;
     int64_t *tokens;
-    double *numbers;      /* log probabilities, or probabilities; or NULL */
-    const int64_t *asked; /* for st_log_probabilities: `each` tokens of a row */
+    double *numbers;      /* output: log probabilities, or probabilities for st_candidates; may be NULL */
+    const int64_t *asked; /* for st_log_probabilities: the tokens to score, `each` per row */
     int64_t each;
-    st_kept *kept; /* for st_candidates: of each row, and where its tokens go */
-    int64_t *starts;
-    _Atomic int64_t failed; /* the lowest row that failed so far; INT64_MAX */
+    st_kept *kept;          /* for st_candidates: each row's cut and count of kept tokens, from the first pass */
+    int64_t *starts;        /* for st_candidates: each row's offset in the outputs; NULL during the first pass */
+    _Atomic int64_t failed; /* the lowest number of a row that has failed, or INT64_MAX if none has */
     _Atomic int32_t lacks_memory;
 };
 
-/* ---- what is asked --------------------------------------------------------------------------------------------------------- */
+/* ---- arguments ------------------------------------------------------------------------------------------------------------- */
 
 void st_sampling_init(st_sampling *sampling) {
     if (sampling != NULL) *sampling = (st_sampling){.temperature = 1, .top_p = 1};
@@ -107,7 +107,7 @@ static st_status read_changes(const st_sample_request *request, const st_logit_c
     return status;
 }
 
-static st_status refuse_dtype(st_dtype dtype) {
+static st_status dtype_error(st_dtype dtype) {
     const char *name = st_dtype_name(dtype);
     if (name == NULL) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is not a dtype", dtype);
     return st_fail(ST_E_ARGUMENT, "logits: have dtype %s; give floats", name);
@@ -117,7 +117,7 @@ static st_status check(const st_sample_request *request, const void *logits, con
     int64_t down, across, reach;
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (ST_CHECK_REQUEST_SIZE(st_sample_request, request) != ST_OK) return ST_E_ARGUMENT;
-    if (!st_is_float(request->dtype)) return refuse_dtype(request->dtype);
+    if (!st_is_float(request->dtype)) return dtype_error(request->dtype);
     if (request->rows < 0 || request->cols < 0)
         return st_fail(ST_E_ARGUMENT, "rows is %lld and cols %lld; neither may be negative", (long long)request->rows,
                        (long long)request->cols);
@@ -138,7 +138,7 @@ static st_status check(const st_sample_request *request, const void *logits, con
     return status;
 }
 
-/* Checks that the outputs, of which there are up to three, touch neither each other nor what a checked request reads. */
+/* Checks that the outputs (at most three) overlap neither each other nor the logits, sampling options, mask and leave_out lists. */
 static st_status check_apart(const struct call *call, const st_piece *outputs, int count) {
     const st_sample_request *request = call->request;
     const int64_t entries = request->is_for_each ? request->rows : 1;
@@ -168,7 +168,7 @@ static st_status check_apart(const struct call *call, const st_piece *outputs, i
     return status;
 }
 
-/* An output of so many elements of 8 bytes; of none where it is NULL. */
+/* Returns the name and address range of an output with `count` 8-byte elements. The range is empty if the pointer is NULL. */
 static st_piece output(const char *name, const void *pointer, int64_t count) {
     st_piece piece = {.name = name};
     int64_t bytes;
@@ -192,7 +192,10 @@ static st_span span_of(const struct call *call, int64_t row) {
 }
 
 static st_status draw(const struct call *call, const st_row *row) {
-    /* Rows that share a seed are told apart by their number; one with a seed of its own is drawn from alike in any batch. */
+    /*
+     * Rows that share their sampling options get different random streams by their row number. A row with its own options ignores that
+     * number, so it draws the same token at any position in any batch.
+     */
     const uint64_t number = call->request->is_for_each ? 0 : (uint64_t)row->number;
     double log_probability;
     const st_status status = st_row_draw(row, row->sampling->sequence + number, &call->tokens[row->number], &log_probability);
@@ -200,7 +203,7 @@ static st_status draw(const struct call *call, const st_row *row) {
     return status;
 }
 
-static st_status do_row(const struct call *call, int64_t number, st_row_room *room) {
+static st_status do_row(const struct call *call, int64_t number, st_row_workspace *room) {
     const st_sampling *sampling = sampling_of(call, number);
     const uint8_t *mask = call->changes.mask == NULL ? NULL : call->changes.mask + number * call->changes.mask_stride;
     const st_penalties *penalties = call->changes.penalties;
@@ -239,8 +242,8 @@ static void work(void *argument, int64_t item, int32_t worker) {
 
 /* ---- calls ----------------------------------------------------------------------------------------------------------------- */
 
-/* Bytes of a thread's room, which is laid out where `memory` is not NULL. */
-static size_t lay_out(char *memory, size_t cols, st_row_room *room) {
+/* If `memory` is NULL, returns the bytes of one thread's workspace. Otherwise lays the workspace out in `memory`, and returns 0. */
+static size_t lay_out(char *memory, size_t cols, st_row_workspace *room) {
     const size_t blocks = cols / ST_LOGIT_BLOCK + 1;
     if (memory == NULL) return (7 * cols + blocks) * 8;
     st_token_list *const lists[] = {&room->lists[0], &room->lists[1], &room->ranked};
@@ -254,7 +257,7 @@ static size_t lay_out(char *memory, size_t cols, st_row_room *room) {
     return 0;
 }
 
-/* Goes through all rows; the message is that of the lowest one that failed, which is done again for it. */
+/* Processes all rows in parallel. If any fail, the lowest of them is processed again on the calling thread, to set its error message. */
 static st_status run(struct call *call) {
     atomic_store(&call->failed, INT64_MAX);
     if (!st_pool_run_stoppable(call->resources->pool, call->workers, call->request->rows, work, call)) return st_stopped();
@@ -266,7 +269,7 @@ static st_status run(struct call *call) {
 }
 
 static int32_t count_workers(const struct call *call) {
-    enum { LEAST_SHARED = 1 << 13 }; /* fewer logits than that are not worth waking a thread */
+    enum { LEAST_SHARED = 1 << 13 }; /* a call with fewer logits in total runs on one thread, since waking another would not pay */
     const st_sample_request *request = call->request;
     int64_t workers = call->resources->pool == NULL ? 1 : call->resources->threads;
     if (request->threads > 0 && request->threads < workers) workers = request->threads;
@@ -275,28 +278,28 @@ static int32_t count_workers(const struct call *call) {
 }
 
 /* Finds memory for each thread. */
-static st_status open_rooms(struct call *call) {
+static st_status open_workspaces(struct call *call) {
     const size_t cols = (size_t)call->request->cols, each = lay_out(NULL, cols, NULL);
     call->workers = count_workers(call);
     const size_t workers = (size_t)call->workers, rooms = workers * sizeof *call->rooms;
     if (st_multiply_size(each, workers, &call->bytes) && st_add_size(call->bytes, rooms, &call->bytes))
         call->memory = st_allocate(&call->resources->host, call->bytes);
     if (call->memory == NULL) return st_fail(ST_E_MEMORY, "no memory to process rows of %zu logits", cols);
-    call->rooms = (st_row_room *)(void *)(call->memory + each * workers);
+    call->rooms = (st_row_workspace *)(void *)(call->memory + each * workers);
     for (size_t i = 0; i < workers; i++) lay_out(call->memory + each * i, cols, &call->rooms[i]);
     return ST_OK;
 }
 
-static void close_rooms(const struct call *call) { st_release(&call->resources->host, call->memory, call->bytes); }
+static void close_workspaces(const struct call *call) { st_release(&call->resources->host, call->memory, call->bytes); }
 
 static st_status check_and_run(struct call *call, const st_piece outputs[2]) {
     st_status status = check_apart(call, outputs, 2);
-    if (status == ST_OK) status = open_rooms(call);
+    if (status == ST_OK) status = open_workspaces(call);
     if (status != ST_OK) return status;
     st_stoppable whole;
     st_stoppable_begin(&whole, &call->resources->stops);
     status = st_stoppable_end(&whole, run(call));
-    close_rooms(call);
+    close_workspaces(call);
     return status;
 }
 
@@ -317,7 +320,7 @@ st_status st_sample_changed(st_context *context, const st_sample_request *reques
     return check_and_run(&call, outputs);
 }
 
-/* Counts what is kept, and then writes it to where there is room. */
+/* Filters all rows and counts their kept tokens. Unless `tokens` is NULL, a second pass then writes these, if they fit `capacity`. */
 static st_status list_kept(struct call *call, int64_t *counts, int64_t *starts, int64_t *tokens, double *probabilities, int64_t capacity) {
     int64_t total = 0;
     st_status status = run(call);
@@ -358,13 +361,13 @@ st_status st_candidates_changed(st_context *context, const st_sample_request *re
     size_t bytes;
     if (st_multiply_size((size_t)request->rows, sizeof *call.kept + sizeof *call.starts, &bytes)) call.kept = st_allocate(host, bytes);
     if (call.kept == NULL) return st_fail(ST_E_MEMORY, "no memory for %lld rows", (long long)request->rows);
-    status = open_rooms(&call);
+    status = open_workspaces(&call);
     if (status == ST_OK) {
         int64_t *starts = (int64_t *)(void *)(call.kept + request->rows);
         st_stoppable whole;
         st_stoppable_begin(&whole, &call.resources->stops);
         status = st_stoppable_end(&whole, list_kept(&call, counts, starts, tokens, probabilities, capacity));
-        close_rooms(&call);
+        close_workspaces(&call);
     }
     st_release(host, call.kept, bytes);
     return status;

@@ -24,8 +24,8 @@ st_status st_rank_logits(st_context *context, int64_t count, const double *logit
     return run(context, &request, logits, ranked, places);
 }
 
-/* Has the row's span be its first tokens alone: top_k, or one at temperature 0. */
-static st_status take_first(st_row *row) {
+/* Narrows the row's span to its top_k tokens, or to the single most likely token at temperature 0. */
+static st_status keep_top_k(st_row *row) {
     const int64_t k = row->sampling->temperature > 0 ? row->sampling->top_k : 1;
     const st_span whole = row->span;
     if (k <= 0 || k >= whole.count) return ST_OK;
@@ -47,7 +47,7 @@ static st_status take_first(st_row *row) {
 
 /* Returns the parameters that convert the row's logits to weights at a temperature. */
 static st_weighing row_weighing(double greatest, double temperature) {
-    const double inverse = fmin(1 / temperature, 1e300); /* so that 0 times it is 0 */
+    const double inverse = fmin(1 / temperature, 1e300); /* kept finite, because 0 times infinity would be NaN */
     return (st_weighing){greatest, inverse, inverse * 0x1.71547652b82fep4};
 }
 
@@ -71,15 +71,15 @@ st_status st_row_find_greatest(st_row *row) {
     return ST_OK;
 }
 
-/* The least logit whose weight is min_p times the largest. */
+/* Returns the min-p threshold: the least logit whose weight is at least min_p times the greatest weight. */
 static double least_of_min_p(const st_row *row) {
     const st_sampling *sampling = row->sampling;
     if (sampling->min_p == 0) return -DBL_MAX;
     return fmax(-DBL_MAX, row->weighing.greatest + row->temperature * st_logarithm(sampling->min_p * ST_REACHED));
 }
 
-/* Has the row's span be its tokens from a logit on. */
-static void take_from(st_row *row, double least) {
+/* Narrows the row's span to the tokens whose logit is at least `least`, and discards the estimated sum of weights. */
+static void keep_at_least(st_row *row, double least) {
     const st_span whole = row->span;
     st_span_gather(&whole, least, INFINITY, &row->room->lists[0]);
     row->span = st_span_of_list(&whole, &row->room->lists[0]);
@@ -89,13 +89,13 @@ static void take_from(st_row *row, double least) {
 st_status st_row_filter(st_row *row) {
     const st_sampling *sampling = row->sampling;
     const int is_min_p_last = row->min_p_last && sampling->top_p < 1;
-    st_status status = take_first(row);
+    st_status status = keep_top_k(row);
     if (status == ST_OK) status = st_row_find_greatest(row);
     if (status != ST_OK) return status;
     row->cut = st_cut_nothing;
     if (sampling->temperature == 0) return ST_OK;
     const double least = least_of_min_p(row);
-    if (sampling->min_p > 0 && !is_min_p_last) take_from(row, least);
+    if (sampling->min_p > 0 && !is_min_p_last) keep_at_least(row, least);
     if (sampling->top_p < 1) status = st_row_cut_top_p(row);
     if (is_min_p_last && least > row->cut.logit) row->cut = (st_cut){least, INT64_MAX};
     if (row->temperature != sampling->temperature) row->weighing = row_weighing(row->weighing.greatest, sampling->temperature);

@@ -14,21 +14,25 @@
 #include "base/lane_math.h"
 #include "sampling/row.h"
 
-/* Most tokens of a sample; that are sorted; and how often a range is halved in one go. */
-enum { SAMPLE = 2048, FEW = 64, HALVINGS = 8 };
+enum {
+    SAMPLE = 2048, /* the most tokens of a sample */
+    FEW = 64,      /* a list of at most this many candidates is sorted instead of being narrowed further */
+    HALVINGS = 8   /* the steps of one bisection of a range of logits */
+};
 
-/* So many temperatures below the greatest logit, nothing is left of a weight. */
-static const double nothing_left = 37;
+/* A logit that is this many times the temperature below the greatest has the weight 0: exp(-37) is less than half the unit 2^-52. */
+static const double zero_weight_depth = 37;
 
-/* What is looked for: the fewest tokens with sum >= needed, as doubles; and what those above the present ones weigh. */
+/* The state of a search for the fewest top tokens whose weights reach `needed`. All sums are in units of 2^-52. */
 typedef struct search {
     const st_weighing *weighing;
-    double needed, too_few; /* a sum below the second is surely not enough */
-    st_weight_sum above;
-    int is_sure; /* whether that holds for the tokens without the last one */
+    double needed;       /* a sum of at least this certainly reaches top-p */
+    double too_few;      /* a sum below this certainly does not. If the total weight is an estimate, sums in between are undecided */
+    st_weight_sum above; /* the weight of the tokens that rank above the current candidates */
+    int is_sure;         /* whether the kept tokens without the last one weigh less than too_few, so that the cut is certain */
 } search;
 
-/* Of all weights; something is always needed, so that one token is left. */
+/* Returns the fraction of the total weight that the kept tokens must reach. It is never 0, so at least one token is kept. */
 static double needed_share(const st_row *row) { return fmax(row->sampling->top_p * ST_REACHED, DBL_MIN); }
 
 static int is_enough(const search *of, st_weight_sum sum) { return (double)sum >= of->needed; }
@@ -39,13 +43,13 @@ static double weight_at(const st_weighing *weighing, double logit) {
 
 /* ---- where to look ---------------------------------------------------------------------------------------------------------- */
 
-/* Every so many tokens of a row. */
+/* An evenly strided sample of a row's logits, with their weights. */
 typedef struct sample {
     const double *logits;
     const uint64_t *weights;
     size_t count;
-    double each;  /* tokens that one stands for */
-    double least; /* the least logit, or one that nothing is left of */
+    double each;  /* the stride: the number of tokens that each sampled one represents */
+    double least; /* the least sampled logit, but no lower than the logit at which weights become 0 */
 } sample;
 
 static sample take_sample(const st_row *row) {
@@ -63,14 +67,16 @@ static sample take_sample(const st_row *row) {
         for (size_t i = 0; i < count; i++) of.least = fmin(of.least, logits[first + (int64_t)i]);
         (void)span->kernels->weigh(&row->weighing, logits + first, count, row->room->weights + first);
     }
-    of.least = fmax(of.least, row->weighing.greatest - nothing_left / row->weighing.inverse);
+    of.least = fmax(of.least, row->weighing.greatest - zero_weight_depth / row->weighing.inverse);
     return of;
 }
 
 /*
- * A bound below which lies no more than `spare`, in weights of the greatest logit, or (side -1) no less, most likely. Where M of the weight
- * is below x, and one token in n is taken, n times what these weigh has the variance n sum w^2 <= n w(x) M. One token more is added to M,
- * since there may be some that no sample has met.
+ * Estimates a logit bound from the sample, by bisection. The tokens below the bound very likely weigh at most `spare` if side is 1, and at
+ * least `spare` if side is -1. Weights are relative to that of the greatest logit.
+ *
+ * If the tokens below x weigh M, and one token in n is sampled, then n times the sampled weight has the variance n sum w^2 <= n w(x) M. M
+ * is increased by one sampled token, because the sample may have missed some.
  */
 static double guess_bound(const st_row *row, const sample *of, double spare, double side) {
     const st_weight_kernels *kernels = row->span.kernels;
@@ -91,7 +97,10 @@ static double guess_bound(const st_row *row, const sample *of, double spare, dou
 
 /* ---- looking there ------------------------------------------------------------------------------------------------------------ */
 
-/* The cut among equals, in the order of their tokens: all weigh the same. */
+/*
+ * Returns the cut within a list of tokens that all have the same logit, and so rank by token number. Their weights are equal, so a binary
+ * search finds how many are needed.
+ */
 static st_cut cut_equals(search *of, const st_span *span, const st_token_list *equals) {
     uint64_t weight;
     int64_t few = 0, enough = equals->count; /* `few` are not enough */
@@ -138,7 +147,10 @@ static int are_equal(const st_token_list *list) {
     return i >= list->count;
 }
 
-/* Halves the range in which the sum reaches what is needed some times, and takes out of a list what is left in it. */
+/*
+ * Bisects the logit range [*least, *below) HALVINGS times, each time keeping the half in which the cumulative weight reaches of->needed.
+ * Copies the tokens of `from` that remain in the range to `list`, and adds the weight of those above it to of->above.
+ */
 static void narrow(const st_row *row, search *of, const st_token_list *from, double *least, double *below, st_token_list *list) {
     const st_weight_kernels *kernels = row->span.kernels;
     const st_span span = st_span_of_list(&row->span, from);
@@ -162,9 +174,12 @@ static void narrow(const st_row *row, search *of, const st_token_list *from, dou
     st_span_gather(&span, *least, *below, list);
 }
 
-/* Looks for the last token that is needed in a list of those with least <= logit < below, where it is, unless the logits change. */
+/*
+ * Sets row->cut to the last token that top-p keeps. `list` has the tokens with least <= logit < below, and includes that token unless
+ * another thread changes the logits.
+ */
 static st_status find_last(st_row *row, search *of, const st_token_list *list, double least, double below) {
-    least = fmax(least, row->weighing.greatest - nothing_left / row->weighing.inverse);
+    least = fmax(least, row->weighing.greatest - zero_weight_depth / row->weighing.inverse);
     below = fmin(below, nextafter(row->weighing.greatest, INFINITY));
     while (list->count > FEW) {
         if (are_equal(list)) {
@@ -180,13 +195,16 @@ static st_status find_last(st_row *row, search *of, const st_token_list *list, d
 
 /* ---- the two ways ----------------------------------------------------------------------------------------------------------------- */
 
-/* Looks among the heavy tokens. *is_there: the last one is, and the row's span are these. */
-static st_status try_heavy(st_row *row, int *is_there) {
+/*
+ * Searches for the cut among the heavy tokens that the survey listed, and sets *is_found to whether they weigh enough. If so, the row's
+ * span is narrowed to them. If the estimated total leaves the cut uncertain, the search is repeated with the exact total.
+ */
+static st_status try_heavy(st_row *row, int *is_found) {
     const st_span whole = row->span, heavy = st_span_of_list(&whole, &row->room->lists[0]);
     const double needed = needed_share(row) * row->sum * 0x1p52;
     search of = {.weighing = &row->weighing, .needed = needed * (1 + row->error), .too_few = needed * (1 - row->error)};
-    *is_there = is_enough(&of, st_span_weigh(&heavy, &row->weighing, &st_cut_nothing, NULL));
-    if (!*is_there) return ST_OK;
+    *is_found = is_enough(&of, st_span_weigh(&heavy, &row->weighing, &st_cut_nothing, NULL));
+    if (!*is_found) return ST_OK;
     row->span = heavy;
     st_status status = find_last(row, &of, &row->room->lists[0], -DBL_MAX, INFINITY);
     if (status != ST_OK || of.is_sure) return status;
@@ -195,7 +213,7 @@ static st_status try_heavy(st_row *row, int *is_there) {
     return find_last(row, &of, &row->room->lists[0], -DBL_MAX, INFINITY);
 }
 
-/* Exact sums of all weights, of those from `least` on, and from `below` on. */
+/* Computes three exact sums of weights in one pass: of all tokens, of those with logit >= least, and of those with logit >= below. */
 __attribute__((noinline)) static void weigh_from(const st_row *row, double least, double below, st_weight_sum *all,
                                                  st_weight_sum *from_least, st_weight_sum *from_below) {
     const st_span *span = &row->span;
@@ -214,9 +232,9 @@ __attribute__((noinline)) static void weigh_from(const st_row *row, double least
 st_status st_row_cut_top_p(st_row *row) {
     double least = -DBL_MAX, below = INFINITY;
     if (row->sum > 0) {
-        int is_there;
-        const st_status status = try_heavy(row, &is_there);
-        if (status != ST_OK || is_there) return status;
+        int is_found;
+        const st_status status = try_heavy(row, &is_found);
+        if (status != ST_OK || is_found) return status;
     }
     if (row->span.count > SAMPLE) {
         if (row->sum == 0) row->sum = (double)st_span_weigh(&row->span, &row->weighing, &row->cut, NULL) * 0x1p-52;

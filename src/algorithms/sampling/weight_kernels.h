@@ -10,7 +10,7 @@
 #include "spiraltorch/dtype.h"
 
 /* Block sizes that fit the L1 cache: for doubles with their weights, and for floats. */
-enum { ST_LOGIT_BLOCK = 512, ST_SINGLE_BLOCK = 2048, ST_PLACES_BEYOND = 16 };
+enum { ST_LOGIT_BLOCK = 512, ST_SINGLE_BLOCK = 2048, ST_SPARE_POSITIONS = 16 };
 
 /* The parameters that convert logits to weights. */
 typedef struct st_weighing {
@@ -29,11 +29,11 @@ typedef struct st_weight_kernels {
     float (*greatest_single)(const float *logits, size_t count);
     /* Sums 2^(scale * (logit - reference)) over a block; see st_survey. Returns 0 if a logit is NaN or above the reference. */
     int (*estimate)(const float *logits, size_t count, float reference, float scale, double *sum);
-    /* Writes the positions with least <= logit < below, and returns their count. May overwrite ST_PLACES_BEYOND more elements. */
+    /* Writes the positions with least <= logit < below, and returns their count. May overwrite ST_SPARE_POSITIONS more elements. */
     size_t (*pick)(const float *logits, size_t count, float least, float below, uint32_t *places);
     /* Writes the weights of at most one block, in units of 2^-52, and returns their sum. */
     uint64_t (*weigh)(const st_weighing *weighing, const double *logits, size_t count, uint64_t *weights);
-    /* The sum of the weights whose logits are at least `least`. */
+    /* Returns the sum of weights[i] over all i with logits[i] >= least. */
     uint64_t (*sum_from)(const double *logits, const uint64_t *weights, size_t count, double least);
 } st_weight_kernels;
 

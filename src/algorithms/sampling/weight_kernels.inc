@@ -34,24 +34,24 @@
 
 enum { SINGLES = BYTES / 4, DOUBLES = BYTES / 8 };
 
-/* Functions take their addresses, since compilers agree on no other way. */
+/* Vector types. Functions take them by pointer, because compilers disagree on how to pass vectors by value. */
 typedef float singles __attribute__((vector_size(BYTES)));
 typedef int32_t single_words __attribute__((vector_size(BYTES)));
 typedef double doubles __attribute__((vector_size(BYTES)));
 typedef uint64_t double_bits __attribute__((vector_size(BYTES)));
 
-/* Registers that are worked on side by side, since each operation on one must wait for the one before. */
+/* The vectors that a loop processes per iteration. They are independent, which hides the latency of each operation. */
 enum { AT_ONCE = 4 };
-#define SIDE_BY_SIDE _Pragma("GCC unroll 4") for (int i = 0; i < AT_ONCE; i++)
+#define FOR_EACH_VECTOR _Pragma("GCC unroll 4") for (int i = 0; i < AT_ONCE; i++)
 
 /* ---- reading --------------------------------------------------------------------------------------------------------------- */
 
 #ifndef WIDEN_HALF
 #define WIDEN_HALF widen_half
-/* binary16 as a float, without a number that is subnormal as a float: a program may have those taken for 0. */
+/* Converts a float16 to a float. No intermediate value is a subnormal float, which a program in flush-to-zero mode would treat as 0. */
 static inline float widen_half(uint16_t half) {
     const uint32_t size = half & 0x7fffu, sign = (uint32_t)(half & 0x8000u) << 16;
-    const float small = (float)(int32_t)size * 0x1p-24f; /* where the exponent's field is 0 */
+    const float small = (float)(int32_t)size * 0x1p-24f; /* the magnitude if the exponent field is 0: zero or a subnormal float16 */
     const uint32_t exponent = size >= 0x7c00u ? 0x70000000u : 0x38000000u;
     const uint32_t bits = size < 0x400u ? st_bits_of(small) : (size << 13) + exponent;
     return st_of_bits(bits | sign);
@@ -85,7 +85,10 @@ static void cover(size_t size, const void *from, const uint8_t *mask, size_t cou
 }
 #endif
 
-/* Where so many numbers from `at` on are: behind the end of a block, where they are copied, comes -infinity. */
+/*
+ * Returns a pointer to AT_ONCE full vectors of floats, starting at from[at]. If fewer of the `count` floats remain, they are copied to
+ * `last` and padded with -infinity. doubles_at does the same for doubles.
+ */
 INLINE const float *singles_at(const float *from, size_t at, size_t count, float *last) {
     if (at + AT_ONCE * SINGLES <= count) return from + at;
     for (size_t i = 0; i < AT_ONCE * SINGLES; i++) last[i] = at + i < count ? from[at + i] : -INFINITY;
@@ -110,12 +113,15 @@ INLINE const double *doubles_at(const double *from, size_t at, size_t count, dou
 #define MULTIPLY_ADD(a, b, c) ((a) * (b) + (c))
 #endif
 #ifndef SPLIT
-/* Added and taken away again, it rounds to a whole number, and leaves the bits of 2^n. */
-static const float whole_single = 0x1.8p23F + 127;
+/*
+ * Adding and then subtracting this constant rounds a float to an integer n. In between, the low bits of the sum hold n + 127, which is the
+ * exponent field of 2^n.
+ */
+static const float rounding_constant = 0x1.8p23F + 127;
 #define SPLIT(x, n, f)                                                                                                                     \
     (f) = MOST((singles){0} - 126, x); /* NaN stays */                                                                                     \
-    (n) = (f) + whole_single;                                                                                                              \
-    (f) -= (n)-whole_single
+    (n) = (f) + rounding_constant;                                                                                                         \
+    (f) -= (n)-rounding_constant
 #define SERIES 0x1.000002p0F, 0x1.62e428p-1F, 0x1.ebf91p-3F, 0x1.c6b6d2p-5F, 0x1.3d0e24p-7F, 0x1.5c12bep-10F
 #define RAISE(p, n) ((p) * (singles)((single_words)(n) << 23))
 #endif
@@ -151,18 +157,18 @@ static float greatest_single(const float *logits, size_t count) {
     singles max[AT_ONCE], logit;
     single_words is_nan = {0};
     float last[AT_ONCE * SINGLES], all = -INFINITY;
-    SIDE_BY_SIDE max[i] = (singles){0} - INFINITY;
+    FOR_EACH_VECTOR max[i] = (singles){0} - INFINITY;
     for (size_t at = 0; at < count; at += AT_ONCE * SINGLES) {
         const float *here = singles_at(logits, at, count, last);
-        SIDE_BY_SIDE {
+        FOR_EACH_VECTOR {
             memcpy(&logit, here + i * SINGLES, sizeof logit);
             max[i] = MOST(logit, max[i]);
             if (!MAX_KEEPS_NAN) is_nan |= logit != logit;
         }
     }
-    if (MAX_KEEPS_NAN) SIDE_BY_SIDE is_nan |= max[i] != max[i];
+    if (MAX_KEEPS_NAN) FOR_EACH_VECTOR is_nan |= max[i] != max[i];
     int32_t has_nan = 0;
-    SIDE_BY_SIDE for (int lane = 0; lane < SINGLES; lane++) all = max[i][lane] > all ? max[i][lane] : all;
+    FOR_EACH_VECTOR for (int lane = 0; lane < SINGLES; lane++) all = max[i][lane] > all ? max[i][lane] : all;
     for (int lane = 0; lane < SINGLES; lane++) has_nan |= is_nan[lane];
     return has_nan != 0 ? NAN : all;
 }
@@ -173,13 +179,13 @@ static int estimate(const float *logits, size_t count, float reference, float sc
     singles sums[AT_ONCE] = {{0}}, n[AT_ONCE], f[AT_ONCE], power[AT_ONCE];
     LANES up_to[AT_ONCE];
     float last[AT_ONCE * SINGLES];
-    SIDE_BY_SIDE up_to[i] = ALL_LANES;
+    FOR_EACH_VECTOR up_to[i] = ALL_LANES;
     for (size_t at = 0; at < count; at += AT_ONCE * SINGLES) {
         const float *here = singles_at(logits, at, count, last);
-        SIDE_BY_SIDE {
+        FOR_EACH_VECTOR {
             singles logit;
             memcpy(&logit, here + i * SINGLES, sizeof logit);
-            __builtin_prefetch(here + i * SINGLES + ST_SINGLE_BLOCK); /* the next block comes while this one is worked on */
+            __builtin_prefetch(here + i * SINGLES + ST_SINGLE_BLOCK); /* prefetches the next block */
             KEEP_UP_TO(up_to[i], logit, reference);
             logit = (logit - reference) * scale;
             SPLIT(logit, n[i], f[i]);
@@ -187,15 +193,15 @@ static int estimate(const float *logits, size_t count, float reference, float sc
             KEEP_ORDER(power[i]);
         }
 #pragma GCC unroll 4
-        for (int term = 3; term >= 0; term--) SIDE_BY_SIDE {
+        for (int term = 3; term >= 0; term--) FOR_EACH_VECTOR {
                 power[i] = MULTIPLY_ADD(f[i], power[i], zero + series[term]);
                 KEEP_ORDER(power[i]);
             }
-        SIDE_BY_SIDE sums[i] += RAISE(power[i], n[i]);
+        FOR_EACH_VECTOR sums[i] += RAISE(power[i], n[i]);
     }
     int is_below = 1;
     *all = 0;
-    SIDE_BY_SIDE {
+    FOR_EACH_VECTOR {
         is_below &= HAS_ALL(up_to[i]);
         for (int lane = 0; lane < SINGLES; lane++) *all += (double)sums[i][lane];
     }
@@ -210,7 +216,7 @@ INLINE size_t pick_within(const int has_end, const float *logits, size_t count, 
 #ifdef MAY_REACH
         if (!MAY_REACH(here, min)) continue;
 #endif
-        SIDE_BY_SIDE {
+        FOR_EACH_VECTOR {
             singles logit;
             memcpy(&logit, here + i * SINGLES, sizeof logit);
             APPEND(has_end ? WITHIN(logit, min, below) : FROM(logit, min), at + (size_t)i * SINGLES, places, found)
@@ -229,10 +235,10 @@ static double greatest(const double *logits, size_t count) {
     doubles max[AT_ONCE], logit;
     double_bits is_nan = {0};
     double last[AT_ONCE * DOUBLES], all = -INFINITY;
-    SIDE_BY_SIDE max[i] = (doubles){0} - INFINITY;
+    FOR_EACH_VECTOR max[i] = (doubles){0} - INFINITY;
     for (size_t at = 0; at < count; at += AT_ONCE * DOUBLES) {
         const double *here = doubles_at(logits, at, count, last);
-        SIDE_BY_SIDE {
+        FOR_EACH_VECTOR {
             memcpy(&logit, here + i * DOUBLES, sizeof logit);
 #ifdef MAX_DOUBLE
             max[i] = MAX_DOUBLE(logit, max[i]);
@@ -243,16 +249,17 @@ static double greatest(const double *logits, size_t count) {
             if (!MAX_KEEPS_NAN) is_nan |= (double_bits)(logit != logit);
         }
     }
-    if (MAX_KEEPS_NAN) SIDE_BY_SIDE is_nan |= (double_bits)(max[i] != max[i]);
+    if (MAX_KEEPS_NAN) FOR_EACH_VECTOR is_nan |= (double_bits)(max[i] != max[i]);
     uint64_t has_nan = 0;
-    SIDE_BY_SIDE for (int lane = 0; lane < DOUBLES; lane++) all = max[i][lane] > all ? max[i][lane] : all;
+    FOR_EACH_VECTOR for (int lane = 0; lane < DOUBLES; lane++) all = max[i][lane] > all ? max[i][lane] : all;
     for (int lane = 0; lane < DOUBLES; lane++) has_nan |= is_nan[lane];
     return has_nan != 0 ? (double)NAN : all;
 }
 
 /*
- * exp(-x) = 2^(n / 16) 2^(f / 16), where n is whole and f in [-1/2, 1/2]. The first is one of 16 numbers with another exponent: entry j is
- * the bits of 2^(j / 16), less j << 48, so that adding n << 48 leaves the exponent alone.
+ * A weight is exp(-x) = 2^(n / 16) * 2^(f / 16), with an integer n and f in [-1/2, 1/2]. The first factor is 2^(j / 16) for j = n mod 16,
+ * times a power of two. Entry j of this table is the bits of 2^(j / 16) minus j << 48. Adding n << 48 cancels that term, and adds floor(n /
+ * 16) to the exponent field.
  */
 static const uint64_t sixteenths[16] = {
     0x3ff0000000000000u, 0x3fefb5586cf9890fu, 0x3fef72b83c7d517bu, 0x3fef387a6e756238u, 0x3fef06fe0a31b715u, 0x3feedea64c123422u,
@@ -260,7 +267,10 @@ static const uint64_t sixteenths[16] = {
     0x3feee89f995ad3adu, 0x3fef199bdd85529cu, 0x3fef5818dcfba487u, 0x3fefa4afa2a490dau,
 };
 
-/* Of 2^(f / 16) - 1 over f, the nearest polynomial: 2^-55 off. */
+/*
+ * The coefficients of a polynomial in f that approximates (2^(f / 16) - 1) / f, from the constant term up. The resulting error in 2^(f /
+ * 16) is below 2^-55.
+ */
 static const double series[6] = {0x1.62e42fefa39f3p-5,  0x1.ebfbdff82c590p-11, 0x1.c6b08d6f2a289p-17,
                                  0x1.3b2ab6fb41213p-23, 0x1.5d897e525c216p-30, 0x1.430a1d08ec681p-37};
 
@@ -282,11 +292,11 @@ INLINE void clamp_exponents(doubles *exponents) {
     *exponents = (doubles)((is_above & (double_bits)*exponents) | (~is_above & (double_bits)lowest));
 }
 
-/* Weights of so many logits as are worked on side by side. */
+/* Writes the weights of AT_ONCE vectors of logits, in units of 2^-52, and adds them lane by lane to *sum. */
 INLINE void weigh_doubles(const st_weighing *weighing, const double *logits, uint64_t *weights, double_bits *sum) {
-    const double whole = 0x1.8p52; /* added and taken away again, it rounds to a whole number */
+    const double whole = 0x1.8p52; /* adding and then subtracting this rounds a double to an integer */
     doubles f[AT_ONCE], rest[AT_ONCE], power[AT_ONCE];
-    SIDE_BY_SIDE {
+    FOR_EACH_VECTOR {
         memcpy(&f[i], logits + i * DOUBLES, sizeof f[i]);
         f[i] = (f[i] - weighing->greatest) * weighing->scale;
         clamp_exponents(&f[i]);
@@ -296,15 +306,18 @@ INLINE void weigh_doubles(const st_weighing *weighing, const double *logits, uin
         KEEP_ORDER(rest[i]);
     }
 #pragma GCC unroll 5
-    for (int term = 4; term >= 0; term--) SIDE_BY_SIDE {
+    for (int term = 4; term >= 0; term--) FOR_EACH_VECTOR {
             rest[i] = f[i] * (series[term] + rest[i]);
             KEEP_ORDER(rest[i]);
         }
-    SIDE_BY_SIDE {
+    FOR_EACH_VECTOR {
         double_bits entries;
         LOOK_UP((double_bits)power[i], entries);
         power[i] = (doubles)(entries + ((double_bits)power[i] << 48));
-        /* 1 + exp(-x) lies from 1 to 2, where doubles are 2^-52 apart: its bits count the units. What is below half a unit is 0. */
+        /*
+         * Convert to fixed point. 1 + exp(-x) is in [1, 2], where doubles are 2^-52 apart, so its bits minus those of 1 count units of
+         * 2^-52. A weight below half a unit rounds to 0.
+         */
         const doubles decay = power[i] + power[i] * rest[i];
         const double_bits weight = (double_bits)(1 + decay) - 0x3ff0000000000000u;
         *sum += weight;
