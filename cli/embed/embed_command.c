@@ -22,14 +22,14 @@ static const char name[] = "embed";
 
 static const char *const formats[] = {"tsv", "word2vec", NULL}; /* as ST_PLACES_* */
 
-typedef struct wish {
+typedef struct embed_args {
     st_input_options input;
     st_text_setup text;
     const char *child, *parent, *output, *near, *test, *picture;
     int64_t dimension, epochs, seed, k, threads;
     int32_t format, has_k;
     double held_out;
-} wish;
+} embed_args;
 
 /* ---- the map ---- */
 
@@ -71,7 +71,7 @@ static void report_quality(const st_edge_list *table, const st_embedding_quality
     if (quality->held_out_rank > 0) fprintf(stderr, "mean rank of the held-out pairs %.3f\n", quality->held_out_rank);
 }
 
-static int train(const wish *want, const st_edge_list *table, st_context *context, int64_t dimension, st_tensor **points,
+static int train(const embed_args *want, const st_edge_list *table, st_context *context, int64_t dimension, st_tensor **points,
                  st_embedding_quality *quality) {
     st_progress progress = {0};
     st_embedding_options options = {.struct_size = sizeof options};
@@ -90,15 +90,15 @@ static int train(const wish *want, const st_edge_list *table, st_context *contex
     return st_exit_status(name, status);
 }
 
-static int create_context(const wish *want, st_context **context) {
+static int create_context(const embed_args *want, st_context **context) {
     return st_setup_context(name, st_setup_context_options(want->threads, NULL, 1), NULL, context); /* the CPU's alone */
 }
 
 /* Writes the plot for --picture, if requested. If the embedding is not two-dimensional, a separate 2-D one is trained for the plot. */
-static int draw(const wish *want, const st_edge_list *table, st_context *context, const st_tensor *points) {
+static int draw(const embed_args *want, const st_edge_list *table, st_context *context, const st_tensor *points) {
     st_tensor *flat = NULL;
     st_embedding_quality quality = {.struct_size = sizeof quality};
-    wish own = *want;
+    embed_args own = *want;
     if (want->picture == NULL) return ST_CLI_OK;
     own.held_out = 0;
     int status = st_tensor_cols(points) == 2 ? ST_CLI_OK : train(&own, table, context, 2, &flat, &quality);
@@ -107,7 +107,7 @@ static int draw(const wish *want, const st_edge_list *table, st_context *context
     return status;
 }
 
-static int embed(const wish *want) {
+static int embed(const embed_args *want) {
     st_edge_list table = {0};
     st_context *context = NULL;
     st_tensor *points = NULL;
@@ -142,7 +142,7 @@ static const char *find_similar(const st_names *names, const char *wanted) {
     return found;
 }
 
-static int refuse_name(const wish *want, const st_names *names) {
+static int refuse_name(const embed_args *want, const st_names *names) {
     char shown[ST_NAME_SHOWN], similar[ST_NAME_SHOWN];
     const char *found = find_similar(names, want->near);
     st_name_show(want->near, shown);
@@ -150,7 +150,7 @@ static int refuse_name(const wish *want, const st_names *names) {
     return st_cli_usage(name, "--near: %s has no \"%s\"; did you mean \"%s\"?", want->input.path, shown, st_name_show(found, similar));
 }
 
-static int print_neighbours(const wish *want, st_context *context, const st_names *names, const st_tensor *points, int64_t node) {
+static int print_neighbours(const embed_args *want, st_context *context, const st_names *names, const st_tensor *points, int64_t node) {
     const int64_t k = want->k < names->count ? want->k : names->count - 1;
     int64_t *neighbours = malloc((size_t)(k + 1) * sizeof *neighbours);
     double *distances = malloc((size_t)(k + 1) * sizeof *distances);
@@ -167,7 +167,7 @@ static int print_neighbours(const wish *want, st_context *context, const st_name
     return status;
 }
 
-static int show_near(const wish *want) {
+static int show_near(const embed_args *want) {
     st_names names = {0};
     st_tensor *points = NULL;
     st_context *context = NULL;
@@ -184,7 +184,7 @@ static int show_near(const wish *want) {
 
 /* ---- the command ---- */
 
-static int check(wish *want) {
+static int check(embed_args *want) {
     if (st_cli_default_input(name, &want->input.path) != ST_CLI_OK) return ST_CLI_USAGE;
     if (want->near == NULL && want->has_k) return st_cli_usage(name, "-k: sets the number of neighbors for --near; add --near NAME");
     if (want->near != NULL &&
@@ -206,7 +206,7 @@ static int check(wish *want) {
 }
 
 /* Copies to `options` the shared text-format options that apply to columns of names rather than numbers. Returns their count. */
-static int32_t add_text_options(wish *want, st_option *options) {
+static int32_t add_text_options(embed_args *want, st_option *options) {
     static const char *const wanted[] = {"delimiter", "header", "skip-lines", "comment"};
     static const char begin[] = "text: "; /* the command reads nothing else */
     st_option all[ST_TEXT_SETUP_OPTIONS];
@@ -223,7 +223,7 @@ static int32_t add_text_options(wish *want, st_option *options) {
 }
 
 int st_cli_embed(int argc, char **argv) {
-    wish want = {.input = {.command = name}, .dimension = 5, .epochs = 300, .seed = 1, .k = 10};
+    embed_args want = {.input = {.command = name}, .dimension = 5, .epochs = 300, .seed = 1, .k = 10};
     const st_option own[] = {
         {"output", 'o', ST_OPTION_TEXT, "FILE", "write the embeddings to this file, atomically; default: standard output", &want.output, 0,
          0, NULL, NULL},

@@ -25,17 +25,17 @@ static const char *const days[] = {"dmy", "mdy", "ymd", NULL}; /* from ST_DAY_FI
 /* Peaks that a picture names without --peaks; and the segments of --density, as SciPy has them. */
 enum { DEFAULT_LABELED_PEAKS = 5, DEFAULT_SEGMENT = 256 };
 
-typedef struct wish {
+typedef struct fft_args {
     const char *path, *output, *order_text, *differint_text, *rate_text, *device, *time, *time_format, *picture, *spectrogram;
     int64_t axis, peaks, threads, segment;
     int32_t inverse, real, has_peaks, json, quiet, density, is_plain, has_window, is_spectral, has_method, day, has_day, time_as;
     double order, rate;
     st_plot_range range;
     st_text_setup text;
-} wish;
+} fft_args;
 
 /* Returns the name of the first given option that requires real (not complex) input, or NULL if there is none. */
-static const char *first_analysis(const wish *want) {
+static const char *first_analysis(const fft_args *want) {
     return want->has_peaks     ? "--peaks"
            : want->density     ? "--density"
            : want->picture     ? "--picture"
@@ -44,7 +44,7 @@ static const char *first_analysis(const wish *want) {
 }
 
 /* Pictures alone print nothing. */
-static int wants_transform(const wish *want) {
+static int wants_transform(const fft_args *want) {
     return !want->has_peaks && !want->density && (first_analysis(want) == NULL || want->output || want->json);
 }
 
@@ -61,16 +61,18 @@ static void warn_of_channels(const st_signal *signal) {
                        (long long)signal->cols);
 }
 
-static int wants_times(const wish *want) { return want->time == NULL || strcmp(want->time, "none") != 0; }
+static int wants_times(const fft_args *want) { return want->time == NULL || strcmp(want->time, "none") != 0; }
 
 /* Whether a requested output uses the samples directly, without fitting, and so cannot tolerate missing values. */
-static int needs_all_rows(const wish *want) { return wants_transform(want) || want->density || want->is_plain; }
+static int needs_all_rows(const fft_args *want) { return wants_transform(want) || want->density || want->is_plain; }
 
 /* Too few numbers cannot be fitted. */
-static int has_plain_peaks(const wish *want, const st_signal *signal) { return want->is_plain || signal->cols < ST_TONES_LEAST_NUMBERS; }
+static int has_plain_peaks(const fft_args *want, const st_signal *signal) {
+    return want->is_plain || signal->cols < ST_TONES_LEAST_NUMBERS;
+}
 
 /* Prints a note on how the time column was interpreted, if that affects the results or --time would change them. */
-static void report_time_column(const wish *want, const st_signal *signal) {
+static void report_time_column(const fft_args *want, const st_signal *signal) {
     const char *const column = signal->time.name, *const unit = signal->time.is_in_seconds ? " s" : "";
     const double step = signal->time.step;
     char hint[ST_TIME_ARGUMENT + 2 * ST_SIGNAL_NAME] = "", argument[ST_TIME_ARGUMENT], spacing[64] = "irregular steps of about";
@@ -91,7 +93,7 @@ static void report_time_column(const wish *want, const st_signal *signal) {
                    are_used ? hint : "");
 }
 
-static int read_signal(const wish *want, st_input *input, st_signal *signal) {
+static int read_signal(const fft_args *want, st_input *input, st_signal *signal) {
     const char *const column = want->text.options.column;
     const int is_table = column != NULL && (wants_times(want) || strchr(column, ',') != NULL);
     const st_input_options options = {.command = name,
@@ -138,14 +140,14 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
 /* ---- the work -------------------------------------------------------------------------------------------------------------- */
 
 /* Creates the context. GPU discovery is skipped for --device cpu, and if the CPU would finish before a GPU driver has started. */
-static int create_context(const wish *want, const st_input *input, st_context **context) {
+static int create_context(const fft_args *want, const st_input *input, st_context **context) {
     const int is_auto = want->device == NULL || strcmp(want->device, "auto") == 0;
     const int on_cpu = is_auto ? st_setup_is_sooner_here(input) : strcmp(want->device, "cpu") == 0;
     const st_host host = st_setup_host(name, want->quiet);
     return st_setup_context(name, st_setup_context_options(want->threads, &host, on_cpu), want->device, context);
 }
 
-static int analyse(const wish *want, const st_signal *signal, st_context *context) {
+static int analyse(const fft_args *want, const st_signal *signal, st_context *context) {
     st_results how = {.output = want->output, .json = want->json, .has_frequencies = 1};
     st_peaks peaks = {.peaks = NULL};
     st_signal density = {.numbers = NULL};
@@ -168,7 +170,7 @@ static int analyse(const wish *want, const st_signal *signal, st_context *contex
     return status;
 }
 
-static int transform(const wish *want, st_signal *signal, st_context *context) {
+static int transform(const fft_args *want, st_signal *signal, st_context *context) {
     const int32_t derivative = want->is_spectral ? ST_FFT_SPECTRAL_DIFFERINT : ST_FFT_DIFFERINT;
     const st_signal_change change = {.device = want->device,
                                      .form = want->order_text       ? ST_FFT_FRACTIONAL
@@ -184,7 +186,7 @@ static int transform(const wish *want, st_signal *signal, st_context *context) {
     return status == ST_CLI_OK ? st_results_put_signal(&how, signal) : status;
 }
 
-static int execute(const wish *want) {
+static int execute(const fft_args *want) {
     st_input input;
     st_signal signal = {.command = name, .quiet = want->quiet};
     st_context *context = NULL;
@@ -210,7 +212,7 @@ static int read_number(const char *option, const char *text, double *number) {
 }
 
 /* Options that do not go together, or not alone. */
-static int check_company(const wish *want) {
+static int check_company(const fft_args *want) {
     const char *const change = want->inverse ? "--inverse" : want->order_text ? "--order" : want->differint_text ? "--differint" : NULL;
     const char *const others = change ? change : want->output ? "-o" : want->device ? "--device" : want->density ? "--density" : NULL;
     if (want->order_text && want->differint_text)
@@ -243,13 +245,13 @@ static int check_picture(const char *option, const char *path) {
     return st_signal_picture_check(name, path);
 }
 
-static void note_extensions(const wish *want) {
+static void note_extensions(const fft_args *want) {
     if (want->output) st_cli_note_extension(name, want->output, ".npy", "a NumPy array");
     st_cli_note_picture(name, want->picture);
     st_cli_note_picture(name, want->spectrogram);
 }
 
-static int check(wish *want) {
+static int check(fft_args *want) {
     want->rate = 1;
     int status = read_number("--order", want->order_text, &want->order);
     if (status == ST_CLI_OK) status = read_number("--differint", want->differint_text, &want->order);
@@ -293,7 +295,7 @@ static int32_t add_text_options(st_text_setup *text, st_option *options) {
 }
 
 int st_cli_fft(int argc, char **argv) {
-    wish want = {.axis = -1};
+    fft_args want = {.axis = -1};
     const st_option own[] = {
         {"output", 'o', ST_OPTION_TEXT, "OUT.npy", "write the result as a .npy array, atomically", &want.output, 0, 0, NULL, NULL},
         {"inverse", 0, ST_OPTION_FLAG, NULL, "inverse transform; the result is complex", &want.inverse, 0, 0, NULL, NULL},

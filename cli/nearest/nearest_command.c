@@ -20,18 +20,18 @@ static const char *const metrics[] = {"l2", "dot", "cosine", "hamming", NULL}; /
 
 static const char index_magic[8] = {'\x89', 'S', 'T', 'I', '\r', '\n', '\x1a', '\n'};
 
-typedef struct wish {
+typedef struct nearest_args {
     const char *queries, *database, *prefix, *dtype;
     int64_t k, cols, threads;
     int32_t has_k, metric, has_metric, json, quiet;
-} wish;
+} nearest_args;
 
 static const char array_hint[] = "nearest takes .npy arrays with one vector per row, not text. Save numbers with numpy.save(path, "
                                  "numpy.loadtxt(FILE, delimiter=',')), or embed sentences with spiraltorch.models";
 
 /* Without -k, a database of fewer rows gives all of them. rows is negative if unknown. */
-static wish with_rows(const wish *want, int64_t rows) {
-    wish adjusted = *want;
+static nearest_args with_rows(const nearest_args *want, int64_t rows) {
+    nearest_args adjusted = *want;
     if (!want->has_k && rows > 0 && rows < want->k) adjusted.k = rows;
     adjusted.has_k = 1;
     return adjusted;
@@ -45,7 +45,7 @@ static int64_t rows_of(const st_input *input) { return input->info.dims == 1 ? 1
 static st_dtype searched_dtype(const st_input *input) { return input->dtype == ST_I64 || input->dtype == ST_U64 ? ST_F64 : input->dtype; }
 
 /* Opens and validates a matrix that has one vector per row. A one-dimensional array counts as a single vector. */
-static int open_matrix(const wish *want, const char *path, st_input *input) {
+static int open_matrix(const nearest_args *want, const char *path, st_input *input) {
     const st_input_options options = {.command = name,
                                       .path = path,
                                       .format = want->cols > 0 ? ST_INPUT_FORMAT_AUTO : ST_INPUT_FORMAT_NPY,
@@ -164,13 +164,13 @@ static int convert_block(const st_input *input, st_input_block *block, void **bu
     return status;
 }
 
-static int check_rows(const wish *want, const st_input *database, int64_t rows) {
+static int check_rows(const nearest_args *want, const st_input *database, int64_t rows) {
     if (rows == 0) return st_cli_fail(name, "%s has no vectors to search", database->name);
     if (with_rows(want, rows).k <= rows) return ST_CLI_OK;
     return st_cli_usage(name, "-k: %lld, but %s has %lld rows", (long long)want->k, database->name, (long long)rows);
 }
 
-static int search_all(const wish *want, st_input *database, st_nearest_search *search, int64_t queries) {
+static int search_all(const nearest_args *want, st_input *database, st_nearest_search *search, int64_t queries) {
     const int64_t size = st_dtype_size(database->dtype), cols = cols_of(database);
     /* Each query descends the k-d tree of each block, so many queries gain from blocks of as many rows, if vectors are short. */
     const int64_t max_rows = (256 << 20) / (cols * size), large = queries < max_rows ? queries : max_rows; /* about one full tree */
@@ -199,8 +199,8 @@ static int search_all(const wish *want, st_input *database, st_nearest_search *s
 }
 
 /* cols: rows that were searched. names: an index whose ids are texts, or NULL. */
-static int write_answers(const wish *want, int64_t cols, int64_t queries, st_progress *progress, st_index *names, const int64_t *indices,
-                         const double *values) {
+static int write_answers(const nearest_args *want, int64_t cols, int64_t queries, st_progress *progress, st_index *names,
+                         const int64_t *indices, const double *values) {
     st_sink sink = {.row = 0};
     const st_sink_options options = {.command = name,
                                      .prefix = want->prefix,
@@ -222,7 +222,7 @@ static int write_answers(const wish *want, int64_t cols, int64_t queries, st_pro
     return status;
 }
 
-static int write_found(const wish *want, st_input *database, st_nearest_search *search, int64_t queries) {
+static int write_found(const nearest_args *want, st_input *database, st_nearest_search *search, int64_t queries) {
     const size_t found = (size_t)(queries * want->k);
     int64_t *indices = malloc(found * sizeof *indices + 1);
     double *values = malloc(found * sizeof *values + 1);
@@ -237,8 +237,8 @@ static int write_found(const wish *want, st_input *database, st_nearest_search *
     return status;
 }
 
-static int search_database(const wish *given, const char *queries, st_dtype dtype, int64_t count, st_input *database) {
-    const wish adjusted = with_rows(given, rows_of(database)), *want = &adjusted;
+static int search_database(const nearest_args *given, const char *queries, st_dtype dtype, int64_t count, st_input *database) {
+    const nearest_args adjusted = with_rows(given, rows_of(database)), *want = &adjusted;
     const st_nearest_options more = {.struct_size = sizeof more, .query_dtype = dtype};
     const st_context_options options = st_setup_context_options(want->threads, NULL, 1); /* the CPU's alone */
     st_context *context = NULL;
@@ -270,7 +270,7 @@ static int is_index(const char *path) {
     return is_one;
 }
 
-static int check_index(const wish *want, const st_input *queries, const st_index_info *info) {
+static int check_index(const nearest_args *want, const st_input *queries, const st_index_info *info) {
     if (want->has_metric && want->metric != info->metric)
         return st_cli_usage(name, "--metric: %s is an index for %s; leave it out", want->database, metrics[info->metric]);
     if (info->count == 0) return st_cli_fail(name, "%s has no vectors to search", want->database);
@@ -284,14 +284,14 @@ static int check_index(const wish *want, const st_input *queries, const st_index
     return ST_CLI_OK;
 }
 
-static int search_index(const wish *given, st_context *context, st_index *index, st_input *queries) {
+static int search_index(const nearest_args *given, st_context *context, st_index *index, st_input *queries) {
     st_index_info info = {.struct_size = sizeof info};
     st_nearest_request request;
     char *vectors = NULL;
     int64_t count = 0, *ids = NULL;
     double *values = NULL;
     (void)st_index_get_info(index, &info);
-    const wish adjusted = with_rows(given, info.count), *want = &adjusted;
+    const nearest_args adjusted = with_rows(given, info.count), *want = &adjusted;
     int status = check_index(want, queries, &info);
     if (status == ST_CLI_OK) status = read_queries(queries, &vectors, &count);
     if (status == ST_CLI_OK) {
@@ -312,7 +312,7 @@ static int search_index(const wish *given, st_context *context, st_index *index,
     return status;
 }
 
-static int execute_index(const wish *want, st_input *queries) {
+static int execute_index(const nearest_args *want, st_input *queries) {
     const st_context_options options = st_setup_context_options(want->threads, NULL, 1);
     const st_index_options from = {.struct_size = sizeof from, .path = want->database};
     st_context *context = NULL;
@@ -327,7 +327,7 @@ static int execute_index(const wish *want, st_input *queries) {
 
 /* ---- the command ----------------------------------------------------------------------------------------------------------------- */
 
-static int execute(const wish *want) {
+static int execute(const nearest_args *want) {
     st_input queries = {.name = NULL}, database = {.name = NULL};
     char *vectors = NULL;
     int64_t count = 0;
@@ -351,7 +351,7 @@ static int execute(const wish *want) {
     return status;
 }
 
-static int check(const wish *want) {
+static int check(const nearest_args *want) {
     if (is_index(want->queries))
         return st_cli_fail(name, "%s is an index, but QUERIES must be an array; %s", want->queries,
                            is_index(want->database) ? "save the query vectors as a .npy file"
@@ -370,7 +370,7 @@ static int check(const wish *want) {
 
 int st_cli_nearest(int argc, char **argv) {
     const char *operands[2];
-    wish want = {.k = ST_DEFAULT_K};
+    nearest_args want = {.k = ST_DEFAULT_K};
     const st_option options[] = {
         {"k", 'k', ST_OPTION_NUMBER, "K", "number of neighbors per query; default: 10, or all of a smaller\ndatabase", &want.k, 1,
          INT64_MAX, NULL, &want.has_k},

@@ -17,11 +17,11 @@
 
 static const char name[] = "rewrite";
 
-typedef struct wish {
+typedef struct rewrite_args {
     const char *log;
     int64_t undo;
     int32_t has_undo, dry_run, apply, history, shared, json;
-} wish;
+} rewrite_args;
 
 /* The output state shared by the show_* callbacks. They write to `json`, or print plain text if that is NULL. */
 typedef struct page {
@@ -212,14 +212,14 @@ static void show_time(void *user, const st_shared_time *time) {
 
 /* ---- the command ----------------------------------------------------------------------------------------------------- */
 
-static int undo(const wish *want) {
+static int undo(const rewrite_args *want) {
     const st_status status = st_learned_undo(NULL, want->undo);
     if (status != ST_OK) return st_input_fail(name, status);
     if (!want->json) printf("line %lld is undone\n", (long long)want->undo);
     return ST_CLI_OK;
 }
 
-static st_status show_log(const wish *want, page *to, int64_t *broken) {
+static st_status show_log(const rewrite_args *want, page *to, int64_t *broken) {
     const st_host host = st_setup_host(name, 0); /* a warning about the rules may explain why nothing is learned */
     st_context *context = NULL;
     to->with_rules = want->dry_run || want->apply;
@@ -233,7 +233,7 @@ static st_status show_log(const wish *want, page *to, int64_t *broken) {
  * Implements --shared: prints the timings that similar machines have published through Redis. This only reads them: the context does no
  * autotuning or planning.
  */
-static int show_shared(const wish *want) {
+static int show_shared(const rewrite_args *want) {
     const st_context_options options = {.struct_size = sizeof options, .heuristics = ST_HEURISTICS_NONE};
     st_context *context = NULL;
     st_json_writer json;
@@ -258,7 +258,7 @@ static int show_shared(const wish *want) {
  * By default, prints the learned rules and then the trials. With --dry-run or --apply, prints only the trials of the replayed log. With
  * --history, prints when rules were learned, withdrawn and undone.
  */
-static int show(const wish *want) {
+static int show(const rewrite_args *want) {
     st_json_writer json;
     page to = {.json = want->json ? &json : NULL};
     int64_t broken = 0;
@@ -297,7 +297,7 @@ static int show(const wish *want) {
 }
 
 int st_cli_rewrite(int argc, char **argv) {
-    wish want = {0};
+    rewrite_args want = {0};
     const st_option options[] = {
         {"dry-run", 0, ST_OPTION_FLAG, NULL, "replay the log, and report at which pair of runs each plan wins", &want.dry_run, 0, 0, NULL,
          NULL},

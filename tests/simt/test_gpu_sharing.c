@@ -68,7 +68,7 @@ static st_status publish_a_winner(int port) {
     return ST_OK;
 }
 
-static void assert_wish_arrives(st_context *context, const st_plan *plan) {
+static void assert_hint_arrives(st_context *context, const st_plan *plan) {
     st_shared_wish wish;
     ST_WAIT_UNTIL(st_wish_board_find(&context->learner->wishes, CUDA, &plan->request, 0, &wish), usleep(1000));
     assert_int_equal(wish.choice.wg, plan->choice.wg / 2);
@@ -98,13 +98,13 @@ static void test_a_gpu_subscribes_when_it_is_discovered(void **state) {
     assert_null(dlopen(ST_SIMT_LIBRARY, RTLD_NOW | RTLD_NOLOAD));
     assert_int_equal(plan_on_gpu(context, &plan), ST_OK);
     assert_int_equal(st_plan_fallback(context, &plan.request, "cuda:0", &plan), ST_OK);
-    assert_wish_arrives(context, &plan);
+    assert_hint_arrives(context, &plan);
 
     /* Both of these start a new learner, after the discovery. */
     assert_int_equal(st_context_set_table(context, NULL, 0), ST_OK);
-    assert_wish_arrives(context, &plan);
+    assert_hint_arrives(context, &plan);
     assert_int_equal(st_context_reload(context), ST_OK);
-    assert_wish_arrives(context, &plan);
+    assert_hint_arrives(context, &plan);
     st_context_destroy(context);
     st_redis_server_end(&server);
 }

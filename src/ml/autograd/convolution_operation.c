@@ -28,7 +28,7 @@
 #include "tensor/pieces.h"
 #include "tensor/strided_matmul_kernels.h"
 
-enum { GROUPS = 8, BAND_BYTES = 1 << 17, MANY_PLACES = 128 };
+enum { GROUPS = 8, BAND_BYTES = 1 << 17, MANY_PIXELS = 128 };
 
 st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y,
                                  struct st_convolution_params params) {
@@ -66,12 +66,12 @@ typedef struct filter {
 } filter;
 
 /* Maps a result into planes of height x width: it starts at row `top` and column `left`, and advances by `stride`. */
-typedef struct placed {
+typedef struct destination {
     size_t height, width, stride;
     int64_t top, left;
     int add;
     char *to;
-} placed;
+} destination;
 
 /*
  * Returns the first output channel of block number `block`. The `results` channels are split evenly into blocks of at most kernels->rows,
@@ -108,7 +108,7 @@ static void pack_filter(const st_convolution *c, const filter *by, size_t step, 
 DEFINE_ADD_APART(f32, float)
 DEFINE_ADD_APART(f64, double)
 
-static void place_line(const st_convolution *c, const placed *to, size_t count, const char *sums, char *line) {
+static void write_row(const st_convolution *c, const destination *to, size_t count, const char *sums, char *line) {
     if (to->stride == 1 && !to->add)
         memcpy(line, sums, count * c->size);
     else if (to->stride == 1)
@@ -123,7 +123,7 @@ static void place_line(const st_convolution *c, const placed *to, size_t count, 
  * Writes `count` computed planes of lines x cols elements to the destination, starting at its channel `first`. In `sums`, rows are `pitch`
  * elements apart, and planes are `stride` elements apart. Elements that fall outside the destination are skipped.
  */
-static void place_results(const st_convolution *c, const placed *to, size_t first, size_t count, size_t lines, size_t cols,
+static void write_results(const st_convolution *c, const destination *to, size_t first, size_t count, size_t lines, size_t cols,
                           const char *sums, size_t pitch, size_t stride) {
     const size_t begin = to->left < 0 ? st_parts_of((size_t)-to->left, to->stride) : 0;
     const int64_t room = (int64_t)to->width - to->left;
@@ -134,8 +134,8 @@ static void place_results(const st_convolution *c, const placed *to, size_t firs
             /* A negative row wraps around to a huge one, so a single comparison checks both bounds. */
             const uint64_t row = (uint64_t)(to->top + (int64_t)(line * to->stride));
             if (row < to->height)
-                place_line(c, to, end - begin, sums + (result * stride + line * pitch + begin) * c->size,
-                           to->to + (((first + result) * to->height + row) * to->width + (size_t)at) * c->size);
+                write_row(c, to, end - begin, sums + (result * stride + line * pitch + begin) * c->size,
+                          to->to + (((first + result) * to->height + row) * to->width + (size_t)at) * c->size);
         }
 }
 
@@ -144,7 +144,7 @@ static void place_results(const st_convolution *c, const placed *to, size_t firs
  * `pitch` elements apart. `start` has the initial value of each channel's sums: its bias, or 0. `sums` is scratch memory.
  */
 static void convolve(const st_convolution *c, const filter *by, size_t lines, size_t cols, size_t pitch, const char *from,
-                     const char *start, const placed *to, char *sums) {
+                     const char *start, const destination *to, char *sums) {
     const size_t tile = 2 * c->kernels->lanes, places = (lines - 1) * pitch + cols, stride = st_parts_of(places, tile) * tile;
     const size_t blocks = st_parts_of(by->results, c->kernels->rows);
     for (size_t block = 0; block < blocks; block++) {
@@ -152,7 +152,7 @@ static void convolve(const st_convolution *c, const filter *by, size_t lines, si
         for (size_t place = 0; place < places; place += tile)
             c->kernels->convolve(count, by->terms, by->offsets, by->weights + first * by->terms * c->size, from + place * c->size,
                                  start + first * c->size, sums + place * c->size, stride);
-        place_results(c, to, first, count, lines, cols, sums, pitch, stride);
+        write_results(c, to, first, count, lines, cols, sums, pitch, stride);
     }
 }
 
@@ -197,7 +197,7 @@ static void convolve_band(void *argument, int64_t item, int32_t worker) {
             st_copy_planes(&copy, c->size, x, to);
         }
     memset(to, 0, 2 * c->kernels->lanes * c->size);
-    const placed result = {
+    const destination result = {
         .height = c->out_height, .width = c->out_width, .stride = 1, .top = (int64_t)first, .to = f->y + image * c->y_image * c->size};
     convolve(c, &f->by, st_min(f->band, c->out_height - first), c->out_width, copy.pitch, seen, f->start, &result, seen + f->copy_bytes);
 }
@@ -240,7 +240,7 @@ static int multiply_images(st_tape *tape, const st_convolution *c, const char *b
 }
 
 int st_convolve_group(st_tape *tape, const st_convolution *c, const char *bias, char *y) {
-    if (c->rows * c->cols * c->stride == 1 && c->padding == 0 && c->height * c->width >= MANY_PLACES)
+    if (c->rows * c->cols * c->stride == 1 && c->padding == 0 && c->height * c->width >= MANY_PIXELS)
         return multiply_images(tape, c, bias, y);
     if (st_is_better_by_outputs(c)) return st_convolve_by_outputs(tape, c, bias, y);
     forward whole = {.c = *c, .y = y}, *const f = &whole;
@@ -305,13 +305,13 @@ static void backward_to_band(void *argument, int64_t item, int32_t worker) {
     memset(seen + copy.planes * copy.lines * copy.pitch * c->size, 0, 2 * c->kernels->lanes * c->size);
     for (size_t i = 0; i < f->row_phases; i++)
         for (size_t j = 0; j < f->col_phases; j++) {
-            const placed result = {.height = c->height,
-                                   .width = c->width,
-                                   .stride = c->stride,
-                                   .top = (int64_t)((f->first_line + first) * c->stride + i) - (int64_t)c->padding,
-                                   .left = (int64_t)(f->first_col * c->stride + j) - (int64_t)c->padding,
-                                   .add = f->add,
-                                   .to = f->dx + image * c->x_image * c->size};
+            const destination result = {.height = c->height,
+                                        .width = c->width,
+                                        .stride = c->stride,
+                                        .top = (int64_t)((f->first_line + first) * c->stride + i) - (int64_t)c->padding,
+                                        .left = (int64_t)(f->first_col * c->stride + j) - (int64_t)c->padding,
+                                        .add = f->add,
+                                        .to = f->dx + image * c->x_image * c->size};
             convolve(c, &f->by[i * f->col_phases + j], st_min(f->band, f->lines - first), f->cols, copy.pitch, seen, f->start, &result,
                      seen + f->copy_bytes);
         }
@@ -386,7 +386,7 @@ void st_convolve_group_back(st_tape *tape, const st_convolution *c, char *dx, in
 
 typedef struct to_weights {
     st_convolution c;
-    const st_product_kernels *turning;
+    const st_product_kernels *transpose_kernels;
     st_padded_planes copy;
     size_t band, bands, groups;
     size_t lanes; /* the number of output channels, rounded up to a multiple of the SIMD width */
@@ -397,9 +397,9 @@ typedef struct to_weights {
 } to_weights;
 
 /* Transposes a matrix: to[col][row] = from[row][col]. Each row of the result is padded with zeros to to_stride elements. */
-static void turn(const to_weights *f, size_t rows, size_t cols, const char *from, size_t stride, char *to, size_t to_stride) {
+static void transpose(const to_weights *f, size_t rows, size_t cols, const char *from, size_t stride, char *to, size_t to_stride) {
     if (rows < to_stride) memset(to, 0, cols * to_stride * f->c.size);
-    st_transpose_matrix(f->turning, f->c.size, rows, cols, from, stride, to, to_stride);
+    st_transpose_matrix(f->transpose_kernels, f->c.size, rows, cols, from, stride, to, to_stride);
 }
 
 static void correlate_band(const to_weights *f, size_t lines, const char *x, const char *dy, char *sums) {
@@ -419,7 +419,8 @@ static void backward_through_group(void *argument, int64_t group, int32_t worker
     const to_weights *f = argument;
     const st_convolution *c = &f->c;
     const size_t items = c->images * f->bands, places = c->out_height * c->out_width;
-    char *copy = f->workspaces + (size_t)worker * f->workspace, *turned = copy + f->copy_bytes, *dy_turned = turned + f->copy_bytes;
+    char *copy = f->workspaces + (size_t)worker * f->workspace, *transposed = copy + f->copy_bytes,
+         *dy_transposed = transposed + f->copy_bytes;
     char *sums = f->sums + (size_t)group * c->rows * c->cols * c->channels * f->lanes * c->size;
     memset(sums, 0, c->rows * c->cols * c->channels * f->lanes * c->size);
     for (size_t output = 0; f->bias_sums != NULL && output < c->outputs; output++) f->bias_sums[(size_t)group * c->outputs + output] = 0;
@@ -429,9 +430,9 @@ static void backward_through_group(void *argument, int64_t group, int32_t worker
         st_padded_planes by = f->copy;
         by.top += (int64_t)(first * c->stride);
         st_copy_planes(&by, c->size, c->x + image * c->x_image * c->size, copy);
-        if (c->channels > 1) turn(f, c->channels, by.lines * by.pitch, copy, by.lines * by.pitch, turned, c->channels);
-        turn(f, c->outputs, lines * c->out_width, dy, places, dy_turned, f->lanes);
-        correlate_band(f, lines, c->channels > 1 ? turned : copy, dy_turned, sums);
+        if (c->channels > 1) transpose(f, c->channels, by.lines * by.pitch, copy, by.lines * by.pitch, transposed, c->channels);
+        transpose(f, c->outputs, lines * c->out_width, dy, places, dy_transposed, f->lanes);
+        correlate_band(f, lines, c->channels > 1 ? transposed : copy, dy_transposed, sums);
         for (size_t output = 0; f->bias_sums != NULL && output < c->outputs; output++)
             f->bias_sums[(size_t)group * c->outputs + output] +=
                 c->tape->kernels->sum(lines * c->out_width, dy + output * places * c->size);
@@ -463,7 +464,7 @@ static void gather_groups(const to_weights *f, char *dw, int add_dw, char *db, i
 void st_convolve_group_for_weights(st_tape *tape, const st_convolution *c, char *dw, int add_dw, char *db, int add_db) {
     to_weights whole = {.c = *c}, *const f = &whole;
     const size_t line_run = st_min(c->stride, c->rows), run = st_min(c->stride, c->cols), pitch = (c->out_width - 1) * run + c->cols;
-    f->turning = st_product_kernels_for(tape->resources->isa);
+    f->transpose_kernels = st_product_kernels_for(tape->resources->isa);
     f->lanes = st_parts_of(c->outputs, c->kernels->lanes) * c->kernels->lanes;
     f->band = band_of(c->out_height, (2 * c->channels * line_run * pitch + f->lanes * c->out_width) * c->size);
     f->bands = st_parts_of(c->out_height, f->band);

@@ -171,10 +171,10 @@ DEFINE_LOSS(likelihood, f64, double, likelihood_term_f64(x, y), (x - y) / fmax((
 DEFINE_LOSS(squared, f32, float, (x - y) * (x - y), 2 * (x - y))
 DEFINE_LOSS(squared, f64, double, (x - y) * (x - y), 2 * (x - y))
 
-typedef void slopes(size_t count, const void *x, const void *y, double share, void *to, int add);
+typedef void gradient_kernel(size_t count, const void *x, const void *y, double share, void *to, int add);
 
-/* Computes the gradient of input `side`, with the f32 kernel `single` or the f64 kernel `twice`. Only a symmetric loss may pass side 1. */
-static void back_to_input(st_value *value, int side, slopes *single, slopes *twice) {
+/* Computes the gradient of input `side`, with the kernel for its dtype. Only a symmetric loss may pass side 1. */
+static void back_to_input(st_value *value, int side, gradient_kernel *for_f32, gradient_kernel *for_f64) {
     const st_value *x = value->inputs[side];
     const st_value *y = value->inputs[1 - side];
     const double share = st_number_at(value->tape, value->gradient.elements, 0) / (double)st_count_of(x);
@@ -182,7 +182,7 @@ static void back_to_input(st_value *value, int side, slopes *single, slopes *twi
     int add;
     void *to = st_gradient_of(value, side, &add);
     if (to != NULL)
-        (value->tape->size == sizeof(float) ? single : twice)(st_count_of(x), x->tensor.elements, y->tensor.elements, share, to, add);
+        (value->tape->size == sizeof(float) ? for_f32 : for_f64)(st_count_of(x), x->tensor.elements, y->tensor.elements, share, to, add);
 }
 
 /*
@@ -235,11 +235,11 @@ static st_value *mean_loss(const st_operation *operation, const st_device_kernel
     if (st_is_error_value(result)) return result;
     if (result->device != NULL && st_run_on_device(on_device, result, 2, inputs)) return st_result_or_error(result);
 
-    const int single = tape->size == sizeof(float);
-    double (*const sum)(size_t, const void *, const void *) = operation == &entropy_operation ? (single ? entropy_f32 : entropy_f64)
+    const int is_f32 = tape->size == sizeof(float);
+    double (*const sum)(size_t, const void *, const void *) = operation == &entropy_operation ? (is_f32 ? entropy_f32 : entropy_f64)
                                                               : operation == &likelihood_operation
-                                                                  ? (single ? likelihood_f32 : likelihood_f64)
-                                                                  : (single ? squared_f32 : squared_f64);
+                                                                  ? (is_f32 ? likelihood_f32 : likelihood_f64)
+                                                                  : (is_f32 ? squared_f32 : squared_f64);
     tape->kernels->fill(1, sum(st_count_of(x), x->tensor.elements, y->tensor.elements) / (double)st_count_of(x), result->tensor.elements,
                         0);
     return result;

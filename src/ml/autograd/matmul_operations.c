@@ -54,18 +54,18 @@ static void back_matmul(st_value *value) {
         if (to == NULL) continue;
 
         /* A single matrix that was broadcast over the batch gets the sum of the gradients, which takes one product per batch entry. */
-        const int alone = input->tensor.axes == 2 && batches > 1;
+        const int is_broadcast = input->tensor.axes == 2 && batches > 1;
         const st_matrix other = matrices(&value->inputs[1 - side]->tensor, !transposed[1 - side]);
         const st_matrix left = side == 0 ? dy : other;
         const st_matrix right = side == 0 ? other : dy;
         const st_product product = transposed[side] ? st_product_of(tape, st_transposed(right), st_transposed(left), to, add)
                                                     : st_product_of(tape, left, right, to, add);
 
-        for (size_t i = 0; i < (alone ? batches : 1); i++) {
+        for (size_t i = 0; i < (is_broadcast ? batches : 1); i++) {
             st_product part = product;
             part.add = add || i > 0;
-            part.batches = alone ? 1 : batches;
-            if (alone) {
+            part.batches = is_broadcast ? 1 : batches;
+            if (is_broadcast) {
                 part.a.numbers = (const char *)product.a.numbers + i * product.a.batch * tape->size;
                 part.b.numbers = (const char *)product.b.numbers + i * product.b.batch * tape->size;
             }

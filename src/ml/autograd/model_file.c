@@ -41,15 +41,15 @@ st_status st_model_save(const st_model *model, const char *path) {
  * A tensor that has been read, but is staged until the whole file has been validated. It then becomes a new parameter, or its elements are
  * copied into the existing parameter `old`.
  */
-typedef struct arrival {
+typedef struct staged_tensor {
     st_parameter *parameter;
     const st_value *old; /* NULL: there is none */
-} arrival;
+} staged_tensor;
 
 typedef struct loading {
     st_model *model;
     const st_tensor_archive *archive;
-    arrival *arrivals;
+    staged_tensor *staged;
     st_stored_tensor *kept; /* those that are no parameters */
     size_t count, kept_count;
 } loading;
@@ -97,12 +97,12 @@ static st_status prepare(loading *from, const st_stored_tensor *tensor) {
         return status;
     }
     memcpy(made->name, tensor->name, strlen(tensor->name) + 1);
-    from->arrivals[from->count++] = (arrival){made, old};
+    from->staged[from->count++] = (staged_tensor){made, old};
     return st_tensor_archive_read_numbers(from->archive, tensor, &made->value.tensor);
 }
 
 /* Commits a load: existing parameters get their new elements, and new tensors are added to the model, whose lists have been grown. */
-static void arrive(const loading *from) {
+static void commit(const loading *from) {
     st_model *model = from->model;
     const st_host *host = &model->resources->host;
     size_t left = 0;
@@ -114,8 +114,8 @@ static void arrive(const loading *from) {
     model->kept_count = left;
     for (size_t i = 0; i < from->kept_count; i++) model->kept[model->kept_count++] = from->kept[i];
     for (size_t i = 0; i < from->count; i++) {
-        st_parameter *made = from->arrivals[i].parameter;
-        const st_value *old = from->arrivals[i].old;
+        st_parameter *made = from->staged[i].parameter;
+        const st_value *old = from->staged[i].old;
         if (old == NULL) {
             made->is_loaded = 1;
             made->value.device = model->device;
@@ -140,7 +140,7 @@ static st_status check_names(const loading *from) {
 }
 
 /* Allocates the staging lists and grows the model's lists, so that committing cannot fail. */
-static st_status make_room(loading *from, size_t count, size_t kept_count) {
+static st_status reserve(loading *from, size_t count, size_t kept_count) {
     st_model *model = from->model;
     const st_host *host = &model->resources->host;
     void *parameters = model->parameters, *kept = model->kept;
@@ -150,9 +150,9 @@ static st_status make_room(loading *from, size_t count, size_t kept_count) {
         status = st_grow(host, &kept, &model->kept_bytes, (model->kept_count + kept_count) * sizeof *model->kept);
     model->kept = kept;
     if (status != ST_OK) return status;
-    from->arrivals = st_allocate(host, count * sizeof *from->arrivals);
+    from->staged = st_allocate(host, count * sizeof *from->staged);
     from->kept = st_allocate(host, kept_count * sizeof *from->kept);
-    return (from->arrivals == NULL && count > 0) || (from->kept == NULL && kept_count > 0)
+    return (from->staged == NULL && count > 0) || (from->kept == NULL && kept_count > 0)
                ? st_fail(ST_E_MEMORY, "no memory for a list of %zu tensors", count + kept_count)
                : ST_OK;
 }
@@ -163,12 +163,12 @@ static st_status load_all(loading *from) {
     size_t count = 0;
     for (size_t i = 0; i < archive->count; i++) count += archive->tensors[i].dtype != 0;
     st_status status = check_names(from);
-    if (status == ST_OK) status = make_room(from, count, archive->count - count);
+    if (status == ST_OK) status = reserve(from, count, archive->count - count);
     for (size_t i = 0; i < archive->count && status == ST_OK; i++) status = prepare(from, &archive->tensors[i]);
-    if (status == ST_OK) arrive(from);
-    for (size_t i = 0; i < from->count && status != ST_OK; i++) end_parameter(host, from->arrivals[i].parameter);
+    if (status == ST_OK) commit(from);
+    for (size_t i = 0; i < from->count && status != ST_OK; i++) end_parameter(host, from->staged[i].parameter);
     for (size_t i = 0; i < from->kept_count && status != ST_OK; i++) end_kept(host, &from->kept[i]);
-    st_release(host, from->arrivals, count * sizeof *from->arrivals);
+    st_release(host, from->staged, count * sizeof *from->staged);
     st_release(host, from->kept, (archive->count - count) * sizeof *from->kept);
     return status;
 }

@@ -287,12 +287,12 @@ static void move_nonzero_rows(const one_step *s) {
  * Whether a step may skip the rows that a sparse gradient has not touched. SGD without momentum or weight decay would not change them, and
  * sparse Adam skips them by definition.
  */
-static int leaves_rows(const st_optimiser_options *options) {
+static int skips_untouched_rows(const st_optimiser_options *options) {
     return (options->kind == ST_OPTIMISER_PLAIN && options->weight_decay == 0) || options->kind == ST_OPTIMISER_SPARSE_ADAM;
 }
 
 /* Multiplies a gradient by a factor, on the host. Of a sparse gradient, only the touched rows are multiplied. */
-static void shorten(const st_real_kernels *kernels, const st_value *value, double factor) {
+static void scale_on_host(const st_real_kernels *kernels, const st_value *value, double factor) {
     const size_t cols = value->tensor.cols;
     const size_t size = (size_t)st_dtype_size(value->tensor.dtype);
     const int some = value->gradient_state == ST_SOME_ROWS;
@@ -309,7 +309,7 @@ static st_status scale_gradient(st_value *value, double factor) {
         /* If the device has no kernel, download the gradient and scale it on the host. */
         if (status != ST_E_UNSUPPORTED || (status = st_mirror_claim(value->gradient.elements, 1)) != ST_OK) return status;
     }
-    shorten(st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype), value, factor);
+    scale_on_host(st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype), value, factor);
     return ST_OK;
 }
 
@@ -404,7 +404,7 @@ static st_status step_on_host(const st_optimiser *optimiser, st_remembered *of) 
     const int64_t each = PIECE / (int64_t)value->tensor.cols + 1;
     if (value->device != NULL && options->kind == ST_OPTIMISER_SPARSE_ADAM && value->tensor.axes > 1)
         move_nonzero_rows(&s);
-    else if (some && leaves_rows(options))
+    else if (some && skips_untouched_rows(options))
         st_resources_run(workers, (value->touched->count + each - 1) / each, move_rows, &s);
     else
         st_resources_run(workers, (int64_t)((s.count + PIECE - 1) / PIECE), move_piece, &s);

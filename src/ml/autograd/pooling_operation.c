@@ -14,25 +14,25 @@ typedef struct pooling {
     const char *x, *dy;
     char *y, *dx;
     /*
-     * For each output, the position of its maximum in the input. It is an int32_t offset in the plane, or if is_of_fours, a uint8_t from 0
-     * to 3 within the 2 x 2 window.
+     * For each output, the position of its maximum in the input. It is an int32_t offset in the plane, or if is_2x2_tiling, a uint8_t from
+     * 0 to 3 within the 2 x 2 window.
      */
     void *places;
     int add;
 } pooling;
 
 /* Whether the windows are 2 x 2 and tile the input exactly. That case has specialized kernels. */
-static int is_of_fours(const pooling *p) {
+static int is_2x2_tiling(const pooling *p) {
     return p->window == 2 && p->stride == 2 && p->padding == 0 && p->height == 2 * p->out_height && p->width == 2 * p->out_width;
 }
 
-static void pool_fours(void *argument, size_t first, size_t end) {
+static void pool_2x2(void *argument, size_t first, size_t end) {
     const pooling *p = argument;
     const size_t at = first * p->out_height * p->out_width, size = p->tape->size;
     p->kernels->pool((end - first) * p->out_height, p->out_width, p->x + 4 * at * size, p->y + at * size, (uint8_t *)p->places + at);
 }
 
-static void unpool_fours(void *argument, size_t first, size_t end) {
+static void unpool_2x2(void *argument, size_t first, size_t end) {
     const pooling *p = argument;
     const size_t at = first * p->out_height * p->out_width, size = p->tape->size;
     p->kernels->unpool((end - first) * p->out_height, p->out_width, p->dy + at * size, (const uint8_t *)p->places + at,
@@ -98,8 +98,8 @@ static void back_max_pool2d(st_value *value) {
     if (p.dx == NULL) return;
     p.dy = value->gradient.elements;
     const size_t places = p.out_height * p.out_width;
-    if (is_of_fours(&p)) {
-        st_tape_parallel_for(value->tape, st_count_of(value) / places, 2 * (double)places, unpool_fours, &p);
+    if (is_2x2_tiling(&p)) {
+        st_tape_parallel_for(value->tape, st_count_of(value) / places, 2 * (double)places, unpool_2x2, &p);
         return;
     }
     if (!p.add) memset(p.dx, 0, st_count_of(value->inputs[0]) * value->tape->size);
@@ -111,8 +111,8 @@ static st_value *max_pool2d_rule(st_value *y, st_value *dy, int32_t input) {
     const pooling p = pooling_of(y->inputs[input], y);
     st_value *places = st_zeros(y->tape, ST_I64, 1, (int64_t[]){(int64_t)st_count_of(y)});
     for (size_t i = 0; i < st_count_of(places); i++) {
-        const size_t corner = is_of_fours(&p) ? ((const uint8_t *)p.places)[i] : 0;
-        const size_t place = is_of_fours(&p)
+        const size_t corner = is_2x2_tiling(&p) ? ((const uint8_t *)p.places)[i] : 0;
+        const size_t place = is_2x2_tiling(&p)
                                  ? (i / p.out_width * 2 + corner / 2) * p.width + i % p.out_width * 2 + corner % 2
                                  : i / (p.out_height * p.out_width) * p.height * p.width + (size_t)((const int32_t *)p.places)[i];
         st_integers_of(places)[i] = (int64_t)place;
@@ -149,13 +149,13 @@ st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride
     if (result->device != NULL && st_run_on_device(&st_device_max_pool2d, result, 1, &x)) return st_result_or_error(result);
     pooling p = pooling_of(x, result);
     p.places = result->kept =
-        st_tape_alloc(tape, "max_pool2d", st_count_of(result) * (is_of_fours(&p) ? sizeof(uint8_t) : sizeof(int32_t)));
+        st_tape_alloc(tape, "max_pool2d", st_count_of(result) * (is_2x2_tiling(&p) ? sizeof(uint8_t) : sizeof(int32_t)));
     if (result->kept == NULL) return st_abandon_result(result);
     p.x = x->tensor.elements;
     p.y = result->tensor.elements;
     const size_t places = p.out_height * p.out_width;
     st_tape_parallel_for(tape, st_count_of(result) / places, (double)places * (double)window * (double)window,
-                         is_of_fours(&p) ? pool_fours : pool_planes, &p);
+                         is_2x2_tiling(&p) ? pool_2x2 : pool_planes, &p);
     return st_finish(result);
 }
 

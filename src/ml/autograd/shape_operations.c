@@ -95,12 +95,12 @@ static void back_permute(st_value *value) {
         from.strides[value->params.permute.order[axis]] = dy.strides[axis];
     }
     if (st_either_is_placed(&from, &gradient) && st_device_copy(tape, "permute", &from, &gradient, add)) return;
-    void *to = gradient.data, *turned = add ? st_tape_alloc(tape, "permute", st_bytes_of(value)) : to;
-    if (turned == NULL) return;
-    st_copy_strided(tape, st_size_of(value), axes, from.shape, from.strides, from.data, turned);
+    void *to = gradient.data, *permuted = add ? st_tape_alloc(tape, "permute", st_bytes_of(value)) : to;
+    if (permuted == NULL) return;
+    st_copy_strided(tape, st_size_of(value), axes, from.shape, from.strides, from.data, permuted);
     if (!add) return;
-    st_accumulate(tape, value->tensor.dtype, st_count_of(value), turned, to, 1);
-    st_tape_free(tape, turned);
+    st_accumulate(tape, value->tensor.dtype, st_count_of(value), permuted, to, 1);
+    st_tape_free(tape, permuted);
 }
 
 static const st_operation permute_operation = {.name = "permute", .back = back_permute, .rule = st_permute_rule, .is_placed = 1};

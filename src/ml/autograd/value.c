@@ -9,7 +9,7 @@
 /* ---- references ------------------------------------------------------------------------------------------------------- */
 
 /* Drops a reference. If it was the last, prepends the value to *ended. */
-static void let_go(st_value *value, st_value **ended) {
+static void drop_reference(st_value *value, st_value **ended) {
     if (value == NULL || value->tape == NULL || value->is_error) return;
     if (atomic_fetch_sub_explicit(&value->holders, 1, memory_order_acq_rel) > 1) return;
 
@@ -32,7 +32,7 @@ static void free_record(st_value *value, st_value **ended) {
 
     if (value->keeps_weight) value->inputs[1]->keepers--;
     value->keeps_weight = 0;
-    for (int32_t i = 0; i < value->input_count; i++) let_go(value->inputs[i], ended);
+    for (int32_t i = 0; i < value->input_count; i++) drop_reference(value->inputs[i], ended);
     value->input_count = 0;
     if (value->inputs != value->few) st_tape_free(value->tape, value->inputs);
     value->inputs = value->few;
@@ -44,7 +44,7 @@ static void free_values(st_value *ended) {
         st_value *value = ended;
         ended = value->after;
         free_record(value, &ended);
-        let_go(value->successor, &ended);
+        drop_reference(value->successor, &ended);
         st_hooks_free(value);
         st_elements_free(value);
         st_gradient_free(value);
@@ -55,7 +55,7 @@ static void free_values(st_value *ended) {
 
 void st_value_drop(st_value *value) {
     st_value *ended = NULL;
-    let_go(value, &ended);
+    drop_reference(value, &ended);
     free_values(ended);
 }
 

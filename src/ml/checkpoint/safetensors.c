@@ -14,13 +14,13 @@
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */
 
-static st_status refuse(const st_stored_tensor *tensor, const char *what) {
+static st_status format_error(const st_stored_tensor *tensor, const char *what) {
     char name[ST_SHOWN_PATH_BYTES];
     return st_fail(ST_E_FORMAT, "tensor \"%s\": %s", st_show_path(name, tensor->name), what);
 }
 
 /* Reads a JSON array of up to `most` non-negative integers into `numbers`. Returns their count, or -1 if the value is anything else. */
-static int32_t whole_numbers(const st_json_parser *parser, const st_json_value *list, int32_t most, int64_t *numbers) {
+static int32_t read_integers(const st_json_parser *parser, const st_json_value *list, int32_t most, int64_t *numbers) {
     st_json_value item = {0};
     if (list->type != ST_JSON_ARRAY || list->integer > most) return -1;
     for (int64_t i = 0; i < list->integer; i++) {
@@ -45,17 +45,17 @@ static st_status read_type(const char *text, st_stored_tensor *tensor) {
 }
 
 /* Checks that a tensor's byte range is inside the file and, if its dtype is known, matches its shape. */
-static st_status check_size(const st_stored_tensor *tensor, const int64_t offsets[2], uint64_t behind) {
+static st_status check_size(const st_stored_tensor *tensor, const int64_t offsets[2], uint64_t data_bytes) {
     const st_stored_type *type = st_stored_type_named(tensor->type);
     int64_t bytes = type != NULL ? type->size : 1;
     for (int32_t axis = 0; axis < tensor->axes; axis++)
-        if (!st_multiply_i64(bytes, tensor->shape[axis], &bytes)) return refuse(tensor, "its shape has more elements than a file");
+        if (!st_multiply_i64(bytes, tensor->shape[axis], &bytes)) return format_error(tensor, "its shape has more elements than a file");
     if (offsets[1] < offsets[0] || (type != NULL && offsets[1] - offsets[0] != bytes))
-        return refuse(tensor, "its data_offsets do not match its shape");
-    return (uint64_t)offsets[1] > behind ? refuse(tensor, "it extends past the file's end") : ST_OK;
+        return format_error(tensor, "its data_offsets do not match its shape");
+    return (uint64_t)offsets[1] > data_bytes ? format_error(tensor, "it extends past the file's end") : ST_OK;
 }
 
-static st_status read_tensor(const st_json_parser *parser, const st_json_value *from, uint64_t behind, st_stored_tensor *tensor) {
+static st_status read_tensor(const st_json_parser *parser, const st_json_value *from, uint64_t data_bytes, st_stored_tensor *tensor) {
     st_json_value field = {0};
     int64_t offsets[2];
     int has_offsets = 0;
@@ -64,20 +64,21 @@ static st_status read_tensor(const st_json_parser *parser, const st_json_value *
     if (strlen(from->key) >= sizeof tensor->name)
         return st_fail(ST_E_FORMAT, "a tensor's name has %zu bytes; names have up to %zu", strlen(from->key), sizeof tensor->name - 1);
     memcpy(tensor->name, from->key, strlen(from->key) + 1);
-    if (from->type != ST_JSON_OBJECT) return refuse(tensor, "it is not an object with dtype, shape and data_offsets");
+    if (from->type != ST_JSON_OBJECT) return format_error(tensor, "it is not an object with dtype, shape and data_offsets");
     for (int64_t i = 0; i < from->integer; i++) {
         status = parser->next(parser->user, from, &field);
         if (status == ST_OK && strcmp(field.key, "dtype") == 0 && field.type == ST_JSON_STRING) status = read_type(field.text, tensor);
         if (status != ST_OK) return status;
         if (strcmp(field.key, "shape") == 0) {
-            tensor->axes = whole_numbers(parser, &field, ST_TENSOR_AXES, tensor->shape);
-            if (tensor->axes < 0) return refuse(tensor, "its shape is not a list of up to 8 sizes");
+            tensor->axes = read_integers(parser, &field, ST_TENSOR_AXES, tensor->shape);
+            if (tensor->axes < 0) return format_error(tensor, "its shape is not a list of up to 8 sizes");
         } else if (strcmp(field.key, "data_offsets") == 0) {
-            has_offsets = whole_numbers(parser, &field, 2, offsets) == 2;
+            has_offsets = read_integers(parser, &field, 2, offsets) == 2;
         }
     }
-    if (tensor->type[0] == '\0' || tensor->axes < 0 || !has_offsets) return refuse(tensor, "it lacks a dtype, a shape or two data_offsets");
-    status = check_size(tensor, offsets, behind);
+    if (tensor->type[0] == '\0' || tensor->axes < 0 || !has_offsets)
+        return format_error(tensor, "it lacks a dtype, a shape or two data_offsets");
+    status = check_size(tensor, offsets, data_bytes);
     if (status != ST_OK) return status;
     tensor->begin = (uint64_t)offsets[0];
     tensor->end = (uint64_t)offsets[1];
@@ -93,7 +94,7 @@ static int by_offset(const void *left, const void *right) {
 }
 
 /* Every byte after the header must belong to one tensor. The tensors keep the order of the header. */
-static st_status check_ranges(const st_host *host, const st_stored_tensor *tensors, size_t count, uint64_t behind) {
+static st_status check_ranges(const st_host *host, const st_stored_tensor *tensors, size_t count, uint64_t data_bytes) {
     const size_t bytes = (count + 1) * sizeof(const st_stored_tensor *);
     const st_stored_tensor **sorted = st_allocate(host, bytes);
     st_status status = ST_OK;
@@ -103,26 +104,26 @@ static st_status check_ranges(const st_host *host, const st_stored_tensor *tenso
     qsort(sorted, count, sizeof(const st_stored_tensor *), by_offset);
     for (size_t i = 0; i < count && status == ST_OK; i++) {
         if (sorted[i]->begin != at)
-            status = refuse(sorted[i], sorted[i]->begin > at ? "there is a gap before it" : "it overlaps the one before");
+            status = format_error(sorted[i], sorted[i]->begin > at ? "there is a gap before it" : "it overlaps the one before");
         at = sorted[i]->end;
     }
     st_release(host, sorted, bytes);
-    if (status != ST_OK || at == behind) return status;
-    return st_fail(ST_E_FORMAT, "%llu bytes at the end belong to no tensor", (unsigned long long)(behind - at));
+    if (status != ST_OK || at == data_bytes) return status;
+    return st_fail(ST_E_FORMAT, "%llu bytes at the end belong to no tensor", (unsigned long long)(data_bytes - at));
 }
 
-static st_status read_all(const st_json_parser *parser, const st_json_value *root, uint64_t behind, st_stored_tensor *tensors,
+static st_status read_all(const st_json_parser *parser, const st_json_value *root, uint64_t data_bytes, st_stored_tensor *tensors,
                           size_t *count) {
     st_json_value item = {0};
     st_status status = root->type == ST_JSON_OBJECT ? ST_OK : st_fail(ST_E_FORMAT, "the header is not an object");
     for (int64_t i = 0; i < root->integer && status == ST_OK; i++) {
         status = parser->next(parser->user, root, &item);
-        if (status == ST_OK && strcmp(item.key, "__metadata__") != 0) status = read_tensor(parser, &item, behind, &tensors[(*count)++]);
+        if (status == ST_OK && strcmp(item.key, "__metadata__") != 0) status = read_tensor(parser, &item, data_bytes, &tensors[(*count)++]);
     }
     return status;
 }
 
-st_status st_safetensors_parse(const st_host *host, const char *text, size_t length, uint64_t behind, st_stored_tensor **tensors,
+st_status st_safetensors_parse(const st_host *host, const char *text, size_t length, uint64_t data_bytes, st_stored_tensor **tensors,
                                size_t *count, size_t *bytes) {
     const st_json_parser *parser = st_own_json_parser();
     st_json_value root = {0};
@@ -140,9 +141,9 @@ st_status st_safetensors_parse(const st_host *host, const char *text, size_t len
     const size_t size = ((size_t)root.integer + 1) * sizeof **tensors;
     *tensors = st_allocate_zeroed(host, size);
     status = *tensors == NULL ? st_fail(ST_E_MEMORY, "no memory for a list of %lld tensors", (long long)root.integer)
-                              : read_all(parser, &root, behind, *tensors, count);
+                              : read_all(parser, &root, data_bytes, *tensors, count);
     parser->release(parser->user, &root);
-    if (status == ST_OK) status = check_ranges(host, *tensors, *count, behind);
+    if (status == ST_OK) status = check_ranges(host, *tensors, *count, data_bytes);
     *bytes = size;
     if (status == ST_OK || *tensors == NULL) return status;
     st_release(host, *tensors, size);

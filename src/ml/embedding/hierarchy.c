@@ -63,7 +63,7 @@ static void sort_pairs(st_hierarchy *of, int64_t count, const st_embedding_pair 
  * Removes duplicate ancestors from each node's list, keeps the first of each, and compacts the lists. `seen` is zeroed scratch: seen[a] is
  * 1 + the last node whose list contained ancestor a.
  */
-static void drop_doubles(st_hierarchy *of, int64_t *seen) {
+static void drop_duplicates(st_hierarchy *of, int64_t *seen) {
     int64_t kept = 0, begin = 0;
     for (int64_t i = 0; i < of->nodes; i++) {
         const int64_t end = of->above_start[i + 1];
@@ -94,7 +94,7 @@ static st_status take_pairs(st_context *context, int64_t count, const st_embeddi
     if (status == ST_OK && (own.failed || of->blocks.failed)) status = no_memory(of);
     if (status == ST_OK) {
         sort_pairs(of, count, pairs, order, next);
-        drop_doubles(of, seen);
+        drop_duplicates(of, seen);
     }
     st_blocks_release(&own);
     return status;

@@ -17,7 +17,7 @@
 #include "tensor/operands.h"
 
 /* The nearest unrelated points, which serve as negatives, are searched again after this many optimizer steps. */
-enum { LOOK_EVERY = 10 };
+enum { SEARCH_EVERY = 10 };
 
 typedef struct placing {
     st_context *context;
@@ -38,7 +38,7 @@ static void copy_rows(const placing *of, const int64_t *from, int64_t count, int
         memcpy(of->list->data + (size_t)(to + i) * cols, of->points->data + (size_t)from[i] * of->points->row_stride, cols * sizeof(float));
 }
 
-static st_status look(const placing *of) {
+static st_status find_negatives(const placing *of) {
     st_distance_keys(of->points, of->gaps, of->place->data, of->keys);
     for (int64_t i = 0; i < of->kin_count; i++) of->keys[of->kin[i]] = INFINITY;
     const st_status status = st_bottomk(of->context, ST_F64, of->keys, 1, (int64_t)of->points->rows, of->negatives, NULL, of->near);
@@ -56,7 +56,7 @@ static st_status move(const placing *of, const st_embedding_options *options) {
     tape_options.optimiser = ST_OPTIMISER_ADAM;
     st_status status = st_hypergrad_create(of->context, &tape_options, &tape);
     for (int64_t i = 0; i < options->epochs && status == ST_OK; i++) {
-        if (i % LOOK_EVERY == 0) status = look(of);
+        if (i % SEARCH_EVERY == 0) status = find_negatives(of);
         if (status == ST_OK) status = st_hypergrad_set_rate(tape, rate * (1 - (double)i / (double)options->epochs));
         if (status == ST_OK) status = st_ranking_loss(of->context, of->list, of->curvature, &lists, of->gradients, NULL);
         if (status == ST_OK) status = st_hypergrad_accumulate_rows(tape, 1, &first, of->gradients);

@@ -19,9 +19,9 @@
 
 /* The composition of a node's second list. */
 enum {
-    DESCENDANTS = 5,     /* the maximum number of positives */
-    STRANGERS = 30,      /* negatives that are sampled as for the ancestor list */
-    FAMOUS_STRANGERS = 3 /* further negatives, sampled in proportion to how often they occur as ancestors */
+    DESCENDANTS = 5,       /* the maximum number of positives */
+    NEGATIVES = 30,        /* negatives that are sampled as for the ancestor list */
+    FREQUENT_NEGATIVES = 3 /* further negatives, sampled in proportion to how often they occur as ancestors */
 };
 
 enum { AT_ONCE = 8 }; /* the number of random walks that add_relatives interleaves, so that their cache misses overlap */
@@ -38,7 +38,7 @@ static void order_by_depth(const st_hierarchy *of, int64_t *places, int64_t *ord
  * list starts with the shallowest. While the lists are filled, below_start[a + 1] is the write position for node a. It therefore ends up as
  * the start of the list of node a + 1.
  */
-static void turn_round(const st_hierarchy *of, const int64_t *order, int64_t *below_start, int64_t *below) {
+static void invert_lists(const st_hierarchy *of, const int64_t *order, int64_t *below_start, int64_t *below) {
     for (int64_t node = 0; node < of->nodes; node++)
         for (int64_t i = 0; i < of->learned[node]; i++) {
             const int64_t ancestor = of->above[of->above_start[node] + i];
@@ -64,7 +64,7 @@ st_status st_sampler_open(st_blocks *blocks, const st_hierarchy *hierarchy, int6
     const int failed = blocks->failed || own.failed;
     if (!failed) {
         order_by_depth(hierarchy, places, order);
-        turn_round(hierarchy, order, sampler->below_start, sampler->below);
+        invert_lists(hierarchy, order, sampler->below_start, sampler->below);
     }
     st_blocks_release(&own);
     return failed ? st_fail(ST_E_MEMORY, "no memory to train %lld nodes", (long long)nodes) : ST_OK;
@@ -75,7 +75,7 @@ static int64_t count_below(const st_sampler *of, int64_t node) { return of->belo
 int64_t st_sampler_room(const st_sampler *sampler, int64_t anchor) {
     const int64_t above = sampler->hierarchy->learned[anchor], below = count_below(sampler, anchor);
     if (above + below == 0) return 0;
-    return 1 + (above > 0 ? 1 + above + sampler->negatives : 0) + (below > 0 ? 1 + DESCENDANTS + STRANGERS + FAMOUS_STRANGERS : 0);
+    return 1 + (above > 0 ? 1 + above + sampler->negatives : 0) + (below > 0 ? 1 + DESCENDANTS + NEGATIVES + FREQUENT_NEGATIVES : 0);
 }
 
 /* The state for sampling the training lists of one node, the anchor. */
@@ -101,22 +101,22 @@ static void clear(uint64_t *kin, const int64_t *nodes, int64_t count) {
  * Appends a node at `rows` unless its bit in `kin` is set, and returns the new end. This is branch-free, because in a small tree the branch
  * would be unpredictable.
  */
-static int64_t *add_stranger(const uint64_t *kin, int64_t node, int64_t *rows) {
+static int64_t *add_negative(const uint64_t *kin, int64_t node, int64_t *rows) {
     *rows = node;
     return rows + (~(kin[node >> 6] >> (node & 63)) & 1);
 }
 
 /*
  * Appends `missing` random negatives, and returns the new end. It gives up after ten tries per negative, so there may be fewer if almost
- * all nodes are related to the anchor. With is_famous, nodes are sampled in proportion to how often they occur as ancestors, and otherwise
- * uniformly.
+ * all nodes are related to the anchor. With by_frequency, nodes are sampled in proportion to how often they occur as ancestors, and
+ * otherwise uniformly.
  */
-static int64_t *add_strangers(drawing *of, int64_t missing, int is_famous, int64_t *rows) {
+static int64_t *add_negatives(drawing *of, int64_t missing, int by_frequency, int64_t *rows) {
     const st_hierarchy *from = of->from->hierarchy;
     const int64_t *end = rows + missing, pairs = from->above_start[from->nodes];
     for (int64_t tries = 10 * missing; rows < end && tries > 0; tries--) {
-        const int64_t drawn = st_draw_below(&of->random, is_famous ? pairs : from->nodes);
-        rows = add_stranger(of->kin, is_famous ? from->above[drawn] : drawn, rows);
+        const int64_t drawn = st_draw_below(&of->random, by_frequency ? pairs : from->nodes);
+        rows = add_negative(of->kin, by_frequency ? from->above[drawn] : drawn, rows);
     }
     return rows;
 }
@@ -145,7 +145,7 @@ static int64_t *add_relatives(drawing *of, int64_t missing, int64_t *rows) {
             if (count > 0 && st_draw_below(&of->random, 5) > 0)
                 found[i] = from->above[from->above_start[cousin] + st_draw_below(&of->random, count)];
         }
-        for (int i = 0; i < AT_ONCE && rows < end; i++) rows = add_stranger(of->kin, found[i], rows);
+        for (int i = 0; i < AT_ONCE && rows < end; i++) rows = add_negative(of->kin, found[i], rows);
     }
     return rows;
 }
@@ -153,8 +153,8 @@ static int64_t *add_relatives(drawing *of, int64_t missing, int64_t *rows) {
 /* Appends up to `count` negatives at `rows`, and completes the current list by recording its end and its number of positives. */
 static void end_list(drawing *of, int64_t positives, int64_t count, int64_t *rows) {
     const int has_relatives = of->phase != ST_PHASE_ANGLES && of->from->hierarchy->nodes > 100 * of->from->negatives;
-    int64_t *strangers = has_relatives ? add_relatives(of, count / 10, rows) : rows;
-    rows = add_strangers(of, count - (strangers - rows), of->phase == ST_PHASE_ANGLES, strangers);
+    int64_t *unrelated = has_relatives ? add_relatives(of, count / 10, rows) : rows;
+    rows = add_negatives(of, count - (unrelated - rows), of->phase == ST_PHASE_ANGLES, unrelated);
     of->lists->positives[of->lists->count] = positives;
     of->lists->ends[of->lists->count++] = rows - of->lists->rows;
 }
@@ -175,7 +175,7 @@ static void write_descendants(drawing *of) {
     mark(of->kin, below, count);
     *rows++ = of->anchor;
     memcpy(rows, below, (size_t)positives * sizeof *rows);
-    end_list(of, positives, STRANGERS, add_strangers(of, FAMOUS_STRANGERS, 1, rows + positives));
+    end_list(of, positives, NEGATIVES, add_negatives(of, FREQUENT_NEGATIVES, 1, rows + positives));
     clear(of->kin, below, count);
 }
 

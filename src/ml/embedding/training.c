@@ -28,14 +28,14 @@ enum { ROOMY = 5 };
 
 enum { STEPS = 24 }; /* the target number of batches per epoch; there are more if long lists fill batches early */
 
-enum { BETWEEN_QUESTIONS = 100000000 }; /* the minimum time between two checks for cancellation, in nanoseconds */
+enum { POLL_INTERVAL_NS = 100000000 }; /* the minimum time between two checks for cancellation, in nanoseconds */
 
 /* One node of a batch. Its training lists begin at index `start` of the batch's `rows`. */
-typedef struct place {
+typedef struct batch_node {
     int64_t anchor, start;
     int32_t lists;
     float loss; /* the lists' sum */
-} place;
+} batch_node;
 
 typedef struct st_training {
     st_blocks blocks;
@@ -46,13 +46,13 @@ typedef struct st_training {
     st_hypergrad *tape;
     st_tensor *points;
     uint64_t random;
-    st_draw_turn turn;     /* of the epoch */
-    int64_t next_question; /* the st_clock_ns time of the next check for cancellation */
-    int64_t *order;        /* the `anchors` nodes that have training lists, shuffled in every epoch */
-    int64_t anchors, most_places, most_rows;
+    st_draw_turn turn;    /* of the epoch */
+    int64_t next_poll_ns; /* the st_clock_ns time of the next check for cancellation */
+    int64_t *order;       /* the `anchors` nodes that have training lists, shuffled in every epoch */
+    int64_t anchors, most_nodes, most_rows;
     int64_t count; /* the number of nodes in the current batch */
-    place *places;
-    st_row_gradients *graded; /* parallel to `places` */
+    batch_node *batch;
+    st_row_gradients *graded; /* parallel to `batch` */
     int64_t *rows;
     float *gradients; /* parallel to `rows` */
     int64_t epoch;    /* the next epoch to run */
@@ -74,7 +74,7 @@ static void shuffle(training *of) {
 static void grade_item(void *argument, int64_t item, int32_t worker) {
     const training *of = argument;
     const st_hierarchy *from = of->hierarchy;
-    place *at = &of->places[item];
+    batch_node *at = &of->batch[item];
     const size_t cols = of->call.points.cols;
     float *gradients = of->gradients + (size_t)at->start * cols;
     st_node_lists lists = {.rows = of->rows + at->start};
@@ -95,23 +95,23 @@ static void grade_item(void *argument, int64_t item, int32_t worker) {
 /* Fills the batch with as many nodes as fit, starting at order[next]. Returns the index in `order` of the first node that remains. */
 static int64_t fill_batch(training *of, int64_t next) {
     int64_t start = 0;
-    for (of->count = 0; of->count < of->most_places && next < of->anchors; of->count++, next++) {
-        const int64_t anchor = of->order[next], room = st_sampler_room(&of->sampler, anchor);
-        if (start + room > of->most_rows) break;
-        of->places[of->count] = (place){.anchor = anchor, .start = start};
-        start += room;
+    for (of->count = 0; of->count < of->most_nodes && next < of->anchors; of->count++, next++) {
+        const int64_t anchor = of->order[next], needed = st_sampler_room(&of->sampler, anchor);
+        if (start + needed > of->most_rows) break;
+        of->batch[of->count] = (batch_node){.anchor = anchor, .start = start};
+        start += needed;
     }
     return next;
 }
 
 /*
- * Checks for cancellation, at most once in BETWEEN_QUESTIONS nanoseconds. The caller's callback can take much longer than a batch, for
+ * Checks for cancellation, at most once in POLL_INTERVAL_NS nanoseconds. The caller's callback can take much longer than a batch, for
  * example if it has to wait for Python's GIL.
  */
-static st_status ask(training *of) {
+static st_status poll_cancellation(training *of) {
     const int64_t now = st_clock_ns();
-    if (now < of->next_question) return ST_OK;
-    of->next_question = now + BETWEEN_QUESTIONS;
+    if (now < of->next_poll_ns) return ST_OK;
+    of->next_poll_ns = now + POLL_INTERVAL_NS;
     return st_embedding_ask(of->options);
 }
 
@@ -122,13 +122,13 @@ static st_status run_epoch(training *of, double *loss) {
     shuffle(of);
     of->turn.key = st_random_bits(&of->random);
     for (int64_t next = 0; next < of->anchors;) {
-        status = ask(of);
+        status = poll_cancellation(of);
         if (status != ST_OK) break;
         next = fill_batch(of, next);
         st_resources_run(of->call.resources, of->count, grade_item, of);
         for (int64_t i = 0; i < of->count; i++) {
-            sum += (double)of->places[i].loss;
-            lists += of->places[i].lists;
+            sum += (double)of->batch[i].loss;
+            lists += of->batch[i].lists;
         }
         st_hypergrad_accumulate_all(of->tape, of->count, of->graded);
         status = st_hypergrad_apply_and_reset(of->tape, of->points);
@@ -149,15 +149,15 @@ static st_status allocate(training *of) {
     if (status != ST_OK) return status;
     of->order = st_blocks_take(&of->blocks, from->nodes, sizeof *of->order);
     for (int64_t i = 0; i < from->nodes && of->order != NULL; i++) {
-        const int64_t room = st_sampler_room(&of->sampler, i);
-        if (room > 0) of->order[of->anchors++] = i;
-        all += room;
-        longest = room > longest ? room : longest;
+        const int64_t needed = st_sampler_room(&of->sampler, i);
+        if (needed > 0) of->order[of->anchors++] = i;
+        all += needed;
+        longest = needed > longest ? needed : longest;
     }
-    of->most_places = 1 + of->anchors / STEPS;
+    of->most_nodes = 1 + of->anchors / STEPS;
     of->most_rows = all / STEPS + all / (8 * STEPS) + longest;
-    of->places = st_blocks_take(&of->blocks, of->most_places, sizeof *of->places);
-    of->graded = st_blocks_take(&of->blocks, of->most_places, sizeof *of->graded);
+    of->batch = st_blocks_take(&of->blocks, of->most_nodes, sizeof *of->batch);
+    of->graded = st_blocks_take(&of->blocks, of->most_nodes, sizeof *of->graded);
     of->rows = st_blocks_take(&of->blocks, of->most_rows, sizeof *of->rows);
     of->gradients = st_blocks_take(&of->blocks, of->most_rows, of->call.points.cols * sizeof *of->gradients);
     if (of->blocks.failed) return st_fail(ST_E_MEMORY, "no memory to train %lld nodes", (long long)from->nodes);

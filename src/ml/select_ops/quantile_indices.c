@@ -48,12 +48,12 @@ static void locate(st_tape *tape, const st_value *x, int32_t axis, const st_acce
     st_task task = st_task_open(tape->resources, x->device);
     const st_accel_array from = st_task_read(&task, &rows);
     const st_accel_array to = st_task_write(&task, &positions, 0);
-    const st_accel_array beside = weights != NULL ? st_task_write(&task, &shares, 0) : to;
+    const st_accel_array weights_out = weights != NULL ? st_task_write(&task, &shares, 0) : to;
 
     /* Without weights, the kernel needs a contiguous output, so a strided one is filled through a scratch array. */
     const int is_direct = weights != NULL || st_is_dense(to.axes, to.shape, to.strides);
     const st_accel_array found = is_direct ? to : st_task_scratch(&task, ST_I64, to.axes, to.shape);
-    ST_TASK_RUN(&task, st_accel_select_quantiles, &from, call, &found, weights != NULL ? &beside : NULL);
+    ST_TASK_RUN(&task, st_accel_select_quantiles, &from, call, &found, weights != NULL ? &weights_out : NULL);
     if (!is_direct) ST_TASK_RUN(&task, st_accel_copy, &found, &to);
     if (!st_task_finish(&task, tape, operation.name)) st_tape_set_error(tape, operation.name, ST_E_UNSUPPORTED, "the GPU cannot run it");
 }

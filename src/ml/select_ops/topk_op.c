@@ -48,7 +48,7 @@ int st_selection_check_along(const char *name, const st_value *x, int32_t axis, 
 }
 
 /* Selects with the scalar reference implementation, which gives the same results. It is for tapes without a context, which cannot plan. */
-static st_status rank_alone(const st_tape *tape, const st_rank_request *asked, const st_rank_buffers *buffers) {
+static st_status rank_without_context(const st_tape *tape, const st_rank_request *asked, const st_rank_buffers *buffers) {
     st_rank_buffers checked;
     const st_status status = st_buffers_check(asked, buffers, &checked);
     return status == ST_OK ? st_reference_rank(&tape->resources->host, asked, &checked) : status;
@@ -61,7 +61,7 @@ int st_selection_run(st_tape *tape, const char *name, const st_rank_request *ask
     uint64_t bytes = 0;
     if (asked->rows == 0 || st_request_width(asked) == 0) return 1;
     if (context == NULL) {
-        const st_status status = rank_alone(tape, asked, &buffers);
+        const st_status status = rank_without_context(tape, asked, &buffers);
         return status == ST_OK || st_selection_fail(tape, name, status);
     }
     st_status status = st_plan_request(context, asked, NULL, NULL, &plan);

@@ -107,12 +107,12 @@ st_value *st_value_poincare_distance(st_value *x, st_value *y, double curvature)
 
 st_value *st_value_poincare_linear(st_value *x, st_value *weight, st_value *bias, double curvature) {
     ST_PLAIN_FLOATS;
-    st_value *const plain = st_value_poincare_log(NULL, x, curvature), *const turned = st_value_linear(plain, weight, NULL);
-    st_value *const there = st_value_poincare_exp(NULL, turned, curvature);
+    st_value *const plain = st_value_poincare_log(NULL, x, curvature), *const transformed = st_value_linear(plain, weight, NULL);
+    st_value *const there = st_value_poincare_exp(NULL, transformed, curvature);
     st_value *const moved = bias == NULL ? there : st_value_poincare_add(there, bias, curvature);
     if (moved != NULL && moved->tape->options.held) { /* values are reference-counted, so release the intermediates */
         st_value_release(plain);
-        st_value_release(turned);
+        st_value_release(transformed);
         if (bias != NULL) st_value_release(there);
     }
     return moved;

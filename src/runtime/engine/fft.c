@@ -29,7 +29,7 @@ struct st_fft {
     int32_t automatic; /* 1: auto picked it */
     st_choice choices[ST_VIEW_DIMENSIONS];
     st_transform transform;
-    st_transform_lesson *lesson; /* state of online autotuning; NULL if this FFT is not tuned */
+    st_transform_lesson *tuning; /* state of online autotuning; NULL if this FFT is not tuned */
 };
 
 enum { ALIGNMENT = 64, CPU = ST_BACKEND_CPU - 1 };
@@ -40,17 +40,17 @@ static st_status check_choice(const st_choice *choice) {
     return ST_OK;
 }
 
-static st_status make_here(st_fft *fft, const st_choice *choice) {
+static st_status create_on_cpu(st_fft *fft, const st_choice *choice) {
     const st_status status = st_transform_choices(fft->context, &fft->request, choice, fft->choices);
     if (status != ST_OK || fft->is_empty) return status;
     const st_status planned = st_transform_plan(&fft->context->resources, &fft->request, fft->choices, &fft->transform);
     fft->is_brief = planned == ST_OK && st_transform_is_brief(&fft->transform);
-    if (choice == NULL && planned == ST_OK && !fft->is_brief) fft->lesson = st_transform_lesson_open(fft->context, &fft->request);
+    if (choice == NULL && planned == ST_OK && !fft->is_brief) fft->tuning = st_transform_lesson_open(fft->context, &fft->request);
     return planned;
 }
 
 /* Precomputes the memory layout of the input and the output, so that each run does not have to. */
-static void measure_sides(st_fft *fft) {
+static void precompute_layouts(st_fft *fft) {
     const st_fft_request *request = &fft->request;
     st_line_kernels kernels;
     st_line_kernels_find(fft->context->resources.isa, request->dtype == ST_F64, &kernels);
@@ -59,24 +59,24 @@ static void measure_sides(st_fft *fft) {
     st_number_runs_find(&kernels, &request->output, st_fft_writes_complex(request), &fft->output);
 }
 
-static st_device_transform there(const st_fft *fft) {
+static st_device_transform device_transform(const st_fft *fft) {
     return (st_device_transform){.context = fft->context, .position = fft->position, .request = &fft->request, .choices = fft->choices};
 }
 
-static st_status make_there(st_fft *fft, const st_choice *choice) {
-    const st_device_transform transform = there(fft);
+static st_status create_on_device(st_fft *fft, const st_choice *choice) {
+    const st_device_transform transform = device_transform(fft);
     const st_status status = st_transform_device_choices(fft->context, fft->position, &fft->request, choice, fft->choices);
     return status != ST_OK || fft->is_empty ? status : st_transform_device_run(&transform, NULL, NULL);
 }
 
-static st_status make_or_stand_in(st_fft *fft, const st_choice *choice) {
+static st_status create_or_fall_back(st_fft *fft, const st_choice *choice) {
     st_automatic *automatic = &fft->context->automatic;
-    if (fft->position == CPU) return make_here(fft, choice);
-    const st_status status = make_there(fft, choice);
+    if (fft->position == CPU) return create_on_cpu(fft, choice);
+    const st_status status = create_on_device(fft, choice);
     if (!fft->automatic || !st_automatic_stands_in(automatic, fft->position, status)) return status;
     st_automatic_fail(automatic, &fft->context->resources.host, fft->position, status);
     fft->position = CPU;
-    return make_here(fft, choice);
+    return create_on_cpu(fft, choice);
 }
 
 st_status st_fft_create(st_context *context, const st_fft_request *request, const char *device, const st_choice *choice, st_fft **fft) {
@@ -103,12 +103,12 @@ st_status st_fft_create(st_context *context, const st_fft_request *request, cons
     made->context = context;
     made->request = resolved;
     made->is_empty = lines == 0;
-    if (!made->is_empty) measure_sides(made);
+    if (!made->is_empty) precompute_layouts(made);
     made->automatic = is_auto;
     made->position = position;
     st_stoppable call;
     st_stoppable_begin(&call, &context->resources.stops);
-    status = st_stoppable_end(&call, make_or_stand_in(made, choice));
+    status = st_stoppable_end(&call, create_or_fall_back(made, choice));
     if (status == ST_OK)
         *fft = made;
     else
@@ -118,7 +118,7 @@ st_status st_fft_create(st_context *context, const st_fft_request *request, cons
 
 void st_fft_destroy(st_fft *fft) {
     if (fft == NULL) return;
-    st_transform_lesson_close(fft->lesson);
+    st_transform_lesson_close(fft->tuning);
     st_transform_clear(&fft->transform);
     st_release(&fft->context->resources.host, fft, sizeof *fft);
 }
@@ -145,7 +145,7 @@ static int overflows(const st_fft *fft, const void *input, const void *output) {
            st_number_runs_are_finite(&fft->input, input);
 }
 
-static st_status run_here(const st_fft *fft, const void *input, void *output, void *workspace, uint64_t bytes) {
+static st_status run_on_cpu(const st_fft *fft, const void *input, void *output, void *workspace, uint64_t bytes) {
     const uint64_t wanted = st_fft_workspace(fft);
     if (workspace != NULL && bytes < wanted)
         return st_fail(ST_E_CAPACITY, "bytes: a workspace of %llu; the transform needs %llu", (unsigned long long)bytes,
@@ -153,10 +153,10 @@ static st_status run_here(const st_fft *fft, const void *input, void *output, vo
     void *const own = workspace == NULL ? st_scratch_acquire(fft->context, (size_t)wanted) : NULL;
     if (workspace == NULL && own == NULL) return st_fail(ST_E_MEMORY, "no memory for %llu bytes of scratch", (unsigned long long)wanted);
     char *const scratch = workspace == NULL ? own : workspace;
-    st_lesson_run run;
-    if (fft->lesson != NULL) st_transform_lesson_begin(fft->lesson, &run);
+    st_tuned_fft_run run;
+    if (fft->tuning != NULL) st_transform_lesson_begin(fft->tuning, &run);
     st_transform_run(&fft->transform, input, output, scratch + (ALIGNMENT - (uintptr_t)scratch % ALIGNMENT) % ALIGNMENT);
-    if (fft->lesson != NULL) st_transform_lesson_end(fft->lesson, &run);
+    if (fft->tuning != NULL) st_transform_lesson_end(fft->tuning, &run);
     if (own != NULL) st_scratch_release(fft->context, own);
     return ST_OK;
 }
@@ -165,8 +165,8 @@ static st_status run_here(const st_fft *fft, const void *input, void *output, vo
  * Runs the FFT on its device. If "auto" picked that device and it fails, the FFT is repeated on the CPU, unless the failed run was in place
  * and may have overwritten part of the input.
  */
-static st_status run_there(const st_fft *fft, const void *input, void *output) {
-    const st_device_transform transform = there(fft);
+static st_status run_on_device(const st_fft *fft, const void *input, void *output) {
+    const st_device_transform transform = device_transform(fft);
     const st_status status = st_transform_device_run(&transform, input, output);
     st_fft *other = NULL;
     if (status == ST_OK || !fft->automatic || !st_automatic_stands_in(&fft->context->automatic, fft->position, status)) return status;
@@ -176,7 +176,7 @@ static st_status run_there(const st_fft *fft, const void *input, void *output) {
     if (may_have_written && st_fft_is_in_place(&fft->request, (uintptr_t)input, (uintptr_t)output)) return status;
     const st_status made = st_fft_create(fft->context, &fft->request, "cpu", NULL, &other);
     if (other == NULL) return made;
-    const st_status ran = run_here(other, input, output, NULL, 0);
+    const st_status ran = run_on_cpu(other, input, output, NULL, 0);
     st_fft_destroy(other);
     return ran;
 }
@@ -192,7 +192,7 @@ st_status st_fft_run(const st_fft *fft, const void *input, void *output, void *w
     } else {
         st_stoppable call;
         st_stoppable_begin(&call, &fft->context->resources.stops);
-        status = fft->position == CPU ? run_here(fft, input, output, workspace, bytes) : run_there(fft, input, output);
+        status = fft->position == CPU ? run_on_cpu(fft, input, output, workspace, bytes) : run_on_device(fft, input, output);
         status = st_stoppable_end(&call, status);
     }
     if (status != ST_OK || !overflows(fft, input, output)) return status;
@@ -210,6 +210,6 @@ st_status st_fft_run_on(const st_fft *fft, const st_memory_place *input, const s
         const st_status status = st_fence_open(fft->context, fft->position, &made);
         return status == ST_OK ? st_fence_hand_over(made, ST_OK, fence) : status;
     }
-    const st_device_transform transform = there(fft);
+    const st_device_transform transform = device_transform(fft);
     return st_transform_device_run_on(&transform, input, output, fence);
 }

@@ -42,9 +42,9 @@ struct st_transform_lesson {
 };
 
 /* Returns the number of complex elements in each array of a trial. */
-static size_t numbers_of(const st_plan *plan) { return (size_t)plan->request.rows * (size_t)plan->request.cols; }
+static size_t elements_of(const st_plan *plan) { return (size_t)plan->request.rows * (size_t)plan->request.cols; }
 
-static size_t bytes_of(const st_plan *plan) { return 2 * numbers_of(plan) * (size_t)st_dtype_size(plan->request.dtype); }
+static size_t bytes_of(const st_plan *plan) { return 2 * elements_of(plan) * (size_t)st_dtype_size(plan->request.dtype); }
 
 /* ---- opening ---------------------------------------------------------------------------------------------------------- */
 
@@ -56,11 +56,11 @@ static int is_learnable(const st_rank_request *request) {
 
 /*
  * Whether the caller's runs do exactly what a trial does, so that their times are timings of the plan. That requires a complex FFT along
- * one axis, for which the one-thread plan (`alone`) and the multithreaded plan (`shared`) select the same kernel.
+ * one axis, for which the one-thread plan (`one_thread`) and the multithreaded plan (`shared`) select the same kernel.
  */
-static int is_own(const st_fft_request *request, const st_plan *alone, const st_plan *shared) {
-    return request->form == ST_FFT_COMPLEX && request->axis_count == 1 && alone->choice.mk == shared->choice.mk &&
-           alone->choice.radix == shared->choice.radix && alone->choice.tile_cols == shared->choice.tile_cols;
+static int is_own(const st_fft_request *request, const st_plan *one_thread, const st_plan *shared) {
+    return request->form == ST_FFT_COMPLEX && request->axis_count == 1 && one_thread->choice.mk == shared->choice.mk &&
+           one_thread->choice.radix == shared->choice.radix && one_thread->choice.tile_cols == shared->choice.tile_cols;
 }
 
 st_transform_lesson *st_transform_lesson_open(st_context *context, const st_fft_request *request) {
@@ -70,20 +70,20 @@ st_transform_lesson *st_transform_lesson_open(st_context *context, const st_fft_
     for (; number < request->axis_count; number++)
         if (st_transform_plans(context, request, number, plans) == ST_OK && is_learnable(&plans[0].request)) break;
     if (number == request->axis_count) return NULL;
-    st_transform_lesson *lesson = st_allocate_zeroed(&context->resources.host, sizeof *lesson);
-    if (lesson == NULL) return NULL;
-    lesson->context = context;
-    lesson->plan_count = request->threads > 1 ? 2 : 1;
-    lesson->own = is_own(request, &plans[0], &plans[1]) ? lesson->plan_count - 1 : -1;
-    memcpy(lesson->plans, plans, sizeof plans);
-    atomic_flag_clear(&lesson->is_busy);
-    return lesson;
+    st_transform_lesson *tuning = st_allocate_zeroed(&context->resources.host, sizeof *tuning);
+    if (tuning == NULL) return NULL;
+    tuning->context = context;
+    tuning->plan_count = request->threads > 1 ? 2 : 1;
+    tuning->own = is_own(request, &plans[0], &plans[1]) ? tuning->plan_count - 1 : -1;
+    memcpy(tuning->plans, plans, sizeof plans);
+    atomic_flag_clear(&tuning->is_busy);
+    return tuning;
 }
 
-void st_transform_lesson_close(st_transform_lesson *lesson) {
-    if (lesson == NULL) return;
-    for (int32_t i = 0; i < 2 * PLANS; i++) st_fft_destroy(lesson->rivals[i / 2][i % 2].fft);
-    st_release(&lesson->context->resources.host, lesson, sizeof *lesson);
+void st_transform_lesson_close(st_transform_lesson *tuning) {
+    if (tuning == NULL) return;
+    for (int32_t i = 0; i < 2 * PLANS; i++) st_fft_destroy(tuning->rivals[i / 2][i % 2].fft);
+    st_release(&tuning->context->resources.host, tuning, sizeof *tuning);
 }
 
 /* ---- trials ----------------------------------------------------------------------------------------------------------- */
@@ -106,67 +106,67 @@ static void fill(uint32_t *words, size_t count) {
  * Returns the FFT for a plan and a Choice, or NULL if it cannot be created. Two FFTs are cached per plan, and a new one replaces the less
  * recently used.
  */
-static const st_fft *transform_by(st_transform_lesson *lesson, int32_t plan, const st_choice *choice) {
-    const st_rank_request *lines = &lesson->plans[plan].request;
+static const st_fft *fft_for_choice(st_transform_lesson *tuning, int32_t plan, const st_choice *choice) {
+    const st_rank_request *lines = &tuning->plans[plan].request;
     const int64_t extents[] = {lines->rows, lines->cols};
     st_fft_request request;
     int32_t at = 0;
-    while (at < 2 && (lesson->rivals[plan][at].fft == NULL || memcmp(&lesson->rivals[plan][at].choice, choice, sizeof *choice) != 0)) at++;
+    while (at < 2 && (tuning->rivals[plan][at].fft == NULL || memcmp(&tuning->rivals[plan][at].choice, choice, sizeof *choice) != 0)) at++;
     if (at == 2) {
-        rival *made = &lesson->rivals[plan][at = 1 - lesson->last[plan]];
+        rival *made = &tuning->rivals[plan][at = 1 - tuning->last[plan]];
         st_fft_destroy(made->fft);
         st_fft_request_init(&request, ST_FFT_COMPLEX, lines->dtype, 2, extents);
         request.threads = lines->threads;
         request.allow_infinite = 1;
         made->choice = *choice;
-        if (st_fft_create(lesson->context, &request, "cpu", choice, &made->fft) != ST_OK) return NULL;
+        if (st_fft_create(tuning->context, &request, "cpu", choice, &made->fft) != ST_OK) return NULL;
     }
-    lesson->last[plan] = at;
-    return lesson->rivals[plan][at].fft;
+    tuning->last[plan] = at;
+    return tuning->rivals[plan][at].fft;
 }
 
-static double time_once(const st_fft *fft, const void *input, void *output, void *workspace, uint64_t room) {
+static double time_once(const st_fft *fft, const void *input, void *output, void *workspace, uint64_t workspace_bytes) {
     const int64_t start = st_clock_ns();
-    return st_fft_run(fft, input, output, workspace, room) == ST_OK ? (double)(st_clock_ns() - start) + 1 : 0;
+    return st_fft_run(fft, input, output, workspace, workspace_bytes) == ST_OK ? (double)(st_clock_ns() - start) + 1 : 0;
 }
 
 /*
  * Returns the time of one run with a Choice in nanoseconds, or 0 on failure. A short run is repeated, and the second time is returned,
  * because the first run has then warmed the caches.
  */
-static double time_of(st_transform_lesson *lesson, int32_t plan, const st_choice *choice, const void *input, void *output) {
-    const st_host *host = &lesson->context->resources.host;
-    const st_fft *fft = transform_by(lesson, plan, choice);
-    const uint64_t room = st_fft_workspace(fft);
-    void *workspace = fft == NULL ? NULL : st_allocate(host, (size_t)room);
+static double time_of(st_transform_lesson *tuning, int32_t plan, const st_choice *choice, const void *input, void *output) {
+    const st_host *host = &tuning->context->resources.host;
+    const st_fft *fft = fft_for_choice(tuning, plan, choice);
+    const uint64_t workspace_bytes = st_fft_workspace(fft);
+    void *workspace = fft == NULL ? NULL : st_allocate(host, (size_t)workspace_bytes);
     if (workspace == NULL) return 0;
     if (st_is_poisoning()) {
-        memset(workspace, ST_POISON_BYTE, (size_t)room);
-        memset(output, ST_POISON_BYTE, bytes_of(&lesson->plans[plan]));
+        memset(workspace, ST_POISON_BYTE, (size_t)workspace_bytes);
+        memset(output, ST_POISON_BYTE, bytes_of(&tuning->plans[plan]));
     }
-    double ns = time_once(fft, input, output, workspace, room);
-    if (ns > 0 && ns < SHORT_NS) ns = time_once(fft, input, output, workspace, room);
-    st_release(host, workspace, (size_t)room);
+    double ns = time_once(fft, input, output, workspace, workspace_bytes);
+    if (ns > 0 && ns < SHORT_NS) ns = time_once(fft, input, output, workspace, workspace_bytes);
+    st_release(host, workspace, (size_t)workspace_bytes);
     return ns;
 }
 
 /* Times one of the two runs of a trial pair, on generated data, and reports it to the learner. Each FFT call contributes one such run. */
-static void run_pair(st_transform_lesson *lesson, st_lesson_run *run, const st_choice *choice) {
-    st_learner *learner = lesson->context->learner;
-    const st_host *host = &lesson->context->resources.host;
-    const size_t bytes = bytes_of(&lesson->plans[run->plan]);
+static void run_pair(st_transform_lesson *tuning, st_tuned_fft_run *run, const st_choice *choice) {
+    st_learner *learner = tuning->context->learner;
+    const st_host *host = &tuning->context->resources.host;
+    const size_t bytes = bytes_of(&tuning->plans[run->plan]);
     const int64_t start = st_clock_ns();
     char *own = st_allocate(host, 2 * bytes);
     double ns = 0;
     if (own != NULL) {
         fill((uint32_t *)own, bytes / sizeof(uint32_t));
-        ns = time_of(lesson, run->plan, choice, own, own + bytes);
+        ns = time_of(tuning, run->plan, choice, own, own + bytes);
         st_release(host, own, 2 * bytes);
     }
     run->turn.lost_ns = (double)(st_clock_ns() - start);
     st_learner_end_beside(learner, &run->turn, ns);
     if (!run->turn.is_told || ns <= 0) return;
-    st_plan told = lesson->plans[run->plan];
+    st_plan told = tuning->plans[run->plan];
     told.choice = *choice;
     st_learner_tell(learner, &told, ST_BACKEND_CPU - 1, 0, ns);
 }
@@ -175,9 +175,9 @@ static void run_pair(st_transform_lesson *lesson, st_lesson_run *run, const st_c
  * Verifies a challenger: runs the current Choice (`runner`) and the challenger on the same generated data, and tells the learner whether
  * their results agree to within rounding error.
  */
-static void check(st_transform_lesson *lesson, st_lesson_run *run, const st_choice *runner) {
-    const st_host *host = &lesson->context->resources.host;
-    const st_plan *plan = &lesson->plans[run->plan];
+static void check(st_transform_lesson *tuning, st_tuned_fft_run *run, const st_choice *runner) {
+    const st_host *host = &tuning->context->resources.host;
+    const st_plan *plan = &tuning->plans[run->plan];
     const size_t bytes = bytes_of(plan);
     const int64_t start = st_clock_ns();
     char *own = st_allocate(host, 3 * bytes);
@@ -186,8 +186,8 @@ static void check(st_transform_lesson *lesson, st_lesson_run *run, const st_choi
     if (own != NULL) {
         fill((uint32_t *)own, bytes / sizeof(uint32_t));
         const int32_t was_poisoning = st_set_buffer_poisoning(1);
-        ns = time_of(lesson, run->plan, runner, own, own + bytes);
-        challenger_ns = time_of(lesson, run->plan, &run->turn.challenger, own, own + 2 * bytes);
+        ns = time_of(tuning, run->plan, runner, own, own + bytes);
+        challenger_ns = time_of(tuning, run->plan, &run->turn.challenger, own, own + 2 * bytes);
         st_set_buffer_poisoning(was_poisoning);
         const st_transform_results results = {plan->request.dtype, (size_t)plan->request.rows, (size_t)plan->request.cols};
         if (ns > 0 && challenger_ns > 0)
@@ -197,43 +197,43 @@ static void check(st_transform_lesson *lesson, st_lesson_run *run, const st_choi
     if (outcome == ST_CHECK_DIFFERENT) {
         st_plan wrong = *plan;
         wrong.choice = run->turn.challenger;
-        st_learning_tell_wrong(lesson->context, ST_BACKEND_CPU - 1, &wrong);
+        st_learning_tell_wrong(tuning->context, ST_BACKEND_CPU - 1, &wrong);
     }
     run->turn.lost_ns = (double)(st_clock_ns() - start);
-    st_learner_checked(lesson->context->learner, &run->turn, ns, challenger_ns, outcome);
+    st_learner_checked(tuning->context->learner, &run->turn, ns, challenger_ns, outcome);
 }
 
 /* ---- runs ------------------------------------------------------------------------------------------------------------- */
 
-void st_transform_lesson_begin(st_transform_lesson *lesson, st_lesson_run *run) {
-    *run = (st_lesson_run){.turn.role = ST_TURN_PLAIN};
-    if (lesson->context->learner == NULL) return; /* it was closed since */
-    run->plan = (int32_t)(atomic_fetch_add_explicit(&lesson->runs, 1, memory_order_relaxed) % (uint32_t)lesson->plan_count);
-    st_learner_begin(lesson->context->learner, &lesson->plans[run->plan], ST_BACKEND_CPU - 1, 0, &run->turn);
+void st_transform_lesson_begin(st_transform_lesson *tuning, st_tuned_fft_run *run) {
+    *run = (st_tuned_fft_run){.turn.role = ST_TURN_PLAIN};
+    if (tuning->context->learner == NULL) return; /* it was closed since */
+    run->plan = (int32_t)(atomic_fetch_add_explicit(&tuning->runs, 1, memory_order_relaxed) % (uint32_t)tuning->plan_count);
+    st_learner_begin(tuning->context->learner, &tuning->plans[run->plan], ST_BACKEND_CPU - 1, 0, &run->turn);
     if (run->turn.time_counts > 0) run->start_ns = st_clock_ns();
 }
 
-void st_transform_lesson_end(st_transform_lesson *lesson, st_lesson_run *run) {
-    st_learner *learner = lesson->context->learner;
+void st_transform_lesson_end(st_transform_lesson *tuning, st_tuned_fft_run *run) {
+    st_learner *learner = tuning->context->learner;
     if (run->turn.time_counts == 0) return;
     const double ns = st_is_stopped() ? 0 : (double)(st_clock_ns() - run->start_ns);
     st_learner_end(learner, &run->turn, ns);
     if (run->turn.role == ST_TURN_PLAIN) {
-        if (run->turn.is_told && lesson->own >= 0 && ns > 0)
-            st_learner_tell(learner, &lesson->plans[lesson->own], ST_BACKEND_CPU - 1, 0, ns);
+        if (run->turn.is_told && tuning->own >= 0 && ns > 0)
+            st_learner_tell(learner, &tuning->plans[tuning->own], ST_BACKEND_CPU - 1, 0, ns);
         return;
     }
-    if (atomic_flag_test_and_set(&lesson->is_busy)) {
+    if (atomic_flag_test_and_set(&tuning->is_busy)) {
         if (run->turn.role == ST_TURN_BESIDE) st_learner_end_beside(learner, &run->turn, 0);
         return;
     }
     char message[ST_MESSAGE_BYTES];
     st_message_copy(message);
-    const st_choice choice = run->turn.has_choice ? run->turn.choice : lesson->plans[run->plan].choice;
+    const st_choice choice = run->turn.has_choice ? run->turn.choice : tuning->plans[run->plan].choice;
     if (run->turn.role == ST_TURN_CHECK)
-        check(lesson, run, &choice);
+        check(tuning, run, &choice);
     else
-        run_pair(lesson, run, &choice);
+        run_pair(tuning, run, &choice);
     st_message_set(ST_OK, message);
-    atomic_flag_clear(&lesson->is_busy);
+    atomic_flag_clear(&tuning->is_busy);
 }

@@ -9,6 +9,7 @@
 #include "engine/context_state.h"
 #include "spiraltorch/fft.h"
 
+/* The online tuning state (the "lesson") of one FFT. */
 typedef struct st_transform_lesson st_transform_lesson;
 
 /*
@@ -18,17 +19,17 @@ typedef struct st_transform_lesson st_transform_lesson;
 st_transform_lesson *st_transform_lesson_open(st_context *context, const st_fft_request *request);
 
 /* NULL is allowed. */
-void st_transform_lesson_close(st_transform_lesson *lesson);
+void st_transform_lesson_close(st_transform_lesson *tuning);
 
 /* The state of one FFT call. */
-typedef struct st_lesson_run {
+typedef struct st_tuned_fft_run {
     int32_t plan; /* the plan to try next */
     int64_t start_ns;
     st_turn turn;
-} st_lesson_run;
+} st_tuned_fft_run;
 
 /* Call before and after each run. Both are thread-safe, and never wait for another run's trial. */
-void st_transform_lesson_begin(st_transform_lesson *lesson, st_lesson_run *run);
-void st_transform_lesson_end(st_transform_lesson *lesson, st_lesson_run *run);
+void st_transform_lesson_begin(st_transform_lesson *tuning, st_tuned_fft_run *run);
+void st_transform_lesson_end(st_transform_lesson *tuning, st_tuned_fft_run *run);
 
 #endif

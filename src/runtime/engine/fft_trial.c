@@ -30,34 +30,34 @@ typedef struct st_transform_trial {
     const char *device;
     st_fft_request request;
     size_t lines, length; /* the number of lines, and of complex elements in each */
-    size_t bytes;         /* the size of each of `input`, `output` and `right` */
+    size_t bytes;         /* the size of each of `input`, `output` and `reference` */
     void *input, *output;
-    void *right; /* if has_right: the reference output, which is the first output that passed the check against a direct DFT */
-    int has_right;
-    st_memory *input_there, *output_there; /* the arrays in device memory; NULL if the device works on host memory */
-    st_choice choice;                      /* the Choice that `fft` was created with */
+    void *reference; /* if has_reference: the reference output, which is the first output that passed the check against a direct DFT */
+    int has_reference;
+    st_memory *device_input, *device_output; /* the arrays in device memory; NULL if the device works on host memory */
+    st_choice choice;                        /* the Choice that `fft` was created with */
     st_fft *fft;
     void *workspace;
     size_t workspace_bytes;
 } st_transform_trial;
 
 static st_status place_on_device(st_transform_trial *made) {
-    st_status status = st_memory_create(made->context, made->device, made->bytes, &made->input_there);
+    st_status status = st_memory_create(made->context, made->device, made->bytes, &made->device_input);
     if (status == ST_E_UNSUPPORTED) return ST_OK;
-    if (status == ST_OK) status = st_memory_create(made->context, made->device, made->bytes, &made->output_there);
-    return status == ST_OK ? st_memory_upload(made->input_there, 0, made->input, made->bytes) : status;
+    if (status == ST_OK) status = st_memory_create(made->context, made->device, made->bytes, &made->device_output);
+    return status == ST_OK ? st_memory_upload(made->device_input, 0, made->input, made->bytes) : status;
 }
 
 static void close_trial(void *state) {
     st_transform_trial *trial = state;
     const st_host *host = &trial->context->resources.host;
     st_fft_destroy(trial->fft);
-    st_memory_destroy(trial->input_there);
-    st_memory_destroy(trial->output_there);
+    st_memory_destroy(trial->device_input);
+    st_memory_destroy(trial->device_output);
     st_release(host, trial->workspace, trial->workspace_bytes);
     st_release(host, trial->input, trial->bytes);
     st_release(host, trial->output, trial->bytes);
-    st_release(host, trial->right, trial->bytes);
+    st_release(host, trial->reference, trial->bytes);
     st_release(host, trial, sizeof *trial);
 }
 
@@ -79,8 +79,8 @@ static st_status open_trial(st_context *context, const char *device, const st_su
     made->request.allow_infinite = 1;
     made->input = st_allocate(host, made->bytes);
     made->output = st_allocate(host, made->bytes);
-    made->right = st_allocate(host, made->bytes);
-    const int has_all = made->input != NULL && made->output != NULL && made->right != NULL;
+    made->reference = st_allocate(host, made->bytes);
+    const int has_all = made->input != NULL && made->output != NULL && made->reference != NULL;
     st_status status = has_all ? st_unit_normal(cell->dtype, cell->rows, 2 * cell->cols, made->input)
                                : st_fail(ST_E_MEMORY, "no memory for %zu lines of %zu numbers", made->lines, made->length);
     if (status == ST_OK) status = place_on_device(made);
@@ -107,8 +107,8 @@ static st_status make(st_transform_trial *trial, const st_choice *choice) {
  * Queues `repetitions` runs on the device, which executes them in order. The host waits only for every IN_FLIGHT-th run, including the
  * last. Passing NULL for the fence makes a run synchronous.
  */
-static st_status run_there(const st_transform_trial *trial, int64_t repetitions) {
-    const st_memory_place input = {trial->input_there, 0}, output = {trial->output_there, 0};
+static st_status run_on_device(const st_transform_trial *trial, int64_t repetitions) {
+    const st_memory_place input = {trial->device_input, 0}, output = {trial->device_output, 0};
     st_status status = ST_OK;
     for (int64_t left = repetitions; left > 0 && status == ST_OK; left--) {
         st_fence *fence = NULL;
@@ -121,7 +121,7 @@ static st_status run_there(const st_transform_trial *trial, int64_t repetitions)
 static st_status poison(const st_transform_trial *trial) {
     memset(trial->output, ST_POISON_BYTE, trial->bytes);
     if (trial->workspace != NULL) memset(trial->workspace, ST_POISON_BYTE, trial->workspace_bytes);
-    return trial->output_there != NULL ? st_memory_upload(trial->output_there, 0, trial->output, trial->bytes) : ST_OK;
+    return trial->device_output != NULL ? st_memory_upload(trial->device_output, 0, trial->output, trial->bytes) : ST_OK;
 }
 
 static st_status run_trial(void *state, const st_choice *choice, int64_t repetitions, double *ns) {
@@ -129,8 +129,8 @@ static st_status run_trial(void *state, const st_choice *choice, int64_t repetit
     st_status status = make(trial, choice);
     if (status == ST_OK && st_is_poisoning()) status = poison(trial);
     const int64_t start = st_clock_ns();
-    if (status == ST_OK && trial->input_there != NULL) status = run_there(trial, repetitions);
-    for (int64_t i = 0; i < repetitions && status == ST_OK && trial->input_there == NULL; i++)
+    if (status == ST_OK && trial->device_input != NULL) status = run_on_device(trial, repetitions);
+    for (int64_t i = 0; i < repetitions && status == ST_OK && trial->device_input == NULL; i++)
         status = st_fft_run(trial->fft, trial->input, trial->output, trial->workspace, trial->workspace_bytes);
     *ns = (double)(st_clock_ns() - start);
     return status;
@@ -172,7 +172,7 @@ static long double error_at(const st_transform_trial *trial, const st_exact_root
 }
 
 /* The mean of a spectrum is the signal's first number. This involves every result, so it finds a part that was never computed. */
-static int has_right_mean(const st_transform_trial *trial, size_t line) {
+static int has_correct_mean(const st_transform_trial *trial, size_t line) {
     const size_t first = 2 * line * trial->length;
     long double sums[2] = {0, 0}, power = 0;
     for (size_t i = first; i < first + 2 * trial->length; i++) {
@@ -185,7 +185,7 @@ static int has_right_mean(const st_transform_trial *trial, size_t line) {
     return sqrtl(re * re + im * im) <= bound(trial->request.dtype, trial->length) * sqrtl(power);
 }
 
-static st_status compare_with_sums(st_transform_trial *trial, char *where, size_t bytes) {
+static st_status compare_with_direct_dft(st_transform_trial *trial, char *where, size_t bytes) {
     const size_t lines[] = {0, trial->lines / 2, trial->lines - 1}, ks[] = {0, 1 % trial->length, trial->length / 3, trial->length - 1};
     st_exact_roots roots;
     const st_status status = st_exact_roots_create(&trial->context->resources.host, trial->length, &roots);
@@ -196,17 +196,17 @@ static st_status compare_with_sums(st_transform_trial *trial, char *where, size_
             snprintf(where, bytes, "at line %zu, frequency %zu", lines[i / 4], ks[i % 4]);
     st_exact_roots_destroy(&roots);
     for (size_t line = 0; line < trial->lines && where[0] == '\0'; line++)
-        if (!has_right_mean(trial, line)) snprintf(where, bytes, "in line %zu", line);
+        if (!has_correct_mean(trial, line)) snprintf(where, bytes, "in line %zu", line);
     return ST_OK;
 }
 
-size_t st_transform_first_off(const st_transform_results *results, const void *right, const void *found) {
+size_t st_transform_first_off(const st_transform_results *results, const void *reference, const void *found) {
     const long double most = bound(results->dtype, results->length);
     size_t line = 0;
     for (; line < results->lines; line++) {
         long double power = 0, error = 0;
         for (size_t i = 2 * line * results->length; i < 2 * (line + 1) * results->length; i++) {
-            const long double wanted = element_at(results->dtype, right, i), off = element_at(results->dtype, found, i) - wanted;
+            const long double wanted = element_at(results->dtype, reference, i), off = element_at(results->dtype, found, i) - wanted;
             power += wanted * wanted;
             error += off * off;
         }
@@ -215,29 +215,29 @@ size_t st_transform_first_off(const st_transform_results *results, const void *r
     return line;
 }
 
-static void compare_with_right(const st_transform_trial *trial, char *where, size_t bytes) {
+static void compare_with_reference(const st_transform_trial *trial, char *where, size_t bytes) {
     const st_transform_results results = {trial->request.dtype, trial->lines, trial->length};
-    const size_t line = st_transform_first_off(&results, trial->right, trial->output);
+    const size_t line = st_transform_first_off(&results, trial->reference, trial->output);
     if (line < trial->lines) snprintf(where, bytes, "in line %zu", line);
 }
 
 static st_status check_trial(void *state, char *where, size_t bytes) {
     st_transform_trial *trial = state;
     where[0] = '\0';
-    if (trial->output_there != NULL) {
-        const st_status status = st_memory_download(trial->output_there, 0, trial->output, trial->bytes);
+    if (trial->device_output != NULL) {
+        const st_status status = st_memory_download(trial->device_output, 0, trial->output, trial->bytes);
         if (status != ST_OK) return status;
     }
-    if (trial->has_right) {
-        compare_with_right(trial, where, bytes);
+    if (trial->has_reference) {
+        compare_with_reference(trial, where, bytes);
         return ST_OK;
     }
-    const st_status status = compare_with_sums(trial, where, bytes);
+    const st_status status = compare_with_direct_dft(trial, where, bytes);
     if (status != ST_OK || where[0] != '\0') return status;
     void *const output = trial->output;
-    trial->output = trial->right;
-    trial->right = output;
-    trial->has_right = 1;
+    trial->output = trial->reference;
+    trial->reference = output;
+    trial->has_reference = 1;
     return ST_OK;
 }
 

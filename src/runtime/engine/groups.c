@@ -37,7 +37,7 @@ typedef struct extent {
 } extent;
 
 /* Returns the error for the first offset that is negative or decreasing. There must be one. */
-static st_status refuse_offsets(const int64_t *offsets, int64_t count) {
+static st_status report_bad_offset(const int64_t *offsets, int64_t count) {
     if (offsets[0] < 0) return st_fail(ST_E_ARGUMENT, "offsets[0] is %lld; it must be at least 0", (long long)offsets[0]);
 
     int64_t i = 1;
@@ -64,7 +64,7 @@ static st_status measure(int64_t count, const int64_t *offsets, extent *found) {
         found->longest = (int64_t)length > found->longest ? (int64_t)length : found->longest;
         squares += (double)length * (double)length;
     }
-    if (signs >> SIGN_BIT != 0) return refuse_offsets(offsets, count);
+    if (signs >> SIGN_BIT != 0) return report_bad_offset(offsets, count);
 
     found->rows = (st_group_rows){.offsets = offsets, .count = count, .first = offsets[0], .end = offsets[count]};
     found->rows.longest = found->longest < LONG ? found->longest : LONG - 1;
@@ -115,8 +115,8 @@ static void search_part(void *argument, int64_t item, int32_t worker) {
 }
 
 /* Returns ST_E_NAN, with the position of the first NaN in its message, if any group has a NaN. */
-static st_status refuse_nan(const st_context *context, const extent *all, st_dtype dtype, int64_t col_stride, int32_t threads,
-                            const void *input) {
+static st_status check_for_nan(const st_context *context, const extent *all, st_dtype dtype, int64_t col_stride, int32_t threads,
+                               const void *input) {
     const st_group_rows *rows = &all->rows;
     if (!st_is_float(dtype) || rows->end == rows->first) return ST_OK;
 
@@ -141,17 +141,17 @@ static st_status refuse_nan(const st_context *context, const extent *all, st_dty
 
 /* Returns a copy of the request for a rows x cols matrix, with k, lo and hi clamped to cols. */
 static st_rank_request request_for(const st_rank_request *request, int64_t rows, int64_t cols) {
-    st_rank_request alike = *request;
-    alike.rows = rows;
-    alike.cols = alike.row_stride = cols;
-    alike.k = request->k < cols ? request->k : cols;
-    alike.lo = request->lo < cols ? request->lo : cols;
-    alike.hi = request->hi < cols ? request->hi : cols;
-    return alike;
+    st_rank_request clamped = *request;
+    clamped.rows = rows;
+    clamped.cols = clamped.row_stride = cols;
+    clamped.k = request->k < cols ? request->k : cols;
+    clamped.lo = request->lo < cols ? request->lo : cols;
+    clamped.hi = request->hi < cols ? request->hi : cols;
+    return clamped;
 }
 
 /* Rounds up to a power of two that is at least `least`, so that calls with groups of similar sizes share a cached plan. */
-static int64_t about(int64_t number, int64_t least) {
+static int64_t round_up_to_power(int64_t number, int64_t least) {
     enum { MAX_EXPONENT = 40 }; /* the result is capped at 2^40 */
     int64_t power = least;
     while (power < number && power < (int64_t)1 << MAX_EXPONENT) power *= 2;
@@ -161,7 +161,8 @@ static int64_t about(int64_t number, int64_t least) {
 /* Ranks all groups that are not long: the shortest in SIMD batches, and the others with one plan for the usual length. */
 static st_status rank_short(st_context *context, const st_rank_request *request, const extent *all, const st_rank_buffers *buffers) {
     enum { LEAST = 1024 }; /* the minimum length to plan for; plans for shorter rows assume that several rows are ranked at once */
-    const st_rank_request usual = request_for(request, about(all->rows.count, 1), about(all->usual < LONG ? all->usual : LONG, LEAST));
+    const st_rank_request usual =
+        request_for(request, round_up_to_power(all->rows.count, 1), round_up_to_power(all->usual < LONG ? all->usual : LONG, LEAST));
     const st_backend_services services = st_services_of(context, request->threads);
     st_group_rows rows = all->rows;
     st_plan plan;
@@ -204,7 +205,7 @@ static st_status rank_all(st_context *context, const st_rank_request *given, con
 
     /* Search for NaNs once, here, so that the error names the group. The kernels then have none to report. */
     if (request.nan_rule == ST_NAN_ERROR)
-        status = refuse_nan(context, all, request.dtype, request.col_stride, request.threads, buffers->input);
+        status = check_for_nan(context, all, request.dtype, request.col_stride, request.threads, buffers->input);
     request.nan_rule = request.nan_rule == ST_NAN_ERROR ? ST_NAN_GREATEST : request.nan_rule;
 
     request.cols = all->rows.longest;
@@ -295,7 +296,7 @@ static st_status answer_all(st_context *context, const st_quantile_request *requ
     int64_t length = 0;
 
     if (request->nan == ST_QUANTILE_NAN_REFUSED)
-        status = refuse_nan(context, all, request->dtype, request->col_stride, request->threads, input);
+        status = check_for_nan(context, all, request->dtype, request->col_stride, request->threads, input);
 
     /* The shortest groups run in SIMD batches, and then all others that are not long, one per thread at a time. */
     if (status == ST_OK) status = st_short_group_quantiles(context, request, &rows, input, q, values);

@@ -97,8 +97,8 @@ st_status st_resident_run(const st_context *context, st_resident_call *call) { r
 /* No context has a learner, so there are no peer hints, and no FFT has tuning state. */
 st_wish_board *st_learner_wishes(st_learner *learner) { return NULL; }
 st_transform_lesson *st_transform_lesson_open(st_context *context, const st_fft_request *request) { return NULL; }
-void st_transform_lesson_close(st_transform_lesson *lesson) {}
-void st_transform_lesson_begin(st_transform_lesson *lesson, st_lesson_run *run) {}
-void st_transform_lesson_end(st_transform_lesson *lesson, st_lesson_run *run) {}
+void st_transform_lesson_close(st_transform_lesson *tuning) {}
+void st_transform_lesson_begin(st_transform_lesson *tuning, st_tuned_fft_run *run) {}
+void st_transform_lesson_end(st_transform_lesson *tuning, st_tuned_fft_run *run) {}
 
 #endif

@@ -52,24 +52,24 @@ static void copy_values(const st_order_statistics_request *request, const int64_
     const size_t size = (size_t)st_dtype_size(request->dtype), width = (size_t)(window->hi - window->lo);
     for (int64_t row = 0; row < request->rows; row++)
         for (int64_t i = window->first; i < window->last; i++) {
-            const size_t place = (size_t)(ranks[row * request->ranks_stride + i] - window->lo);
-            if (place < width) /* always true, unless another thread changes `ranks` during the call */
-                memcpy(values + (size_t)(row * request->count + i) * size, from + ((size_t)row * stride + place) * size, size);
+            const size_t offset = (size_t)(ranks[row * request->ranks_stride + i] - window->lo);
+            if (offset < width) /* always true, unless another thread changes `ranks` during the call */
+                memcpy(values + (size_t)(row * request->count + i) * size, from + ((size_t)row * stride + offset) * size, size);
         }
 }
 
 static st_status plan_window(st_context *context, const st_order_statistics_request *request, const struct window *window, st_plan *plan) {
-    st_rank_request likened;
-    st_rank_request_init(&likened, ST_WINDOW, request->rows, request->cols, 0);
-    likened.dtype = request->dtype;
-    likened.nan_rule = request->nan_rule;
-    likened.outputs = ST_OUT_VALUES;
-    likened.threads = request->threads;
-    likened.row_stride = request->row_stride;
-    likened.col_stride = request->col_stride;
-    likened.lo = window->lo;
-    likened.hi = window->hi;
-    return st_plan_request(context, &likened, request->device, NULL, plan);
+    st_rank_request window_request;
+    st_rank_request_init(&window_request, ST_WINDOW, request->rows, request->cols, 0);
+    window_request.dtype = request->dtype;
+    window_request.nan_rule = request->nan_rule;
+    window_request.outputs = ST_OUT_VALUES;
+    window_request.threads = request->threads;
+    window_request.row_stride = request->row_stride;
+    window_request.col_stride = request->col_stride;
+    window_request.lo = window->lo;
+    window_request.hi = window->hi;
+    return st_plan_request(context, &window_request, request->device, NULL, plan);
 }
 
 /* Allocates `width` elements for each row. NULL, with the message of ST_E_MEMORY, on failure. */

@@ -112,7 +112,7 @@ static st_status find_values(struct quantiles *all, const struct block *block, i
  * Selects with one list of ranks for all rows, which is possible if no NaN has to be omitted. Stores the list's length in *width. If the
  * NaNs have not been counted, also selects each row's last rank, and sets all->numbers to less than the row's length if that is NaN.
  */
-static st_status find_alike(struct quantiles *all, const struct block *block, int is_counted, int64_t *width) {
+static st_status find_shared_ranks(struct quantiles *all, const struct block *block, int is_counted, int64_t *width) {
     const st_dtype dtype = all->request->dtype;
     const int64_t last = block->cols - 1;
 
@@ -129,7 +129,7 @@ static st_status find_alike(struct quantiles *all, const struct block *block, in
 }
 
 /* Selects with a separate list of ranks for each row, because omitting NaNs leaves rows of different lengths. */
-static st_status find_apart(struct quantiles *all, const struct block *block, int64_t width) {
+static st_status find_per_row_ranks(struct quantiles *all, const struct block *block, int64_t width) {
     for (int64_t row = 0; row < block->rows; row++) {
         int64_t *ranks = all->ranks + row * width;
         st_quantile_points_set(&all->points, all->numbers[row] > 0 ? all->numbers[row] : 1);
@@ -149,8 +149,8 @@ static st_status find_block(struct quantiles *all, const struct block *block) {
     st_status status = is_counted ? count_numbers(all, block, &least) : ST_OK;
     if (status != ST_OK) return status;
 
-    const int is_alike = least == block->cols || !omits;
-    status = is_alike ? find_alike(all, block, is_counted, &width) : find_apart(all, block, width);
+    const int shares_ranks = least == block->cols || !omits;
+    status = shares_ranks ? find_shared_ranks(all, block, is_counted, &width) : find_per_row_ranks(all, block, width);
 
     for (int64_t row = 0; row < block->rows && status == ST_OK; row++) {
         /* The quantiles are NaN (n is 0) if a NaN propagates, or if the row has only NaNs. */
@@ -161,7 +161,7 @@ static st_status find_block(struct quantiles *all, const struct block *block) {
         }
 
         st_quantile_points_set(&all->points, n);
-        st_quantile_points_write(&all->points, all->ranks + (is_alike ? 0 : row * width),
+        st_quantile_points_write(&all->points, all->ranks + (shares_ranks ? 0 : row * width),
                                  all->values + row * width * st_dtype_size(request->dtype), results_of(all, block->first + row),
                                  request->value_stride);
     }
@@ -185,13 +185,13 @@ void st_quantile_request_init(st_quantile_request *request, int64_t rows, int64_
 
 /* Validates the fields that quantiles share with order statistics (shape, strides, dtype and threads), by reusing their check. */
 static st_status check_shape(const st_context *context, const st_quantile_request *request) {
-    st_order_statistics_request alike, checked;
-    st_order_statistics_request_init(&alike, request->rows, request->cols, 0);
-    alike.dtype = request->dtype;
-    alike.threads = request->threads;
-    alike.row_stride = request->row_stride;
-    alike.col_stride = request->col_stride;
-    return st_order_statistics_check(&alike, NULL, NULL, NULL, context->resources.threads, &checked);
+    st_order_statistics_request as_ranks, checked;
+    st_order_statistics_request_init(&as_ranks, request->rows, request->cols, 0);
+    as_ranks.dtype = request->dtype;
+    as_ranks.threads = request->threads;
+    as_ranks.row_stride = request->row_stride;
+    as_ranks.col_stride = request->col_stride;
+    return st_order_statistics_check(&as_ranks, NULL, NULL, NULL, context->resources.threads, &checked);
 }
 
 static st_status check(const st_context *context, const st_quantile_request *request, const st_quantile_formula *formula, const void *input,

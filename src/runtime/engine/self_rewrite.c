@@ -215,14 +215,14 @@ static st_status show_to(const viewer *to, const replay *all, const st_arm *arm,
 
 static st_status replay_log(st_context *context, const char *path, int32_t apply, const viewer *to, int64_t *broken) {
     replay all = {.context = context};
-    st_log_ears ears = {.user = &all, .pair = take};
+    st_log_callbacks callbacks = {.user = &all, .pair = take};
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     if (to->show == NULL && to->review == NULL) return st_fail(ST_E_ARGUMENT, "show is NULL");
     all.host = context->resources.host;
     all.arms.host = &all.host;
     st_status status = st_learning_read(&all.rules);
     const st_json_parser *parser = context->parser.struct_size != 0 ? &context->parser : st_own_json_parser();
-    if (status == ST_OK) status = st_log_read(&all.host, parser, path, &ears);
+    if (status == ST_OK) status = st_log_read(&all.host, parser, path, &callbacks);
     if (status == ST_OK) status = all.status;
     if (status == ST_OK && all.arms.count > 0) status = st_gpus_discover(context);
     for (size_t i = 0; i < all.arms.count && status == ST_OK; i++) {
@@ -245,7 +245,7 @@ static st_status replay_log(st_context *context, const char *path, int32_t apply
         if (status == ST_OK) status = show_to(to, &all, arm, &trials);
     }
     st_arms_clear(&all.arms);
-    if (broken != NULL && status == ST_OK) *broken = ears.broken;
+    if (broken != NULL && status == ST_OK) *broken = callbacks.broken;
     return status;
 }
 
@@ -275,8 +275,8 @@ st_status st_learned_history(const st_host *host, void (*show)(void *user, const
     ST_PLAIN_FLOATS;
     st_host resolved;
     struct telling telling = {show, user};
-    st_log_ears ears = {.user = &telling, .event = tell};
+    st_log_callbacks callbacks = {.user = &telling, .event = tell};
     if (show == NULL) return st_fail(ST_E_ARGUMENT, "show is NULL");
     const st_status status = st_host_resolve(host, &resolved);
-    return status == ST_OK ? st_log_read(&resolved, st_own_json_parser(), NULL, &ears) : status;
+    return status == ST_OK ? st_log_read(&resolved, st_own_json_parser(), NULL, &callbacks) : status;
 }

@@ -27,20 +27,20 @@ static void show_all(const st_context *context, const st_redis_sync *unison, voi
     int32_t count;
     const st_tally *heard = st_redis_sync_heard(unison, &count, NULL);
     for (int32_t i = 0, next; i < count; i = next) {
-        st_shared_wish wish = st_peer_recommendations_wish(heard, count, i, &next);
-        const st_shared_time untimed = {.struct_size = sizeof untimed, .where = where_of(context, &heard[i]), .choice = wish.choice};
+        st_shared_wish hint = st_peer_recommendations_wish(heard, count, i, &next);
+        const st_shared_time untimed = {.struct_size = sizeof untimed, .where = where_of(context, &heard[i]), .choice = hint.choice};
         st_shared_time time = untimed;
         for (int32_t j = i; j < next && !heard[j].is_paired; j++) {
-            const int is_wished = memcmp(&heard[j].choice, &wish.choice, sizeof wish.choice) == 0;
+            const int is_hinted = memcmp(&heard[j].choice, &hint.choice, sizeof hint.choice) == 0;
             time.choice = heard[j].choice;
             time.runs = heard[j].runs;
             time.element_ns = exp(st_tally_mean(&heard[j]));
-            time.weight = is_wished ? wish.weight : 0;
+            time.weight = is_hinted ? hint.weight : 0;
             show(user, &time);
-            if (is_wished) wish.weight = 0;
+            if (is_hinted) hint.weight = 0;
         }
-        time = untimed; /* a wish is shown even where only its pairs were told */
-        time.weight = wish.weight;
+        time = untimed; /* list the hint even if peers reported only pairs for its Choice */
+        time.weight = hint.weight;
         if (time.weight > 0) show(user, &time);
     }
 }

@@ -40,7 +40,7 @@ static const double too_risky = 16;
  */
 enum { OPENING = 20 };
 
-typedef struct teacher {
+typedef struct tuner_thread {
     st_learner *learner;
     st_arms arms;                        /* statistics of the timed pairs: those read from the log at startup, and all since */
     st_learned_line barred[ST_CONTESTS]; /* rules that the user has undone; their Choices are not tried again */
@@ -51,30 +51,32 @@ typedef struct teacher {
     char lines[ST_PAIRS_KEPT * ST_OBSERVATION_BYTES];
     st_choice candidates[ST_BACKEND_CANDIDATES];
     st_decision decision;
-} teacher;
+} tuner_thread;
 
-static void warn(const teacher *self, const char *what) {
+static void warn(const tuner_thread *self, const char *what) {
     char text[ST_MESSAGE_BYTES + 64];
     const st_host *host = &self->learner->host;
     snprintf(text, sizeof text, "%s: %s", what, st_last_message());
     host->warn(host->user, text);
 }
 
-static void warn_once(teacher *self, const char *what) {
+static void warn_once(tuner_thread *self, const char *what) {
     if (self->has_warned) return;
     self->has_warned = 1;
     warn(self, what);
 }
 
-static const st_registered *device_at(const teacher *self, int32_t position) { return &self->learner->setup.registry->items[position]; }
+static const st_registered *device_at(const tuner_thread *self, int32_t position) {
+    return &self->learner->setup.registry->items[position];
+}
 
-static st_bucket bucket_of(const teacher *self, const st_rank_request *request, int32_t position, int32_t form) {
+static st_bucket bucket_of(const tuner_thread *self, const st_rank_request *request, int32_t position, int32_t form) {
     st_bucket bucket = st_bucket_of(request, "", 0);
     st_own_device_key(device_at(self, position), form, bucket.device);
     return bucket;
 }
 
-static st_sources sources_of(const teacher *self, const st_contest *contest) {
+static st_sources sources_of(const tuner_thread *self, const st_contest *contest) {
     st_sources sources = self->learner->setup.sources(self->learner->setup.user, contest->position);
     sources.has_lengths = st_contest_has_lengths(contest);
     return sources;
@@ -83,29 +85,29 @@ static st_sources sources_of(const teacher *self, const st_contest *contest) {
 /* ---- the log ---------------------------------------------------------------------------------------------------------- */
 
 static void remember(void *user, const st_observation *pair) {
-    teacher *self = user;
+    tuner_thread *self = user;
     const int64_t age = (int64_t)time(NULL) - pair->time;
     if (age <= self->learner->setup.rules.limits.expiry) (void)st_arms_add(&self->arms, pair, NULL);
 }
 
 /* The pairs that earned a withdrawn rule are out of date. They would bring it back at once. */
 static void forget_withdrawn(void *user, int64_t when, int32_t event, const char *text) {
-    teacher *self = user;
+    tuner_thread *self = user;
     st_learned_line rule;
     (void)when;
     if (event == ST_EVENT_WITHDRAWN && st_learned_read(text, strlen(text), &rule)) st_arms_forget(&self->arms, &rule.bucket);
 }
 
-static void read_log(teacher *self) {
-    st_log_ears ears = {.user = self, .pair = remember, .event = forget_withdrawn};
-    const st_status status = st_log_read(&self->learner->host, self->learner->setup.parser, NULL, &ears);
+static void read_log(tuner_thread *self) {
+    st_log_callbacks callbacks = {.user = self, .pair = remember, .event = forget_withdrawn};
+    const st_status status = st_log_read(&self->learner->host, self->learner->setup.parser, NULL, &callbacks);
     if (status != ST_OK && status != ST_E_STATE && self->learner->setup.has_trials) warn_once(self, "the trial log cannot be read");
 
     for (size_t i = 0; i < self->arms.count; i++)
         if (st_leads_clearly(&self->arms.items[i].evidence)) atomic_store(&self->learner->has_logged_lead, 1);
 }
 
-static void write_log(teacher *self, int32_t count) {
+static void write_log(tuner_thread *self, int32_t count) {
     size_t used = 0;
     for (int32_t i = 0; i < count; i++) {
         st_observation *pair = &self->pairs[i];
@@ -120,7 +122,7 @@ static void write_log(teacher *self, int32_t count) {
 
 /* ---- challengers ------------------------------------------------------------------------------------------------------- */
 
-static int is_barred(const teacher *self, const st_bucket *bucket, const st_choice *choice) {
+static int is_barred(const tuner_thread *self, const st_bucket *bucket, const st_choice *choice) {
     for (int32_t i = 0; i < self->barred_count; i++) {
         const st_learned_line *rule = &self->barred[i];
         if (st_bucket_compare(&rule->bucket, bucket) == 0 && st_learned_matches(rule, choice)) return 1;
@@ -128,7 +130,7 @@ static int is_barred(const teacher *self, const st_bucket *bucket, const st_choi
     return 0;
 }
 
-static double predict_runner(const teacher *self, const st_contest *contest) {
+static double predict_runner(const tuner_thread *self, const st_contest *contest) {
     return st_predict(device_at(self, contest->position), &contest->plan.caps, &contest->plan.request, &contest->runner);
 }
 
@@ -143,7 +145,7 @@ static int is_runner_measured(const st_contest *contest) {
  * - for a one-thread FFT, the fields that divide the work among threads;
  * - for a multithreaded FFT, the fields that affect rounding, because those always come from the one-thread plan.
  */
-static uint32_t fixed_fields(const teacher *self, const st_contest *contest, int32_t withdraws) {
+static uint32_t fixed_fields(const tuner_thread *self, const st_contest *contest, int32_t withdraws) {
     const uint32_t bits = 1 << ST_FIELD_MK | 1 << ST_FIELD_RADIX | 1 << ST_FIELD_TILE_COLS,
                    shares = 1 << ST_FIELD_WG | 1 << ST_FIELD_SEGMENTS;
     const uint32_t fixed = contest->kind != ST_FFT ? 0 : contest->threads == 1 ? shares : bits;
@@ -155,7 +157,7 @@ static uint32_t fixed_fields(const teacher *self, const st_contest *contest, int
  * Choices can run the same code. The cost model predicts the same time for those, so an FFT challenger also counts as a duplicate if its
  * predicted time equals that of another challenger or of the runner.
  */
-static int is_known(const teacher *self, const st_contest *contest, const st_challenger *made) {
+static int is_known(const tuner_thread *self, const st_contest *contest, const st_challenger *made) {
     const int is_fft = contest->kind == ST_FFT;
     for (int32_t i = 0; i < contest->count; i++) {
         const st_challenger *one = &contest->challengers[i];
@@ -164,7 +166,7 @@ static int is_known(const teacher *self, const st_contest *contest, const st_cha
     return is_fft && made->predicted_ns == predict_runner(self, contest);
 }
 
-static void add(const teacher *self, st_contest *contest, const st_bucket *bucket, const st_choice *choice, int32_t withdraws,
+static void add(const tuner_thread *self, st_contest *contest, const st_bucket *bucket, const st_choice *choice, int32_t withdraws,
                 int32_t role) {
     const st_registered *device = device_at(self, contest->position);
     const st_plan *plan = &contest->plan;
@@ -195,7 +197,7 @@ static void add(const teacher *self, st_contest *contest, const st_bucket *bucke
     contest->challengers[contest->count++] = made;
 }
 
-static void add_proposals(const teacher *self, st_contest *contest, const st_bucket *bucket) {
+static void add_proposals(const tuner_thread *self, st_contest *contest, const st_bucket *bucket) {
     uint32_t taken = 0;
     for (int32_t i = 0; i < self->decision.proposal_count; i++) {
         int32_t best = -1;
@@ -206,8 +208,8 @@ static void add_proposals(const teacher *self, st_contest *contest, const st_buc
     }
 }
 
-static void add_hearsay(const teacher *self, st_contest *contest, const st_bucket *bucket) {
-    st_recommendation recommended[ST_HEARSAY];
+static void add_peer_recommendations(const tuner_thread *self, st_contest *contest, const st_bucket *bucket) {
+    st_recommendation recommended[ST_MAX_RECOMMENDATIONS];
     const int32_t count = st_peer_recommendations_for(self->learner, contest, recommended);
     const double max_ns = too_risky * predict_runner(self, contest);
 
@@ -224,7 +226,7 @@ static void add_hearsay(const teacher *self, st_contest *contest, const st_bucke
 }
 
 /* Whether the runner or a challenger uses the same kernel as a Choice. */
-static int has_family(const teacher *self, const st_contest *contest, const st_choice *choice) {
+static int has_family(const tuner_thread *self, const st_contest *contest, const st_choice *choice) {
     const st_backend *backend = &device_at(self, contest->position)->backend;
     const st_plan *plan = &contest->plan;
     char name[64], other[64];
@@ -237,7 +239,7 @@ static int has_family(const teacher *self, const st_contest *contest, const st_c
 }
 
 /* Lists the backend's candidates in order of predicted time, and returns their number. */
-static int32_t sort_candidates(teacher *self, const st_contest *contest, double ns[ST_BACKEND_CANDIDATES]) {
+static int32_t sort_candidates(tuner_thread *self, const st_contest *contest, double ns[ST_BACKEND_CANDIDATES]) {
     const st_registered *device = device_at(self, contest->position);
     const st_plan *plan = &contest->plan;
     int32_t count = device->backend.candidates(device->backend.self, &plan->request, &plan->caps, self->candidates, ST_BACKEND_CANDIDATES);
@@ -260,7 +262,7 @@ static int32_t sort_candidates(teacher *self, const st_contest *contest, double 
  * For resident calls, each challenger costs compilations. So only the best candidate of each strategy is added, and that with the other
  * number of passes if it is not hopeless. `ns` is that of sort_candidates.
  */
-static void add_families(teacher *self, st_contest *contest, const st_bucket *bucket, const double *ns, int32_t count) {
+static void add_families(tuner_thread *self, st_contest *contest, const st_bucket *bucket, const double *ns, int32_t count) {
     for (int32_t i = 0; i < count && ns[i] <= too_risky * ns[0]; i++) {
         const st_choice *choice = &self->candidates[i];
         int32_t first = 0;
@@ -271,7 +273,7 @@ static void add_families(teacher *self, st_contest *contest, const st_bucket *bu
 }
 
 /* Adds one candidate of each kernel family, and then the variations. The cost model does not know the data, so no family is ruled out. */
-static void add_candidates(teacher *self, st_contest *contest, const st_bucket *bucket) {
+static void add_candidates(tuner_thread *self, st_contest *contest, const st_bucket *bucket) {
     const double runner_ns = predict_runner(self, contest);
     double ns[ST_BACKEND_CANDIDATES];
     const int32_t count = sort_candidates(self, contest, ns);
@@ -291,7 +293,7 @@ static void add_candidates(teacher *self, st_contest *contest, const st_bucket *
  * Lists the challengers of a contest, in this order: the plan without the learned rule, the planner's other proposals, the Choices that won
  * on other machines, and the backend's candidates.
  */
-static void find_challengers(teacher *self, st_contest *contest) {
+static void find_challengers(tuner_thread *self, st_contest *contest) {
     const st_registered *device = device_at(self, contest->position);
     const st_bucket bucket = bucket_of(self, &contest->plan.request, contest->position, contest->form);
     st_sources sources = sources_of(self, contest);
@@ -304,14 +306,14 @@ static void find_challengers(teacher *self, st_contest *contest) {
     contest->unlearned = plan.choice;
     if (!st_choice_same(&contest->runner, &plan.choice)) add(self, contest, &bucket, &plan.choice, 1, ST_CHALLENGER_FAMILY);
     add_proposals(self, contest, &bucket);
-    add_hearsay(self, contest, &bucket);
+    add_peer_recommendations(self, contest, &bucket);
     add_candidates(self, contest, &bucket);
 }
 
 /* ---- rules ------------------------------------------------------------------------------------------------------------ */
 
 static void bar(void *user, const st_learned_line *rule, int64_t number) {
-    teacher *self = user;
+    tuner_thread *self = user;
     (void)number;
     if (rule->undone != 0 && self->barred_count < ST_CONTESTS) self->barred[self->barred_count++] = *rule;
 }
@@ -320,7 +322,7 @@ static void bar(void *user, const st_learned_line *rule, int64_t number) {
  * Lists the requests for which a new rule must select the runner: the contest's own request, and then the logged requests of the bucket on
  * which the runner was tried as a challenger. Returns their number.
  */
-static int32_t list_requests(const teacher *self, const st_contest *contest, const st_bucket *bucket,
+static int32_t list_requests(const tuner_thread *self, const st_contest *contest, const st_bucket *bucket,
                              st_rank_request requests[ST_ARM_REQUESTS + 1]) {
     int32_t count = 1;
     requests[0] = contest->plan.request;
@@ -336,7 +338,7 @@ static int32_t list_requests(const teacher *self, const st_contest *contest, con
  * Adds the rule for the contest's runner to heur.kdsl, or removes the bucket's rule if it was withdrawn. Returns 0 if the file was busy, so
  * that the caller must retry later, and otherwise 1, even on failure.
  */
-static int write_rule(teacher *self, const st_contest *contest, int *outcome) {
+static int write_rule(tuner_thread *self, const st_contest *contest, int *outcome) {
     const st_learner_setup *setup = &self->learner->setup;
     const st_registered *device = device_at(self, contest->position);
     const st_sources sources = sources_of(self, contest);
@@ -378,7 +380,7 @@ static int32_t is_closing(void *user) {
  * Checks the winner of a copy of a contest, and writes "" to `setback` if it passes. Closing the learner cancels the check within a tenth
  * of a second. The context's own `stops` callback is not called from this thread.
  */
-static void check_winner(teacher *self, const st_contest *contest, char setback[ST_SETBACK_BYTES]) {
+static void check_winner(tuner_thread *self, const st_contest *contest, char setback[ST_SETBACK_BYTES]) {
     const st_learner_setup *setup = &self->learner->setup;
     const st_backend *backend = &device_at(self, contest->position)->backend;
     char reason[ST_SETBACK_BYTES];
@@ -427,7 +429,7 @@ static void start_trials(st_learner *learner, st_contest *contest, const st_cont
  * Does what a contest waits for, on a copy and with the mutex released. A call may withdraw the runner meanwhile, which makes the results
  * obsolete. Returns 1 if the rule file was busy.
  */
-static int serve(teacher *self, st_contest *contest) {
+static int serve(tuner_thread *self, st_contest *contest) {
     st_learner *learner = self->learner;
     st_contest copy = *contest;
     char setback[ST_SETBACK_BYTES] = "";
@@ -465,7 +467,7 @@ static void run_errand(st_learner *learner) {
  * Does all pending work: logs the new pairs, serves the contests, and runs a requested callback. Call with the mutex held; it is released
  * during I/O. Returns 1 if the rule file was busy, so that the call must be repeated later.
  */
-static int work(teacher *self) {
+static int work(tuner_thread *self) {
     st_learner *learner = self->learner;
     int again = 0;
     if (learner->pair_count > 0) {
@@ -487,12 +489,10 @@ static void subscribe(st_learner *learner) {
     if (learner->unison != NULL) st_redis_sync_subscribe(learner->unison, learner->setup.registry, learner->setup.device_count);
 }
 
-static int is_time_to_meet(const st_learner *learner) {
-    return learner->unison != NULL && st_clock_ns() >= st_redis_sync_due(learner->unison);
-}
+static int is_sync_due(const st_learner *learner) { return learner->unison != NULL && st_clock_ns() >= st_redis_sync_due(learner->unison); }
 
 /* Syncs with Redis, and warns of the first failure. Call with the mutex held; it is released during the sync and the warning. */
-static void meet(teacher *self) {
+static void sync_with_redis(tuner_thread *self) {
     st_learner *learner = self->learner;
     pthread_mutex_unlock(&learner->mutex);
     const st_status status = st_peer_recommendations_meet(learner, &self->arms);
@@ -534,7 +534,7 @@ static int has_work(const st_learner *learner) {
 void st_learner_main(void *argument) {
     ST_PLAIN_FLOATS;
     st_learner *learner = argument;
-    teacher *self = st_allocate_zeroed(&learner->host, sizeof *self);
+    tuner_thread *self = st_allocate_zeroed(&learner->host, sizeof *self);
     if (self == NULL) return; /* contests then stay closed */
     self->learner = learner;
     self->arms.host = &learner->host;
@@ -545,8 +545,8 @@ void st_learner_main(void *argument) {
     int64_t written = 0;
     while (!learner->stops) {
         subscribe(learner);
-        if (is_time_to_meet(learner)) {
-            meet(self);
+        if (is_sync_due(learner)) {
+            sync_with_redis(self);
             continue;
         }
         if (again || !has_work(learner)) sleep_until_asked(learner, again || learner->pair_count > 0);

@@ -49,17 +49,17 @@ int32_t st_event_read(const st_json_parser *parser, const char *line, size_t len
 st_status st_log_append(const char *lines, size_t bytes);
 
 /* Callbacks for the lines of a log. Each may be NULL. */
-typedef struct st_log_ears {
+typedef struct st_log_callbacks {
     void *user;
     void (*pair)(void *user, const st_observation *pair);
     void (*event)(void *user, int64_t time, int32_t event, const char *rule);
     int64_t broken; /* count of invalid lines */
-} st_log_ears;
+} st_log_callbacks;
 
 /*
  * Passes each line to the callbacks, in order. Reads the file `path`, or both default logs if it is NULL. A missing log counts as empty.
  * Errors: ST_E_IO, ST_E_MEMORY, or ST_E_UNSUPPORTED if parser is NULL.
  */
-st_status st_log_read(const st_host *host, const st_json_parser *parser, const char *path, st_log_ears *ears);
+st_status st_log_read(const st_host *host, const st_json_parser *parser, const char *path, st_log_callbacks *callbacks);
 
 #endif

@@ -49,7 +49,7 @@ static int has_lost(const st_tally *pairs, int32_t count, const st_choice *choic
 }
 
 /* Inserts a winner into a list that is sorted by decreasing gain. If the list is full, the worst is dropped. Returns the new count. */
-static int32_t place(winner winners[MOST_WINNERS], int32_t count, winner found) {
+static int32_t insert_winner(winner winners[MOST_WINNERS], int32_t count, winner found) {
     if (count == MOST_WINNERS && winners[count - 1].gain >= found.gain) return count;
     count += count < MOST_WINNERS;
     int32_t at = count - 1;
@@ -59,15 +59,15 @@ static int32_t place(winner winners[MOST_WINNERS], int32_t count, winner found) 
 }
 
 /* The Choices that won against one and lost against none in the bucket that begins at `first`, each once, by falling gain. */
-static int32_t find_winners(const st_tally *heard, int32_t count, int32_t first, int32_t *next, winner winners[MOST_WINNERS]) {
+static int32_t find_winners(const st_tally *fetched, int32_t count, int32_t first, int32_t *next, winner winners[MOST_WINNERS]) {
     int32_t found = 0, kept = 0, paired = 0;
-    for (*next = first; *next < count && st_tally_compare_buckets(&heard[first], &heard[*next]) == 0; ++*next)
-        paired += heard[*next].is_paired;
-    const st_tally *pairs = heard + *next - paired;
+    for (*next = first; *next < count && st_tally_compare_buckets(&fetched[first], &fetched[*next]) == 0; ++*next)
+        paired += fetched[*next].is_paired;
+    const st_tally *pairs = fetched + *next - paired;
     for (int32_t i = 0; i < 2 * paired; i++) {
         const st_evidence evidence = evidence_of(&pairs[i / 2], i % 2);
         if (st_evidence_judge(&evidence, &winning) != ST_EVIDENCE_ADOPT) continue;
-        found = place(winners, found, (winner){side_of(&pairs[i / 2], i % 2), evidence.pairs, st_evidence_gain(&evidence)});
+        found = insert_winner(winners, found, (winner){side_of(&pairs[i / 2], i % 2), evidence.pairs, st_evidence_gain(&evidence)});
     }
     for (int32_t i = 0; i < found; i++) {
         int is_new = 1;
@@ -79,27 +79,27 @@ static int32_t find_winners(const st_tally *heard, int32_t count, int32_t first,
 
 /* ---- hints ------------------------------------------------------------------------------------------------------------ */
 
-typedef struct wish_list {
+typedef struct hint_list {
     int32_t count;
-    st_shared_wish items[ST_SHARED_WISHES];
-} wish_list;
+    st_shared_wish items[ST_MAX_PEER_HINTS];
+} hint_list;
 
-static int has_contest(const st_learner *learner, const st_shared_wish *wish) {
+static int has_contest(const st_learner *learner, const st_shared_wish *hint) {
     for (int32_t i = 0; i < ST_CONTESTS; i++) {
         const st_contest *one = &learner->contests[i];
         const int32_t kind = one->kind | (one->form & ST_FORM_FLAGS);
-        if (one->state != ST_CONTEST_FREE && one->position == wish->position && kind == wish->kind && one->bytes == wish->bytes &&
-            one->threads == wish->threads && one->rows == wish->rows && one->cols == wish->cols && one->kept == wish->kept)
+        if (one->state != ST_CONTEST_FREE && one->position == hint->position && kind == hint->kind && one->bytes == hint->bytes &&
+            one->threads == hint->threads && one->rows == hint->rows && one->cols == hint->cols && one->kept == hint->kept)
             return 1;
     }
     return 0;
 }
 
-static int has_evidence(const st_learner *learner, const st_arms *arms, const st_shared_wish *wish) {
+static int has_evidence(const st_learner *learner, const st_arms *arms, const st_shared_wish *hint) {
     st_bucket bucket;
     memset(&bucket, 0, sizeof bucket);
-    memcpy(&bucket, &wish->kind, 6 * sizeof(int32_t));
-    st_own_device_key(&learner->setup.registry->items[wish->position], wish->kind, bucket.device);
+    memcpy(&bucket, &hint->kind, 6 * sizeof(int32_t));
+    st_own_device_key(&learner->setup.registry->items[hint->position], hint->kind, bucket.device);
     bucket.kind &= ~ST_FORM_FLAGS;
     for (size_t i = 0; i < arms->count; i++)
         if (st_bucket_compare(&arms->items[i].bucket, &bucket) == 0) return 1;
@@ -111,26 +111,26 @@ static int has_evidence(const st_learner *learner, const st_arms *arms, const st
  * FFT's one-thread plan determines its rounding, so it gets no hints; Choices that peers recommend for it are only tried as challengers.
  * Its multithreaded plan may get hints, because that only determines how the work is divided among threads.
  */
-static int may_be_wished(const st_tally *tally) { return tally->kind != ST_FFT || tally->threads > 1; }
+static int may_get_hint(const st_tally *tally) { return tally->kind != ST_FFT || tally->threads > 1; }
 
-st_shared_wish st_peer_recommendations_wish(const st_tally *heard, int32_t count, int32_t first, int32_t *next) {
+st_shared_wish st_peer_recommendations_wish(const st_tally *fetched, int32_t count, int32_t first, int32_t *next) {
     winner winners[MOST_WINNERS];
-    st_shared_wish wish;
-    memset(&wish, 0, sizeof wish);
-    if (find_winners(heard, count, first, next, winners) == 0 || !may_be_wished(&heard[first])) return wish;
-    memcpy(&wish, &heard[first], offsetof(st_tally, choice));
-    wish.choice = *winners[0].choice;
-    wish.weight = ST_HINT_WEIGHT * (double)winners[0].pairs / (double)(winners[0].pairs + HALF_PAIRS);
-    return wish;
+    st_shared_wish hint;
+    memset(&hint, 0, sizeof hint);
+    if (find_winners(fetched, count, first, next, winners) == 0 || !may_get_hint(&fetched[first])) return hint;
+    memcpy(&hint, &fetched[first], offsetof(st_tally, choice));
+    hint.choice = *winners[0].choice;
+    hint.weight = ST_HINT_WEIGHT * (double)winners[0].pairs / (double)(winners[0].pairs + HALF_PAIRS);
+    return hint;
 }
 
-static void gather(const st_learner *learner, const st_arms *arms, wish_list *wishes) {
+static void gather(const st_learner *learner, const st_arms *arms, hint_list *hints) {
     int32_t count;
-    const st_tally *heard = st_redis_sync_heard(learner->unison, &count, NULL);
-    for (int32_t i = 0, next; i < count && wishes->count < ST_SHARED_WISHES; i = next) {
-        st_shared_wish *wish = &wishes->items[wishes->count];
-        *wish = st_peer_recommendations_wish(heard, count, i, &next);
-        wishes->count += wish->weight > 0 && !has_evidence(learner, arms, wish);
+    const st_tally *fetched = st_redis_sync_heard(learner->unison, &count, NULL);
+    for (int32_t i = 0, next; i < count && hints->count < ST_MAX_PEER_HINTS; i = next) {
+        st_shared_wish *hint = &hints->items[hints->count];
+        *hint = st_peer_recommendations_wish(fetched, count, i, &next);
+        hints->count += hint->weight > 0 && !has_evidence(learner, arms, hint);
     }
 }
 
@@ -138,21 +138,21 @@ static void gather(const st_learner *learner, const st_arms *arms, wish_list *wi
  * Keeps the hints of buckets that already have a contest unchanged: such a bucket keeps its published hint, if any, and gets no new one.
  * Trials compare challengers with the plan that the bucket had when its contest opened, so that plan must not change.
  */
-static void settle(st_learner *learner, wish_list *wishes) {
+static void settle(st_learner *learner, hint_list *hints) {
     int32_t present_count, kept = 0;
     const st_shared_wish *present = st_wish_board_present(&learner->wishes, &present_count);
     pthread_mutex_lock(&learner->mutex);
-    for (int32_t i = 0; i < wishes->count; i++)
-        if (!has_contest(learner, &wishes->items[i])) wishes->items[kept++] = wishes->items[i];
-    for (int32_t i = 0; i < present_count && kept < ST_SHARED_WISHES; i++)
-        if (has_contest(learner, &present[i])) wishes->items[kept++] = present[i];
+    for (int32_t i = 0; i < hints->count; i++)
+        if (!has_contest(learner, &hints->items[i])) hints->items[kept++] = hints->items[i];
+    for (int32_t i = 0; i < present_count && kept < ST_MAX_PEER_HINTS; i++)
+        if (has_contest(learner, &present[i])) hints->items[kept++] = present[i];
     pthread_mutex_unlock(&learner->mutex);
-    wishes->count = kept;
+    hints->count = kept;
 }
 
 /* ---- meeting ---------------------------------------------------------------------------------------------------------- */
 
-static void give_news(st_learner *learner) {
+static void queue_update(st_learner *learner) {
     if (!st_redis_sync_wants_news(learner->unison)) return;
     pthread_mutex_lock(&learner->mutex);
     st_redis_sync_give(learner->unison, learner->tallies);
@@ -161,35 +161,36 @@ static void give_news(st_learner *learner) {
 }
 
 st_status st_peer_recommendations_meet(st_learner *learner, const st_arms *arms) {
-    give_news(learner);
+    queue_update(learner);
     const st_status met = st_redis_sync_meet(learner->unison);
     if (!st_redis_sync_has_heard(learner->unison)) return met;
-    wish_list *wishes = st_allocate(&learner->host, sizeof *wishes);
-    if (wishes == NULL) return met; /* the next time */
-    wishes->count = 0;
-    gather(learner, arms, wishes);
-    settle(learner, wishes);
-    const st_status status = st_wish_board_put(&learner->wishes, &learner->host, wishes->items, wishes->count);
-    st_release(&learner->host, wishes, sizeof *wishes);
+    hint_list *hints = st_allocate(&learner->host, sizeof *hints);
+    if (hints == NULL) return met; /* the next time */
+    hints->count = 0;
+    gather(learner, arms, hints);
+    settle(learner, hints);
+    const st_status status = st_wish_board_put(&learner->wishes, &learner->host, hints->items, hints->count);
+    st_release(&learner->host, hints, sizeof *hints);
     atomic_fetch_add(&learner->meetings, 1);
     return status == ST_OK ? met : status;
 }
 
 void st_peer_recommendations_part(st_learner *learner) {
-    give_news(learner);
+    queue_update(learner);
     st_redis_sync_resume(learner->unison); /* closing has stopped it */
     st_redis_sync_part(learner->unison);
 }
 
-int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest *contest, st_recommendation recommended[ST_HEARSAY]) {
+int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest *contest,
+                                    st_recommendation recommended[ST_MAX_RECOMMENDATIONS]) {
     winner winners[MOST_WINNERS];
     int32_t count = 0, first = 0, next, found = 0;
     if (learner->unison == NULL) return 0;
     const st_tally key = st_tally_of(&contest->plan, contest->position, st_contest_has_lengths(contest));
-    const st_tally *heard = st_redis_sync_heard(learner->unison, &count, NULL);
-    while (first < count && st_tally_compare_buckets(&heard[first], &key) != 0) first++;
-    const int32_t won = first < count ? find_winners(heard, count, first, &next, winners) : 0;
-    for (; found < won && found < ST_HEARSAY && !st_choice_same(winners[found].choice, &contest->runner); found++)
+    const st_tally *fetched = st_redis_sync_heard(learner->unison, &count, NULL);
+    while (first < count && st_tally_compare_buckets(&fetched[first], &key) != 0) first++;
+    const int32_t won = first < count ? find_winners(fetched, count, first, &next, winners) : 0;
+    for (; found < won && found < ST_MAX_RECOMMENDATIONS && !st_choice_same(winners[found].choice, &contest->runner); found++)
         recommended[found] = (st_recommendation){*winners[found].choice, winners[found].gain};
     return found;
 }

@@ -21,14 +21,15 @@ typedef struct st_recommendation {
 } st_recommendation;
 
 /* Lists the Choices that won on peers in a contest's bucket, by decreasing gain, stopping at the current runner. Returns their count. */
-enum { ST_HEARSAY = 4 };
-int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest *contest, st_recommendation recommended[ST_HEARSAY]);
+enum { ST_MAX_RECOMMENDATIONS = 4 };
+int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest *contest,
+                                    st_recommendation recommended[ST_MAX_RECOMMENDATIONS]);
 
 /*
  * Returns the hint for the bucket that starts at heard[first], and sets *next to the start of the next bucket. The hint is the Choice with
  * the largest gain among those that beat a rival by 5% and lost by as much to none. Its weight is at most that of a tuning table's hint.
  * The weight is 0 if there is no such Choice, or if hints must not change the bucket's plans at run time.
  */
-st_shared_wish st_peer_recommendations_wish(const st_tally *heard, int32_t count, int32_t first, int32_t *next);
+st_shared_wish st_peer_recommendations_wish(const st_tally *fetched, int32_t count, int32_t first, int32_t *next);
 
 #endif

@@ -50,7 +50,7 @@ static const char *last_of(const char *from, const char *end, char sought) {
 }
 
 /* Parses "host" or "host:port". An IPv6 address is in brackets, as in "[::1]:6379". Returns 0 if the text is malformed. */
-static int read_place(const char *from, const char *end, st_redis_address *address) {
+static int read_host_and_port(const char *from, const char *end, st_redis_address *address) {
     const char *host_end = from, *port;
     if (from < end && *from == '[') {
         from++;
@@ -76,7 +76,7 @@ static int read_parts(const char *from, st_redis_address *address) {
         if (!copy_part(colon + 1, at, address->password, sizeof address->password)) return 0;
         from = at + 1;
     }
-    if (!read_place(from, end, address)) return 0;
+    if (!read_host_and_port(from, end, address)) return 0;
     if (end[0] == '\0' || end[1] == '\0') return 1;
     address->database = number_of(end + 1, end + strlen(end), 1000000);
     return address->database >= 0;

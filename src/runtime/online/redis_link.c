@@ -125,15 +125,15 @@ static int make_private(int descriptor) {
     return fcntl(descriptor, F_SETFD, FD_CLOEXEC) == 0 && fcntl(descriptor, F_SETFL, O_NONBLOCK) == 0;
 }
 
-static st_status connect_to(st_redis_link *link, const struct addrinfo *place) {
+static st_status connect_to(st_redis_link *link, const struct addrinfo *endpoint) {
     int error = 0;
     socklen_t size = sizeof error;
-    link->socket = socket(place->ai_family, place->ai_socktype, place->ai_protocol);
+    link->socket = socket(endpoint->ai_family, endpoint->ai_socktype, endpoint->ai_protocol);
     if (link->socket < 0 || !make_private(link->socket)) return st_fail(ST_E_IO, "%s", strerror(errno));
 #ifdef SO_NOSIGPIPE
     (void)setsockopt(link->socket, SOL_SOCKET, SO_NOSIGPIPE, &(int){1}, sizeof(int));
 #endif
-    if (connect(link->socket, place->ai_addr, place->ai_addrlen) == 0) return ST_OK;
+    if (connect(link->socket, endpoint->ai_addr, endpoint->ai_addrlen) == 0) return ST_OK;
     if (errno != EINPROGRESS) return st_fail(ST_E_IO, "%s", strerror(errno));
     const st_status status = wait_for(link, POLLOUT);
     if (status != ST_OK) return status;
@@ -214,16 +214,16 @@ static st_status greet(const st_redis_link *link, const char *first, const char 
 static st_status dial(st_redis_link *link) {
     const st_redis_address *address = &link->address;
     static const char refused[] = "it rejected the user or the password";
-    struct addrinfo *places;
+    struct addrinfo *endpoints;
     char database[16];
-    st_status status = st_name_look_up(address->host, address->port, link->deadline_ns, link->stops[0], &places);
+    st_status status = st_name_look_up(address->host, address->port, link->deadline_ns, link->stops[0], &endpoints);
     if (status != ST_OK) return status;
-    for (const struct addrinfo *place = places; place != NULL; place = place->ai_next) {
-        status = connect_to(link, place);
+    for (const struct addrinfo *endpoint = endpoints; endpoint != NULL; endpoint = endpoint->ai_next) {
+        status = connect_to(link, endpoint);
         if (status == ST_OK) break;
         hang_up(link);
     }
-    freeaddrinfo(places);
+    freeaddrinfo(endpoints);
     if (status == ST_OK && address->password[0] != '\0')
         status = address->user[0] != '\0' ? greet(link, "AUTH", address->user, address->password, refused)
                                           : greet(link, "AUTH", address->password, NULL, refused);
@@ -234,7 +234,7 @@ static st_status dial(st_redis_link *link) {
 
 st_status st_redis_ask(st_redis_link *link, const st_redis_command *command, int64_t *integer) {
     answer got = {.type = 0};
-    char why[ST_MESSAGE_BYTES], place[96];
+    char why[ST_MESSAGE_BYTES], endpoint[96];
     st_status status = ST_OK;
     *integer = 0;
     link->deadline_ns = st_clock_ns() + command->within_ns;
@@ -248,8 +248,8 @@ st_status st_redis_ask(st_redis_link *link, const st_redis_command *command, int
     if (status == ST_OK) return ST_OK;
     hang_up(link);
     st_message_copy(why);
-    st_show_text(place, sizeof place, link->address.host, strlen(link->address.host));
-    return st_fail(status, "Redis at %s, port %s, key \"%s\": %s", place, link->address.port, command->key, why);
+    st_show_text(endpoint, sizeof endpoint, link->address.host, strlen(link->address.host));
+    return st_fail(status, "Redis at %s, port %s, key \"%s\": %s", endpoint, link->address.port, command->key, why);
 }
 
 /* ---- making and ending ------------------------------------------------------------------------------------------------ */

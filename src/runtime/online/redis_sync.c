@@ -144,7 +144,7 @@ void st_redis_sync_give(st_redis_sync *unison, const st_tally tallies[ST_TALLIES
 
 /* ---- hearing ---------------------------------------------------------------------------------------------------------- */
 
-static void hear_number(st_redis_sync *unison, const char *text, size_t length) {
+static void parse_field_value(st_redis_sync *unison, const char *text, size_t length) {
     st_tally *last = &unison->raw[unison->raw_count - 1];
     int64_t number;
     if (!st_tally_number(text, length, &number)) {
@@ -159,9 +159,9 @@ static void hear_number(st_redis_sync *unison, const char *text, size_t length) 
 
 /*
  * Parses the name of a hash field, and appends an entry to `raw`. The name's last letter selects a member of the tally, which is set to 1
- * as a marker; hear_number then replaces the marker with the field's value. Returns 0 if no entry was appended.
+ * as a marker; parse_field_value then replaces the marker with the field's value. Returns 0 if no entry was appended.
  */
-static int hear_name(st_redis_sync *unison, const char *text, size_t length) {
+static int parse_field_name(st_redis_sync *unison, const char *text, size_t length) {
     st_tally tally;
     if (length > 2 && text[0] == 'p' && text[1] == ':') unison->publishers_seen++;
     if (length < 3 || text[length - 2] != ':' || !st_tally_read(text, length - 2, &tally)) return 0;
@@ -181,18 +181,18 @@ static int hear_name(st_redis_sync *unison, const char *text, size_t length) {
 }
 
 /* The state of parsing an HGETALL reply, in which field names and their values alternate. */
-typedef struct listening {
+typedef struct reply_state {
     st_redis_sync *unison;
     int is_number, is_known;
-} listening;
+} reply_state;
 
 static void take(void *user, const char *text, size_t length) {
-    listening *self = user;
+    reply_state *self = user;
     if (self->unison->trouble != ST_OK) return;
     if (!self->is_number)
-        self->is_known = hear_name(self->unison, text, length);
+        self->is_known = parse_field_name(self->unison, text, length);
     else if (self->is_known)
-        hear_number(self->unison, text, length);
+        parse_field_value(self->unison, text, length);
     self->is_number = !self->is_number;
 }
 
@@ -232,19 +232,19 @@ static int32_t merge(st_tally *items, int32_t count) {
     return kept;
 }
 
-static st_status hear(st_redis_sync *unison) {
+static st_status fetch(st_redis_sync *unison) {
     st_status status = ST_OK;
     unison->raw_count = 0;
     unison->publishers_seen = 0;
     for (int32_t position = 0; position < ST_REGISTRY_MOST && status == ST_OK; position++) {
         const char *key = unison->keys[position];
         int64_t items;
-        listening ears = {.unison = unison};
+        reply_state state = {.unison = unison};
         if (key[0] == '\0') continue;
         const char *parts[] = {"HGETALL", key};
         const size_t lengths[] = {7, strlen(key)};
         const st_redis_command command = {
-            .count = 2, .parts = parts, .lengths = lengths, .key = key, .within_ns = answer_ns, .take = take, .user = &ears};
+            .count = 2, .parts = parts, .lengths = lengths, .key = key, .within_ns = answer_ns, .take = take, .user = &state};
         unison->position = position;
         unison->trouble = ST_OK;
         status = st_redis_ask(unison->link, &command, &items);
@@ -282,7 +282,7 @@ st_status st_redis_sync_meet(st_redis_sync *unison) {
     const st_status told = publish(unison, answer_ns);
     st_message_copy(why);
     /* A server that is full, or a replica, refuses news and still answers. */
-    const st_status heard = hear(unison);
+    const st_status heard = fetch(unison);
     unison->has_heard = heard == ST_OK;
     if (told == ST_OK && heard == ST_OK) {
         unison->pause_ns = second_ns;

@@ -37,7 +37,7 @@ typedef struct lines {
  * Splits the text into lines, and parses the learned ones. Every `line` has space for a parsed rule, which makes it large, but even a
  * hand-written program of 4096 statements needs only a few megabytes.
  */
-static st_status cut(lines *all, const char *text, size_t bytes) {
+static st_status split_lines(lines *all, const char *text, size_t bytes) {
     size_t breaks = 2;
     for (size_t i = 0; i < bytes; i++) breaks += text[i] == '\n';
     all->bytes = breaks * (sizeof *all->items + sizeof *all->ages);
@@ -133,7 +133,7 @@ static size_t write_line(const line *item, char text[ST_LEARNED_BYTES]) {
 }
 
 /* Removes the oldest learned lines until the rest are within the limits on lines and bytes. Returns how many were removed. */
-static size_t shed(const lines *all, const st_rule_limits *limits) {
+static size_t drop_oldest(const lines *all, const st_rule_limits *limits) {
     char text[ST_LEARNED_BYTES];
     size_t bytes = 0, kept = all->age_count;
     for (size_t i = 0; i < all->age_count; i++) bytes += write_line(&all->items[all->ages[i].at], text);
@@ -166,7 +166,7 @@ static size_t join(const lines *all, char *to) {
     return used;
 }
 
-static int is_heard(const st_host *host, const char *text, size_t length, st_status *status) {
+static int compiles(const st_host *host, const char *text, size_t length, st_status *status) {
     st_rule_book book = {.count = 0};
     *status = st_rule_book_add(host, &book, "heur.kdsl", 0, text, length);
     st_rule_book_clear(&book);
@@ -180,7 +180,7 @@ static int is_heard(const st_host *host, const char *text, size_t length, st_sta
 static st_status settle(const lines *all, size_t gone, char *to, size_t *length) {
     st_status status;
     *length = join(all, to);
-    while (!is_heard(all->host, to, *length, &status)) {
+    while (!compiles(all->host, to, *length, &status)) {
         if (status == ST_E_MEMORY || gone == all->age_count) return status;
         for (size_t half = (all->age_count - gone + 1) / 2; half > 0; half--) all->items[all->ages[gone++].at].gone = 1;
         *length = join(all, to);
@@ -194,14 +194,14 @@ st_status st_rule_text_edit(const st_host *host, const char *text, size_t bytes,
     *changed = NULL;
     *size = *length = 0;
     *outcome = ST_EDIT_DONE;
-    st_status status = cut(&all, text, bytes);
+    st_status status = split_lines(&all, text, bytes);
     if (status != ST_OK) return status;
     expire(&all, limits, now);
     if (edit->add != NULL) *outcome = add(&all, edit->add, limits, now);
     if (edit->withdraw != NULL) *outcome = withdraw(&all, edit->withdraw, edit->withdrawn);
     if (edit->undo != NULL) *outcome = undo(&all, edit->undo, now);
     list_ages(&all);
-    const size_t gone = shed(&all, limits), most = bytes + (all.age_count + 1) * ST_LEARNED_BYTES;
+    const size_t gone = drop_oldest(&all, limits), most = bytes + (all.age_count + 1) * ST_LEARNED_BYTES;
     char *made = st_allocate(host, most);
     status = made == NULL ? st_fail(ST_E_MEMORY, "no memory for the learned rules") : settle(&all, gone, made, length);
     st_release(host, all.items, all.bytes);

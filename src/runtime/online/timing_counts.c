@@ -40,7 +40,7 @@ st_tally st_tally_of(const st_plan *plan, int32_t position, int has_lengths) {
 }
 
 /* Finds the tally with the same key in the hash table, or inserts one. Returns NULL if all probed slots are taken. */
-static st_tally *place_of(st_tally *tallies, uint32_t capacity, const st_tally *key) {
+static st_tally *find_or_insert(st_tally *tallies, uint32_t capacity, const st_tally *key) {
     uint64_t mixed = 0;
     for (size_t i = 0; i < KEY_BYTES; i += sizeof(int32_t)) {
         uint32_t word;
@@ -58,7 +58,7 @@ static st_tally *place_of(st_tally *tallies, uint32_t capacity, const st_tally *
 
 int st_tally_add(st_tally *tallies, uint32_t capacity, const st_tally *key, double element_ns) {
     const double logarithm = fmax(-most_ln, fmin(most_ln, log(element_ns)));
-    st_tally *tally = place_of(tallies, capacity, key);
+    st_tally *tally = find_or_insert(tallies, capacity, key);
     if (tally == NULL) return 0;
     tally->runs++;
     tally->sum += llrint(logarithm * unit);
@@ -82,7 +82,7 @@ int st_tally_add_pair(st_tally *tallies, uint32_t capacity, const st_tally *key,
     both.rival = leads ? key->choice : *challenger;
     st_evidence_add(&one, leads ? incumbent_ns : challenger_ns, leads ? challenger_ns : incumbent_ns);
     if (one.pairs == 0) return 1;
-    st_tally *tally = place_of(tallies, capacity, &both);
+    st_tally *tally = find_or_insert(tallies, capacity, &both);
     if (tally == NULL) return 0;
     tally->runs++;
     tally->wins += one.wins;

@@ -33,7 +33,7 @@ st_status st_hear_learned(const st_registered *device, const st_device_caps *cap
 #else
 
 /* Compiles the rule that the caller passed in sources->learned. It is not in the rule book, so the program serves only this one plan. */
-static st_status hear_given(const st_sources *sources, st_rule_text *learned) {
+static st_status compile_given(const st_sources *sources, st_rule_text *learned) {
     char text[ST_LEARNED_BYTES];
     const size_t length = st_learned_write(sources->learned, text);
     return st_spiralk_compile(sources->host, text, length, &learned->program, NULL);
@@ -48,7 +48,7 @@ st_status st_hear_learned(const st_registered *device, const st_device_caps *cap
     learned->program = NULL;
     learned->name[0] = '\0';
     learned->before = 0;
-    if (sources->learned_from == ST_LEARNED_GIVEN) return hear_given(sources, learned);
+    if (sources->learned_from == ST_LEARNED_GIVEN) return compile_given(sources, learned);
     if (book->learned.count == 0 || !is_compared(resolved)) return ST_OK;
     /* Look up the bucket first, because that is faster than building the device's key, which a miss does not need. */
     const int32_t place = st_learned_index_look(&book->learned, resolved);
@@ -57,7 +57,7 @@ st_status st_hear_learned(const st_registered *device, const st_device_caps *cap
     for (int has_lengths = sources->has_lengths - skips_own; has_lengths >= 0 && program == NULL; has_lengths--) {
         st_status status = st_device_key(device, caps, sources->identity, key);
         if (status == ST_OK) st_append_form(key, sizeof key, st_form_of(resolved, has_lengths));
-        if (status == ST_OK) status = st_learned_index_hear(&book->learned, place, key, &program, &number);
+        if (status == ST_OK) status = st_learned_index_program(&book->learned, place, key, &program, &number);
         if (status != ST_OK) return status;
     }
     /* Casting away const is safe: the planner only reads the program, as it does the rule book's other programs. */
@@ -74,14 +74,14 @@ void st_hear_end(const st_sources *sources, st_rule_text *learned) {
 
 st_shared_wish st_hear_others(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,
                               const st_sources *sources) {
-    st_shared_wish wish = {.weight = 0};
-    if (sources->wishes == NULL || sources->identity != NULL || !sources->rules->soft) return wish;
+    st_shared_wish hint = {.weight = 0};
+    if (sources->wishes == NULL || sources->identity != NULL || !sources->rules->soft) return hint;
     /*
      * ST_LEARNED_GIVEN means that a new rule is being tested to find its weight. That must ignore the hints from other machines, because
      * the rule also has to work without Redis.
      */
-    if (sources->learned_from == ST_LEARNED_GIVEN || !st_same_hardware(caps, &device->info.caps)) return wish;
-    if (!is_compared(resolved)) return wish;
-    (void)st_wish_board_find(sources->wishes, sources->position, resolved, sources->has_lengths, &wish);
-    return wish;
+    if (sources->learned_from == ST_LEARNED_GIVEN || !st_same_hardware(caps, &device->info.caps)) return hint;
+    if (!is_compared(resolved)) return hint;
+    (void)st_wish_board_find(sources->wishes, sources->position, resolved, sources->has_lengths, &hint);
+    return hint;
 }

@@ -106,8 +106,8 @@ static int names(const char *line, const char *key) {
     return strncmp(device, key, length) == 0 && device[length] == '"';
 }
 
-st_status st_learned_index_hear(const st_learned_index *rules, int32_t place, const char *key, const st_spiralk **program,
-                                int32_t *number) {
+st_status st_learned_index_program(const st_learned_index *rules, int32_t place, const char *key, const st_spiralk **program,
+                                   int32_t *number) {
     const st_learned_place *first = &rules->places[place];
     *program = NULL;
     for (; place < rules->count && is_same_bucket(&rules->places[place], first); place++) {

@@ -42,6 +42,7 @@ int32_t st_learned_index_look(const st_learned_index *rules, const st_rank_reque
  * Searches from entry `place` for the line of a device, whose key is from st_device_key (decide.h). Returns its line number and compiled
  * program, which the index owns. *program is NULL if there is none. Thread-safe. Errors: ST_E_MEMORY.
  */
-st_status st_learned_index_hear(const st_learned_index *rules, int32_t place, const char *key, const st_spiralk **program, int32_t *number);
+st_status st_learned_index_program(const st_learned_index *rules, int32_t place, const char *key, const st_spiralk **program,
+                                   int32_t *number);
 
 #endif

@@ -13,6 +13,7 @@
 #include "spiraltorch/rank.h"
 #include "spiraltorch/status.h"
 
+/* A hint (a "wish" in these names): a Choice that won on other machines, which the planner favors in its bucket. */
 typedef struct st_shared_wish {
     int32_t position;                               /* of the device */
     int32_t kind, bytes, threads, rows, cols, kept; /* as in st_tally */
@@ -20,26 +21,26 @@ typedef struct st_shared_wish {
     double weight; /* applies only if the whole Choice matches */
 } st_shared_wish;
 
-enum { ST_SHARED_WISHES = 512 };
+enum { ST_MAX_PEER_HINTS = 512 };
 
-typedef struct st_wish_list st_wish_list;
+typedef struct st_hint_list st_hint_list;
 
-/* Starts zeroed. */
+/* The published list of hints. Initialize it to zero. */
 typedef struct st_wish_board {
-    st_wish_list *_Atomic list;
+    st_hint_list *_Atomic list;
     _Atomic int32_t readers;
     _Atomic uint32_t edition; /* changes with each list, which invalidates earlier plans */
-    st_wish_list *old;        /* private to the writer */
+    st_hint_list *old;        /* private to the writer */
 } st_wish_board;
 
 /* Publishes a copy of a list, unless its Choices are unchanged. Only one thread may publish. Errors: ST_E_MEMORY. */
-st_status st_wish_board_put(st_wish_board *board, const st_host *host, const st_shared_wish *wishes, int32_t count);
+st_status st_wish_board_put(st_wish_board *board, const st_host *host, const st_shared_wish *hints, int32_t count);
 
 /* Returns the current list. Only for the publishing thread. */
 const st_shared_wish *st_wish_board_present(const st_wish_board *board, int32_t *count);
 
 /* Finds the hint for a resolved request on the device at `position`. Returns 0 if there is none. Thread-safe and non-blocking. */
-int st_wish_board_find(st_wish_board *board, int32_t position, const st_rank_request *resolved, int has_lengths, st_shared_wish *wish);
+int st_wish_board_find(st_wish_board *board, int32_t position, const st_rank_request *resolved, int has_lengths, st_shared_wish *hint);
 
 /* Frees all lists. There must be no readers. */
 void st_wish_board_clear(st_wish_board *board, const st_host *host);

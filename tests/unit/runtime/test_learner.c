@@ -327,7 +327,7 @@ static void evidence_outlives_the_program(void **state) {
         context = NULL;
         if (has_won) break;
     }
-    st_log_ears ears = {.user = &pairs, .pair = count};
+    st_log_callbacks ears = {.user = &pairs, .pair = count};
     st_host host;
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
     assert_int_equal(st_log_read(&host, st_own_json_parser(), NULL, &ears), ST_OK);

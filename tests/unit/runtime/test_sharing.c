@@ -237,7 +237,7 @@ static void what_others_found_is_heard(void **state) {
     assert_int_not_equal(before.tile, 0);
     st_context_destroy(context);
 
-    /* With trials it is the first challenger after the plan's own proposals; and no wish comes while they are under way. */
+    /* With trials it is the first challenger after the plan's own proposals; and no hint arrives while they are under way. */
     setenv("ST_SELF_REWRITE", "1", 1);
     context = open_context();
     const st_contest *contest = NULL;
@@ -457,7 +457,7 @@ static void explanations_name_the_plan_that_runs(void **state) {
 
 /* ---- whole plans ------------------------------------------------------------------------------------------------------ */
 
-/* The plan under rules, where others wish for a Choice. */
+/* Returns the planned Choice, given rules and a hint from other machines. */
 static st_choice plan_with_wish(const char *rules, const st_choice *wished) {
     st_wish_board board = {.list = NULL};
     st_shared_wish wish = {.weight = 0.05};

@@ -118,7 +118,7 @@ static void runs_keep_their_bits(void **state) {
         assert_int_equal(alone, 1);
         st_context_destroy(context);
     }
-    st_log_ears ears = {.user = &pairs, .pair = count};
+    st_log_callbacks ears = {.user = &pairs, .pair = count};
     st_host host;
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
     assert_int_equal(st_log_read(&host, st_own_json_parser(), NULL, &ears), ST_OK);

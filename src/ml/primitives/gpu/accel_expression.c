@@ -45,7 +45,7 @@ typedef struct parser {
 } parser;
 
 /* Records the first problem, and skips the rest of the input so that parsing ends. */
-static void refuse(parser *p, const char *problem) {
+static void reject(parser *p, const char *problem) {
     if (p->problem == NULL) p->problem = problem;
     p->at += strlen(p->at);
 }
@@ -58,15 +58,15 @@ static int accept(parser *p, const char *symbol) {
 }
 
 static void expect(parser *p, const char *symbol) {
-    if (!accept(p, symbol)) refuse(p, "is malformed");
+    if (!accept(p, symbol)) reject(p, "is malformed");
 }
 
 /* Inserts a string at an offset of the text. If it does not fit, only the length grows, which the caller detects as an overflow. */
-static void insert(st_accel_text *text, size_t place, const char *string) {
+static void insert(st_accel_text *text, size_t offset, const char *string) {
     const size_t length = strlen(string);
     if (text->length + length < text->capacity) {
-        memmove(text->bytes + place + length, text->bytes + place, text->length - place + 1);
-        memcpy(text->bytes + place, string, length);
+        memmove(text->bytes + offset + length, text->bytes + offset, text->length - offset + 1);
+        memcpy(text->bytes + offset, string, length);
     }
     text->length += length;
 }
@@ -96,7 +96,7 @@ static int is_named(const char *name, size_t length, const char *candidate) {
 static int parse_binary(parser *p, int lowest);
 
 static int parse_call(parser *p, const char *name, size_t length) {
-    if (strncmp(name, "host_", strlen("host_")) == 0) refuse(p, "runs only on the CPU");
+    if (strncmp(name, "host_", strlen("host_")) == 0) reject(p, "runs only on the CPU");
 
     /* A call of another operator of the list goes to op_NAME, which write_entry defines later. */
     for (int32_t op = 0; op < ST_MAP_COUNT; op++) {
@@ -140,7 +140,7 @@ static int parse_unary(parser *p) {
 
     const int slot = length != 1 ? -1 : *name == 'y' ? ST_OPERAND_Y : *name == 'g' ? ST_OPERAND_G : *name - 'a';
     if (slot < 0 || slot >= ST_ACCEL_OPERANDS) {
-        refuse(p, "is malformed");
+        reject(p, "is malformed");
         return 0;
     }
     p->operands |= 1u << slot;
@@ -166,7 +166,7 @@ static int parse_binary(parser *p, int lowest) {
         insert(p->text, start, "(");
         insert(p->text, start, function != NULL ? function : "");
         st_accel_text_append(p->text, ", ");
-        if (parse_binary(p, operators[i].precedence + 1) != is_test || function == NULL) refuse(p, "mixes numbers and truth values");
+        if (parse_binary(p, operators[i].precedence + 1) != is_test || function == NULL) reject(p, "mixes numbers and truth values");
         st_accel_text_append(p->text, ")");
         is_test |= operators[i].is_test;
     }
@@ -207,13 +207,13 @@ st_status st_accel_expression_text(const st_accel_variant *variant, st_accel_tex
     st_accel_text_append(text, "fn evaluate(%s) -> T { ", has_arguments ? "a: T, b: T, c: T" : "at: Places");
     const size_t body = text->length;
     st_accel_text_append(text, "return ");
-    if (parse_binary(&p, 0) || (*p.at != '\0' && *p.at != ',')) refuse(&p, "is malformed");
+    if (parse_binary(&p, 0) || (*p.at != '\0' && *p.at != ',')) reject(&p, "is malformed");
     st_accel_text_append(text, "; }\n");
 
     /* Only now is it known which operands the expression reads. Insert their loads at the start of the body. */
     for (int slot = 0; slot < ST_ACCEL_OPERANDS && !has_arguments; slot++) {
         if (!(p.operands >> slot & 1)) continue;
-        if (variant->slots[slot].role == ST_ROLE_NONE) refuse(&p, "reads an operand that is missing");
+        if (variant->slots[slot].role == ST_ROLE_NONE) reject(&p, "reads an operand that is missing");
         insert(text, body, loads[slot]);
     }
 
