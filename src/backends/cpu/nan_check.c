@@ -6,17 +6,20 @@
 #include "base/fail.h"
 #include "cpu/rank_job.h"
 
-/* Elements of a split row that are searched for NaN at a time. */
+/* If a row is split among threads, each task searches this many of its elements for NaN. */
 enum { NAN_ELEMENTS = 1 << 15 };
 
-/* The first NaN among `count` elements of a row from `from` on, counted from there. */
+/* Searches columns [from, from + count) of row `number`. Returns the offset of the first NaN from `from`, or `count` if there is none. */
 static size_t find_nan(const struct job *job, int64_t number, size_t from, size_t count) {
     const st_rank_request *request = job->request;
     const char *elements = elements_of(job, number) + (int64_t)from * request->col_stride * (int64_t)job->size;
     return job->kernels->find_nan(&job->near_order, elements, (ptrdiff_t)request->col_stride, count);
 }
 
-/* Lowers job->nan_row to this row where it has a NaN among these elements, unless a lower one is known. */
+/*
+ * Atomically lowers job->nan_row to `number` if that row has a NaN in columns [from, from + count). Skips the search if this row or an
+ * earlier one is already known to have a NaN.
+ */
 static void note_nan(struct job *job, int64_t number, size_t from, size_t count) {
     int64_t lowest = atomic_load_explicit(&job->nan_row, memory_order_relaxed);
     if (number >= lowest || find_nan(job, number, from, count) == count) return;

@@ -13,7 +13,7 @@
 struct job {
     const st_rank_request *request;
     const st_rank_buffers *buffers;
-    const st_group_rows *groups; /* the rows; NULL: they lie row_stride apart */
+    const st_group_rows *groups; /* rows of varying length; NULL if the rows start row_stride elements apart */
     const st_cpu_kernels *kernels;
     st_cpu_shape shape;
     st_cpu_room room;
@@ -22,22 +22,28 @@ struct job {
     st_trace *trace; /* the calling thread's, or NULL */
     int64_t width, rows_per_item, items;
     st_batching batching;
-    size_t size, index_size; /* bytes of an element, and of an index in the output */
-    _Atomic int64_t nan_row; /* lowest row with a NaN so far; INT64_MAX */
-    /* Rows that are not split: what all have in common, where they are of one length. Else the row that is split now. */
+    size_t size, index_size; /* the sizes in bytes of one input element and of one output index */
+    _Atomic int64_t nan_row; /* the lowest row number in which a NaN has been found so far; INT64_MAX if there is none */
+
+    /*
+     * If each row is ranked by one thread and all rows have the same length, `row` and `selection` hold the setup that they share. If rows
+     * are split among threads, `row` describes the one that is being processed.
+     */
     st_cpu_row row;
     st_cpu_selection selection;
-    size_t lo, hi;
-    int64_t position;
-    char *window; /* its entries, in parts that follow each other */
-    size_t count;
-    int parts, half; /* half: the parts on each side of the present division */
+
+    /* The state of the current split row. */
+    size_t lo, hi;    /* the wanted ranks are [lo, hi), counted from the nearer end of the order */
+    int64_t position; /* the row's position in the row list */
+    char *window;     /* the selected entries, which are divided into `parts` consecutive parts for a parallel sort */
+    size_t count;     /* the number of those entries */
+    int parts, half;  /* half: the number of parts on each side of the current partitioning step */
     const st_key_ranges *ranges;
 };
 
 /*
- * The lists were checked, but another thread may have changed them since: each number is read once, and kept within the
- * input.
+ * Returns the row number at a position of the row list. The caller's row list and lengths were validated, but another thread may have
+ * changed them since. This function and length_of therefore read each value only once, and replace one that is out of range with 0.
  */
 static inline int64_t row_at(const struct job *job, int64_t position) {
     if (job->buffers->row_list == NULL) return position;

@@ -10,15 +10,22 @@
 
 /* ---- Transposing ---- */
 
+enum {
+    SQUARE_BYTES = 16,       /* the width of a square that is transposed in registers */
+    PREFETCH_LINE_BYTES = 64 /* a cache line */
+};
+
 /*
  * Transposes 16 bytes of as many rows as a vector has lanes. Each 16 bytes of the registers hold one square, and log2(side) perfect
  * shuffles transpose all squares at once. Strides are in bytes.
  */
 INLINE void transpose_squares(size_t size, const char *from, ptrdiff_t from_stride, char *to, ptrdiff_t to_stride) {
-    const int side = (int)(16 / size);
-    vec v[16], zipped[16];
+    const int side = (int)(SQUARE_BYTES / size);
+    vec v[SQUARE_BYTES], zipped[SQUARE_BYTES];
+
 #pragma GCC unroll 16
     for (int i = 0; i < side; i++) v[i] = v_load_pieces(from + i * from_stride, side * from_stride);
+
 #pragma GCC unroll 4
     for (int round = 0; round < __builtin_ctz((unsigned)side); round++) {
 #pragma GCC unroll 16
@@ -26,31 +33,44 @@ INLINE void transpose_squares(size_t size, const char *from, ptrdiff_t from_stri
 #pragma GCC unroll 16
         for (int i = 0; i < side; i++) v[i] = zipped[i];
     }
+
 #pragma GCC unroll 16
     for (int i = 0; i < side; i++) v_store(to + i * to_stride, v[i]);
 }
 
 INLINE void prefetch_bytes(uintptr_t address, size_t bytes) {
-    for (size_t at = 0; at < bytes; at += 64) __builtin_prefetch((const void *)(address + at), 0, 2);
+    for (size_t at = 0; at < bytes; at += PREFETCH_LINE_BYTES) __builtin_prefetch((const void *)(address + at), 0, 2);
 }
 
 /* Short rows are too many streams for the hardware to prefetch. Dense ones are requested in memory order, and others row by row. */
 INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size_t rows, size_t cols, char *to, ptrdiff_t to_stride) {
-    enum { BYTES_AHEAD = 2048, ROWS_AHEAD = 32, MAX_SPARSE_BYTES = 256 };
-    const size_t lanes = VECTOR_BYTES / size, side = 16 / size;
-    const int is_dense = (size_t)from_stride <= 2 * cols, is_sparse = !is_dense && cols * size <= MAX_SPARSE_BYTES;
+    enum {
+        BYTES_AHEAD = 2048,    /* the prefetch distance for dense rows, whose gaps are no longer than the rows */
+        ROWS_AHEAD = 32,       /* the prefetch distance for other rows */
+        MAX_SPARSE_BYTES = 256 /* longer ones of those are left to the hardware */
+    };
+    const size_t lanes = VECTOR_BYTES / size;
+    const size_t side = SQUARE_BYTES / size;
+    const int is_dense = (size_t)from_stride <= 2 * cols;
+    const int is_sparse = !is_dense && cols * size <= MAX_SPARSE_BYTES;
     from_stride *= (ptrdiff_t)size;
     to_stride *= (ptrdiff_t)size;
+
+    /* A matrix that is too small for the squares is copied one element at a time. */
     if (rows < lanes || cols < side) {
         for (size_t col = 0; col < cols; col++)
             for (size_t row = 0; row < rows; row++)
                 memcpy(to + (ptrdiff_t)col * to_stride + row * size, from + (ptrdiff_t)row * from_stride + col * size, size);
         return;
     }
+
     for (size_t next_row = 0; next_row < rows; next_row += lanes) { /* the last squares overlap the ones before them */
         const size_t row = next_row + lanes <= rows ? next_row : rows - lanes;
-        const uintptr_t start = (uintptr_t)(from + (ptrdiff_t)row * from_stride), step = (uintptr_t)from_stride;
-        for (size_t i = 0; i < (is_sparse ? lanes : 0); i++) prefetch_bytes(start + (ROWS_AHEAD + i) * step, cols * size + 63);
+        const uintptr_t start = (uintptr_t)(from + (ptrdiff_t)row * from_stride);
+        const uintptr_t step = (uintptr_t)from_stride;
+        for (size_t i = 0; i < (is_sparse ? lanes : 0); i++)
+            prefetch_bytes(start + (ROWS_AHEAD + i) * step, cols * size + (PREFETCH_LINE_BYTES - 1));
+
         for (size_t next_col = 0; next_col < cols; next_col += side) {
             const size_t col = next_col + side <= cols ? next_col : cols - side;
             if (is_dense) prefetch_bytes(start + lanes * step + BYTES_AHEAD + next_col * VECTOR_BYTES, side * VECTOR_BYTES);
@@ -69,6 +89,19 @@ INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size
         to[i] = (expression);                                                                                                              \
     }
 
+/* The fields of floating-point formats. Both 16-bit formats have the same sign bit. */
+static const uint32_t SIGN_OF_16 = 0x8000;
+static const uint32_t MAGNITUDE_OF_16 = 0x7fff;
+static const uint32_t EXPONENT_OF_F16 = 0x7c00;
+static const uint32_t TOP_EXPONENT_OF_F32 = 0x70000000; /* the three exponent bits that float16 lacks */
+enum {
+    F16_TO_F32_SHIFT = 13,     /* float32 has this many more significand bits than float16 */
+    SIGN_TO_F64_SHIFT = 48,    /* from the sign bit of 16 bits to that of 64 */
+    F64_SIGNIFICAND_BITS = 52, /* as stored, without the implicit 1 */
+    F64_EXPONENT_MASK = 0x7ff,
+    F64_BIAS = 1023
+};
+
 static void widen(st_dtype dtype, const void *restrict elements, size_t count, uint32_t *restrict to) {
     switch (dtype) {
         case ST_I8: CONVERT(int8_t, (uint32_t)(int32_t)x) break;
@@ -76,7 +109,10 @@ static void widen(st_dtype dtype, const void *restrict elements, size_t count, u
         case ST_I16: CONVERT(int16_t, (uint32_t)(int32_t)x) break;
         case ST_U16: CONVERT(uint16_t, x) break;
         case ST_BF16: CONVERT(uint16_t, (uint32_t)x << 16) break;
-        default: CONVERT(uint16_t, (x & 0x8000U) << 16 | (x & 0x7fffU) << 13 | ((x & 0x7c00U) == 0x7c00U ? 0x70000000U : 0)) break;
+        default: /* float16. The exponent keeps its bias, which preserves the order. Infinity and NaN get the largest exponent. */
+            CONVERT(uint16_t, (x & SIGN_OF_16) << 16 | (x & MAGNITUDE_OF_16) << F16_TO_F32_SHIFT |
+                                  ((x & EXPONENT_OF_F16) == EXPONENT_OF_F16 ? TOP_EXPONENT_OF_F32 : 0))
+            break;
     }
 }
 
@@ -92,7 +128,7 @@ INLINE uint64_t bits_of_double(double value) {
     return bits;
 }
 
-INLINE double power_of_two(int exponent) { return double_of_bits((uint64_t)(1023 + exponent) << 52); }
+INLINE double power_of_two(int exponent) { return double_of_bits((uint64_t)(F64_BIAS + exponent) << F64_SIGNIFICAND_BITS); }
 
 /* Converts bits - bias with one rounding. Each half is made exact by placing it in the significand of a power of two. */
 INLINE double double_of_integer(uint64_t bits, double bias) {
@@ -102,16 +138,21 @@ INLINE double double_of_integer(uint64_t bits, double bias) {
 
 /* Infinity and NaN become the finite numbers that the format would have with one more exponent, which narrow_of_double reverses. */
 INLINE double double_of_narrow(uint64_t bits, const st_narrow_format *format) {
-    return double_of_bits((bits & 0x8000U) << 48 | (bits & 0x7fffU) << (52 - format->mantissa)) * power_of_two(1023 - format->greatest);
+    return double_of_bits((bits & SIGN_OF_16) << SIGN_TO_F64_SHIFT | (bits & MAGNITUDE_OF_16)
+                                                                         << (F64_SIGNIFICAND_BITS - format->mantissa)) *
+           power_of_two(F64_BIAS - format->greatest);
 }
 
 /* Adding a large power of two rounds the magnitude to the format's spacing. */
 INLINE uint16_t narrow_of_double(double value, const st_narrow_format *format) {
     const uint64_t bits = bits_of_double(value);
-    const int64_t exponent = (int64_t)(bits >> 52 & 0x7ff), least = 1023 + format->least;
-    const double shifter = double_of_bits((uint64_t)((exponent < least ? least : exponent) + 52 - format->mantissa) << 52);
-    const double scaled = (fabs(value) + shifter - shifter) * power_of_two(format->greatest - 1023);
-    return (uint16_t)((bits >> 48 & 0x8000U) | bits_of_double(scaled) >> (52 - format->mantissa));
+    const int64_t exponent = (int64_t)(bits >> F64_SIGNIFICAND_BITS & F64_EXPONENT_MASK);
+    const int64_t least = F64_BIAS + format->least;
+
+    const double shifter =
+        double_of_bits((uint64_t)((exponent < least ? least : exponent) + F64_SIGNIFICAND_BITS - format->mantissa) << F64_SIGNIFICAND_BITS);
+    const double scaled = (fabs(value) + shifter - shifter) * power_of_two(format->greatest - F64_BIAS);
+    return (uint16_t)((bits >> SIGN_TO_F64_SHIFT & SIGN_OF_16) | bits_of_double(scaled) >> (F64_SIGNIFICAND_BITS - format->mantissa));
 }
 
 static void to_doubles(st_dtype dtype, const void *restrict elements, size_t count, double *restrict to) {
@@ -140,17 +181,25 @@ static void to_narrow_floats(st_dtype dtype, const double *restrict elements, si
 
 /* ---- Interpolating ---- */
 
-enum { DOUBLE_LANES = VECTOR_BYTES / 8, CHUNK = 128 };
+enum {
+    DOUBLE_LANES = VECTOR_BYTES / 8,
+    CHUNK = 128 /* elements that are converted to doubles at a time */
+};
 
 /* The formula of st_quantile_between for finite numbers. *is_special gets the lanes with a magnitude of `limit` or more. */
 INLINE vec interpolate_vector(vec below, vec above, vec weight, vec limit, vec *is_special) {
-    const vec_f64 a = (vec_f64)below, b = (vec_f64)above, w = (vec_f64)weight, span = b - a;
+    const vec_f64 a = (vec_f64)below;
+    const vec_f64 b = (vec_f64)above;
+    const vec_f64 w = (vec_f64)weight;
+    const vec_f64 span = b - a;
+
     const vec between = v_select((vec)(w < 0.5), (vec)(a + span * w), (vec)(b - span * (1 - w)));
     *is_special |= (v_at_most(ST_F64, limit, (vec)-a) | v_at_most(ST_F64, limit, above)) & (vec)(w > 0);
     return v_select((vec)(w == 1), above, v_select((vec)(a < b) & (vec)(w > 0), between, below));
 }
 
-/* Magnitudes from which on that formula may not apply: infinities, differences that overflow, and integers that a double rounds. */
+/* Returns the least magnitude at which that formula may fail: for infinities, differences that overflow, or integers that a double rounds.
+ */
 INLINE double special_magnitude(st_dtype dtype) {
     return dtype == ST_F16 ? 0x1p16 : dtype == ST_BF16 ? 0x1p128 : dtype == ST_I64 || dtype == ST_U64 ? 0x1p53 : 0x1p1023;
 }
@@ -163,12 +212,15 @@ typedef struct chunk {
     double a[CHUNK], b[CHUNK]; /* below and above as doubles */
 } chunk;
 
+/* Recomputes, with scalar code, the results that interpolate between elements of a special magnitude. */
 static void redo_special(st_dtype dtype, size_t size, const chunk *part) {
     const double limit = special_magnitude(dtype);
     for (size_t i = 0; i < part->count; i++) {
         const double weight = part->weights[i];
         if (!((-part->a[i] >= limit) | (part->b[i] >= limit)) || weight == 0 || weight == 1) continue;
-        const char *below = part->below + i * size, *above = part->above + i * size;
+
+        const char *below = part->below + i * size;
+        const char *above = part->above + i * size;
         if (dtype == ST_I64 || dtype == ST_U64) {
             const double result = st_interpolate_integers(dtype == ST_I64, load_lane(8, below), load_lane(8, above), weight);
             memcpy(part->results + i * size, &result, sizeof result);
@@ -179,25 +231,31 @@ static void redo_special(st_dtype dtype, size_t size, const chunk *part) {
 }
 
 static void interpolate_chunk(st_dtype dtype, size_t size, chunk *part) {
-    const size_t count = part->count, whole = count / DOUBLE_LANES * DOUBLE_LANES;
+    const size_t count = part->count;
+    const size_t whole = count / DOUBLE_LANES * DOUBLE_LANES;
     const vec limit = v_splat(8, bits_of_double(special_magnitude(dtype)));
     const double *const weights = part->weights;
     double unrounded[CHUNK];
     const int is_rounded = dtype == ST_F32 || dtype == ST_F16 || dtype == ST_BF16;
     double *const to = is_rounded ? unrounded : (double *)(void *)part->results;
     vec is_special = v_zero();
+
+    /* Interpolate as doubles: whole vectors first, and then the rest through the same code, one at a time. */
     to_doubles(dtype, part->below, count, part->a);
     to_doubles(dtype, part->above, count, part->b);
     for (size_t i = 0; i < whole; i += DOUBLE_LANES)
         v_store(to + i, interpolate_vector(v_load(part->a + i), v_load(part->b + i), v_load(weights + i), limit, &is_special));
     for (size_t i = whole; i < count; i++) {
-        const vec below = v_splat(8, bits_of_double(part->a[i])), above = v_splat(8, bits_of_double(part->b[i]));
+        const vec below = v_splat(8, bits_of_double(part->a[i]));
+        const vec above = v_splat(8, bits_of_double(part->b[i]));
         to[i] = ((vec_f64)interpolate_vector(below, above, v_splat(8, bits_of_double(weights[i])), limit, &is_special))[0];
     }
+
     if (dtype == ST_F32)
         to_floats(unrounded, count, (float *)(void *)part->results);
     else if (is_rounded)
         to_narrow_floats(dtype, unrounded, count, (uint16_t *)(void *)part->results);
+
     if (v_any(is_special)) redo_special(dtype, size, part);
 }
 
@@ -206,7 +264,9 @@ static void interpolate(st_dtype dtype, const void *below, const void *above, co
         to_doubles(dtype, below, count, results);
         return;
     }
-    const size_t size = (size_t)st_dtype_size(dtype), result_size = (size_t)st_dtype_size(st_quantile_dtype(dtype, ST_QUANTILE_LINEAR));
+
+    const size_t size = (size_t)st_dtype_size(dtype);
+    const size_t result_size = (size_t)st_dtype_size(st_quantile_dtype(dtype, ST_QUANTILE_LINEAR));
     chunk part;
     for (size_t first = 0; first < count; first += CHUNK) {
         part.below = (const char *)below + first * size;
@@ -227,7 +287,9 @@ INLINE double load_float(st_dtype type, const char *from) {
 
 /* Replaces a result by `below` where the elements are equal or NaN. Returns the lanes whose result is otherwise not finite. */
 INLINE vec keep_equal(st_dtype type, const char *below, const char *above, char *results) {
-    const vec a = v_load(below), result = v_load(results), differ = v_less(type, a, v_load(above));
+    const vec a = v_load(below);
+    const vec result = v_load(results);
+    const vec differ = v_less(type, a, v_load(above));
     v_store(results, v_select(differ, result, a));
     const vec difference = type == ST_F32 ? (vec)((vec_f32)result - (vec_f32)result) : (vec)((vec_f64)result - (vec_f64)result);
     return differ & v_is_nan(type, difference);
@@ -236,17 +298,24 @@ INLINE vec keep_equal(st_dtype type, const char *below, const char *above, char 
 /* With one weight, both forms of the formula are the nearer element plus a multiple of the difference. */
 INLINE void interpolate_floats_evenly(st_dtype type, const char *restrict below, const char *restrict above, double weight, size_t count,
                                       char *restrict results) {
-    const size_t size = lane_size(type), bytes = count * size;
+    const size_t size = lane_size(type);
+    const size_t bytes = count * size;
     const char *const nearer = weight < 0.5 ? below : above;
     const double factor = weight < 0.5 ? weight : -(1 - weight);
+
+    /* Apply the formula to all elements, in a loop that the compiler vectorizes. */
     for (size_t at = 0; at < bytes; at += size) {
         const double result = load_float(type, nearer + at) + (load_float(type, above + at) - load_float(type, below + at)) * factor;
         const float single = (float)result;
         memcpy(results + at, type == ST_F32 ? (const void *)&single : &result, size);
     }
+
+    /* Correct the results for equal elements and NaN, a vector at a time. */
     vec is_special = v_zero();
     for (size_t at = 0; at + VECTOR_BYTES <= bytes; at += VECTOR_BYTES)
         is_special |= keep_equal(type, below + at, above + at, results + at);
+
+    /* Scalar code corrects the elements after the last whole vector, or all of them if some result was not finite. */
     for (size_t at = v_any(is_special) ? 0 : bytes - bytes % VECTOR_BYTES; at < bytes; at += size) {
         if (!(load_float(type, below + at) < load_float(type, above + at)))
             memcpy(results + at, below + at, size);
@@ -262,6 +331,7 @@ static void interpolate_integers_evenly(st_dtype dtype, const char *below, const
     const double factor = weight < 0.5 ? weight : -(1 - weight);
     double a[CHUNK], b[CHUNK];
     const double *const nearer = weight < 0.5 ? a : b;
+
     for (size_t first = 0; first < count; first += CHUNK) {
         const size_t some = st_min(count - first, CHUNK);
         to_doubles(dtype, below + first * size, some, a);
@@ -272,6 +342,7 @@ static void interpolate_integers_evenly(st_dtype dtype, const char *below, const
 
 static int interpolate_evenly(st_dtype dtype, const void *below, const void *above, double weight, size_t count, void *results) {
     if (!(weight > 0 && weight < 1)) return 0;
+
     switch (dtype) {
         case ST_F32: interpolate_floats_evenly(ST_F32, below, above, weight, count, results); return 1;
         case ST_F64: interpolate_floats_evenly(ST_F64, below, above, weight, count, results); return 1;

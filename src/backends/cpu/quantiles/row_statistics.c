@@ -11,8 +11,10 @@
 #include "rank/element_bits.h"
 #include "spiraltorch/rank.h"
 
-/* Elements that are looked at together; rows of so few are sorted. */
-enum { CHUNK = 512, FEW = 128 };
+enum {
+    CHUNK = 512, /* elements that are processed at a time, in a buffer on the stack */
+    FEW = 128    /* rows of up to this many elements are simply sorted */
+};
 
 st_row_ranker st_row_ranker_of(const st_cpu_kernels *table, const st_pickers *pickers, st_dtype dtype, int32_t nan_rule) {
     const size_t size = (size_t)st_dtype_size(dtype);
@@ -30,10 +32,13 @@ static size_t count_keys(const st_row_ranker *ranker, const st_ranked_row *row, 
     return ranker->kernels->count(order, row->elements, row->stride, row->cols, low, high);
 }
 
-/* Picks [first, last) share a key that stands for different elements: the lowest index comes first. */
-static void write_equals(const st_row_ranker *ranker, const st_ranked_row *row, size_t first, size_t last) {
+/*
+ * Writes results [first, last), which all have the key of zero or all that of NaN. Such a key does not determine the element's bits, so
+ * the elements are looked up in the row. As in a stable sort, equal keys rank in the order of their columns.
+ */
+static void write_ties(const st_row_ranker *ranker, const st_ranked_row *row, size_t first, size_t last) {
     const uint64_t key = row->found[first], zero = ranker->order.flip;
-    if (key == zero) { /* as a rule all zeros are alike */
+    if (key == zero) { /* usually all zeros of a row have the same sign, which makes the lookup unnecessary */
         const size_t minus = count_keys(ranker, row, &ranker->as_bits, ranker->order.negative_zero, ranker->order.negative_zero);
         const uint64_t bits = minus == 0 ? 0 : ranker->order.negative_zero;
         for (size_t i = first; i < last; i++) st_store_bits(ranker->size, bits, row->values + i * ranker->size);
@@ -63,7 +68,7 @@ static void write_values(const st_row_ranker *ranker, const st_ranked_row *row) 
         if (!is_float || (key != ranker->order.flip && key != ranker->order.nan_key)) continue;
         const size_t first = i;
         while (i + 1 < wanted && row->found[i + 1] == key) i++;
-        write_equals(ranker, row, first, i + 1);
+        write_ties(ranker, row, first, i + 1);
     }
 }
 

@@ -10,7 +10,8 @@
 typedef struct st_row_ranker {
     const st_cpu_kernels *kernels;
     st_pickers pickers;
-    st_order order, as_bits; /* as_bits: elements as unsigned integers, so that -0 can be told from 0 */
+    st_order order;   /* the ascending order of the dtype, in which -0 and +0 tie */
+    st_order as_bits; /* orders the elements' bits as unsigned integers, which distinguishes -0 from +0 */
     size_t size;
 } st_row_ranker;
 

@@ -12,8 +12,10 @@
 #include "cpu/run.h"
 #include "rank/element_number.h"
 
-/* Elements that make sharing rows out worth waking another thread, and those of an item. */
-enum { LEAST_SHARED = 1 << 15, ITEM_ELEMENTS = 1 << 13 };
+enum {
+    LEAST_SHARED = 1 << 15, /* a job needs about this many elements to make waking another thread worthwhile */
+    ITEM_ELEMENTS = 1 << 13 /* a thread takes rows with about this many elements at a time */
+};
 
 struct job {
     const st_order_statistics_request *request;
@@ -23,9 +25,13 @@ struct job {
     st_wanted_rows rows;
     st_row_ranker ranker;
     char *scratch;
-    size_t found_at, keys_at, worker_bytes; /* a worker's scratch: its row's ranks, what is found there, the row's keys */
+    /*
+     * Each worker has worker_bytes of scratch memory, with three arrays: the requested ranks at byte 0, the keys found for those ranks at
+     * byte found_at, and the keys of the whole row at byte keys_at.
+     */
+    size_t found_at, keys_at, worker_bytes;
     int64_t rows_per_item;
-    _Atomic int64_t nan_row; /* lowest row with a NaN so far; INT64_MAX */
+    _Atomic int64_t nan_row; /* the lowest row number in which a NaN has been found so far; INT64_MAX if there is none */
 };
 
 static void note_nan(struct job *job, int64_t number) {
@@ -42,7 +48,10 @@ static size_t find_nan(const struct job *job, int64_t number) {
     return ranker->kernels->find_nan(&ranker->order, row_at(job, number), (ptrdiff_t)job->request->col_stride, (size_t)job->request->cols);
 }
 
-/* Ranks were checked, but another thread may have changed them since: each is read once, and kept where it does no harm. */
+/*
+ * Copies the requested ranks of row `number`. They were validated, but another thread may have changed them since. Each is therefore read
+ * only once, and clamped so that the copy is ascending and within [0, cols).
+ */
 static void copy_ranks(const struct job *job, int64_t number, int64_t *to) {
     const int64_t *from = job->ranks + number * job->request->ranks_stride, cols = job->request->cols;
     int64_t before = 0;
@@ -83,7 +92,7 @@ static void rank_rows(void *argument, int64_t item, int32_t worker) {
     }
 }
 
-/* Bytes of a worker's scratch, a multiple of 64; 0 where they overflow. */
+/* Sets the layout of a worker's scratch memory. Returns its size in bytes, a multiple of 64, or 0 if the size overflows. */
 static size_t lay_out(struct job *job) {
     size_t ranks, keys;
     if (!st_multiply_size((size_t)job->request->count, 8, &ranks) || !st_add_size(ranks, 63, &ranks)) return 0;

@@ -18,8 +18,9 @@
 enum { BLOCK = 128, UNROLLED = 8 };
 
 /*
- * Where a division writes: up from left + below, and down from right + below. `right` falls by each key that is spread, and `below` counts
- * those below the pivot, so that is all there is to add up.
+ * The write positions of a partition. The next key below the pivot goes to left[below], and the next other key to right[below - 1], so the
+ * two sides grow toward each other. Every key decrements `right`, and a key below the pivot also increments `below`. Thus `below` is the
+ * only counter that depends on the comparisons.
  */
 struct ends {
     KEY *left, *right;
@@ -39,8 +40,8 @@ INLINE void spread_vector(VECTOR v, VECTOR pivots, struct ends *ends) {
 }
 
 /*
- * Spreads keys in the order in which they lie. Each is written only once it has been read, so `left` may be `from`: what
- * has been written is never more than what has been read.
+ * Partitions `count` keys into the two ends, reading them from first to last. The lower side may overwrite the input (`left` may equal
+ * `from`), because it never grows faster than keys are read.
  */
 INLINE void sweep_up(const KEY *from, size_t count, KEY pivot, struct ends *ends_of_caller) {
     const VECTOR pivots = vector_of(pivot);
@@ -58,7 +59,7 @@ INLINE void sweep_up(const KEY *from, size_t count, KEY pivot, struct ends *ends
     *ends_of_caller = ends;
 }
 
-/* The same from the last to the first: the right may be where they end. */
+/* Like sweep_up, but reads the keys from last to first. Here the upper side may overwrite the input (`right` may equal from + count). */
 INLINE void sweep_down(const KEY *from, size_t count, KEY pivot, struct ends *ends_of_caller) {
     const VECTOR pivots = vector_of(pivot);
     struct ends ends = *ends_of_caller;
@@ -76,9 +77,11 @@ INLINE void sweep_down(const KEY *from, size_t count, KEY pivot, struct ends *en
 }
 
 /*
- * Moves the keys below the pivot to the front; returns how many. count >= 2 * BLOCK. A block of each end is held back
- * first: of these two blocks of room at least one is at the end where the next block is not read, and none is needed at
- * the other.
+ * Partitions the keys in place: moves those below the pivot to the front, and returns their number. Requires count >= 2 * BLOCK.
+ *
+ * The first and the last block are saved in a buffer and partitioned last, which leaves two blocks of free space in the array. Each step
+ * reads a block from the end that has less free space. The other end then has at least one free block, enough for all these keys. The end
+ * that is being read needs no free space, because it overwrites only keys that have been read.
  */
 static size_t divide_in_place(KEY *keys, size_t count, KEY pivot) {
     ST_INVARIANT(count >= 2 * BLOCK);
