@@ -7,7 +7,10 @@
 #include "base/min_max.h"
 #include "delimited/scalar_records.h"
 
-/* Covers the common combining marks, East Asian scripts and emoji. A row with other such characters is out of line, and gets a note. */
+/*
+ * Returns how many terminal cells a code point takes: 0, 1 or 2. The table covers only the common combining marks, East Asian scripts and
+ * emoji. A row with other zero-width or wide characters appears misaligned, which produces a note.
+ */
 static uint32_t terminal_width(uint32_t code) {
     static const struct {
         uint32_t first, last, width;
@@ -67,24 +70,27 @@ int st_has_padding(const char *text, size_t length) {
 typedef struct cursor {
     const char *text;
     size_t length, at;
-    uint32_t place;
+    uint32_t offset;
     int padding;
 } cursor;
 
-/* Returns the offset of a place, or the length of a shorter row. Places must be asked for from left to right. */
-static inline size_t seek(cursor *row, uint32_t place) {
-    if (row->padding == ST_PAD_BYTES) return st_min(place, row->length);
+/* Converts a layout offset to a byte offset in the row, or returns the row's length if it is shorter. The cursor only moves forward. */
+static inline size_t seek(cursor *row, uint32_t offset) {
+    if (row->padding == ST_PAD_BYTES) return st_min(offset, row->length);
     while (row->at < row->length) {
         size_t next = row->at;
         const uint32_t width = st_aligned_step(row->padding, row->text, row->length, &next);
-        if (row->place >= place && width > 0) break;
-        row->place += width;
+        if (row->offset >= offset && width > 0) break;
+        row->offset += width;
         row->at = next;
     }
     return row->at;
 }
 
-/* Finds where a column begins: in the longest run of spaces in its gutter. Without one, returns 0, and the word there is the column's. */
+/*
+ * Sets *cut to the byte offset at which the row is split before `column`, which is in the longest run of spaces in the column's gutter. If
+ * a word fills the whole gutter, gives that word to `column` and returns 0. Otherwise returns 1.
+ */
 static int find_cut(cursor *row, const st_aligned_column *column, size_t *cut) {
     const size_t first = seek(row, column->gutter), end = seek(row, column->gutter_end);
     size_t run = 0, longest = 0;
@@ -100,27 +106,30 @@ static int find_cut(cursor *row, const st_aligned_column *column, size_t *cut) {
     return longest > 0;
 }
 
-/* A cell that is too wide moves those behind it, so all columns up to the wanted one must be in line, and the next one too. */
+/*
+ * Gets the cell of column `wanted`, and returns whether the row is aligned there. A cell that is too wide pushes all later cells to the
+ * right, so this checks every column up to `wanted`, and the next one too.
+ */
 static int cut_cell(const st_alignment *alignment, int64_t wanted, cursor row, const char **text, size_t *length) {
-    int is_in_line = 1;
+    int is_aligned = 1;
     size_t cut = 0;
-    if (alignment->has_margin) is_in_line = find_cut(&row, alignment->columns, &cut);
+    if (alignment->has_margin) is_aligned = find_cut(&row, alignment->columns, &cut);
     for (int64_t at = 0; at < alignment->count && at <= wanted + 1; at++) {
         const st_aligned_column *const column = &alignment->columns[at];
         const size_t from = cut, start = seek(&row, column->start), end = seek(&row, column->end);
         cut = row.length;
-        if (at + 1 < alignment->count) is_in_line &= find_cut(&row, column + 1, &cut);
+        if (at + 1 < alignment->count) is_aligned &= find_cut(&row, column + 1, &cut);
         if (cut < from) cut = from;
         const char *cell = row.text + from;
         size_t size = cut - from;
         st_trim_blanks(&cell, &size);
         const int sides = st_sides(cell == row.text + start, cell + size == row.text + end);
-        is_in_line &= size == 0 || column->sides == 0 || (sides & column->sides) != 0;
+        is_aligned &= size == 0 || column->sides == 0 || (sides & column->sides) != 0;
         if (at != wanted) continue;
         *text = cell;
         *length = size;
     }
-    return is_in_line;
+    return is_aligned;
 }
 
 static int is_plain_number(const char *text, const char *end) {
@@ -128,13 +137,17 @@ static int is_plain_number(const char *text, const char *end) {
     return text == end;
 }
 
-/* Whether a row was added without padding, as "ann 7 9". It may be so short that it lies within one column. */
+/*
+ * Whether a row was written with single spaces and no padding, such as "ann 7 9" appended to an aligned table. Such a row may be short
+ * enough to fit in the first column, where it would pass for one cell.
+ */
 static int is_unpadded_row(const st_alignment *alignment, const char *text, size_t length) {
     if (st_has_padding(text, length)) return 0;
     const int64_t words = st_count_words(text, length);
     if (words != alignment->count) return words > alignment->count && length <= alignment->columns[alignment->count - 1].start;
     if (words > 2) return 1;
-    const char *const space = memchr(text, ' ', length); /* two words may also be one cell, as a date and a time are */
+    /* Two words may also be one cell, such as a date and a time, so require one of them to be a plain number. */
+    const char *const space = memchr(text, ' ', length);
     return space != NULL && (is_plain_number(text, space) || is_plain_number(space + 1, text + length));
 }
 
@@ -143,7 +156,10 @@ int st_aligned_cell(const st_alignment *alignment, int64_t column, const char **
     while (row.length > 0 && st_is_blank(row.text[row.length - 1])) row.length--;
     const int may_fit = memchr(row.text, '\t', row.length) == NULL && !is_unpadded_row(alignment, *text, *length);
     if (st_is_ascii(row.text, row.length)) return cut_cell(alignment, column, row, text, length) && may_fit;
-    /* The first lines may not show how the writer pads. If nothing fits, the last try repeats the first. */
+    /*
+     * The first lines may not reveal the padding unit, for example if they are all ASCII, so try every unit. If none fits, the last
+     * iteration repeats the detected unit, whose cell is then the guess.
+     */
     for (int i = 0; i <= ST_PAD_KINDS; i++) {
         row.padding = (alignment->padding + i) % ST_PAD_KINDS;
         if (cut_cell(alignment, column, row, text, length) && may_fit) return 1;
@@ -151,18 +167,18 @@ int st_aligned_cell(const st_alignment *alignment, int64_t column, const char **
     return 0;
 }
 
-/* Whether a column has a cell that begins at its place, behind a space. */
-static int begins_in_place(const st_aligned_column *column, const char *text, size_t length) {
+/* Whether `column` is left-aligned, and the row has a word that begins exactly at the column's start, counted in bytes. */
+static int begins_at_column(const st_aligned_column *column, const char *text, size_t length) {
     const size_t start = column->start;
     return column->sides == ST_ALIGN_LEFT && start < length && text[start] != ' ' && (start == 0 || text[start - 1] == ' ');
 }
 
-/* A shortcut for the usual row of a left-aligned table. Returns 0 if st_aligned_cell must decide. */
+/* The fast path for a row of a left-aligned table in which each cell starts where expected. Returns 0 if st_aligned_cell is needed. */
 static int cut_left_aligned(const st_alignment *alignment, int64_t wanted, const char **text, size_t *length) {
     const st_aligned_column *const own = &alignment->columns[wanted], *const last = own + (wanted + 1 < alignment->count);
     const char *const row = *text;
     for (const st_aligned_column *column = alignment->columns; column <= last; column++)
-        if (!begins_in_place(column, row, *length)) return 0;
+        if (!begins_at_column(column, row, *length)) return 0;
     if (!st_is_ascii(row, last->start)) return 0;
     size_t end = last > own ? last->start : *length;
     while (end > own->start && st_is_blank(row[end - 1])) end--;

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* aligned_rows.h - the layout of a table that is aligned with spaces, and its cells. A place is a distance from a line's start. */
+/*
+ * aligned_rows.h - the layout of a table that is aligned with spaces, and functions that cut its rows into cells.
+ *
+ * An offset in a layout is a horizontal distance from the start of a line, in the unit that ST_PAD_* selects. A gutter is the run of spaces
+ * between two columns.
+ */
 #ifndef ST_DELIMITED_ALIGNED_ROWS_H
 #define ST_DELIMITED_ALIGNED_ROWS_H
 
@@ -9,36 +14,39 @@
 
 enum { ST_ALIGNED_COLUMNS = 128 };
 
-/* What a writer counts when it pads: pandas counts characters, R and `column` their widths on a terminal, and printf bytes. */
+/* The unit in which the writer measured cells to pad them: characters (pandas), terminal cells (R and `column`), or bytes (printf). */
 enum { ST_PAD_CHARACTERS = 0, ST_PAD_WIDTHS, ST_PAD_BYTES, ST_PAD_KINDS };
 
 enum { ST_ALIGN_LEFT = 1, ST_ALIGN_RIGHT = 2 };
 
 static inline int st_sides(int is_left, int is_right) { return is_left * ST_ALIGN_LEFT | is_right * ST_ALIGN_RIGHT; }
 
-/* A column as the first lines show it. Later cells may be wider, and reach into a gutter. */
+/* The layout of one column, as measured in the first lines. Cells of later lines may be wider, and extend into a gutter. */
 typedef struct st_aligned_column {
-    uint16_t gutter, gutter_end; /* the blank places before it */
-    uint16_t start, end;         /* of its cells */
-    uint8_t sides;               /* ST_ALIGN_*: all cells touch `start`, `end` or both */
-    uint8_t grows_left;          /* words in the gutter more likely belong to this column than to the one before */
+    uint16_t gutter, gutter_end; /* the range of offsets of the gutter to the left of the column */
+    uint16_t start, end;         /* the range of offsets that its cells cover */
+    uint8_t sides;               /* ST_ALIGN_LEFT if all cells begin at `start`, ST_ALIGN_RIGHT if all end at `end`, or both */
+    uint8_t grows_left;          /* a word in the gutter more likely belongs to this column than to the previous one */
 } st_aligned_column;
 
 typedef struct st_alignment {
-    int32_t count;      /* 0 if the table is not aligned */
+    int32_t count;      /* the number of columns; 0 if the table is not aligned */
     int32_t padding;    /* ST_PAD_* */
-    uint8_t is_boxed;   /* st_aligned_field splits at box lines, and `columns` is unused */
-    uint8_t has_margin; /* row numbers stand before the first column's gutter */
+    uint8_t is_boxed;   /* cells are separated by box-drawing bars such as │, so `columns` is unused */
+    uint8_t has_margin; /* row numbers such as "1:" precede the first column's gutter, and are not a column themselves */
     st_aligned_column columns[ST_ALIGNED_COLUMNS];
 } st_alignment;
 
-/* Advances *at past one character, and returns how many places that takes. A byte that is not UTF-8 takes one. */
+/*
+ * Advances the byte offset *at past one character, and returns its width in the unit `padding`. A byte that is not valid UTF-8 counts as a
+ * character of width 1, and so does every byte with ST_PAD_BYTES.
+ */
 uint32_t st_aligned_step(int padding, const char *text, size_t length, size_t *at);
 
 uint32_t st_count_places(int padding, const char *text, size_t length);
 static inline uint32_t st_count_characters(const char *text, size_t length) { return st_count_places(ST_PAD_CHARACTERS, text, length); }
 
-/* Whether text begins with one of the vertical lines │ ┃ ┆ ║, which have three bytes each. */
+/* Whether `text` begins with one of the box-drawing bars │ ┃ ┆ ║, each of which takes three bytes in UTF-8. */
 static inline int st_is_box_bar(const char *text) {
     return *text == '\xe2' && (!memcmp(text, "│", 3) || !memcmp(text, "┃", 3) || !memcmp(text, "┆", 3) || !memcmp(text, "║", 3));
 }
@@ -47,13 +55,19 @@ int st_is_ascii(const char *text, size_t length);
 
 int64_t st_count_words(const char *text, size_t length);
 
-/* Whether a line has two spaces in a row, or begins with one. */
+/* Whether the text starts with a space or contains two consecutive spaces. */
 int st_has_padding(const char *text, size_t length);
 
-/* Narrows a row to its trimmed cell in a column. Returns 0 if the row is out of line there: the cell is then only a guess. */
+/*
+ * Takes a row in *text and *length, and replaces it by its trimmed cell in `column`. Returns 0 if the row does not fit the alignment up to
+ * that column and the next, in which case the cell is only a guess.
+ */
 int st_aligned_cell(const st_alignment *alignment, int64_t column, const char **text, size_t *length);
 
-/* The same, but a row that is out of line is split into words if it has one for each column. Returns 0 if the cell is still a guess. */
+/*
+ * Like st_aligned_cell, but also handles boxed tables, and splits a misaligned row into words if it has exactly one for each column.
+ * Returns 0 if the cell is still only a guess.
+ */
 int st_aligned_field(const st_alignment *alignment, int64_t column, const char **text, size_t *length);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* cross_checks.c - checks the reading of a printed table against other ways to find its cells, without knowing any format. */
+/*
+ * cross_checks.c - checks how a printed table was split, by comparing the result with other ways to find its cells, such as counting words
+ * or following the alignment. The checks do not depend on which tool printed the table.
+ */
 #include <stdlib.h>
 
 #include "base/fail.h"
@@ -22,7 +25,8 @@ int st_finds_numbers(const st_delimited_options *options, const st_first_lines *
 
 int64_t st_locate(const st_first_lines *lines, const st_dialect *reading, int64_t position, const st_dialect *table, int64_t expected) {
     int64_t found = -1;
-    if (reading->delimiter == ' ' && !reading->is_placed) reading = &st_words; /* so that no word takes the rest of the line */
+    /* Split at all whitespace, so that the last field is one word and does not extend over the rest of the line. */
+    if (reading->delimiter == ' ' && !reading->is_placed) reading = &st_words;
     if (reading->delimiter == '|' || position == ST_COLUMN_FILE) return position;
     for (int at = lines->count - 1; at > 0; at--) {
         st_plain_fields cells = st_first_lines_fields(table, lines, at);
@@ -37,36 +41,42 @@ int64_t st_locate(const st_first_lines *lines, const st_dialect *reading, int64_
 
 void st_position_check(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     if (dialect->delimiter != ' ' || dialect->bars > 0 || !dialect->has_header || !st_has_position(options->column)) return;
-    st_dialect words = {.delimiter = ' ', .line_end = '\n', .cells = dialect->cells}, placed = *dialect;
+    st_dialect words = {.delimiter = ' ', .line_end = '\n', .cells = dialect->cells}, fixed_width = *dialect;
     st_alignment_evidence evidence = {0};
     int texts;
-    if (!dialect->is_placed && !dialect->has_rules) st_alignment_find(options, lines, &dialect->cells, &placed.alignment, &evidence);
-    if (!dialect->is_placed && (!evidence.is_tidy || evidence.clear_columns < placed.alignment.count)) return;
+    if (!dialect->is_placed && !dialect->has_rules) st_alignment_find(options, lines, &dialect->cells, &fixed_width.alignment, &evidence);
+    if (!dialect->is_placed && (!evidence.is_tidy || evidence.clear_columns < fixed_width.alignment.count)) return;
     const int64_t position = strtoll(options->column, NULL, 10);
     words.column = position - (position > 0);
-    placed.column = position > 0 ? words.column : placed.alignment.count + position;
-    if (dialect->column != (dialect->is_placed ? placed.column : words.column)) return; /* the number is a name */
-    placed.is_placed = 1;
-    placed.fields = placed.alignment.count;
-    placed.has_row_names = placed.takes[ST_DIALECT_COLUMNS] = 0;
-    if (!st_finds_numbers(options, lines, &words, &texts) || !st_finds_numbers(options, lines, &placed, &texts)) return;
-    const int64_t columns[] = {st_locate(lines, &words, words.column, &placed, placed.column), placed.column};
+    fixed_width.column = position > 0 ? words.column : fixed_width.alignment.count + position;
+    if (dialect->column != (dialect->is_placed ? fixed_width.column : words.column)) return; /* the option matched a name, such as 2022 */
+    fixed_width.is_placed = 1;
+    fixed_width.fields = fixed_width.alignment.count;
+    fixed_width.has_row_names = fixed_width.takes[ST_DIALECT_COLUMNS] = 0;
+    if (!st_finds_numbers(options, lines, &words, &texts) || !st_finds_numbers(options, lines, &fixed_width, &texts)) return;
+    const int64_t columns[] = {st_locate(lines, &words, words.column, &fixed_width, fixed_width.column), fixed_width.column};
     if (columns[0] != columns[1])
-        st_position_note("column", lines, &placed, columns[dialect->is_placed], columns[!dialect->is_placed], dialect);
+        st_position_note("column", lines, &fixed_width, columns[dialect->is_placed], columns[!dialect->is_placed], dialect);
 }
 
-/* Returns the word of a row that begins or ends `edge` characters into it, or an empty one. `side` is ST_ALIGN_*. */
+/*
+ * Returns the word of `row` that starts (side is ST_ALIGN_LEFT) or ends (ST_ALIGN_RIGHT) exactly `edge` characters into the row. Returns an
+ * empty field if there is no such word.
+ */
 static st_plain_field word_at_edge(st_plain_field row, size_t edge, int side) {
-    size_t at = 0, place = 0;
-    while (at < row.length && place < edge) place += st_aligned_step(ST_PAD_CHARACTERS, row.text, row.length, &at);
+    size_t at = 0, offset = 0;
+    while (at < row.length && offset < edge) offset += st_aligned_step(ST_PAD_CHARACTERS, row.text, row.length, &at);
     size_t start = at, end = at;
     while (start > 0 && !st_is_blank(row.text[start - 1])) start--;
     while (end < row.length && !st_is_blank(row.text[end])) end++;
-    const int is_at_edge = place == edge && at == (side == ST_ALIGN_LEFT ? start : end);
+    const int is_at_edge = offset == edge && at == (side == ST_ALIGN_LEFT ? start : end);
     return (st_plain_field){.text = row.text + start, .length = is_at_edge ? end - start : 0};
 }
 
-/* If nine of ten rows have a number at an edge, returns the first line in which that is not the ranked cell. Otherwise returns 0. */
+/*
+ * Checks whether at least 90% of the rows have a number that starts or ends at offset `edge`, as in word_at_edge. If so, returns the line
+ * number of the first row in which that number is not the ranked cell. Returns 0 if the check fails or there is no such row.
+ */
 static int64_t find_unranked(const st_first_lines *lines, const st_dialect *dialect, size_t edge, int side) {
     int64_t line = 0, misses = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
@@ -74,7 +84,7 @@ static int64_t find_unranked(const st_first_lines *lines, const st_dialect *dial
         const int is_number = word.length > 0 && st_cell_classify(&dialect->cells, &word) <= ST_LOOKS_SIZE;
         if (!is_number && 10 * ++misses > lines->count - dialect->has_header) return 0;
         if (!is_number || line > 0 || (st_first_lines_ranked(dialect, lines, at, &cell) && overlap(word, cell))) continue;
-        /* A row with a word for each column was merely pushed out of line. */
+        /* Do not report a row that has exactly one word for each column. It is split correctly, and is only misaligned. */
         if (st_first_lines_width(&st_words, lines, at) != dialect->alignment.count) line = lines->records[at].line;
     }
     return line;
@@ -86,8 +96,12 @@ st_status st_edges_check(const st_delimited_options *options, const char *file, 
     int even_lines;
     if (dialect->delimiter != ' ' || dialect->alignment.is_boxed || !st_cells_are_numbers(options->cells)) return ST_OK;
     st_first_lines_usual_count(&st_words, lines, dialect->has_row_names, &even_lines);
-    if (even_lines == lines->count - dialect->has_row_names) return ST_OK; /* no word is shifted, so others line up by chance */
-    /* A name that was given lines up with its cells too, which shows an error that all rows share. */
+    /* If all lines have the same number of words, none is shifted, and any other number that lines up does so by chance. */
+    if (even_lines == lines->count - dialect->has_row_names) return ST_OK;
+    /*
+     * Try both edges of each ranked cell. If the column was selected by name, start with that name in the header, since its edges can
+     * reveal a shift that is the same in all rows.
+     */
     for (int at = dialect->has_header && st_has_position(options->column); at < lines->count && line == 0; at++) {
         const st_plain_field row = st_line_at(lines, at);
         const int64_t position = dialect->column - (at == 0 && dialect->has_row_names);

@@ -32,7 +32,10 @@ int st_comments_find(const st_dialect *dialect, const st_plain_text *text, st_co
     return comments->count == 0 || text->is_whole || memchr(at->text + at->next, dialect->line_end, at->length - at->next) != NULL;
 }
 
-/* CloudFront puts spaces between the names and tabs between the values. Exchange has commas in both. */
+/*
+ * Returns the delimiter of a log whose #Fields line lists `names`. The first record is checked too, because CloudFront separates the names
+ * with spaces but the values with tabs. Microsoft Exchange uses commas for both.
+ */
 static char find_delimiter(const st_dialect *dialect, const char *names, size_t length, const st_plain_text *data) {
     const st_dialect lines = {.line_end = dialect->line_end};
     st_plain_text text = *data;
@@ -60,6 +63,6 @@ void st_directive_read(const st_delimited_options *options, const st_comments *c
     lines->records[0] = *directive;
     lines->after_first = comments->after.next;
     lines->line_after_first = comments->after.line;
-    dialect->fields = 0; /* so that no name takes the rest of the line */
+    dialect->fields = 0; /* no limit while counting, or the last field would absorb the remaining names */
     dialect->fields = st_first_lines_width(dialect, lines, 0);
 }

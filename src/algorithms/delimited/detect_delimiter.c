@@ -6,25 +6,25 @@
 #include "delimited/first_lines.h"
 #include "delimited/unit_affixes.h"
 
-/* How a character parts the first lines. */
-typedef struct parting {
-    int64_t fields;     /* of line 1 */
-    int is_even;        /* all have as many; or, as in R's tables, all but line 1 have one more */
-    int is_nearly_even; /* all but a few odd lines have as many */
-    int is_loose;       /* none has more than line 1, and most have several */
-    int is_common;      /* most lines have it */
-    int is_present;     /* some do */
+/* The result of splitting the first lines at one candidate delimiter. */
+typedef struct split_result {
+    int64_t fields;     /* the number of fields in line 1 */
+    int is_even;        /* all lines have as many fields as line 1, or all others have exactly one more, as in R's tables */
+    int is_nearly_even; /* all lines but a few outliers have the same number of fields */
+    int is_loose;       /* no line has more fields than line 1, and most lines have at least two */
+    int is_common;      /* most lines contain the delimiter */
+    int is_present;     /* at least one line contains the delimiter */
     int64_t numbers, cells;
     int64_t numbers_with_comma, texts_with_comma;
-    int has_quoted_comma; /* some field is quoted and has a comma */
-} parting;
+    int has_quoted_comma; /* at least one quoted field contains a comma */
+} split_result;
 
-/* A line's end, or one of the characters that may part fields. */
+/* Whether offset `at` is the end of the text, a line break, or one of the candidate delimiters: tab, comma, semicolon or bar. */
 static int may_end_field(const char *text, size_t length, size_t at) {
     return at >= length || (text[at] != '\0' && strchr("\t,;|\r\n", text[at]) != NULL);
 }
 
-/* Whether only line 1 of several has a tab: it stands in a value. */
+/* Given that line 1 has a tab: whether further lines exist and none of them has one. The tab is then part of a value, not a delimiter. */
 OWN_FRAME int has_lone_tab(st_dialect *dialect, const st_plain_text *from) {
     st_first_lines lines;
     st_first_lines_split(dialect, 0, ST_QUOTES_NONE, from, &lines);
@@ -33,7 +33,7 @@ OWN_FRAME int has_lone_tab(st_dialect *dialect, const st_plain_text *from) {
     return lines.count > 1;
 }
 
-/* Whether line 1 has a tab outside quotes, whatever parts its fields. */
+/* Whether line 1 has a tab outside quoted fields. The delimiter is not known yet, so any candidate may precede or follow such a field. */
 static int has_tab(const st_dialect *dialect, const st_plain_text *from) {
     const char *text = from->text;
     int begins = 1;
@@ -53,7 +53,7 @@ static int looks_like_number(const st_dialect *dialect, const st_plain_field *fi
     return kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
 }
 
-static void count_numbers(const st_dialect *dialect, const st_first_lines *lines, int at, parting *found) {
+static void count_numbers(const st_dialect *dialect, const st_first_lines *lines, int at, split_result *found) {
     st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
     st_plain_field field;
     while (fields.count < ST_FIRST_COLUMNS && st_plain_fields_next(&fields, &field)) {
@@ -67,10 +67,13 @@ static void count_numbers(const st_dialect *dialect, const st_first_lines *lines
     }
 }
 
-/* Whether so few lines are odd that they say nothing about the file's format. */
+/* Whether outliers are rare enough to be ignored: fewer than half of the lines, and either a single line or at most 10% of them. */
 static int are_few(int64_t odd_lines, int64_t lines) { return 2 * odd_lines < lines && (odd_lines <= 1 || 10 * odd_lines <= lines); }
 
-/* A wrong delimiter breaks the quoting of most lines that have quotes. Damage breaks that of a few. */
+/*
+ * Whether only a few of the first records have a quoting error. If so, the file is just damaged, whereas a wrong delimiter causes such an
+ * error in most lines that have quotes.
+ */
 static int are_bad_quotes_few(const st_dialect *dialect, st_plain_text text) {
     int count = 0, bad = 0;
     for (st_plain_record record; count < ST_FIRST_RECORDS; count++) {
@@ -83,27 +86,30 @@ static int are_bad_quotes_few(const st_dialect *dialect, st_plain_text text) {
     return are_few(bad, count);
 }
 
-/* Line 1 may be among the odd lines only if it has a number. Otherwise it is a header, which decides the delimiter. */
+/*
+ * Whether all lines but a few outliers have the same number of fields, at least two. Line 1 may be an outlier only if it contains a number.
+ * Otherwise it is probably a header, which the real delimiter would split like the rows.
+ */
 static int is_nearly_even(const st_dialect *dialect, const st_first_lines *lines) {
     int frequency;
-    parting first = {0};
+    split_result first = {0};
     const int64_t usual = st_first_lines_usual_count(dialect, lines, 0, &frequency);
     if (usual < 2 || !are_few(lines->count - frequency, lines->count)) return 0;
-    /* In "3 web" above "4 web,db", it is whitespace that splits all lines. */
+    /* Line 1 lacks the candidate but has a space. With "3 web" above "4 web,db", the delimiter of all lines is whitespace. */
     if (dialect->fields == 1 && memchr(lines->text + lines->records[0].start, ' ', lines->records[0].length) != NULL) return 0;
     count_numbers(dialect, lines, 0, &first);
     return usual == dialect->fields || first.numbers > 0;
 }
 
-OWN_FRAME parting part(st_dialect *dialect, const st_plain_text *text, char delimiter) {
+OWN_FRAME split_result try_split(st_dialect *dialect, const st_plain_text *text, char delimiter) {
     st_first_lines lines;
-    parting found = {.fields = 1};
-    int is_even = 1, is_loose = 1, is_short = 1; /* line 1, by one field */
+    split_result found = {.fields = 1};
+    int is_even = 1, is_loose = 1, is_short = 1; /* is_short: line 1 has one field fewer than all other lines */
     int several = 0;
     st_first_lines_split(dialect, delimiter, ST_QUOTES_CSV, text, &lines);
     const int has_bad_quote = lines.stopped == ST_PLAIN_OPEN_QUOTE || lines.stopped == ST_PLAIN_TEXT_AFTER_QUOTE;
     const int is_ruled_out = has_bad_quote && !are_bad_quotes_few(dialect, *text);
-    /* A damaged line must not hide the lines after it. */
+    /* Reading stopped at a damaged line. Read again in a mode that tolerates stray quotes, so that the later lines count too. */
     if (has_bad_quote && !is_ruled_out) st_first_lines_split(dialect, delimiter, ST_QUOTES_LINE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
         const int64_t count = st_first_lines_width(dialect, &lines, i);
@@ -123,7 +129,7 @@ OWN_FRAME parting part(st_dialect *dialect, const st_plain_text *text, char deli
     return found;
 }
 
-/* Whether line 1 has commas outside quotes, and none of them between digits: as names have them. */
+/* Whether line 1 has unquoted commas, and none of them is between two digits. This holds for "name,price", but not for "ann 1,5". */
 static int has_commas_between_names(const st_dialect *dialect, const st_plain_text *text) {
     const char *line = text->text + text->next, *const end = text->text + text->length;
     int count = 0, is_quoted = 0;
@@ -136,8 +142,8 @@ static int has_commas_between_names(const st_dialect *dialect, const st_plain_te
     return count > 0;
 }
 
-/* Whether every first line has blanks between other characters. */
-OWN_FRAME int has_blanks_within(st_dialect *dialect, const st_plain_text *text) {
+/* Whether each of the first lines has at least two whitespace-separated words. */
+OWN_FRAME int have_several_words(st_dialect *dialect, const st_plain_text *text) {
     st_first_lines lines;
     st_first_lines_split(dialect, ' ', ST_QUOTES_NONE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
@@ -153,39 +159,45 @@ static int has_physical_unit(const char *text, size_t length) {
     return number.length > 0 && st_measure_is_physical(measure) && st_number_marks(&number, NULL) != ST_MARKS_NO_NUMBER;
 }
 
-/* Whether each line is one number as the options have them: "2024-01-05 10:00:00" as a date, "1 234". */
+/* Whether each whole line is one value of the requested type, even if it has spaces or commas: "2024-01-05 10:00:00", "1 234" or "5 kg". */
 OWN_FRAME int is_list_of_cells(st_dialect *dialect, const st_plain_text *text) {
     st_first_lines lines;
     int found = 0;
     st_first_lines_split(dialect, 0, ST_QUOTES_NONE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
         const st_plain_field line = st_line_at(&lines, i);
-        if (line.length > 1 && memcmp(line.text, "- ", 2) == 0) return 0; /* may be a bullet, not a sign */
+        if (line.length > 1 && memcmp(line.text, "- ", 2) == 0) return 0; /* the dash may be a list bullet, and not a minus sign */
         found += st_cell_kind(&dialect->cells, line) == ST_CELL_NUMBER || st_duration_has_words(line.text, line.length) ||
                  has_physical_unit(line.text, line.length);
     }
-    return found > 0 && found >= lines.count - 1; /* a header is none */
+    return found > 0 && found >= lines.count - 1; /* one line, such as a header, need not be a value */
 }
 
-/* Whether commas part the fields although numbers have some too: these are quoted, or names have commas between them. */
-static int parts_by_comma(st_dialect *dialect, const st_plain_text *text) {
-    const parting found = part(dialect, text, ',');
+/*
+ * Whether the comma is the delimiter even though numbers may contain commas too. It must split the lines evenly, and there must be either a
+ * quoted field with a comma, as in ann,"1,5", or a header such as name,price.
+ */
+static int is_comma_delimited(st_dialect *dialect, const st_plain_text *text) {
+    const split_result found = try_split(dialect, text, ',');
     return found.is_even && (found.has_quoted_comma || has_commas_between_names(dialect, text));
 }
 
-/* Whether whitespace splits nearly every line into numbers, some with a decimal comma, as in 1 2,5. */
+/* Whether whitespace splits the lines evenly, or nearly so, into cells that are nearly all numbers, some with a comma, as in "1 2,5". */
 static int are_fractions(st_dialect *dialect, const st_plain_text *text) {
-    const parting found = part(dialect, text, ' ');
+    const split_result found = try_split(dialect, text, ' ');
     return (found.is_even || found.is_nearly_even) && are_few(found.cells - found.numbers, found.numbers_with_comma);
 }
 
-/* Whether line 1 is a number that has lost the tab and the further fields that the other lines have. */
+/* Whether the text is tab-delimited although line 1 has no tab, because that line is a truncated record with just a number. */
 static int lacks_first_tab(st_dialect *dialect, const st_plain_text *text) {
-    return memchr(text->text + text->next, '\t', text->length - text->next) != NULL && part(dialect, text, '\t').is_nearly_even;
+    return memchr(text->text + text->next, '\t', text->length - text->next) != NULL && try_split(dialect, text, '\t').is_nearly_even;
 }
 
-/* A list of numbers has no words to punctuate. With a numeric column, doubtful cases are left to st_blanks_try. */
-static st_punctuation find_punctuation(const st_delimited_options *options, const st_plain_text *text, char mark, const parting *split,
+/*
+ * Returns whether `mark` is only punctuation, as st_punctuation_find does, except that the answer is no in two cases. A plain list of
+ * numbers has no words to punctuate. And if a numeric column is selected, a doubtful case is left for st_blanks_try to decide.
+ */
+static st_punctuation find_punctuation(const st_delimited_options *options, const st_plain_text *text, char mark, const split_result *split,
                                        const st_dialect *dialect) {
     const int has_numbers = st_cells_are_numbers(options->cells);
     if (!split->is_present || (has_numbers && options->column == NULL)) return (st_punctuation){0};
@@ -200,24 +212,27 @@ static void note_unsplit(st_dialect *dialect, char mark) {
 static char choose(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
     static const char candidates[] = {',', ';', '|'};
     const int is_list = options->column == NULL;
-    /* A comma within numbers parts no fields: not in a list; in a table, where others do. */
+    /*
+     * If the options say that numbers contain commas, the comma is never the delimiter of a one-column list. In a table, it is only the
+     * last resort, unless there is clear evidence for it.
+     */
     const int is_in_numbers = options->decimal == ',' || options->thousands == ',';
-    const int comma_in_numbers = is_in_numbers && !(!is_list && parts_by_comma(dialect, text));
-    parting best = {0}, loose = {0};
+    const int comma_in_numbers = is_in_numbers && !(!is_list && is_comma_delimited(dialect, text));
+    split_result best = {0}, loose = {0};
     char chosen = 0, loosely = 0, doubted = 0;
-    int is_parted = 0, is_log = 0, is_doubtful = 0;
+    int is_split = 0, is_log = 0, is_doubtful = 0;
     if (has_tab(dialect, text) && !has_lone_tab(dialect, text)) return '\t';
     if (!is_list && lacks_first_tab(dialect, text)) return '\t';
     for (size_t i = 0; i < sizeof candidates; i++) {
         if (comma_in_numbers && is_list && candidates[i] == ',') continue;
-        const parting found = part(dialect, text, candidates[i]);
+        const split_result found = try_split(dialect, text, candidates[i]);
         const st_punctuation punctuation = find_punctuation(options, text, candidates[i], &found, dialect);
         is_log |= punctuation.is_punctuation && punctuation.is_log;
         if (punctuation.is_punctuation && punctuation.is_doubtful && doubted == 0) doubted = candidates[i];
         if (punctuation.is_punctuation) continue;
-        /* A comma yields to another mark between which nearly all commas stand within numbers, as in 7,5;ann;2021-03-04. */
+        /* Prefer this candidate to the comma if it leaves nearly all commas inside numbers, as ";" does in 7,5;ann;2021-03-04. */
         const int yields = chosen == ',' && (comma_in_numbers || are_few(found.texts_with_comma, found.numbers_with_comma));
-        is_parted |= found.fields > 1 && found.is_common && !(comma_in_numbers && candidates[i] == ',');
+        is_split |= found.fields > 1 && found.is_common && !(comma_in_numbers && candidates[i] == ',');
         const int competes = found.is_even || found.is_nearly_even || (found.is_loose && chosen != 0 && found.fields > best.fields);
         if (competes && (chosen == 0 || yields || found.numbers * best.cells > best.numbers * found.cells)) {
             best = found;
@@ -229,25 +244,30 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
             loosely = candidates[i];
         }
     }
-    if (chosen == ',' && is_list && options->cells == ST_CELLS_DATES && is_list_of_cells(dialect, text)) return 0; /* Mar 1, 2024 */
-    const int may_be_decimal = chosen == ',' && !comma_in_numbers && (is_list || !has_commas_between_names(dialect, text)); /* 0 7, 100 */
+    /* In a list of dates such as "Mar 1, 2024", the comma is part of each value. */
+    if (chosen == ',' && is_list && options->cells == ST_CELLS_DATES && is_list_of_cells(dialect, text)) return 0;
+    /* The commas may be decimal commas in whitespace-delimited numbers. A header such as "a,b" rules that out, even above "0 7, 100". */
+    const int may_be_decimal = chosen == ',' && !comma_in_numbers && (is_list || !has_commas_between_names(dialect, text));
     if (may_be_decimal && options->thousands != ' ' && best.numbers < best.cells && are_fractions(dialect, text)) return ' ';
     if (chosen != 0 && !(comma_in_numbers && chosen == ',')) {
         if (is_doubtful) st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", chosen);
         return chosen;
     }
     if (doubted != 0) note_unsplit(dialect, doubted);
-    if (is_log && !is_parted) return ' ';
-    const int may_be_blanks = !is_parted && !(is_list && is_list_of_cells(dialect, text));
-    if (may_be_blanks && options->thousands != ' ' && has_blanks_within(dialect, text)) return ' ';
+    if (is_log && !is_split) return ' ';
+    const int may_be_blanks = !is_split && !(is_list && is_list_of_cells(dialect, text));
+    if (may_be_blanks && options->thousands != ' ' && have_several_words(dialect, text)) return ' ';
     if (chosen != 0) return chosen;
     if (loosely != 0) return loosely;
     return comma_in_numbers && is_list ? 0 : ',';
 }
 
-/* ---- files with odd lines ---- */
+/* ---- Files with irregular lines ---- */
 
-/* Whether a line has several fields, a number with a comma, and other commas only before a space, as in 7,5;Doe, Jo. */
+/*
+ * Whether line `at` has several fields, and uses commas as in 7,5;Doe, Jo. At least one number must contain a comma, and in a text field a
+ * space must follow the first comma.
+ */
 static int has_decimal_commas(const st_dialect *dialect, const st_first_lines *lines, int at) {
     st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
     st_plain_field field;
@@ -261,8 +281,8 @@ static int has_decimal_commas(const st_dialect *dialect, const st_first_lines *l
     return has_number && fields.count > 1;
 }
 
-/* Whether most lines have decimal commas, and equally many fields, if they are split at `delimiter`. */
-OWN_FRAME int keeps_numbers_whole(st_dialect *dialect, const st_plain_text *text, char delimiter) {
+/* Whether splitting at `delimiter` gives most lines the same number of fields, and gives most lines numbers with decimal commas. */
+OWN_FRAME int keeps_numbers_intact(st_dialect *dialect, const st_plain_text *text, char delimiter) {
     st_first_lines lines;
     int frequency, votes = 0;
     if (memchr(text->text + text->next, delimiter, text->length - text->next) == NULL) return 0;
@@ -272,11 +292,15 @@ OWN_FRAME int keeps_numbers_whole(st_dialect *dialect, const st_plain_text *text
     return 2 * votes > lines.count && 2 * frequency > lines.count;
 }
 
-/* Commas may split a file more evenly than its real delimiter, and read 30,75 as 30. Each line votes, and only a header overrules them. */
+/*
+ * Returns the delimiter to use after the comma was chosen. Decimal commas can split a file more evenly than its real delimiter does, so
+ * that "30,75;ann" would be read as 30. Another delimiter therefore wins if it keeps such numbers intact in most lines, unless a header or
+ * a quoted field shows that commas delimit. Adds a note in both of these cases.
+ */
 static char reconsider_comma(const st_plain_text *text, st_dialect *dialect) {
     for (const char *other = "\t;|"; *other != '\0'; other++) {
-        if (!keeps_numbers_whole(dialect, text, *other)) continue;
-        if (!parts_by_comma(dialect, text)) {
+        if (!keeps_numbers_intact(dialect, text, *other)) continue;
+        if (!is_comma_delimited(dialect, text)) {
             st_dialect_note(dialect, "commas were taken as part of the numbers; options.delimiter , splits lines at them");
             return *other;
         }
@@ -286,12 +310,15 @@ static char reconsider_comma(const st_plain_text *text, st_dialect *dialect) {
     return ',';
 }
 
-/* Whether column 1 is counted in what may be a list of words like "red;blue". As a table, it has a line that is too wide. */
+/*
+ * Whether the text may be a one-column list of keys such as "red;blue", whose ";" or "|" is not a delimiter. That is assumed if the options
+ * only group by column 1, no line has a comma, and splitting at `delimiter` gives uneven lines, such as one with more fields than line 1.
+ */
 static int may_be_list_of_keys(const st_delimited_options *options, const st_plain_text *text, char delimiter, st_dialect *dialect) {
     const int counts_first_column = options->column == NULL && options->by != NULL && strcmp(options->by, "1") == 0;
     if (!counts_first_column || options->missing == ST_MISSING_ANY || (delimiter != ';' && delimiter != '|')) return 0;
-    const parting found = part(dialect, text, delimiter);
-    return !found.is_even && !found.is_loose && !part(dialect, text, ',').is_present;
+    const split_result found = try_split(dialect, text, delimiter);
+    return !found.is_even && !found.is_loose && !try_split(dialect, text, ',').is_present;
 }
 
 static char detect(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
@@ -307,7 +334,7 @@ void st_separator_find(const st_delimited_options *options, const st_plain_text 
     dialect->delimiter = delimiter;
     dialect->quotes = delimiter == '\t' ? ST_QUOTES_TSV : ST_QUOTES_CSV;
     if (delimiter != ' ') return;
-    /* R writes quotes between blanks, and begins line 1 with one. In what other programs print they are characters. */
+    /* In whitespace-delimited text, quotes count only if line 1 starts with one, as in R's tables. Otherwise they are ordinary text. */
     st_plain_text copy = *text;
     st_plain_record record;
     dialect->quotes = ST_QUOTES_NONE;

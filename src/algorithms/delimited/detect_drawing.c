@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * detect_drawing.c - reads a table that states its columns, with bars or with the gaps of a rule:
+ * detect_drawing.c - detects drawn tables, whose columns are marked by vertical bars, or by the gaps in a horizontal line (a "rule"):
  *
  *     | host | ms |      host | ms      host  ms      +------+----+
  *     |:-----|---:|     ------+----     ----  --      | host | ms |     or the same with box-drawing characters
  *
- * That overrides the guessed dialect. But releases up to 0.8.0 had only the guess, which counts an outer bar as a field, a box line as a
- * word, and a rule as a record. So rules keep their record indices, and positions for which the guess finds numbers keep their columns.
+ * The drawing overrides the "guess", which is the dialect that ordinary detection found. Releases up to 0.8.0 had only the guess, which
+ * counts the space outside an outer bar as a field, a box-drawing bar as a word, and a rule as a record. To stay compatible with them,
+ * rules still use up record indices, and a position keeps selecting the guess's column if that column has numbers.
  */
 #include "delimited/first_lines.h"
 
@@ -22,9 +23,9 @@ static int is_rule_line(st_plain_field line, int allows_gaps) {
     for (const char *at = line.text; at < line.text + line.length; at++) {
         const int is_box = at[0] == '\xe2' && (at[1] == '\x94' || at[1] == '\x95'); /* U+2500 to U+257F */
         if (!is_box && strchr(allows_gaps ? "-=:+| " : "-=:+|", *at) == NULL) return 0;
-        if (run > 0 && at[0] == '+' && at[-1] == '+') return 0; /* a junction stands alone, so this is a grade such as "+++" */
+        if (run > 0 && at[0] == '+' && at[-1] == '+') return 0; /* a rule never has two + in a row, so this is data, such as "+++" */
         run = *at == ' ' || *at == '|' ? 0 : run + 1;
-        is_long |= run >= (*line.text == '|' ? 2 : 3); /* shorter dashes are missing values */
+        is_long |= run >= (*line.text == '|' ? 2 : 3); /* a shorter run of dashes, as in "|-|-|", is a missing value */
         if (is_box) at += 2;
     }
     return is_long;
@@ -43,24 +44,30 @@ static int is_rule(const st_first_lines *lines, int at, int allows_gaps) {
     return at < lines->count && is_rule_line(st_line_at(lines, at), allows_gaps);
 }
 
-/* Makes a column of each stroke of an ASCII rule. Returns 0 if a line has text in a gap, as the rule then only underlines the names. */
+/*
+ * Makes a column of each run of dashes in an ASCII rule such as "----  --". Returns 0 if there are fewer than two, or if any line has text
+ * in a gap of the rule, which then only underlines the names and does not mark columns.
+ */
 static int split_at_gaps(const st_first_lines *lines, st_plain_field rule, int padding, st_alignment *alignment) {
     *alignment = (st_alignment){.padding = padding};
     if (rule.length > UINT16_MAX || st_count_words(rule.text, rule.length) > ST_ALIGNED_COLUMNS) return 0;
-    for (uint16_t place = 0, end = 0; place < (uint16_t)rule.length; place++) {
-        if (st_is_blank(rule.text[place])) continue;
-        if (place == 0 || place > end) alignment->columns[alignment->count++] = (st_aligned_column){.gutter = end, .gutter_end = place};
-        end = (uint16_t)(place + 1);
+    for (uint16_t offset = 0, end = 0; offset < (uint16_t)rule.length; offset++) {
+        if (st_is_blank(rule.text[offset])) continue;
+        if (offset == 0 || offset > end) alignment->columns[alignment->count++] = (st_aligned_column){.gutter = end, .gutter_end = offset};
+        end = (uint16_t)(offset + 1);
     }
     for (int at = 0; at < lines->count; at++) {
         const st_plain_field row = st_line_at(lines, at);
-        for (size_t i = 0, place = 0; i < row.length && place < rule.length; place += st_aligned_step(padding, row.text, row.length, &i))
-            if (rule.text[place] == ' ' && row.text[i] != ' ') return 0;
+        for (size_t i = 0, offset = 0; i < row.length && offset < rule.length; offset += st_aligned_step(padding, row.text, row.length, &i))
+            if (rule.text[offset] == ' ' && row.text[i] != ' ') return 0;
     }
     return alignment->count > 1;
 }
 
-/* Sets the dialect that line 1 and a rule state. Returns 0 unless most rows fit it. */
+/*
+ * Sets the columns of `drawn` from the bars in line 1 or, if it has none, from the gaps in `rule`. Returns 0 if the rows do not fit: with
+ * bars, most rows must have a bar too, and with gaps, no row may have text in a gap.
+ */
 static int split_columns(const st_first_lines *lines, st_plain_field rule, st_dialect *drawn) {
     st_plain_field names = st_line_at(lines, 0);
     int votes = 0, padding = 0;
@@ -80,13 +87,19 @@ static int split_columns(const st_first_lines *lines, st_plain_field rule, st_di
     return votes > 0 && drawn->alignment.count <= ST_ALIGNED_COLUMNS;
 }
 
-/* Decides whether line 1 is a header, and removes the rules from `lines`. In a box, the types below the names belong to the header. */
+/*
+ * Decides whether line 1 is a header, and removes the rules from `lines`. In a table of box-drawing characters, further lines above the
+ * header's rule belong to the header, such as the column types that DuckDB prints.
+ */
 static void find_rows(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *drawn) {
     enum { MAX_HEADER_LINES = 5 };
     int end = 1, kept = 1;
     while (end < MAX_HEADER_LINES && end < lines->count && !is_rule(lines, end, 0) && !st_line_has_value(drawn, lines, end)) end++;
     if (!drawn->alignment.is_boxed || !is_rule(lines, end, 0) || end + 1 == lines->count) end = is_rule(lines, 1, 1);
-    /* A grid has a rule below every row, so there it does not show that numbers are names. */
+    /*
+     * A rule below line 1 marks it as a header. If line 1 has numbers, that holds only in a table with bars that is not a grid, because a
+     * grid has a rule below every row.
+     */
     const int is_stated =
         end > 0 && (!st_line_has_value(drawn, lines, 0) || (drawn->bars > 0 && lines->count > 2 && !is_rule(lines, 3, 0)));
     st_header_find(options, lines, is_stated || st_columns_stand_in(options, lines, drawn), drawn);
@@ -96,7 +109,10 @@ static void find_rows(const st_delimited_options *options, const st_plain_text *
     lines->count = kept;
 }
 
-/* Finds the first rule, and the table's first line, which is next to it. `guess` is NULL if there is none. */
+/*
+ * Looks for a rule among the leading lines. The table starts directly below the rule if that is a top border, and otherwise directly above
+ * it. Reads the table into `lines` and `drawn`, or returns 0 if there is none. `guess` is NULL if ordinary detection failed.
+ */
 static int find_drawing(st_plain_text text, const st_dialect *guess, st_first_lines *lines, st_dialect *drawn) {
     st_first_lines_read(drawn, &text, lines);
     int at = 0;
@@ -105,7 +121,8 @@ static int find_drawing(st_plain_text text, const st_dialect *guess, st_first_li
     const st_plain_field rule = st_line_at(lines, at);
     const int is_border = at == 0 || (count_bars(st_line_at(lines, at - 1)) == 0 && count_bars(st_line_at(lines, at + 1)) > 0);
     const int titles = at - !is_border, first = titles + is_border;
-    if (titles > 0 && guess != NULL && guess->header < lines->records[titles].start) return 0; /* the rule may be above a total */
+    /* If the guess found a table that starts earlier, this rule may only separate that table's rows from a total. */
+    if (titles > 0 && guess != NULL && guess->header < lines->records[titles].start) return 0;
     text.next = lines->records[first].start;
     text.line = lines->records[first].line;
     if (titles > 0) st_dialect_note(drawn, ST_TABLE_START_NOTE, (long long)text.line);
@@ -114,7 +131,10 @@ static int find_drawing(st_plain_text text, const st_dialect *guess, st_first_li
     return split_columns(lines, rule, drawn) && (titles == 0 || !st_line_has_value(drawn, lines, 0));
 }
 
-/* Returns whether the guess gives a position another column than the drawing does. Its notes then say that, instead of its layout. */
+/*
+ * Whether a position in the options selects a different column under `guess` than under `drawn`. If so, replaces the guess's notes about
+ * the layout by notes that name both columns. Also returns 1, without a note, if options.show or options.by selects the last word.
+ */
 static int moves_positions(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *drawn, int is_resolved,
                            st_dialect *guess) {
     static const char *const names[] = {"column", "show", "by"};
@@ -124,24 +144,28 @@ static int moves_positions(const st_delimited_options *options, const st_first_l
         const int option = (i >= 0) + (i >= guess->show_count);
         const int64_t stated = i < 0 ? drawn->column : drawn->columns[i];
         const int64_t taken = st_locate(lines, guess, i < 0 ? guess->column : guess->columns[i], drawn, stated);
-        has_last_word |= i >= 0 && guess->columns[i] == -1; /* which may be only a part of the last cell */
+        has_last_word |= i >= 0 && guess->columns[i] == -1; /* the last word may be only a part of the last drawn cell */
         if ((is_resolved && taken == stated) || option == noted || !st_has_position(lists[option])) continue;
         if (noted < 0) guess->note[0] = '\0', guess->cells = st_cell_rules_of(options);
         st_position_note(names[option], lines, drawn, taken, is_resolved ? stated : -1, guess);
         noted = option;
     }
-    if (noted >= 0) st_number_marks_find(options, lines, guess); /* to restore its notes */
+    if (noted >= 0) st_number_marks_find(options, lines, guess); /* restores the notes on the number format, which were cleared above */
     return noted >= 0 || has_last_word;
 }
 
-/* Whether the guess gives numbers, on which a script may rely. *texts is as for st_finds_numbers. */
-static int answers(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *drawn, const st_dialect *guess,
-                   int *texts) {
+/*
+ * Whether the guess reads the ranked column successfully, so that existing scripts may depend on its result. Sets *texts as
+ * st_finds_numbers does.
+ */
+static int is_guess_usable(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *drawn,
+                           const st_dialect *guess, int *texts) {
     const int rejects_text = st_cells_are_numbers(options->cells) && options->missing != ST_MISSING_ANY && options->null == NULL;
     const st_plain_field name = st_field_at(guess, lines, 0, guess->column);
     const int ranks_name = guess->first <= lines->records[0].start && st_cell_classify(&guess->cells, &name) == ST_LOOKS_NAME;
     if (st_finds_numbers(options, lines, guess, texts)) return !(ranks_name && rejects_text);
-    return *texts == 0 && guess->delimiter == '|' && guess->column > 0 && guess->column < drawn->bars; /* numbers may come later */
+    /* A column between two bars that has only missing cells so far may have numbers later. */
+    return *texts == 0 && guess->delimiter == '|' && guess->column > 0 && guess->column < drawn->bars;
 }
 
 st_status st_drawing_try(const st_delimited_options *options, const char *file, st_plain_text text, st_status guessed,
@@ -151,10 +175,13 @@ st_status st_drawing_try(const st_delimited_options *options, const char *file, 
     const st_dialect words = {.delimiter = ' ', .line_end = guess->line_end, .comment = guess->comment, .names = names};
     st_dialect drawn = words;
     drawn.cells = st_cell_rules_of(options);
-    /* A rule that only underlines the header states no columns, but is no record either. In a list, "---" is a missing value. */
+    /*
+     * A rule that only underlines the header marks no columns, but must still be skipped. It needs more than three characters, because
+     * "---" in a one-column list is a missing value.
+     */
     const int is_underlined = guess->has_header && is_rule(guessed_lines, 1, 1) && guessed_lines->records[1].length > 3;
     guess->has_rules = is_underlined && (guess->delimiter == ' ' || guess->fields == 1);
-    const int has_shape = strncmp(text.text + text.next, "shape: (", strlen("shape: (")) == 0; /* polars' first line */
+    const int has_shape = strncmp(text.text + text.next, "shape: (", strlen("shape: (")) == 0; /* Polars prints this above a table */
     if (has_shape) st_plain_skip_line(&words, &text);
     const int is_csv = guessed == ST_OK && guess->delimiter != ' ' && guess->delimiter != '|' && guess->fields > 1 && !has_shape;
     if (is_csv || !find_drawing(text, guessed == ST_OK ? guess : NULL, &lines, &drawn)) return guessed;
@@ -163,10 +190,13 @@ st_status st_drawing_try(const st_delimited_options *options, const char *file, 
     find_rows(options, &text, &lines, &drawn);
     const st_status status = st_dialect_finish(options, file, &lines, NULL, &drawn);
     int guessed_texts = 0, texts = 0;
-    const int had_numbers = guessed == ST_OK && answers(options, &lines, &drawn, guess, &guessed_texts);
+    const int had_numbers = guessed == ST_OK && is_guess_usable(options, &lines, &drawn, guess, &guessed_texts);
     text.next = had_numbers && guess->first <= drawn.first ? guess->first : after_names;
     const int ranked_names = had_numbers && guess->first <= lines.records[0].start && st_line_has_value(&drawn, &lines, 0);
-    /* The guess also stays if only it can answer, as for "12 new", which it cuts after the number. */
+    /*
+     * Use the drawing unless the guess works and differs in one of these ways: a position selects another column, only the guess finds the
+     * columns, or the guess has fewer text cells. For example, the guess reads "12 new" as the number 12, but the drawn cell is text.
+     */
     if (status == ST_OK) st_finds_numbers(options, &lines, &drawn, &texts);
     if (!had_numbers || !(moves_positions(options, &lines, &drawn, status == ST_OK, guess) || status != ST_OK || texts > guessed_texts)) {
         drawn.names = memcpy(guess->names, names, sizeof names);
@@ -177,7 +207,7 @@ st_status st_drawing_try(const st_delimited_options *options, const char *file, 
         st_dialect_note(guess, "line %lld was taken as the header; options.header no takes it as a record", (long long)drawn.table_line);
     for (st_plain_record line; st_plain_next(&words, &text, &line) == ST_PLAIN_RECORD && line.start < drawn.first;)
         guess->first_index += !options->is_series;
-    if (guess->first > drawn.first) { /* it took rows for a title or a header */
+    if (guess->first > drawn.first) { /* the guess mistook rows of the table for a title or a header */
         guess->header = drawn.header;
         guess->header_length = drawn.header_length;
         guess->has_header = drawn.has_header;

@@ -4,11 +4,11 @@
  *
  * Each column votes. A name above numbers suggests a header, and a number above numbers suggests a record.
  *
- *     name,score        ann,7         4.0K,logs        country,2021,2022       id,7,note
- *     ann,7             bob,9         512,tmp          A,10,20                 5,8,9
- *     header            record        record           header: years in a row  mixed: what most columns say, and a note
+ *     name,score        ann,7         4.0K,logs        country,2021,2022            id,7,note
+ *     ann,7             bob,9         512,tmp          A,10,20                      5,8,9
+ *     header            record        record           header: consecutive years    mixed: the majority wins, with a note
  *
- * A list of words gives no such evidence. When its records are counted, line 1 is a record if its key recurs below.
+ * A file with only text gives no such evidence. If its records are only counted by group, line 1 is a record if its key recurs below.
  */
 #include <math.h>
 #include <string.h>
@@ -16,16 +16,16 @@
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
 
-typedef struct column_looks {
-    uint8_t kinds[ST_LOOKS_KINDS]; /* how many cells below line 1 look like each */
-    uint8_t years, fractions;      /* numbers among these that could be years, and that are not whole */
-} column_looks;
+typedef struct column_counts {
+    uint8_t kinds[ST_LOOKS_KINDS]; /* for each ST_LOOKS_* class, the number of such cells below line 1 */
+    uint8_t years, fractions;      /* how many of the column's numbers could be years, and how many are not integers */
+} column_counts;
 
 typedef struct line_1 {
-    int64_t count; /* of fields; those below are the first ST_FIRST_COLUMNS */
+    int64_t count; /* the number of fields; the arrays below describe only the first ST_FIRST_COLUMNS of them */
     uint8_t kinds[ST_FIRST_COLUMNS];
-    uint8_t words[ST_FIRST_COLUMNS]; /* 1: no number that went wrong either, as 12h and 1O5 may be */
-    uint8_t spans[ST_FIRST_COLUMNS]; /* 1: a span of time */
+    uint8_t words[ST_FIRST_COLUMNS];     /* 1 if the field is clearly a name, unlike 12h or 1O5, which may be malformed numbers */
+    uint8_t durations[ST_FIRST_COLUMNS]; /* 1 if the field is a duration, such as 12h */
     double numbers[ST_FIRST_COLUMNS];
 } line_1;
 
@@ -36,13 +36,13 @@ static int is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <
 static int is_year(double number) { return number >= 1800 && number <= 2200 && trunc(number) == number; }
 
 static double read_number(const st_dialect *dialect, const st_plain_field *field) {
-    double value = 0.5; /* what cannot be read yet, as 1,5, is no year */
+    double value = 0.5; /* the result for a number that cannot be parsed yet, such as 1,5; it counts as a fraction, and not as a year */
     uint32_t rest;
     st_cell_read(&dialect->cells, field->text, field->length, &value, &rest);
     return value;
 }
 
-/* Whether a name is a word: quoted, or with a letter before its first digit, and no period as P1Y. */
+/* Whether a field is clearly a name: it is quoted, or has a letter before any digit. An ISO 8601 duration such as P1Y does not count. */
 static int is_word(const st_plain_field *field) {
     size_t at = 0;
     if (st_duration_is_period(field->text, field->length)) return 0;
@@ -50,7 +50,10 @@ static int is_word(const st_plain_field *field) {
     return field->is_quoted || (at < field->length && is_letter(field->text[at]));
 }
 
-/* How many columns can be compared. Between blanks lines of text end with as many words as they like, which are no columns. */
+/*
+ * Returns the number of leading columns that may vote. Whitespace-delimited lines with differing word counts probably end in free text, so
+ * only the words before the last word of the shortest line count then.
+ */
 static int64_t count_columns(const st_dialect *dialect, const st_first_lines *lines) {
     int64_t least = st_first_lines_width(dialect, lines, 0);
     int is_even = 1;
@@ -71,13 +74,13 @@ static void read_line_1(const st_dialect *dialect, const st_first_lines *lines, 
         line->kinds[i] = (uint8_t)st_cell_classify(&dialect->cells, &field);
         line->words[i] = is_name(line->kinds[i]) && is_word(&field);
         double seconds;
-        line->spans[i] =
+        line->durations[i] =
             line->kinds[i] == ST_LOOKS_MEASURED && st_duration_read(field.text, field.length, dialect->cells.decimal, 0, &seconds);
         line->numbers[i] = line->kinds[i] == ST_LOOKS_NUMBER ? read_number(dialect, &field) : 0;
     }
 }
 
-static void read_below(const st_dialect *dialect, const st_first_lines *lines, column_looks *columns) {
+static void read_below(const st_dialect *dialect, const st_first_lines *lines, column_counts *columns) {
     memset(columns, 0, ST_FIRST_COLUMNS * sizeof *columns);
     for (int at = 1; at < lines->count; at++) {
         st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
@@ -93,16 +96,17 @@ static void read_below(const st_dialect *dialect, const st_first_lines *lines, c
     }
 }
 
-static int seen(const line_1 *line) { return line->count < ST_FIRST_COLUMNS ? (int)line->count : ST_FIRST_COLUMNS; }
+static int sampled_fields(const line_1 *line) { return line->count < ST_FIRST_COLUMNS ? (int)line->count : ST_FIRST_COLUMNS; }
 
 /*
- * Whether the numbers of line 1 are names: years in a row above other numbers; or 0, 1, 2 as pandas names columns that have no names,
- * above fractions, or beside an empty cell above an index.
+ * Whether the numbers in line 1 are a sequence of column names. There are two such cases:
+ * - Consecutive years, as in "country,2021,2022", above numbers that are mostly not years.
+ * - 0, 1, 2, ..., which are pandas' default names. They must be above fractions, or follow the empty name of an index, as in ",0,1".
  */
-static int has_series(const line_1 *line, const column_looks *columns) {
+static int has_series(const line_1 *line, const column_counts *columns) {
     int count = 0, years = 0, others = 0, fractions = 0;
     double first = 0, step = 0, last = 0;
-    for (int i = 0; i < seen(line); i++) {
+    for (int i = 0; i < sampled_fields(line); i++) {
         if (line->kinds[i] != ST_LOOKS_NUMBER) continue;
         const double number = line->numbers[i];
         if (count == 0) first = number;
@@ -120,11 +124,13 @@ static int has_series(const line_1 *line, const column_looks *columns) {
     return first == 0 && step == 1 && (has_index || (count > 2 && fractions == count));
 }
 
-/* What a column says: 1 for a header, -1 against one, 0 nothing. A date above numbers is a name (as in "country,1/22/20"), unless other
- * columns speak against one. */
+/*
+ * A column's vote is 1 for a header, -1 against a header, 0 for no evidence, or DATE_ABOVE_NUMBERS. A date above numbers, as in
+ * "country,1/22/20", counts as a vote for a header only if no other column votes against one.
+ */
 enum { DATE_ABOVE_NUMBERS = 2 };
 
-static int judge(int kind, const column_looks *below, int is_series) {
+static int column_vote(int kind, const column_counts *below, int is_series) {
     const int measured = below->kinds[ST_LOOKS_MEASURED], sizes = below->kinds[ST_LOOKS_SIZE] + measured;
     const int numbers = below->kinds[ST_LOOKS_NUMBER], dates = below->kinds[ST_LOOKS_DATE];
     const int all = numbers + sizes + dates + below->kinds[ST_LOOKS_NAME] + below->kinds[ST_LOOKS_SIGNS];
@@ -136,10 +142,10 @@ static int judge(int kind, const column_looks *below, int is_series) {
     return (kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE) && 2 * (numbers + sizes) > all ? -1 : 0;
 }
 
-/* A year above other numbers, where nothing else of line 1 could be a record's. */
-static int has_lone_year(const line_1 *line, const column_looks *columns) {
+/* Whether line 1 has numbers, and each of them is a year above numbers that are not years, as in "country,2021". It may be a header. */
+static int has_lone_year(const line_1 *line, const column_counts *columns) {
     int found = 0;
-    for (int i = 0; i < seen(line); i++) {
+    for (int i = 0; i < sampled_fields(line); i++) {
         if (line->kinds[i] != ST_LOOKS_NUMBER) continue;
         if (!is_year(line->numbers[i]) || columns[i].years > 0 || columns[i].kinds[ST_LOOKS_NUMBER] == 0) return 0;
         found = 1;
@@ -148,23 +154,24 @@ static int has_lone_year(const line_1 *line, const column_looks *columns) {
 }
 
 /*
- * Whether what is ranked is a number in line 1, and so no name: neither in a series nor a year above other numbers. A last word has no
- * column to compare with.
+ * Whether the ranked field of line 1 is a number that must be data, and not a name. A number may be a name if it is part of a sequence of
+ * names (is_series), or if it is a year above numbers that are not years. is_word says that the position counts words from the end of each
+ * line, in which case `columns` does not describe the cells below it.
  */
-static int is_ranked_number(const line_1 *line, const column_looks *columns, int64_t ranked, int is_word, int is_series) {
-    if (ranked < 0 || ranked >= seen(line) || is_series) return 0;
+static int is_ranked_number(const line_1 *line, const column_counts *columns, int64_t ranked, int is_word, int is_series) {
+    if (ranked < 0 || ranked >= sampled_fields(line) || is_series) return 0;
     const int kind = line->kinds[ranked], numbers = is_word || columns[ranked].kinds[ST_LOOKS_NUMBER] > 0;
     if (kind != ST_LOOKS_NUMBER) return is_word && (kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED);
     return !is_year(line->numbers[ranked]) || !numbers || (!is_word && columns[ranked].years > 0);
 }
 
-/* Whether what is ranked is a span of time in line 1 that stands alone there, or above others. */
-static int is_ranked_span(const line_1 *line, const column_looks *columns, int64_t ranked) {
-    if (ranked < 0 || ranked >= seen(line) || !line->spans[ranked]) return 0;
+/* Whether the ranked field of line 1 is a duration such as 12h, and is either the line's only field or above other numbers with units. */
+static int is_ranked_duration(const line_1 *line, const column_counts *columns, int64_t ranked) {
+    if (ranked < 0 || ranked >= sampled_fields(line) || !line->durations[ranked]) return 0;
     return line->count == 1 || columns[ranked].kinds[ST_LOOKS_MEASURED] > 0;
 }
 
-/* The text of key column `key` in record `at`, without surrounding whitespace; empty if the record has no such field. */
+/* Returns the trimmed text that record `at` has in the grouping column dialect->columns[key]. It is empty if the record is too short. */
 static st_plain_field key_of(const st_dialect *dialect, const st_first_lines *lines, int at, int key) {
     st_plain_field line = st_line_at(lines, at), field = st_field_at(dialect, lines, at, dialect->columns[key]);
     if (dialect->takes[key] != ST_TAKES_FIELD && !field.is_quoted) field.length = (size_t)(line.text + line.length - field.text);
@@ -172,7 +179,7 @@ static st_plain_field key_of(const st_dialect *dialect, const st_first_lines *li
     return field;
 }
 
-/* Whether another of the first records has the same text as line 1 in all columns of options.by. */
+/* Whether any later one of the first records has the same text as line 1 in all columns of options.by. */
 OWN_FRAME int key_recurs(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from) {
     st_dialect dialect = *from;
     dialect.fields = st_first_lines_width(from, lines, 0);
@@ -193,7 +200,7 @@ OWN_FRAME int key_recurs(const st_delimited_options *options, const st_first_lin
 
 static int decide(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     line_1 line = {0};
-    column_looks columns[ST_FIRST_COLUMNS];
+    column_counts columns[ST_FIRST_COLUMNS];
     read_line_1(dialect, lines, &line);
     read_below(dialect, lines, columns);
     const int is_series = has_series(&line, columns);
@@ -203,11 +210,11 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
     const int is_number = is_ranked_number(&line, columns, ranked, is_word, is_series);
     if (is_word && is_number) return 0;
     int for_header = 0, against = 0, names = 0, dates = 0, words = 0;
-    for (int i = 0; i < seen(&line); i++) {
-        const int said = i < compared ? judge(line.kinds[i], &columns[i], is_series) : 0;
-        for_header += said == 1;
-        dates += said == DATE_ABOVE_NUMBERS;
-        against += said < 0;
+    for (int i = 0; i < sampled_fields(&line); i++) {
+        const int vote = i < compared ? column_vote(line.kinds[i], &columns[i], is_series) : 0;
+        for_header += vote == 1;
+        dates += vote == DATE_ABOVE_NUMBERS;
+        against += vote < 0;
         names += is_name(line.kinds[i]);
         words += line.words[i];
     }
@@ -215,13 +222,13 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
     const int is_counted = options->cells == ST_CELLS_NONE && options->by != NULL;
     if (is_counted && (for_header == 0 || line.count == 1) && key_recurs(options, lines, dialect)) return 0;
     if (for_header == 0 && against == 0) {
-        const int are_names = names == seen(&line) && !is_ranked_span(&line, columns, ranked);
+        const int are_names = names == sampled_fields(&line) && !is_ranked_duration(&line, columns, ranked);
         if (are_names && is_counted) dialect->doubtful_header = lines->records[0].line;
         return are_names;
     }
     const int has_header = for_header > against && !is_number;
-    /* A table may have 12h for a name, but a log has none. */
-    const int may_be_log = dialect->delimiter == ' ' && ranked >= 0 && ranked < seen(&line) && line.spans[ranked];
+    /* A duration such as 12h can be a column name in a delimited table, but in whitespace-delimited text it may well be a log's value. */
+    const int may_be_log = dialect->delimiter == ' ' && ranked >= 0 && ranked < sampled_fields(&line) && line.durations[ranked];
     const int may_be_record = (words == 0 && !is_series) || may_be_log;
     if ((for_header > 0 && against > 0) || (has_header ? may_be_record : has_lone_year(&line, columns)))
         st_dialect_note(dialect, "line %lld was taken as %s; options.header %s takes it as %s", (long long)lines->records[0].line,
@@ -231,14 +238,17 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
 
 /* ---- R's tables, whose header does not name the first field ---- */
 
-/* Whether the last two fields of a record could be one number, as in 1,234. */
+/* Whether the last two fields of a comma-delimited record could be one number with a thousands separator, as in 1,234. */
 static int ends_in_thousands(const st_dialect *dialect, const st_first_lines *lines, int at) {
     const st_plain_field field = st_field_at(dialect, lines, at, -1), before = st_field_at(dialect, lines, at, -2);
     return field.length == 3 && !field.is_quoted && !before.is_quoted && st_number_marks(&field, NULL) == ST_MARKS_NONE &&
            st_number_marks(&before, NULL) == ST_MARKS_NONE;
 }
 
-/* Whether a record could be one number with a comma, as 12,5 and 1.234,50: R's first fields count the lines, where they are numbers. */
+/*
+ * Whether the first two fields of a record could be one number with a decimal comma, as in 12,5 and 1.234,50. They are not if the first
+ * field equals the row's number, because R's default row names are 1, 2, 3 and so on.
+ */
 static int could_be_fraction(const st_dialect *dialect, const st_first_lines *lines, int at) {
     const st_plain_field whole = st_field_at(dialect, lines, at, 0), fraction = st_field_at(dialect, lines, at, 1);
     if (whole.is_quoted || fraction.is_quoted || read_number(dialect, &whole) == at) return 0;
@@ -247,8 +257,9 @@ static int could_be_fraction(const st_dialect *dialect, const st_first_lines *li
 }
 
 /*
- * Between blanks, one field more may also be one with a blank in it, as `ps` has, or the header may have such a name. So there R's table
- * has quotes; or single blanks between names, and numbers at the end of each line or the row names 1, 2, 3.
+ * Whether a whitespace-delimited table, whose rows have one more word than its header, looks like R's output. The extra word could also
+ * come from a cell that contains a space, as in the output of `ps`. So the table must either use quotes, or have single spaces between its
+ * names. In the second case, the rows must also all end in a number, or start with the row names 1, 2, 3 and so on.
  */
 static int looks_like_row_names(const st_dialect *dialect, const st_first_lines *lines) {
     int ends_in_number = 1, is_counted = 1;
@@ -263,7 +274,7 @@ static int looks_like_row_names(const st_dialect *dialect, const st_first_lines 
 }
 
 /*
- * Whether names that stand right of the first field of all lines below leave that without one, as `free` and pandas print tables:
+ * Whether the header is indented past the first field of every row, which leaves that column unnamed. `free` and pandas print such tables:
  *
  *           total     used
  *     Mem:     42        7
@@ -299,7 +310,7 @@ static int has_row_names(const st_dialect *dialect, const st_first_lines *lines)
     return dialect->delimiter != ' ' || looks_like_row_names(dialect, lines);
 }
 
-/* Whether every cell lies below its name, so that the row names are beyond doubt. */
+/* Whether the table is aligned, with one column more than the header has words, and all rows fit. The row names then need no note. */
 static int are_below_names(const st_alignment *alignment, const st_first_lines *lines) {
     int are_below = alignment->count + alignment->has_margin == 1 + st_words_at(lines, 0);
     for (int at = 1; at < lines->count && are_below; at++) {
@@ -323,7 +334,7 @@ void st_header_find(const st_delimited_options *options, const st_first_lines *l
     dialect->fields = st_first_lines_width(dialect, lines, 0) + dialect->has_row_names;
     if (dialect->delimiter != ' ' || dialect->has_header) return;
     int64_t most = 0;
-    dialect->fields = 0; /* so that none takes the rest */
+    dialect->fields = 0; /* no limit while counting, or the last field would absorb the remaining words */
     for (int at = 0; at < lines->count; at++) {
         const int64_t count = st_first_lines_width(dialect, lines, at);
         if (count > most) most = count;

@@ -18,7 +18,7 @@ static st_plain_field trimmed_line(const st_first_lines *lines, int at) {
     return line;
 }
 
-/* Whether line 2 is a name that ends left of all names of line 1. */
+/* Whether line 2 is a name that ends to the left of line 1's first word, like the index name of a pandas data frame. */
 static int may_be_frame(const st_first_lines *lines, const st_cell_rules *rules) {
     const st_plain_field header = trimmed_line(lines, 0), names = trimmed_line(lines, 1);
     size_t indent = 0;
@@ -35,7 +35,7 @@ int st_may_be_pivot_table(const st_first_lines *lines, const st_cell_rules *rule
            st_cell_classify(rules, &name) == ST_LOOKS_NAME;
 }
 
-/* Whether line 1 is one name, and line 2 has the gap of at least three spaces that follows the labels of a series. */
+/* Whether the text may be a pandas series: line 1 is a single name, and at least three spaces precede the last word of line 2. */
 static int may_be_series(const st_first_lines *lines, const st_cell_rules *rules) {
     const st_plain_field name = trimmed_line(lines, 0), row = trimmed_line(lines, 1);
     size_t value = row.length;
@@ -44,7 +44,10 @@ static int may_be_series(const st_first_lines *lines, const st_cell_rules *rules
            st_cell_classify(rules, &name) == ST_LOOKS_NAME;
 }
 
-/* Whether a cell of the index that an option gives is empty, as pandas prints one that repeats in an index of several levels. */
+/*
+ * Whether options.show or options.by selects an index column that has an empty cell. In a multi-level index, pandas leaves a label blank if
+ * it repeats the one above.
+ */
 static int has_blank_labels(const st_first_lines *lines, const st_dialect *resolved) {
     for (int i = 0; i < resolved->show_count + resolved->by_count; i++) {
         for (int at = 0; at < lines->count && resolved->columns[i] >= 0; at++) {
@@ -57,7 +60,7 @@ static int has_blank_labels(const st_first_lines *lines, const st_dialect *resol
     return 0;
 }
 
-/* Whether line 1 has several years after its first cell, in the ascending order that pandas gives the columns of a pivot table. */
+/* Whether all names in line 1 after the first are ascending years, at least two of them, as in the header of a pandas pivot table. */
 static int has_years(const st_first_lines *lines, const st_dialect *dialect) {
     double previous = 1899, value = 0;
     uint32_t rest;
@@ -71,7 +74,10 @@ static int has_years(const st_first_lines *lines, const st_dialect *dialect) {
     return dialect->alignment.count > 2;
 }
 
-/* Line 2 may also be a record with empty cells. It is not if the names are years, or if an option needs it as a name. */
+/*
+ * Whether line 2 is the index name of a pivot table, rather than a record whose other cells are empty. It is if the selected columns exist
+ * with that name, and either the column names are years, or a selected column cannot be found without that name.
+ */
 static int is_pivot_table(const st_delimited_options *options, st_first_lines *lines, const st_dialect *dialect) {
     const st_plain_record names = lines->index_names;
     lines->index_names.length = 0;
@@ -90,7 +96,7 @@ OWN_FRAME int read_frame(const st_delimited_options *options, const st_plain_tex
     dialect->fields = dialect->alignment.count;
     if (!has_blank_corner && !is_pivot_table(options, lines, dialect)) return 0;
     st_dialect resolved = *dialect;
-    /* With one name that fits, the error about another lists the right names. */
+    /* If a column is missing but another selected name matches, accept this layout, so that the error message lists the right names. */
     if (st_columns_find(options, "", lines, &resolved) != ST_OK) return st_columns_stand_in(options, lines, dialect);
     if (resolved.column >= evidence.clear_columns) return 0;
     st_dialect_note(dialect, "line %lld was taken as the name of the index", (long long)lines->index_names.line);
@@ -102,13 +108,16 @@ OWN_FRAME int read_frame(const st_delimited_options *options, const st_plain_tex
     return 1;
 }
 
-/* Whether line `at` is the last, and says what the series holds: "Name: count, dtype: int64". */
+/* Whether line `at` is the last line, and is the footer that pandas prints below a series, such as "Name: count, dtype: int64". */
 static int is_footer(const st_first_lines *lines, int at) {
     const st_plain_field line = trimmed_line(lines, at);
     return at + 1 == lines->count && line.length > 6 && (memcmp(line.text, "Name: ", 6) == 0 || memcmp(line.text, "dtype:", 6) == 0);
 }
 
-/* Each row must be a label and a number, and all must be equally wide. */
+/*
+ * Sets `alignment` to the two columns of a pandas series, its labels and its values. Returns 0 unless all rows are equally wide, and each
+ * is a label followed by a number, with a gutter of at least three spaces between the columns.
+ */
 static int align_series(const st_first_lines *lines, const st_cell_rules *rules, st_alignment *alignment) {
     const st_plain_field first = trimmed_line(lines, 1);
     const uint32_t width = st_count_characters(first.text, first.length);
@@ -136,7 +145,7 @@ static int align_series(const st_first_lines *lines, const st_cell_rules *rules,
     return 1;
 }
 
-/* Whether the second word of every row is a number within its label, as in "Hall 12". */
+/* Whether the second word of every row is a number that belongs to the label, like 12 in "Hall 12    7". */
 static int do_labels_have_numbers(const st_first_lines *lines, const st_cell_rules *rules) {
     for (int at = 1; at < lines->count && !is_footer(lines, at); at++) {
         const st_plain_field word = st_field_at(&st_words, lines, at, 1);
@@ -145,13 +154,19 @@ static int do_labels_have_numbers(const st_first_lines *lines, const st_cell_rul
     return 1;
 }
 
-/* Whether line 1 ends in a number, as a record does, or has a word for each word of line 2, as a header does. */
+/*
+ * Whether line 1 may be an ordinary line of a table, rather than an index name. It may be a record if it ends in a number, and a header if
+ * it has as many words as line 2.
+ */
 static int may_be_row(const st_first_lines *lines, const st_cell_rules *rules) {
     const st_plain_field last = st_field_at(&st_words, lines, 0, -1);
     return st_cell_classify(rules, &last) <= ST_LOOKS_SIZE || st_words_at(lines, 0) == st_words_at(lines, 1);
 }
 
-/* Line 1 may also be a title above other columns, so the options must ask for the numbers and their labels. */
+/*
+ * Reads the lines as a pandas series, or returns 0. Line 1 could also be a title above another kind of table, so the options must fit a
+ * series too: they must rank its values, and may show or group by only its labels.
+ */
 OWN_FRAME int read_series(const st_delimited_options *options, st_first_lines *lines, st_dialect *dialect) {
     if (options->column == NULL || !align_series(lines, &dialect->cells, &dialect->alignment)) return 0;
     lines->index_names = lines->records[0];

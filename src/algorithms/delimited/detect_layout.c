@@ -8,8 +8,8 @@
  *     -2e-3,0.04            1,0.008                      "","Avg"                  how values were processed
  *     Tektronix             Rigol                        Campbell Scientific
  *
- * The evidence is in the file, not in the selected column, so that all columns get the same layout. Data lines begin with a number or a
- * timestamp, and no line of a preamble does.
+ * The layout is inferred from all columns, not from the selected one, so that it is the same whichever column the user selects. The main
+ * criterion is that lines of data begin with a number or a timestamp, and lines of a preamble do not.
  */
 #include <math.h>
 #include <string.h>
@@ -23,13 +23,13 @@ enum { LONGEST_PREAMBLE = 256 }; /* in lines */
 
 static const char no_text[ST_CELL_SLACK] = "";
 
-static int is_value(int looks) { return looks != ST_LOOKS_MISSING && looks != ST_LOOKS_NAME && looks != ST_LOOKS_SIGNS; }
+static int is_value(int kind) { return kind != ST_LOOKS_MISSING && kind != ST_LOOKS_NAME && kind != ST_LOOKS_SIGNS; }
 
 static int equals(const st_plain_field *field, const char *word) {
     return field->length == strlen(word) && strncasecmp(field->text, word, field->length) == 0;
 }
 
-/* The trimmed field at a 0-based position; empty if the record is too short. A leading "# " is not a field. */
+/* Returns the trimmed field at a 0-based position, or an empty one if there is none. With whitespace, a leading "# " is skipped. */
 static st_plain_field field_at(const st_dialect *dialect, const char *text, const st_plain_record *record, int64_t position) {
     st_plain_fields fields = st_plain_fields_of(dialect, text + record->start, record->length);
     st_plain_field field;
@@ -42,7 +42,7 @@ static st_plain_field field_at(const st_dialect *dialect, const char *text, cons
     return (st_plain_field){.text = no_text};
 }
 
-static int looks_at(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position) {
+static int classify_at(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position) {
     const st_plain_field field = field_at(dialect, lines->text, &lines->records[at], position);
     return st_cell_classify(&dialect->cells, &field);
 }
@@ -53,7 +53,7 @@ static int is_toa5(const char *text, size_t length) {
 
 /* ---- the row of units ---- */
 
-/* Removes the brackets of [mV] or (mV). Returns whether there were any. */
+/* Removes the brackets around a field such as [mV] or (mV). Returns whether it had any. */
 static int strip_brackets(st_plain_field *field) {
     if (field->length < 2) return 0;
     const char first = field->text[0], last = field->text[field->length - 1];
@@ -69,20 +69,23 @@ static int is_unit(st_plain_field field) {
            equals(&field, "units");
 }
 
-/* Whether record 1 has units: most of its cells above values are units, none is a value, and it has no other text. */
+/*
+ * Whether record 1 is a row of units, such as "s,mV". None of its cells may be a number or a date. Of its cells above numeric or date
+ * columns, at least half must be known units. Its other cells must be units or empty.
+ */
 static int has_units_row(const st_dialect *dialect, const st_first_lines *lines) {
     enum { ROWS = 8 };
     int units = 0, others = 0;
-    if (lines->count < 3 || is_value(looks_at(dialect, lines, 0, 0))) return 0;
+    if (lines->count < 3 || is_value(classify_at(dialect, lines, 0, 0))) return 0;
     const int64_t names = st_first_lines_filled(dialect, lines, 0);
     const int64_t columns = st_first_lines_filled(dialect, lines, 2);
     for (int64_t column = 0; column < columns && column < ST_FIRST_COLUMNS; column++) {
         const st_plain_field cell = field_at(dialect, lines->text, &lines->records[1], column);
-        const int looks = st_cell_classify(&dialect->cells, &cell);
+        const int kind = st_cell_classify(&dialect->cells, &cell);
         int is_above_values = 0;
-        if (looks == ST_LOOKS_MISSING) continue;
-        if (is_value(looks) || column >= names) return 0;
-        for (int at = 2; at < lines->count && at < 2 + ROWS; at++) is_above_values |= is_value(looks_at(dialect, lines, at, column));
+        if (kind == ST_LOOKS_MISSING) continue;
+        if (is_value(kind) || column >= names) return 0;
+        for (int at = 2; at < lines->count && at < 2 + ROWS; at++) is_above_values |= is_value(classify_at(dialect, lines, at, column));
         if (!is_above_values && !is_unit(cell)) return 0;
         units += is_above_values && is_unit(cell);
         others += !is_unit(cell);
@@ -93,7 +96,10 @@ static int has_units_row(const st_dialect *dialect, const st_first_lines *lines)
     return units > 0 && units >= others && !is_repeated;
 }
 
-/* Rigol's Start and Increment have a value in the row of units, and none below it. Returns the increment, or 0. */
+/*
+ * Returns the sampling interval of a Rigol oscilloscope's file, or 0. Its last two columns, Start and Increment, have a value only in the
+ * row of units, and Increment is the interval.
+ */
 static double find_increment(const st_dialect *dialect, const st_first_lines *lines) {
     const st_cell_rules rules = {.cells = ST_CELLS_NUMBERS, .decimal = '.'};
     const int64_t names = st_first_lines_filled(dialect, lines, 0);
@@ -115,7 +121,10 @@ int st_units_row_remove(const st_plain_text *text, st_first_lines *lines, st_dia
     return 1;
 }
 
-/* Tektronix gives the units in the preamble: Horizontal Units for the first column, and Vertical Units for the others. */
+/*
+ * Returns the ranked column's unit from a Tektronix preamble, or an empty field. The line "Horizontal Units" has the unit of the first
+ * column, and "Vertical Units" has those of the others.
+ */
 static st_plain_field find_preamble_unit(const st_dialect *dialect, const char *content) {
     st_plain_text preamble = {.text = content, .length = dialect->header, .is_whole = 1};
     st_plain_record record;
@@ -131,7 +140,7 @@ static st_plain_field find_preamble_unit(const st_dialect *dialect, const char *
 void st_column_unit_find(const st_first_lines *lines, const st_plain_record *units, st_dialect *dialect) {
     const char *const name = dialect->column_name;
     st_plain_field unit = units != NULL ? field_at(dialect, lines->text, units, dialect->column) : find_preamble_unit(dialect, lines->text);
-    /* Between spaces, a column without a unit shifts the others. */
+    /* In a whitespace-delimited row of units, a column without a unit shifts the later units left, so a short row cannot be trusted. */
     const int is_shifted = units != NULL && dialect->delimiter == ' ' && !dialect->is_placed &&
                            field_at(dialect, lines->text, units, dialect->fields - 1).length == 0;
     strip_brackets(&unit);
@@ -152,7 +161,10 @@ static int begins_with_digits(const char *text, size_t length) {
     return at < length && text[at] >= '0' && text[at] <= '9';
 }
 
-/* Returns the number of columns if the records are data: nearly all begin with digits, and most of their cells are values. Otherwise 0. */
+/*
+ * Returns the number of columns if `body` looks like data, and otherwise 0. At least 90% of its records must begin with a number, and its
+ * first record must have several cells, most of them numbers or dates.
+ */
 static int64_t count_data_columns(const st_dialect *dialect, const st_first_lines *body) {
     int64_t values = 0;
     int begun = 0;
@@ -160,18 +172,21 @@ static int64_t count_data_columns(const st_dialect *dialect, const st_first_line
     for (int at = 0; at < body->count; at++) begun += begins_with_digits(body->text + body->records[at].start, body->records[at].length);
     const int64_t columns = st_first_lines_filled(dialect, body, 0);
     for (int64_t column = 0; column < columns && column < ST_FIRST_COLUMNS; column++)
-        values += is_value(looks_at(dialect, body, 0, column));
+        values += is_value(classify_at(dialect, body, 0, column));
     return columns > 1 && 2 * values > columns && 10 * begun >= 9 * body->count ? columns : 0;
 }
 
 int st_first_line_has_names(const st_dialect *dialect, const st_first_lines *lines, int64_t columns) {
-    if (lines->count == 0 || is_value(looks_at(dialect, lines, 0, 0))) return 0;
+    if (lines->count == 0 || is_value(classify_at(dialect, lines, 0, 0))) return 0;
     for (int64_t column = 1; column < columns && column < ST_FIRST_COLUMNS; column++)
-        if (looks_at(dialect, lines, 0, column) != ST_LOOKS_NAME) return 0;
+        if (classify_at(dialect, lines, 0, column) != ST_LOOKS_NAME) return 0;
     return columns > 1;
 }
 
-/* Whether the first column rises as the times of samples do. *is_whole: it has only integers, which may also be years, ages or ids. */
+/*
+ * Whether the first column looks like the times of samples: its first 16 cells are all timestamps, or are strictly increasing numbers. Sets
+ * *is_whole if they are all integers, which could also be years, ages or IDs.
+ */
 static int has_rising_times(const st_dialect *dialect, const st_first_lines *body, int *is_whole) {
     enum { ENOUGH = 16 };
     double before = -INFINITY, value;
@@ -197,8 +212,10 @@ static int has_rising_times(const st_dialect *dialect, const st_first_lines *bod
 enum { NO_SETTINGS, SETTINGS, DOUBTFUL_SETTINGS };
 
 /*
- * Whether the lines of `text` above `body` are settings, and the data have no header. Either all are narrower than the data, or they are
- * key,value pairs, some with a number, above times and samples.
+ * Decides whether the lines of `text` above `body` are an instrument's settings, such as "Gain,10", above data without a header. If the
+ * data have three or more columns, it is enough that all these lines have fewer fields. With two columns, key,value pairs look like rows,
+ * so at least one value must be a number, and the first column of the data must look like times. If those times are integers, the result
+ * is DOUBTFUL_SETTINGS.
  */
 static int find_settings(const st_dialect *dialect, st_plain_text text, const st_first_lines *body, int64_t columns) {
     st_plain_record record;
@@ -210,9 +227,9 @@ static int find_settings(const st_dialect *dialect, st_plain_text text, const st
         st_plain_fields fields = st_plain_fields_of(dialect, text.text + record.start, record.length);
         st_plain_field field;
         while (st_plain_fields_next(&fields, &field)) {
-            const int looks = st_cell_classify(&dialect->cells, &field);
-            if (fields.count == 1 ? looks == ST_LOOKS_MISSING : fields.count > 2 && fields.count >= columns) return NO_SETTINGS;
-            has_value |= fields.count == 2 && is_value(looks);
+            const int kind = st_cell_classify(&dialect->cells, &field);
+            if (fields.count == 1 ? kind == ST_LOOKS_MISSING : fields.count > 2 && fields.count >= columns) return NO_SETTINGS;
+            has_value |= fields.count == 2 && is_value(kind);
         }
     }
     if (columns > 2) return SETTINGS;

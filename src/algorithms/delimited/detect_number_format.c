@@ -3,9 +3,9 @@
  * detect_number_format.c - detects the decimal separator, the thousands separator and the unit of a file's numbers.
  *
  *     1,5   1.234,5        a decimal comma            2.25   0.125         a decimal point
- *     1.500.000            points between groups      1.500                either
+ *     1.500.000            thousands separators       1.500                ambiguous
  *
- * The rest of the file resolves an ambiguous point: among decimal commas, it is a thousands separator.
+ * An ambiguous point is decided by the other numbers of the first lines. If these have decimal commas, it is a thousands separator.
  */
 #include <string.h>
 
@@ -16,20 +16,24 @@
 #include "delimited/name_encodings.h"
 #include "delimited/unit_affixes.h"
 
-typedef struct seen {
-    int decimal_commas, thousands_commas; /* in numbers of any column */
-    int points;                           /* numbers of any column whose point parts a fraction; and of the ranked one */
-    int own_points, own_either, own_groups;
-    int own_commas, own_exponents; /* decimal commas; points before an exponent, which part fractions whatever the decimal sign is */
-    int own_bare, own_mixed;       /* nonzero numbers without a measure; numbers with a measure unlike the first */
-    char groups;                   /* what parts groups of digits beside decimal commas; 0: none has such */
-    char example[24];              /* the first that can be either */
-    char fraction[24];             /* the first of the ranked column that is below 1 and has no measure; "" */
-} seen;
+/* Counts of the separators and units in the first lines. Members that start with own_ cover only the ranked column. */
+typedef struct format_counts {
+    int decimal_commas, thousands_commas;   /* the numbers, in any column, whose comma must be a decimal or a thousands separator */
+    int points;                             /* the numbers, in any column, whose point must be a decimal point */
+    int own_points, own_either, own_groups; /* the numbers for which judge_points returns FRACTION, EITHER and GROUPS */
+    int own_commas, own_exponents; /* the numbers with a decimal comma, and those like 1.5e3, whose point is always a decimal point */
+    int own_bare, own_mixed;       /* the nonzero numbers without a unit, and the numbers whose unit differs from the first unit */
+    char groups;                   /* the thousands separator in numbers with a decimal comma, as in 1.234,5; 0 if none has one */
+    char example[24];              /* the first ranked number with an ambiguous point, such as 1.500; otherwise "" */
+    char fraction[24];             /* the first ranked number that is below 1 and has no unit, such as 0.3; otherwise "" */
+} format_counts;
 
 enum { NO_POINT = 0, FRACTION, EXPONENT, EITHER, GROUPS };
 
-/* What the points of a number are that has no comma. */
+/*
+ * Classifies the points in a number: FRACTION for 2.25, EXPONENT for 1.5e3, EITHER for 1.500, and GROUPS for 1.500.000. Returns NO_POINT if
+ * the field has no point, has a comma, or is not a number.
+ */
 static int judge_points(const st_plain_field *field) {
     static const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = '.'};
     static const st_cell_rules grouped = {.cells = ST_CELLS_NUMBERS, .decimal = ',', .thousands = '.'};
@@ -49,7 +53,7 @@ int st_has_comma_and_exponent(const st_plain_field *field) {
     return st_cell_kind(&commas, *field) == ST_CELL_NUMBER;
 }
 
-static void look_at(const st_plain_field *field, int is_own, seen *found) {
+static void count_separators(const st_plain_field *field, int is_own, format_counts *found) {
     char groups = 0;
     const int marks = st_has_comma_and_exponent(field) ? ST_MARKS_DECIMAL_COMMA : st_number_marks(field, &groups),
               points = judge_points(field);
@@ -73,16 +77,17 @@ int st_is_below_1(const st_plain_field *field) {
     return at < field->length && (field->text[at] == '.' || field->text[at] == ',') && st_number_marks(field, NULL) != ST_MARKS_NO_NUMBER;
 }
 
-/* Between blanks, text may follow the number of a last column. */
-static void leave_out_text(const st_dialect *dialect, st_plain_field *field) {
+/* In whitespace-delimited text without a header, the last field may have text after its number, as in "3 web1". Cuts off that text. */
+static void cut_trailing_text(const st_dialect *dialect, st_plain_field *field) {
     const char *blank = dialect->delimiter == ' ' && !dialect->has_header ? memchr(field->text, ' ', field->length) : NULL;
-    const int looks = blank != NULL ? st_cell_classify(&dialect->cells, field) : ST_LOOKS_NUMBER;
-    if (looks == ST_LOOKS_NAME || looks == ST_LOOKS_DATE) field->length = (size_t)(blank - field->text);
+    const int kind = blank != NULL ? st_cell_classify(&dialect->cells, field) : ST_LOOKS_NUMBER;
+    if (kind == ST_LOOKS_NAME || kind == ST_LOOKS_DATE) field->length = (size_t)(blank - field->text);
 }
 
 /*
- * Whether the ranked column has spans of time in several units, or in such as 5min and 00:12:30, which are no measure of the same numbers.
- * A rare one among numbers is a mistake.
+ * Whether the ranked column must be parsed as durations, because they cannot be read as numbers with one common unit. That is so if the
+ * units differ, as in 5min and 2h, or if a cell is like 5m12s or 00:12:30. A few durations among more plain numbers do not count, since
+ * they are probably bad data.
  */
 static int has_durations(const st_first_lines *lines, const st_dialect *dialect) {
     int found = 0, numbers = 0, others = 0, is_mixed = 0;
@@ -94,9 +99,9 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
         uint32_t rest;
         double value;
         if (!st_first_lines_ranked(dialect, lines, at, &cell)) continue;
-        leave_out_text(dialect, &cell);
-        const int looks = st_cell_classify(&dialect->cells, &cell);
-        if (looks == ST_LOOKS_MISSING) continue;
+        cut_trailing_text(dialect, &cell);
+        const int kind = st_cell_classify(&dialect->cells, &cell);
+        if (kind == ST_LOOKS_MISSING) continue;
         st_trim_blanks(&cell.text, &cell.length);
         if (st_number_marks(&cell, NULL) != ST_MARKS_NO_NUMBER) {
             const int is_zero = st_cell_read(&dialect->cells, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0;
@@ -108,31 +113,31 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
             continue;
         }
         const st_plain_field number = {.text = bare, .length = st_measure_take(cell.text, cell.length, bare, &measure)};
-        if (number.length == 0 || st_number_marks(&number, NULL) == ST_MARKS_NO_NUMBER) measure = 0; /* as of 5m12s */
+        if (number.length == 0 || st_number_marks(&number, NULL) == ST_MARKS_NO_NUMBER) measure = 0; /* no single unit, as in 5m12s */
         if (found++ == 0) first = measure;
         is_mixed |= measure == 0 || measure != first;
     }
     return is_mixed && found > others && found >= numbers;
 }
 
-/* Goes through the records below the header. The ranked column's first measure is that of all. */
-OWN_FRAME seen look(const st_first_lines *lines, st_dialect *dialect) {
-    seen found = {0};
+/* Counts the separators and units in the records below the header. Sets dialect->cells.measure, if unset, to the first ranked unit. */
+OWN_FRAME format_counts count_formats(const st_first_lines *lines, st_dialect *dialect) {
+    format_counts found = {0};
     st_dialect words = *dialect;
-    if (dialect->column < 0) words.fields = 0; /* so that none takes the rest */
+    if (dialect->column < 0) words.fields = 0; /* a position from the end counts single words, so remove the limit on fields */
     for (int at = dialect->has_header; at < lines->count; at++) {
         st_plain_fields fields = st_first_lines_fields(&words, lines, at);
         const int64_t position = st_first_lines_position(&words, lines, at, dialect->column);
         st_plain_field field;
         while (st_plain_fields_next(&fields, &field)) {
             const int is_own = fields.count - 1 == position;
-            if (is_own && st_first_lines_ranked(&words, lines, at, &field)) leave_out_text(dialect, &field);
+            if (is_own && st_first_lines_ranked(&words, lines, at, &field)) cut_trailing_text(dialect, &field);
             char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
             uint64_t measure = 0;
             const size_t length = st_measure_take(field.text, field.length, bare, &measure);
             if (length == 0) measure = 0;
             if (length > 0 && (measure != 0 || bare[0] == '-' || bare[0] == '+')) field = (st_plain_field){.text = bare, .length = length};
-            look_at(&field, is_own, &found);
+            count_separators(&field, is_own, &found);
             if (is_own && dialect->cells.measure == 0) dialect->cells.measure = measure;
             found.own_mixed += is_own && measure != 0 && measure != dialect->cells.measure;
             found.own_bare += is_own && length > 0 && measure == 0 && strpbrk(bare, "123456789") != NULL;
@@ -143,7 +148,7 @@ OWN_FRAME seen look(const st_first_lines *lines, st_dialect *dialect) {
     return found;
 }
 
-/* The trimmed timestamp of a record, with all of its words. Returns 0 if the record is too short. */
+/* Gets the trimmed ranked timestamp of record `at`, which may span several words. Returns 0 if the record has too few fields. */
 static int find_timestamp(const st_dialect *dialect, const st_first_lines *lines, int at, st_plain_field *cell) {
     const int takes = dialect->takes[ST_DIALECT_COLUMNS];
     const char *const end = lines->text + lines->records[at].start + lines->records[at].length;
@@ -155,7 +160,7 @@ static int find_timestamp(const st_dialect *dialect, const st_first_lines *lines
     return 1;
 }
 
-/* The order of days such as 13/06/2024, of the first that has only one. */
+/* Returns the order of day and month in the first ranked date that is unambiguous, such as 13/06/2024, or ST_DAY_AUTO if none is. */
 static int32_t find_day_order(const st_first_lines *lines, const st_dialect *dialect) {
     int order = ST_DAY_AUTO;
     for (int at = dialect->has_header; at < lines->count && order == ST_DAY_AUTO; at++) {
@@ -165,7 +170,7 @@ static int32_t find_day_order(const st_first_lines *lines, const st_dialect *dia
     return order;
 }
 
-/* Sets time_parts from the first timestamp, and notes what it leaves open. */
+/* Sets dialect->time_parts from the first valid timestamp. Adds a note if it has no year, or a two-digit year that may be the day. */
 static void describe_dates(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     st_date date = {0};
     st_plain_field cell = {.text = ""};
@@ -183,21 +188,27 @@ static void describe_dates(const st_delimited_options *options, const st_first_l
         st_dialect_doubt(dialect, ST_DOUBT_CENTURY, has_year && !has_century && dialect->cells.day == ST_DAY_FIRST ? shown : "");
 }
 
-/* A physical unit applies only if no number in the first lines lacks it. */
-static void check_physical_unit(const st_delimited_options *options, const seen *found, st_dialect *dialect) {
+/*
+ * Keeps a detected physical unit such as kg, with a note, only if plain numbers were requested and no nonzero ranked number in the first
+ * lines lacks a unit. Otherwise clears it.
+ */
+static void check_physical_unit(const st_delimited_options *options, const format_counts *found, st_dialect *dialect) {
     char name[ST_MEASURE_BYTES], shown[ST_DIALECT_UNIT_BYTES];
     if (options->unit != NULL || !st_measure_is_physical(dialect->cells.measure)) return;
     if (found->own_bare > 0 || options->cells != ST_CELLS_NUMBERS) {
         dialect->cells.measure = 0;
         return;
     }
-    if (found->own_mixed > 0) return; /* reading those cells fails */
+    if (found->own_mixed > 0) return; /* no note is needed, because the cells with another unit will be an error */
     st_measure_name(dialect->cells.measure, name);
     st_dialect_note(dialect, "the numbers were read in %s, the unit of the first cells",
                     st_show_name(shown, sizeof shown, name, strlen(name)));
 }
 
-/* 08:30 may be hours and minutes, unless a fraction (1:23.4) or a longer clock (1:02:03) in the first lines shows otherwise. */
+/*
+ * 08:30 is read as minutes and seconds, but may mean hours and minutes. Raises ST_DOUBT_CLOCK for that, unless the first lines have a cell
+ * with a fraction (1:23.4) or with three parts (1:02:03), which confirms the reading.
+ */
 static void note_short_clocks(const st_first_lines *lines, st_dialect *dialect) {
     char example[24] = "";
     for (int at = dialect->has_header; at < lines->count; at++) {
@@ -226,13 +237,14 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
         return;
     }
     if (options->cells != ST_CELLS_NUMBERS && options->cells != ST_CELLS_UNITS && options->cells != ST_CELLS_MILLI) return;
-    seen found = look(lines, dialect);
+    format_counts found = count_formats(lines, dialect);
     check_physical_unit(options, &found, dialect);
     if (found.own_commas == 0) found.own_points += found.own_exponents;
     if (cells->measure == '%') st_dialect_doubt(dialect, ST_DOUBT_PERCENT, found.fraction);
-    if ((cells->measure & 0xff) == 's') st_dialect_doubt(dialect, ST_DOUBT_CLOCK, ""); /* such a column converts other durations */
+    /* A column in a unit of time that ends in s, such as ms, also accepts other durations, so a later cell may be like 08:30. */
+    if ((cells->measure & 0xff) == 's') st_dialect_doubt(dialect, ST_DOUBT_CLOCK, "");
     const int is_free = options->decimal == 0 && options->thousands == 0 && found.own_points == 0;
-    /* Between other marks than semicolons, a comma within a field may part a list. */
+    /* Decimal commas are inferred only in semicolon-delimited files. With other delimiters, a field such as 1,5 may be a list. */
     const int has_commas =
         dialect->delimiter == ';' && found.decimal_commas > 0 && found.thousands_commas == 0 && options->thousands != ',';
     if (options->decimal == 0 && found.own_points == 0 && (has_commas || (is_free && found.own_groups > 0))) cells->decimal = ',';

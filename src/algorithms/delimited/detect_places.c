@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * detect_places.c - decides whether a whitespace-delimited table is read by counting words, or by the places of its columns.
+ * detect_places.c - decides whether a whitespace-delimited table is split into words, or cut at the fixed offsets of its aligned columns.
  *
- * Words are counted as long as that gives the cells below the names. It also reads rows that a wide cell has pushed out of line.
+ * Splitting into words is preferred as long as it yields the cells that are below the selected names, because it also works for rows that
+ * an overlong cell has pushed out of alignment. Offsets are needed if cells are empty or contain spaces, such as "New York".
  */
 #include <string.h>
 
@@ -13,46 +14,53 @@ static int may_be_aligned(const st_delimited_options *options, const st_dialect 
     return dialect->delimiter == ' ' && dialect->quotes == ST_QUOTES_NONE && options->header != ST_HEADER_NO && !dialect->is_placed;
 }
 
-/* Docker and kubectl put two spaces between names, which shows where a name of several words ends. */
+/*
+ * Tries the layout of Docker and kubectl, which put two or more spaces between names, so that a name such as "MEM USAGE" is unambiguous.
+ * Switches `dialect` to it and returns 1 if it has the selected names, and splitting into words would not give the same cells.
+ */
 OWN_FRAME int try_fixed_width(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
-    st_dialect placed = *dialect;
-    if (!st_fixed_width_find(lines, &placed)) return 0;
-    if (!st_columns_stand_in(options, lines, &placed) || !st_columns_are_there(options, lines, &placed)) return 0;
-    if (st_columns_are_there(options, lines, dialect) && st_columns_stand_below(options, lines, dialect, &placed)) return 0;
-    *dialect = placed;
+    st_dialect fixed_width = *dialect;
+    if (!st_fixed_width_find(lines, &fixed_width)) return 0;
+    if (!st_columns_stand_in(options, lines, &fixed_width) || !st_columns_are_there(options, lines, &fixed_width)) return 0;
+    if (st_columns_are_there(options, lines, dialect) && st_columns_stand_below(options, lines, dialect, &fixed_width)) return 0;
+    *dialect = fixed_width;
     return 1;
 }
 
-/* Finds the header and the columns, in a dialect that serves only for comparison. */
+/* Detects the header and looks up the selected columns in a trial copy of the dialect. Returns whether all columns were found. */
 static int resolve(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     st_header_find(options, lines, st_columns_stand_in(options, lines, dialect), dialect);
     return st_columns_find(options, "", lines, dialect) == ST_OK;
 }
 
-/* Whether a cell is the word, followed by a remark that is no part of the number, as in "12 new". */
+/* Whether the aligned `cell` starts with `word`, and continues with a remark that is not part of the number, as in "12 new". */
 static int is_number_with_remark(const st_cell_rules *rules, const st_plain_field *word, const st_plain_field *cell) {
     if (word->text != cell->text || word->length + 1 >= cell->length || rules->cells == ST_CELLS_DATES) return 0;
     const char next = cell->text[word->length + 1];
     return (next < '0' || next > '9') && st_cell_kind(rules, *cell) != ST_CELL_NUMBER;
 }
 
-/* Whether the word is a number, and the cell is text. An empty cell counts too if the rows are too few to show an alignment. */
-static int is_spoiled(const st_cell_rules *rules, const st_plain_field *word, const st_plain_field *cell, int rows) {
+/*
+ * Whether cutting at offsets would lose a number: `word` is a number, but the aligned `cell` is text that starts elsewhere. An empty cell
+ * counts as a loss only if there are fewer than three rows, which is too few to trust the alignment.
+ */
+static int loses_number(const st_cell_rules *rules, const st_plain_field *word, const st_plain_field *cell, int rows) {
     if (st_cell_classify(rules, word) != ST_LOOKS_NUMBER) return 0;
     return cell->length == 0 ? rows < 3 : word->text != cell->text && st_cell_classify(rules, cell) == ST_LOOKS_NAME;
 }
 
-/* One of the columns that the options give, under both readings. */
+/* A column that the options select: `word` is its position if lines are split into words, and `column` its position in the alignment. */
 typedef struct request {
     int64_t word, column;
     int takes, is_ranked;
 } request;
 
+/* How the words of a selected column compare with its aligned cells. */
 typedef struct comparison {
-    int same, different; /* rows */
-    int filled;          /* rows with a cell in the column */
-    int is_loose;        /* a row in which the cell differs is not really aligned */
-    int spoiled;         /* rows in which the ranked word is a number, and the cell is none */
+    int same, different; /* the number of rows in which the word and the aligned cell agree, and in which they differ */
+    int filled;          /* the number of rows whose aligned cell is not empty */
+    int is_loose;        /* a row in which they differ fits the alignment only by chance; see st_is_loose_row */
+    int lost_numbers;    /* the number of rows in which the ranked word is a number, but the aligned cell is not */
 } comparison;
 
 static comparison compare(const st_first_lines *lines, const st_dialect *words, const st_alignment *alignment, request wanted) {
@@ -67,7 +75,7 @@ static comparison compare(const st_first_lines *lines, const st_dialect *words, 
             is_same = word.text == cell.text && (word.length == cell.length || takes_more);
             has_remark = wanted.is_ranked && is_number_with_remark(&words->cells, &word, &cell);
             is_same |= (wanted.word < 0 && is_within) || has_remark;
-            found.spoiled += wanted.is_ranked && !is_same && is_spoiled(&words->cells, &word, &cell, lines->count - 1);
+            found.lost_numbers += wanted.is_ranked && !is_same && loses_number(&words->cells, &word, &cell, lines->count - 1);
         }
         const st_plain_record *const row = &lines->records[at];
         const int is_suspect = (!is_same || has_remark) && words->fields == alignment->count;
@@ -80,17 +88,17 @@ static comparison compare(const st_first_lines *lines, const st_dialect *words, 
     return found;
 }
 
-/* Whether the words at a position lie outside the column that has the header's word at that position, in some row. */
+/* Finds the aligned column that contains the header's word at `position`. Returns whether some row has its word at `position` elsewhere. */
 OWN_FRAME int strays_from_name(const st_first_lines *lines, const st_dialect *from, const st_alignment *alignment, int64_t position) {
     st_dialect words = *from;
     int64_t column = 0;
     words.column = position;
     for (int at = 0; at < lines->count && column < alignment->count;) {
         st_plain_field word, cell = st_line_at(lines, at);
-        const int is_in_line = st_aligned_cell(alignment, column, &cell.text, &cell.length);
+        const int is_aligned = st_aligned_cell(alignment, column, &cell.text, &cell.length);
         const int is_within =
             st_first_lines_ranked(&words, lines, at, &word) && word.text >= cell.text && word.text < cell.text + cell.length;
-        if (at > 0 && is_in_line && !is_within) return 1;
+        if (at > 0 && is_aligned && !is_within) return 1;
         if (at == 0 && !is_within)
             column++;
         else
@@ -99,16 +107,17 @@ OWN_FRAME int strays_from_name(const st_first_lines *lines, const st_dialect *fr
     return 0;
 }
 
-static int list_requests(const st_delimited_options *options, const st_dialect *words, const st_dialect *placed, request *requests) {
+static int list_requests(const st_delimited_options *options, const st_dialect *words, const st_dialect *fixed_width, request *requests) {
     int count = 0;
-    if (options->column != NULL) requests[count++] = (request){words->column, placed->column, words->takes[ST_DIALECT_COLUMNS], 1};
-    if (placed->has_time_column) requests[count++] = (request){words->time_column, placed->time_column, ST_TAKES_FIELD, 0};
-    for (int i = 0; i < placed->show_count + placed->by_count; i++)
-        if (placed->columns[i] != ST_COLUMN_FILE) requests[count++] = (request){words->columns[i], placed->columns[i], words->takes[i], 0};
+    if (options->column != NULL) requests[count++] = (request){words->column, fixed_width->column, words->takes[ST_DIALECT_COLUMNS], 1};
+    if (fixed_width->has_time_column) requests[count++] = (request){words->time_column, fixed_width->time_column, ST_TAKES_FIELD, 0};
+    for (int i = 0; i < fixed_width->show_count + fixed_width->by_count; i++)
+        if (fixed_width->columns[i] != ST_COLUMN_FILE)
+            requests[count++] = (request){words->columns[i], fixed_width->columns[i], words->takes[i], 0};
     return count;
 }
 
-/* Whether every row has as many words as the header. */
+/* Whether every row has exactly as many words as the header. */
 static int are_even(const st_first_lines *lines, const st_dialect *words) {
     const int64_t names = st_first_lines_width(words, lines, 0);
     for (int at = 1; at < lines->count; at++)
@@ -116,7 +125,10 @@ static int are_even(const st_first_lines *lines, const st_dialect *words) {
     return 1;
 }
 
-/* Whether each name has numbers or text in all rows when words are counted, and the ranked one numbers. The last may have free text. */
+/*
+ * Whether splitting into words gives a consistent table. Every row must have a word for each name, the ranked word must be numeric or
+ * missing, and no column may mix numbers with text. The last column is exempt from that last rule, because it may be free text.
+ */
 static int do_words_fit(const st_first_lines *lines, const st_dialect *words) {
     const int64_t names = st_first_lines_width(words, lines, 0);
     uint64_t all = UINT64_MAX, any = 0;
@@ -133,7 +145,7 @@ static int do_words_fit(const st_first_lines *lines, const st_dialect *words) {
     return ((all ^ any) & (((uint64_t)1 << (names - 1)) - 1)) == 0;
 }
 
-/* Whether a cell has several words that are neither one number, as "1 234", nor one with a remark, as "3 (2h ago)". */
+/* Whether a cell is text of several words. One number such as "1 234" does not count, nor do "3 (2h ago)" and "12MiB / 7GiB". */
 static int is_phrase(const st_cell_rules *rules, const st_plain_field *cell) {
     const char *const space = memchr(cell->text, ' ', cell->length);
     if (space == NULL || space[1] == '(' || space[1] == '/') return 0;
@@ -146,17 +158,22 @@ static int begins_with_number(const st_cell_rules *rules, st_plain_field cell) {
     return st_cell_classify(rules, &cell) == ST_LOOKS_NUMBER;
 }
 
-/* Whether a ranked cell is a phrase, or a number runs into the next cell: across padding, or where other rows have it alone. */
-static int do_places_spoil_numbers(const st_first_lines *lines, const st_dialect *placed) {
-    for (int column = 0; column < placed->alignment.count; column++) {
+/*
+ * Whether cutting at offsets seems to merge numbers with neighboring cells. There are three signs of that:
+ * - A ranked cell is a phrase (is_phrase).
+ * - A phrase starts with a number and contains padding, as in "12   east".
+ * - A phrase starts with a number, as in "12 east", and other rows have a plain number in that column.
+ */
+static int do_offsets_merge_cells(const st_first_lines *lines, const st_dialect *fixed_width) {
+    for (int column = 0; column < fixed_width->alignment.count; column++) {
         int has_numbers = 0, runs_on = 0;
         for (int at = 1; at < lines->count; at++) {
             st_plain_field cell = st_line_at(lines, at);
-            st_aligned_field(&placed->alignment, column, &cell.text, &cell.length);
-            has_numbers |= st_cell_classify(&placed->cells, &cell) == ST_LOOKS_NUMBER;
-            if (!is_phrase(&placed->cells, &cell)) continue;
-            if (column == placed->column) return 1;
-            if (!begins_with_number(&placed->cells, cell)) continue;
+            st_aligned_field(&fixed_width->alignment, column, &cell.text, &cell.length);
+            has_numbers |= st_cell_classify(&fixed_width->cells, &cell) == ST_LOOKS_NUMBER;
+            if (!is_phrase(&fixed_width->cells, &cell)) continue;
+            if (column == fixed_width->column) return 1;
+            if (!begins_with_number(&fixed_width->cells, cell)) continue;
             if (st_has_padding(cell.text, cell.length)) return 1;
             runs_on = 1;
         }
@@ -165,18 +182,21 @@ static int do_places_spoil_numbers(const st_first_lines *lines, const st_dialect
     return 0;
 }
 
-/* Whether the gutters are there by chance: the words fit the header, and the places do not, or the header makes no room for any cell. */
-static int is_aligned_by_chance(const st_first_lines *lines, const st_dialect *words, const st_dialect *placed) {
+/*
+ * Whether the gutters are a coincidence. That is assumed if splitting into words gives a consistent table, and either cutting at offsets
+ * would merge cells, or the header has no padding and every row has exactly one word for each name.
+ */
+static int is_aligned_by_chance(const st_first_lines *lines, const st_dialect *words, const st_dialect *fixed_width) {
     if (!do_words_fit(lines, words)) return 0;
     if (are_even(lines, words) && !st_has_padding(lines->text + lines->records[0].start, lines->records[0].length)) return 1;
-    return do_places_spoil_numbers(lines, placed);
+    return do_offsets_merge_cells(lines, fixed_width);
 }
 
 /*
- * Whether the alignment outweighs counting words. A table that is merely padded may have gutters by chance, so the better its words fit
- * the header, the better it must line up.
+ * Whether the evidence for the alignment is strong enough to override splitting into words. Any padded table may have gutters by chance, so
+ * the better the words fit the header, the more exactly the columns must line up. `lost_numbers` is the sum of comparison.lost_numbers.
  */
-static int is_convincing(const st_first_lines *lines, const st_dialect *words, const st_alignment_evidence *evidence, int spoiled) {
+static int is_convincing(const st_first_lines *lines, const st_dialect *words, const st_alignment_evidence *evidence, int lost_numbers) {
     const int64_t names = st_first_lines_width(words, lines, 0);
     int is_refuted = 0;
     for (int at = 1; at < lines->count; at++) {
@@ -187,12 +207,12 @@ static int is_convincing(const st_first_lines *lines, const st_dialect *words, c
         if (st_cells_are_numbers(words->cells.cells) && st_first_lines_ranked(words, lines, at, &word))
             is_refuted |= st_cell_classify(&words->cells, &word) == ST_LOOKS_NAME;
     }
-    if (spoiled > 0 && !is_refuted && !(evidence->is_exact && lines->count > 3)) return 0;
+    if (lost_numbers > 0 && !is_refuted && !(evidence->is_exact && lines->count > 3)) return 0;
     if (evidence->is_exact) return 1;
     return are_even(lines, words) ? evidence->is_tidy && evidence->is_full && lines->count > 4 : evidence->is_tidy || is_refuted;
 }
 
-/* Words are counted, but the reader checks that they are below their names. */
+/* Keeps splitting lines into words, but records each selected word's aligned column, so that the reader can check later rows against it. */
 static void watch_words(const request *requests, int count, const st_alignment *alignment, st_dialect *dialect) {
     dialect->alignment = *alignment;
     for (int i = 0; i < count; i++)
@@ -200,7 +220,10 @@ static void watch_words(const request *requests, int count, const st_alignment *
             dialect->columns_of_words[ST_ALIGNED_COLUMNS + requests[i].word] = (uint8_t)(requests[i].column + 1);
 }
 
-/* A quick test that spares most logs the search for gutters: a header is indented, or padded with no number as a whole cell. */
+/*
+ * Whether line 1 may be the header of an aligned table. It must be indented, or else be padded and have no cell that is just a number. This
+ * quick test rules out the first line of most logs.
+ */
 static int may_have_names(const st_first_lines *lines, const st_dialect *words) {
     st_plain_fields fields = st_first_lines_fields(words, lines, 0);
     st_plain_field word, before = {0};
@@ -241,19 +264,22 @@ void st_split_column_note(const st_delimited_options *options, const st_first_li
                         split + 1, split + 2, (long long)lines->records[0].line);
 }
 
-/* Whether no cell of line 1 is a value, and one stands above numbers, although its words may be numbers, as in "week 1". */
-static int has_names_above_numbers(const st_first_lines *lines, const st_dialect *placed) {
-    st_plain_fields names = st_first_lines_fields(placed, lines, 0);
+/*
+ * Whether line 1 looks like a header when it is cut at offsets: none of its cells is a number, and at least one is above a mostly numeric
+ * column. This recognizes names such as "week 1", which look like data when they are split into words.
+ */
+static int has_names_above_numbers(const st_first_lines *lines, const st_dialect *fixed_width) {
+    st_plain_fields names = st_first_lines_fields(fixed_width, lines, 0);
     st_plain_field name;
     int found = 0;
     while (st_plain_fields_next(&names, &name)) {
-        const int looks = st_cell_classify(&placed->cells, &name);
+        const int kind = st_cell_classify(&fixed_width->cells, &name);
         int numbers = 0, others = 0;
-        if (looks == ST_LOOKS_NUMBER || looks == ST_LOOKS_SIZE) return 0;
+        if (kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE) return 0;
         for (int at = 1; at < lines->count && name.length > 0; at++) {
             st_plain_field cell = st_line_at(lines, at);
-            st_aligned_field(&placed->alignment, names.count - 1, &cell.text, &cell.length);
-            const int below = st_cell_classify(&placed->cells, &cell);
+            st_aligned_field(&fixed_width->alignment, names.count - 1, &cell.text, &cell.length);
+            const int below = st_cell_classify(&fixed_width->cells, &cell);
             numbers += below == ST_LOOKS_NUMBER || below == ST_LOOKS_SIZE;
             others += below > ST_LOOKS_SIZE;
         }
@@ -267,57 +293,57 @@ static void note_record(const st_first_lines *lines, st_dialect *dialect) {
                     (long long)lines->records[0].line);
 }
 
-/* Decides whether to read by the alignment that was found, or to count words. */
+/* Decides whether to cut cells at the offsets of `alignment` or to keep splitting lines into words, and updates `dialect` accordingly. */
 OWN_FRAME void weigh_alignment(const st_delimited_options *options, const st_first_lines *lines, const st_alignment *alignment,
                                st_alignment_evidence evidence, st_dialect *dialect) {
-    st_dialect words = *dialect, placed = *dialect;
+    st_dialect words = *dialect, fixed_width = *dialect;
     request requests[ST_DIALECT_COLUMNS + 2];
     const int has_words = resolve(options, lines, &words);
     const int seems_record = has_words && !words.has_header;
     if (seems_record && !may_have_names(lines, &words)) return;
-    placed.alignment = *alignment;
-    placed.is_placed = 1;
-    placed.fields = placed.alignment.count;
-    st_dialect resolved = placed;
+    fixed_width.alignment = *alignment;
+    fixed_width.is_placed = 1;
+    fixed_width.fields = fixed_width.alignment.count;
+    st_dialect resolved = fixed_width;
     if (!resolve(options, lines, &resolved) || !resolved.has_header) return;
     const int count = list_requests(options, has_words ? &words : &resolved, &resolved, requests);
     const int is_frame = evidence.has_index && evidence.is_exact;
     if (seems_record && has_names_above_numbers(lines, &resolved)) {
-        if (evidence.is_tidy && evidence.clear_columns == placed.fields && !do_places_spoil_numbers(lines, &resolved)) {
-            *dialect = placed;
+        if (evidence.is_tidy && evidence.clear_columns == fixed_width.fields && !do_offsets_merge_cells(lines, &resolved)) {
+            *dialect = fixed_width;
             st_split_column_note(options, lines, &resolved, &evidence, dialect);
             return;
         }
         if (words.note[0] == '\0' && st_first_lines_are_aligned(lines) && !is_frame) note_record(lines, dialect);
     }
     if (seems_record && !is_frame) return;
-    int differs = !has_words || !words.has_header, spoiled = 0, strays = 0;
+    int differs = !has_words || !words.has_header, lost_numbers = 0, strays = 0;
     for (int i = 0; i < count; i++) {
         if (requests[i].column >= evidence.clear_columns) return;
-        if (!has_words || requests[i].word == -1) continue; /* -1 is always the last word */
+        if (!has_words || requests[i].word == -1) continue; /* position -1 means the last word, whatever the alignment is */
         const comparison found = compare(lines, &words, alignment, requests[i]);
         if (found.is_loose) return;
         if (found.different == 0) continue;
-        /* A position from the end that never meets the column was meant to count words. */
-        if (requests[i].word < 0 && (found.same == 0 || evidence.clear_columns < placed.fields)) return;
+        /* Keep counting words for a position from the end if its word never matches the aligned cell, or if some columns are uncertain. */
+        if (requests[i].word < 0 && (found.same == 0 || evidence.clear_columns < fixed_width.fields)) return;
         if (found.filled == 0 && words.fields <= st_words_at(lines, 1)) return;
-        spoiled += found.spoiled;
+        lost_numbers += found.lost_numbers;
         strays |= strays_from_name(lines, &words, alignment, requests[i].word);
         for (int64_t word = 0; word < requests[i].word && !strays; word++) strays = strays_from_name(lines, &words, alignment, word);
         differs = 1;
     }
-    /* "first last" above "Ann Lee" may as well be two columns. */
+    /* Keep the words if every row has one for each name, in the same aligned column. "first last" above "Ann Lee" may be two columns. */
     if (differs && has_words && words.has_header && !strays && are_even(lines, &words)) return;
     const int is_chance = has_words && differs && is_aligned_by_chance(lines, &words, &resolved);
     if (!differs) {
         if (evidence.is_tidy) watch_words(requests, count, alignment, dialect);
-    } else if (!has_words || (!is_chance && is_convincing(lines, &words, &evidence, spoiled))) {
-        *dialect = placed;
+    } else if (!has_words || (!is_chance && is_convincing(lines, &words, &evidence, lost_numbers))) {
+        *dialect = fixed_width;
     } else if (!are_even(lines, &words) && words.note[0] == '\0' && (is_chance || lines->count > 3)) {
         st_dialect_note(dialect, "fields were counted as words, but some lie below other names; separate the cells with tabs or commas");
     }
     if (dialect->alignment.count == 0 || are_even(lines, &words)) return;
-    const int has_word_names = st_words_at(lines, 0) == placed.fields;
+    const int has_word_names = st_words_at(lines, 0) == fixed_width.fields;
     if (!has_word_names || !do_words_fit(lines, &words)) st_split_column_note(options, lines, &resolved, &evidence, dialect);
 }
 
@@ -343,8 +369,8 @@ int st_may_be_indexed_column(const st_delimited_options *options, const st_first
     if (dialect->fields != 1 || lines->count < 2 || lines->text[lines->records[0].start] != ' ') return 0;
     if (!st_cells_are_numbers(options->cells) || !st_columns_stand_in(options, lines, dialect)) return 0;
     const st_plain_field row = st_line_at(lines, lines->count - 1);
-    const int looks = st_cell_classify(&dialect->cells, &row);
-    return (looks == ST_LOOKS_NAME || looks == ST_LOOKS_DATE) && st_cell_kind(&dialect->cells, row) == ST_CELL_TEXT;
+    const int kind = st_cell_classify(&dialect->cells, &row);
+    return (kind == ST_LOOKS_NAME || kind == ST_LOOKS_DATE) && st_cell_kind(&dialect->cells, row) == ST_CELL_TEXT;
 }
 
 int st_places_find_names(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {

@@ -2,11 +2,15 @@
 /*
  * detect_whitespace.c - detects whitespace-delimited files in which another candidate delimiter occurs inside the values.
  *
- *   3 ap,db                     whitespace: only then does the ranked column have numbers
- *   web1 38.00 10:00:01,523     whitespace: it gives two single-value cells, and commas give one
- *   ann,12 Main Road,38,7.5     commas: they give more single-value cells
- *   RTX 40 Pro 16 GB,1199       commas: they split the lines alike and stand within no number, even if some prices are text
- *   web1 12,050                 whitespace: a tie, but the leading 0 shows that the comma is inside a number
+ * The first lines are split twice, at whitespace and at the detected delimiter (the "mark"), and the results are compared. A "value" is a
+ * cell that holds a number, a date or a time.
+ *
+ *   line                        winner       reason
+ *   3 ap,db                     whitespace   only this split gives the ranked column numbers
+ *   web1 38.00 10:00:01,523     whitespace   it gives two values, and the comma gives one
+ *   ann,12 Main Road,38,7.5     comma        it gives more values than whitespace does
+ *   RTX 40 Pro 16 GB,1199       comma        it splits all lines evenly and is never inside a number; some prices may even be text
+ *   web1 12,050                 whitespace   both give one value, but the leading 0 of 050 shows that the comma is inside a number
  */
 #include <stddef.h>
 #include <stdlib.h>
@@ -15,19 +19,22 @@
 #include "delimited/dates.h"
 #include "delimited/first_lines.h"
 
-/* The ranked column in the first lines. Missing cells do not count; nor, between blanks, do lines that are too short, if they are few. */
+/*
+ * A summary of the ranked column's cells under one way of splitting the first lines. `count` excludes missing cells. With whitespace, it
+ * also excludes lines that are too short to have the column, and are_short tells whether these are the majority.
+ */
 typedef struct ranked_cells {
-    int is_there, are_short;
+    int is_found, are_short;
     int count, numbers;
-    int has_bare;    /* some number is one word, unlike 5 kg */
-    int is_damaged;  /* one line has another number of fields, and all others have a number */
-    int have_mark;   /* all, as 12,050 and 06:53:53,123Z have it: before three digits */
-    int are_whole;   /* and some show that it is within one value: by a 0 behind it, or a Z at the end */
-    int any_mark;    /* some contain the mark */
-    int have_names;  /* the columns, in a header */
-    int are_moved;   /* some do not begin the field that the mark gives at the same position */
-    int follow_sign; /* some come after the mark and a sign that may belong to them, as in "a,< 0.5" */
-    int64_t fields;  /* of line 1 */
+    int has_bare;          /* at least one number is a single word, unlike "5 kg" */
+    int is_damaged;        /* exactly one line has a different field count, and at most one ranked cell is not a number */
+    int have_mark;         /* every cell has the mark before its last three digits, as in 12,050 and 06:53:53,123Z */
+    int are_single_values; /* in some cell, that mark is clearly inside one value, because a 0 follows it or the cell ends in Z */
+    int any_mark;          /* at least one cell contains the mark */
+    int have_names;        /* line 1 is a header with several names and no values */
+    int are_moved;         /* some cell is not the start of the field that splitting at the mark would give for the same position */
+    int follow_sign;       /* some cell follows the mark and a sign that may belong to the number, like 0.5 in "a,< 0.5" */
+    int64_t fields;        /* the dialect's field count */
     int64_t column;
 } ranked_cells;
 
@@ -38,7 +45,10 @@ static int is_one_word(st_plain_field field) {
     return !has_character(&field, ' ');
 }
 
-/* Where a cell has the mark before three digits that are its last; NULL: it has not. */
+/*
+ * Returns the first `mark` in a cell if a digit precedes it and exactly three digits follow it, up to the cell's end or a Z, as in 12,050
+ * and 06:53:53,123Z. Otherwise returns NULL.
+ */
 static const char *find_group(const st_plain_field *cell, char mark) {
     const char *at = memchr(cell->text, mark, cell->length);
     if (at == NULL || at == cell->text || !st_is_digit(at[-1])) return NULL;
@@ -50,11 +60,11 @@ static const char *find_group(const st_plain_field *cell, char mark) {
 
 int st_cell_is_number(const st_cell_rules *rules, const st_plain_field *cell) {
     const int kind = st_cell_kind(rules, *cell);
-    const int looks = st_cell_classify(rules, cell);
-    return kind == ST_CELL_NUMBER || kind == ST_CELL_AMBIGUOUS || looks == ST_LOOKS_NUMBER || looks == ST_LOOKS_SIZE;
+    const int cell_class = st_cell_classify(rules, cell);
+    return kind == ST_CELL_NUMBER || kind == ST_CELL_AMBIGUOUS || cell_class == ST_LOOKS_NUMBER || cell_class == ST_LOOKS_SIZE;
 }
 
-/* Whether text is one number, a date or a time, or a day with its time. */
+/* Whether a cell is a single value: a number with or without a unit, a date, a time, or a date with its time. */
 static int is_value(const st_dialect *dialect, const st_plain_field *text) {
     const int kind = st_cell_classify(&dialect->cells, text);
     if (kind == ST_LOOKS_DATE) return !has_character(text, ' ') || st_is_date(text->text, text->length);
@@ -70,7 +80,10 @@ int st_line_has_value(const st_dialect *dialect, const st_first_lines *lines, in
 
 static int is_position(const char *column) { return st_is_negative_position(column, strlen(column)) || st_is_position(column); }
 
-/* Whether it is worth the time to look closer: blanks give the column that is named, or numbers at its position in most lines. */
+/*
+ * A cheap test of whether splitting at whitespace is worth a full comparison. It is if line 1 then has a selected name, or if at least half
+ * of the cells at the ranked position are not text. With ST_MISSING_ANY, one such cell is enough.
+ */
 OWN_FRAME int may_be_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from) {
     const char *column = options->column;
     const int is_negative = st_is_negative_position(column, strlen(column));
@@ -82,20 +95,20 @@ OWN_FRAME int may_be_ranked(const st_delimited_options *options, const st_first_
     for (int at = 0; at < lines->count; at++) {
         st_plain_field cell;
         if (!st_first_lines_ranked(&dialect, lines, at, &cell)) continue;
-        const int looks = st_cell_classify(&dialect.cells, &cell);
-        found += looks != ST_LOOKS_NAME && looks != ST_LOOKS_SIGNS;
-        others += looks == ST_LOOKS_NAME || looks == ST_LOOKS_SIGNS;
+        const int cell_class = st_cell_classify(&dialect.cells, &cell);
+        found += cell_class != ST_LOOKS_NAME && cell_class != ST_LOOKS_SIGNS;
+        others += cell_class == ST_LOOKS_NAME || cell_class == ST_LOOKS_SIGNS;
     }
     return found >= others || (found > 0 && options->missing == ST_MISSING_ANY);
 }
 
-/* Whether the mark, a sign and a space stand directly before a cell of the record that begins at `record`. */
+/* Whether `cell` directly follows the mark, one of + - < > ~ and a space, like 0.5 in "a,< 0.5". `record` is the start of its line. */
 static int follows_sign(const char *record, const st_plain_field *cell, char mark) {
     const char *at = cell->text;
     return at - record >= 3 && at[-1] == ' ' && at[-2] != '\0' && strchr("+-<>~", at[-2]) != NULL && at[-3] == mark;
 }
 
-/* Whether a cell is the first word of field `position`, where the mark delimits the record that begins at `record`. */
+/* Whether `cell` would be the first word of field `position` if the line that starts at `record` were split at `mark`. */
 static int begins_field(const char *record, const st_plain_field *cell, char mark, int64_t position) {
     int is_first = 1;
     for (const char *at = record; at < cell->text; at++) {
@@ -105,31 +118,33 @@ static int begins_field(const char *record, const st_plain_field *cell, char mar
     return is_first && position == 0;
 }
 
-/* Whether a single record has another number of fields than the rest. */
+/* Whether all records but exactly one have the same number of fields. The exception must not be the header. */
 static int has_one_odd_line(const st_dialect *dialect, const st_first_lines *lines) {
     int frequency;
     const int64_t usual = st_first_lines_usual_count(dialect, lines, 0, &frequency);
     return dialect->fields > 1 && frequency > 1 && frequency == lines->count - 1 && (!dialect->has_header || usual == dialect->fields);
 }
 
-OWN_FRAME ranked_cells look_at_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from, char mark) {
+OWN_FRAME ranked_cells summarize_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from,
+                                        char mark) {
     st_dialect dialect = *from;
     const int is_marked = dialect.delimiter != ' ';
     st_header_find(options, lines, st_columns_stand_in(options, lines, &dialect), &dialect);
     if (st_columns_find(options, "", lines, &dialect) != ST_OK) return (ranked_cells){0};
     st_number_marks_find(options, lines, &dialect);
-    ranked_cells found = {.is_there = 1, .have_mark = 1, .fields = dialect.fields, .column = dialect.column};
+    ranked_cells found = {.is_found = 1, .have_mark = 1, .fields = dialect.fields, .column = dialect.column};
     found.have_names = dialect.has_header && dialect.fields - dialect.has_row_names > 1 && !st_line_has_value(&dialect, lines, 0);
     const int64_t most = is_marked ? dialect.fields : INT64_MAX;
-    if (!is_marked && (!dialect.has_header || dialect.column < 0)) dialect.fields = 0; /* text may follow the number */
+    /* Remove the limit on fields, so that the last cell is one word and excludes any text after its number. */
+    if (!is_marked && (!dialect.has_header || dialect.column < 0)) dialect.fields = 0;
     int too_short = 0, numbers_at_any_width = 0;
     for (int at = dialect.has_header; at < lines->count; at++) {
         st_plain_field cell;
-        const int is_there = st_first_lines_ranked(&dialect, lines, at, &cell);
-        too_short += !is_there;
-        if (is_there ? st_cell_classify(&dialect.cells, &cell) == ST_LOOKS_MISSING : !is_marked) continue;
+        const int is_found = st_first_lines_ranked(&dialect, lines, at, &cell);
+        too_short += !is_found;
+        if (is_found ? st_cell_classify(&dialect.cells, &cell) == ST_LOOKS_MISSING : !is_marked) continue;
         found.count++;
-        if (!is_there) continue;
+        if (!is_found) continue;
         const char *group = find_group(&cell, mark);
         const int has_number = (group != NULL || !has_character(&cell, mark)) && st_cell_is_number(&dialect.cells, &cell);
         numbers_at_any_width += has_number;
@@ -139,7 +154,7 @@ OWN_FRAME ranked_cells look_at_ranked(const st_delimited_options *options, const
         found.has_bare |= has_number && is_one_word(cell);
         found.any_mark |= has_character(&cell, mark);
         found.have_mark = found.have_mark && group != NULL;
-        found.are_whole |= group != NULL && (group[1] == '0' || cell.text[cell.length - 1] == 'Z');
+        found.are_single_values |= group != NULL && (group[1] == '0' || cell.text[cell.length - 1] == 'Z');
     }
     const int lacks_one_at_most = numbers_at_any_width > 1 && numbers_at_any_width >= found.count - 1;
     found.is_damaged = is_marked && lacks_one_at_most && has_one_odd_line(&dialect, lines);
@@ -147,16 +162,16 @@ OWN_FRAME ranked_cells look_at_ranked(const st_delimited_options *options, const
     return found;
 }
 
-/* Whether the ranked column has numbers, in nine of ten lines. */
+/* Whether at least 90% of the ranked cells are numbers. */
 static int has_numbers(const ranked_cells *found) { return found->numbers > 0 && 10 * found->numbers >= 9 * found->count; }
 
-/* The same, in one of ten. */
+/* Whether at least 10% of the ranked cells are numbers. */
 static int has_some_numbers(const ranked_cells *found) { return found->numbers > 0 && 10 * found->numbers >= found->count; }
 
-/* ---- what the other columns say ---- */
+/* ---- Evidence from the other columns ---- */
 
-/* Whether the mark parts all lines alike, and has a blank beside it everywhere: as in a, b, c. */
-static int is_beside_blanks(const st_dialect *dialect, const st_first_lines *lines) {
+/* Whether the delimiter gives all lines the same number of fields, and always has a space next to it, as in "a, b, c". */
+static int is_next_to_spaces(const st_dialect *dialect, const st_first_lines *lines) {
     for (int i = 0; i < lines->count; i++) {
         const char *line = lines->text + lines->records[i].start;
         const size_t length = lines->records[i].length;
@@ -168,9 +183,9 @@ static int is_beside_blanks(const st_dialect *dialect, const st_first_lines *lin
     return 1;
 }
 
-/* Cells that are values: one, or several with the mark between them, as in 10:00:01,523 and 0-3,8. */
+/* Counts of the cells that consist only of values: either one value, or several joined by the mark, as in 10:00:01,523 and 0-3,8. */
 typedef struct value_counts {
-    int all, cells, values; /* cells in all, those that are values, and these */
+    int all, cells, values; /* the number of all cells, of the cells that consist only of values, and of the values in those cells */
 } value_counts;
 
 OWN_FRAME value_counts count_values(const st_dialect *dialect, const st_first_lines *lines, char mark) {
@@ -191,7 +206,7 @@ OWN_FRAME value_counts count_values(const st_dialect *dialect, const st_first_li
     return found;
 }
 
-/* Whether the mark parts most of the first lines. */
+/* Whether the delimiter splits most of the first lines into two or more fields. */
 static int is_common(const st_dialect *dialect, const st_first_lines *lines) {
     int several = 0;
     for (int i = 0; i < lines->count; i++) several += st_first_lines_width(dialect, lines, i) > 1;
@@ -199,28 +214,33 @@ static int is_common(const st_dialect *dialect, const st_first_lines *lines) {
 }
 
 /*
- * Where all that is no number is left out, as of a log, a few numbers between blanks are enough. The mark must give fewer and be rare, or
- * give none and no names.
+ * Whether to split at whitespace even though that gives only a few numbers. This needs ST_MISSING_ANY, which skips all other lines, as is
+ * usual for a log. Whitespace then wins in two cases:
+ * - The mark is absent from at least half of the lines, and gives fewer numbers.
+ * - The mark is not a tab, and gives neither numbers nor a header. This case adds a note.
  */
-static int are_few_enough(const st_delimited_options *options, const st_first_lines *lines, const ranked_cells *parted, st_dialect *blanks,
+static int are_few_enough(const st_delimited_options *options, const st_first_lines *lines, const ranked_cells *spaced, st_dialect *blanks,
                           const st_dialect *marks) {
-    if (options->missing != ST_MISSING_ANY || parted->numbers == 0) return 0;
-    const ranked_cells marked = look_at_ranked(options, lines, marks, marks->delimiter);
-    if (!is_common(marks, lines)) return parted->numbers > marked.numbers;
+    if (options->missing != ST_MISSING_ANY || spaced->numbers == 0) return 0;
+    const ranked_cells marked = summarize_ranked(options, lines, marks, marks->delimiter);
+    if (!is_common(marks, lines)) return spaced->numbers > marked.numbers;
     if (marked.numbers > 0 || marked.have_names || marks->delimiter == '\t') return 0;
     st_dialect_note(blanks, "fields were split at whitespace, because \"%c\" gives no numbers; options.delimiter overrides this",
                     marks->delimiter);
     return 1;
 }
 
-/* Whether the first lines all begin with a space, as when `uniq -c` puts a count before each. */
+/* Whether all first lines begin with a space, like the right-aligned counts that `uniq -c` prints. */
 static int are_indented(const st_first_lines *lines) {
     for (int i = 0; i < lines->count; i++)
         if (lines->text[lines->records[i].start] != ' ') return 0;
     return 1;
 }
 
-/* Returns the number of fields that the delimiter gives at least nine of ten lines, or 0. */
+/*
+ * Returns the field count that nearly all lines have, if it is at least 2, and otherwise 0. Up to 10% of the lines may differ, or a single
+ * line if there are at least four.
+ */
 static int64_t even_field_count(const st_dialect *dialect, const st_first_lines *lines) {
     int frequency;
     const int64_t usual = st_first_lines_usual_count(dialect, lines, 0, &frequency);
@@ -229,8 +249,8 @@ static int64_t even_field_count(const st_dialect *dialect, const st_first_lines 
 }
 
 /*
- * Whether the commas may all belong to numbers or timestamps: most lines have them only between digits. Some prose is no reason against
- * that, but a word in place of the digits is, as in 2024,timeout.
+ * Whether the commas may all be parts of numbers or timestamps, because most lines have commas only between digits. A comma before a space
+ * in some other line, as in a sentence, is tolerated. One that joins a digit directly to a word, as in "2024,timeout", rules this out.
  */
 static int may_be_within_numbers(const st_dialect *dialect, const st_first_lines *lines, int64_t fields) {
     int within = 0;
@@ -250,8 +270,9 @@ static int may_be_within_numbers(const st_dialect *dialect, const st_first_lines
 }
 
 /*
- * Whether the commas between digits look like those of formatted numbers or timestamps: each has at most three digits before it, and all
- * have equally many after it. That of 2000,1000 may as well be a delimiter.
+ * Whether the commas between digits look like those of formatted numbers or timestamps. Each must have at most three digits before it, and
+ * all must have the same number of digits after it: at most three, except in a fraction of a second. The comma in 2000,1000 fails this
+ * test, and may well be a delimiter.
  */
 static int have_one_format(const st_first_lines *lines) {
     ptrdiff_t width = 0;
@@ -272,7 +293,10 @@ static int have_one_format(const st_first_lines *lines) {
     return width > 0;
 }
 
-/* Whether line 1 names the columns that the mark gives. Without numbers below it, it must not fit the words of the rows as well. */
+/*
+ * Whether line 1 is a header for the columns that the mark gives, rather than for whitespace-delimited words. If line 1 has several words,
+ * none may be a value. If the mark also gives no ranked numbers, line 1 must have a different number of words than the usual row.
+ */
 OWN_FRAME int has_own_header(const ranked_cells *marked, const st_dialect *blanks, const st_first_lines *words) {
     st_dialect unlimited = *blanks;
     int frequency;
@@ -282,17 +306,23 @@ OWN_FRAME int has_own_header(const ranked_cells *marked, const st_dialect *blank
     return marked->have_names && (count == 1 || (!st_line_has_value(&unlimited, words, 0) && (marked->numbers > 0 || !fits_rows)));
 }
 
-/* A bad quote hides the lines after it, so the two readings cannot be compared. If those before it fit, the reader reports it. */
+/*
+ * Whether the lines are a delimited table with a usable ranked column, up to a line with a quoting error. Reading stops at that line, so
+ * the comparison with whitespace would be unfair. The delimiter is kept instead, and the reader reports the error.
+ */
 static int is_table_up_to_bad_quote(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
     const int has_bad_quote = lines->stopped == ST_PLAIN_TEXT_AFTER_QUOTE || lines->stopped == ST_PLAIN_OPEN_QUOTE;
     if (!has_bad_quote || !is_common(dialect, lines)) return 0;
-    const ranked_cells marked = look_at_ranked(options, lines, dialect, dialect->delimiter);
-    return marked.is_there && (marked.count == 0 || marked.numbers > 0);
+    const ranked_cells marked = summarize_ranked(options, lines, dialect, dialect->delimiter);
+    return marked.is_found && (marked.count == 0 || marked.numbers > 0);
 }
 
-/* Returns the ranked column of a table below a few titles, if it has numbers and no commas within numbers. Otherwise is_there is 0. */
-OWN_FRAME ranked_cells look_below_titles(const st_delimited_options *options, st_plain_text text, const st_first_lines *lines,
-                                         const st_dialect *from) {
+/*
+ * Skips leading title lines, which have fewer fields than usual, and summarizes the ranked column of the table below them. The result has
+ * is_found = 0 unless titles exist, the table is evenly split, its ranked column has numbers, and its commas are not parts of numbers.
+ */
+OWN_FRAME ranked_cells summarize_below_titles(const st_delimited_options *options, st_plain_text text, const st_first_lines *lines,
+                                              const st_dialect *from) {
     const ranked_cells none = {0};
     st_dialect dialect = *from;
     st_first_lines table;
@@ -304,11 +334,14 @@ OWN_FRAME ranked_cells look_below_titles(const st_delimited_options *options, st
     text.line = lines->records[titles].line;
     st_first_lines_read(&dialect, &text, &table);
     if (even_field_count(&dialect, &table) == 0 || may_be_within_numbers(&dialect, &table, usual)) return none;
-    const ranked_cells marked = look_at_ranked(options, &table, &dialect, dialect.delimiter);
+    const ranked_cells marked = summarize_ranked(options, &table, &dialect, dialect.delimiter);
     return marked.has_bare && has_some_numbers(&marked) ? marked : none;
 }
 
-/* Titles with spaces make a file look whitespace-delimited. A name finds the header below them later, but a position would not. */
+/*
+ * Switches from whitespace to a delimiter if a delimited table follows a title such as "Sales in May", whose spaces misled detection. This
+ * is needed only for a column selected by position. A name leads skip_title to the real header later.
+ */
 OWN_FRAME void try_marks_below_titles(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines,
                                       st_dialect *dialect) {
     for (const char *mark = ",;|\t"; *mark != '\0' && is_position(options->column); mark++) {
@@ -318,7 +351,7 @@ OWN_FRAME void try_marks_below_titles(const st_delimited_options *options, const
         st_dialect marks = *dialect;
         st_first_lines split;
         st_first_lines_split(&marks, *mark, *mark == '\t' ? ST_QUOTES_TSV : ST_QUOTES_CSV, text, &split);
-        if (!look_below_titles(options, *text, &split, &marks).have_names) continue;
+        if (!summarize_below_titles(options, *text, &split, &marks).have_names) continue;
         *lines = split;
         *dialect = marks;
         return;
@@ -329,17 +362,24 @@ static void note_split(st_dialect *dialect) {
     st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", dialect->delimiter);
 }
 
-/* Whether commas cut what look like numbers or timestamps in a file without a header, whose ranked words have other numbers. */
-static int may_cut_values(const st_delimited_options *options, const st_first_lines *lines, const ranked_cells *parted,
+/*
+ * Whether splitting at commas may be cutting numbers or timestamps apart, as in "web1 38 10:00:01,523", which deserves a note. That needs a
+ * file without a header, in which splitting at whitespace would give the ranked column some different numbers.
+ */
+static int may_cut_values(const st_delimited_options *options, const st_first_lines *lines, const ranked_cells *spaced,
                           const st_dialect *marks) {
-    if (marks->delimiter != ',' || !has_some_numbers(parted) || parted->are_short || !parted->are_moved) return 0;
+    if (marks->delimiter != ',' || !has_some_numbers(spaced) || spaced->are_short || !spaced->are_moved) return 0;
     const int64_t fields = even_field_count(marks, lines);
     return fields > 0 && may_be_within_numbers(marks, lines, fields) && have_one_format(lines) &&
-           !look_at_ranked(options, lines, marks, ',').have_names;
+           !summarize_ranked(options, lines, marks, ',').have_names;
 }
 
-/* Compares what the detected delimiter and whitespace make of the ranked column. */
-OWN_FRAME void weigh_blanks(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
+/*
+ * Compares the ranked column under the detected delimiter (`marked`) with that under whitespace (`spaced`), and switches `lines` and
+ * `dialect` to whitespace if it fits better. Adds a note if the decision is close.
+ */
+OWN_FRAME void compare_with_whitespace(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines,
+                                       st_dialect *dialect) {
     const char mark = dialect->delimiter;
     st_delimited_options own = *options;
     st_dialect blanks = *dialect;
@@ -349,50 +389,56 @@ OWN_FRAME void weigh_blanks(const st_delimited_options *options, const st_plain_
     st_separator_find(&own, text, &blanks);
     st_first_lines_read(&blanks, text, &other);
     if (!may_be_ranked(options, &other, &blanks)) return;
-    const ranked_cells parted = look_at_ranked(options, &other, &blanks, mark);
-    if (!has_numbers(&parted) || parted.are_short) {
-        if (are_few_enough(options, lines, &parted, &blanks, dialect)) {
+    const ranked_cells spaced = summarize_ranked(options, &other, &blanks, mark);
+    if (!has_numbers(&spaced) || spaced.are_short) {
+        if (are_few_enough(options, lines, &spaced, &blanks, dialect)) {
             *lines = other;
             *dialect = blanks;
-        } else if (may_cut_values(options, lines, &parted, dialect)) {
+        } else if (may_cut_values(options, lines, &spaced, dialect)) {
             note_split(dialect);
         }
         return;
     }
-    const ranked_cells marked = look_at_ranked(options, lines, dialect, mark);
-    const int has_header = marked.have_names && parted.have_names;
-    /* Tabs that delimit a header and its rows are real: spaces may not pick a number from another place in the row. */
-    if (mark == '\t' && has_header && parted.are_moved && is_common(dialect, lines)) return;
-    if (!marked.is_there && parted.are_moved && look_below_titles(options, *text, lines, dialect).is_there) return;
-    const int64_t even_fields = marked.is_there ? even_field_count(dialect, lines) : 0;
-    /* Spaces may take the first word of each cell, as of "5 kg" and of `uniq -c`, unless the other cells are numbers as they are. */
-    const int takes_other_values = parted.are_moved || parted.column != marked.column || marked.has_bare;
-    /* A column that the header names is that column, whatever its cells hold. */
+    const ranked_cells marked = summarize_ranked(options, lines, dialect, mark);
+    const int has_header = marked.have_names && spaced.have_names;
+    /* Keep tabs that split both a header and most rows, if whitespace would take the number from a different part of the row. */
+    if (mark == '\t' && has_header && spaced.are_moved && is_common(dialect, lines)) return;
+    if (!marked.is_found && spaced.are_moved && summarize_below_titles(options, *text, lines, dialect).is_found) return;
+    const int64_t even_fields = marked.is_found ? even_field_count(dialect, lines) : 0;
+    /*
+     * Whitespace is harmless if it only takes the first word of each delimited cell, such as the 5 of "5 kg" or a count of `uniq -c`. It
+     * changes the values if it selects another part of the line, or if some delimited cells are already plain numbers.
+     */
+    const int takes_other_values = spaced.are_moved || spaced.column != marked.column || marked.has_bare;
+    /* If the delimited header has the selected name, keep that column, even if its cells are not numbers. */
     const int is_named = marked.have_names && !is_position(options->column) && is_common(dialect, lines);
     if (is_named && takes_other_values && (mark != '\t' || even_fields > 0)) return;
-    /* A delimiter that splits the lines alike stays. Text in the ranked column is then an error in those cells. */
+    /* A mark that splits the lines evenly, and is not inside numbers, is a real delimiter. Text in its ranked column is just bad data. */
     const int is_delimiter =
-        even_fields > 0 && takes_other_values && !parted.have_mark && !may_be_within_numbers(dialect, lines, even_fields);
-    if (is_delimiter && parted.are_moved && has_own_header(&marked, &blanks, &other)) return;
-    /* Where the ranked words have no mark, they are no numbers with commas, and a few text cells must not tip the balance. */
-    const int text_cells = even_fields > 0 && has_numbers(&marked) && !parted.any_mark ? marked.count - marked.numbers : 0;
+        even_fields > 0 && takes_other_values && !spaced.have_mark && !may_be_within_numbers(dialect, lines, even_fields);
+    if (is_delimiter && spaced.are_moved && has_own_header(&marked, &blanks, &other)) return;
+    /*
+     * A few text cells in a numeric column, such as "unknown" among prices, must not tip the count of values toward whitespace. So they
+     * are credited to the mark, unless a ranked word contains the mark, and so may be a number with a comma.
+     */
+    const int text_cells = even_fields > 0 && has_numbers(&marked) && !spaced.any_mark ? marked.count - marked.numbers : 0;
     const value_counts between_blanks = count_values(&blanks, &other, mark), between_marks = count_values(dialect, lines, mark);
-    const int is_beside = is_beside_blanks(dialect, lines), has_more = between_blanks.cells > between_marks.cells + text_cells;
+    const int is_spaced_mark = is_next_to_spaces(dialect, lines), has_more = between_blanks.cells > between_marks.cells + text_cells;
     const int are_clean = between_marks.cells == between_marks.all || between_marks.cells > between_blanks.values;
-    const int are_marks = mark == '\t' || marked.have_names || parted.follow_sign || (is_beside && !has_more) || are_clean;
-    const int are_blanks = (has_more && !is_beside) || (parted.have_mark && parted.are_whole);
-    /* Whitespace may get a damaged file read, but not by taking the numbers from another place. */
-    const int is_readable = has_numbers(&marked) || (marked.is_damaged && parted.are_moved);
+    const int are_marks = mark == '\t' || marked.have_names || spaced.follow_sign || (is_spaced_mark && !has_more) || are_clean;
+    const int are_blanks = (has_more && !is_spaced_mark) || (spaced.have_mark && spaced.are_single_values);
+    /* With one damaged line, whitespace may still win, but not if it would take the numbers from a different part of the lines. */
+    const int is_readable = has_numbers(&marked) || (marked.is_damaged && spaced.are_moved);
     if ((is_delimiter && has_some_numbers(&marked)) || (is_readable && (are_marks || !are_blanks))) {
         if (!are_marks && marked.fields > 1) note_split(dialect);
         return;
     }
     const int is_count = are_indented(lines) && strcmp(options->column, "1") == 0;
-    const int looks_real = mark == '\t' ? !is_count : has_header || parted.follow_sign;
-    const int may_fill_later = is_delimiter && parted.are_moved && (marked.numbers > 0 || marked.count == 0);
-    const int is_doubtful = marked.is_there ? may_fill_later || (looks_real && is_common(dialect, lines)) : are_marks;
+    const int looks_real = mark == '\t' ? !is_count : has_header || spaced.follow_sign;
+    const int may_fill_later = is_delimiter && spaced.are_moved && (marked.numbers > 0 || marked.count == 0);
+    const int is_doubtful = marked.is_found ? may_fill_later || (looks_real && is_common(dialect, lines)) : are_marks;
     const int are_commas_declared = options->decimal == ',' || options->thousands == ',';
-    const int has_other_numbers = mark == ',' && even_fields > 0 && has_some_numbers(&marked) && parted.are_moved && !parted.have_mark;
+    const int has_other_numbers = mark == ',' && even_fields > 0 && has_some_numbers(&marked) && spaced.are_moved && !spaced.have_mark;
     const int may_be_csv = has_other_numbers && !are_commas_declared && !have_one_format(lines);
     *lines = other;
     *dialect = blanks;
@@ -400,7 +446,7 @@ OWN_FRAME void weigh_blanks(const st_delimited_options *options, const st_plain_
         st_dialect_note(dialect, "fields were split at whitespace; options.delimiter , splits lines at commas");
     else if (is_doubtful)
         st_dialect_note(dialect, "fields were split at whitespace, because %s gives no %s; options.delimiter overrides this",
-                        mark == '\t' ? "a tab" : (const char[]){'"', mark, '"', '\0'}, marked.is_there ? "numbers" : "such column");
+                        mark == '\t' ? "a tab" : (const char[]){'"', mark, '"', '\0'}, marked.is_found ? "numbers" : "such column");
 }
 
 void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
@@ -408,5 +454,5 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     if (dialect->delimiter == ' ')
         try_marks_below_titles(options, text, lines, dialect);
     else
-        weigh_blanks(options, text, lines, dialect);
+        compare_with_whitespace(options, text, lines, dialect);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* doubts.c - recognizes doubtful cells, and words their notes. */
+/* doubts.c - recognizes ambiguous cells, and formats the notes that warn about them. */
 #include "delimited/doubts.h"
 
 #include <float.h>
@@ -70,14 +70,14 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
     return note;
 }
 
-/* Whether digits that are not all zero became zero, a subnormal number or infinity. The shortest such cell is 1e309. */
+/* Whether a nonzero number overflowed to infinity, or underflowed to zero or a subnormal. The shortest such cell, 1e309, has 5 bytes. */
 static int is_out_of_range(const char *cell, size_t length, double value) {
     if (length < 5 || !(fabs(value) < DBL_MIN || isinf(value))) return 0;
     size_t at = 0;
     while (at < length && (cell[at] < '1' || cell[at] > '9') && (cell[at] | ' ') != 'e') at++;
     if (at == length || cell[at] > '9') return 0;
     if (length > -DBL_MIN_10_EXP) return 1;
-    /* A short cell needs an exponent. This excludes the 2 of 0 m2. */
+    /* A cell this short can be out of range only if it has an exponent. This rejects "0 m2", whose nonzero digit is part of the unit. */
     while (at + 1 < length && (cell[at] | ' ') != 'e') at++;
     return at + 1 < length && cell[at + 1] <= '9';
 }

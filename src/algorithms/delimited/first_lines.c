@@ -31,7 +31,10 @@ void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_firs
     dialect->has_escapes = 0;
     read_records(dialect, from, lines);
     for (int at = 0; at < lines->count; at++) dialect->has_escapes |= lines->records[at].has_escapes;
-    /* No quote within reach closes the field, so its last two quotes are not one doubled quote. */
+    /*
+     * A field that ends in \"" and stays open for ST_QUOTES_REACH bytes cannot be ending in a backslash and a doubled quote. It ends in an
+     * escaped quote and the closing quote.
+     */
     if (st_first_lines_need_more(lines) && from->length - lines->mistake.start >= ST_QUOTES_REACH) dialect->has_escapes = 1;
     if (dialect->has_escapes) read_records(dialect, from, lines);
 }
@@ -47,7 +50,7 @@ st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_
     st_plain_fields fields =
         st_plain_fields_of(at == 0 && dialect->has_spaced_names ? &st_words : dialect, record, lines->records[at].length);
     if (at == 0) fields.at = dialect->directive_length < fields.length ? dialect->directive_length : fields.length;
-    /* numpy.savetxt puts "# " before names between blanks. */
+    /* Skip the "# " that numpy.savetxt puts before a whitespace-delimited header, as in "# x y". */
     if (at == 0 && dialect->delimiter == ' ' && fields.length > 2 && record[0] == '#' && record[1] == ' ') fields.at = 2;
     return fields;
 }
@@ -55,7 +58,8 @@ st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_
 int st_first_lines_next_name(const st_first_lines *lines, st_plain_fields *fields, st_plain_field *name) {
     const st_plain_record *const index = &lines->index_names;
     if (!st_plain_fields_next(fields, name)) return 0;
-    const int is_series = index->start == lines->records[0].start; /* its name may be wider than the labels */
+    /* In a pandas series, line 1 is the index name. It may be wider than the first column, so it is not cut at the column's edge. */
+    const int is_series = index->start == lines->records[0].start;
     if (index->length == 0) return 1;
     st_plain_field label = {.text = lines->text + index->start, .length = index->length};
     if (!is_series)
@@ -123,17 +127,17 @@ st_plain_field st_field_at(const st_dialect *dialect, const st_first_lines *line
 int st_first_lines_ranked(const st_dialect *dialect, const st_first_lines *lines, int at, st_plain_field *cell) {
     static const st_dialect words[] = {{.delimiter = ' ', .line_end = '\n'},
                                        {.delimiter = ' ', .line_end = '\n', .quotes = ST_QUOTES_LINE}};
-    /* The last word is one word, also where the header has fewer. */
-    const st_dialect *parting = dialect->column < 0 ? &words[dialect->quotes != ST_QUOTES_NONE] : dialect;
-    st_plain_fields fields = st_first_lines_fields(parting, lines, at);
-    int is_there = 0;
-    const int64_t position = st_first_lines_position(parting, lines, at, dialect->column);
-    while (!is_there && st_plain_fields_next(&fields, cell)) is_there = fields.count - 1 == position;
-    if (is_there && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST && !cell->is_quoted)
+    /* A position from the end counts single words, so the last field must not extend over the rest of the line as it usually does. */
+    const st_dialect *splitter = dialect->column < 0 ? &words[dialect->quotes != ST_QUOTES_NONE] : dialect;
+    st_plain_fields fields = st_first_lines_fields(splitter, lines, at);
+    int is_found = 0;
+    const int64_t position = st_first_lines_position(splitter, lines, at, dialect->column);
+    while (!is_found && st_plain_fields_next(&fields, cell)) is_found = fields.count - 1 == position;
+    if (is_found && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST && !cell->is_quoted)
         cell->length = (size_t)(fields.record + fields.length - cell->text);
-    if (is_there && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_UNIT && !cell->is_quoted)
+    if (is_found && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_UNIT && !cell->is_quoted)
         cell->length = (size_t)(st_unit_end(dialect->cells.cells, cell->text + cell->length, fields.record + fields.length) - cell->text);
-    return is_there;
+    return is_found;
 }
 
 int st_first_lines_are_aligned(const st_first_lines *lines) {

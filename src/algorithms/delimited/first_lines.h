@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* first_lines.h - inspects the first records of a file, for dialect detection. */
+/*
+ * first_lines.h - the steps of dialect detection, and the sample of a file that they inspect.
+ *
+ * The "first lines" are up to ST_FIRST_RECORDS records from the start of the table. "Line 1" is record 0, which may be the header. The
+ * "ranked" column is the one that options.column selects. A "note" is a warning for the user that says what detection assumed.
+ */
 #ifndef ST_DELIMITED_FIRST_LINES_H
 #define ST_DELIMITED_FIRST_LINES_H
 
@@ -13,32 +18,35 @@ enum { ST_FIRST_RECORDS = 100, ST_FIRST_COLUMNS = 256, ST_MAX_TITLE_LINES = 10 }
 _Static_assert(ST_FIRST_RECORDS <= UINT8_MAX, "the first records are counted in bytes");
 
 /*
- * For a static function with a dialect or lines of its own, which take 3 KB each. Inlined, they would stay on the stack during its
- * caller's other calls, and detection would outgrow the 64 KB that host.h asks for.
+ * Use in place of `static` for a function that has a local st_dialect or st_first_lines, which take 3 KB each. If the function were
+ * inlined, these would stay on the stack during its caller's other calls, and detection would exceed the 64 KB that host.h asks for.
  */
 #define OWN_FRAME __attribute__((noinline)) static
 
-/* The first records, split under one dialect. */
+/* The first records of a text, as one candidate dialect splits them. */
 typedef struct st_first_lines {
     const char *text;
     int count;
-    int stopped; /* ST_PLAIN_*; ST_PLAIN_RECORD if more records follow */
+    int stopped; /* why reading stopped, as an ST_PLAIN_* value; ST_PLAIN_RECORD if `records` is full */
     st_plain_record records[ST_FIRST_RECORDS];
-    st_plain_record mistake; /* where it stopped */
-    size_t after_first;      /* offset and line number after record 0 */
+    st_plain_record mistake; /* the record at which reading stopped, such as an incomplete or malformed one */
+    size_t after_first;      /* the byte offset of the text after record 0; line_after_first is its line number */
     int64_t line_after_first;
-    st_plain_record index_names; /* see detect_index.c; its length is 0 if there are none */
+    st_plain_record index_names; /* the line that names a pandas index (detect_index.c); its length is 0 if there is none */
 } st_first_lines;
 
-extern const st_dialect st_words; /* splits at all whitespace */
+extern const st_dialect st_words; /* a dialect that splits a line at every run of whitespace, and ignores quotes */
 
-/* Also sets dialect->has_escapes, and dialect->fields to the field count of record 0, or to 0 for whitespace-delimited text. */
+/*
+ * Reads the first records of `from` into `lines`. Also sets dialect->has_escapes, and sets dialect->fields to the field count of record 0,
+ * or to 0 for whitespace-delimited text.
+ */
 void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines);
 
-/* The same, after setting the delimiter and the quotes of `dialect`. */
+/* Sets the delimiter and the quoting mode of `dialect`, and then calls st_first_lines_read. */
 void st_first_lines_split(st_dialect *dialect, char delimiter, int quotes, const st_plain_text *from, st_first_lines *lines);
 
-/* Whether they stop at a record that may have escaped quotes, which only more text can tell. */
+/* Whether the text ends inside a record that may have backslash-escaped quotes, so that more text is needed to decide. */
 static inline int st_first_lines_need_more(const st_first_lines *lines) {
     return lines->stopped == ST_PLAIN_CUT && lines->mistake.has_escapes;
 }
@@ -51,41 +59,52 @@ static inline int64_t st_words_at(const st_first_lines *lines, int at) {
     return st_count_words(st_line_at(lines, at).text, lines->records[at].length);
 }
 
-/* The field at a position of record `at`. Beyond the record, it is empty and lies at its end. */
+/* Returns the field at `position` of record `at`. If there is no such field, returns an empty one that points to the record's end. */
 st_plain_field st_field_at(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position);
 
-/* Whether record `at` has a number or a date as a field. */
+/* Whether any field of record `at` is a number or a date. */
 int st_line_has_value(const st_dialect *dialect, const st_first_lines *lines, int at);
 
-/* The fields of record `at`. */
+/* Returns an iterator over the fields of record `at`. */
 st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_lines *lines, int at);
 
-/* Gets the next name from the fields of record 0. That of an index may come from another line. */
+/*
+ * Gets the next column name from `fields`, which iterates over record 0, and returns 0 after the last one. The name of a pandas index is
+ * taken from lines->index_names instead.
+ */
 int st_first_lines_next_name(const st_first_lines *lines, st_plain_fields *fields, st_plain_field *name);
 
-/* Removes `rows` records after record 0, which then count as part of the header. */
+/* Removes the `rows` records that follow record 0 from `lines`. They count as part of the header, so the data start after them. */
 void st_first_lines_extend_header(const st_dialect *dialect, const st_plain_text *text, int rows, st_first_lines *lines);
 
-/* The number of fields of record `at`, with and without the empty ones at its end. */
+/* Both return the number of fields of record `at`. st_first_lines_filled does not count empty fields at the end of the record. */
 int64_t st_first_lines_width(const st_dialect *dialect, const st_first_lines *lines, int at);
 int64_t st_first_lines_filled(const st_dialect *dialect, const st_first_lines *lines, int at);
 
-/* Returns the most frequent field count of the records from `first` on, and how many have it. Of equally frequent ones, line 1's wins. */
+/*
+ * Returns the most frequent field count among the records from index `first` on, and sets *frequency to the number of these records that
+ * have it. In a tie, the count that occurs first wins, starting with that of line 1.
+ */
 int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lines *lines, int first, int *frequency);
 
-/* The position from the front that a column has in record `at`; negative if a record is too short for one that counts from the end. */
+/* Converts a negative `position` to a 0-based one in record `at`, and leaves others unchanged. The result is negative if out of range. */
 int64_t st_first_lines_position(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position);
 
-/* Gets the cell of the ranked column. Returns 0 if the record is too short. */
+/* Gets the ranked column's cell in record `at`. Returns 0 if the record has too few fields. */
 int st_first_lines_ranked(const st_dialect *dialect, const st_first_lines *lines, int at, st_plain_field *cell);
 
 /* Whether line 1 has more than one space between fields, which suggests that it is aligned with the columns. */
 int st_first_lines_are_aligned(const st_first_lines *lines);
 
 /*
- * Cell classes. SIZE: a number with a unit, a percent sign, a currency or an imaginary part. DATE: digits with the punctuation of dates,
- * times and other codes. MEASURED: a number before a word, such as 41 ms or 12 EUR, or a name such as 2021 GDP. SIGNS: no letters or
- * digits.
+ * What a cell looks like, as st_cell_classify returns it. Callers rely on the order: "<= ST_LOOKS_SIZE" means missing or numeric.
+ * - MISSING: empty, or a marker such as NA.
+ * - NUMBER: a number, with any decimal and thousands separators.
+ * - SIZE: a number with a size suffix, a percent sign, a currency symbol or an imaginary part, such as 4.0K, 12%, $5 or 1+2j.
+ * - DATE: a date, a time, or other digits with punctuation, such as 10.0.0.1.
+ * - NAME: any other text with letters.
+ * - MEASURED: a number before a word, such as 41 ms or 12 EUR. It may also be a name, such as 2021 GDP.
+ * - SIGNS: text without letters or digits.
  */
 enum {
     ST_LOOKS_MISSING = 0,
@@ -100,10 +119,10 @@ enum {
 
 int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell);
 
-/* Returns the ST_CELL_* of a cell whose value is not needed. */
+/* Parses a cell and returns only its kind, such as ST_CELL_NUMBER or ST_CELL_TEXT, without its value. */
 int st_cell_kind(const st_cell_rules *rules, st_plain_field cell);
 
-/* Whether a cell is read as a number, or an error tells how it can be. */
+/* Whether a cell is a number under `rules`, or looks like one that needs another option to be parsed, such as 1,234 or 4.0K. */
 int st_cell_is_number(const st_cell_rules *rules, const st_plain_field *cell);
 
 /* Whether a cell is a complex number such as 1+2j, which the reader does not support. */
@@ -113,183 +132,255 @@ int st_is_complex(const char *text, size_t length);
 int st_has_apostrophe_groups(const char *text, size_t length);
 
 /*
- * The separators in a number. DECIMAL_COMMA: the comma must be a decimal separator, as in 1,5 and 1.234,5, and *groups is the thousands
- * separator, if any; groups may be NULL. EITHER: 1,234. THOUSANDS_COMMA: 1,234.5 and 1,234,567.
+ * The separators in a number, as st_number_marks returns them:
+ * - NONE: no point or comma, as in 1234 and 1 234.
+ * - EITHER: a comma that may be a decimal or a thousands separator, as in 1,234.
+ * - DECIMAL_COMMA: a comma that must be a decimal separator, as in 1,5 and 1.234,5. If the number has a thousands separator too, that
+ *   character is stored in *groups, unless `groups` is NULL.
+ * - THOUSANDS_COMMA: a comma that must be a thousands separator, as in 1,234.5 and 1,234,567.
+ * - POINT: one point and no comma, as in 2.5.
+ * - NO_NUMBER: the field is not a number.
  */
 enum { ST_MARKS_NONE = 0, ST_MARKS_EITHER, ST_MARKS_DECIMAL_COMMA, ST_MARKS_THOUSANDS_COMMA, ST_MARKS_POINT, ST_MARKS_NO_NUMBER };
 
 int st_number_marks(const st_plain_field *field, char *groups);
 
-/* Whether a number is written as instruments do that have a decimal comma: 1,000000E-03. */
+/* Whether a number has both a decimal comma and an exponent, as some instruments write it: 1,000000E-03. */
 int st_has_comma_and_exponent(const st_plain_field *field);
 
-/* Whether a number has one point, which may separate a fraction or thousands: 2.500. */
+/* Whether a number has a single point that could be either a decimal point or a thousands separator, as in 2.500. */
 int st_point_may_group(const st_plain_field *number);
 
-/* Whether a number is below 1: 0.3 or ,25. */
+/* Whether a number has a decimal separator with no digits or only zeros before it, as in 0.3, -0.3 and ,25. */
 int st_is_below_1(const st_plain_field *number);
 
-/* Detects cells.measure, and cells.decimal and cells.thousands unless options set them. The columns must be resolved first. */
+/*
+ * Detects the number format in dialect->cells: the unit (`measure`), the decimal and thousands separators, and the order of day and month,
+ * unless the options set them. The columns must be resolved first.
+ */
 void st_number_marks_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
-/* Appends to the note, with printf formatting. */
+/* Appends a printf-formatted message to dialect->note, after "; " if the note is not empty. */
 void st_dialect_note(st_dialect *dialect, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #define ST_TABLE_START_NOTE "the table was taken to begin at line %lld; options.skip_lines overrides this"
 
-/* Declares that a doubt applies. Adds its note if `example` is a cell, and has the reader watch for one if it is "". */
+/*
+ * Declares that a doubt (doubts.h) applies to this file. If `example` is not empty, adds the doubt's note, which quotes it. If it is "",
+ * adds the doubt to dialect->watched instead, so that the reader checks later lines for it.
+ */
 void st_dialect_doubt(st_dialect *dialect, st_doubt doubt, const char *example);
 
 typedef struct st_punctuation {
-    int is_punctuation; /* the character is part of the values of whitespace-delimited lines */
-    int is_doubtful;    /* either reading is plausible */
-    int is_log;         /* line 1 is a record, so lines of one word are no reason against whitespace */
+    int is_punctuation; /* the candidate is not the delimiter: it occurs inside the values of whitespace-delimited lines */
+    int is_doubtful;    /* the candidate could plausibly be either the delimiter or punctuation */
+    int is_log;         /* line 1 looks like a log entry, so whitespace may be the delimiter even if some lines have only one word */
 } st_punctuation;
 
 /*
- * Judges a candidate delimiter by where it stands in the first lines. is_even: it gives all of them the same number of fields. has_numbers:
- * a numeric column is wanted. Its cells are better evidence (st_blanks_try), so only quotes and brackets count then.
+ * Decides whether the candidate delimiter `mark` is only punctuation, from where it occurs in the first lines.
+ * - is_even: splitting at `mark` gives all first lines the same number of fields.
+ * - has_numbers: the options select a numeric column. Its cells are better evidence, which st_blanks_try weighs later, so this function
+ *   then only looks for marks inside quotes and brackets.
  */
 st_punctuation st_punctuation_find(const st_dialect *dialect, const st_plain_text *text, char mark, int is_even, int has_numbers);
 
-/* Finds dialect->delimiter and quotes. */
+/* Sets dialect->delimiter, which is detected unless the options give it, and the quoting mode dialect->quotes that goes with it. */
 void st_separator_find(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect);
 
 /*
- * Switches `lines` and `dialect` to whitespace if the detected delimiter turns out to occur inside the values. Adds a note if both readings
- * are plausible. Switches from whitespace if only the titles above a delimited table suggested it.
+ * Reconsiders the detected delimiter in light of the ranked column's cells, and updates `lines` and `dialect` if it changes:
+ * - Switches to whitespace if the delimiter occurs only inside values, like the comma in "3 ap,db". Adds a note if both are plausible.
+ * - Switches from whitespace to a delimiter if whitespace was chosen only because of title lines above a delimited table.
  */
 void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
 
 /*
- * Detects has_header, has_row_names and fields. For whitespace-delimited text without a header, fields comes from the longest line.
- * is_named: an option uses a name that occurs in line 1.
+ * Sets has_header, has_row_names and fields in `dialect`. For whitespace-delimited text without a header, `fields` is the largest word
+ * count in the first lines. Pass a nonzero is_named if line 1 is already known to hold names, for example because an option uses one.
  */
 void st_header_find(const st_delimited_options *options, const st_first_lines *lines, int is_named, st_dialect *dialect);
 
-/* Advances `text` past a preamble, to the header or to data without one. Otherwise returns 0, and adds a note if there may be one. */
+/*
+ * If `text` starts with a preamble, such as an instrument's settings, advances it to the header and returns 1. Without a header, it is
+ * advanced to the first line of data. Otherwise returns 0, and adds a note if the leading lines might be a preamble.
+ */
 int st_preamble_skip(const st_delimited_options *options, st_dialect *dialect, st_plain_text *text);
 
 /* The lines that begin with # at the start of a text. */
 typedef struct st_comments {
     int64_t count;
-    st_plain_text last, after; /* positioned at the last of them, and at the first other line */
+    st_plain_text last, after; /* the text, positioned at the last comment line and at the first line after the comments */
     st_plain_record directive; /* the last #Fields line; its length is 0 if there is none */
-    int is_vcf;                /* so the last of them is the header */
+    int is_vcf;                /* the file is in Variant Call Format (VCF), in which the last comment line is the header */
 } st_comments;
 
-/* Returns 0 if more text is needed to see a complete line after the comments. */
+/* Scans the comment lines at the start of `text`. Returns 0 if more text is needed to see a complete line after them. */
 int st_comments_find(const st_dialect *dialect, const st_plain_text *text, st_comments *comments);
 
-/* Reads the first lines with comments->directive as their header. */
+/* Reads the records after the comments into `lines`, with the #Fields line as record 0. Also sets the delimiter and the field count. */
 void st_directive_read(const st_delimited_options *options, const st_comments *comments, st_first_lines *lines, st_dialect *dialect);
 
-/* Whether line 1 has a name for each of several columns. The first may be empty. */
+/* Whether `columns` is at least 2, and that many leading fields of line 1 look like names. The first of them may also be empty. */
 int st_first_line_has_names(const st_dialect *dialect, const st_first_lines *lines, int64_t columns);
 
-/* If a row of units follows line 1, moves it from `lines` to *units, and sets dialect->sample_interval. Otherwise returns 0. */
+/*
+ * If a row of units such as "s,mV" follows line 1, moves it from `lines` to *units, sets dialect->sample_interval, and returns 1. Otherwise
+ * returns 0.
+ */
 int st_units_row_remove(const st_plain_text *text, st_first_lines *lines, st_dialect *dialect, st_plain_record *units);
 
 /* Sets dialect->column_unit from the row of units, or from the preamble if `units` is NULL. The columns must be resolved first. */
 void st_column_unit_find(const st_first_lines *lines, const st_plain_record *units, st_dialect *dialect);
 
-/* Whether an option gives a column name that occurs in line 1, and cannot be a position. */
+/* Whether the options select at least one column by a name that occurs in line 1. A name that could also be a position does not count. */
 int st_columns_stand_in(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
 
-/* Adds a note if a column such as -2 is a name in line 1, which may instead be a record with that value. */
+/* Adds a note if an option such as -2 matches a field of line 1 and is taken as its name, because line 1 may really be data. */
 void st_columns_note_negative_name(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
 /*
- * Returns the 0-based position in line 1 of a ranked column given by position. Returns -1 if it is given otherwise, or if another field
- * contains that number and may be its name. *is_word: the column is the last word of each line.
+ * If the ranked column is numeric and selected by position, returns its 0-based position in line 1. Otherwise returns -1, as it also does
+ * if another field of line 1 holds that number, which may then be a name. Sets *is_word if the position counts whitespace-delimited words
+ * from the end of each line.
  */
 int64_t st_columns_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect, int *is_word);
 
-/* Whether line 1 has every column that options name, by name or position. */
+/* Whether line 1 has every column that the options select, whether by name or by position. */
 int st_columns_are_there(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
 
-/* Whether every cell of the named columns is aligned with its name, and has the same length under the fixed-width dialect `placed`. */
+/*
+ * Whether splitting into words with `dialect` finds the right cells for all columns that the options select by name. That is so if each
+ * word is below its column's name, and the fixed-width dialect `fixed_width` does not give that cell further words.
+ */
 int st_columns_stand_below(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect,
-                           const st_dialect *placed);
+                           const st_dialect *fixed_width);
 
-/* Detects dialect->alignment. Returns 0 unless all cells start directly below names that are at least two spaces apart. */
+/*
+ * Detects a table in which the names are at least two spaces apart and all cells start directly below them, as Docker prints it. Makes
+ * `dialect` fixed-width and returns 1 for such a table, and otherwise returns 0.
+ */
 int st_fixed_width_find(const st_first_lines *lines, st_dialect *dialect);
 
 typedef struct st_alignment_evidence {
-    int is_exact;      /* every name lines up with one side of all its cells */
-    int is_tidy;       /* or at least the cells of each column line up with each other */
+    int is_exact;      /* each name lines up with the left edges, or with the right edges, of all its cells */
+    int is_tidy;       /* a weaker test: the cells of each column line up with each other, if not with their name */
     int is_full;       /* no cell is empty */
     int has_index;     /* the first column has no name */
-    int clear_columns; /* so many, from the left, are surely one column each */
-    int split_column;  /* the first that may be one with the next, as a single space parts them in all lines; or ST_ALIGNED_COLUMNS */
+    int clear_columns; /* the number of leading columns whose boundaries are certain */
+
+    /*
+     * The first column that may really be one column together with the next, because only a single space separates the two in all lines,
+     * as with "first name" above "Annie Lee". It is ST_ALIGNED_COLUMNS if there is no such column.
+     */
+    int split_column;
 } st_alignment_evidence;
 
-/* Detects the columns between the gutters of the first lines. Returns 0 if there are none. */
+/* Detects the columns of an aligned table from its gutters, the vertical runs of spaces between columns. Returns 0 if there are none. */
 int st_alignment_find(const st_delimited_options *options, const st_first_lines *lines, const st_cell_rules *rules, st_alignment *alignment,
                       st_alignment_evidence *evidence);
 
-/* If the lines are an aligned table with the columns of the options, sets dialect->alignment, and decides is_placed. */
+/*
+ * If the lines are an aligned table that has the columns that the options select, sets dialect->alignment. Also sets dialect->is_placed if
+ * the cells must be cut out at fixed offsets, because splitting into words would give the wrong ones.
+ */
 void st_places_try(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
-/* Adds a note if the columns of `resolved` depend on whether evidence->split_column ends where it was taken to. */
+/*
+ * Adds a note to `dialect` if the selected columns would be different had evidence->split_column been joined with the next column.
+ * `resolved` is a copy of the dialect in which the options' columns have been looked up.
+ */
 void st_split_column_note(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *resolved,
                           const st_alignment_evidence *evidence, st_dialect *dialect);
 
-/* Switches `lines` and `dialect` to an aligned table whose index is named in a line of its own, or returns 0. */
+/*
+ * Detects pandas output in which the name of the index has a line of its own (see detect_index.c). If so, switches `lines` and `dialect` to
+ * that table and returns 1. Otherwise returns 0.
+ */
 int st_index_names_find(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
 
-/* Whether line 2 is a name that is padded to the width of line 1, as pandas prints an index's name below named columns. */
+/* Whether line 2 is a single name, padded with spaces to the width of line 1. pandas prints the index name of a pivot table that way. */
 int st_may_be_pivot_table(const st_first_lines *lines, const st_cell_rules *rules);
 
-/* Whether line 1 is the indented name of the ranked column, above lines that are more than a number, as pandas prints one column. */
+/*
+ * Whether the text may be a pandas data frame with one column, such as "   price" above "Oslo  12". That is so if line 1 is indented and is
+ * just the selected name, and the last of the first lines is not just a number.
+ */
 int st_may_be_indexed_column(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
 
-/* For columns that line 1 seems to lack: switches `lines` and `dialect` to an aligned table that has them, or returns 0. */
+/*
+ * A fallback for when line 1 seems to lack a selected column, such as "CPU %". If reading the text as an aligned table finds the columns,
+ * switches `lines` and `dialect` to that table and returns 1. Otherwise returns 0.
+ */
 int st_places_find_names(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
 
-/* Resolves the columns named in the options, and how much of the record each covers. */
+/* Looks up the columns that the options select, and stores their positions, names and extents (ST_TAKES_*) in `dialect`. */
 st_status st_columns_find(const st_delimited_options *options, const char *file, const st_first_lines *lines, st_dialect *dialect);
 
 /*
- * For whitespace-delimited text, decides which named columns take the rest of the line. Without a header, `fields` becomes the smallest
- * field count of a line that has all of these columns.
+ * For whitespace-delimited text, decides which of the selected columns extend to the end of the line. If there is no header, also sets
+ * dialect->fields to the smallest field count among the lines that have all selected columns.
  */
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
-/* Returns the most words that the whitespace-delimited timestamp at `position` has, or 0 for no limit. Adds a note if that is a guess. */
+/*
+ * Returns the maximum number of words in the timestamp at `position` of a whitespace-delimited line, or 0 for no limit. Adds a note if the
+ * result is a guess.
+ */
 int32_t st_timestamp_words_find(const st_delimited_options *options, const st_first_lines *lines, int64_t position, st_dialect *dialect);
 
-/* Returns the end of such a timestamp, given the ends of its first word and of its line. `takes` is its column's ST_TAKES_*. */
+/*
+ * Returns the end of a timestamp that starts at `text` and may span several words. word_end is the end of its first word, `end` is the end
+ * of the line, and `takes` is the column's ST_TAKES_* value.
+ */
 const char *st_timestamp_end(const st_dialect *dialect, int takes, const char *text, const char *word_end, const char *end);
 
-/* Once the header is known: locates the records, resolves the columns and detects the number format. `units` may be NULL. */
+/*
+ * Completes a dialect once its header is known: locates the first record, resolves the columns and detects the number format. `units` is
+ * the row of units, or NULL.
+ */
 st_status st_dialect_finish(const st_delimited_options *options, const char *file, const st_first_lines *lines,
                             const st_plain_record *units, st_dialect *dialect);
 
-/* Whether a line is a rule, or the count below a table, such as "(8 rows)". */
+/* Whether a line is a decoration of a drawn table: a horizontal rule such as "+---+", or a row count such as "(8 rows)". */
 int st_is_drawing(const st_dialect *dialect, st_plain_field line);
 
-/* If `text` is a drawn table, corrects the guess and its lines. Returns the status that replaces `guessed`. */
+/*
+ * If `text` is a table drawn with bars or rules (see detect_drawing.c), corrects the dialect `guess` and its first lines to match.
+ * `guessed` is the status of detection so far. Returns the new status, which is `guessed` if nothing changed.
+ */
 st_status st_drawing_try(const st_delimited_options *options, const char *file, st_plain_text text, st_status guessed,
                          st_first_lines *guessed_lines, st_dialect *guess);
 
-/* Whether a list of columns has one that is given by its position. */
+/* Whether a comma-separated list of columns selects any column by position. `text` may be NULL. */
 int st_has_position(const char *text);
 
-/* Whether the ranked column has numbers below line 1, or needs none. *texts: its cells that are neither numbers nor missing. */
+/*
+ * Whether the dialect `reading` gives the ranked column more numbers than text cells below line 1. One number is enough with ST_MISSING_ANY
+ * or options.null, and none is needed if the column is not numeric. Sets *texts to the count of cells that are neither numbers nor missing.
+ */
 int st_finds_numbers(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *reading, int *texts);
 
-/* Returns the column of `table` in which another reading has a position: `expected` if it does in any row, and -1 if there is none. */
+/*
+ * Translates a field position from the dialect `reading` to the dialect `table`: returns the column of `table` whose text overlaps that
+ * field, or -1 if none does. If the rows disagree, and any of them gives the column `expected`, that one is returned.
+ */
 int64_t st_locate(const st_first_lines *lines, const st_dialect *reading, int64_t position, const st_dialect *table, int64_t expected);
 
-/* Adds the note that a position in an option means the column `taken` of `cut`, and not `other`. */
+/* Adds a note to `dialect` that a position in `option` was taken as column `taken`, and not `other`. Both are columns of dialect `cut`. */
 void st_position_note(const char *option, const st_first_lines *lines, const st_dialect *cut, int64_t taken, int64_t other,
                       st_dialect *dialect);
 
-/* Adds that note if counting words and counting aligned columns give the ranked position different columns of numbers. */
+/*
+ * Calls st_position_note if options.column is an ambiguous position: it selects one numeric column if words are counted, and a different
+ * numeric column if aligned columns are counted.
+ */
 void st_position_check(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
-/* Adds a note if a number lines up with ranked cells, but is not ranked. That is an error in a table too wide to be read by place. */
+/*
+ * Adds a note if a row has a number that lines up with the ranked cells of other rows, but is not that row's ranked cell. Returns
+ * ST_E_FORMAT instead if the table has a header and more than ST_ALIGNED_COLUMNS columns, too many to be read as fixed-width.
+ */
 st_status st_edges_check(const st_delimited_options *options, const char *file, const st_first_lines *lines, st_dialect *dialect);
 
 #endif

@@ -6,7 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A list's first comma is looked for up to this far after the usual start of an address. IPv6 addresses have up to 45 characters. */
+/*
+ * The reader looks for the first comma of an address list up to this many bytes after the offset at which the address usually starts. An
+ * IPv6 address has up to 45 characters.
+ */
 enum { ADDRESS_MARGIN = 64 };
 
 int32_t st_count_quoted_blanks(const char *record, const char *cell, int32_t *quotes) {
@@ -19,9 +22,10 @@ int32_t st_count_quoted_blanks(const char *record, const char *cell, int32_t *qu
     return blanks;
 }
 
+/* How quoted strings before a field affect its position in the first lines. */
 typedef struct shifts {
-    int32_t blanks;      /* in the first line that has a quote before the field; -1 if none has */
-    int32_t most_closed; /* the most quoted texts before the field, in lines where it is outside quotes */
+    int32_t blanks;      /* st_count_quoted_blanks of the first line that has a quote before the field; -1 if no line has one */
+    int32_t most_closed; /* the largest number of quoted strings before the field, among lines in which it is outside quotes */
     int vary;
 } shifts;
 
@@ -40,7 +44,7 @@ static shifts find_shifts(const st_first_lines *lines, const st_dialect *dialect
     return found;
 }
 
-/* Adds the note that the field at a position may be shifted. Returns 1. */
+/* Adds the note for `doubt`, which says that the field at `position` may be shifted. Always returns 1. */
 static int doubt_field(st_doubt doubt, int64_t position, st_dialect *dialect) {
     char field[32];
     snprintf(field, sizeof field, "field %lld", (long long)(position < 0 ? position : position + 1));
@@ -48,13 +52,16 @@ static int doubt_field(st_doubt doubt, int64_t position, st_dialect *dialect) {
     return 1;
 }
 
-/* Returns whether it added the note. */
+/* Adds a note if quoted strings with varying numbers of words precede a selected column in the first lines. Returns whether it did. */
 static int note_quoted_texts(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     if (options->column != NULL && dialect->column >= 0) {
         const shifts found = find_shifts(lines, dialect, dialect->column);
         if (found.vary && found.most_closed > 0) return doubt_field(ST_DOUBT_SHIFT, dialect->column, dialect);
         dialect->quoted_blanks = found.blanks;
-        /* Watching takes time, and the first quoted text of an access log, its request, has three words in all valid lines. */
+        /*
+         * Checking later lines takes time, so do it only if two or more quoted strings precede the column. The first one in an access log
+         * is the request, such as "GET / HTTP/1.1", which has three words in every valid line.
+         */
         if (found.most_closed > 1 && st_cells_are_numbers(options->cells)) st_dialect_doubt(dialect, ST_DOUBT_SHIFT, "");
     }
     for (int i = 0; i < dialect->show_count + dialect->by_count; i++) {
@@ -67,7 +74,7 @@ static int note_quoted_texts(const st_delimited_options *options, const st_first
 
 /* ---- lists of addresses ---- */
 
-/* Whether text starts like an IPv4 or IPv6 address. A time of day has two colons. */
+/* Whether the text starts like an IPv4 or IPv6 address. IPv6 needs "::" or seven colons, so a time such as 10:00:01 does not match. */
 static int starts_with_address(const char *text, const char *end) {
     int dots = 0, colons = 0;
     if (text < end && *text == '[') text++; /* as in [::1]:80 */
@@ -79,7 +86,7 @@ static int starts_with_address(const char *text, const char *end) {
     return dots == 3 || colons == 7;
 }
 
-/* One address beside a comma is enough, because proxies also write "unknown" and host names. */
+/* A comma counts if there is an address on either side of it, because proxies also put "unknown" and host names in these lists. */
 int32_t st_count_listed_addresses(const char *record, size_t length, int64_t position) {
     const char *word = record, *const end = record + length;
     int32_t count = 0;
@@ -93,7 +100,10 @@ int32_t st_count_listed_addresses(const char *record, size_t length, int64_t pos
     return count;
 }
 
-/* Counts those between a field and the end of the line from which its position counts. */
+/*
+ * Returns how many extra words from address lists are passed on the way to the field at `position` in line `at`. These are the ones before
+ * the field, or those after it if the position counts from the end.
+ */
 static int32_t count_addresses_passed(const st_first_lines *lines, const st_dialect *words, int at, int64_t position) {
     const char *const record = lines->text + lines->records[at].start;
     const size_t length = lines->records[at].length;
@@ -101,7 +111,7 @@ static int32_t count_addresses_passed(const st_first_lines *lines, const st_dial
     return position >= 0 ? before : st_count_listed_addresses(record, length, INT64_MAX) - before;
 }
 
-/* Returns whether it added the note. */
+/* Adds a note if address lists of varying length shift the field at `position` in the first lines. Returns whether it did. */
 static int note_address_lists(const st_first_lines *lines, const st_dialect *words, int64_t position, st_dialect *dialect) {
     const int32_t first = count_addresses_passed(lines, words, dialect->has_header, position);
     for (int at = dialect->has_header + 1; at < lines->count; at++)
@@ -109,14 +119,17 @@ static int note_address_lists(const st_first_lines *lines, const st_dialect *wor
     return 0;
 }
 
-/* Watching takes time, so it needs an address before a named column, in the last of the first lines. */
+/*
+ * Makes the reader check later lines for address lists. That takes time, so it is done only if the last of the first lines has an address
+ * before a selected column, or starts with the "-" that stands for an empty list.
+ */
 static void watch_address_lists(const st_first_lines *lines, const st_dialect *words, st_dialect *dialect) {
     st_plain_fields fields = st_first_lines_fields(words, lines, lines->count - 1);
     st_plain_field word;
     dialect->listed_addresses = st_count_listed_addresses(fields.record, fields.length, dialect->last_position);
     while (fields.count < dialect->last_position && st_plain_fields_next(&fields, &word)) {
         const char *const end = word.text + word.length;
-        const int is_empty_list = fields.count == 1 && word.length == 1 && *word.text == '-'; /* the request came through no proxy */
+        const int is_empty_list = fields.count == 1 && word.length == 1 && *word.text == '-'; /* logged if there was no proxy */
         if (word.length == 0 || !(is_empty_list || starts_with_address(word.text + (*word.text == '"'), end))) continue;
         dialect->address_bytes = (size_t)(word.text - fields.record) + ADDRESS_MARGIN;
         st_dialect_doubt(dialect, ST_DOUBT_ADDRESSES, "");
@@ -125,14 +138,14 @@ static void watch_address_lists(const st_first_lines *lines, const st_dialect *w
 
 /* ---- numbers of fields ---- */
 
-/* Has the reader watch for records with an unusual number of fields. */
+/* Sets the range of normal field counts from the first lines, and makes the reader check each record against it. */
 static void watch_widths(const st_first_lines *lines, st_dialect *dialect) {
     int frequency, short_records = 0;
     const int64_t usual = st_first_lines_usual_count(dialect, lines, dialect->has_header, &frequency);
     const int records = lines->count - dialect->has_header;
     for (int at = dialect->has_header; frequency < records && at < lines->count; at++)
         short_records += st_first_lines_width(dialect, lines, at) < dialect->fields;
-    /* Some writers leave out empty fields at the end of a record. Then there are many short records, and no clear majority. */
+    /* Some writers omit empty fields at the end of a record. If many records are short and their counts vary, short ones are normal. */
     const int is_ragged = short_records > 2 && records - frequency > 2 && 4 * (records - frequency) > records;
     const int may_be_full = is_ragged || dialect->has_header;
     dialect->min_width = is_ragged ? 1 : usual;
@@ -140,14 +153,16 @@ static void watch_widths(const st_first_lines *lines, st_dialect *dialect) {
     st_dialect_doubt(dialect, ST_DOUBT_WIDTH, "");
 }
 
-/* Returns ST_LOOKS_*. */
+/* Returns the ST_LOOKS_* class of the last word in line `at`. */
 static int classify_last_word(const st_first_lines *lines, const st_dialect *words, int at) {
     const st_plain_field last = st_field_at(words, lines, at, -1);
     return st_cell_classify(&words->cells, &last);
 }
 
-/* Between whitespace, the number of words says something only if nearly all lines agree, and none ends in free text. Returns whether it
- * added the note. */
+/*
+ * Adds a note if a whitespace-delimited line has an unusual number of words, and returns whether it did. The word count is meaningful only
+ * if at least 75% of the lines share it, and all lines end in a number or a missing value, and so not in free text.
+ */
 static int note_word_counts(const st_first_lines *lines, const st_dialect *words, st_dialect *dialect) {
     int frequency;
     for (int at = dialect->has_header; at < lines->count; at++)
@@ -177,8 +192,11 @@ uint64_t st_find_number_words(const st_cell_rules *rules, const char *record, si
     return found;
 }
 
-/* Sets usual_words and number_words from the rows with a word for each name, or else from those with the most frequent count. */
-static void learn_words(const st_first_lines *lines, const st_dialect *words, st_dialect *dialect) {
+/*
+ * Sets dialect->usual_words to the number of names if any row has that many words, and otherwise to the most frequent word count. Then sets
+ * dialect->number_words from the rows that have usual_words words.
+ */
+static void find_usual_words(const st_first_lines *lines, const st_dialect *words, st_dialect *dialect) {
     enum { ENOUGH = 16 };
     int frequency, rows = 0;
     dialect->usual_words = st_first_lines_usual_count(words, lines, 1, &frequency);
@@ -191,7 +209,10 @@ static void learn_words(const st_first_lines *lines, const st_dialect *words, st
         dialect->number_words &= st_find_number_words(&dialect->cells, record, lines->records[at].length);
         rows++;
     }
-    /* A last column is text, even if its single words are numbers, if it has several in most rows, or if a longer row ends in text. */
+    /*
+     * With only a few such rows, the last column may be free text that happens to be a number in all of them. Treat it as text if most
+     * rows have a different word count, or if a row with more words ends in text.
+     */
     int is_text = rows < ENOUGH && 2 * rows < lines->count - 1;
     for (int at = 1; at < lines->count && rows < ENOUGH && !is_text; at++)
         is_text = st_words_at(lines, at) > dialect->usual_words && classify_last_word(lines, words, at) > ST_LOOKS_SIZE;
@@ -204,21 +225,27 @@ int st_has_text_for_number(const st_dialect *dialect, const char *record, size_t
 }
 
 int st_is_loose_row(const st_dialect *dialect, const st_alignment *alignment, const char *record, size_t length, int is_ranked) {
-    /* Words that were found below their names fit the header too, even if the last column has several in all rows. */
+    /*
+     * The words fit the header if the usual row has one for each name. They also do if each name is one aligned column, even if the last
+     * column has several words in every row.
+     */
     const int words_fit = dialect->usual_words == dialect->fields || dialect->alignment.count == dialect->fields;
     if (!words_fit || st_count_words(record, length) < dialect->fields) return 0;
-    int is_loose = !st_has_padding(record, length), is_spoiled = is_ranked;
+    int is_loose = !st_has_padding(record, length), loses_number = is_ranked;
     for (int column = 0; column < alignment->count; column++) {
         st_plain_field cell = {.text = record, .length = length};
         st_aligned_cell(alignment, column, &cell.text, &cell.length);
         is_loose |= column + 1 < alignment->count && st_has_padding(cell.text, cell.length);
         const int has_numbers = alignment->count == dialect->fields && column < 64 && (dialect->number_words >> column & 1) != 0;
-        is_spoiled = is_spoiled || (has_numbers && st_cell_classify(&dialect->cells, &cell) > ST_LOOKS_SIZE);
+        loses_number = loses_number || (has_numbers && st_cell_classify(&dialect->cells, &cell) > ST_LOOKS_SIZE);
     }
-    return is_loose && is_spoiled && !st_has_text_for_number(dialect, record, length);
+    return is_loose && loses_number && !st_has_text_for_number(dialect, record, length);
 }
 
-/* Further words may belong to a text in the last column. They do not if a column of numbers has text in this row. */
+/*
+ * Whether a row's word count suggests that its cells are shifted. Too few words do so only in an aligned table. Extra words may just be
+ * free text in the last column, so they do so only if the row has text where the usual rows have a number.
+ */
 static int seems_shifted(const st_dialect *dialect, const char *record, size_t length) {
     const int64_t count = st_count_words(record, length);
     if (count == dialect->usual_words || count <= dialect->last_position) return 0;
@@ -241,7 +268,7 @@ int st_is_row_misplaced(const st_dialect *dialect, const char *record, size_t le
     return !st_aligned_cell(&dialect->alignment, column, &cell.text, &cell.length) && seems_shifted(dialect, record, length);
 }
 
-static void watch_places(st_dialect *dialect) {
+static void watch_alignment(st_dialect *dialect) {
     const int column = ranked_aligned_column(dialect);
     if (column < 0) return;
     const st_aligned_column *const own = &dialect->alignment.columns[column];
@@ -250,7 +277,7 @@ static void watch_places(st_dialect *dialect) {
     st_dialect_doubt(dialect, ST_DOUBT_PLACE, "");
 }
 
-/* For a table with a header that is not aligned. */
+/* Adds a note for the first row whose cells seem shifted. This is for tables that have a header but no detected alignment. */
 static void note_shifted_row(const st_first_lines *lines, st_dialect *dialect) {
     for (int at = 1; at < lines->count; at++) {
         const st_plain_record *const row = &lines->records[at];
@@ -265,7 +292,7 @@ static void note_shifted_row(const st_first_lines *lines, st_dialect *dialect) {
 void st_shifted_fields_note(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     if (dialect->delimiter == 0 || lines->count <= dialect->has_header) return;
     if (dialect->is_placed) {
-        watch_places(dialect);
+        watch_alignment(dialect);
         return;
     }
     if (dialect->delimiter != ' ') {
@@ -273,7 +300,7 @@ void st_shifted_fields_note(const st_delimited_options *options, const st_first_
         return;
     }
     st_dialect words = *dialect;
-    words.fields = 0; /* so that no field takes the rest of the line */
+    words.fields = 0; /* no limit, so that every word is a field and the last one does not extend over the rest of the line */
     int64_t min_position = dialect->column;
     dialect->last_position = dialect->column;
     for (int i = 0; i < dialect->show_count + dialect->by_count; i++) {
@@ -282,12 +309,13 @@ void st_shifted_fields_note(const st_delimited_options *options, const st_first_
         if (position < min_position && position != ST_COLUMN_FILE) min_position = position;
     }
     const int has_names = dialect->has_header && dialect->quotes == ST_QUOTES_NONE;
-    if (has_names) learn_words(lines, &words, dialect);
+    if (has_names) find_usual_words(lines, &words, dialect);
     if (has_names && dialect->alignment.count > 0) {
-        watch_places(dialect);
+        watch_alignment(dialect);
         return;
     }
-    if (has_names && dialect->fields > ST_ALIGNED_COLUMNS && st_first_lines_are_aligned(lines)) { /* too wide to have an alignment */
+    /* The table is padded, but has too many columns for st_alignment. Compare later rows with the ranked cell of the first row instead. */
+    if (has_names && dialect->fields > ST_ALIGNED_COLUMNS && st_first_lines_are_aligned(lines)) {
         const st_plain_field cell = st_field_at(&words, lines, 1, dialect->column);
         dialect->ranked_start = (size_t)(cell.text - st_line_at(lines, 1).text);
         dialect->ranked_end = dialect->ranked_start + cell.length;
