@@ -38,7 +38,7 @@ uint32_t st_aligned_step(int padding, const char *text, size_t length, size_t *a
     return padding == ST_PAD_WIDTHS ? terminal_width(code) : 1;
 }
 
-uint32_t st_count_places(int padding, const char *text, size_t length) {
+uint32_t st_text_width(int padding, const char *text, size_t length) {
     uint32_t count = 0;
     for (size_t at = 0; at < length;) count += st_aligned_step(padding, text, length, &at);
     return count;

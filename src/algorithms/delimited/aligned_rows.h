@@ -43,8 +43,8 @@ typedef struct st_alignment {
  */
 uint32_t st_aligned_step(int padding, const char *text, size_t length, size_t *at);
 
-uint32_t st_count_places(int padding, const char *text, size_t length);
-static inline uint32_t st_count_characters(const char *text, size_t length) { return st_count_places(ST_PAD_CHARACTERS, text, length); }
+uint32_t st_text_width(int padding, const char *text, size_t length);
+static inline uint32_t st_count_characters(const char *text, size_t length) { return st_text_width(ST_PAD_CHARACTERS, text, length); }
 
 /* Whether `text` begins with one of the box-drawing bars │ ┃ ┆ ║, each of which takes three bytes in UTF-8. */
 static inline int st_is_box_bar(const char *text) {

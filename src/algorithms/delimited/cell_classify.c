@@ -32,7 +32,7 @@ static int classify_separator(char mark, int begins_with_0, size_t before, size_
     if (mark == '.') return ST_MARKS_POINT;
     const int may_group = after == 3 && before > 0 && before < 4 && !begins_with_0;
     if (mark == ',') return may_group ? ST_MARKS_EITHER : ST_MARKS_DECIMAL_COMMA;
-    return may_group ? ST_MARKS_NONE : ST_MARKS_NO_NUMBER;
+    return may_group ? ST_MARKS_NONE : ST_MARKS_NOT_A_NUMBER;
 }
 
 int st_number_marks(const st_plain_field *field, char *groups) {
@@ -46,29 +46,29 @@ int st_number_marks(const st_plain_field *field, char *groups) {
         char mark;
         const size_t bytes = st_is_digit(text[i]) ? 0 : read_separator(text + i, length - i, &mark);
         if (bytes == 0) {
-            if (!st_is_digit(text[i++])) return ST_MARKS_NO_NUMBER;
+            if (!st_is_digit(text[i++])) return ST_MARKS_NOT_A_NUMBER;
             digits++;
             continue;
         }
         if (count == 0) first = digits;
         if (count == 1) group = last;
         /* A separator that is followed by another must be the thousands separator, with three digits after it. */
-        if (count > 0 && (digits != 3 || last != group)) return ST_MARKS_NO_NUMBER;
+        if (count > 0 && (digits != 3 || last != group)) return ST_MARKS_NOT_A_NUMBER;
         last = mark;
         digits = 0;
         count++;
         i += bytes;
     }
-    if (digits + first == 0) return ST_MARKS_NO_NUMBER;
+    if (digits + first == 0) return ST_MARKS_NOT_A_NUMBER;
     if (count < 2) return count == 0 ? ST_MARKS_NONE : classify_separator(last, text[0] == '0', first, digits);
     /*
      * The first group has one to three digits, and so must a thousands group at the end. Repeated points may be an IP address, such as
      * 10.0.0.100.
      */
-    if (first == 0 || first > 3 || (last == group && (digits != 3 || last == '.'))) return ST_MARKS_NO_NUMBER;
+    if (first == 0 || first > 3 || (last == group && (digits != 3 || last == '.'))) return ST_MARKS_NOT_A_NUMBER;
     if (group == ',') return ST_MARKS_THOUSANDS_COMMA;
     if (last == ',' && groups != NULL) *groups = group;
-    return last == ',' ? ST_MARKS_DECIMAL_COMMA : last == '.' ? ST_MARKS_POINT : last == group ? ST_MARKS_NONE : ST_MARKS_NO_NUMBER;
+    return last == ',' ? ST_MARKS_DECIMAL_COMMA : last == '.' ? ST_MARKS_POINT : last == group ? ST_MARKS_NONE : ST_MARKS_NOT_A_NUMBER;
 }
 
 /* Whether text is empty, or is a suffix of a size or a percentage, such as K, MiB, B, kb or %. */
@@ -124,7 +124,7 @@ static int classify_with_unit(const char *text, size_t length) {
     char bare[ST_MEASURED_BYTES];
     uint64_t measure;
     const st_plain_field number = {.text = bare, .length = st_measure_take(text, length, bare, &measure)};
-    if (number.length == 0 || measure == 0 || st_number_marks(&number, NULL) == ST_MARKS_NO_NUMBER) return -1;
+    if (number.length == 0 || measure == 0 || st_number_marks(&number, NULL) == ST_MARKS_NOT_A_NUMBER) return -1;
     while (measure > 0xff) measure >>= 8;
     return measure < 0x80 && is_letter((char)measure) ? ST_LOOKS_MEASURED : ST_LOOKS_SIZE;
 }
@@ -145,7 +145,7 @@ int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell) {
     uint32_t rest;
     const int kind = st_cell_read(rules, text, length, &value, &rest);
     if (kind == ST_CELL_MISSING) return ST_LOOKS_MISSING;
-    if (kind != ST_CELL_TEXT || st_number_marks(field, NULL) != ST_MARKS_NO_NUMBER) return ST_LOOKS_NUMBER;
+    if (kind != ST_CELL_TEXT || st_number_marks(field, NULL) != ST_MARKS_NOT_A_NUMBER) return ST_LOOKS_NUMBER;
     trim(&text, &length);
     if (is_size(text, length) || st_is_complex(text, length)) return ST_LOOKS_SIZE;
     const int measured = classify_with_unit(text, length);

@@ -144,7 +144,7 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
         st_plain_field cell;
         char bare[ST_MEASURED_BYTES];
         if (!st_first_lines_ranked(dialect, lines, at, &cell) || cell.is_quoted) continue;
-        if (st_number_marks(&cell, NULL) == ST_MARKS_NO_NUMBER) continue;
+        if (st_number_marks(&cell, NULL) == ST_MARKS_NOT_A_NUMBER) continue;
         const char *stop = cell.text + cell.length;
         const st_plain_field word = st_next_word(stop, end);
         const double factor = st_unit_factor(cells, &word);
@@ -207,7 +207,7 @@ static void limit_timestamps(const st_delimited_options *options, const st_first
     uint8_t *const ranked = &dialect->takes[ST_DIALECT_COLUMNS], *const key = &dialect->takes[dialect->show_count];
     if (options->cells == ST_CELLS_DATES && !dialect->has_time_column && *ranked != ST_TAKES_AS_IT_STANDS) {
         dialect->ranked_time_words = st_timestamp_words_find(options, lines, dialect->column, dialect);
-        if (dialect->ranked_time_words > 0 && *ranked == ST_TAKES_REST) *ranked = ST_TAKES_MOMENT;
+        if (dialect->ranked_time_words > 0 && *ranked == ST_TAKES_REST) *ranked = ST_TAKES_DATE_TIME;
     }
     if (options->bucket != NULL && dialect->by_count > 0 && *key != ST_TAKES_AS_IT_STANDS) {
         *key = ST_TAKES_BUCKET_TIME;
@@ -238,9 +238,9 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
         if (takes_rest) dialect->takes[at] = ST_TAKES_REST;
         if (takes_rest || i < count) continue;
         if (options->cells == ST_CELLS_DATES)
-            dialect->takes[at] = dialect->has_header || is_shown(dialect, position + 1) ? ST_TAKES_OFFSET : ST_TAKES_MOMENT;
+            dialect->takes[at] = dialect->has_header || is_shown(dialect, position + 1) ? ST_TAKES_OFFSET : ST_TAKES_DATE_TIME;
         if (may_be_durations(options->cells) && !dialect->has_header && position >= 0 && has_multiword_durations(lines, dialect))
-            dialect->takes[at] = ST_TAKES_SPAN;
+            dialect->takes[at] = ST_TAKES_DURATION;
     }
     limit_timestamps(options, lines, dialect);
     if (dialect->column >= 0 && st_cells_are_numbers(options->cells) && options->cells != ST_CELLS_DATES) find_units(lines, dialect);

@@ -154,7 +154,7 @@ static int is_number_with_separators(const st_record_rules *rules, const char *c
     if (length > 0 && cell[length - 1] == ',') return 0; /* a trailing comma is punctuation, as in "retry 1, waiting" */
 
     const int marks = st_number_marks(&(st_plain_field){.text = cell, .length = length}, NULL);
-    return (marks != ST_MARKS_NO_NUMBER && marks != ST_MARKS_NONE) || st_has_apostrophe_groups(cell, length);
+    return (marks != ST_MARKS_NOT_A_NUMBER && marks != ST_MARKS_NONE) || st_has_apostrophe_groups(cell, length);
 }
 
 /* Whether the cell is one of the missing values that options.null lists. */
@@ -260,7 +260,7 @@ static void inspect_number(st_text_chunk *chunk, const st_record_rules *rules, s
     st_doubt_set raised = (watched & (ST_DOUBT_BIT(PLUS) | ST_DOUBT_BIT(MINUS))) != 0 ? st_doubts_of_sign(record, cell) & watched : 0;
     int32_t quotes;
     if ((watched & ST_DOUBT_BIT(SHIFT)) != 0 && !dialect->has_time_column &&
-        st_count_quoted_blanks(record, cell, &quotes) != dialect->quoted_blanks && quotes > 0)
+        st_count_quoted_spaces(record, cell, &quotes) != dialect->quoted_spaces && quotes > 0)
         raised |= ST_DOUBT_BIT(SHIFT);
 
     if (length > 0 && (stop[-1] == '"' || stop[-1] == ' ')) st_number_unquote(dialect, &cell, &length);
@@ -338,7 +338,8 @@ static void check_addresses(st_text_chunk *chunk, const st_dialect *dialect, siz
 __attribute__((noinline)) static void check_alignment(st_text_chunk *chunk, const st_dialect *dialect, size_t at, size_t length) {
     const char *const record = (const char *)chunk->text + at;
     if (!st_is_row_misplaced(dialect, record, length)) return;
-    snprintf(doubt_record(chunk, ST_DOUBT_PLACE, at), ST_DOUBT_EXAMPLE_BYTES, "has %lld words", (long long)st_count_words(record, length));
+    snprintf(doubt_record(chunk, ST_DOUBT_ALIGNMENT, at), ST_DOUBT_EXAMPLE_BYTES, "has %lld words",
+             (long long)st_count_words(record, length));
 }
 
 /*
@@ -398,7 +399,7 @@ static int read_record(st_text_chunk *chunk, const st_record_rules *rules, size_
 
     /* The cell is not a number. That is expected in a repeated header, and in a truncated line of a series. */
     if ((kind != ST_CELL_MISSING || rules->is_series) && repeats_header(rules, record, length)) return chunk->repeated_headers++, 1;
-    if (kind == ST_CELL_MISSING && chunk->watched_records == ST_DOUBT_BIT(PLACE)) check_alignment(chunk, dialect, at, length);
+    if (kind == ST_CELL_MISSING && chunk->watched_records == ST_DOUBT_BIT(ALIGNMENT)) check_alignment(chunk, dialect, at, length);
     if (rules->allows_cut_lines && is_cut_short(chunk, rules, row)) return count_missing(chunk);
     return st_text_chunk_reject(chunk, rules, row, kind, at, (size_t)(cell - text), cell_length);
 }

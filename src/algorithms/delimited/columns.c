@@ -341,7 +341,7 @@ static int any_column(const st_delimited_options *options, const table *in, int 
     return 0;
 }
 
-int st_columns_stand_in(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
+int st_columns_match_a_name(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
     return any_column(options, &(table){"", lines, dialect}, is_name);
 }
 
@@ -371,7 +371,7 @@ static int is_found_by_words(const table *in, const table *placed, const char *t
     return 1;
 }
 
-int st_columns_stand_below(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect,
+int st_columns_are_aligned(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect,
                            const st_dialect *placed) {
     const char *const lists[] = {options->column, options->show, options->by};
     const table in = {"", lines, dialect}, other = {"", lines, placed};
@@ -391,7 +391,7 @@ static int has_column(const table *in, const char *text, size_t length) {
     return read_position(text, length) <= st_first_lines_width(in->dialect, in->lines, 0);
 }
 
-int st_columns_are_there(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
+int st_columns_exist(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
     const char *const lists[] = {options->show, options->by, date_columns(options)};
     const table in = {"", lines, dialect};
     if (options->column != NULL && date_columns(options) == NULL && !has_column(&in, options->column, strlen(options->column))) return 0;

@@ -73,7 +73,7 @@ static void mark_name(sheet *in, int line, const char *name, size_t size) {
     for (size_t at = 0; size > 0 && at + size <= row.length; offset += st_aligned_step(in->padding, row.text, row.length, &at)) {
         const int is_whole = (at == 0 || row.text[at - 1] == ' ') && (at + size == row.length || row.text[at + size] == ' ');
         if (!is_whole || !st_names_match(row.text + at, size, name, size, 1)) continue;
-        const uint32_t end = offset + st_count_places(in->padding, row.text + at, size);
+        const uint32_t end = offset + st_text_width(in->padding, row.text + at, size);
         if (end <= in->header_end) memset(in->header + offset, IN_NAME | IN_OPTION, end - offset);
     }
 }
@@ -127,7 +127,7 @@ static void open_gutter(sheet *in, uint32_t start, uint32_t end) {
 static int are_equally_wide(const sheet *in) {
     for (int at = 1; at < in->lines->count; at++) {
         const st_plain_field row = line_of(in, at);
-        if (!in->is_excluded[at] && st_count_places(in->padding, row.text, row.length) != in->header_end) return 0;
+        if (!in->is_excluded[at] && st_text_width(in->padding, row.text, row.length) != in->header_end) return 0;
     }
     return 1;
 }

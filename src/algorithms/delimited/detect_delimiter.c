@@ -156,7 +156,7 @@ static int has_physical_unit(const char *text, size_t length) {
     char bare[ST_MEASURED_BYTES];
     uint64_t measure;
     const st_plain_field number = {.text = bare, .length = st_measure_take(text, length, bare, &measure)};
-    return number.length > 0 && st_measure_is_physical(measure) && st_number_marks(&number, NULL) != ST_MARKS_NO_NUMBER;
+    return number.length > 0 && st_measure_is_physical(measure) && st_number_marks(&number, NULL) != ST_MARKS_NOT_A_NUMBER;
 }
 
 /* Whether each whole line is one value of the requested type, even if it has spaces or commas: "2024-01-05 10:00:00", "1 234" or "5 kg". */
@@ -195,7 +195,7 @@ static int lacks_first_tab(st_dialect *dialect, const st_plain_text *text) {
 
 /*
  * Returns whether `mark` is only punctuation, as st_punctuation_find does, except that the answer is no in two cases. A plain list of
- * numbers has no words to punctuate. And if a numeric column is selected, a doubtful case is left for st_blanks_try to decide.
+ * numbers has no words to punctuate. And if a numeric column is selected, a doubtful case is left for st_whitespace_try to decide.
  */
 static st_punctuation find_punctuation(const st_delimited_options *options, const st_plain_text *text, char mark, const split_result *split,
                                        const st_dialect *dialect) {

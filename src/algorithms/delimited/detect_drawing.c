@@ -102,7 +102,7 @@ static void find_rows(const st_delimited_options *options, const st_plain_text *
      */
     const int is_stated =
         end > 0 && (!st_line_has_value(drawn, lines, 0) || (drawn->bars > 0 && lines->count > 2 && !is_rule(lines, 3, 0)));
-    st_header_find(options, lines, is_stated || st_columns_stand_in(options, lines, drawn), drawn);
+    st_header_find(options, lines, is_stated || st_columns_match_a_name(options, lines, drawn), drawn);
     if (drawn->has_header) st_first_lines_extend_header(drawn, text, end, lines);
     for (int at = 1; at < lines->count; at++)
         if (!st_is_drawing(drawn, st_line_at(lines, at))) lines->records[kept++] = lines->records[at];

@@ -81,9 +81,9 @@ static int has_years(const st_first_lines *lines, const st_dialect *dialect) {
 static int is_pivot_table(const st_delimited_options *options, st_first_lines *lines, const st_dialect *dialect) {
     const st_plain_record names = lines->index_names;
     lines->index_names.length = 0;
-    const int needs_name = !st_columns_are_there(options, lines, dialect);
+    const int needs_name = !st_columns_exist(options, lines, dialect);
     lines->index_names = names;
-    return (needs_name || has_years(lines, dialect)) && st_columns_are_there(options, lines, dialect);
+    return (needs_name || has_years(lines, dialect)) && st_columns_exist(options, lines, dialect);
 }
 
 OWN_FRAME int read_frame(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
@@ -97,10 +97,10 @@ OWN_FRAME int read_frame(const st_delimited_options *options, const st_plain_tex
     if (!has_blank_corner && !is_pivot_table(options, lines, dialect)) return 0;
     st_dialect resolved = *dialect;
     /* If a column is missing but another selected name matches, accept this layout, so that the error message lists the right names. */
-    if (st_columns_find(options, "", lines, &resolved) != ST_OK) return st_columns_stand_in(options, lines, dialect);
+    if (st_columns_find(options, "", lines, &resolved) != ST_OK) return st_columns_match_a_name(options, lines, dialect);
     if (resolved.column >= evidence.clear_columns) return 0;
     st_dialect_note(dialect, "line %lld was taken as the name of the index", (long long)lines->index_names.line);
-    if (!has_blank_corner && options->header == ST_HEADER_AUTO && !st_columns_stand_in(options, lines, dialect))
+    if (!has_blank_corner && options->header == ST_HEADER_AUTO && !st_columns_match_a_name(options, lines, dialect))
         st_dialect_note(dialect, "line %lld was taken as the header; options.header no overrides this", (long long)lines->records[0].line);
     st_split_column_note(options, lines, &resolved, &evidence, dialect);
     if (has_blank_labels(lines, &resolved))
@@ -172,7 +172,7 @@ OWN_FRAME int read_series(const st_delimited_options *options, st_first_lines *l
     lines->index_names = lines->records[0];
     dialect->is_placed = dialect->has_header = 1;
     dialect->fields = 2;
-    if (may_be_row(lines, &dialect->cells) && !st_columns_stand_in(options, lines, dialect)) return 0;
+    if (may_be_row(lines, &dialect->cells) && !st_columns_match_a_name(options, lines, dialect)) return 0;
     st_dialect resolved = *dialect;
     if (st_columns_find(options, "", lines, &resolved) != ST_OK || resolved.column != 1) return 0;
     for (int i = 0; i < resolved.show_count + resolved.by_count; i++)

@@ -266,7 +266,7 @@ int st_preamble_skip(const st_delimited_options *options, st_dialect *from, st_p
         return 1;
     }
     st_first_lines_read(&dialect, text, &lines);
-    if (settings == NO_SETTINGS || st_columns_stand_in(options, &lines, &dialect)) return 0;
+    if (settings == NO_SETTINGS || st_columns_match_a_name(options, &lines, &dialect)) return 0;
     if (settings == SETTINGS) {
         *text = data;
         return 1;

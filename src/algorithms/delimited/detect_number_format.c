@@ -74,7 +74,8 @@ int st_point_may_group(const st_plain_field *number) { return judge_points(numbe
 int st_is_below_1(const st_plain_field *field) {
     size_t at = field->length > 0 && (field->text[0] == '-' || field->text[0] == '+') ? 1 : 0;
     while (at < field->length && field->text[at] == '0') at++;
-    return at < field->length && (field->text[at] == '.' || field->text[at] == ',') && st_number_marks(field, NULL) != ST_MARKS_NO_NUMBER;
+    return at < field->length && (field->text[at] == '.' || field->text[at] == ',') &&
+           st_number_marks(field, NULL) != ST_MARKS_NOT_A_NUMBER;
 }
 
 /* In whitespace-delimited text without a header, the last field may have text after its number, as in "3 web1". Cuts off that text. */
@@ -103,7 +104,7 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
         const int kind = st_cell_classify(&dialect->cells, &cell);
         if (kind == ST_LOOKS_MISSING) continue;
         st_trim_blanks(&cell.text, &cell.length);
-        if (st_number_marks(&cell, NULL) != ST_MARKS_NO_NUMBER) {
+        if (st_number_marks(&cell, NULL) != ST_MARKS_NOT_A_NUMBER) {
             const int is_zero = st_cell_read(&dialect->cells, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0;
             numbers += !is_zero;
             continue;
@@ -113,7 +114,7 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
             continue;
         }
         const st_plain_field number = {.text = bare, .length = st_measure_take(cell.text, cell.length, bare, &measure)};
-        if (number.length == 0 || st_number_marks(&number, NULL) == ST_MARKS_NO_NUMBER) measure = 0; /* no single unit, as in 5m12s */
+        if (number.length == 0 || st_number_marks(&number, NULL) == ST_MARKS_NOT_A_NUMBER) measure = 0; /* no single unit, as in 5m12s */
         if (found++ == 0) first = measure;
         is_mixed |= measure == 0 || measure != first;
     }
@@ -154,7 +155,7 @@ static int find_timestamp(const st_dialect *dialect, const st_first_lines *lines
     const char *const end = lines->text + lines->records[at].start + lines->records[at].length;
     if (!st_first_lines_ranked(dialect, lines, at, cell)) return 0;
     st_trim_blanks(&cell->text, &cell->length);
-    if (cell->is_quoted || (takes != ST_TAKES_OFFSET && takes != ST_TAKES_MOMENT)) return 1;
+    if (cell->is_quoted || (takes != ST_TAKES_OFFSET && takes != ST_TAKES_DATE_TIME)) return 1;
     const char *const stop = st_timestamp_end(dialect, takes, cell->text, cell->text + cell->length, end);
     cell->length = (size_t)(stop - cell->text);
     return 1;

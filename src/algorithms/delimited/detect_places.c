@@ -21,15 +21,15 @@ static int may_be_aligned(const st_delimited_options *options, const st_dialect 
 OWN_FRAME int try_fixed_width(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     st_dialect fixed_width = *dialect;
     if (!st_fixed_width_find(lines, &fixed_width)) return 0;
-    if (!st_columns_stand_in(options, lines, &fixed_width) || !st_columns_are_there(options, lines, &fixed_width)) return 0;
-    if (st_columns_are_there(options, lines, dialect) && st_columns_stand_below(options, lines, dialect, &fixed_width)) return 0;
+    if (!st_columns_match_a_name(options, lines, &fixed_width) || !st_columns_exist(options, lines, &fixed_width)) return 0;
+    if (st_columns_exist(options, lines, dialect) && st_columns_are_aligned(options, lines, dialect, &fixed_width)) return 0;
     *dialect = fixed_width;
     return 1;
 }
 
 /* Detects the header and looks up the selected columns in a trial copy of the dialect. Returns whether all columns were found. */
 static int resolve(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
-    st_header_find(options, lines, st_columns_stand_in(options, lines, dialect), dialect);
+    st_header_find(options, lines, st_columns_match_a_name(options, lines, dialect), dialect);
     return st_columns_find(options, "", lines, dialect) == ST_OK;
 }
 
@@ -149,7 +149,7 @@ static int do_words_fit(const st_first_lines *lines, const st_dialect *words) {
 static int is_phrase(const st_cell_rules *rules, const st_plain_field *cell) {
     const char *const space = memchr(cell->text, ' ', cell->length);
     if (space == NULL || space[1] == '(' || space[1] == '/') return 0;
-    return st_cell_classify(rules, cell) > ST_LOOKS_SIZE && st_number_marks(cell, NULL) == ST_MARKS_NO_NUMBER;
+    return st_cell_classify(rules, cell) > ST_LOOKS_SIZE && st_number_marks(cell, NULL) == ST_MARKS_NOT_A_NUMBER;
 }
 
 static int begins_with_number(const st_cell_rules *rules, st_plain_field cell) {
@@ -360,20 +360,21 @@ static void try_gutters(const st_delimited_options *options, const st_first_line
     if (dialect->note[0] == '\0' && st_may_be_pivot_table(lines, &dialect->cells)) note_if_headless(options, lines, dialect);
 }
 
-void st_places_try(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
+void st_aligned_table_try(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     if (options->column == NULL && options->by == NULL) return;
     if (may_be_aligned(options, dialect) && !try_fixed_width(options, lines, dialect)) try_gutters(options, lines, dialect);
 }
 
 int st_may_be_indexed_column(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
     if (dialect->fields != 1 || lines->count < 2 || lines->text[lines->records[0].start] != ' ') return 0;
-    if (!st_cells_are_numbers(options->cells) || !st_columns_stand_in(options, lines, dialect)) return 0;
+    if (!st_cells_are_numbers(options->cells) || !st_columns_match_a_name(options, lines, dialect)) return 0;
     const st_plain_field row = st_line_at(lines, lines->count - 1);
     const int kind = st_cell_classify(&dialect->cells, &row);
     return (kind == ST_LOOKS_NAME || kind == ST_LOOKS_DATE) && st_cell_kind(&dialect->cells, row) == ST_CELL_TEXT;
 }
 
-int st_places_find_names(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
+int st_aligned_table_find_names(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines,
+                                st_dialect *dialect) {
     st_dialect blanks = *dialect;
     st_first_lines split;
     if (dialect->delimiter != ' ' && options->delimiter != ST_DELIMITER_AUTO) return 0;
@@ -381,9 +382,9 @@ int st_places_find_names(const st_delimited_options *options, const st_plain_tex
     blanks.delimiter = ' ';
     st_first_lines_read(&blanks, text, &split);
     if (split.count == 0 || split.records[0].start != lines->records[0].start) return 0;
-    st_places_try(options, &split, &blanks);
+    st_aligned_table_try(options, &split, &blanks);
     if (blanks.alignment.count == 0) return 0;
-    if (dialect->delimiter != ' ' && dialect->fields > 1 && !st_columns_stand_in(options, &split, &blanks)) return 0;
+    if (dialect->delimiter != ' ' && dialect->fields > 1 && !st_columns_match_a_name(options, &split, &blanks)) return 0;
     *lines = split;
     *dialect = blanks;
     return 1;

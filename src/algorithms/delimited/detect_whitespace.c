@@ -89,7 +89,7 @@ OWN_FRAME int may_be_ranked(const st_delimited_options *options, const st_first_
     const int is_negative = st_is_negative_position(column, strlen(column));
     st_dialect dialect = *from;
     int found = 0, others = 0;
-    if (st_columns_stand_in(options, lines, &dialect)) return 1;
+    if (st_columns_match_a_name(options, lines, &dialect)) return 1;
     if (!is_position(column)) return 0;
     dialect.column = strtoll(column, NULL, 10) - !is_negative;
     for (int at = 0; at < lines->count; at++) {
@@ -129,7 +129,7 @@ OWN_FRAME ranked_cells summarize_ranked(const st_delimited_options *options, con
                                         char mark) {
     st_dialect dialect = *from;
     const int is_marked = dialect.delimiter != ' ';
-    st_header_find(options, lines, st_columns_stand_in(options, lines, &dialect), &dialect);
+    st_header_find(options, lines, st_columns_match_a_name(options, lines, &dialect), &dialect);
     if (st_columns_find(options, "", lines, &dialect) != ST_OK) return (ranked_cells){0};
     st_number_marks_find(options, lines, &dialect);
     ranked_cells found = {.is_found = 1, .have_mark = 1, .fields = dialect.fields, .column = dialect.column};
@@ -449,7 +449,7 @@ OWN_FRAME void compare_with_whitespace(const st_delimited_options *options, cons
                         mark == '\t' ? "a tab" : (const char[]){'"', mark, '"', '\0'}, marked.is_found ? "numbers" : "such column");
 }
 
-void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
+void st_whitespace_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     if (dialect->delimiter == 0 || options->column == NULL || !st_cells_are_numbers(options->cells) || options->thousands == ' ') return;
     if (dialect->delimiter == ' ')
         try_marks_below_titles(options, text, lines, dialect);

@@ -89,7 +89,7 @@ static char read_separator_line(const st_dialect *dialect, st_plain_text *text) 
 
 /* Returns the error for a first record that is malformed, or ST_E_STATE if it is only incomplete. */
 static st_status fail_first(const char *file, const st_first_lines *lines) {
-    const long long line = lines->mistake.line;
+    const long long line = lines->stopped_at.line;
     if (lines->stopped == ST_PLAIN_OPEN_QUOTE) return st_fail(ST_E_FORMAT, "%s, line %lld: a quote opens and never closes", file, line);
     if (lines->stopped == ST_PLAIN_TEXT_AFTER_QUOTE)
         return st_fail(ST_E_FORMAT, "%s, line %lld: text follows a closing quote; double the quotes inside a quoted field", file, line);
@@ -131,7 +131,7 @@ static st_status read_first(const st_delimited_options *options, const char *fil
         st_first_lines_read(dialect, text, lines);
     }
 
-    if (own.delimiter == ST_DELIMITER_AUTO && lines->count > 0) st_blanks_try(options, text, lines, dialect);
+    if (own.delimiter == ST_DELIMITER_AUTO && lines->count > 0) st_whitespace_try(options, text, lines, dialect);
     return lines->count == 0 && lines->stopped != ST_PLAIN_END ? fail_first(file, lines) : ST_OK;
 }
 
@@ -171,7 +171,7 @@ static int follows_empty_line(const st_dialect *dialect, const char *text, size_
 static int finds_spaced_name(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     const char *const lists[] = {options->column, options->show, options->by};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-        if (lists[i] != NULL && strchr(lists[i], ' ') != NULL) return st_places_find_names(options, text, lines, dialect);
+        if (lists[i] != NULL && strchr(lists[i], ' ') != NULL) return st_aligned_table_find_names(options, text, lines, dialect);
     return 0;
 }
 
@@ -197,7 +197,7 @@ OWN_FRAME int skip_title(const st_delimited_options *options, const char *file, 
     st_plain_text text = *from;
     const size_t start = lines->records[0].start;
     /* If line 1 has the selected columns too, only a line that clearly is a header may replace it. */
-    const int needs_names = st_columns_are_there(options, lines, dialect) && !is_total(dialect, lines);
+    const int needs_names = st_columns_exist(options, lines, dialect) && !is_total(dialect, lines);
 
     for (int i = 0; i < ST_MAX_TITLE_LINES; i++) {
         /* Detect the dialect again, starting one line further down. */
@@ -208,7 +208,7 @@ OWN_FRAME int skip_title(const st_delimited_options *options, const char *file, 
         if (read_first(options, file, &text, &later, &other) != ST_OK || later.count == 0) return 0;
 
         const st_plain_record *header = &later.records[0];
-        if (!st_columns_are_there(options, &later, &other) && !finds_spaced_name(options, &text, &later, &other)) continue;
+        if (!st_columns_exist(options, &later, &other) && !finds_spaced_name(options, &text, &later, &other)) continue;
         const int64_t cells = count_cells(&other, text.text + header->start, header->length);
         if (cells < (needs_names ? 2 : 1)) continue;
         if (needs_names && !st_first_line_has_names(&other, &later, dialect->fields)) return 0;
@@ -217,7 +217,7 @@ OWN_FRAME int skip_title(const st_delimited_options *options, const char *file, 
          * Titles must have fewer cells than the header. The exception is a header that follows an empty line and has a selected name,
          * as in the output of `top`, which starts with long summary lines.
          */
-        const int is_set_apart = follows_empty_line(&other, text.text, header->start) && st_columns_stand_in(options, &later, &other);
+        const int is_set_apart = follows_empty_line(&other, text.text, header->start) && st_columns_match_a_name(options, &later, &other);
         if (!is_set_apart && !is_above_table(&other, text.text, start, header->start, cells)) return 0;
 
         *lines = later;
@@ -251,7 +251,7 @@ OWN_FRAME int find_table(const st_delimited_options *options, const char *file, 
     other.note[0] = '\0';
 
     /* If the reader skips text anyway, keep the record numbers, and drop only a line such as "total 48", which has a number. */
-    const int has_columns = st_columns_are_there(options, lines, dialect);
+    const int has_columns = st_columns_exist(options, lines, dialect);
     if (has_columns && skips_any_text(options)) return is_total(dialect, lines) && skip_title(options, file, from, lines, dialect);
 
     /* Look for an instrument's preamble first. A plain list of numbers is not checked for one. */
@@ -260,9 +260,9 @@ OWN_FRAME int find_table(const st_delimited_options *options, const char *file, 
                              read_first(options, file, &text, &later, &other) == ST_OK && later.count > 0;
 
     /* If that did not lead to the selected columns, look for a title. Failing that, skip the preamble only if line 1 lacks them too. */
-    if (!has_preamble || !st_columns_are_there(options, &later, &other)) {
+    if (!has_preamble || !st_columns_exist(options, &later, &other)) {
         const int may_be_title = options->header == ST_HEADER_AUTO && st_cells_are_numbers(options->cells) &&
-                                 is_padded_title(dialect, lines) && !st_columns_stand_in(options, lines, dialect);
+                                 is_padded_title(dialect, lines) && !st_columns_match_a_name(options, lines, dialect);
         if ((!has_columns || may_be_title || is_total(dialect, lines)) && skip_title(options, file, from, lines, dialect)) return 1;
         if (has_columns || !has_preamble) return 0;
     }
@@ -284,7 +284,7 @@ OWN_FRAME int try_header(const st_delimited_options *options, const char *file, 
     other.note[0] = '\0';
 
     if (read_first(options, file, &text, &later, &other) != ST_OK || later.count == 0) return 0;
-    if (!st_columns_are_there(options, &later, &other) || !st_columns_stand_in(options, &later, &other)) return 0;
+    if (!st_columns_exist(options, &later, &other) || !st_columns_match_a_name(options, &later, &other)) return 0;
 
     *lines = later;
     *dialect = other;
@@ -297,7 +297,7 @@ OWN_FRAME int try_header(const st_delimited_options *options, const char *file, 
  */
 static int skip_comments(const st_delimited_options *options, const char *file, const st_comments *comments, st_first_lines *lines,
                          st_dialect *dialect) {
-    if (comments->count == 0 || options->header == ST_HEADER_NO || st_columns_are_there(options, lines, dialect)) return 0;
+    if (comments->count == 0 || options->header == ST_HEADER_NO || st_columns_exist(options, lines, dialect)) return 0;
     return try_header(options, file, &comments->after, lines, dialect) || try_header(options, file, &comments->last, lines, dialect);
 }
 
@@ -322,7 +322,7 @@ static int skip_to_table(const st_delimited_options *options, const char *file, 
     if (!find_table(options, file, text, lines, dialect) && !skip_comments(options, file, comments, lines, dialect)) return 0;
 
     st_dialect_note(dialect, ST_TABLE_START_NOTE, (long long)lines->records[0].line);
-    return may_be_pivot_table && dialect->delimiter == ' ' && !st_columns_stand_in(options, lines, dialect);
+    return may_be_pivot_table && dialect->delimiter == ' ' && !st_columns_match_a_name(options, lines, dialect);
 }
 
 /* Whether the first record repeats the names of the #Fields line exactly, in which case that record is the real header. */
@@ -344,7 +344,7 @@ OWN_FRAME int try_directive(const st_delimited_options *options, const st_commen
 
     st_directive_read(options, comments, &declared, &other);
     const int fits = options->comment == NULL && fits_directive(&declared, &other);
-    if (repeats_directive(&declared, &other) || !(fits || st_columns_stand_in(options, &declared, &other))) return 0;
+    if (repeats_directive(&declared, &other) || !(fits || st_columns_match_a_name(options, &declared, &other))) return 0;
 
     *lines = declared;
     *dialect = other;
@@ -492,8 +492,8 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     /* Find where the table starts. Titles are skipped only if line 1 does not turn out to be the header of an aligned table. */
     const int is_declared = has_directive || is_vcf;
     const int has_index = !is_declared && st_index_names_find(options, &text, &lines, dialect);
-    const int lacks_columns = !st_columns_are_there(options, &lines, dialect) || st_may_be_indexed_column(options, &lines, dialect);
-    const int is_aligned = has_index || (!is_declared && lacks_columns && st_places_find_names(options, &text, &lines, dialect));
+    const int lacks_columns = !st_columns_exist(options, &lines, dialect) || st_may_be_indexed_column(options, &lines, dialect);
+    const int is_aligned = has_index || (!is_declared && lacks_columns && st_aligned_table_find_names(options, &text, &lines, dialect));
     const int may_lack_header =
         options->skip_lines == 0 && !is_declared && !is_aligned && skip_to_table(options, file, &text, &comments, &lines, dialect);
 
@@ -504,8 +504,9 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     if (has_directive) {
         dialect->has_header = 1;
     } else {
-        st_places_try(options, &lines, dialect);
-        st_header_find(options, &lines, is_declared || has_index || has_units || st_columns_stand_in(options, &lines, dialect), dialect);
+        st_aligned_table_try(options, &lines, dialect);
+        st_header_find(options, &lines, is_declared || has_index || has_units || st_columns_match_a_name(options, &lines, dialect),
+                       dialect);
         st_columns_note_negative_name(options, &lines, dialect);
     }
     if (may_lack_header && dialect->has_header)
@@ -516,8 +517,7 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     dialect->is_padded = dialect->delimiter == '|' && is_padded(content, &lines);
     status = st_dialect_finish(options, file, &lines, has_units ? &units : NULL, dialect);
     if (!is_declared) status = st_drawing_try(options, file, text, status, &lines, dialect);
-    if (status == ST_E_ARGUMENT && !st_columns_are_there(options, &lines, dialect))
-        return suggest_later_header(options, file, text, dialect);
+    if (status == ST_E_ARGUMENT && !st_columns_exist(options, &lines, dialect)) return suggest_later_header(options, file, text, dialect);
 
     /* Warn if another way of splitting the lines would select different numbers. */
     if (status == ST_OK) st_position_check(options, &lines, dialect);

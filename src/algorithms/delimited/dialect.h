@@ -56,9 +56,9 @@ static inline const char *st_list_rest(const char *text) {
  * - REST: the rest of a whitespace-delimited line.
  * - AS_IT_STANDS: the rest of the record exactly as written, including its quotes.
  * - OFFSET: a timestamp and its UTC offset, as in [10/Oct/2000:13:55:36 -0700].
- * - MOMENT: a date, its time of day and any UTC offset, as in 2024-05-06 10:00:00,123.
- * - BUCKET_TIME: like MOMENT, for the timestamp that options.bucket groups the records by.
- * - SPAN: a duration of several words, as in 1h 30m.
+ * - DATE_TIME: a date, its time of day and any UTC offset, as in 2024-05-06 10:00:00,123.
+ * - BUCKET_TIME: like DATE_TIME, for the timestamp that options.bucket groups the records by.
+ * - DURATION: a duration of several words, as in 1h 30m.
  * - UNIT: a number and its unit, as in 900 ms.
  */
 enum {
@@ -66,9 +66,9 @@ enum {
     ST_TAKES_REST,
     ST_TAKES_AS_IT_STANDS,
     ST_TAKES_OFFSET,
-    ST_TAKES_MOMENT,
+    ST_TAKES_DATE_TIME,
     ST_TAKES_BUCKET_TIME,
-    ST_TAKES_SPAN,
+    ST_TAKES_DURATION,
     ST_TAKES_UNIT
 };
 
@@ -125,7 +125,7 @@ typedef struct st_dialect {
     double next_unit;
 
     /* What is normal in the first lines. The reader compares later lines with these values to find shifted fields (shifted_fields.h). */
-    int32_t quoted_blanks;        /* for ST_DOUBT_SHIFT: the result of st_count_quoted_blanks for the ranked cells */
+    int32_t quoted_spaces;        /* for ST_DOUBT_SHIFT: the result of st_count_quoted_spaces for the ranked cells */
     int32_t listed_addresses;     /* for ST_DOUBT_ADDRESSES: the result of st_count_listed_addresses up to last_position */
     int64_t last_position;        /* the largest position of any column that the options select */
     size_t address_bytes;         /* if a line has a list of addresses, its first comma is expected within this many bytes */
@@ -144,7 +144,7 @@ typedef struct st_dialect {
     /* Maps a word's position to its column in `alignment`. Entry ST_ALIGNED_COLUMNS + position holds column + 1, or 0 if unknown. */
     uint8_t columns_of_words[2 * ST_ALIGNED_COLUMNS];
 
-    int64_t usual_words;   /* for ST_DOUBT_PLACE: the number of words in a normal row, preferably one with a word for each name */
+    int64_t usual_words;   /* for ST_DOUBT_ALIGNMENT: the number of words in a normal row, preferably one with a word for each name */
     uint64_t number_words; /* bit i is set if word i is a number or missing in all sampled rows that have usual_words words */
 
     /*

@@ -46,7 +46,7 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
         case ST_DOUBT_WIDTH:
             snprintf(note, SIZE, "%s, so its values may be in the wrong columns; look for an extra or a missing delimiter", example);
             break;
-        case ST_DOUBT_PLACE:
+        case ST_DOUBT_ALIGNMENT:
             snprintf(note, SIZE,
                      "%s and is not aligned with the header, so its values may be in the wrong columns; separate the cells with tabs or "
                      "commas",

@@ -27,7 +27,7 @@ typedef enum st_doubt {
     ST_DOUBT_SHIFT,     /* a selected field comes after a quoted string whose number of words varies between lines */
     ST_DOUBT_ADDRESSES, /* a selected field comes after a list of IP addresses whose length varies between lines */
     ST_DOUBT_WIDTH,     /* a record has an unusual number of fields */
-    ST_DOUBT_PLACE,     /* a row is not aligned with the header, and has an unusual number of words */
+    ST_DOUBT_ALIGNMENT, /* a row is not aligned with the header, and has an unusual number of words */
 
     /* The remaining doubts concern the timestamps that options.bucket groups the records by. */
     ST_DOUBT_KEY_ZONE,
@@ -44,7 +44,7 @@ typedef enum st_doubt {
 /* A bit mask of doubts, in which each member sets the bit 1 << doubt. */
 typedef uint32_t st_doubt_set;
 #define ST_DOUBT_BIT(name) ((st_doubt_set)1 << ST_DOUBT_##name)
-#define ST_DOUBTS_OF_RECORDS (ST_DOUBT_BIT(ADDRESSES) | ST_DOUBT_BIT(WIDTH) | ST_DOUBT_BIT(PLACE))
+#define ST_DOUBTS_OF_RECORDS (ST_DOUBT_BIT(ADDRESSES) | ST_DOUBT_BIT(WIDTH) | ST_DOUBT_BIT(ALIGNMENT))
 #define ST_DOUBTS_OF_KEYS (ST_DOUBT_BIT(COUNT) - ST_DOUBT_BIT(KEY_ZONE))
 
 enum { ST_DOUBT_EXAMPLE_BYTES = 48, ST_DOUBT_NOTE_BYTES = 256 };

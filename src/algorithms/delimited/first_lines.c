@@ -17,9 +17,9 @@ static void read_records(st_dialect *dialect, const st_plain_text *from, st_firs
     lines->index_names = (st_plain_record){0};
     dialect->fields = 0;
     while (lines->count < ST_FIRST_RECORDS) {
-        lines->stopped = st_plain_next(dialect, &text, &lines->mistake);
+        lines->stopped = st_plain_next(dialect, &text, &lines->stopped_at);
         if (lines->stopped != ST_PLAIN_RECORD) break;
-        lines->records[lines->count++] = lines->mistake;
+        lines->records[lines->count++] = lines->stopped_at;
         if (lines->count > 1) continue;
         lines->after_first = text.next;
         lines->line_after_first = text.line;
@@ -35,7 +35,7 @@ void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_firs
      * A field that ends in \"" and stays open for ST_QUOTES_REACH bytes cannot be ending in a backslash and a doubled quote. It ends in an
      * escaped quote and the closing quote.
      */
-    if (st_first_lines_need_more(lines) && from->length - lines->mistake.start >= ST_QUOTES_REACH) dialect->has_escapes = 1;
+    if (st_first_lines_need_more(lines) && from->length - lines->stopped_at.start >= ST_QUOTES_REACH) dialect->has_escapes = 1;
     if (dialect->has_escapes) read_records(dialect, from, lines);
 }
 

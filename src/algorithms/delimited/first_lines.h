@@ -29,8 +29,8 @@ typedef struct st_first_lines {
     int count;
     int stopped; /* why reading stopped, as an ST_PLAIN_* value; ST_PLAIN_RECORD if `records` is full */
     st_plain_record records[ST_FIRST_RECORDS];
-    st_plain_record mistake; /* the record at which reading stopped, such as an incomplete or malformed one */
-    size_t after_first;      /* the byte offset of the text after record 0; line_after_first is its line number */
+    st_plain_record stopped_at; /* the record at which reading stopped, such as an incomplete or malformed one */
+    size_t after_first;         /* the byte offset of the text after record 0; line_after_first is its line number */
     int64_t line_after_first;
     st_plain_record index_names; /* the line that names a pandas index (detect_index.c); its length is 0 if there is none */
 } st_first_lines;
@@ -48,7 +48,7 @@ void st_first_lines_split(st_dialect *dialect, char delimiter, int quotes, const
 
 /* Whether the text ends inside a record that may have backslash-escaped quotes, so that more text is needed to decide. */
 static inline int st_first_lines_need_more(const st_first_lines *lines) {
-    return lines->stopped == ST_PLAIN_CUT && lines->mistake.has_escapes;
+    return lines->stopped == ST_PLAIN_CUT && lines->stopped_at.has_escapes;
 }
 
 static inline st_plain_field st_line_at(const st_first_lines *lines, int at) {
@@ -139,9 +139,9 @@ int st_has_apostrophe_groups(const char *text, size_t length);
  *   character is stored in *groups, unless `groups` is NULL.
  * - THOUSANDS_COMMA: a comma that must be a thousands separator, as in 1,234.5 and 1,234,567.
  * - POINT: one point and no comma, as in 2.5.
- * - NO_NUMBER: the field is not a number.
+ * - NOT_A_NUMBER: the field is not a number.
  */
-enum { ST_MARKS_NONE = 0, ST_MARKS_EITHER, ST_MARKS_DECIMAL_COMMA, ST_MARKS_THOUSANDS_COMMA, ST_MARKS_POINT, ST_MARKS_NO_NUMBER };
+enum { ST_MARKS_NONE = 0, ST_MARKS_EITHER, ST_MARKS_DECIMAL_COMMA, ST_MARKS_THOUSANDS_COMMA, ST_MARKS_POINT, ST_MARKS_NOT_A_NUMBER };
 
 int st_number_marks(const st_plain_field *field, char *groups);
 
@@ -180,7 +180,7 @@ typedef struct st_punctuation {
 /*
  * Decides whether the candidate delimiter `mark` is only punctuation, from where it occurs in the first lines.
  * - is_even: splitting at `mark` gives all first lines the same number of fields.
- * - has_numbers: the options select a numeric column. Its cells are better evidence, which st_blanks_try weighs later, so this function
+ * - has_numbers: the options select a numeric column. Its cells are better evidence, which st_whitespace_try weighs later, so this function
  *   then only looks for marks inside quotes and brackets.
  */
 st_punctuation st_punctuation_find(const st_dialect *dialect, const st_plain_text *text, char mark, int is_even, int has_numbers);
@@ -193,7 +193,7 @@ void st_separator_find(const st_delimited_options *options, const st_plain_text 
  * - Switches to whitespace if the delimiter occurs only inside values, like the comma in "3 ap,db". Adds a note if both are plausible.
  * - Switches from whitespace to a delimiter if whitespace was chosen only because of title lines above a delimited table.
  */
-void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
+void st_whitespace_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
 
 /*
  * Sets has_header, has_row_names and fields in `dialect`. For whitespace-delimited text without a header, `fields` is the largest word
@@ -234,7 +234,7 @@ int st_units_row_remove(const st_plain_text *text, st_first_lines *lines, st_dia
 void st_column_unit_find(const st_first_lines *lines, const st_plain_record *units, st_dialect *dialect);
 
 /* Whether the options select at least one column by a name that occurs in line 1. A name that could also be a position does not count. */
-int st_columns_stand_in(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
+int st_columns_match_a_name(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
 
 /* Adds a note if an option such as -2 matches a field of line 1 and is taken as its name, because line 1 may really be data. */
 void st_columns_note_negative_name(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
@@ -247,13 +247,13 @@ void st_columns_note_negative_name(const st_delimited_options *options, const st
 int64_t st_columns_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect, int *is_word);
 
 /* Whether line 1 has every column that the options select, whether by name or by position. */
-int st_columns_are_there(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
+int st_columns_exist(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
 
 /*
  * Whether splitting into words with `dialect` finds the right cells for all columns that the options select by name. That is so if each
  * word is below its column's name, and the fixed-width dialect `fixed_width` does not give that cell further words.
  */
-int st_columns_stand_below(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect,
+int st_columns_are_aligned(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect,
                            const st_dialect *fixed_width);
 
 /*
@@ -284,7 +284,7 @@ int st_alignment_find(const st_delimited_options *options, const st_first_lines 
  * If the lines are an aligned table that has the columns that the options select, sets dialect->alignment. Also sets dialect->is_placed if
  * the cells must be cut out at fixed offsets, because splitting into words would give the wrong ones.
  */
-void st_places_try(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
+void st_aligned_table_try(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
 /*
  * Adds a note to `dialect` if the selected columns would be different had evidence->split_column been joined with the next column.
@@ -312,7 +312,7 @@ int st_may_be_indexed_column(const st_delimited_options *options, const st_first
  * A fallback for when line 1 seems to lack a selected column, such as "CPU %". If reading the text as an aligned table finds the columns,
  * switches `lines` and `dialect` to that table and returns 1. Otherwise returns 0.
  */
-int st_places_find_names(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
+int st_aligned_table_find_names(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect);
 
 /* Looks up the columns that the options select, and stores their positions, names and extents (ST_TAKES_*) in `dialect`. */
 st_status st_columns_find(const st_delimited_options *options, const char *file, const st_first_lines *lines, st_dialect *dialect);

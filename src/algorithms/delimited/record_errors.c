@@ -92,7 +92,7 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
     if ((marks == ST_MARKS_DECIMAL_COMMA || st_has_comma_and_exponent(&field)) && dialect->cells.decimal != ',')
         return "not a number by itself; --decimal , reads it";
     const int is_size = st_cell_read(&units, cell, length, &value, &rest) == ST_CELL_NUMBER;
-    if (used > 0 && measure != dialect->cells.measure && (!is_size || dialect->cells.measure != 0) && marks != ST_MARKS_NO_NUMBER)
+    if (used > 0 && measure != dialect->cells.measure && (!is_size || dialect->cells.measure != 0) && marks != ST_MARKS_NOT_A_NUMBER)
         return dialect->cells.measure != 0 ? "in a different unit than the other cells; convert them to one unit"
                                            : "not a plain number like those in the first lines; remove its unit";
     if (marks == ST_MARKS_POINT && dialect->cells.decimal == ',')

@@ -12,7 +12,7 @@
  */
 enum { ADDRESS_MARGIN = 64 };
 
-int32_t st_count_quoted_blanks(const char *record, const char *cell, int32_t *quotes) {
+int32_t st_count_quoted_spaces(const char *record, const char *cell, int32_t *quotes) {
     int32_t blanks = 0, count = 0;
     for (const char *at = memchr(record, '"', (size_t)(cell - record)); at != NULL && at < cell; at++) {
         count += *at == '"' && (at == record || at[-1] != '\\');
@@ -24,7 +24,7 @@ int32_t st_count_quoted_blanks(const char *record, const char *cell, int32_t *qu
 
 /* How quoted strings before a field affect its position in the first lines. */
 typedef struct shifts {
-    int32_t blanks;      /* st_count_quoted_blanks of the first line that has a quote before the field; -1 if no line has one */
+    int32_t blanks;      /* st_count_quoted_spaces of the first line that has a quote before the field; -1 if no line has one */
     int32_t most_closed; /* the largest number of quoted strings before the field, among lines in which it is outside quotes */
     int vary;
 } shifts;
@@ -35,7 +35,7 @@ static shifts find_shifts(const st_first_lines *lines, const st_dialect *dialect
         const st_plain_field field = st_field_at(dialect, lines, at, position);
         int32_t quotes;
         if (field.length == 0) continue;
-        const int32_t blanks = st_count_quoted_blanks(st_line_at(lines, at).text, field.text, &quotes);
+        const int32_t blanks = st_count_quoted_spaces(st_line_at(lines, at).text, field.text, &quotes);
         if (quotes == 0) continue;
         if (found.blanks < 0) found.blanks = blanks;
         found.vary |= blanks != found.blanks;
@@ -57,7 +57,7 @@ static int note_quoted_texts(const st_delimited_options *options, const st_first
     if (options->column != NULL && dialect->column >= 0) {
         const shifts found = find_shifts(lines, dialect, dialect->column);
         if (found.vary && found.most_closed > 0) return doubt_field(ST_DOUBT_SHIFT, dialect->column, dialect);
-        dialect->quoted_blanks = found.blanks;
+        dialect->quoted_spaces = found.blanks;
         /*
          * Checking later lines takes time, so do it only if two or more quoted strings precede the column. The first one in an access log
          * is the request, such as "GET / HTTP/1.1", which has three words in every valid line.
@@ -274,7 +274,7 @@ static void watch_alignment(st_dialect *dialect) {
     const st_aligned_column *const own = &dialect->alignment.columns[column];
     dialect->ranked_start = (own->sides & ST_ALIGN_LEFT) != 0 ? own->start : SIZE_MAX;
     dialect->ranked_end = (own->sides & ST_ALIGN_RIGHT) != 0 ? own->end : SIZE_MAX;
-    st_dialect_doubt(dialect, ST_DOUBT_PLACE, "");
+    st_dialect_doubt(dialect, ST_DOUBT_ALIGNMENT, "");
 }
 
 /* Adds a note for the first row whose cells seem shifted. This is for tables that have a header but no detected alignment. */
@@ -284,7 +284,7 @@ static void note_shifted_row(const st_first_lines *lines, st_dialect *dialect) {
         char example[96];
         if (!seems_shifted(dialect, lines->text + row->start, row->length)) continue;
         snprintf(example, sizeof example, "line %lld: has %lld words", (long long)row->line, (long long)st_words_at(lines, at));
-        st_dialect_doubt(dialect, ST_DOUBT_PLACE, example);
+        st_dialect_doubt(dialect, ST_DOUBT_ALIGNMENT, example);
         return;
     }
 }
@@ -319,7 +319,7 @@ void st_shifted_fields_note(const st_delimited_options *options, const st_first_
         const st_plain_field cell = st_field_at(&words, lines, 1, dialect->column);
         dialect->ranked_start = (size_t)(cell.text - st_line_at(lines, 1).text);
         dialect->ranked_end = dialect->ranked_start + cell.length;
-        st_dialect_doubt(dialect, ST_DOUBT_PLACE, "");
+        st_dialect_doubt(dialect, ST_DOUBT_ALIGNMENT, "");
     }
     if (dialect->quotes == ST_QUOTES_NONE) {
         if (note_quoted_texts(options, lines, dialect) || note_address_lists(lines, &words, dialect->last_position, dialect)) return;

@@ -17,7 +17,7 @@
  * Returns the number of word breaks inside quotes between the start of `record` and `cell`. For the cell 0.3 in "GET / HTTP/1.1" 0.3, that
  * is 2. Sets *quotes to the number of unescaped quotes before the cell.
  */
-int32_t st_count_quoted_blanks(const char *record, const char *cell, int32_t *quotes);
+int32_t st_count_quoted_spaces(const char *record, const char *cell, int32_t *quotes);
 
 /*
  * Returns how many extra words comma-separated lists of IP addresses add to a record, up to and including the word at `position`. The list

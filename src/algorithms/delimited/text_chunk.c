@@ -258,8 +258,8 @@ static int find_whitespace_field(const st_dialect *dialect, int64_t position, in
     if (takes == ST_TAKES_FIELD || takes_rest) return 1;
 
     /* Extend the field over the other words of a timestamp, a duration, or a number with a unit. */
-    if (takes != ST_TAKES_SPAN && takes != ST_TAKES_UNIT) stop = st_timestamp_end(dialect, takes, at, stop, end);
-    if (takes == ST_TAKES_SPAN) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
+    if (takes != ST_TAKES_DURATION && takes != ST_TAKES_UNIT) stop = st_timestamp_end(dialect, takes, at, stop, end);
+    if (takes == ST_TAKES_DURATION) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
     if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect->cells.cells, stop, end);
     *length = (size_t)(stop - at);
     return 1;

@@ -32,7 +32,7 @@ typedef struct evidence {
 static int has_sign(const st_plain_field *word) { return word->length > 1 && (*word->text == '+' || *word->text == '-'); }
 
 static word_kind classify_word(const st_plain_field *word) {
-    if (st_number_marks(word, NULL) == ST_MARKS_NO_NUMBER) return OTHER_WORD;
+    if (st_number_marks(word, NULL) == ST_MARKS_NOT_A_NUMBER) return OTHER_WORD;
     const int has_minutes = word->length == strlen("+hhmm");
     if (!has_sign(word) || (word->length != strlen("+hh") && !has_minutes)) return NUMBER;
     int value = 0;
