@@ -25,14 +25,24 @@
 #include "cpu/vector/argmax_vectors.h"
 #include "cpu/vector/lanes.h"
 
-/* A span is the part of a row whose chunk numbers fit in a signed 8-bit lane. */
-enum { CHUNK_VECTORS = 4, CHUNK_BYTES = CHUNK_VECTORS * VECTOR_BYTES, SPAN_BYTES = 128 * CHUNK_BYTES };
+enum {
+    LANE_NUMBERS = 128, /* the numbers from 0 up that a signed 8-bit lane can hold */
+    CHUNK_VECTORS = 4,  /* vectors that are compared in one step */
+    CHUNK_BYTES = CHUNK_VECTORS * VECTOR_BYTES,
+    SPAN_BYTES = LANE_NUMBERS * CHUNK_BYTES /* a span is a part of a row whose chunk numbers fit in such a lane */
+};
 
-/* Streams take turns, whose numbers fit in such a lane too. */
-enum { TURN_BYTES = 256, STREAM_BYTES = 128 * TURN_BYTES, STREAMED_BYTES = ST_STREAMS * STREAM_BYTES };
+/* Streams are read in turns, whose numbers must fit in such a lane too. */
+enum {
+    TURN_BYTES = 256,                          /* read from one stream in one turn */
+    STREAM_BYTES = LANE_NUMBERS * TURN_BYTES,  /* the length of one stream */
+    STREAMED_BYTES = ST_STREAMS * STREAM_BYTES /* the part of a row that one call of a stream kernel reads */
+};
 
-/* The buffer for a strided row, and the number of elements between checks for cancellation. */
-enum { BUFFER_BYTES = 4096, POLL_ELEMENTS = 1 << 20 };
+enum {
+    BUFFER_BYTES = 4096,    /* the size of the buffer for a strided row */
+    POLL_ELEMENTS = 1 << 20 /* elements between checks for cancellation */
+};
 
 /* Returned for a span with NaN that must be read again as mapped floats, because floating-point instructions cannot rank NaN. */
 #define HAS_NAN SIZE_MAX
@@ -47,6 +57,7 @@ INLINE size_t smaller(size_t a, size_t b) { return a < b ? a : b; }
 
 INLINE void write_result(size_t size, const st_argmax_rows *job, ptrdiff_t row, const char *element, size_t column) {
     if (job->values != NULL) memcpy((char *)job->values + row * job->values_stride * (ptrdiff_t)size, element, size);
+
     if (job->indices == NULL) return;
     if (job->index_size == sizeof(int64_t))
         ((int64_t *)job->indices)[row * job->indices_stride] = (int64_t)column;
@@ -96,15 +107,20 @@ INLINE void pack(size_t size, const char *from, ptrdiff_t stride, size_t count, 
 #define SCALAR_COLUMNS 4
 #endif
 
+enum {
+    SATURATED_BYTES = 512,                     /* the length of the first piece of a saturated row */
+    MIN_SATURATED_BYTES = 8 * SATURATED_BYTES, /* shorter rows are not tested */
+    SATURATED_COLUMNS = 16                     /* the elements that the test reads */
+};
+
 /*
  * Whether the first row starts with an integer at the limit of its type, such as 255 in an image. The other rows probably have one early
  * too, so all start with short pieces, which double. Floats need no such test, as a span ends at a NaN that ranks first.
  */
-enum { SATURATED_BYTES = 512, SATURATED_COLUMNS = 16 };
-
 static int is_saturated(const st_argmax_rows *job) {
     const size_t size = job->order->bits / 8;
-    if (job->order->negative_zero != 0 || job->col_stride != 1 || job->columns * size < 8 * SATURATED_BYTES) return 0;
+    if (job->order->negative_zero != 0 || job->col_stride != 1 || job->columns * size < MIN_SATURATED_BYTES) return 0;
+
     int found = 0;
     for (size_t c = 0; c < SATURATED_COLUMNS; c++) found |= load_lane(size, (const char *)job->elements + c * size) == job->order->flip;
     return found;
@@ -114,6 +130,7 @@ INLINE void scalar_rows(size_t size, const st_argmax_rows *job) {
     st_order order = *job->order;
     order.bits = (uint32_t)(8 * size); /* now a constant */
     const ptrdiff_t step = job->col_stride * (ptrdiff_t)size;
+
     for (size_t r = 0; r < job->rows; r++) {
         const char *row = (const char *)job->elements + (ptrdiff_t)r * job->row_stride * (ptrdiff_t)size;
         uint64_t least = UINT64_MAX;
@@ -123,31 +140,43 @@ INLINE void scalar_rows(size_t size, const st_argmax_rows *job) {
             column = key < least ? c : column;
             least = key < least ? key : least;
         }
+
         write_result(size, job, (ptrdiff_t)r, row + (ptrdiff_t)column * step, column);
     }
 }
 
+/* Reads each row in pieces. A kernel finds the best element of each piece, and scalar code keeps the best of those. */
 INLINE void long_rows(size_t size, const st_argmax_rows *job, span_kernel *best_in, stream_kernel *best_in_streams) {
     if (job->columns <= SCALAR_COLUMNS) {
         scalar_rows(size, job);
         return;
     }
+
     _Alignas(VECTOR_BYTES) char buffer[BUFFER_BYTES];
     const int is_strided = job->col_stride != 1;
     const ptrdiff_t step = job->col_stride * (ptrdiff_t)size;
     const size_t max_piece = (is_strided ? smaller(BUFFER_BYTES, SPAN_BYTES) : SPAN_BYTES) / size;
     const size_t min_piece = is_saturated(job) ? SATURATED_BYTES / size : max_piece;
+
     for (size_t r = 0; r < job->rows; r++) {
         const char *row = (const char *)job->elements + (ptrdiff_t)r * job->row_stride * (ptrdiff_t)size;
         uint64_t least = UINT64_MAX;
-        size_t column = 0, next_streams = best_in_streams == NULL || is_strided ? SIZE_MAX : SPAN_BYTES / size; /* a row may end early */
+        size_t column = 0;
+        /* The column from which streams are tried. The first span is read without them, because it may already have the best possible key.
+         */
+        size_t next_streams = best_in_streams == NULL || is_strided ? SIZE_MAX : SPAN_BYTES / size;
+
         for (size_t first = 0, count; first < job->columns && least > 0; first += count) { /* nothing comes before key 0 */
             const char *from = row + (ptrdiff_t)first * step;
+
+            /* Try the streams. After they meet a NaN, they are not tried for POLL_ELEMENTS. */
             size_t at = HAS_NAN;
             if (first >= next_streams && job->columns - first >= STREAMED_BYTES / size) {
                 at = best_in_streams(job->order, from);
                 next_streams = at == HAS_NAN ? first + POLL_ELEMENTS : first;
             }
+
+            /* Unless the streams have found an offset, search the next piece with the span kernel. */
             const size_t piece = smaller(min_piece + first, max_piece);
             count = at == HAS_NAN ? smaller(piece, job->columns - first) : STREAMED_BYTES / size;
             if (first % POLL_ELEMENTS + count >= POLL_ELEMENTS && st_is_stopped()) break;
@@ -156,18 +185,23 @@ INLINE void long_rows(size_t size, const st_argmax_rows *job, span_kernel *best_
                 from = buffer;
             }
             at = smaller(at == HAS_NAN ? best_in(job->order, from, count * size, 0) : at, (count - 1) * size);
+
             const uint64_t key = st_key_of(job->order, load_lane(size, from + at));
             column = key < least ? first + at / size : column;
             least = key < least ? key : least;
         }
+
         write_result(size, job, (ptrdiff_t)r, row + (ptrdiff_t)column * step, column);
     }
 }
 
 /* ---- adjacent rows, one per lane ---------------------------------------------------------------------------------------------- */
 
-/* Columns whose numbers, counted from 1, fit in an 8-bit lane; and columns that are read in one sweep over a tile. */
-enum { RUN_COLUMNS = 252, SWEEP_COLUMNS = 4, TILE_VECTORS = ST_ARGMAX_TILE_ROWS * 8 / VECTOR_BYTES };
+enum {
+    RUN_COLUMNS = 252, /* the columns of a run. Their numbers, counted from 1, fit in an 8-bit lane */
+    SWEEP_COLUMNS = 4, /* the columns that are read in one sweep over a tile */
+    TILE_VECTORS = ST_ARGMAX_TILE_ROWS * sizeof(uint64_t) / VECTOR_BYTES /* of a tile with the widest elements */
+};
 
 /* The last vector of a tile ends with its last row, so it may overlap the one before. */
 typedef struct tile {
@@ -189,14 +223,18 @@ INLINE void rank_tile(size_t size, const st_argmax_rows *job, size_t first_row, 
     t.vectors = (t.bytes + VECTOR_BYTES - 1) / VECTOR_BYTES;
     t.columns = job->columns;
     t.step = job->col_stride * (ptrdiff_t)size;
+
+    /* After each run, the rows that found a better element convert its number within the run to a column. */
     memset(columns, 0, rows * sizeof *columns);
     for (size_t first = 0; first < job->columns && (first == 0 || !st_is_stopped()); first += RUN_COLUMNS) {
         run(job->order, &t, first, smaller(RUN_COLUMNS, job->columns - first));
         for (size_t r = 0; r < rows; r++) {
-            const size_t number = (size_t)load_lane(size, (const char *)t.where + r * size), before = columns[r];
+            const size_t number = (size_t)load_lane(size, (const char *)t.where + r * size);
+            const size_t before = columns[r];
             columns[r] = number > 0 ? first + number - 1 : before;
         }
     }
+
     const char *const elements = t.elements;
     const ptrdiff_t step = t.step;
     for (size_t r = 0; r < rows; r++)
@@ -213,6 +251,7 @@ INLINE void adjacent_rows(size_t size, const st_argmax_rows *given, run_kernel *
     }
 }
 
+/* Whether to process the rows one per lane. They must fill a vector, or else the columns must follow each other without gaps. */
 static int are_adjacent(const st_argmax_rows *job, size_t size) {
     if (job->row_stride != 1 || job->col_stride == 1 || job->rows < ST_ARGMAX_MIN_ROWS) return 0;
     return job->rows * size >= VECTOR_BYTES || job->col_stride == (ptrdiff_t)job->rows;
@@ -301,9 +340,11 @@ void ARGMAX(const st_argmax_rows *job) {
     static const format_kernels *const integers[] = {&kernels_integer_8, &kernels_integer_16, &kernels_integer_32, &kernels_integer_64};
     static const format_kernels *const floats[] = {NULL, &kernels_mapped_16, &kernels_float_32, &kernels_float_64};
     static void (*const other_rows[])(const st_argmax_rows *, const format_kernels *) = {rows_1, rows_2, rows_4, rows_8};
+
     const size_t size = job->order->bits / 8;
     const int size_index = __builtin_ctz((unsigned)size);
     const format_kernels *kernels = (job->order->negative_zero != 0 ? floats : integers)[size_index];
+
     if (!IS_GENERAL_ONLY && job->col_stride == 1 && job->columns <= SPAN_BYTES / size && !is_saturated(job))
         kernels->short_rows(job);
     else

@@ -19,8 +19,11 @@
 #include "base/min_max.h"
 #include "base/sample_offset.h"
 
-/* Cancellation is checked after each CHUNK of elements. */
-enum { VALUES = 256, CHUNK = 1 << 14 };
+enum {
+    VALUES = 256,    /* of a byte */
+    CHUNK = 1 << 14, /* elements between checks for cancellation */
+    ALIGNMENT = 64   /* the size of the scratch memory is a multiple of this */
+};
 
 /* For each value in a stripe: first its count, and then its next rank. */
 typedef uint32_t value_table[VALUES];
@@ -34,12 +37,19 @@ typedef struct counting {
 } counting;
 
 size_t st_byte_sort_bytes(size_t length, int workers) {
-    return st_byte_sort_threads(length, workers) * sizeof(value_table) + st_round_up(length, 64);
+    return st_byte_sort_threads(length, workers) * sizeof(value_table) + st_round_up(length, ALIGNMENT);
 }
 
-/* Increments of one count wait for each other. Such rows are sorted or have very few values, and entries sort those quickly. */
+/*
+ * Whether neighboring elements are often equal. Counting is then slow, because increments of one count wait for each other. Such rows are
+ * sorted or have very few values, and the sort by entries handles those quickly.
+ */
 static int has_equal_neighbors(const uint8_t *elements, size_t length) {
-    enum { PAIRS = 32, MAX_EQUAL = 6 };
+    enum {
+        PAIRS = 32,   /* the random pairs of neighbors that are compared */
+        MAX_EQUAL = 6 /* the most equal pairs that still allow counting */
+    };
+
     uint64_t random = 0;
     int equal = 0;
     for (int i = 0; i < PAIRS; i++) {
@@ -55,9 +65,11 @@ static void count_chunk(const counting *job, value_table counts, size_t first, s
     _Pragma("GCC unroll 4") for (size_t i = first; i < end; i++) counts[copy[i]]++;
 }
 
+/* Replaces each count with the first rank of its value and stripe: an exclusive prefix sum in the order of the keys. */
 static void assign_ranks(const counting *job) {
     const uint8_t flip = (uint8_t)job->row->order->flip;
     uint32_t rank = 0;
+
     for (size_t key = 0; key < VALUES; key++) {
         for (size_t stripe = 0; stripe < job->stripes; stripe++) {
             const uint32_t count = job->tables[stripe][key ^ flip];
@@ -65,6 +77,7 @@ static void assign_ranks(const counting *job) {
             rank += count;
         }
     }
+
     ST_INVARIANT(rank == job->row->length);
 }
 
@@ -80,19 +93,25 @@ static size_t list_below(const uint32_t *ranks, size_t count, uint32_t width, ui
 
 /* The ranks of a group are found first, so that no load of a count waits for the address of an output's store. */
 static void move_chunk(const counting *job, value_table next_ranks, size_t first, size_t end) {
-    enum { GROUP = 256 };
+    enum { GROUP = 256 }; /* so that a position in a group fits a byte */
     const st_cpu_outputs to = job->row->to;
-    const uint32_t lo = (uint32_t)job->row->window.lo, width = (uint32_t)job->row->window.hi - lo;
+    const uint32_t lo = (uint32_t)job->row->window.lo;
+    const uint32_t width = (uint32_t)job->row->window.hi - lo;
     uint32_t ranks[GROUP];
     uint8_t wanted[GROUP];
+
     for (; first < end; first += GROUP) {
         const uint8_t *const from = job->copy + first;
         const size_t count = st_min(GROUP, end - first);
+
+        /* Ranks count from the start of the window, so those before it wrap around and exceed its width too. */
         _Pragma("GCC unroll 4") for (size_t i = 0; i < count; i++) ranks[i] = next_ranks[from[i]]++ - lo;
         const int wants_all = width == job->row->length;
         const size_t moved = wants_all ? count : list_below(ranks, count, width, wanted);
+
         for (size_t next = 0; next < moved; next++) {
-            const size_t i = wants_all ? next : wanted[next], rank = ranks[i];
+            const size_t i = wants_all ? next : wanted[next];
+            const size_t rank = ranks[i];
             ST_INVARIANT(rank < width);
             if (to.values != NULL) ((uint8_t *)to.values)[rank] = from[i];
             if (to.indices != NULL && to.index_size == 4) ((uint32_t *)to.indices)[rank] = (uint32_t)(first + i);
@@ -103,7 +122,8 @@ static void move_chunk(const counting *job, value_table next_ranks, size_t first
 
 static void run_stripe(void *argument, int64_t item, int32_t worker) {
     const counting *job = argument;
-    const size_t stripe = (size_t)item, end = job->row->length * (stripe + 1) / job->stripes;
+    const size_t stripe = (size_t)item;
+    const size_t end = job->row->length * (stripe + 1) / job->stripes;
     (void)worker;
     for (size_t first = job->row->length * stripe / job->stripes; first < end && !st_is_stopped(); first += CHUNK)
         job->pass(job, job->tables[stripe], first, st_min(first + CHUNK, end));
@@ -122,11 +142,14 @@ static int run_pass(counting *job) {
 int st_sort_byte_row(const st_row_sort *row) {
     ST_INVARIANT(row->order->bits == 8 && st_suits_byte_sort(row->length, row->window));
     if (has_equal_neighbors(row->elements, row->length)) return 0;
+
     counting job = {.row = row, .stripes = st_byte_sort_threads(row->length, row->workers), .tables = row->scratch, .pass = count_chunk};
     job.copy = (uint8_t *)(job.tables + job.stripes);
     memset(job.tables, 0, job.stripes * sizeof *job.tables);
-    if (!run_pass(&job)) return 1;
+    if (!run_pass(&job)) return 1; /* canceled, so no other method should run */
+
     assign_ranks(&job);
+
     job.pass = move_chunk;
     run_pass(&job);
     return 1;

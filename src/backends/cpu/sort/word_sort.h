@@ -21,14 +21,24 @@
 #include "cpu/sort/word_networks.h"
 #include "rank/entry.h"
 
-/* The words of MAX_WORDS entries take half of a 32 KiB cache. A few vectors of entries are sorted sooner by counting. */
-enum { MAX_WORDS = 4096, VECTOR_ENTRIES = LANES / 2, COUNTED_VECTORS = 4, MAX_COUNTED = COUNTED_VECTORS * VECTOR_ENTRIES };
+enum {
+    MAX_WORDS = 4096,           /* the most entries. Their words take half of a 32 KiB cache */
+    VECTOR_ENTRIES = LANES / 2, /* the entries in one vector */
+    COUNTED_VECTORS = 4,        /* up to this many vectors of entries are sorted faster by counting */
+    MAX_COUNTED = COUNTED_VECTORS * VECTOR_ENTRIES
+};
 
-/* Gaps are looked for among so many entries, if their keys span so many bits. */
-enum { MIN_GAP_ENTRIES = 192, MIN_GAP_BITS = 30, GAPS = 2 };
+enum {
+    MIN_GAP_ENTRIES = 192, /* gaps are looked for only among at least this many entries, */
+    MIN_GAP_BITS = 30,     /* and only if the range of their keys has at least this many bits */
+    GAPS = 2               /* one on either side of zero */
+};
 
-/* An entry that is out of order moves by at most so many places. Otherwise its run is sorted again. */
+/* An entry that is out of order moves by at most this many positions. Otherwise its run is sorted again. */
 enum { MAX_MOVES = 8 };
+
+/* The pairs of neighbors that find_falls compares at a time, one for each bit of its result. */
+enum { FALL_PAIRS = 64 };
 
 /* How the two halves of an entry, its key and its index, become a word. */
 typedef struct word_scale {
@@ -54,17 +64,21 @@ static void insertion_sort(const st_narrow *from, st_narrow *to, size_t count) {
     }
 }
 
-/* An entry's place is the number of smaller ones. Equal entries take the places from there on in turn. */
+/* An entry's position is the number of smaller entries. Equal entries take consecutive positions from there. */
 INLINE void counting_sort(const st_narrow *from, st_narrow *to, size_t count) {
     const vec sign = v_splat(8, sign_bit(8));
     st_narrow copy[MAX_COUNTED], places[MAX_COUNTED];
     uint8_t taken[MAX_COUNTED] = {0};
-    vec own[COUNTED_VECTORS], below[COUNTED_VECTORS] = {0};
+    vec own[COUNTED_VECTORS];
+    vec below[COUNTED_VECTORS] = {0};
+
+    /* Compare each entry with all entries, a vector at a time. The last vectors may overlap. */
     UNROLL for (size_t i = 0; i < COUNTED_VECTORS; i++) own[i] = v_load(from + st_min(i * VECTOR_ENTRIES, count - VECTOR_ENTRIES)) ^ sign;
     for (size_t other = 0; other < count; other++) {
         copy[other] = from[other];
         UNROLL for (size_t i = 0; i < COUNTED_VECTORS; i++) below[i] -= v_less(ST_I64, v_splat(8, from[other]) ^ sign, own[i]);
     }
+
     UNROLL for (size_t i = 0; i < COUNTED_VECTORS; i++) v_store(places + st_min(i * VECTOR_ENTRIES, count - VECTOR_ENTRIES), below[i]);
     for (size_t i = 0; i < count; i++) to[places[i] + taken[places[i]]++] = copy[i];
 }
@@ -72,7 +86,10 @@ INLINE void counting_sort(const st_narrow *from, st_narrow *to, size_t count) {
 /* Copies the entries, which may be a copy onto themselves, and finds the ranges of both of their halves. */
 INLINE word_scale copy_entries(const st_narrow *from, size_t count, st_narrow *copy) {
     const vec last = v_load(from + count - VECTOR_ENTRIES);
-    vec low = last, high = last, differing = v_zero();
+    vec low = last;
+    vec high = last;
+    vec differing = v_zero();
+
     _Pragma("GCC unroll 2") for (size_t at = 0; at < count - VECTOR_ENTRIES; at += VECTOR_ENTRIES) {
         const vec entries = v_load(from + at);
         v_store(copy + at, entries);
@@ -81,11 +98,15 @@ INLINE word_scale copy_entries(const st_narrow *from, size_t count, st_narrow *c
         differing |= entries ^ last;
     }
     v_store(copy + count - VECTOR_ENTRIES, last);
+
+    /* Reduce across the entries of a vector. Lane 0 then has the extreme index, and lane 1 the extreme key. */
     UNROLL for (int level = 1; level < LANE_BITS; level++) {
         low = v_min(ST_U32, low, v_swap(low, 1 << level));
         high = v_max(ST_U32, high, v_swap(high, 1 << level));
     }
-    const vec_u32 least = (vec_u32)low, ranges = (vec_u32)high - least;
+
+    const vec_u32 least = (vec_u32)low;
+    const vec_u32 ranges = (vec_u32)high - least;
     return (word_scale){.least_key = least[1],
                         .least_index = least[0],
                         .key_range = ranges[1],
@@ -101,6 +122,8 @@ INLINE word_scale copy_entries(const st_narrow *from, size_t count, st_narrow *c
  */
 INLINE void find_gaps(const st_narrow *entries, size_t count, word_scale *scale) {
     const uint32_t points[GAPS] = {scale->key_range / 4, scale->key_range / 4 * 3};
+
+    /* Find the nearest keys above and below each point. */
     vec above[GAPS] = {~v_zero(), ~v_zero()};
     vec below[GAPS] = {v_zero(), v_zero()};
     for (size_t next = 0; next < count; next += LANES) {
@@ -112,6 +135,8 @@ INLINE void find_gaps(const st_narrow *entries, size_t count, word_scale *scale)
             below[g] = v_max(ST_U32, below[g], distances);
         }
     }
+
+    /* Both points may be in the same gap, which must count only once. */
     UNROLL for (int g = 0; g < GAPS; g++) {
         const uint32_t down = (uint32_t)v_least(ST_U32, ~below[g]) + 1;
         const uint32_t width = (uint32_t)v_least(ST_U32, above[g]) + down;
@@ -119,6 +144,8 @@ INLINE void find_gaps(const st_narrow *entries, size_t count, word_scale *scale)
         const int is_new = g == 0 || scale->before_gap[g] != scale->before_gap[0];
         scale->gap[g] = is_new && width > MAX_WORDS ? width - MAX_WORDS : 0;
     }
+
+    /* Use the gaps only if they save at least two bits. */
     const int bits = bit_length(scale->key_range - scale->gap[0] - scale->gap[1]);
     scale->has_gaps = bits < scale->key_bits - 1;
     if (!scale->has_gaps) return;
@@ -128,12 +155,16 @@ INLINE void find_gaps(const st_narrow *entries, size_t count, word_scale *scale)
 
 /* The words of two vectors of entries, in the order that v_unzip leaves. */
 INLINE vec words_of(const word_scale *scale, const st_narrow *front, const st_narrow *back, uint32_t position_mask, vec positions) {
-    const vec a = v_load(front), b = v_load(back);
+    const vec a = v_load(front);
+    const vec b = v_load(back);
     const vec_u32 distances = (vec_u32)v_unzip(4, a, b, 1) - scale->least_key;
+
     vec_u32 words = distances;
     if (scale->has_gaps) {
         UNROLL for (int g = 0; g < GAPS; g++) words -= scale->gap[g] & ~(vec_u32)(distances <= scale->before_gap[g]);
     }
+
+    /* Move the distance to the top of the word. */
     words <<= (32 - scale->key_bits) % 32;
     const int used_bits = scale->key_bits - scale->even_bits;
     if ((uint64_t)position_mask << used_bits < UINT32_MAX / 2) /* the index has room too */
@@ -143,30 +174,41 @@ INLINE vec words_of(const word_scale *scale, const st_narrow *front, const st_na
 
 /* Fills the rows of a network. Words are signed, so each position comes with the top bit. */
 INLINE void make_words(const word_scale *scale, const st_narrow *entries, size_t count, uint32_t position_mask, vec *words, size_t rows) {
-    const vec lanes = v_lane_numbers(8), sign = v_splat(4, sign_bit(4));
+    const vec lanes = v_lane_numbers(8);
+    const vec sign = v_splat(4, sign_bit(4));
     vec positions = v_unzip(4, lanes, lanes + VECTOR_ENTRIES, 0) ^ sign;
+
     size_t at = 0;
     for (; at + LANES < count; at += LANES, positions = v_add(4, positions, v_splat(4, LANES)))
         words[at / LANES] = words_of(scale, entries + at, entries + at + VECTOR_ENTRIES, position_mask, positions);
+
     /* The last two loads end with the entries, and what they read again is left out. */
-    const size_t back = count - VECTOR_ENTRIES, front = st_min(at, back);
+    const size_t back = count - VECTOR_ENTRIES;
+    const size_t front = st_min(at, back);
     const vec last = v_unzip(4, lanes + (long long)front, lanes + (long long)back, 0) ^ sign;
     const vec firsts = v_unzip(4, v_splat(8, at), v_splat(8, at + VECTOR_ENTRIES), 0) ^ sign;
     words[at / LANES] =
         v_select(v_less(ST_I32, last, firsts), last_words(), words_of(scale, entries + front, entries + back, position_mask, last));
+
     for (size_t row = at / LANES + 1; row < rows; row++) words[row] = last_words();
 }
 
 /* A tile of rows gives each lane a cache line of results, so that the words are read only once. */
 INLINE void gather_entries(const vec *words, size_t rows, uint32_t position_mask, const st_narrow *entries, st_narrow *to, size_t count) {
-    const size_t tile = rows % 8 == 0 && rows > 64 ? 8 : rows;
+    enum {
+        TILE_ROWS = 8,        /* the entries in a cache line */
+        MAX_UNTILED_ROWS = 64 /* smaller networks are gathered as a whole */
+    };
+    const size_t tile = rows % TILE_ROWS == 0 && rows > MAX_UNTILED_ROWS ? TILE_ROWS : rows;
+
     for (size_t first = 0; first < rows; first += tile) {
         const char *lane = (const char *)(words + first);
         for (size_t at = first; at < count; at += rows, lane += 4) {
-            if (tile == 8 && at + 8 <= count) {
-                UNROLL for (size_t i = 0; i < 8; i++) to[at + i] = entries[load_lane(4, lane + i * VECTOR_BYTES) & position_mask];
+            if (tile == TILE_ROWS && at + TILE_ROWS <= count) {
+                UNROLL for (size_t i = 0; i < TILE_ROWS; i++) to[at + i] = entries[load_lane(4, lane + i * VECTOR_BYTES) & position_mask];
                 continue;
             }
+
             const size_t some = st_min(tile, count - at);
             _Pragma("GCC unroll 4") for (size_t i = 0; i < some; i++) {
                 to[at + i] = entries[load_lane(4, lane + i * VECTOR_BYTES) & position_mask];
@@ -176,15 +218,18 @@ INLINE void gather_entries(const vec *words, size_t rows, uint32_t position_mask
     }
 }
 
-/* One bit for each of the first 64 pairs of neighbors that may be out of order. Those that are lie close, so their difference is negative.
+/*
+ * Returns a bit for each of the first FALL_PAIRS pairs of neighbors that may be out of order. Entries that are out of order have close
+ * values, so the sign of their difference shows it.
  */
 INLINE uint64_t find_falls(const st_narrow *entries, size_t pairs) {
-    if (pairs >= 64) {
-        vmask falls[64 / VECTOR_ENTRIES];
-        UNROLL for (size_t i = 0; i < 64 / VECTOR_ENTRIES; i++) falls[i] =
+    if (pairs >= FALL_PAIRS) {
+        vmask falls[FALL_PAIRS / VECTOR_ENTRIES];
+        UNROLL for (size_t i = 0; i < FALL_PAIRS / VECTOR_ENTRIES; i++) falls[i] =
             m_less(ST_I64, v_sub(8, v_load(entries + i * VECTOR_ENTRIES + 1), v_load(entries + i * VECTOR_ENTRIES)), v_zero());
         return m_bits_of_64(8, falls);
     }
+
     uint64_t falls = 0;
     for (size_t next = 0; next < pairs; next += VECTOR_ENTRIES) { /* the last load may start before `entries` */
         const ptrdiff_t early = (ptrdiff_t)(st_max(next + VECTOR_ENTRIES, pairs) - pairs);
@@ -196,8 +241,12 @@ INLINE uint64_t find_falls(const st_narrow *entries, size_t pairs) {
 
 /* How many of the sorted words before or after word `at` differ from it only in their position. At most `limit`. */
 static size_t count_ties(const vec *words, size_t rows, uint32_t position_mask, size_t at, int is_forward, size_t limit) {
-    size_t lane = (uint32_t)at / (uint32_t)rows, row = at - lane * rows, ties = 0;
+    size_t lane = (uint32_t)at / (uint32_t)rows;
+    size_t row = at - lane * rows;
+    size_t ties = 0;
     const uint64_t word = load_lane(4, (const char *)(words + row) + 4 * lane);
+
+    /* The sorted words run down each lane in turn. Adding SIZE_MAX subtracts 1. */
     for (; ties < limit; ties++) {
         row += is_forward ? 1 : SIZE_MAX;
         if (row >= rows) {
@@ -214,6 +263,7 @@ INLINE size_t insert_from(st_narrow *entries, size_t count, size_t at) {
     for (; at < count && entries[at] < entries[at - 1]; at++) {
         const st_narrow entry = entries[at];
         if (at > MAX_MOVES && entry < entries[at - MAX_MOVES - 1]) break;
+
         size_t place = at;
         for (; place > 0 && entry < entries[place - 1]; place--) entries[place] = entries[place - 1];
         entries[place] = entry;
@@ -229,18 +279,24 @@ NOT_INLINE size_t sort_coarsely(const st_narrow *from, st_narrow *to, size_t cou
     const size_t rows = network_rows((count + LANES - 1) / LANES);
     const uint32_t position_mask = UINT32_MAX >> __builtin_clz((uint32_t)count - 1);
     vec words[rows];
+
+    /* Sort by words. */
     word_scale scale = copy_entries(from, count, room);
     if (count >= MIN_GAP_ENTRIES && scale.key_bits >= MIN_GAP_BITS) find_gaps(room, count, &scale);
     make_words(&scale, room, count, position_mask, words, rows);
     sort_all_words(words, rows);
     gather_entries(words, rows, position_mask, room, to, count);
-    size_t found = 0, done = 0;
-    for (size_t first = 0; first + 1 < count; first = st_max(first + 64, done)) {
+
+    /* Repair the entries that are still out of order by insertion. If one would move too far, list its run of tied words instead. */
+    size_t found = 0;
+    size_t done = 0;
+    for (size_t first = 0; first + 1 < count; first = st_max(first + FALL_PAIRS, done)) {
         for (uint64_t falls = find_falls(to + first, count - 1 - first); falls != 0; falls &= falls - 1) {
             const size_t at = first + (size_t)__builtin_ctzll(falls) + 1;
             if (at <= done) continue;
             done = insert_from(to, count, at);
             if (done == count || to[done - 1] <= to[done]) continue;
+
             const size_t start = done - count_ties(words, rows, position_mask, done, 0, done);
             done += 1 + count_ties(words, rows, position_mask, done, 1, count - 1 - done);
             ST_INVARIANT(done - start > MAX_MOVES && done - start < count);
@@ -252,15 +308,18 @@ NOT_INLINE size_t sort_coarsely(const st_narrow *from, st_narrow *to, size_t cou
 
 /* Writes up to MAX_WORDS entries to `to` in order. `room` holds as many, and does not overlap `to`. Either of them may be `from`. */
 static void sort_by_words(const st_narrow *from, st_narrow *to, size_t count, st_narrow *room) {
+    enum { MIN_COUNTED_ENTRIES = 4 }; /* fewer, or less than a vector, are sorted by insertion */
     ST_INVARIANT(count <= MAX_WORDS);
+
     if (count <= MAX_COUNTED) {
-        if (count < st_max(VECTOR_ENTRIES, 4)) {
+        if (count < st_max(VECTOR_ENTRIES, MIN_COUNTED_ENTRIES)) {
             insertion_sort(from, to, count);
         } else {
             counting_sort(from, to, count);
         }
         return;
     }
+
     entry_run runs[count / MAX_MOVES + 1];
     const size_t found = sort_coarsely(from, to, count, room, runs);
     for (size_t i = 0; i < found; i++) sort_by_words(to + runs[i].start, to + runs[i].start, (size_t)(runs[i].end - runs[i].start), room);

@@ -18,7 +18,7 @@
 
 typedef enum st_band_method { ST_BANDS_IN_PLACE, ST_BANDS_COPIED, ST_BANDS_BY_BLOCKS } st_band_method;
 
-/* What the cost model needs to know too. */
+/* The part of a plan that the cost model also needs. */
 typedef struct st_band_shape {
     st_band_method method;
     size_t block;         /* the columns of a block, with ST_BANDS_BY_BLOCKS */

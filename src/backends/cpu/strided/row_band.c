@@ -25,15 +25,19 @@
 #include "rank/element_number.h"
 #include "rank/request.h"
 
-/* Threads take about PIECE_BYTES of a band at a time, but whole tiles of a transposition. Calls are canceled between pieces. */
-enum { PIECE_BYTES = 256 << 10, TILE = 64 };
+enum {
+    PIECE_BYTES = 256 << 10, /* a thread takes about this much of a band at a time. Cancellation is checked between pieces */
+    TILE = 64                /* a piece has a multiple of this many columns, so that a transposition has whole tiles */
+};
 
 /* ---- Where the rows are ---- */
 
 /* Returns the row at an entry of the list, and lowers *rows to the entries that count up from it. Another thread may change the list. */
 static int64_t listed_run(const st_row_band *band, int64_t entry, size_t *rows) {
     const volatile int64_t *list = band->buffers->row_list + entry;
-    const size_t all = (size_t)band->plan->request->rows, first = st_min((size_t)list[0], all - 1);
+    const size_t all = (size_t)band->plan->request->rows;
+    const size_t first = st_min((size_t)list[0], all - 1);
+
     size_t count = 1;
     while (count < st_min(*rows, all - first) && (size_t)list[count] == first + count) count++;
     *rows = count;
@@ -45,6 +49,9 @@ st_row_run st_band_run_at(const st_row_band *band, size_t row, size_t max_rows) 
     const st_row_axes *all = band->plan->rows;
     st_row_offsets at = {0};
     size_t rows = st_min(band->rows - row, max_rows);
+
+    /* Split the row's number into a coordinate on each axis. The run ends where the first axis wraps around, or where the row list jumps.
+     */
     int64_t rest = (int64_t)(band->first + row);
     for (int i = 0; i < all->count; i++) {
         const st_row_axis *axis = &all->axes[i];
@@ -54,12 +61,14 @@ st_row_run st_band_run_at(const st_row_band *band, size_t row, size_t max_rows) 
             rest /= axis->extent;
             if (i == 0) rows = st_min(rows, (size_t)(axis->extent - coordinate));
         }
+
         at.values += coordinate * axis->strides.values;
         at.indices += coordinate * axis->strides.indices;
         if (band->buffers->row_list != NULL) coordinate = listed_run(band, coordinate, &rows);
         at.input += coordinate * axis->strides.input;
         at.number += coordinate * axis->strides.number;
     }
+
     const st_strided_matrix input = {.data = (const char *)band->buffers->input + at.input * (int64_t)band->size,
                                      .size = band->size,
                                      .rows = rows,
@@ -80,6 +89,7 @@ static void copy_lengths(st_row_band *band) {
     const int64_t stride = band->plan->rows->axes[0].strides.number;
     band->lengths = integers_at(band, band->plan->memory.lengths);
     band->longest = 0;
+
     for (size_t row = 0; row < band->rows;) {
         const st_row_run run = st_band_run_at(band, row, SIZE_MAX);
         for (size_t i = 0; i < run.input.rows; i++, row++) {
@@ -125,6 +135,7 @@ static size_t visited_columns(const pass *job, const piece *part) {
     return shared_columns(job->band, longest, job->unit);
 }
 
+/* Visits one range of columns in every run of the band. */
 static void visit_piece(void *argument, int64_t item, int32_t worker) {
     const pass *job = argument;
     for (piece part = {.first = (size_t)item * job->piece_cols, .thread = worker}; part.row < job->band->rows;
@@ -132,6 +143,7 @@ static void visit_piece(void *argument, int64_t item, int32_t worker) {
         part.run = st_band_run_at(job->band, part.row, job->max_rows);
         const size_t end = visited_columns(job, &part);
         if (end <= part.first) continue;
+
         part.count = st_min(job->piece_cols, end - part.first);
         job->visit(job->band, &part);
     }
@@ -141,11 +153,13 @@ static st_status run_pass(pass job) {
     const st_row_band *band = job.band;
     const st_rank_request *request = band->plan->request;
     const int is_interleaved = st_stride_length((ptrdiff_t)request->row_stride) < st_stride_length((ptrdiff_t)request->col_stride);
+
     /* Rows that share no cache lines are read in long pieces, and only up to their own lengths. */
     const size_t line_rows = is_interleaved ? st_min(band->rows, (size_t)band->plan->rows->axes[0].extent) : 1;
     job.max_rows = !is_interleaved && job.unit != 0 && band->lengths != NULL ? 1 : SIZE_MAX;
     job.cols = job.unit != 0 ? shared_columns(band, band->longest, job.unit) : (size_t)st_request_width(request);
     job.piece_cols = st_round_up(PIECE_BYTES / (line_rows * band->size) + 1, TILE * st_max(job.unit, 1));
+
     const size_t pieces = (job.cols + job.piece_cols - 1) / job.piece_cols;
     return st_pool_run_stoppable(band->pool, band->plan->shape.band.threads, (int64_t)pieces, visit_piece, &job) ? ST_OK : ST_E_STATE;
 }
@@ -167,8 +181,10 @@ static void copy_piece(const st_row_band *band, const piece *part) {
     st_matrix_copy(band->kernels->isa, input_of(part), copies_for(band, &band->plan->shape.band, part->row, part->first));
 }
 
+/* Makes the band's rows contiguous. */
 static st_status copy_rows(const st_row_band *band) {
     ST_NOTE_PATH("bands/copied");
+
     for (size_t row = 0; band->lengths != NULL && row < band->rows; row++) { /* the last columns, which are not shared */
         if (band->lengths[row] == 0) continue;
         const st_strided_matrix from = st_band_run_at(band, row, 1).input;
@@ -176,6 +192,7 @@ static st_status copy_rows(const st_row_band *band) {
         st_store_bits(band->size, st_load_bits(band->size, st_matrix_at(&from, 0, last)),
                       copies_for(band, &band->plan->shape.band, row, last).data);
     }
+
     return run_pass((pass){band, copy_piece, .unit = 1});
 }
 
@@ -217,6 +234,7 @@ static void scatter_piece(const st_row_band *band, const piece *part) {
     const st_rank_buffers to = outputs_of(band, &part->run);
     const st_matrix_target values = {to.values, (ptrdiff_t)to.values_stride, (ptrdiff_t)plan->rows->values_step};
     const st_matrix_target indices = {to.indices, (ptrdiff_t)to.indices_stride, (ptrdiff_t)plan->rows->indices_step};
+
     if (values.data != NULL) scatter_output(band, part, plan->memory.values, band->size, values);
     if (indices.data != NULL) scatter_output(band, part, plan->memory.indices, index_size_of(band), indices);
 }
@@ -231,15 +249,19 @@ static st_status run_selection(const st_row_band *band, st_rank_request request,
     return st_cpu_run_in_place(band->kernels, &request, choice, NULL, &buffers, band->pool);
 }
 
+/* Runs the selection that gives the band's results, on the rows themselves or on their copies. */
 static st_status select_results(const st_row_band *band, const int64_t *lengths) {
     const st_band_plan *plan = band->plan;
     const st_row_run first = st_band_run_at(band, 0, SIZE_MAX);
     st_rank_buffers buffers = outputs_of(band, &first);
+
+    /* Results that cannot be written directly go to buffers, from which they are scattered later. */
     if (plan->stages_results) {
         buffers.values = band->memory + plan->memory.values;
         buffers.indices = band->memory + plan->memory.indices;
         buffers.values_stride = buffers.indices_stride = st_request_width(plan->request);
     }
+
     ST_INVARIANT(plan->shape.method != ST_BANDS_IN_PLACE || first.input.rows == band->rows);
     buffers.input = plan->shape.method == ST_BANDS_IN_PLACE ? first.input.data : band->memory + plan->memory.copies;
     buffers.lengths = lengths;
@@ -256,7 +278,9 @@ typedef struct candidates {
 } candidates;
 
 static candidates candidates_of(const st_row_band *band, size_t row) {
-    const size_t block = band->plan->shape.block, wanted = (size_t)band->plan->of_blocks.k, length = row_length(band, row);
+    const size_t block = band->plan->shape.block;
+    const size_t wanted = (size_t)band->plan->of_blocks.k;
+    const size_t length = row_length(band, row);
     const size_t blocks = shared_columns(band, length, block) >> __builtin_ctzll(block);
     return (candidates){.winners = integers_at(band, band->plan->memory.winners) + row * wanted,
                         .count = st_min(wanted, blocks),
@@ -265,13 +289,16 @@ static candidates candidates_of(const st_row_band *band, size_t row) {
 }
 
 INLINE void gather_row(size_t size, const char *from, ptrdiff_t stride, size_t block, candidates row, char *to) {
+    enum { UNROLLED = 4 }; /* elements that are copied in one step */
     const ptrdiff_t step = stride * (ptrdiff_t)size;
+
     for (size_t i = 0; i < row.count; i++) {
         const size_t start = (size_t)row.winners[i] * block;
-        ST_INVARIANT(start < row.tail_start && block % 4 == 0);
-        for (size_t col = start; col < start + block; col += 4, to += 4 * size)
-            st_copy_each(size, from + (ptrdiff_t)col * step, stride, 4, to, 1);
+        ST_INVARIANT(start < row.tail_start && block % UNROLLED == 0);
+        for (size_t col = start; col < start + block; col += UNROLLED, to += UNROLLED * size)
+            st_copy_each(size, from + (ptrdiff_t)col * step, stride, UNROLLED, to, 1);
     }
+
     if (row.tail_length > 0) st_copy_each(size, from + (ptrdiff_t)row.tail_start * step, stride, row.tail_length, to, 1);
 }
 
@@ -282,24 +309,31 @@ static void gather_candidates(void *argument, int64_t item, int32_t worker) {
     const size_t block = band->plan->shape.block;
     char *to = copies_for(band, &band->plan->shape.band, (size_t)item, 0).data;
     (void)worker;
+
     switch (band->size) {
         case 1: gather_row(1, from.data, from.col_stride, block, row, to); break;
         case 2: gather_row(2, from.data, from.col_stride, block, row, to); break;
         case 4: gather_row(4, from.data, from.col_stride, block, row, to); break;
         default: gather_row(8, from.data, from.col_stride, block, row, to); break;
     }
+
     integers_at(band, band->plan->memory.stage_lengths)[item] = (int64_t)(row.count * block + row.tail_length);
 }
 
 /* Turns the staged indices among the candidates into columns. */
 static void restore_columns(const st_row_band *band) {
-    const size_t block = band->plan->shape.block, size = index_size_of(band), width = (size_t)st_request_width(band->plan->request);
+    const size_t block = band->plan->shape.block;
+    const size_t size = index_size_of(band);
+    const size_t width = (size_t)st_request_width(band->plan->request);
+
     for (size_t i = 0; i < band->rows; i++) {
         const candidates row = candidates_of(band, i);
         if (row.count * block == row.tail_start) continue; /* all elements are candidates; only such a row can have the filler -1 */
+
         char *index = band->memory + band->plan->memory.indices + i * width * size;
         for (size_t rank = 0; rank < width; rank++, index += size) {
-            const size_t candidate = (size_t)st_load_bits(size, index), winner = candidate >> __builtin_ctzll(block);
+            const size_t candidate = (size_t)st_load_bits(size, index);
+            const size_t winner = candidate >> __builtin_ctzll(block);
             const size_t start = winner < row.count ? (size_t)row.winners[winner] * block : row.tail_start;
             st_store_bits(size, start + (candidate & (block - 1)), index);
         }
@@ -308,16 +342,22 @@ static void restore_columns(const st_row_band *band) {
 
 /* Nothing beats a NaN that ranks first. If one rank is wanted, and each row has a NaN in its first few blocks, the rows end there. */
 static void end_rows_at_nan(st_row_band *band) {
-    enum { MAX_BLOCKS = 8, BLOCKS_PER_PROBED = 32 };
+    enum {
+        MAX_BLOCKS = 8,        /* the most blocks that are probed */
+        BLOCKS_PER_PROBED = 32 /* at most one in this many of a row's blocks is probed */
+    };
     const st_band_plan *plan = band->plan;
     const st_order order = block_order(plan);
     const size_t blocks = st_min((size_t)plan->of_blocks.cols / BLOCKS_PER_PROBED, MAX_BLOCKS);
     if (plan->of_blocks.k > 1 || band->lengths != NULL || blocks == 0 || !st_is_float(plan->request->dtype) || order.nan_key != 0) return;
+
+    /* Find the best element of each of the first blocks. It is NaN if the block has one. */
     st_row_band start = *band;
     start.longest = blocks * plan->shape.block;
     if (run_pass((pass){&start, scan_piece, .unit = plan->shape.block}) != ST_OK) return;
     for (size_t row = 0; row < band->rows; row++)
         if (band->kernels->find_nan(&order, copies_for(band, &plan->of_blocks, row, 0).data, 1, blocks) == blocks) return;
+
     band->longest = start.longest;
     ST_NOTE_PATH("bands/early_nan");
 }
@@ -327,10 +367,14 @@ static st_status select_by_blocks(st_row_band *band) {
     const size_t block = plan->shape.block;
     ST_NOTE_PATH("bands/blocks");
     end_rows_at_nan(band);
+
+    /* If the rows' lengths may differ from the plan's, each row's count of blocks is passed to the selection. */
     const int needs_lengths = band->lengths != NULL || band->buffers->row_list != NULL || band->longest < (size_t)plan->request->cols;
     int64_t *lengths = needs_lengths ? integers_at(band, plan->memory.stage_lengths) : NULL;
     for (size_t row = 0; needs_lengths && row < band->rows; row++)
         lengths[row] = (int64_t)(shared_columns(band, row_length(band, row), block) / block);
+
+    /* Find the best element of each block, and select the winning blocks by those. */
     const st_rank_buffers of_blocks = {.input = band->memory + plan->memory.copies,
                                        .lengths = lengths,
                                        .indices = band->memory + plan->memory.winners,
@@ -338,7 +382,8 @@ static st_status select_by_blocks(st_row_band *band) {
     st_status status = run_pass((pass){band, scan_piece, .unit = block});
     if (status == ST_OK) status = run_selection(band, plan->of_blocks, &plan->blocks_choice, of_blocks);
     if (status != ST_OK) return status;
-    /* A canceled selection may return ST_OK, and leave the winners unwritten. */
+
+    /* Gather the candidates, and select among them. A canceled selection may return ST_OK, and leave the winners unwritten. */
     if (st_is_stopped() || !st_pool_run_stoppable(band->pool, plan->shape.band.threads, (int64_t)band->rows, gather_candidates, band))
         return ST_E_STATE;
     status = select_results(band, lengths);
@@ -351,6 +396,7 @@ st_status st_band_rank(st_row_band *band) {
     st_status status = ST_OK;
     band->longest = (size_t)plan->request->cols;
     if (band->buffers->lengths != NULL) copy_lengths(band);
+
     if (plan->shape.method == ST_BANDS_COPIED) status = copy_rows(band);
     if (status == ST_OK) status = plan->shape.method == ST_BANDS_BY_BLOCKS ? select_by_blocks(band) : select_results(band, band->lengths);
     if (status == ST_OK && plan->stages_results) status = run_pass((pass){band, scatter_piece, .unit = 0});

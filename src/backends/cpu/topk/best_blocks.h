@@ -20,6 +20,8 @@
 INLINE vec best_of_blocks(size_t size, comparison how, const turn *by, const char *from, size_t block_bytes, vec *nans) {
     const size_t lanes = VECTOR_BYTES / size;
     vec best[LANES], v[LANES];
+
+    /* Reduce each block to one vector. Floats are checked for NaN two vectors at a time. */
     UNROLL for (size_t i = 0; i < lanes; i++) {
         best[i] = v_comparable(size, how, by, v_load(from + i * block_bytes));
         if (is_native(how) && i % 2 == 1) *nans = v_mark_nans(float_lane(size), *nans, best[i - 1], best[i]);
@@ -31,20 +33,24 @@ INLINE vec best_of_blocks(size_t size, comparison how, const turn *by, const cha
             if (is_native(how) && i % 2 == 1) *nans = v_mark_nans(float_lane(size), *nans, v[i - 1], v[i]);
         }
     }
+
+    /* Merge pairs of vectors until one remains, with a lane for each block. */
     UNROLL for (int level = 0; level < LANE_BITS; level++) {
         UNROLL for (size_t i = 0; i < LANES / 2; i++) {
             if (i >= lanes / 2 >> level) continue;
-            const vec a = best[2 * i], b = best[2 * i + 1];
+            const vec a = best[2 * i];
+            const vec b = best[2 * i + 1];
             best[i] = v_better_number(size, how, v_fold(size, level, a, b, 0), v_fold(size, level, a, b, 1));
         }
     }
     return v_elements(size, how, by, best[0]);
 }
 
-/* Writes the best element of each block. Returns 0 if floats that are compared as such have a NaN. */
+/* Writes the best element of each block. Returns 0 if the elements are compared by floating-point instructions and include a NaN. */
 INLINE int store_bests_as(size_t size, comparison how, turn by, const char *row, size_t block, size_t blocks, char *bests) {
     const size_t lanes = VECTOR_BYTES / size;
     vec nans = v_zero();
+
     for (size_t next = 0; next < blocks; next += lanes) {
         const size_t first = st_min(next, blocks - lanes);
         if (NEEDS_PREFETCH) st_fetch_ahead(row + first * block * size, block * VECTOR_BYTES);
@@ -62,7 +68,10 @@ INLINE int store_bests(size_t size, comparison how, const turn *by, const char *
     }
 }
 
-/* The bits of a block's length. The two rankings are about equally long, and a block's reduction costs about as much as its word. */
+/*
+ * Returns log2 of the block length. The blocks must fit a short row. Beyond that, they grow until the two rankings are about equally long,
+ * as long as the winners still fit a short row and the blocks fill a vector. Reducing a block costs about as much as ranking its word.
+ */
 INLINE int block_bits(size_t columns, size_t hi) {
     int bits = LANE_BITS;
     while (columns >> bits > ST_SHORT_COLUMNS ||
@@ -72,27 +81,36 @@ INLINE int block_bits(size_t columns, size_t hi) {
 }
 
 static uint64_t rank_best_blocks(const st_batch *job) {
-    const size_t size = element_size(job->order), hi = job->hi;
+    const size_t size = element_size(job->order);
+    const size_t hi = job->hi;
     const int bits = block_bits(job->columns, hi);
-    const size_t block = (size_t)1 << bits, blocks = job->columns >> bits, rest = job->columns - blocks * block;
+    const size_t block = (size_t)1 << bits;
+    const size_t blocks = job->columns >> bits;
+    const size_t rest = job->columns - blocks * block;
     const lane_window of_blocks = window_of(job->rows, blocks, 0, hi, 1);
     const lane_window of_winners = window_of(job->rows, hi * block + rest, job->lo, hi, job->unsorted);
-    const size_t pitch = st_round_up(st_max(blocks, hi * block + rest) * size, 64);
+    const size_t pitch = st_round_up(st_max(blocks, hi * block + rest) * size, CACHE_LINE);
     const turn by = turn_of(job->order);
     char *const copies = (char *)job->room + st_word_bytes(ST_SHORT_COLUMNS, hi);
+
     comparison how = comparison_of(job->order);
     uint64_t pending = 0;
     lane_rows rows, batch;
     job->history->pause -= (uint16_t)st_min(job->history->pause, job->rows);
     ST_INVARIANT(blocks >= st_max(hi, LANES) && hi * block + rest <= ST_SHORT_COLUMNS);
+
     for (size_t first = 0; first < job->rows; first += LANES) {
         open_lanes(job, first, &rows);
+
+        /* Rank the blocks by their best elements. After a NaN, this row and all later ones are compared as integers (TURNED_FLOATS). */
         batch = (lane_rows){.order = job->order, .count = rows.count, .columns = blocks, .words = job->room};
         for (size_t r = 0; r < rows.count; r++) {
             batch.rows[r] = copies + r * pitch;
             while (!WITH_WIDE_SIZE(size, store_bests, how, &by, rows.rows[r], block, blocks, copies + r * pitch)) how = TURNED_FLOATS;
         }
         uint32_t failed = rank_lanes(&batch, &of_blocks, &job->history->center);
+
+        /* Copy each row's winning blocks, and then the columns after its last block. `winners` has the first column of each. */
         vec winners[ST_MAX_BLOCK_RANKS + 1];
         for (size_t j = 0; j < hi; j++) winners[j] = (vec)((vec_u32)batch.words[j] << bits);
         winners[hi] = v_splat(4, blocks * block);
@@ -107,6 +125,8 @@ static uint64_t rank_best_blocks(const st_batch *job) {
             }
             if (rest > 0) memcpy(to, rows.rows[r] + blocks * block * size, rest * size);
         }
+
+        /* Rank the copies, and convert positions in them to columns of the row. */
         batch.columns = hi * block + rest;
         failed |= rank_lanes(&batch, &of_winners, &job->history->center);
         for (size_t j = 0; j < hi - job->lo; j++) {
@@ -115,6 +135,7 @@ static uint64_t rank_best_blocks(const st_batch *job) {
                 set_word(batch.words, j, r, word_at(winners, at >> bits, r) + (at & ((uint32_t)block - 1)));
             }
         }
+
         if (!finish_lanes(job, first, &batch, failed, &pending)) break;
     }
     return pending;

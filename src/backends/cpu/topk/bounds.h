@@ -17,8 +17,13 @@
 
 #include "cpu/topk/count.h"
 
-/* A block has a best element for each lane of a cache line. */
-enum { LINE = 64, LINE_VECTORS = LINE / VECTOR_BYTES, MIN_GROUPS = 16, PREFETCHED_PIECES = 8 };
+enum {
+    LINE = CACHE_LINE, /* a block keeps a best element for each lane of this many bytes */
+    LINE_VECTORS = LINE / VECTOR_BYTES,
+    MIN_GROUPS = 16,       /* the fewest groups into which the blocks' lanes are merged */
+    PREFETCHED_PIECES = 8, /* the prefetch distance, in pieces of a sample */
+    MAX_CHAINS = 8         /* independent accumulators for a block, enough for four vector pipes */
+};
 
 INLINE uint64_t key_of_turned(size_t size, const st_order *order, const turn *by, uint64_t turned) {
     return st_key_of(order, v_first(size, v_elements(size, TURNED_FLOATS, by, v_splat(size, turned))));
@@ -31,20 +36,26 @@ INLINE void fill_worst(size_t size, char *to, size_t count) {
 INLINE void keep_least(size_t size, char *to, vec v) { v_store(to, v_min(signed_lane(size), v_load(to), v)); }
 
 /*
- * An integer that at least `rank` of the numbers do not exceed, and few more. Their count is a multiple of 64. The search alternates
- * between interpolation, which suits most data, and bisection, which any data yields to. It counts unsigned offsets from the least number.
+ * Returns an integer that at least `rank` of the numbers do not exceed, and few more. Their count is a multiple of 64. The search
+ * alternates between interpolation, which is fast for most data, and bisection, which bounds the worst case. It works on unsigned offsets
+ * from the least number.
  */
 INLINE uint64_t search_bound(size_t size, const char *numbers, size_t count, size_t rank) {
-    vec least = v_load(numbers), greatest = least;
+    vec least = v_load(numbers);
+    vec greatest = least;
     for (size_t at = 0; at < count * size; at += VECTOR_BYTES) {
         least = v_min(signed_lane(size), least, v_load(numbers + at));
         greatest = v_max(signed_lane(size), greatest, v_load(numbers + at));
     }
+
     const uint64_t start = v_least(signed_lane(size), least);
     const size_t enough = st_cpu_enough(rank);
-    uint64_t low = 0, high = (~v_least(signed_lane(size), ~greatest) - start) & (UINT64_MAX >> (64 - 8 * size));
-    size_t below = 0, up_to = count; /* the numbers below `low`, and those up to `high` */
+    uint64_t low = 0;
+    uint64_t high = (~v_least(signed_lane(size), ~greatest) - start) & (UINT64_MAX >> (64 - 8 * size));
+    size_t below = 0;     /* the count of numbers below `low` */
+    size_t up_to = count; /* the count of numbers up to `high` */
     for (int guess = 0; rank > 1 && low < high && up_to > enough; guess++) {
+        /* Odd guesses bisect, and even ones interpolate. */
         uint64_t middle = low + (high - low) / 2;
         if (guess >= 2 && up_to == count && guess % 2 == 0) {
             middle = high - 1; /* nothing has lowered `high`: most numbers may equal it, as in sparse rows */
@@ -53,6 +64,8 @@ INLINE uint64_t search_bound(size_t size, const char *numbers, size_t count, siz
             const uint64_t step = (uint64_t)(share * (double)(high - low));
             middle = step < high - low ? low + step : high - 1;
         }
+
+        /* Count the numbers up to the guess. */
         size_t within = count;
         for (const char *at = numbers; at < numbers + count * size; at += MASK_BITS * size) {
             vmask above[MASK_BITS * 8 / VECTOR_BYTES];
@@ -60,6 +73,7 @@ INLINE uint64_t search_bound(size_t size, const char *numbers, size_t count, siz
                 m_less(signed_lane(size), v_splat(size, start + middle), v_load(at + i * VECTOR_BYTES));
             within -= (size_t)__builtin_popcountll(m_bits_of_64(size, above));
         }
+
         if (within < rank) {
             low = middle + 1;
             below = within;
@@ -68,6 +82,7 @@ INLINE uint64_t search_bound(size_t size, const char *numbers, size_t count, siz
             up_to = within;
         }
     }
+
     return rank == 1 ? start : start + high;
 }
 
@@ -86,9 +101,13 @@ INLINE const char *read_piece(size_t size, const st_row_sample *sample, size_t f
 }
 
 INLINE uint64_t sample_of_size(size_t size, const st_order *order, const st_row_sample *sample, char *least, int *is_crowded) {
-    const size_t pieces = sample->count / ST_SAMPLE_PIECE, step = sample->step, bytes = ST_SAMPLE_PIECE * size;
+    const size_t pieces = sample->count / ST_SAMPLE_PIECE;
+    const size_t step = sample->step;
+    const size_t bytes = ST_SAMPLE_PIECE * size;
     const turn by = turn_of(order);
     _Alignas(VECTOR_BYTES) char buffer[ST_SAMPLE_PIECE * 8 + VECTOR_BYTES];
+
+    /* Deal the sampled pieces out to the groups, each of which keeps its best element. */
     fill_worst(size, least, sample->groups);
     for (size_t first = 0, group = 0; first < pieces; first += step, group = (group + ST_SAMPLE_PIECE) & (sample->groups - 1)) {
         const size_t ahead = first + PREFETCHED_PIECES * step; /* pieces lie too far apart for the hardware's prefetcher */
@@ -101,8 +120,13 @@ INLINE uint64_t sample_of_size(size_t size, const st_order *order, const st_row_
             keep_least(size, least + group * size + at, v_comparable(size, TURNED_FLOATS, &by, v_load(from + at)));
     }
     const uint64_t bound = bound_of_groups(size, least, sample->groups, sample->rank);
-    /* In a shuffled row, the elements up to the bound come from about as many pieces. The search for these ends early there. */
-    size_t missing = (st_min(sample->rank, (pieces - 1) / step + 1) * 3 + 7) / 8;
+
+    /*
+     * Test whether the sample is crowded. In a shuffled row, the `rank` elements up to the bound come from about as many pieces, or from
+     * nearly all if there are fewer pieces. The loop ends as soon as it has seen enough such pieces.
+     */
+    enum { MIN_EIGHTHS = 3, EIGHTHS = 8 }; /* enough is 3/8 of the expected number, rounded up */
+    size_t missing = (st_min(sample->rank, (pieces - 1) / step + 1) * MIN_EIGHTHS + (EIGHTHS - 1)) / EIGHTHS;
     for (size_t first = 0; missing > 0 && first < pieces; first += step) {
         const char *from = read_piece(size, sample, first, buffer);
         vec best = v_splat(size, sign_bit(size) - 1);
@@ -131,46 +155,58 @@ typedef struct block_pass {
 
 /* Sets best[0 .. LINE_VECTORS), and returns whether floats have a NaN. Unless `skips_nan`, `best` is valid only if they have none. */
 INLINE int best_of_block(size_t size, comparison how, int skips_nan, const block_pass *pass, const char *from, int prefetches, vec *best) {
-    const size_t chains = st_min(8, MASK_BITS * size / VECTOR_BYTES); /* independent ones, for four vector pipes */
+    const size_t chains = st_min(MAX_CHAINS, MASK_BITS * size / VECTOR_BYTES);
     vec nans = v_zero();
     UNROLL for (size_t i = 0; i < chains; i++) best[i] = v_worst(size, how, pass->order);
+
     _Pragma("GCC unroll 2") for (const char *end = from + pass->block_bytes; from < end; from += chains * VECTOR_BYTES) {
         KEEP_POINTER(from);
         if (prefetches) st_fetch_ahead(from, chains * VECTOR_BYTES);
-        vec v[8];
+        vec v[MAX_CHAINS];
         UNROLL for (size_t i = 0; i < chains; i++) {
             v[i] = v_comparable(size, how, &pass->by, v_load(from + i * VECTOR_BYTES));
             best[i] = skips_nan ? v_better(size, how, best[i], v[i]) : v_better_number(size, how, best[i], v[i]);
             if (skips_nan && i % 2 == 1) nans = v_mark_nans(float_lane(size), nans, v[i - 1], v[i]);
         }
     }
+
+    /* Merge the chains into one cache line. */
     UNROLL for (size_t i = chains - 1; i >= LINE_VECTORS; i--) best[i - LINE_VECTORS] =
         v_better_number(size, how, best[i - LINE_VECTORS], best[i]);
+
     if (!is_native(how)) return 0;
     UNROLL for (size_t i = 0; i < LINE_VECTORS; i++) if (!skips_nan) nans |= v_is_nan(float_lane(size), best[i]);
     return v_any(nans);
 }
 
 /*
- * Floats are compared as such, with NaN skipped. If NaN ranks first, a block that has one gets the best possible integer in lane 0 to
- * represent it. A lane of only NaN keeps the worst number, so if NaN ranks last, that number is treated as NaN.
+ * Floats are compared by floating-point instructions, with NaN skipped. If NaN ranks first, a block that has one gets the best possible
+ * integer in lane 0 to represent it. A lane of only NaN keeps the worst number, so if NaN ranks last, that number is treated as NaN.
  */
 INLINE void read_blocks_as(size_t size, comparison how, block_pass pass) {
     const vec last = v_splat(size, sign_bit(size) - 1);
     const vec worst_number = v_comparable(size, TURNED_FLOATS, &pass.by, v_worst(size, how, pass.order));
     const size_t stream = st_is_streamed(pass.blocks * pass.block_bytes) ? (pass.blocks + ST_STREAMS - 1) / ST_STREAMS : 1;
-    const int is_nan_first = pass.order->nan_key == 0, prefetches = stream == 1 || PREFETCHES_STREAMS;
+    const int is_nan_first = pass.order->nan_key == 0;
+    const int prefetches = stream == 1 || PREFETCHES_STREAMS;
     int has_nan = 0;
+
     for (size_t first = 0; first < stream; first++) {
         for (size_t b = first; b < pass.blocks; b += stream) {
             const char *from = pass.elements + b * pass.block_bytes;
-            vec best[8];
-            /* After a block with NaN, the next probably has one too. */
+            vec best[MAX_CHAINS];
+
+            /*
+             * If the CPU's maximum propagates NaN, first try the faster loop, which only detects NaN. Skip that attempt after a block with
+             * NaN, because this one probably has NaN too.
+             */
             if (is_native(how) && (!FLOAT_MAX_KEEPS_NAN || has_nan))
                 has_nan = 1;
             else
                 has_nan = best_of_block(size, how, 0, &pass, from, prefetches, best);
             if (is_native(how) && has_nan) has_nan = best_of_block(size, how, 1, &pass, from, prefetches, best);
+
+            /* Store the block's line as turned integers, and merge it into the groups. */
             UNROLL for (size_t i = 0; i < LINE_VECTORS; i++) {
                 vec least = is_native(how) ? v_comparable(size, TURNED_FLOATS, &pass.by, best[i]) : best[i];
                 if (is_native(how) && !is_nan_first) {
@@ -185,6 +221,7 @@ INLINE void read_blocks_as(size_t size, comparison how, block_pass pass) {
     }
 }
 
+/* Lists the blocks whose line has an element up to the bound, and returns their number. */
 INLINE size_t list_blocks(size_t size, const char *lines, size_t blocks, uint64_t bound, uint32_t *list) {
     size_t listed = 0;
     for (size_t b = 0; b < blocks; b++, lines += LINE) {
@@ -197,7 +234,7 @@ INLINE size_t list_blocks(size_t size, const char *lines, size_t blocks, uint64_
 }
 
 static size_t blocks_up_to(const st_order *order, size_t blocks, uint64_t high, uint32_t *list, const uint64_t *room) {
-    /* Turned elements tell zeros and NaNs apart that share a key, so the list goes up to the last with the bound's. */
+    /* Zeros share a key, and so do NaNs, but their turned elements differ. The list therefore goes up to the last one with key `high`. */
     const size_t size = element_size(order);
     st_fold_range range;
     if (!st_order_range(order, 0, high, &range)) return 0;
@@ -206,10 +243,15 @@ static size_t blocks_up_to(const st_order *order, size_t blocks, uint64_t high, 
 
 INLINE uint64_t bound_of_blocks(size_t size, const st_order *order, const char *elements, size_t block, size_t blocks, size_t hi,
                                 char *room) {
-    /* Four groups for each rank bound nearly as well as more. Two let a third more pass, which costs less if the bound is found at once. */
+    /*
+     * Four groups per rank give nearly as tight a bound as more. Two per rank let a third more elements pass, which is cheaper if that
+     * means the fewest groups, because their bound is picked without a search.
+     */
+    enum { GROUPS_PER_RANK = 4 };
     const size_t fewest = st_max(LINE / size, MIN_GROUPS);
     size_t groups = fewest;
-    while (2 * hi > fewest && groups < 4 * hi && 2 * groups <= blocks * (LINE / size)) groups *= 2;
+    while (2 * hi > fewest && groups < GROUPS_PER_RANK * hi && 2 * groups <= blocks * (LINE / size)) groups *= 2;
+
     const block_pass pass = {order, turn_of(order), elements, block * size, blocks, groups * size, room, room + blocks * LINE};
     fill_worst(size, pass.groups, groups);
     if (size == 1 || !has_floats(order)) {
@@ -221,6 +263,7 @@ INLINE uint64_t bound_of_blocks(size_t size, const st_order *order, const char *
     } else {
         read_blocks_as(size, LEAST_FLOATS, pass);
     }
+
     ST_INVARIANT(groups == fewest || groups % MASK_BITS == 0);
     const uint64_t bound =
         groups == fewest ? pick_ranks(size, pass.groups, fewest, hi - 1, hi - 1).low : bound_of_groups(size, pass.groups, groups, hi);

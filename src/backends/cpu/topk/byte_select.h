@@ -22,14 +22,29 @@
 #include "base/sample_offset.h"
 #include "cpu/topk/count.h"
 
-/* Bytes that are made at a time, and that are counted at a time. The bisection ends early at FEW_LEFT elements. */
-enum { BYTE_GROUP = VECTOR_BYTES, COUNTED_BYTES = 4 * VECTOR_BYTES, FEW_LEFT = 16 };
-enum { MIN_SAMPLE = 32, MAX_SAMPLE = 128, MAX_LEFT = 256 };
+enum {
+    BYTE_GROUP = VECTOR_BYTES, /* elements that are mapped to bytes at a time */
+    GROUP_PARTS = 4,           /* the vectors of 4-byte lanes that those take */
+    COUNTED_VECTORS = 4,       /* vectors of bytes that are counted at a time */
+    COUNTED_BYTES = COUNTED_VECTORS * VECTOR_BYTES,
+    FEW_LEFT = 16, /* the bisection ends early if at most this many elements remain */
+    MAX_LEFT = 256 /* the most remaining elements that are compared with each other */
+};
 
-/* The bytes that the sample's range takes. The others serve if the rank is just outside of it. */
+enum {
+    MIN_SAMPLE = 32, /* elements */
+    MAX_SAMPLE = 128,
+    SAMPLE_GROWTH = 16 /* between those, the sample doubles while the row has at least this many times the square of its size */
+};
+
+/* The sample's range is mapped to this many of the 256 bytes. The others serve if the rank is just outside of it. */
 enum { RANGE_BYTES = 200 };
 
-/* A float's low bits count integers from here on, so no conversion instruction is needed. */
+/* The sample's range must be between these widths, so that its scale is a finite, nonzero float. */
+static const double MIN_RANGE_WIDTH = 1e-30;
+static const double MAX_RANGE_WIDTH = 1e30;
+
+/* Adding this to a small float leaves the rounded integer in the low bits, so no conversion instruction is needed. */
 static const float ROUNDING_BIAS = 0x1.8p23F;
 
 typedef struct byte_map {
@@ -46,17 +61,18 @@ typedef struct byte_map {
 /* Digits from 0 to 255, in the lanes of the keys. */
 INLINE vec key_digits(size_t size, int is_float, const key_map *keys, byte_map map, const char *from) {
     const size_t lane = key_size(size);
-    const vec first = v_splat(lane, map.first), key = v_keys(size, is_float, keys, v_load_elements(size, from));
+    const vec first = v_splat(lane, map.first);
+    const vec key = v_keys(size, is_float, keys, v_load_elements(size, from));
     const vec distance = v_sub(lane, v_min(signed_lane(lane), v_max(signed_lane(lane), key, first), v_splat(lane, map.last)), first);
     return lane == 4 ? (vec)((vec_u32)distance >> map.shift) : (vec)((vec_u64)distance >> map.shift);
 }
 
 INLINE vec bytes_of_keys(size_t size, int is_float, const key_map *keys, byte_map map, const char *from) {
-    vec lanes[4];
-    UNROLL for (size_t i = 0; i < 4; i++, from += LANES * size) {
+    vec lanes[GROUP_PARTS];
+    UNROLL for (size_t i = 0; i < GROUP_PARTS; i++, from += LANES * size) {
         lanes[i] = key_digits(size, is_float, keys, map, from);
         if (size == 8) lanes[i] = v_halves(lanes[i], key_digits(size, is_float, keys, map, from + VECTOR_BYTES), 0);
-        lanes[i] = v_sub(4, lanes[i], v_splat(4, 128));
+        lanes[i] = v_sub(4, lanes[i], v_splat(4, -INT8_MIN)); /* bytes are signed */
     }
     return v_saturate_to_bytes(lanes);
 }
@@ -64,11 +80,12 @@ INLINE vec bytes_of_keys(size_t size, int is_float, const key_map *keys, byte_ma
 INLINE int is_mapped_by_keys(size_t size, const st_order *order) { return !ST_SAVES_CODE && (size < 4 || !has_floats(order)); }
 
 INLINE vec bytes_of(size_t size, byte_map map, const char *from) {
-    vec lanes[4];
-    UNROLL for (size_t i = 0; i < 4; i++, from += LANES * size) {
+    vec lanes[GROUP_PARTS];
+    UNROLL for (size_t i = 0; i < GROUP_PARTS; i++, from += LANES * size) {
         vec_f32 scaled = (vec_f32)v_load(from) * map.scale + (ROUNDING_BIAS - (float)map.center * map.scale);
         if (size == 8) {
-            const vec front = (vec)((vec_f64)v_load(from) - map.center), back = (vec)((vec_f64)v_load(from + VECTOR_BYTES) - map.center);
+            const vec front = (vec)((vec_f64)v_load(from) - map.center);
+            const vec back = (vec)((vec_f64)v_load(from + VECTOR_BYTES) - map.center);
             scaled = (vec_f32)v_round_to_floats(front, back) * map.scale + ROUNDING_BIAS;
         }
         lanes[i] = v_sub(4, v_rough_best_float(1, v_zero(), (vec)scaled), (vec)((vec_f32){0} + ROUNDING_BIAS));
@@ -76,9 +93,10 @@ INLINE vec bytes_of(size_t size, byte_map map, const char *from) {
     return v_saturate_to_bytes(lanes);
 }
 
-/* Pads them with the greatest byte, to a multiple of COUNTED_BYTES. */
+/* Maps the row to bytes, and pads these with the greatest byte to a multiple of COUNTED_BYTES. */
 INLINE void store_bytes(size_t size, int is_float, const st_order *order, byte_map map, const char *row, size_t count, char *bytes) {
     const key_map keys = key_map_of(size, order, 1);
+
     for (size_t next = 0; next < count; next += BYTE_GROUP) {
         const size_t at = st_min(next, count - BYTE_GROUP);
         if (!is_float)
@@ -88,20 +106,22 @@ INLINE void store_bytes(size_t size, int is_float, const st_order *order, byte_m
         else
             v_store(bytes + at, bytes_of(size, map, row + at * size));
     }
+
     UNROLL for (size_t at = 0; at < COUNTED_BYTES; at += VECTOR_BYTES) v_store(bytes + count + at, v_splat(1, INT8_MAX));
 }
 
-/* Prefetches `lines` cache lines for each COUNTED_BYTES, from *ahead on. */
+/* Returns the number of bytes below the bound. Meanwhile prefetches `lines` cache lines for each COUNTED_BYTES, from *ahead on. */
 INLINE size_t count_bytes_below(const char *bytes, size_t count, int bound, uintptr_t *ahead, size_t lines) {
-    enum { MAX_RUN = UINT8_MAX / 4 * COUNTED_BYTES };
+    enum { MAX_RUN = UINT8_MAX / COUNTED_VECTORS * COUNTED_BYTES }; /* the most bytes before an 8-bit count could overflow */
     const vec bounds = v_splat(1, (uint64_t)bound);
     size_t below = 0;
+
     for (size_t start = 0; start < count; start += MAX_RUN) {
         vec counts[2] = {0};
         for (const char *at = bytes + start, *end = bytes + st_min(start + MAX_RUN, count); at < end; at += COUNTED_BYTES) {
-            UNROLL for (size_t i = 0; i < 4; i++) counts[i % 2] =
+            UNROLL for (size_t i = 0; i < COUNTED_VECTORS; i++) counts[i % 2] =
                 m_count(1, counts[i % 2], m_less(ST_I8, v_load(at + i * VECTOR_BYTES), bounds));
-            UNROLL for (size_t i = 0; i < lines; i++, *ahead += 64) __builtin_prefetch((const void *)*ahead, 0, 2);
+            UNROLL for (size_t i = 0; i < lines; i++, *ahead += CACHE_LINE) __builtin_prefetch((const void *)*ahead, 0, 2);
         }
         below += v_sum_bytes((vec)((vec_u8)counts[0] + (vec_u8)counts[1]));
     }
@@ -112,7 +132,7 @@ INLINE size_t count_bytes_below(const char *bytes, size_t count, int bound, uint
 INLINE void store_signed_keys(size_t size, const st_order *order, char *elements, size_t count) {
     const key_map map = key_map_of(size, order, 1);
     const size_t lane = key_size(size);
-    for (size_t at = st_round_up(count, 64 / lane); at > 0;) { /* backward, as keys may be wider */
+    for (size_t at = st_round_up(count, CACHE_LINE / lane); at > 0;) { /* backward, as keys may be wider */
         at -= VECTOR_BYTES / lane;
         const vec keys = v_keys(size, ST_SAVES_CODE || has_floats(order), &map, v_load_elements(size, elements + at * size));
         const vec is_valid = v_less(signed_lane(lane), v_lane_numbers(lane), v_splat(lane, count - at));
@@ -134,54 +154,84 @@ INLINE size_t count_equal(size_t size, const char *keys, size_t count, uint64_t 
 
 /* Maps a range of unsigned keys, widened on both sides in case the rank is just outside of it. */
 INLINE void map_keys(size_t size, uint64_t low, uint64_t high, byte_map *map) {
-    const uint64_t sign = sign_bit(key_size(size)), greatest = sign | (sign - 1);
-    const uint64_t slack = (high - low) / 4 + ((uint64_t)4 << spare_bits(size));
+    enum {
+        SLACK_PART = 4, /* each side is widened by 1 / this of the range, */
+        MIN_SLACK = 4   /* plus this many keys */
+    };
+    const uint64_t sign = sign_bit(key_size(size));
+    const uint64_t greatest = sign | (sign - 1);
+    const uint64_t slack = (high - low) / SLACK_PART + ((uint64_t)MIN_SLACK << spare_bits(size));
     const uint64_t start = low > slack ? low - slack : 0;
     const uint64_t end = greatest - high > slack ? high + slack : greatest;
+
     map->first = start ^ sign;
     map->last = end ^ sign;
-    map->shift = 56 - __builtin_clzll((end - start) | 128);
+    map->shift = 64 - 8 - __builtin_clzll((end - start) | sign_bit(1)); /* the smallest shift that leaves 8 bits of the width */
     ST_INVARIANT(low <= high && (end - start) >> map->shift <= UINT8_MAX);
 }
 
-/* Sets the map to two deviations of the rank on either side, in a sample. Returns 0 for floats that are equal or not finite. */
+/*
+ * Sets the map to a range from a sample: two standard deviations on either side of the rank. Returns 0 for floats if that range is too
+ * narrow, too wide or not finite.
+ */
 INLINE int guess_map(size_t size, const st_order *order, const char *row, size_t count, size_t rank, byte_map *map) {
+    enum { TIED_PART = 3 }; /* a key counts as tied if over 1 / this of the sample has it */
+
+    /* Draw one element from each of several equal parts of the row. */
     _Alignas(VECTOR_BYTES) char sample[MAX_SAMPLE * 8];
     int bits = __builtin_ctz(MIN_SAMPLE);
-    while (1U << bits < MAX_SAMPLE && count >> 2 * bits >= 16) bits++;
-    const size_t drawn = (size_t)1 << bits, part = count >> bits;
+    while (1U << bits < MAX_SAMPLE && count >> 2 * bits >= SAMPLE_GROWTH) bits++;
+    const size_t drawn = (size_t)1 << bits;
+    const size_t part = count >> bits;
     uint64_t state = 0;
     _Pragma("GCC unroll 4") for (size_t i = 0; i < drawn; i++) {
         memcpy(sample + i * size, row + (i * part + st_sample_offset(&state, part)) * size, size);
         KEEP_SCALAR;
     }
     store_signed_keys(size, order, sample, drawn);
-    const float fraction = (float)rank / (float)count, center = fraction * (float)drawn;
-    const size_t margin = (size_t)(2 * sqrtf(center * (1 - fraction))) + 1, middle = st_min((size_t)center, drawn - 1);
+
+    /* Pick the keys at both ends of the margin around the rank's expected position. */
+    const float fraction = (float)rank / (float)count;
+    const float center = fraction * (float)drawn;
+    const size_t margin = (size_t)(2 * sqrtf(center * (1 - fraction))) + 1;
+    const size_t middle = st_min((size_t)center, drawn - 1);
     const size_t lane = key_size(size);
     const rank_pair keys = pick_ranks(lane, sample, drawn, middle - st_min(margin, middle), st_min(middle + margin, drawn - 1));
-    const size_t low_ties = count_equal(lane, sample, drawn, keys.low), high_ties = count_equal(lane, sample, drawn, keys.high);
-    const uint64_t low = keys.low ^ sign_bit(lane), high = keys.high ^ sign_bit(lane), commoner = low_ties > high_ties ? low : high;
-    *map = (byte_map){.has_ties = st_max(low_ties, high_ties) > drawn / 3, .tied_key = commoner >> spare_bits(size)};
+
+    /* Note whether one of the two is frequent. */
+    const size_t low_ties = count_equal(lane, sample, drawn, keys.low);
+    const size_t high_ties = count_equal(lane, sample, drawn, keys.high);
+    const uint64_t low = keys.low ^ sign_bit(lane);
+    const uint64_t high = keys.high ^ sign_bit(lane);
+    const uint64_t commoner = low_ties > high_ties ? low : high;
+    *map = (byte_map){.has_ties = st_max(low_ties, high_ties) > drawn / TIED_PART, .tied_key = commoner >> spare_bits(size)};
+
     if (is_mapped_by_keys(size, order)) {
         map_keys(size, low, high, map);
         return 1;
     }
-    const double first = number_of_key(size, order, keys.low), last = number_of_key(size, order, keys.high), width = last - first;
-    if (!(fabs(width) > 1e-30 && fabs(width) < 1e30)) return 0;
+
+    const double first = number_of_key(size, order, keys.low);
+    const double last = number_of_key(size, order, keys.high);
+    const double width = last - first;
+    if (!(fabs(width) > MIN_RANGE_WIDTH && fabs(width) < MAX_RANGE_WIDTH)) return 0;
     map->center = first + width / 2;
     map->scale = RANGE_BYTES / (float)width;
     return 1;
 }
 
-/* The column of the rank if it has this key, else SIZE_MAX. */
+/* Returns the column of the rank if its element has this key, or else SIZE_MAX. */
 NOT_INLINE size_t rank_among_ties(const st_collection *job, uint64_t key, size_t rank) {
-    const size_t size = element_size(job->order), below = key == 0 ? 0 : count_keys(job->order, job->elements, 1, job->count, 0, key - 1);
+    const size_t size = element_size(job->order);
+    const size_t below = key == 0 ? 0 : count_keys(job->order, job->elements, 1, job->count, 0, key - 1);
     st_hit_test test;
     if (rank < below || !st_hit_test_of(job->order, key, key, &test)) return SIZE_MAX;
+
     size_t skipped = rank - below;
     /* From the far end, the last copy ranks first. If there are too few, this wraps around, and the loop finds nothing. */
     if (job->mask != 0) skipped = count_keys(job->order, job->elements, 1, job->count, key, key) - 1 - skipped;
+
+    /* Scan for the copies of the key, and skip those that rank earlier. */
     for (size_t first = 0; first < job->count; first += CHUNK) {
         const size_t count = st_min(CHUNK, job->count - first);
         uint64_t masks[CHUNK_MASKS];
@@ -199,16 +249,21 @@ NOT_INLINE size_t rank_among_ties(const st_collection *job, uint64_t key, size_t
     return SIZE_MAX;
 }
 
-/* The column of a rank among the elements at some columns, in ascending order. */
+/* Returns the column that has a rank among the elements at `columns`, which ascend. Returns SIZE_MAX if its key is that of the padding. */
 INLINE size_t pick_column(size_t size, const st_collection *job, const uint32_t *columns, size_t count, size_t rank) {
-    _Alignas(VECTOR_BYTES) char keys[MAX_LEFT * 8 + 64];
-    v_store(keys + count * size + 64 - VECTOR_BYTES, v_zero());
+    _Alignas(VECTOR_BYTES) char keys[MAX_LEFT * 8 + CACHE_LINE];
+    v_store(keys + count * size + CACHE_LINE - VECTOR_BYTES, v_zero());
     gather_of_size(size, job->elements, 1, columns, count, keys);
     store_signed_keys(size, job->order, keys, count);
-    size = key_size(size);                                                      /* from here on there are only keys */
-    const uint64_t first = load_lane(size, keys), padding = sign_bit(size) - 1; /* which is also the key of a NaN that ranks last */
+    size = key_size(size); /* from here on there are only keys */
+
+    /* Many remaining elements are often all equal, and then their columns decide. */
+    const uint64_t first = load_lane(size, keys);
+    const uint64_t padding = sign_bit(size) - 1; /* which is also the key of a NaN that ranks last */
     const int are_equal = count > FEW_LEFT && first != padding && count_equal(size, keys, count, first) == count;
     if (are_equal) return columns[job->mask == 0 ? rank : count - 1 - rank];
+
+    /* Find the rank's key, count the keys below it, and list its copies. */
     const vec key = v_splat(size, pick_ranks(size, keys, count, rank, rank).low);
     uint32_t ties[MAX_LEFT + LANES];
     vec below = v_zero();
@@ -220,6 +275,8 @@ INLINE size_t pick_column(size_t size, const st_collection *job, const uint32_t 
         v_store(ties + tied, v_add(4, v_splat(4, at), v_set_lanes(bits)));
         tied += (size_t)__builtin_popcount(bits);
     }
+
+    /* Copies rank by column, in reverse if the row is ranked from its far end. */
     rank -= v_sum(size, below);
     ST_INVARIANT(rank < tied);
     const size_t at = ties[job->mask == 0 ? rank : tied - 1 - rank];
@@ -229,34 +286,46 @@ INLINE size_t pick_column(size_t size, const st_collection *job, const uint32_t 
 INLINE size_t rank_by_bytes_of_size(size_t size, const st_collection *job, size_t rank, const void *next, char *bytes) {
     /* NaN gets the least byte. If it ranks last, the bytes descend with the rank. */
     const int is_reversed = !is_mapped_by_keys(size, job->order) && job->order->nan_key != 0;
-    const size_t count = job->count, wanted = is_reversed ? count - 1 - rank : rank;
+    const size_t count = job->count;
+    const size_t wanted = is_reversed ? count - 1 - rank : rank;
+
     byte_map map;
     const int has_map = guess_map(size, job->order, job->elements, count, rank, &map);
+
     /* A value that common near the rank probably has it, and then no bytes are needed. */
     size_t tied = map.has_ties ? rank_among_ties(job, map.tied_key, rank) : SIZE_MAX;
     if (tied != SIZE_MAX || !has_map) return tied;
+
     if (is_reversed) map.scale = -map.scale;
     if (ST_SAVES_CODE || (size > 1 && has_floats(job->order))) /* two loops, whose constants then stay in registers */
         store_bytes(size, 1, job->order, map, job->elements, count, bytes);
     else
         store_bytes(size, 0, job->order, map, job->elements, count, bytes);
+
+    /* Bisect the bytes. The rank's byte is in [first, first + span), and the elements with those bytes have the ranks [below, up_to). */
     uintptr_t ahead = next != NULL ? (uintptr_t)next : (uintptr_t)job->elements;
-    int first = INT8_MIN, span = 1 << 8;
-    size_t below = 0, up_to = count;
+    int first = INT8_MIN;
+    int span = 1 << 8;
+    size_t below = 0;
+    size_t up_to = count;
     while (span > 1 && up_to - below > FEW_LEFT) {
         span /= 2;
-        const size_t counted = count_bytes_below(bytes, count, first + span, &ahead, st_max(size * VECTOR_BYTES / 128, 1));
+        /* Each pass also prefetches at least an eighth of the next row. */
+        const size_t counted = count_bytes_below(bytes, count, first + span, &ahead, st_max(size * VECTOR_BYTES / (2 * CACHE_LINE), 1));
         const size_t is_above = -(size_t)(counted <= wanted); /* a branch would be mispredicted half of the time */
         first += span & (int)is_above;
         below += (counted - below) & is_above;
         up_to -= (up_to - counted) & ~is_above;
     }
+
     if (up_to - below > MAX_LEFT / 2) { /* so many with one byte are probably equal */
         ST_INVARIANT(span == 1);
         const size_t column = (size_t)((const char *)memchr(bytes, first, count) - bytes);
         tied = rank_among_ties(job, st_key_of(job->order, load_lane(size, element_at(size, job->elements, 1, column))), rank);
     }
     if (tied != SIZE_MAX || up_to - below > MAX_LEFT) return tied;
+
+    /* List the remaining elements, and compare them with each other. */
     uint32_t columns[MAX_LEFT + LIST_SLACK];
     const st_hit_test test = {.start = (uint8_t)first, .width = (uint64_t)span - 1};
     const size_t found = find_columns(1, &test, bytes, count, up_to - below, MAX_LEFT, columns);

@@ -26,10 +26,13 @@ typedef struct st_key_ranges {
     size_t held[ST_MAX_KEY_RANGES]; /* the entries that were distributed to each range, from its start on; or 0 */
 } st_key_ranges;
 
-/* The ranges that may each read the whole row. */
-static inline size_t st_key_ranges_affordable(size_t length, size_t k) { return st_max(k / (length / 8 + 1) + 1, 2); }
+/* Returns how many ranges can afford to read the whole row each: at least 2, and one more for each eighth of the row that is wanted. */
+static inline size_t st_key_ranges_affordable(size_t length, size_t k) {
+    enum { ROW_PARTS = 8 };
+    return st_max(k / (length / ROW_PARTS + 1) + 1, 2);
+}
 
-/* The ranges for the first k ranks. Returns 0 if split.h's search is faster, unless many keys tie. */
+/* Returns the number of ranges for the first k ranks, or 0 if split.h's search is faster unless many keys tie. */
 int st_key_ranges_count(int wide, size_t length, size_t k, int workers);
 
 /* Scratch bytes for the first k ranks, a multiple of 64. Returns 0 if they would be too many. */

@@ -12,6 +12,8 @@
 #include "cpu/vector/lanes.h"
 #include "rank/element_bits.h"
 
+enum { CACHE_LINE = 64 }; /* bytes */
+
 /* Calls an inline function with a constant size as its first argument. */
 #define WITH_WIDE_SIZE(size, function, ...) ((size) == 4 ? function(4, __VA_ARGS__) : function(8, __VA_ARGS__))
 #define WITH_NARROW_SIZE(size, function, ...) ((size) == 1 ? function(1, __VA_ARGS__) : function(2, __VA_ARGS__))

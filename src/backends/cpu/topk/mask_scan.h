@@ -17,16 +17,21 @@
 #include "cpu/hits.h"
 #include "cpu/topk/keys.h"
 
-/* A span of up to SPAN_MASKS masks is scanned at once. Their columns are listed a chunk at a time. */
-enum { MASK_BITS = 64, SPAN_MASKS = 1024, SPAN = SPAN_MASKS * MASK_BITS, CHUNK_MASKS = 64, CHUNK = CHUNK_MASKS * MASK_BITS };
+enum {
+    MASK_BITS = 64,                 /* the elements of one mask */
+    SPAN_MASKS = 1024,              /* the most masks that are scanned at once, which is called a span */
+    SPAN = SPAN_MASKS * MASK_BITS,  /* the elements of a span */
+    CHUNK_MASKS = 64,               /* the masks whose columns are listed at a time, which is called a chunk */
+    CHUNK = CHUNK_MASKS * MASK_BITS /* the elements of a chunk */
+};
 
 /* Intel reads streams a tenth faster with prefetches, and Zen 3 slower. */
 enum { PREFETCHES_STREAMS = VECTOR_BYTES == 64 };
 
-/* A list may take so many more columns than its capacity. */
+/* Listing may write this many columns beyond a list's capacity. */
 enum { LIST_SLACK = MASK_BITS + LANES };
 
-/* The elements that pass, or those that fail where that takes fewer instructions. */
+/* Returns the lanes that pass the test, or those that fail it if that takes fewer instructions (see is_negated in scan_as). */
 INLINE vmask test_lanes(size_t size, st_comparison comparison_used, const st_hit_test *test, vec v) {
     const vec number = v_splat(size, test->number);
     switch (comparison_used) {
@@ -36,6 +41,7 @@ INLINE vmask test_lanes(size_t size, st_comparison comparison_used, const st_hit
         case ST_COMPARE_NOT_BELOW: return m_less(float_lane(size), v, number);
         default: break;
     }
+
     /* The comparison is signed. Flipping the top bit of the start flips that of every difference. */
     const vec offsets = v_sub(size, v_folded(size, test->negative_fill, v), v_splat(size, test->start ^ sign_bit(size)));
     return m_less(signed_lane(size), v_splat(size, test->width ^ sign_bit(size)), offsets);
@@ -51,9 +57,11 @@ typedef struct scan_job {
 INLINE uint64_t scan_as(size_t size, st_comparison comparison_used, st_hit_test test, scan_job job, uint64_t *masks) {
     const int is_negated = comparison_used != ST_COMPARE_AT_MOST && comparison_used != ST_COMPARE_AT_LEAST;
     const size_t bytes = MASK_BITS * size;
+
     /* Each round takes one mask from every stream, or else all masks of one block. */
     const size_t step = job.numbers == NULL && st_is_streamed(job.count * bytes) ? (job.count + ST_STREAMS - 1) / ST_STREAMS : 1;
     const int prefetches = NEEDS_PREFETCH && job.numbers == NULL && (step == 1 || PREFETCHES_STREAMS);
+
     uint64_t any = 0;
     for (size_t round = 0; round < st_max(step, job.blocks); round++) {
         const char *at = job.elements + (job.numbers == NULL ? round : job.numbers[round] * job.count) * bytes;
@@ -79,6 +87,7 @@ INLINE uint64_t scan_of_size(size_t size, const st_hit_test *test, const scan_jo
         case ST_COMPARE_NOT_BELOW: return scan_as(size, ST_COMPARE_NOT_BELOW, *test, *job, masks);
         default: break;
     }
+
     if (size > 1 && test->negative_fill != 0) return scan_as(size, ST_COMPARE_RANGE, *test, *job, masks);
     return scan_as(size, ST_COMPARE_RANGE, (st_hit_test){.start = test->start, .width = test->width}, *job, masks); /* integers */
 }
@@ -99,9 +108,12 @@ INLINE size_t masks_for(size_t count) { return (count + MASK_BITS - 1) / MASK_BI
 
 /* Writes the masks of `count` elements, and returns whether there is a hit. The 64 elements before the end must be readable. */
 INLINE int scan(size_t size, const st_hit_test *test, const char *from, size_t count, uint64_t *masks) {
-    const size_t whole = count / MASK_BITS, rest = count % MASK_BITS;
+    const size_t whole = count / MASK_BITS;
+    const size_t rest = count % MASK_BITS;
     const uint64_t any = scan_masks(size, test, &(scan_job){from, whole, 1, NULL}, masks);
     if (rest == 0) return any != 0;
+
+    /* The last mask is scanned from the 64 elements before the end, and the bits that overlap the previous mask are shifted out. */
     masks[whole] =
         scan_masks(size, test, &(scan_job){from + count * size - MASK_BITS * size, 1, 1, NULL}, masks + whole) >> (MASK_BITS - rest);
     return (any | masks[whole]) != 0;
@@ -143,9 +155,12 @@ INLINE uint64_t nonzero_masks(const uint64_t *masks, size_t count) {
         _Pragma("GCC unroll 4") while (count-- > 0) bits = 2 * bits + (masks[count] != 0);
         return bits;
     }
+
+    /* A whole chunk is tested with SIMD: OR the two halves of each mask, and compare the result with 0 as an unsigned integer. */
     vmask lanes[CHUNK_MASKS / LANES];
     UNROLL for (int i = 0; i < CHUNK_MASKS / LANES; i++) {
-        const vec front = v_load(masks + i * LANES), back = v_load(masks + i * LANES + LANES / 2);
+        const vec front = v_load(masks + i * LANES);
+        const vec back = v_load(masks + i * LANES + LANES / 2);
         lanes[i] = m_less(ST_I32, v_splat(4, sign_bit(4)), (v_halves(front, back, 0) | v_halves(front, back, 1)) ^ v_splat(4, sign_bit(4)));
     }
     return m_bits_of_64(4, lanes);
@@ -156,15 +171,22 @@ INLINE uint64_t nonzero_masks(const uint64_t *masks, size_t count) {
  * `expected` is about how many there are in 64 masks, and affects only the speed.
  */
 NOT_INLINE size_t list_columns(const uint64_t *masks, size_t count, uint32_t first, size_t expected, size_t capacity, uint32_t *columns) {
-    enum { FEW = CHUNK_MASKS / 2, MANY = 32 / LANES * CHUNK_MASKS };
+    enum {
+        FEW = CHUNK_MASKS / 2,           /* with fewer hits, most masks are zero, and only the others are visited */
+        MANY = 32 / LANES * CHUNK_MASKS, /* from this many hits on, columns are listed a vector at a time */
+        FEW_GROUP = 2,                   /* the group of list_sparse with fewer than FEW hits */
+        SOME_GROUP = 4                   /* and with more */
+    };
+
     uint32_t *end = columns;
     if (expected < FEW) {
         for (uint64_t left = nonzero_masks(masks, count); left != 0 && end <= columns + capacity; left &= left - 1) {
             const uint32_t i = (uint32_t)__builtin_ctzll(left);
-            end = list_sparse(masks[i], first + i * MASK_BITS, 2, end);
+            end = list_sparse(masks[i], first + i * MASK_BITS, FEW_GROUP, end);
         }
     } else if (expected < MANY) {
-        for (uint32_t i = 0; i < count && end <= columns + capacity; i++) end = list_sparse(masks[i], first + i * MASK_BITS, 4, end);
+        for (uint32_t i = 0; i < count && end <= columns + capacity; i++)
+            end = list_sparse(masks[i], first + i * MASK_BITS, SOME_GROUP, end);
     } else {
         for (uint32_t i = 0; i < count && end <= columns + capacity; i++) end = list_dense(masks[i], first + i * MASK_BITS, end);
     }
@@ -176,6 +198,7 @@ INLINE size_t find_columns(size_t size, const st_hit_test *test, const char *row
                            uint32_t *columns) {
     const size_t density = (size_t)((float)expected * (float)CHUNK / (float)count);
     uint64_t masks[CHUNK_MASKS];
+
     size_t found = 0;
     for (size_t at = 0; at < count && found <= capacity; at += CHUNK) {
         const size_t some = st_min(CHUNK, count - at);

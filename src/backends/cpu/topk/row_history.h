@@ -28,16 +28,17 @@ typedef enum st_switch_cause {
 /* Zeroed at the start of a call. */
 struct st_row_history {
     st_row_pattern pattern;
-    int is_over_budget; /* whether a row was, so that the following ones start in `lanes` */
+    int is_over_budget; /* whether a row exceeded its kernel's budget, so that the following ones start in the `lanes` kernel */
     uint64_t key;       /* of the k-th element of the last row */
     size_t column;      /* and its column */
     uint32_t pause;     /* rows to go before the next guess */
     uint16_t failures;
-    uint16_t has_repeated; /* whether the row before the last had `key` too */
-    uint16_t has_missed_bytes,
-        byte_pause; /* for one_rank.c: whether bytes did not suit the last row, and rows until they are tried again */
+    uint16_t has_repeated;     /* whether the row before the last had `key` too */
+    uint16_t has_missed_bytes; /* for one_rank.c: whether the search by bytes did not suit the last row */
+    uint16_t byte_pause;       /* rows to go before that search is tried again */
     st_batch_history batch;
-    /* For traces: the rows that switched, and the first with the last of the causes above. */
+
+    /* For traces: the number of rows that switched, the highest st_switch_cause among them, and the first row with that cause. */
     int64_t switched_rows;
     st_switch_cause cause;
     const void *elements;

@@ -29,22 +29,31 @@ INLINE int64_t signed_at(size_t size, const char *keys, size_t i) {
 INLINE size_t count_below(size_t size, int is_float, const key_map *map, const char *elements, size_t count, int64_t bound) {
     const size_t step = VECTOR_BYTES / size;
     const vec bounds = v_splat(size, (uint64_t)bound);
+
     vec below = v_zero();
     size_t at = 0;
     for (; at + step < count; at += step)
         below = v_sub(size, below, v_less(signed_lane(size), v_keys(size, is_float, map, v_load(elements + at * size)), bounds));
+
     const vec keys = v_keys(size, is_float, map, v_load(elements + last_vector(count, step) * size));
     return v_sum(size, v_sub(size, below, v_less(signed_lane(size), keys, bounds) & last_lanes(size, count, at)));
 }
 
 /* Sorts row r's first `hi` words by exact keys. Returns 0 if that takes too long, or if an element that was dropped ranks before them. */
 INLINE int settle_row_as(size_t size, int is_float, lane_rows *batch, size_t r, size_t hi, int ties_with_dropped) {
+    enum {
+        FREE_MOVES = 8,    /* the insertion sort gives up after this many moves, */
+        RANKS_PER_MOVE = 4 /* plus one for each this many ranks */
+    };
     const size_t step = VECTOR_BYTES / size;
     const uint32_t mask = column_mask(batch->columns);
-    const key_map map = key_map_of(size, batch->order, 1), plain = {.flip = v_zero()};
+    const key_map map = key_map_of(size, batch->order, 1);
+    const key_map plain = {.flip = v_zero()};
     const char *const row = batch->rows[r];
     vec *const words = batch->words;
     char *const keys = (char *)(words + hi + 1); /* the networks' other words are no longer needed */
+
+    /* Gather the elements that the words stand for, convert them to keys, and append the greatest key as a sentinel. */
     v_store(keys + (hi - 1) / step * VECTOR_BYTES, v_zero());
     _Pragma("GCC unroll 4") for (size_t j = 0; j < hi; j++) {
         memcpy(keys + j * size, row + (word_at(words, j, r) & mask) * size, size);
@@ -52,12 +61,15 @@ INLINE int settle_row_as(size_t size, int is_float, lane_rows *batch, size_t r, 
     }
     for (size_t j = 0; j < hi; j += step) v_store(keys + j * size, v_keys(size, is_float, &map, v_load(keys + j * size)));
     v_store(keys + hi * size, v_splat(size, sign_bit(size) - 1));
+
+    /* An insertion sort, which skips each vector of keys that is already in order. */
     size_t moves = 0;
     for (size_t first = 0; first + 1 < hi; first += step) {
         if (!v_any(v_less(signed_lane(size), v_load(keys + (first + 1) * size), v_load(keys + first * size)))) continue;
         for (size_t j = first + 1; j < hi && j <= first + step; j++) {
             const int64_t key = signed_at(size, keys, j);
             if (signed_at(size, keys, j - 1) <= key) continue;
+
             const uint32_t word = word_at(words, j, r);
             size_t at = j;
             for (; at > 0 && signed_at(size, keys, at - 1) > key; at--, moves++) {
@@ -66,10 +78,11 @@ INLINE int settle_row_as(size_t size, int is_float, lane_rows *batch, size_t r, 
             }
             st_store_bits(size, (uint64_t)key, keys + at * size);
             set_word(words, at, r, word);
-            if (moves > 8 + hi / 4) return 0;
+            if (moves > FREE_MOVES + hi / RANKS_PER_MOVE) return 0;
             batch->reordered |= 1U << r;
         }
     }
+
     /* Of the elements that equal the last one, the networks have found the first. */
     const int64_t last = signed_at(size, keys, hi - 1);
     return !ties_with_dropped ||
@@ -87,14 +100,17 @@ INLINE uint32_t tied_lanes(vec difference, uint32_t mask) {
     return v_lane_bits(4, v_same_bits(4, difference & v_splat(4, ~mask), v_zero()));
 }
 
+/* Whether a set of rows has more than one, and more than a quarter of the batch. */
 INLINE int are_many(uint32_t rows, const lane_rows *batch) { return (size_t)__builtin_popcount(rows) > st_max(batch->count / 4, 1); }
 
 /* The lanes in which two neighboring words tie, from word `first` to word `last`, unless they stand for zero, an infinity or NaN. */
 INLINE uint32_t ordinary_ties(const vec *words, size_t first, size_t last, uint32_t mask) {
+    enum { INFINITY_BITS = 0x7f800000 }; /* of a float32 */
     vec ties = v_zero();
     for (size_t j = first; j < last; j++) {
-        const vec key = words[j] & v_splat(4, ~mask), magnitude = v_with_sign(key, key);
-        const vec is_ordinary = v_less(ST_I32, v_zero(), magnitude) & v_less(ST_I32, magnitude, v_splat(4, 0x7f800000));
+        const vec key = words[j] & v_splat(4, ~mask);
+        const vec magnitude = v_with_sign(key, key);
+        const vec is_ordinary = v_less(ST_I32, v_zero(), magnitude) & v_less(ST_I32, magnitude, v_splat(4, INFINITY_BITS));
         ties |= is_ordinary & v_same_bits(4, key, words[j + 1] & v_splat(4, ~mask));
     }
     return v_lane_bits(4, ties);
@@ -102,17 +118,25 @@ INLINE uint32_t ordinary_ties(const vec *words, size_t first, size_t last, uint3
 
 /* Checks the rows whose words tie. `is_set`: whether the order within the first `hi` does not matter. Returns the rows that have failed. */
 static uint32_t settle_ties(lane_rows *batch, size_t hi, int is_set) {
-    const uint32_t mask = column_mask(batch->columns), all = (1U << batch->count) - 1;
+    const uint32_t mask = column_mask(batch->columns);
+    const uint32_t all = (1U << batch->count) - 1;
     const vec *words = batch->words;
+
+    /* Find the rows with a tie between the last wanted word and the first dropped one, or between two wanted words. */
     const uint32_t with_dropped = hi < batch->columns ? tied_lanes(words[hi - 1] ^ words[hi], mask) : 0;
     vec closest = ~v_zero();
     for (size_t j = 1; j < hi && !is_set; j++) closest = v_min(ST_U32, closest, words[j - 1] ^ words[j]);
-    uint32_t tied = (with_dropped | tied_lanes(closest, mask)) & all, failed = 0;
+    uint32_t tied = (with_dropped | tied_lanes(closest, mask)) & all;
+    uint32_t failed = 0;
+
+    /* Many ties among floats may be exact, as for small integers. If the floats fit their words, those ties need no check. */
     if (are_many(tied, batch) && has_floats(batch->order) && !batch->is_centered) {
         const uint32_t ordinary = ordinary_ties(words, is_set ? hi - 1 : 0, st_min(hi, batch->columns - 1), mask) & all;
         const int checks_all = are_many(ordinary, batch);
         if (WITH_WIDE_SIZE(element_size(batch->order), floats_fit, batch, checks_all)) tied = checks_all ? 0 : ordinary;
     }
+
+    /* Check the other rows one by one. After many failures, give up on the rest too. */
     for (; tied != 0; tied &= tied - 1) {
         const int r = __builtin_ctz(tied);
         if (!settle_row(batch, (size_t)r, hi, with_dropped >> r & 1)) failed |= 1U << r;
@@ -148,20 +172,31 @@ INLINE lane_window window_of(size_t rows, size_t columns, size_t lo, size_t hi, 
  * *center, which receives a better one if that was needed.
  */
 static uint32_t rank_lanes(lane_rows *batch, const lane_window *window, st_center *center) {
-    const size_t lo = window->lo, hi = window->hi, width = hi - lo;
+    const size_t lo = window->lo;
+    const size_t hi = window->hi;
+    const size_t width = hi - lo;
     const int is_set = window->unsorted && lo == 0;
     uint32_t failed = 0;
     batch->reordered = 0;
+
+    /* Rank the rows around the center that the history suggests. */
     batch->is_centered = center->is_set;
     UNROLL for (size_t r = 0; r < LANES; r++) batch->centers[r] = center->bits;
     if (center->is_per_row) center_rows(batch, v_zero());
     if (!find_least_words(batch, window->plan)) failed = settle_ties(batch, hi, is_set);
+
+    /*
+     * If many rows failed, or all needed reordering, the words were too coarse. Center each row on one of its results, and keep a center
+     * for the next batch. Only after failures is this batch ranked again.
+     */
     const int repeats = are_many(failed, batch) || failed == (1U << batch->count) - 1;
     if (repeats || (batch->count > 1 && batch->reordered == (1U << batch->count) - 1)) {
         center_rows(batch, batch->words[hi / 2]);
         *center = (st_center){batch->centers[repeats ? __builtin_ctz(failed) : 0], 1, center->is_set && !center->is_per_row};
     }
     if (repeats) failed = find_least_words(batch, window->plan) ? 0 : settle_ties(batch, hi, is_set);
+
+    /* Keep only the columns of the window. An unsorted window is written in the order of the row, so its columns are sorted. */
     vec *const words = batch->words;
     const vec mask = v_splat(4, column_mask(batch->columns));
     batch->last_columns = (vec_u32)(words[hi - 1] & mask);
@@ -182,21 +217,24 @@ INLINE const char *row_of(const st_batch *job, size_t r) {
 INLINE void prefetch_outputs(const void *to, ptrdiff_t stride, size_t size, size_t width, size_t first) {
     if (!NEEDS_PREFETCH || to == NULL || stride != (ptrdiff_t)width) return;
     const uintptr_t start = (uintptr_t)to + first * width * size;
-    for (size_t at = 0; at < LANES * width * size; at += 64) __builtin_prefetch((const void *)(start + at + 63), 1);
+    for (size_t at = 0; at < LANES * width * size; at += CACHE_LINE) __builtin_prefetch((const void *)(start + at + (CACHE_LINE - 1)), 1);
 }
 
-/* The job's rows from `first` on. */
+/* Sets up a batch with up to LANES of the job's rows, from `first` on. */
 INLINE void open_lanes(const st_batch *job, size_t first, lane_rows *batch) {
-    enum { PREFETCH_BYTES = 2048 };
+    enum { PREFETCH_BYTES = 2048 }; /* the prefetch distance in the input, if a batch is shorter than this */
     const ptrdiff_t pitch = job->row_stride * (ptrdiff_t)element_size(job->order);
+
     batch->order = job->order;
     batch->count = st_min(LANES, job->rows - first);
     batch->columns = job->columns;
     batch->ahead = pitch > 0 && pitch < PREFETCH_BYTES / LANES ? PREFETCH_BYTES : LANES * pitch;
     if (job->rows == 1) batch->ahead = 0;
     batch->words = job->room;
+
     const char *const row = row_of(job, first);
     for (size_t r = 0; r < batch->count; r++) batch->rows[r] = row + (ptrdiff_t)r * pitch;
+
     if (batch->count < LANES) return;
     prefetch_outputs(job->to.values, job->values_stride, element_size(job->order), job->hi - job->lo, first);
     prefetch_outputs(job->to.indices, job->indices_stride, job->to.index_size, job->hi - job->lo, first);
@@ -209,6 +247,7 @@ INLINE void write_tiles(size_t size, st_batch job, size_t first, size_t count, u
         vec tile[LANES];
         UNROLL for (ptrdiff_t i = 0; i < LANES; i++) tile[i] = ((const vec *)job.room)[j + i];
         v_transpose(tile);
+
         const char *row = (const char *)job.elements + (ptrdiff_t)first * job.row_stride * (ptrdiff_t)size;
         for (ptrdiff_t r = 0, at = (ptrdiff_t)first; r < (ptrdiff_t)count; r++, at++, row += job.row_stride * (ptrdiff_t)size) {
             if (failed >> r & 1) continue;
@@ -231,6 +270,7 @@ INLINE void write_both_outputs(size_t size, st_batch job, size_t first, size_t c
     const char *row = row_of(&job, first);
     char *values = (char *)job.to.values + ((ptrdiff_t)first * job.values_stride + (ptrdiff_t)done) * (ptrdiff_t)size;
     int64_t *indices = (int64_t *)job.to.indices + (ptrdiff_t)first * job.indices_stride + done;
+
     for (size_t r = 0;;) {
         UNROLL for (size_t j = 0; j < LANES - 1; j++) {
             if (j == width) break;
@@ -238,6 +278,7 @@ INLINE void write_both_outputs(size_t size, st_batch job, size_t first, size_t c
             indices[j] = (int64_t)column;
             memcpy(values + j * size, row + column * size, size);
         }
+
         if (++r == count) return; /* the stride of a single row may be anything */
         row += job.row_stride * (ptrdiff_t)size;
         values += job.values_stride * (ptrdiff_t)size;
@@ -247,16 +288,23 @@ INLINE void write_both_outputs(size_t size, st_batch job, size_t first, size_t c
 
 INLINE void write_rows_of_size(size_t size, const st_batch *given, size_t first, size_t count, uint32_t failed) {
     const st_batch job = *given; /* a copy, which the outputs cannot alias */
-    const size_t all = job.hi - job.lo, width = all > LANES && all % LANES > LANES / 2 ? 0 : all % LANES;
+
+    /* Tiles write all ranks but the last `width`. If those would be over half a tile, an overlapping tile writes them too. */
+    const size_t all = job.hi - job.lo;
+    const size_t width = all > LANES && all % LANES > LANES / 2 ? 0 : all % LANES;
     const vec *const words = (const vec *)job.room + (all - width);
     if (all > width) write_tiles(size, job, first, count, failed, all - width);
+
     if (width > 0 && job.to.values != NULL && job.to.indices != NULL && job.to.index_size == 8 && failed == 0) {
         write_both_outputs(size, job, first, count, all - width, width);
         return;
     }
+
     for (size_t r = 0; width > 0 && r < count; r++) {
-        const ptrdiff_t at = (ptrdiff_t)(first + r), done = (ptrdiff_t)(all - width);
-        const ptrdiff_t value = at * job.values_stride + done, index = at * job.indices_stride + done;
+        const ptrdiff_t at = (ptrdiff_t)(first + r);
+        const ptrdiff_t done = (ptrdiff_t)(all - width);
+        const ptrdiff_t value = at * job.values_stride + done;
+        const ptrdiff_t index = at * job.indices_stride + done;
         const char *const row = (const char *)job.elements + at * job.row_stride * (ptrdiff_t)size;
         if (failed >> r & 1) continue;
         for (ptrdiff_t j = 0; j < (ptrdiff_t)width; j++) {
@@ -276,17 +324,21 @@ INLINE void write_rows_of_size(size_t size, const st_batch *given, size_t first,
 NOT_INLINE int finish_lanes(const st_batch *job, size_t first, const lane_rows *batch, uint32_t failed, uint64_t *pending) {
     WITH_SIZE(element_size(job->order), write_rows_of_size, job, first, batch->count, failed);
     *pending |= (uint64_t)failed << first;
+
     if (!are_many(failed, batch)) return 1;
     for (size_t r = first + batch->count; r < job->rows; r++) *pending |= (uint64_t)1 << r;
     return 0;
 }
 
 static uint64_t rank_short_rows(const st_batch *job) {
-    const size_t size = element_size(job->order), columns = job->columns;
+    const size_t size = element_size(job->order);
+    const size_t columns = job->columns;
     const lane_window window = window_of(job->rows, columns, job->lo, job->hi, job->unsorted);
     const int is_packed = job->row_stride == (ptrdiff_t)columns;
-    uint64_t pending = 0, padded[LANES][LANES];
+    uint64_t pending = 0;
+    uint64_t padded[LANES][LANES];
     lane_rows batch;
+
     for (size_t first = 0; first < job->rows; first += LANES) {
         open_lanes(job, first, &batch);
         /* A row that is shorter than a vector is read together with the next ones, or else from a copy. */

@@ -145,8 +145,9 @@ INLINE vec v_select(vec mask, vec if_set, vec if_clear) { return (mask & if_set)
 
 /* The mask of the first `bytes` bytes. */
 INLINE vec leading_bytes(size_t bytes) {
+    enum { SET_BYTES = 64 }; /* the ramp has this many set bytes, and then as many clear ones */
     static const int64_t ramp[16] = {-1, -1, -1, -1, -1, -1, -1, -1};
-    return v_load((const char *)ramp + 64 - bytes);
+    return v_load((const char *)ramp + SET_BYTES - bytes);
 }
 
 /* Lane i holds i. For lanes of 4 or 8 bytes. */

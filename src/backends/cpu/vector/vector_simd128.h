@@ -43,13 +43,14 @@ INLINE uint64_t m_bits_of_64(size_t size, vmask *masks) {
 typedef vec vcompressor;
 
 INLINE vcompressor set_lanes_first(unsigned lane_bits) {
-    enum { A = 0x03020100, B = 0x07060504, C = 0x0b0a0908, D = 0x0f0e0d0c };
+    enum { A = 0x03020100, B = 0x07060504, C = 0x0b0a0908, D = 0x0f0e0d0c }; /* the byte indices of lanes 0 to 3 */
     static const vec_u32 orders[16] = {{A, B, C, D}, {A, B, C, D}, {B, A, C, D}, {A, B, C, D}, {C, A, B, D}, {A, C, B, D},
                                        {B, C, A, D}, {A, B, C, D}, {D, A, B, C}, {A, D, B, C}, {B, D, A, C}, {A, B, D, C},
                                        {C, D, A, B}, {A, C, D, B}, {B, C, D, A}, {A, B, C, D}};
     return (vec)orders[lane_bits];
 }
 
+/* The top byte of each lane of the permutation is 4 * lane + 3. Shifting by 24 isolates that byte, and by 2 more gives the lane. */
 INLINE vec v_set_lanes(unsigned bits) { return (vec)((vec_u32)set_lanes_first(bits) >> 26); }
 
 INLINE vcompressor m_compressor(size_t size, vmask mask, size_t *count) {
