@@ -12,20 +12,20 @@
 /* ---- states -------------------------------------------------------------------------------------------------------------------- */
 
 /*
- * Who looks at index->state holds it before anybody lets go of it. That takes some nanoseconds, so that nobody sleeps over it; and in a
- * child of fork, where a thread that held it is not, it is free.
+ * A spin lock for index->state, so that a reader takes its reference before a writer can release the state. It is held for only some
+ * nanoseconds, so waiters do not sleep. It stores the fork count: a forked child, which lacks the thread that held it, finds it free.
  */
-static void begin_looking(st_index *index) {
+static void lock_state(st_index *index) {
     const uint32_t mine = st_forks() + 1;
     for (uint32_t held = 0;
-         !atomic_compare_exchange_weak_explicit(&index->looking, &held, mine, memory_order_acquire, memory_order_relaxed);)
+         !atomic_compare_exchange_weak_explicit(&index->state_lock, &held, mine, memory_order_acquire, memory_order_relaxed);)
         if (held == mine) {
             sched_yield();
             held = 0;
         }
 }
 
-static void end_looking(st_index *index) { atomic_store_explicit(&index->looking, 0, memory_order_release); }
+static void unlock_state(st_index *index) { atomic_store_explicit(&index->state_lock, 0, memory_order_release); }
 
 /* In a forked child, shows the state from before the parent's transaction. The other state may be half changed, so it is left alone. */
 static void hide_parents_transaction(st_index *index) {
@@ -35,7 +35,7 @@ static void hide_parents_transaction(st_index *index) {
     index->state = committed;
 }
 
-/* Takes an index over from the parent process, on its first use after a fork. Call it between begin_looking and end_looking. */
+/* Takes an index over from the parent process, on its first use after a fork. Call it between lock_state and unlock_state. */
 static void notice_fork(st_index *index) {
     if (index->forks == st_forks()) return;
     /* Another thread's transaction may be rolled back, and this process would never know. A suspended one may be the forking thread's. */
@@ -50,18 +50,18 @@ static void notice_fork(st_index *index) {
 }
 
 void st_index_leave_parents_transaction(st_index *index) {
-    begin_looking(index);
+    lock_state(index);
     notice_fork(index);
     if (index->is_torn) hide_parents_transaction(index);
-    end_looking(index);
+    unlock_state(index);
 }
 
 st_index_state *st_index_hold_state(st_index *index) {
-    begin_looking(index);
+    lock_state(index);
     notice_fork(index);
     st_index_state *state = index->state;
     atomic_fetch_add_explicit(&state->holders, 1, memory_order_relaxed);
-    end_looking(index);
+    unlock_state(index);
     return state;
 }
 
@@ -105,10 +105,10 @@ st_status st_index_state_copy(const st_host *host, const st_index_state *state, 
 }
 
 void st_index_set_state(st_index *index, st_index_state *state) {
-    begin_looking(index);
+    lock_state(index);
     st_index_state *before = index->state;
     index->state = state;
-    end_looking(index);
+    unlock_state(index);
     st_index_state_release(&index->resources->host, before);
 }
 
@@ -146,9 +146,9 @@ st_status st_index_begin_reload(st_index *index) {
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
     if (index->is_snapshot) return st_fail(ST_E_STATE, "this is a snapshot, which is read-only; change the original index");
     if (st_index_is_in_transaction(index)) return ST_OK;
-    begin_looking(index);
+    lock_state(index);
     notice_fork(index);
-    end_looking(index);
+    unlock_state(index);
     if (index->is_torn)
         return st_fail(ST_E_STATE,
                        "a transaction or another thread was changing this index when the process was forked: here it can only be searched");
@@ -179,7 +179,7 @@ void st_index_end_change(st_index *index) {
 
 /* ---- indexes --------------------------------------------------------------------------------------------------------------------- */
 
-/* An index of this state, which it takes over; NULL, with a message, where that is NULL or there is no memory. */
+/* Returns a new index that owns `state`. Returns NULL, with an error message, if `state` is NULL or memory runs out. */
 static st_index *make_index(st_context *context, st_index_state *state) {
     const st_resources *resources = st_resources_of(context);
     st_index *made = state == NULL ? NULL : st_allocate_zeroed(&resources->host, sizeof *made);
@@ -211,7 +211,7 @@ static st_status load_or_create(const st_host *host, const st_index_options *opt
     return status;
 }
 
-/* The state that an index begins with, and what is known of its file. */
+/* The initial state of an index, and what is known about its file. */
 static st_status begin_state(const st_host *host, const st_index_options *options, st_index_state **state, st_index_file *file) {
     if (options->no_first_pass != 0 && options->no_first_pass != 1)
         return st_fail(ST_E_ARGUMENT, "options.no_first_pass is %lld; it must be 0 or 1", (long long)options->no_first_pass);

@@ -205,7 +205,7 @@ typedef struct st_index_transaction st_index_transaction;
 struct st_index {
     st_context *context;
     const st_resources *resources; /* the context's resources */
-    _Atomic uint32_t looking;      /* briefly locks `state`: 0, or the holder's fork count + 1 */
+    _Atomic uint32_t state_lock;   /* briefly locks `state`: 0, or the holder's fork count + 1 */
     st_index_state *state;
     int32_t is_snapshot;
     int32_t checks;                           /* as in st_index_options */
