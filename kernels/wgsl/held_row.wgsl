@@ -18,7 +18,7 @@ const RUN = min(UNROLL, 16u);
 const TURNS = UNROLL / RUN; // 1 or 2: the loads of a run that one thread places
 
 // A scanner is a thread that sums 16 bins for the prefix sum. The histogram is followed by 32 spare bins, one for each of 32 adjacent
-// threads. Keys outside the range being searched are counted there, and ignored.
+// threads. A key outside the range being searched is counted after that range's bins, at the latest in a spare bin, and ignored.
 const LOG_SCANNERS = min(31u - countLeadingZeros(WG), 7u);
 const SCANNERS = 1u << LOG_SCANNERS;
 const DIGIT_BITS = LOG_SCANNERS + 4u;

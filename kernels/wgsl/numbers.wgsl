@@ -80,8 +80,8 @@ fn flagged(flag: u32) -> bool {
 }
 
 // Detects truncated loops. Once an invocation has used up an iteration limit, some drivers silently end each further loop after one
-// iteration. This runs a loop that must take two iterations, and sets FLAG_CUT_LOOP if it did not. The bound is read from a uniform, in
-// which that bit is always set, so that the compiler cannot remove the loop.
+// iteration. This runs a loop that must take two iterations, and sets FLAG_CUT_LOOP if it did not. The bound, `numbers.mask.x & 2`, is
+// always 2, but it comes from a uniform, so the compiler cannot remove the loop.
 fn report_loops() {
     var turns = 0u;
     while (turns < (numbers.mask.x & 2u)) {

@@ -36,8 +36,8 @@ fn find_bounds(part: Part, lo: u32, hi: u32, by_sample: bool, thread: u32) {
         slack = (ranks.y - ranks.x) / 8u + 2u;
     }
 
-    // The fifth argument is the number of octaves of float keys that get buckets (see gap_of). A window near rank 0 has only the largest
-    // magnitudes, so 3 are enough. A two-sided window can be anywhere, and gets 15.
+    // If float keys span zero, the magnitudes near zero share a bucket. The fifth argument is how many octaves stay distinct (see gap_of).
+    // A window near rank 0 is then usually far from zero, so 3 are enough. A two-sided window can be anywhere, and gets 15.
     let unused = locate(part, source, ranks, slack, select(3u, 15u, TWO_SIDED), false, thread);
     // If the margin reached past an end of the sample, that side has no bound.
     if (!has_low) {

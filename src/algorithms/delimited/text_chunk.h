@@ -118,7 +118,8 @@ typedef struct st_text_chunk {
     int64_t repeated_headers;
     /* The source ends inside a quoted field. That truncated last line is not among the chunk's records. */
     int is_cut_in_quotes;
-    int may_be_cut; /* the file ends in a requested field, without a line break, so that the field may be truncated */
+    /* The file ends, without a line break, in a requested unquoted logfmt value, or in a bucket's timestamp without a final Z. */
+    int may_be_cut;
     st_raised_doubts doubts;
     /* The one doubt of ST_DOUBTS_OF_RECORDS to check records for; 0 if there is none, or once a record has raised it. */
     st_doubt_set watched_records;

@@ -15,8 +15,8 @@
 
 /*
  * Factors a length into the radices of its passes, and returns their count. If `radix` is 4, the fours come first, followed by an 8 if the
- * power of two is odd. The runs of later passes then soon have four or eight numbers, which fills SIMD registers. The odd primes follow in
- * descending order, and any passes of radix 2 come last.
+ * number of factors of 2 is odd and at least 3. The runs of later passes then soon have four or eight numbers, which fills SIMD registers.
+ * The odd primes follow in descending order, and any passes of radix 2 come last.
  */
 static size_t split(size_t length, int radix, size_t *radices) {
     size_t count = 0, twos = 0, left = length;

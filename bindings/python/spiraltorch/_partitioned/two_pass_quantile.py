@@ -53,8 +53,8 @@ class Sketch:
 
 def sample_shares(length: int, q: list[float]) -> Any:
     """Return the quantiles at which the first pass samples a row of this length."""
-    # Fewer samples leave more elements between the bounds, which the second pass must gather. The total of both would be smallest with 2.8
-    # times as many samples. This count makes that total about 1.5 times as large, but takes less time.
+    # Fewer samples leave more elements between the bounds, which the second pass must gather. Samples plus gathered elements would be
+    # fewest with 2.8 times the count below. The smaller count makes that sum about 1.5 times as large, but takes less time.
     count = min(length, math.ceil(math.sqrt(length * len(q)) / 2) + 1)
     shares = np.linspace(0, 1, count)
 
