@@ -62,8 +62,8 @@ int st_number_marks(const st_plain_field *field, char *groups) {
     if (digits + first == 0) return ST_MARKS_NOT_A_NUMBER;
     if (count < 2) return count == 0 ? ST_MARKS_NONE : classify_separator(last, text[0] == '0', first, digits);
     /*
-     * The first group has one to three digits, and so must a thousands group at the end. Repeated points may be an IP address, such as
-     * 10.0.0.100.
+     * The first group must have one to three digits, and a thousands group at the end exactly three. Points as the only separators are
+     * rejected, because the text may be an IP address, such as 10.100.200.100.
      */
     if (first == 0 || first > 3 || (last == group && (digits != 3 || last == '.'))) return ST_MARKS_NOT_A_NUMBER;
     if (group == ',') return ST_MARKS_THOUSANDS_COMMA;

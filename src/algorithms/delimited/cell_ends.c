@@ -190,7 +190,7 @@ static void note_signs(const st_first_lines *lines, st_dialect *dialect) {
     if (signs == ST_DOUBT_BIT(PLUS)) st_dialect_doubt(dialect, ST_DOUBT_MINUS, "");
 }
 
-/* Whether the word at `position` is a number or a missing value in every one of the first lines. */
+/* Whether the word at `position` is a number or a missing value in each of the first lines that has such a word. */
 static int has_only_numbers(const st_first_lines *lines, const st_dialect *dialect, int64_t position) {
     for (int at = 0; at < lines->count; at++) {
         const st_plain_field field = st_field_at(dialect, lines, at, position);

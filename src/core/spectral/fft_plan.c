@@ -158,8 +158,8 @@ static double scale_of(const st_fft_request *request, const st_view *real_side) 
  * lines, the length and the layout do:
  *
  * Interleaving suits short lines, whose per-line overhead would exceed their work. It also suits odd lengths, which cannot be packed as
- * half as many complex numbers, and lines that are already interleaved in memory, which need no copy. One line at a time wins at shorter
- * lengths if the length fills whole registers (a multiple of FILLS), and in double precision.
+ * half as many complex numbers, and lines that are already interleaved in memory, which need no copy. Of the latter, only long lines of
+ * doubles with an even length go one at a time. In other layouts, so do all lines that fill whole registers (a multiple of FILLS).
  */
 static int should_interleave(const st_transform_step *step) {
     enum { SHORT = 128, SHORT_ODD = 1 << 14, SHORT_DOUBLE = 512, FILLS = 64, FEW = 4 };

@@ -162,8 +162,7 @@ INLINE void long_rows(size_t size, const st_argmax_rows *job, span_kernel *best_
         const char *row = (const char *)job->elements + (ptrdiff_t)r * job->row_stride * (ptrdiff_t)size;
         uint64_t least = UINT64_MAX;
         size_t column = 0;
-        /* The column from which streams are tried. The first span is read without them, because it may already have the best possible key.
-         */
+        /* The column from which streams are tried. The first span is read without them, because it may have the best possible key. */
         size_t next_streams = best_in_streams == NULL || is_strided ? SIZE_MAX : SPAN_BYTES / size;
 
         for (size_t first = 0, count; first < job->columns && least > 0; first += count) { /* nothing comes before key 0 */

@@ -198,8 +198,7 @@ INLINE vec interpolate_vector(vec below, vec above, vec weight, vec limit, vec *
     return v_select((vec)(w == 1), above, v_select((vec)(a < b) & (vec)(w > 0), between, below));
 }
 
-/* Returns the least magnitude at which that formula may fail: for infinities, differences that overflow, or integers that a double rounds.
- */
+/* Returns the least magnitude at which that formula may fail: for infinities, differences that overflow, or rounded integers. */
 INLINE double special_magnitude(st_dtype dtype) {
     return dtype == ST_F16 ? 0x1p16 : dtype == ST_BF16 ? 0x1p128 : dtype == ST_I64 || dtype == ST_U64 ? 0x1p53 : 0x1p1023;
 }

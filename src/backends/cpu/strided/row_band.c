@@ -50,8 +50,7 @@ st_row_run st_band_run_at(const st_row_band *band, size_t row, size_t max_rows) 
     st_row_offsets at = {0};
     size_t rows = st_min(band->rows - row, max_rows);
 
-    /* Split the row's number into a coordinate on each axis. The run ends where the first axis wraps around, or where the row list jumps.
-     */
+    /* Split the row's number into a coordinate on each axis. The run ends where the first axis wraps around or the row list jumps. */
     int64_t rest = (int64_t)(band->first + row);
     for (int i = 0; i < all->count; i++) {
         const st_row_axis *axis = &all->axes[i];

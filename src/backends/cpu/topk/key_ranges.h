@@ -26,7 +26,7 @@ typedef struct st_key_ranges {
     size_t held[ST_MAX_KEY_RANGES]; /* the entries that were distributed to each range, from its start on; or 0 */
 } st_key_ranges;
 
-/* Returns how many ranges can afford to read the whole row each: at least 2, and one more for each eighth of the row that is wanted. */
+/* Returns how many ranges can afford to read the whole row each: one, plus one for each wanted eighth of the row, but at least 2. */
 static inline size_t st_key_ranges_affordable(size_t length, size_t k) {
     enum { ROW_PARTS = 8 };
     return st_max(k / (length / ROW_PARTS + 1) + 1, 2);
