@@ -10,8 +10,8 @@ fn moderating_exponent(real: T, imaginary: T) -> i32 {
 }
 
 // Returns the real or the imaginary part of (a + bi) / (c + di), by Smith's algorithm (1962), which avoids overflow by never squaring the
-// divisor. With |d| <= |c| and r = d / c, the quotient is (a + b r + (b - a r) i) / (c + d r). A real divisor therefore gives a / c and b /
-// c exactly.
+// divisor. With |d| <= |c| and r = d / c, the quotient is (a + b r + (b - a r) i) / (c + d r). A real divisor therefore gives
+// a / c and b / c exactly.
 fn complex_quotient(a: T, b: T, c: T, d: T, is_real_part: bool) -> T {
     // If |d| > |c|, multiply the numerator and the divisor by -i. That swaps their parts, and leaves the quotient unchanged.
     let is_steep = size_bits(d) > size_bits(c);

@@ -99,8 +99,8 @@ struct Cut {
     held: u32, // the number of entries within the bound
 }
 
-// Radix selection: returns a bound such that between `want` and want + slack of the first `count` entries are within it. Requires 0 < want
-// < count, and the same arguments in all threads.
+// Radix selection: returns a bound such that between `want` and want + slack of the first `count` entries are within it. Requires
+// 0 < want < count, and the same arguments in all threads.
 // Each iteration narrows the range of one word to one of 256 bins, and goes on to the next word once a single value is left. The loop ends
 // because no two entries are equal.
 fn buffer_bound(count: u32, want: u32, slack: u32, thread: u32) -> Cut {

@@ -19,7 +19,7 @@ fn piece_bits() -> u32 {
     return numbers.extra[1].y;
 }
 
-// Returns log2 of the number of workgroups that sweep a part together: P with WRITES_LISTS, and otherwise 1.
+// Returns log2 of the number of workgroups that sweep a part together. That number is P with WRITES_LISTS, and otherwise 1.
 fn sweeper_bits() -> u32 {
     return select(0u, piece_bits(), WRITES_LISTS);
 }

@@ -98,7 +98,7 @@ export async function compile(given) {
 
 /**
  * Returns the WASI imports for a module. It gets a clock, an empty environment, and the number conversions of numbers.js. There are no
- * files and no standard output, so all other calls fail with EBADF.
+ * files and no standard output, so all other calls fail with EBADF, except proc_exit, which throws.
  */
 export function systemOf(module, memoryOf) {
     const BAD_FILE = 8, system = {};

@@ -34,7 +34,7 @@ static const char magic[8] = {'S', 'T', 'k', 'e', 'r', 'n', 'e', '1'};
 /* Updates a 128-bit hash, 8 bytes at a time, by multiplying and shifting. It tells texts apart, but is not cryptographic. */
 static void update_hash(uint64_t sums[2], const char *bytes, size_t count) {
     while (count > 0) {
-        uint64_t word = count; /* in a final partial word, the bytes that memcpy leaves come from the remaining length */
+        uint64_t word = count; /* on a little-endian CPU, a final partial word ends up padded with zeros */
         const size_t some = count < 8 ? count : 8;
         memcpy(&word, bytes, some);
         sums[0] = (sums[0] ^ word) * 0x9e3779b97f4a7c15u;

@@ -344,9 +344,9 @@ static st_status limit_norm(size_t count, const void *first, size_t step, double
     st_status status = st_gradient_sum_finish(&squares);
     *norm = sqrt(squares.total);
 
-    /* The negated comparison also lets a NaN factor through, so that a NaN norm spreads to all gradients. */
     static const double NORM_EPSILON = 1e-6; /* avoids a division by 0 */
     const double factor = largest / (*norm + NORM_EPSILON);
+    /* The negated comparison also lets a NaN factor through, so that a NaN norm spreads to all gradients. */
     for (size_t i = 0; !(factor >= 1) && i < count && status == ST_OK; i++) {
         st_value *value = value_at(first, step, i);
         ST_LOCK_VALUE(value);

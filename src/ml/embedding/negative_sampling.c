@@ -84,8 +84,8 @@ typedef struct drawing {
     int64_t anchor;
     st_phase phase;
     uint64_t random;
-    uint64_t
-        *kin; /* a bit set of the nodes that must not be negatives: the anchor, its ancestors, and for the second list its descendants */
+    /* A bit set of the nodes that must not be negatives: the anchor, its ancestors, and for the second list its descendants. */
+    uint64_t *kin;
     st_node_lists *lists;
 } drawing;
 

@@ -16,8 +16,7 @@ static double F(threshold_of)(size_t count, const REAL *elements, double wanted)
             parts += is_part;
             sum += is_part ? each : 0;
         }
-        /* The sum is piecewise linear in the threshold. Solve the current piece for `wanted`; if that gives `at` again, it is the answer.
-         */
+        /* The sum is piecewise linear in the threshold. Solve this piece for `wanted`; if that gives `at` again, it is the answer. */
         const double next = parts > 0 ? (sum - (wanted - ones)) / parts : at;
         if (next == at && (parts > 0 || ones == wanted)) break;
         *(ones + (sum - parts * at) > wanted ? &low : &high) = at;

@@ -221,8 +221,7 @@ static st_status rank_all(st_context *context, const st_rank_request *given, con
     return status;
 }
 
-/* Validates the request, whose rows are the groups. Unlike for a matrix, k and hi may exceed a row's length, so the check widens the row.
- */
+/* Validates the request, whose rows are the groups. Here k and hi may exceed a row's length, so the check widens the row. */
 static st_status check_request(const st_context *context, const st_rank_request *request, const extent *all, st_rank_request *resolved) {
     st_rank_request wide = *request;
     wide.rows = request->rows > 0 ? 1 : request->rows;
