@@ -45,7 +45,7 @@ static int keep_cell(st_quantile_out *out, int32_t column, const char *text, int
                                                                                                                           : ST_CLI_OK;
 }
 
-/* `line` is the buffer for plain lines. With those, nothing else is changed, so threads can format rows at once. */
+/* A table's cell is kept in `out`. Any other cell only changes `line`, so threads that each have a `line` can format rows at once. */
 static int put_cell(st_quantile_out *out, st_line_buffer *line, int32_t column, const char *text, int64_t length) {
     if (out->form == ST_SINK_TABLE) return keep_cell(out, column, text, length);
     st_line_add_field(line, text, length);

@@ -77,8 +77,8 @@ fn load_first_step(part: Part, thread: u32) {
     load_step(part, first_load(part, thread / RUN * block_loads(), thread));
 }
 
-// Returns a bit mask of the elements of this thread's step whose positions are below `position`. The step begins at load `at`, and each
-// load has IN_LOAD elements.
+// Returns a bit mask of the elements of this thread's step that lie before `position`. That counts from the first element of load 0, so it
+// is a position in the part plus skew_of(part). The step begins at load `at`, and each load has IN_LOAD elements.
 fn step_below(at: u32, position: u32) -> u32 {
     let distance = position - min(position, at * IN_LOAD);
     let count = (distance >> sweeper_bits()) / (RUN * IN_LOAD) * IN_LOAD + min(distance & (loaders() * IN_LOAD - 1u), IN_LOAD);

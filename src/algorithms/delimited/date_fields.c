@@ -161,8 +161,8 @@ typedef struct zone {
 } zone;
 
 /*
- * Time zone abbreviations of the tz database, sorted by name. Those that RFC 5322 defines have the offset that it gives them, except CST,
- * which is ambiguous because China uses it too.
+ * Common time zone abbreviations, most of them from the tz database, sorted by name. Those that RFC 5322 defines have the offset that it
+ * gives them, except CST, which is ambiguous because China uses it too.
  */
 static const zone zones[] = {
     {"ACDT", 630, ST_ZONE_KNOWN}, {"ACST", 570, ST_ZONE_KNOWN},  {"ADT", -180, ST_ZONE_KNOWN},  {"AEDT", 660, ST_ZONE_KNOWN},

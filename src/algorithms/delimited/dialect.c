@@ -234,8 +234,8 @@ static int is_padded_title(const st_dialect *dialect, const st_first_lines *line
 }
 
 /*
- * Whether the reader skips lines of text by itself, as it does with ST_MISSING_ANY. Such lines still count as records, so treating them as
- * a preamble or a row of units would change the numbers of all later records.
+ * Whether the reader itself skips records whose ranked cell is not a number, as with ST_MISSING_ANY. Skipped records still take up an
+ * index, so removing them here as a preamble or a row of units would shift the indices of all later records.
  */
 static int skips_any_text(const st_delimited_options *options) { return options->missing == ST_MISSING_ANY && !options->is_series; }
 

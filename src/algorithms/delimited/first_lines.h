@@ -83,7 +83,7 @@ int64_t st_first_lines_filled(const st_dialect *dialect, const st_first_lines *l
 
 /*
  * Returns the most frequent field count among the records from index `first` on, and sets *frequency to the number of these records that
- * have it. In a tie, the count that occurs first wins, starting with that of line 1.
+ * have it. In a tie, the count that appears earliest wins. That includes line 1, even if `first` leaves it out of the tally.
  */
 int64_t st_first_lines_usual_count(const st_dialect *dialect, const st_first_lines *lines, int first, int *frequency);
 

@@ -7,7 +7,8 @@
 
 /*
  * Scans text[chunk->start, end) into chunk->scan (see scan.h), and records any quoting error in the chunk. If the last record is
- * incomplete, chunk->error_at is the offset of its unclosed quote, or `end` if it has none. Can return ST_E_MEMORY.
+ * incomplete, chunk->error_at is the opening quote of a field whose end is not yet known, or `end` if the text stops in an unquoted field.
+ * With backslash escapes it may be another offset, such as the record's start. Can return ST_E_MEMORY.
  */
 st_status st_scan_quoted_records(st_text_chunk *chunk, const st_record_rules *rules, size_t end);
 

@@ -37,7 +37,7 @@ static int has_only_escapes(const char *text, size_t length) {
 /*
  * Copies text without its escaping backslashes, and returns the bytes written. Some writers escape only quotes, and leave backslashes as
  * they are. A backslash that escapes nothing reveals that, like the third one in \\host\share. Only quotes are unescaped then, so that the
- * leading pair is kept.
+ * leading pair is kept. MySQL's \0 is always copied unchanged.
  */
 static size_t remove_escapes(const char *text, size_t length, char *copy) {
     const char *const escaped = has_only_escapes(text, length) ? "\"\\\r\n" : "\"";
