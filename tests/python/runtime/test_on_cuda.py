@@ -156,6 +156,7 @@ def test_a_slow_hard_statement_warns_once(driver, rule, nan, recwarn):
 
     (warning,) = (each for each in recwarn if each.category is st.SlowRuleWarning)
     assert "cuda/" in str(warning.message)
+    assert warning.filename == __file__
 
 
 @pytest.mark.parametrize("family, length, dtype", [(*family, dtype) for family in COUNTING for dtype in ("f2", "f4", "f8")

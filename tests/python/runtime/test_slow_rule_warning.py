@@ -3,7 +3,7 @@
 
 import pickle
 import warnings
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import numpy as np
 import pytest
@@ -46,6 +46,15 @@ def test_a_tensors_method_warns_too() -> None:
         with pytest.raises(st.SlowRuleWarning):
             st.tensor(SCORES).topk(64)
         assert st.tensor(SCORES).topk(64).values.shape == (2, 64)
+
+
+@pytest.mark.usefixtures("slow_rule")
+@pytest.mark.parametrize("convert", [st.tensor, np.ma.array], ids=["tensor", "masked"])
+def test_it_names_the_callers_line_if_the_call_passes_through_python_code(convert: Callable[[object], object]) -> None:
+    with pytest.warns(st.SlowRuleWarning) as caught:
+        st.topk(convert(SCORES), 64)
+
+    assert [warning.filename for warning in caught] == [__file__]
 
 
 def test_filters_for_the_engines_other_warnings_do_not_match_it() -> None:

@@ -70,9 +70,14 @@ static int emit_warning(const char *text) {
 
     PyObject *module = PyImport_ImportModule("spiraltorch.planning");
     PyObject *category = module != NULL ? PyObject_GetAttrString(module, "SlowRuleWarning") : NULL;
-    const int status = category != NULL ? PyErr_WarnFormat(category, 1, "%s", text) : -1;
-    Py_XDECREF(category);
     Py_XDECREF(module);
+    if (category == NULL) return -1;
+
+    /* The text can name a file whose path is not UTF-8. "%s" replaces such bytes, where the format "s" would fail. */
+    PyObject *result = st_py_call_with("spiraltorch._core.errors", "warn_caller", "(NO)", PyUnicode_FromFormat("%s", text), category);
+    const int status = result != NULL ? 0 : -1;
+    Py_XDECREF(result);
+    Py_DECREF(category);
     return status;
 }
 
