@@ -229,6 +229,40 @@ static void only_one_check_is_owed(void **state) {
     assert_int_equal(begin(&other, 0).role, ST_TURN_CHECK);
 }
 
+/* Runs a real call, and returns whether it checked the challenger on trial. Only a check has a cost before the first pair. */
+static int runs_check(const st_rank_buffers *buffers) {
+    assert_int_equal(st_execute_rank(here.context, &here.plan, buffers), ST_OK);
+    return here.learner->lost_ns > 0;
+}
+
+/* Such a call has returned its credit, so another thread may already be running the one check that can be owed. */
+static void a_call_without_workspace_for_the_learned_plan_runs_no_check(void **state) {
+    (void)state;
+    static float input[ROWS * COLS], values[ROWS * K];
+    static int64_t indices[ROWS * K];
+    st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input, .values = values, .indices = indices};
+    st_plan learned;
+    uint64_t learned_bytes;
+    start(bad_rule);
+    assert_int_equal(st_plan_with_choice(here.context, &here.plan.request, "cpu", &(st_choice){.mk = ST_MK_RADIX}, &learned), ST_OK);
+    assert_int_equal(st_rank_workspace(here.context, &learned, &learned_bytes), ST_OK);
+    assert_int_equal(st_rank_workspace(here.context, &here.plan, &buffers.workspace_size), ST_OK);
+    assert_true(buffers.workspace_size < learned_bytes);
+
+    /* The contest runs the learned plan, and still expects its challenger to be faster. */
+    st_contest *contest = &here.learner->contests[begin(&here.plan, 0).contest];
+    pthread_mutex_lock(&here.learner->mutex);
+    contest->runner = learned.choice;
+    pthread_mutex_unlock(&here.learner->mutex);
+
+    buffers.workspace = test_malloc((size_t)learned_bytes);
+    for (int i = 0; i < 20; i++) assert_false(runs_check(&buffers));
+
+    buffers.workspace_size = learned_bytes;
+    ST_WAIT_UNTIL(runs_check(&buffers), usleep(200));
+    test_free(buffers.workspace);
+}
+
 static void resident_calls_that_wait_for_a_compilation_do_not_count(void **state) {
     (void)state;
     start(bad_rule);
@@ -399,6 +433,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_restart_recovers_from_the_log, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_default_plan_recovers_from_the_log_too, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_one_check_is_owed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_call_without_workspace_for_the_learned_plan_runs_no_check, set_up, tear_down),
         cmocka_unit_test_setup_teardown(resident_calls_that_wait_for_a_compilation_do_not_count, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_pair_that_never_ends_is_not_repeated_at_once, set_up, tear_down),
         cmocka_unit_test(a_lead_that_could_not_be_adopted_keeps_the_limits),
