@@ -44,6 +44,19 @@ def test_other_containers_of_64_bit_integers():
     assert st.nearest(frame, frame, 1).indices.ravel().tolist() == [0, 1, 2, 3]
 
 
+@pytest.mark.parametrize(("x", "weights", "bias", "message"), [
+    ("i8", "f4", "f4", "x has dtype int64, and weights float32"), ("f4", "u8", "f4", "x has dtype float32, and weights uint64"),
+    ("i4", "i4", "i8", "bias: has dtype int64, and x int32"), ("i8", "i8", "f4", "bias: has dtype float32, and x int64")])
+def test_errors_of_a_product_name_the_given_dtypes(x, weights, bias, message):
+    with pytest.raises(TypeError, match=message):
+        st.product_topk(np.ones(2, x), np.ones((3, 2), weights), 1, np.ones(3, bias))
+
+
+def test_a_64_bit_bias_with_two_axes_is_refused_for_its_shape():
+    with pytest.raises(ValueError, match="bias: expected one axis"):
+        st.product_topk(np.ones(2, "i8"), np.ones((3, 2), "i8"), 1, np.ones((3, 1), "i8"))
+
+
 @pytest.mark.parametrize("container", [list, np.array])
 def test_a_float32_tensor_does_not_round_the_other_argument(container):
     dates, query = [[2460000.6], [2460000.55], [2460000.51]], st.tensor([2460000.5], requires_grad=True)

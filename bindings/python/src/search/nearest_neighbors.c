@@ -17,6 +17,7 @@
 typedef struct search {
     st_py_array queries, database, bias;
     const char *queries_name, *database_name;
+    st_dtype given_queries_dtype; /* before any conversion, for messages */
     int has_bias;
     st_nearest_request request;
     st_nearest_options options;
@@ -39,13 +40,15 @@ int st_py_prepare_vectors(const st_py_state *state, st_py_array *array, const ch
 
 static int prepare_matrices(const st_py_state *state, search *made, int32_t metric) {
     st_py_array *queries = &made->queries, *database = &made->database;
+    const st_dtype given_database_dtype = database->dtype;
+    made->given_queries_dtype = queries->dtype;
     if (st_py_prepare_vectors(state, queries, made->queries_name, 1, metric) < 0 ||
         st_py_prepare_vectors(state, database, made->database_name, 2, metric) < 0)
         return -1;
 
     if (queries->dtype != database->dtype && is_product(made)) {
         PyErr_Format(PyExc_TypeError, "%s has dtype %s, and %s %s; give both the same", made->queries_name,
-                     st_py_dtype_name(queries->dtype), made->database_name, st_py_dtype_name(database->dtype));
+                     st_py_dtype_name(made->given_queries_dtype), made->database_name, st_py_dtype_name(given_database_dtype));
         return -1;
     }
     if (queries->shape[queries->dims - 1] == database->shape[1]) return 0;
@@ -278,15 +281,18 @@ PyObject *st_py_within(PyObject *module, PyObject *arguments, PyObject *words) {
 
 static int prepare_bias(const st_py_state *state, search *made) {
     if (!made->has_bias) return 0;
-    if (made->bias.dims == 1 && st_py_convert_wide_integers(state, &made->bias, "bias", ST_NEAREST_DOT) < 0) return -1;
-    if (made->bias.dtype != made->queries.dtype) {
-        PyErr_Format(PyExc_TypeError, "bias: has dtype %s, and x %s", st_py_dtype_name(made->bias.dtype),
-                     st_py_dtype_name(made->queries.dtype));
+
+    st_py_array *bias = &made->bias;
+    if (bias->dims != 1 || bias->shape[0] != made->database.shape[0] || (bias->shape[0] > 1 && bias->strides[0] != 1)) {
+        PyErr_SetString(PyExc_ValueError, "bias: expected one axis with a number for each row of weights, contiguous in memory");
         return -1;
     }
-    if (made->bias.dims == 1 && made->bias.shape[0] == made->database.shape[0] && (made->bias.shape[0] < 2 || made->bias.strides[0] == 1))
-        return 0;
-    PyErr_SetString(PyExc_ValueError, "bias: expected one axis with a number for each row of weights, contiguous in memory");
+
+    const st_dtype given_dtype = bias->dtype;
+    if (st_py_convert_wide_integers(state, bias, "bias", ST_NEAREST_DOT) < 0) return -1;
+    if (bias->dtype == made->queries.dtype) return 0;
+    PyErr_Format(PyExc_TypeError, "bias: has dtype %s, and x %s", st_py_dtype_name(given_dtype),
+                 st_py_dtype_name(made->given_queries_dtype));
     return -1;
 }
 
