@@ -13,6 +13,7 @@
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/paths.h"
+#include "text/element_numbers.h"
 
 static const char name[] = "nearest";
 
@@ -75,19 +76,11 @@ static int convert_elements(const st_input *input, const void *from, int64_t cou
         return ST_CLI_OK;
     }
 
-    const int64_t *signed_values = from;
-    const uint64_t *unsigned_values = from;
-    double *converted = to;
-    for (int64_t i = 0; i < count; i++) {
-        int is_exact; /* the largest integers round up to just beyond their type, and cannot be converted back */
-        if (input->dtype == ST_I64) {
-            converted[i] = (double)signed_values[i];
-            is_exact = converted[i] < 0x1p63 && (int64_t)converted[i] == signed_values[i];
-        } else {
-            converted[i] = (double)unsigned_values[i];
-            is_exact = converted[i] < 0x1p64 && (uint64_t)converted[i] == unsigned_values[i];
-        }
-        if (!is_exact)
+    enum { RUN = 1024 };
+    uint32_t rests[RUN];
+    for (int64_t done = 0; done < count; done += RUN) {
+        const int64_t now = count - done < RUN ? count - done : RUN;
+        if (st_elements_to_numbers(input->dtype, (const int64_t *)from + done, now, (double *)to + done, rests))
             return st_cli_fail(name, "%s has an integer beyond 2^53, which a search in f64 would round; subtract a common offset",
                                input->name);
     }

@@ -133,7 +133,7 @@ def test_64_bit_integers_are_searched_unless_they_would_be_rounded(tmp_path, dty
     np.save(exact, np.array([[2**53], [2**53 - 1], [2**62]], dtype))
     assert answer("nearest", "-k", 1, exact, exact)["indices"] == [[0], [1], [2]]
     for number in (2**53 + 1, np.iinfo(dtype).max):
-        np.save(rounded, np.array([[0], [number]], dtype))
+        np.save(rounded, np.array([[0]] * 2500 + [[number]], dtype))
         for paths in ((exact, rounded), (rounded, exact)):
             assert "rounded.npy has an integer beyond 2^53" in error("nearest", "-k", 1, *paths, status=1)
 
