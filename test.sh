@@ -45,13 +45,14 @@ all) labels='.*' ;;
 esac
 if wanted structure released cli python wgpu gpu-sim examples mpi dask spark models web docs lint; then parts="$parts peers"; fi
 # ASan's Python tests, which `ci` leaves out, use Debian's PyTorch and its like (1.2 GB).
-if wanted oldest || { wanted asan && [ "$labels" != ci ]; }; then parts="$parts debian-peers"; fi
+dependencies=$parts
+if wanted oldest || { wanted asan && [ "$labels" != ci ]; }; then dependencies="$parts debian-peers"; fi
 
 # The variables that tests do not inherit also affect pip, the build and nproc. The progress display needs TERM.
 # shellcheck disable=SC2046 # a list of words
 unset PYTHONPATH $(sh tools/variables_to_clear.sh | grep -vx TERM)
 # shellcheck disable=SC2086 # a list of words
-sh tools/install_deps.sh $parts || give_up "The packages that the tests need could not be installed."
+sh tools/install_deps.sh $dependencies || give_up "The packages that the tests need could not be installed."
 for ST_PYTHON in /usr/bin/python3 "$(command -v python3)" ''; do
     "$ST_PYTHON" -c 'import sys, numpy, pytest; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && break
 done

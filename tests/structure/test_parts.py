@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""test.sh builds only the presets that its parts need, and installs Debian's PyTorch only for the parts that use it."""
+
+import re
+import shutil
+import subprocess
+
+import pytest
+from project_paths import ROOT
+
+# These stand in for the scripts in tools/, so that nothing is installed or built.
+TOOLS = {
+    "install_deps.sh": 'echo "installing $*"',
+    "cache.sh": "ST_CACHE=cache",
+    "progress.sh": "report_progress() { cat; }",
+    "build_tools.sh": "configure_preset() { false; }",
+    "get_wgpu.sh": "exit 1",
+    "get_python_peers.sh": "",
+    "variables_to_clear.sh": "",
+    "summarize_tests.py": "",
+}
+
+
+@pytest.mark.parametrize(
+    ("part", "presets", "has_debian_peers"),
+    [("asan", ["asan"], True), ("tsan", ["tsan"], False), ("oldest", ["release"], True), ("ci", ["release", "asan"], False)],
+)
+def test_a_part_builds_and_installs_only_what_it_needs(tmp_path, part: str, presets: list[str], has_debian_peers: bool) -> None:
+    shutil.copy(ROOT / "test.sh", tmp_path)
+    (tmp_path / "tools").mkdir()
+    for name, text in TOOLS.items():
+        (tmp_path / "tools" / name).write_text(text + "\n", encoding="utf-8")
+
+    printed = subprocess.run(["sh", tmp_path / "test.sh", part], capture_output=True, text=True, timeout=900, check=True).stdout
+    assert re.findall(r"^(\w+): building$", printed, re.M) == presets
+    assert ("debian-peers" in printed) == has_debian_peers
