@@ -25,6 +25,16 @@ static sigset_t watched;
 static atomic_int is_watching;
 static pthread_mutex_t signal_lock = PTHREAD_MUTEX_INITIALIZER;
 
+/*
+ * macOS leaves a signal that all threads block with the main thread, and sigpending shows a thread only its own. So there the watcher
+ * cannot poll. It blocks in sigwait, and takes all signals itself.
+ */
+#ifdef __APPLE__
+static const int can_poll = 0;
+#else
+static const int can_poll = 1;
+#endif
+
 static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
 static const struct timespec watch_interval = {.tv_nsec = 20L * 1000 * 1000};
 
@@ -75,28 +85,36 @@ static int is_pending(int number) {
     return sigismember(&watched, number) && sigpending(&pending) == 0 && sigismember(&pending, number);
 }
 
+/* Waits for a signal, and records it in has_cut or caught. */
+static void receive_signal(void) {
+    int number = 0;
+    if (sigwait(&watched, &number) != 0) {
+        return;
+    }
+
+    if (number == SIGINT && may_cut && !has_cut) {
+        has_cut = 1;
+    } else {
+        caught = number;
+    }
+}
+
 /*
- * Takes a pending signal, and records it in has_cut or caught.
+ * Receives the signals that are pending.
  *
  * Ctrl-C also ends the writer of a pipe, so a reader that finds the end of its input must know whether a signal came before. A thread that
  * blocked in sigwait would hide a signal from the moment it took it until it recorded it. So no thread blocks there, and both steps hold
  * one lock: under the lock, a signal is either pending or recorded.
  */
 static void take_signal(void) {
-    if (!is_watching) {
+    if (!can_poll || !is_watching) {
         return;
     }
 
     pthread_mutex_lock(&signal_lock);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0] && !caught; i++) {
-        int number = 0;
-        if (!is_pending(numbers[i]) || sigwait(&watched, &number) != 0) {
-            continue;
-        }
-        if (number == SIGINT && may_cut && !has_cut) {
-            has_cut = 1;
-        } else {
-            caught = number;
+        if (is_pending(numbers[i])) {
+            receive_signal();
         }
     }
     pthread_mutex_unlock(&signal_lock);
@@ -105,8 +123,12 @@ static void take_signal(void) {
 static void *watch(void *argument) {
     (void)argument;
     while (!caught) {
-        nanosleep(&watch_interval, NULL);
-        take_signal();
+        if (can_poll) {
+            nanosleep(&watch_interval, NULL);
+            take_signal();
+        } else {
+            receive_signal();
+        }
     }
 
     const int number = caught;

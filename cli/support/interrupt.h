@@ -28,7 +28,7 @@ void st_interrupt_wait_end(void);
  */
 void st_interrupt_allow_cut(int is_on);
 
-/* Whether that has happened. It sees every signal that was sent before the call. Any thread may call it. */
+/* Whether that has happened. Except on macOS, it sees every signal that was sent before the call. Any thread may call it. */
 int32_t st_interrupt_has_cut_input(void);
 
 /* The last step of main after a command gave 130: a program ended by SIGTERM says so to its parent. */

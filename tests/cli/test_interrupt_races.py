@@ -10,7 +10,8 @@ import sys
 import pytest
 from cli_program import SANITIZER
 from patience import wait_until
-from test_faults import hold_back, start
+from project_paths import ROOT
+from test_faults import hear_signals, hold_back, start
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux" or bool(SANITIZER) or not shutil.which("cc"),
                                 reason="needs LD_PRELOAD, a C compiler, and a build without sanitizers")
@@ -50,3 +51,11 @@ def test_binary_rows_do_not_pass_for_the_whole_input(slow_sigwait, tmp_path, is_
     arguments = ["topk", "-k", 1, "--dtype", "u8", "--cols", 1000, "-", "-o", tmp_path / "out"]
     assert interrupt(arguments, bytes(300_000), slow_sigwait, is_taken_first) == (130, b"")
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, -signal.SIGTERM)])
+def test_on_macos_a_signal_ends_a_wait(tmp_path, number, status):
+    program, sources = tmp_path / "program", [ROOT / "tests/cli/macos_signals.c", ROOT / "cli/support/interrupt.c"]
+    subprocess.run(["cc", "-D__APPLE__", "-pthread", "-I", ROOT / "cli", "-I", ROOT / "include", *sources, "-ldl", "-o", program],
+                   check=True)
+    assert subprocess.run([program, str(number.value)], preexec_fn=hear_signals, timeout=900, check=False).returncode == status
