@@ -18,7 +18,7 @@ static int read_all(const st_signal *signal, const st_input *input, FILE *file, 
         *bytes = grown;
         st_interrupt_wait_begin();
         *count += fread(grown + *count, 1, room - *count, file);
-        st_interrupt_wait_end();
+        st_interrupt_read_end();
         if (st_cli_interrupted()) return ST_CLI_INTERRUPTED;
         if (ferror(file)) return st_cli_fail(signal->command, "%s: cannot be read: %s", input->name, strerror(errno));
         if (*count < room) return ST_CLI_OK;

@@ -25,7 +25,7 @@ static ssize_t peek_pipe(int descriptor, char bytes[LOOK]) {
     }
     st_interrupt_wait_begin();
     ssize_t count = tee(descriptor, ends[1], LOOK, 0);
-    st_interrupt_wait_end();
+    st_interrupt_read_end();
     if (count > 0) {
         count = read(ends[0], bytes, (size_t)count);
     }
@@ -35,7 +35,7 @@ static ssize_t peek_pipe(int descriptor, char bytes[LOOK]) {
 #elif defined(_WIN32)
     st_interrupt_wait_begin();
     const ssize_t count = st_windows_peek(descriptor, bytes, LOOK);
-    st_interrupt_wait_end();
+    st_interrupt_read_end();
     return count;
 #else
     (void)descriptor;
@@ -59,7 +59,7 @@ int st_first_bytes_peek(int descriptor) {
     } else if (S_ISSOCK(about.st_mode)) {
         st_interrupt_wait_begin();
         count = recv(descriptor, bytes, LOOK, MSG_PEEK);
-        st_interrupt_wait_end();
+        st_interrupt_read_end();
     }
     if (count >= ST_SEEN_NPY) {
         return st_npy_begins(bytes, count) ? ST_SEEN_NPY : st_wav_begins(bytes, (size_t)count) ? ST_SEEN_WAV : 0;

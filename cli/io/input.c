@@ -95,7 +95,7 @@ static int open_array(st_input *input, int is_raw, int is_npy) {
     options.takes_complex = input->options.takes_complex;
     st_interrupt_wait_begin();
     st_status status = st_array_open(NULL, input->options.path, &options, &input->array);
-    st_interrupt_wait_end();
+    st_interrupt_read_end();
     if (status != ST_OK) {
         input->array = NULL;
         if (status == ST_E_FORMAT && !is_raw && !is_npy && input->options.array_hint != NULL) {
@@ -126,7 +126,7 @@ int st_input_copy_pipe(const st_input *input) {
         }
         st_interrupt_wait_begin();
         const ssize_t count = read(STDIN_FILENO, block, sizeof block);
-        st_interrupt_wait_end();
+        st_interrupt_read_end();
         if (count == 0) {
             break;
         }
@@ -159,7 +159,7 @@ static int open_text(st_input *input) {
     }
     st_interrupt_wait_begin();
     st_status status = st_delimited_open(NULL, input->options.path, options, &input->text);
-    st_interrupt_wait_end();
+    st_interrupt_read_end();
     if (status != ST_OK) {
         input->text = NULL;
         return st_input_fail_text(input, status);
@@ -304,7 +304,7 @@ int st_input_open(st_input *input, const st_input_options *options) {
     if (!is_standard) {
         st_interrupt_wait_begin(); /* opening a named pipe waits for its writer */
         descriptor = open(options->path, O_RDONLY | O_CLOEXEC);
-        st_interrupt_wait_end();
+        st_interrupt_read_end();
         int seen = 0;
         if (descriptor < 0 && errno == ENOENT && st_is_archive_member(options->path, &seen)) {
             int status = open_found(input, seen);
@@ -432,7 +432,7 @@ static int next_text(st_input *input, st_input_block *block) {
     for (int is_open = 1; is_open && text.count == 0;) {
         st_interrupt_wait_begin();
         st_status status = st_delimited_next(input->text, &text);
-        st_interrupt_wait_end();
+        st_interrupt_read_end();
         if (status == ST_OK) {
             status = count_text(input, &text);
         }
@@ -468,7 +468,7 @@ int st_input_next(st_input *input, st_input_block *block) {
     }
     st_interrupt_wait_begin();
     st_status status = st_array_next(input->array, &block->elements, &block->count);
-    st_interrupt_wait_end();
+    st_interrupt_read_end();
     if (status != ST_OK) {
         return fail_reading(input, status);
     }
@@ -507,7 +507,7 @@ int st_input_rewind(st_input *input, const char *what) {
     } else {
         st_interrupt_wait_begin();
         st_status status = st_delimited_rewind(input->text);
-        st_interrupt_wait_end();
+        st_interrupt_read_end();
         if (status != ST_OK) {
             return fail_reading(input, status);
         }

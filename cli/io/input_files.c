@@ -101,7 +101,7 @@ static int open_with(const st_input *input, const char *path, const st_delimited
                      st_delimited_info *found) {
     st_interrupt_wait_begin();
     const st_status status = st_delimited_open(NULL, path, options, reader);
-    st_interrupt_wait_end();
+    st_interrupt_read_end();
     if (status != ST_OK) return st_input_fail_text(input, status);
     if (st_delimited_get_info(*reader, found) == ST_OK && has_columns(input, found)) return ST_CLI_OK;
     st_delimited_close(*reader);

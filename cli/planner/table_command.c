@@ -223,7 +223,7 @@ int st_cli_table(int argc, char **argv) {
     st_status read = want.installed ? st_table_read_installed(NULL, &table, NULL)
                      : want.merges  ? read_merged(&want, &table)
                                     : st_table_read_file(NULL, want.files[0], &table, NULL);
-    st_interrupt_wait_end();
+    st_interrupt_read_end();
     if (read != ST_OK) {
         return st_input_fail("table", read);
     }

@@ -168,14 +168,17 @@ void st_interrupt_clean(void (*clean)(void *argument), void *argument) {
 void st_interrupt_wait_begin(void) { atomic_store(&state, WAITING); }
 
 void st_interrupt_wait_end(void) {
-    take_signal(); /* it may be why the wait has ended */
-
     int expected = WAITING;
     if (!atomic_compare_exchange_strong(&state, &expected, WORKING)) {
         for (;;) {
             pause(); /* the watcher has taken over, and is about to end the program */
         }
     }
+}
+
+void st_interrupt_read_end(void) {
+    take_signal();
+    st_interrupt_wait_end();
 }
 
 void st_interrupt_allow_cut(int is_on) { may_cut = is_on; }

@@ -23,6 +23,12 @@ void st_interrupt_wait_begin(void);
 void st_interrupt_wait_end(void);
 
 /*
+ * Like st_interrupt_wait_end, after reading what may be a pipe. It also takes a pending signal, which may be why the pipe has ended. That
+ * costs system calls, so it is not for a wait per row.
+ */
+void st_interrupt_read_end(void);
+
+/*
  * While this is on, the first Ctrl-C does not interrupt. It only cuts the input short, so that the command can print its result so far.
  * A second Ctrl-C interrupts as usual. Needs st_interrupt_watch.
  */

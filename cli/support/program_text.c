@@ -26,7 +26,7 @@ int st_program_text_read(const char *command, const char *path, st_program_text 
     }
     st_interrupt_wait_begin();
     const st_status status = st_file_read_text(NULL, path, text->bytes, LIMIT, &length);
-    st_interrupt_wait_end();
+    st_interrupt_read_end();
     text->length = (size_t)length;
     if (status == ST_OK && !st_cli_interrupted()) {
         return ST_CLI_OK;

@@ -17,11 +17,16 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux" or bool(SANITIZER) or no
                                 reason="needs LD_PRELOAD, a C compiler, and a build without sanitizers")
 
 
+def preloading(name, folder):
+    """Compile a source beside this file, and return an environment that preloads it."""
+    library = folder / "preload.so"
+    subprocess.run(["cc", "-shared", "-fPIC", pathlib.Path(__file__).with_name(name), "-ldl", "-o", library], check=True)
+    return {**os.environ, "LD_PRELOAD": str(library)}
+
+
 @pytest.fixture(scope="module")
 def slow_sigwait(tmp_path_factory):
-    library = tmp_path_factory.mktemp("preload") / "slow_sigwait.so"
-    subprocess.run(["cc", "-shared", "-fPIC", pathlib.Path(__file__).with_name("slow_sigwait.c"), "-ldl", "-o", library], check=True)
-    return {**os.environ, "LD_PRELOAD": str(library)}
+    return preloading("slow_sigwait.c", tmp_path_factory.mktemp("preload"))
 
 
 def has_pending_signal(process):
@@ -51,6 +56,15 @@ def test_binary_rows_do_not_pass_for_the_whole_input(slow_sigwait, tmp_path, is_
     arguments = ["topk", "-k", 1, "--dtype", "u8", "--cols", 1000, "-", "-o", tmp_path / "out"]
     assert interrupt(arguments, bytes(300_000), slow_sigwait, is_taken_first) == (130, b"")
     assert not list(tmp_path.iterdir())
+
+
+def test_printing_a_row_costs_no_check_for_signals(tmp_path):
+    rows = 5000
+    (tmp_path / "rows").write_bytes(bytes(4 * rows))
+    with start("topk", "-k", 1, "--dtype", "u8", "--cols", 4, tmp_path / "rows", env=preloading("count_sigpending.c", tmp_path)) as process:
+        output, calls = process.communicate(timeout=900)
+    assert (process.returncode, output.count(b"\n")) == (0, rows)
+    assert int(calls) < 100
 
 
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, -signal.SIGTERM)])
