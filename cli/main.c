@@ -202,6 +202,9 @@ int main(int argc, char **argv) {
         }
         status = ST_CLI_INTERRUPTED;
     }
+    if (failed && st_cli_interrupted()) { /* the signal has also ended the reader of the output */
+        status = ST_CLI_INTERRUPTED;
+    }
     if (status == ST_CLI_INTERRUPTED) {
         st_interrupt_pass_on();
     }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Ctrl-C ends the writer of a pipe too. The CLI must notice the signal, even if it finds the end of its input first."""
+"""Ctrl-C ends the other programs of a pipeline too. The CLI must notice the signal, even if it finds a pipe closed first."""
 import os
 import pathlib
 import shutil
@@ -56,6 +56,15 @@ def test_binary_rows_do_not_pass_for_the_whole_input(slow_sigwait, tmp_path, is_
     arguments = ["topk", "-k", 1, "--dtype", "u8", "--cols", 1000, "-", "-o", tmp_path / "out"]
     assert interrupt(arguments, bytes(300_000), slow_sigwait, is_taken_first) == (130, b"")
     assert not list(tmp_path.iterdir())
+
+
+def test_output_that_ctrl_c_cuts_short_is_no_success(slow_sigwait, tmp_path):
+    (tmp_path / "rows").write_bytes(bytes(1_000_000))
+    with start("topk", "-k", 1, "--dtype", "u8", "--cols", 4, tmp_path / "rows", env=slow_sigwait) as process:
+        process.stdout.read(1)
+        process.send_signal(signal.SIGINT)
+        process.stdout.close()
+        assert process.wait(timeout=900) == 130
 
 
 def test_printing_a_row_costs_no_check_for_signals(tmp_path):
