@@ -180,16 +180,43 @@ def scaled(values):
 MARKER = object()
 
 
+def with_attribute(values):
+    found = pd.DataFrame({"ms": values})
+    found.scale = 5
+    return found
+
+
+def in_arrow_chunks(values):
+    arrow = pytest.importorskip("pyarrow", reason="PyArrow is not installed")
+    return pd.Series(pd.arrays.ArrowExtensionArray(arrow.chunked_array(np.array_split(values, 7))))
+
+
+def repeated_after_call(wrap, unwrap):
+    """Return an array whose chunks are larger than the results of its delayed calls, so that those are held and `unwrap` is repeated."""
+    calls = [dask.delayed(lambda number: wrap(numbers(number)))(number) for number in range(PARTS)]
+    x = da.concatenate([da.from_delayed(each, (ROWS,), "f8") for each in calls])
+    return x.map_blocks(lambda found: unwrap(found)[:, None] * np.ones(3), new_axis=1, chunks=(ROWS, 3), meta=np.empty((0, 0)))
+
+
 @needs_task_objects
 @pytest.mark.parametrize("wrap, unwrap", [
     pytest.param(scaled, lambda found: np.asarray(found) * found.scale, id="subclass"),
     pytest.param(lambda values: (values, MARKER), lambda found: found[0] * (found[1] is MARKER), id="sentinel"),
+    pytest.param(with_attribute, lambda found: found.ms.to_numpy() * found.scale, id="attribute of a frame"),
 ])
 def test_a_repeated_task_gets_objects_that_pickling_would_change(wrap, unwrap):
-    calls = [dask.delayed(lambda number: wrap(numbers(number)))(number) for number in range(PARTS)]
-    x = da.concatenate([da.from_delayed(each, (ROWS,), "f8") for each in calls])
-    wider = x.map_blocks(lambda found: unwrap(found)[:, None] * np.ones(3), new_axis=1, chunks=(ROWS, 3), meta=np.empty((0, 0)))
-    assert written(wider) == 0 and runs == dict.fromkeys(range(PARTS), 1)
+    assert written(repeated_after_call(wrap, unwrap)) == 0 and runs == dict.fromkeys(range(PARTS), 1)
+
+
+@needs_task_objects
+@pytest.mark.parametrize("wrap, unwrap", [
+    pytest.param(lambda values: np.ma.array(values, "f4"), lambda found: (found - found.mean()).filled(), id="no mask"),
+    pytest.param(lambda values: np.ma.masked_less(values, 0.1).reshape(50, 20, 20).transpose(1, 2, 0),
+                 lambda found: (found / found.sum(2, keepdims=True)).filled(0).ravel(), id="strides of a masked array"),
+    pytest.param(in_arrow_chunks, lambda found: (found - found.mean()).to_numpy("f8"), id="chunks of an Arrow column"),
+])
+def test_a_repeated_sum_of_a_written_value_rounds_as_the_first_did(wrap, unwrap):
+    assert written(repeated_after_call(wrap, unwrap)) > 0 and runs == dict.fromkeys(range(PARTS), 1)
 
 
 def test_a_result_can_be_computed_twice_and_on_threads(tmp_path):
@@ -240,6 +267,21 @@ def test_the_usual_types_of_keys_are_written(make):
     value = make(pd.Series(np.arange(2000) % 50)).to_frame("key").assign(ms=1.0)
     found = read(hold("keys", 0, value))
     assert found is not value and found.equals(value)
+
+
+def test_the_attributes_that_pandas_sets_do_not_keep_a_table_in_memory():
+    frame = load(0).assign(name="text")
+    frame.attrs["unit"] = "ms"
+    column = frame["name"]
+    assert column.str is not None and frame.plot is not None  # before pandas 3, these are cached as attributes
+    for value in (frame, column, frame[frame.host == 1], pickle.loads(pickle.dumps(frame))):
+        assert read(hold("attributes", 0, value)) is not value
+
+
+def test_a_masked_array_keeps_its_options():
+    value = np.ma.array(numbers(0), mask=numbers(1) < 0.5, fill_value=-1, hard_mask=True)
+    found, constant = read(hold("masked", 0, (value, np.ma.masked)))
+    assert found is not value and found.hardmask and same_bits(found.filled(), value.filled()) and constant is np.ma.masked
 
 
 def test_the_usual_nans_keep_their_identity():

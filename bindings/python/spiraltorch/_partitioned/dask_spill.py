@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import functools
 import importlib
 import io
 import math
@@ -43,24 +44,61 @@ class _Unpickler(pickle.Unpickler):
         return _NANS[key]
 
 
+def _as_subclass(array: Any, cls: type, attributes: dict[str, Any]) -> Any:
+    found = array.view(cls)
+    vars(found).update(attributes)
+    return found
+
+
+def _reduce_array(array: Any) -> Any:
+    """Keep the strides, since a sum would round differently in another layout."""
+    if type(array) is not np.ndarray:  # NumPy's own pickle turns nomask into a mask, with which a float32 mean becomes float64
+        return _as_subclass, (np.asarray(array), type(array), vars(array))
+    if array.flags.forc or array.dtype.hasobject:
+        return NotImplemented
+
+    extents = np.subtract(array.shape, 1) * array.strides
+    span = abs(extents).sum() + array.itemsize
+    if span > _MAX_SPAN * array.nbytes:
+        raise pickle.PicklingError("each view of this array would write most of it again")
+
+    lowest = array[tuple(slice(-1, None) if stride < 0 else slice(1) for stride in array.strides)]
+    memory = np.lib.stride_tricks.as_strided(lowest.reshape(1).view("u1"), (span,), (1,))
+    return np.ndarray, (array.shape, array.dtype, memory, -extents[extents < 0].sum(), array.strides)
+
+
+def _reduce_arrow_column(column: Any) -> Any:
+    """Keep the chunks, since Arrow adds up each one separately. pandas' own pickle joins them."""
+    arrow, chunked = sys.modules["pyarrow"], column.__arrow_array__()
+    copies = [arrow.concat_arrays([each]) for each in chunked.chunks]  # a slice would write all of its buffer
+    return type(column), (arrow.chunked_array(copies, chunked.type),)
+
+
+@functools.cache
+def _usual_attributes(cls: Any) -> set[str]:
+    """Return the names of the attributes that pandas itself gives to a Series or DataFrame."""
+    return {*dir(cls), *vars(cls(dtype="f8")), *cls._internal_names_set}
+
+
 class _Pickler(pickle.Pickler):
     def persistent_id(self, item: Any) -> int | None:
         return id(item) if id(item) in _NANS else None
 
     def reducer_override(self, item: Any) -> Any:
-        """Both passes must see the same value. So an array keeps its strides, since a sum would round differently in another layout."""
-        if item is object or (getattr(item, "__module__", None) or "builtins").partition(".")[0] not in _SAFE_TO_PICKLE:
+        """Both passes must see the same value. Raises PicklingError if they might not."""
+        package = (getattr(item, "__module__", None) or "builtins").partition(".")[0]
+        if item is object or package not in _SAFE_TO_PICKLE:
             raise pickle.PicklingError("a copy may differ, as that of a sentinel does, or of a unit with its own registry")
-        if type(item) is not np.ndarray or item.flags.forc or item.dtype.hasobject:
-            return NotImplemented
-        extents = np.subtract(item.shape, 1) * item.strides
-        span = abs(extents).sum() + item.itemsize
-        if span > _MAX_SPAN * item.nbytes:
-            raise pickle.PicklingError("each view of this array would write most of it again")
+        if isinstance(item, np.ndarray) and item.ndim > 0:  # np.ma.masked has no axes, and its own pickle keeps its identity
+            return _reduce_array(item)
 
-        lowest = item[tuple(slice(-1, None) if stride < 0 else slice(1) for stride in item.strides)]
-        memory = np.lib.stride_tricks.as_strided(lowest.reshape(1).view("u1"), (span,), (1,))
-        return np.ndarray, (item.shape, item.dtype, memory, -extents[extents < 0].sum(), item.strides)
+        if package == "pandas":
+            pandas = sys.modules["pandas"]
+            if type(item) is pandas.arrays.ArrowExtensionArray:
+                return _reduce_arrow_column(item)
+            if type(item) in (pandas.Series, pandas.DataFrame) and not vars(item).keys() <= _usual_attributes(item.__class__):
+                raise pickle.PicklingError("a copy would lack the attributes that the program has set")
+        return NotImplemented
 
 
 class _File:
