@@ -219,6 +219,14 @@ def test_a_repeated_sum_of_a_written_value_rounds_as_the_first_did(wrap, unwrap)
     assert written(repeated_after_call(wrap, unwrap)) > 0 and runs == dict.fromkeys(range(PARTS), 1)
 
 
+@needs_task_objects
+def test_a_value_that_dask_cannot_measure_stays_in_memory():
+    cycle = []
+    cycle.append(cycle)
+    assert hold("cycle", 0, cycle) is cycle
+    assert written(repeated_after_call(lambda values: (values, cycle), lambda found: found[0])) == 0
+
+
 def test_a_result_can_be_computed_twice_and_on_threads(tmp_path):
     frame = with_join(files())
     lazy = st.dask.quantile(frame.ms, 0.5, by=frame.host)

@@ -21,7 +21,7 @@ from typing import Any
 import numpy as np
 
 from .dask_lineage import Key, Lineage
-from .dask_spill import cluster_worker, hold, read
+from .dask_spill import cluster_worker, estimated_bytes, hold, read
 
 SETTING = "spiraltorch.kept-bytes"
 _DEFAULT_KEPT_BYTES = 10**9
@@ -109,9 +109,8 @@ def _reserve(key: Key, size: int, limit: float) -> bool:
 
 def _keep(store: Step, key: Key, share: float, reserve: float, chunk: Any, *sources: Any) -> Any:
     """Return the chunk if it is small, and otherwise a list of the results that it will be computed from, which is mostly empty."""
-    sizeof = importlib.import_module("dask.sizeof").sizeof
-    size = sizeof(chunk)
-    if size > max(share, sum(map(sizeof, sources))) and not _reserve(key, size, reserve):
+    size = estimated_bytes(chunk)
+    if size > max(share, sum(map(estimated_bytes, sources))) and not _reserve(key, size, reserve):
         return list(map(store, sources))
     arrays = [chunk]
     if hasattr(chunk, "columns"):

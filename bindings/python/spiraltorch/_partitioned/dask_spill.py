@@ -160,11 +160,18 @@ def cluster_worker() -> Any:
     return None
 
 
+def estimated_bytes(value: Any) -> int:
+    """Return Dask's estimate of a value's size, or 0 if that fails, as it does for a list that contains itself."""
+    with contextlib.suppress(Exception):
+        return int(importlib.import_module("dask.sizeof").sizeof(value))
+    return 0
+
+
 def hold(call: str, limit: float, value: Any) -> Any:
     """Return what `read` turns into the value again. It stays as it is on a worker, which can spill, or if it cannot be written."""
     if cluster_worker() is not None or isinstance(value, np.memmap) and value.filename:
         return value
-    if (size := importlib.import_module("dask.sizeof").sizeof(value)) < _MIN_BYTES:
+    if (size := estimated_bytes(value)) < _MIN_BYTES:
         return value
 
     if _charge(call, size, limit):
