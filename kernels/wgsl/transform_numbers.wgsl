@@ -41,6 +41,7 @@ const FLAG_READ_FOLDED = 128u;
 const FLAG_READ_MIRRORED = 256u;
 const FLAG_WRITE_BACKWARDS = 512u;
 const FLAG_WRITE_UNFOLDED = 1024u;
+const FLAG_READ_HALVED = 2048u;
 
 const STATE_FLAGS = 0u; // and its bit:
 const FLAG_OTHER_LANES = 1u;

@@ -42,6 +42,11 @@ static void check_device(const char *id, const char *library) {
             st_turn_transform(&request);
             check(&gpu, &request, &choice, &random);
         }
+
+        st_fft_request broadcast; /* each line repeats one number */
+        st_fft_request_init(&broadcast, ST_FFT_REAL, ST_F32, 2, extents[2]);
+        broadcast.input.strides[1] = 0;
+        check(&gpu, &broadcast, &choice, &random);
     }
     st_context_destroy(context);
 }

@@ -371,6 +371,7 @@ static st_status add_axis(const transform_composer *composer, const st_gpu_trans
                       .write_count = from_real && !line->is_halved ? length / 2 + 1 : length,
                       .is_unfolded = from_real && line->is_halved,
                       .scale = scale_of(request, line->is_halved ? 2 * (int64_t)length : length)};
+    if (from_real && line->is_halved) all.read_flags |= ST_GPU_TRANSFORM_READ_HALVED;
     if (to_real) all.read_flags |= line->is_halved ? ST_GPU_TRANSFORM_READ_FOLDED : ST_GPU_TRANSFORM_READ_MIRRORED;
     set_along(from, axis, from_real, from_real && line->is_halved, &all.from);
     set_along(to, axis, to_real, to_real && line->is_halved, &all.to);

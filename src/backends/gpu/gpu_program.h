@@ -207,7 +207,8 @@ enum {
     ST_GPU_TRANSFORM_READ_FOLDED = 128,   /* the transform of a real line is made that of half as many complex numbers */
     ST_GPU_TRANSFORM_READ_MIRRORED = 256, /* of such a transform the first half is there, and the line is odd */
     ST_GPU_TRANSFORM_WRITE_BACKWARDS = 512, /* number n goes to place -n: a transform of a transform is the line backwards */
-    ST_GPU_TRANSFORM_WRITE_UNFOLDED = 1024 /* the transform of half as many complex numbers is made that of a real line */
+    ST_GPU_TRANSFORM_WRITE_UNFOLDED = 1024, /* the transform of half as many complex numbers is made that of a real line */
+    ST_GPU_TRANSFORM_READ_HALVED = 2048 /* two reals are read as one complex number, even if from_part is 0 (a broadcast line) */
 };
 
 /* A part of a buffer that is bound: bytes from an aligned offset on. Empty: the step does not touch the buffer. */

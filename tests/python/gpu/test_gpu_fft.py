@@ -53,6 +53,15 @@ def test_a_transform_and_its_gradient_do_not_wait(device: str, name: str) -> Non
         assert_close(found, wanted)
 
 
+@pytest.mark.usefixtures("torch_semantics")
+@pytest.mark.parametrize("length", [2, 8, 9, 12, 22, 1 << 14])
+def test_rfft_along_a_broadcast_axis(device: str, length: int) -> None:
+    column = real(3, 1)
+    signals = st.tensor(column).to(device).expand(3, length)
+    assert signals.stride(1) == 0
+    assert_close(st.fft.rfft(signals), numpy.fft.rfft(column.repeat(length, 1)))
+
+
 def test_istft_waits_once(device: str) -> None:
     signal, window = st.tensor(real(2, 100)).to(device), st.hann_window(16, device=device)
     before = counts()

@@ -88,6 +88,7 @@ static void test_constants_are_their_twins(void **state) {
     expect_constant("FLAG_READ_MIRRORED", ST_GPU_TRANSFORM_READ_MIRRORED);
     expect_constant("FLAG_WRITE_BACKWARDS", ST_GPU_TRANSFORM_WRITE_BACKWARDS);
     expect_constant("FLAG_WRITE_UNFOLDED", ST_GPU_TRANSFORM_WRITE_UNFOLDED);
+    expect_constant("FLAG_READ_HALVED", ST_GPU_TRANSFORM_READ_HALVED);
     expect_constant("STATE_FLAGS", ST_GPU_STATE_FLAGS);
     expect_constant("FLAG_OTHER_LANES", ST_GPU_FLAG_LANES);
     expect_constant("SIDE_INPUT", ST_GPU_SIDE_INPUT);
