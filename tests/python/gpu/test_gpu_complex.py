@@ -132,6 +132,7 @@ def test_reading_a_part_downloads_only_that(device):
         lambda z: z * 1e30 * 1e-60,
         lambda z: z[0] * st.tensor(1 / 3 + 0j, dtype=st.complex128).to(z.device),
         lambda z: z[0] == z[0].cpu().cdouble() + 1e-12,
+        lambda z: (z[0].cdouble() * 1e-60).bool(),
         lambda z: z.reshape([1] * 7 + [4]) * 1j,
         lambda z: st.cat([z.reshape([1] * 7 + [4])] * 2).sum(0),
         lambda z: z.reshape([1] * 6 + [4])[..., st.tensor([[0, 3]])],

@@ -63,7 +63,7 @@ int st_device_copy(st_tape *tape, const char *name, const st_ndarray *from, cons
     if (st_strided_count(to) == 0) return 1;
     st_task task = open_with_pairs(tape, 2, arrays);
     if (st_strided_may_repeat(to)) task.status = ST_E_UNSUPPORTED;
-    if (task.takes_complex) {
+    if (from->dtype == ST_C64 || to->dtype == ST_C64) {
         st_task_complex_copy(&task, from, to, add);
     } else {
         const st_accel_array source = st_task_operand(&task, from), target = st_task_write(&task, to, add);
