@@ -207,7 +207,9 @@ static expression backward(st_task *task, int32_t op, int32_t input, const compl
         case ST_MAP_ADD_SCALED: return binary(TIMES_CONJUGATE, gradient, &x[3 - input]); /* the other factor of x[1] * x[2] */
         case ST_MAP_SQUARE: return binary(TWICE_TIMES_CONJUGATE, gradient, &x[0]);
         case ST_MAP_EXP: return binary(TIMES_CONJUGATE, gradient, result);
-        case ST_MAP_WHERE: return choice(&x[0], input == 1 ? gradient : &ZERO, input == 2 ? gradient : &ZERO);
+        case ST_MAP_WHERE:
+            if (input == 1) return choice(&x[0], gradient, &ZERO);
+            return choice(&x[0], &ZERO, gradient);
         case ST_MAP_RECIPROCAL: /* the square of the result could overflow where the gradient does not */
             *scratch = intermediate(task, TIMES_CONJUGATE, gradient, result);
             return binary(MINUS_TIMES_CONJUGATE, scratch, result);
