@@ -69,6 +69,23 @@ def test_a_float32_tensor_does_not_round_the_other_argument(container):
     assert st.nearest(container([2**30 + 65]), st.tensor([[2.0**30], [2.0**30 + 128]]), 2).values.tolist() == [63**2, 65**2]
 
 
+@pytest.mark.parametrize("container", [list, np.array])
+def test_a_float32_tensor_does_not_round_the_weights_or_bias_of_a_product(container):
+    x = st.tensor([1.0], requires_grad=True)
+    found = st.product_topk(x, container([[2**30], [2**30 + 1], [2**30 + 2]]), 2)
+    assert found.indices.tolist() == [2, 1] and found.values.dtype == st.float32
+    assert st.product_topk(x, st.ones(3, 1), 1, container([2460000.51, 2460000.6, 2460000.55])).indices.tolist() == [1]
+
+    found.values[0].backward()
+    assert x.grad.tolist() == [2.0**30]
+
+
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
+def test_a_tensor_gets_padding_from_an_empty_database(metric):
+    found = st.nearest(st.ones(3, 2), np.empty((0, 2), "f4"), 2, metric)
+    assert found.indices.tolist() == [[-1, -1]] * 3 and found.values.isnan().all() and found.values.shape == (3, 2)
+
+
 @pytest.mark.parametrize(("dtype", "number"), [("i8", 2**53 + 1), ("i8", -2**53 - 1), ("i8", 2**63 - 1), ("u8", 2**64 - 1)])
 def test_an_integer_that_would_be_rounded_is_an_error(dtype, number):
     exact, rounded = np.array([[2**53], [2**62]], dtype), np.array([[0], [number]], dtype)

@@ -205,18 +205,6 @@ def _result_dtype(*arrays: typing.Any) -> dtype:
     return float64 if any(isinstance(x, Tensor) and x.dtype is float64 for x in arrays) else float32
 
 
-def _product_topk(x: typing.Any, weights: typing.Any, k: int, bias: typing.Any = None) -> _engine.TopK[Tensor]:
-    kind = _result_dtype(x, weights, bias)
-    given = tuple(None if each is None else _cast(each, kind) for each in (x, weights, bias))
-    return _engine.TopK(*typing.cast(tuple[Tensor, Tensor], _engine.operate(_LINEAR_TOPK, given, (k,), (), False)))
-
-
-def _normalized(rows: Tensor) -> Tensor:
-    """Scale rows to unit norm. Rows of zeros stay zero."""
-    norms = rows.norm(2, -1, keepdim=True)
-    return rows / norms.masked_fill(norms == 0, 1)
-
-
 def _needs_float64(x: typing.Any) -> bool:
     """Return whether a tensor or an array has numbers for which float32 is too coarse, such as map coordinates or dates."""
     wide_dtypes = ("float64", "int32", "uint32", "int64", "uint64")
@@ -227,6 +215,25 @@ def _needs_float64(x: typing.Any) -> bool:
     return elements.dtype.name in wide_dtypes and is_float32_too_coarse(elements)
 
 
+def _search_dtype(*arrays: typing.Any) -> dtype:
+    """Return the dtype in which the arguments of a search are compared. Those that are None do not count."""
+    is_wide = _result_dtype(*arrays) is float64 or any(x is not None and _needs_float64(x) for x in arrays)
+    return float64 if is_wide else float32
+
+
+def _product_topk(x: typing.Any, weights: typing.Any, k: int, bias: typing.Any = None) -> _engine.TopK[Tensor]:
+    kind = _search_dtype(x, weights, bias)
+    given = tuple(None if each is None else _cast(each, kind) for each in (x, weights, bias))
+    values, indices = typing.cast(tuple[Tensor, Tensor], _engine.operate(_LINEAR_TOPK, given, (k,), (), False))
+    return _engine.TopK(_cast(values, _result_dtype(x, weights, bias)), indices)
+
+
+def _normalized(rows: Tensor) -> Tensor:
+    """Scale rows to unit norm. Rows of zeros stay zero."""
+    norms = rows.norm(2, -1, keepdim=True)
+    return rows / norms.masked_fill(norms == 0, 1)
+
+
 @with_retry
 def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.Any = "l2", **words: typing.Any) -> _engine.TopK[Tensor]:
     """Find the neighbors with the engine, then recompute only their distances or similarities with gradient tracking."""
@@ -234,16 +241,18 @@ def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.A
         first, second = (_array(x) if isinstance(x, Tensor) else x for x in (queries, database))
         counted = _engine.nearest(first, second, k, metric, **words)
         return _engine.TopK(_wrap(numpy.asarray(counted.values), float32), _wrap(numpy.asarray(counted.indices)))
-    result_kind = _result_dtype(queries, database)
-    kind = float64 if result_kind is float64 or _needs_float64(queries) or _needs_float64(database) else float32
+
+    kind = _search_dtype(queries, database)
     ours, theirs = _cast(queries, kind), _cast(database, kind)
     first, second = ours._elements(), theirs._elements()
     indices = numpy.asarray(_engine.nearest(first, second, k, metric, **words).indices)
-    found, each = _run(_ROWS, theirs, _wrap(numpy.maximum(indices, 0))), ours.unsqueeze(-2)
+
+    rows = theirs if len(theirs) else theirs.sum(0, keepdim=True)  # the padding reads row 0, even of an empty database
+    found, each = _run(_ROWS, rows, _wrap(numpy.maximum(indices, 0))), ours.unsqueeze(-2)
     if metric == "l2":
         values = ((each - found)**2).sum(-1)
     else:
         values = (_normalized(each) * _normalized(found) if metric == "cosine" else each * found).sum(-1)
     if (indices < 0).any():
         values = values + _wrap(numpy.where(indices < 0, numpy.nan, 0), kind)
-    return _engine.TopK(_cast(values, result_kind), _wrap(indices))
+    return _engine.TopK(_cast(values, _result_dtype(queries, database)), _wrap(indices))
