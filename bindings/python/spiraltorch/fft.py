@@ -411,10 +411,12 @@ def _check_count(n: int) -> int:
 
 
 def _frequencies(array: _Array, options: dict[str, typing.Any]) -> _Array:
+    from ._core import devices
     from ._tensor import tensor as _class  # noqa: F401 - the engine needs it to return tensors
     from ._tensor.creation import tensor
 
-    return tensor(untracked_array(array, "d"), **{**options, "dtype": options.get("dtype") or dtypes.default_float})
+    chosen = {"dtype": options.get("dtype") or dtypes.default_float, "device": devices.or_default(options.get("device"))}
+    return tensor(untracked_array(array, "d"), **{**options, **chosen})
 
 
 def fftfreq(n: int, d: float = 1.0, **options: object) -> _Array:

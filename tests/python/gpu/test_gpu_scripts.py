@@ -93,6 +93,13 @@ def test_creation_follows_the_default_device(device, name, arguments):
     assert create(*arguments).device == "cpu"
 
 
+@pytest.mark.parametrize("create", [st.fft.fftfreq, st.fft.rfftfreq])
+def test_frequencies_follow_the_default_device(device, create):
+    with st.device(device):
+        assert (create(4, dtype=st.float32).device, create(4, device="cpu").device) == (device, "cpu")
+    assert create(4, dtype=st.float32).device == "cpu"
+
+
 def test_the_default_device_nests_and_leaves_cpu_operands_alone(device):
     x = st.randn(3, 3)
     st.set_default_device(device)
