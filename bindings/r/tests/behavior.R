@@ -73,6 +73,9 @@ fails(st_median(x), "spiraltorch.threads")
 options(spiraltorch.threads = NULL)
 if (.Platform$OS.type == "unix") same(parallel::mclapply(1:2, function(i) every_entry_point(large), mc.cores = 2), list(expected, expected))
 
+# R's JIT compiler catches every error, so it would discard a time limit that expires while it compiles. It is also slow under gctorture.
+invisible(compiler::enableJIT(0))
+
 cat("interrupts\n")
 # R raises an expired time limit where it raises an interrupt, but reads its clock only at every sixth check. The library checks ten times
 # a second, so one call can be too short. R's own checks, between the calls, are too few to end all three trials.
@@ -96,7 +99,6 @@ if (.Platform$OS.type == "unix") {
 same(every_entry_point(large), expected)
 
 cat("gctorture\n")
-invisible(compiler::enableJIT(0))
 small <- c(4L, NA, 3L, 9L, 5L)
 expected <- every_entry_point(small)
 gctorture(TRUE)
