@@ -5,6 +5,7 @@ gives a wheel that has what it must and no more, installs, finds wgpu-native, an
 The build backend comes from PyPI, into the cache directory; without a network and without it, the tests are skipped.
 """
 import email
+import fcntl
 import json
 import os
 import re
@@ -50,20 +51,28 @@ def without_network():
     return ["env", "http_proxy=http://127.0.0.1:9", "https_proxy=http://127.0.0.1:9"]
 
 
+def install_backend(interpreter):
+    shutil.rmtree(TOOLS, ignore_errors=True)
+    made = subprocess.run([sys.executable, "-m", "venv", TOOLS], capture_output=True, text=True, check=False)
+    if made.returncode != 0:
+        pytest.skip(f"no venv can be made (Debian: python3-venv): {(made.stdout + made.stderr)[-300:]}")
+
+    got = subprocess.run([interpreter, "-m", "pip", "install", "-q", "--disable-pip-version-check", *PINS], capture_output=True,
+                         text=True, check=False, timeout=900)
+    if got.returncode != 0:
+        pytest.skip(f"{PINS} cannot be installed from PyPI: {got.stderr[-300:]}")
+
+
 @pytest.fixture(scope="module")
 def python():
     """An interpreter with pip and the build backend, and nothing of this system's."""
     interpreter, kept = TOOLS / "bin/python", TOOLS / "pins.txt"
-    if not kept.is_file() or kept.read_text(encoding="utf-8").split() != PINS:
-        shutil.rmtree(TOOLS, ignore_errors=True)
-        made = subprocess.run([sys.executable, "-m", "venv", TOOLS], capture_output=True, text=True, check=False)
-        if made.returncode != 0:
-            pytest.skip(f"no venv can be made (Debian: python3-venv): {made.stdout[-300:]}")
-        got = subprocess.run([interpreter, "-m", "pip", "install", "-q", "--disable-pip-version-check", *PINS], capture_output=True,
-                             text=True, check=False, timeout=900)
-        if got.returncode != 0:
-            pytest.skip(f"{PINS} cannot be installed from PyPI: {got.stderr[-300:]}")
-        kept.write_text("\n".join(PINS), encoding="utf-8")
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / "build-backend.lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # test_recipes.py runs this fixture at the same time, in another process
+        if not kept.is_file() or kept.read_text(encoding="utf-8").split() != PINS:
+            install_backend(interpreter)
+            kept.write_text("\n".join(PINS), encoding="utf-8")
     return interpreter
 
 
