@@ -72,6 +72,6 @@ EXCEPTIONS: Exceptions = {
 # These apply on GPUs in addition. They were measured with lavapipe.
 GPU_EXCEPTIONS: Exceptions = {
     "Terms of a sum nearly cancel, and the GPU adds them in another order. Against float64, our error is below 1.8.": {
-        "matmul": {"float32": 2}, "nn.functional.conv2d": {"float32": 1.1},
+        "matmul": {"float32": 2}, "nn.functional.conv2d": {"float32": 1.1}, "stft": {"float32": 1.1},
     },
 }
