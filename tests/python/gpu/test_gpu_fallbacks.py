@@ -57,10 +57,13 @@ FALLBACKS = {
         lambda x: st.topk(x, 2, lengths=[8, 4, 2]).values,
         lambda x: st.topk(x, 2, nan="error").values,
     ],
-    "`candidates`, `logprobs`, `within`, and the rolling and streaming selections": [
+    "`candidates`, `logprobs`, `nearest`, `within`, `product_topk`, and the rolling and streaming selections": [
         lambda x: st.candidates(x, top_k=2)[0],
         lambda x: st.logprobs(x, x.argmax(-1)),
+        lambda x: st.nearest(x, x[:2], 1).values,
         lambda x: st.within(x, x[:2], 20.0)[0],
+        lambda x: st.product_topk(x, x[:2], 1).values,
+        lambda x: st.product_topk((x * 9).long(), x[:2], 1).values,
         lambda x: st.rolling_median(x, 3),
         lambda x: st.stream_topk(iter(x), 2)[0],
     ],

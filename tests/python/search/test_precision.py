@@ -80,6 +80,11 @@ def test_a_float32_tensor_does_not_round_the_weights_or_bias_of_a_product(contai
     assert x.grad.tolist() == [2.0**30]
 
 
+@pytest.mark.parametrize("container", [np.array, st.tensor])
+def test_a_batch_of_large_integers_is_not_rounded_in_a_product(container):
+    assert st.product_topk(container([[[2**30, 2**30 + 1]]]), st.eye(2), 1).indices.tolist() == [[[1]]]
+
+
 @pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
 def test_a_tensor_gets_padding_from_an_empty_database(metric):
     found = st.nearest(st.ones(3, 2), np.empty((0, 2), "f4"), 2, metric)

@@ -208,11 +208,12 @@ def _result_dtype(*arrays: typing.Any) -> dtype:
 def _needs_float64(x: typing.Any) -> bool:
     """Return whether a tensor or an array has numbers for which float32 is too coarse, such as map coordinates or dates."""
     wide_dtypes = ("float64", "int32", "uint32", "int64", "uint64")
-    if isinstance(x, Tensor):
-        return x._kind in wide_dtypes and is_float32_too_coarse(x._elements())
+    if isinstance(x, Tensor) and x._kind not in wide_dtypes:
+        return False
 
-    elements = real_array(x, False)
-    return elements.dtype.name in wide_dtypes and is_float32_too_coarse(elements)
+    elements = x._elements() if isinstance(x, Tensor) else real_array(x, False)
+    vectors = elements.reshape(-1) if elements.ndim > 2 else elements  # a product takes batches, but the check takes at most two axes
+    return elements.dtype.name in wide_dtypes and is_float32_too_coarse(vectors)
 
 
 def _search_dtype(*arrays: typing.Any) -> dtype:
@@ -221,6 +222,7 @@ def _search_dtype(*arrays: typing.Any) -> dtype:
     return float64 if is_wide else float32
 
 
+@with_retry
 def _product_topk(x: typing.Any, weights: typing.Any, k: int, bias: typing.Any = None) -> _engine.TopK[Tensor]:
     kind = _search_dtype(x, weights, bias)
     given = tuple(None if each is None else _cast(each, kind) for each in (x, weights, bias))
