@@ -136,6 +136,12 @@ def test_searchsorted_reads_the_converted_sequence(device, dtype, of_values):
         assert st.searchsorted(sequence, values).tolist() == [2, 4, 0]
 
 
+def test_a_refused_fallback_has_the_public_name(device):
+    x = st.ones(2, 3).long().to(device)
+    with pytest.raises(st.Error, match=r"^nearest: there is no GPU kernel"):
+        st.nearest(x, x, 1)
+
+
 @pytest.mark.parametrize("name", DOWNLOADS)
 def test_a_download_warns_once_and_is_never_refused(device, name, monkeypatch):
     monkeypatch.setattr("spiraltorch._core.placement._warned", set())

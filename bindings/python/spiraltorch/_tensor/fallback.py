@@ -58,7 +58,8 @@ def retry(error: _engine.Error, name: str, function: _Function, args: typing.Any
     if devices == {"meta"}:
         return next(each for each in tensors.values() if each.is_meta)._infer(name, function, args, keywords)
     device, copies = devices.pop(), {key: to_device(each, None) for key, each in tensors.items()}
-    placement.count_fallback(name)  # after the download, which raises the real error if the GPU is unusable
+    public_name = name if name.startswith("__") else name.removeprefix("_")
+    placement.count_fallback(public_name)  # after the download, which raises the real error if the GPU is unusable
     versions = {key: each._version for key, each in copies.items()}
     args, keywords = map_tensors(lambda each: copies[id(each)], (args, keywords))
     result = function(*args, **keywords)
