@@ -26,7 +26,7 @@ def warn_of_rounding(vectors: object, name: str) -> None:
     # The text names no number, so that Python shows it only once for a loop that adds vectors one by one.
     if is_float32_too_coarse(vectors):
         warn_caller(f"{name}: the index rounds them to float32, which moves a number by more than {_TOLERANCE}, so it may find wrong "
-                    f"neighbors; {_ADVICE[name]}", PrecisionWarning)
+                    f"neighbors; {_ADVICE[name]}; from integers beyond 2**53, first subtract a common offset", PrecisionWarning)
 
 
 set_module("spiraltorch", PrecisionWarning)
