@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from project_paths import ROOT
 
-# These stand in for the scripts in tools/, so that nothing is installed or built.
+# Stubs of the scripts in tools/, so that nothing is installed or built.
 TOOLS = {
     "install_deps.sh": 'echo "installing $*"',
     "cache.sh": "ST_CACHE=cache",
