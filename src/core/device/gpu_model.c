@@ -57,6 +57,9 @@ void st_gpu_describe(const st_rank_request *request, const st_choice *choice, co
  */
 enum { BARRIERS_IN_TURN = 8, HISTOGRAMS_IN_TURN_NS = 200000 };
 
+/* Also measured there: the time to merge a row's lane queues, whatever its length. */
+enum { QUEUES_IN_TURN_NS = 2000 };
+
 static double log2_at_least_one(double x) { return x > 2 ? log2(x) : 1; }
 
 /* How many times slower than one plain read of the row a family is, on ordinary data. */
@@ -78,16 +81,21 @@ static double work_factor(const st_rank_request *request, const st_device_caps *
 /* The fraction of the device that so many workgroups use. */
 static double occupancy(const st_device_caps *caps, double groups) { return fmin(1, groups / (double)st_caps_enough_groups(caps)); }
 
-/* The time that so many workgroups take to load or store so many bytes. */
-static double traffic_ns(const st_device_caps *caps, const st_choice *choice, double groups, double bytes) {
-    const double barriers = choice->mk != ST_MK_WARP ? BARRIERS_IN_TURN : 1;
-    return bytes / st_gpu_bandwidth(caps) * 1e9 / occupancy(caps, groups) * barriers;
+/* The time that so many workgroups take to load or store so many bytes, in a kernel without barriers. */
+static double streaming_ns(const st_device_caps *caps, double groups, double bytes) {
+    return bytes / st_gpu_bandwidth(caps) * 1e9 / occupancy(caps, groups);
 }
 
-/* The time that so many workgroups spend on histograms. */
-static double histograms_ns(const st_device_caps *caps, const st_choice *choice, double groups) {
-    if (choice->mk != ST_MK_RADIX && choice->mk != ST_MK_SHARED) return 0;
-    return groups * HISTOGRAMS_IN_TURN_NS / (occupancy(caps, groups) * st_caps_units(caps));
+/* The same in a family's kernel. Only lane queues have no barriers. */
+static double traffic_ns(const st_device_caps *caps, const st_choice *choice, double groups, double bytes) {
+    return streaming_ns(caps, groups, bytes) * (choice->mk != ST_MK_WARP ? BARRIERS_IN_TURN : 1);
+}
+
+/* The time that so many workgroups spend on histograms or on merging lane queues. */
+static double fixed_ns(const st_device_caps *caps, const st_choice *choice, double groups) {
+    if (choice->mk == ST_MK_BITONIC) return 0;
+    const double group_ns = choice->mk == ST_MK_WARP ? QUEUES_IN_TURN_NS : HISTOGRAMS_IN_TURN_NS;
+    return groups * group_ns / (occupancy(caps, groups) * st_caps_units(caps));
 }
 
 /* One workgroup for each row, or for each piece of a row, and a second dispatch that merges what the pieces kept. */
@@ -100,7 +108,7 @@ static double merged_ns(const st_rank_request *request, const st_choice *choice,
     const double bytes = rows * fmax(cols, threads) * element;
     const double read_ns = traffic_ns(caps, choice, groups, bytes) * work_factor(request, caps, choice, cols / pieces);
     const double merge_ns = pieces > 1 ? groups * (double)st_gpu_kept(request) * (element + 4) * 2 / st_gpu_bandwidth(caps) * 1e9 : 0;
-    return launches * ST_GPU_LAUNCH_NS + read_ns + histograms_ns(caps, choice, groups) + merge_ns;
+    return launches * ST_GPU_LAUNCH_NS + read_ns + fixed_ns(caps, choice, groups) + merge_ns;
 }
 
 /*
@@ -115,7 +123,7 @@ static double wide_ns(const st_rank_request *request, const st_choice *choice, c
     const double counted_bytes = fmin(digits, row_passes) * piece_bytes + digits * histogram_bytes;
     const double counted_ns = traffic_ns(caps, choice, groups, groups * counted_bytes);
     return launches * ST_GPU_LAUNCH_NS + counted_ns + traffic_ns(caps, choice, collecting, collecting * piece_bytes) +
-           histograms_ns(caps, choice, groups);
+           fixed_ns(caps, choice, groups);
 }
 
 static double radix_select_ns(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
@@ -132,7 +140,7 @@ static double radix_sort_ns(const st_rank_request *request, const st_choice *cho
     const double digits = (double)st_dtype_size(request->dtype), key_bytes = fmax(digits, 4), groups = (double)request->rows * pieces;
     const double entries = (double)request->rows * (double)st_request_width(request), launches = pieces > 1 ? 3 * digits : 1;
     const double bytes = entries * digits * (2 * key_bytes + 4 + 2 * (key_bytes + 4));
-    return launches * ST_GPU_LAUNCH_NS + traffic_ns(caps, choice, groups, bytes) + histograms_ns(caps, choice, groups);
+    return launches * ST_GPU_LAUNCH_NS + traffic_ns(caps, choice, groups, bytes) + fixed_ns(caps, choice, groups);
 }
 
 /* Short windows are sorted at next to no cost, mostly in shared memory. A sort of whole rows by many workgroups selects nothing. */
@@ -143,11 +151,13 @@ static double radix_ns(const st_rank_request *request, const st_choice *choice, 
     return choice->use_2ce && width == request->cols ? sort_ns : radix_select_ns(request, choice, caps) + sort_ns;
 }
 
-/* One thread per row. The comparators take about half as long as the loads. */
-static double network_ns(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
+/* A network's comparators take about half as long as its loads. Bisection passes over the keys once for each bit, and takes longer. */
+static double thread_per_row_ns(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
+    enum { BISECTION_SLOWDOWN = 8 /* an estimate */ };
     const double rows = (double)request->rows, element = (double)st_dtype_size(request->dtype), groups = ceil(rows / fmax(choice->wg, 1));
     const double row_bytes = 1.5 * (double)request->cols * element + (double)st_request_width(request) * (element + 8);
-    return ST_GPU_LAUNCH_NS + traffic_ns(caps, choice, groups, rows * row_bytes);
+    const double slowdown = st_gpu_uses_network(request, choice) ? 1 : BISECTION_SLOWDOWN;
+    return ST_GPU_LAUNCH_NS + streaming_ns(caps, groups, rows * row_bytes) * slowdown;
 }
 
 /* ---- any GPU ---- */
@@ -157,7 +167,7 @@ double st_gpu_estimate(const st_rank_request *request, const st_choice *choice, 
     if (st_is_matmul(request->kind)) return st_gpu_matmul_estimate(request, choice, caps);
     if (request->rows == 0 || st_request_width(request) == 0) return 0;
     if (!st_caps_takes_turns(caps)) return st_gpu_hardware_ns(request, choice, caps);
-    if (st_gpu_has_thread_per_row(request, choice)) return network_ns(request, choice, caps);
+    if (st_gpu_has_thread_per_row(request, choice)) return thread_per_row_ns(request, choice, caps);
     return choice->mk == ST_MK_RADIX ? radix_ns(request, choice, caps) : merged_ns(request, choice, caps);
 }
 
