@@ -80,6 +80,15 @@ def test_a_float32_tensor_does_not_round_the_weights_or_bias_of_a_product(contai
     assert x.grad.tolist() == [2.0**30]
 
 
+@pytest.mark.parametrize("container", [list, np.array])
+def test_a_float32_tensor_does_not_make_the_other_argument_infinite(container):
+    found = st.nearest(st.tensor([1.0, 0]), container([[1e39, 1e39], [1e39, 0]]), 1, "cosine")
+    assert found.indices.tolist() == [1] and found.values.tolist() == [1]
+
+    found = st.product_topk(st.tensor([1e-10]), container([[1e39], [3e39]]), 1)
+    assert found.indices.tolist() == [1] and found.values.tolist() == pytest.approx([3e29])
+
+
 @pytest.mark.parametrize("container", [np.array, st.tensor])
 def test_a_batch_of_large_integers_is_not_rounded_in_a_product(container):
     assert st.product_topk(container([[[2**30, 2**30 + 1]]]), st.eye(2), 1).indices.tolist() == [[[1]]]

@@ -17,14 +17,14 @@ class PrecisionWarning(UserWarning):
 
 
 def is_float32_too_coarse(vectors: object) -> bool:
-    """Return whether float32 would move a number of an array by more than the tolerance."""
-    return _engine.is_moved_by_float32(vectors, _TOLERANCE)
+    """Return whether float32 would move a number of an array by more than the tolerance, or make it infinite."""
+    return _engine.is_moved_by_float32(vectors, _TOLERANCE, True)
 
 
 def warn_of_rounding(vectors: object, name: str) -> None:
     """Warn if float32 is too coarse for an array of "vectors" or "queries"."""
     # The text names no number, so that Python shows it only once for a loop that adds vectors one by one.
-    if is_float32_too_coarse(vectors):
+    if _engine.is_moved_by_float32(vectors, _TOLERANCE, False):  # an index rejects numbers that overflow
         warn_caller(f"{name}: the index rounds them to float32, which moves a number by more than {_TOLERANCE}, so it may find wrong "
                     f"neighbors; {_ADVICE[name]}; from integers beyond 2**53, first subtract a common offset", PrecisionWarning)
 

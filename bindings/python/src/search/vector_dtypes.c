@@ -95,12 +95,13 @@ int st_py_convert_wide_integers(const st_py_state *state, st_py_array *array, co
     return array->held == NULL ? -1 : 0;
 }
 
-static int is_moved(const st_py_array *array, double tolerance) {
+static int is_moved(const st_py_array *array, double tolerance, int counts_overflow) {
     const matrix from = matrix_of(array);
     for (int64_t row = 0; row < from.rows && from.cols > 0; row++) {
         for (int64_t col = 0; col < from.cols; col++) {
             const double value = element_at(array, row * from.row_stride + col * from.col_stride);
             if (fabs(value) <= FLT_MAX && fabs((float)value - value) > tolerance) return 1;
+            if (counts_overflow && fabs(value) > FLT_MAX && isfinite(value)) return 1;
         }
     }
     return 0;
@@ -109,12 +110,13 @@ static int is_moved(const st_py_array *array, double tolerance) {
 PyObject *st_py_is_moved_by_float32(PyObject *module, PyObject *arguments) {
     PyObject *vectors = NULL;
     double tolerance = 0;
+    int counts_overflow = 0;
     st_py_array array;
-    if (!PyArg_ParseTuple(arguments, "Od", &vectors, &tolerance)) return NULL;
+    if (!PyArg_ParseTuple(arguments, "Odp", &vectors, &tolerance, &counts_overflow)) return NULL;
     if (st_py_array_import(st_py_state_of(module), vectors, "vectors", 0, &array) < 0) return NULL;
 
     const int has_vectors = array.dims == 1 || array.dims == 2; /* otherwise, adding them raises the error */
-    const int result = has_vectors && is_wider_than_float32(array.dtype) && is_moved(&array, tolerance);
+    const int result = has_vectors && is_wider_than_float32(array.dtype) && is_moved(&array, tolerance, counts_overflow);
     st_py_array_release(&array);
     return PyBool_FromLong(result);
 }

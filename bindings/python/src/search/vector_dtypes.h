@@ -11,7 +11,10 @@
  */
 int st_py_convert_wide_integers(const st_py_state *state, st_py_array *array, const char *name, int32_t metric);
 
-/* Takes vectors and a tolerance. Returns whether rounding to float32 would move an element by more than that, without overflowing. */
+/*
+ * Takes vectors, a tolerance and a flag. Returns whether rounding to float32 would move an element by more than the tolerance. An element
+ * that would overflow counts only with the flag.
+ */
 PyObject *st_py_is_moved_by_float32(PyObject *module, PyObject *arguments);
 
 #endif
