@@ -86,7 +86,7 @@ static double streaming_ns(const st_device_caps *caps, double groups, double byt
     return bytes / st_gpu_bandwidth(caps) * 1e9 / occupancy(caps, groups);
 }
 
-/* The same in a family's kernel. Only lane queues have no barriers. */
+/* The same where threads share a row. Of those kernels, only lane queues have no barriers. */
 static double traffic_ns(const st_device_caps *caps, const st_choice *choice, double groups, double bytes) {
     return streaming_ns(caps, groups, bytes) * (choice->mk != ST_MK_WARP ? BARRIERS_IN_TURN : 1);
 }
@@ -151,13 +151,11 @@ static double radix_ns(const st_rank_request *request, const st_choice *choice, 
     return choice->use_2ce && width == request->cols ? sort_ns : radix_select_ns(request, choice, caps) + sort_ns;
 }
 
-/* A network's comparators take about half as long as its loads. Bisection passes over the keys once for each bit, and takes longer. */
+/* A sorting network or bisection. Neither has barriers, and the comparisons take about half as long as the loads. */
 static double thread_per_row_ns(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
-    enum { BISECTION_SLOWDOWN = 8 /* an estimate */ };
     const double rows = (double)request->rows, element = (double)st_dtype_size(request->dtype), groups = ceil(rows / fmax(choice->wg, 1));
     const double row_bytes = 1.5 * (double)request->cols * element + (double)st_request_width(request) * (element + 8);
-    const double slowdown = st_gpu_uses_network(request, choice) ? 1 : BISECTION_SLOWDOWN;
-    return ST_GPU_LAUNCH_NS + streaming_ns(caps, groups, rows * row_bytes) * slowdown;
+    return ST_GPU_LAUNCH_NS + streaming_ns(caps, groups, rows * row_bytes);
 }
 
 /* ---- any GPU ---- */

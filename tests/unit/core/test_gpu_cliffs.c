@@ -155,15 +155,17 @@ static void test_the_default_is_the_simulator_s_winner(void **state) {
         assert_int_equal(default_of(cases[i][0], cases[i][1], cases[i][2], v100).mk, cases[i][3]);
 }
 
-/* On lavapipe, a sorting network is 1.5 to 3.5 times as fast as lane queues on rows of 5 to 32 columns. */
-static void test_a_software_driver_sorts_short_rows_by_a_network(void **state) {
+/* On lavapipe, a sorting network and bisection are 1.5 to 3.5 times as fast as lane queues. */
+static void test_a_software_driver_gives_a_short_row_one_thread(void **state) {
     (void)state;
     st_device_caps lavapipe = st_caps_wgpu(8, 1, 1024);
     lavapipe.compute_units = 2;
     lavapipe.bandwidth = 0.5e9;
     for (int64_t cols = 2; cols <= ST_GPU_MAX_NETWORK_COLS; cols++)
         for (int64_t k = 1; k <= cols; k++) assert_int_equal(default_of(24000, cols, k, lavapipe).mk, ST_MK_BITONIC);
-    assert_int_equal(default_of(24000, 64, 4, lavapipe).mk, ST_MK_WARP);
+    for (int64_t cols = ST_GPU_MAX_NETWORK_COLS + 1; cols <= ST_GPU_MAX_BISECTED_COLS; cols++)
+        for (int64_t k = 1; k <= ST_GPU_MAX_BISECTED_RANKS; k++) assert_int_equal(default_of(24000, cols, k, lavapipe).mk, ST_MK_BITONIC);
+    assert_int_equal(default_of(24000, 256, 4, lavapipe).mk, ST_MK_WARP);
 }
 
 /* A thread counts the NaNs of a pixel only if one binding holds all its frames. */
@@ -198,7 +200,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_no_cliffs),
                                        cmocka_unit_test(test_the_filter_ends_where_the_manual_says),
                                        cmocka_unit_test(test_the_default_is_the_simulator_s_winner),
-                                       cmocka_unit_test(test_a_software_driver_sorts_short_rows_by_a_network),
+                                       cmocka_unit_test(test_a_software_driver_gives_a_short_row_one_thread),
                                        cmocka_unit_test(test_a_huge_stack_s_quantiles_take_the_filter),
                                        cmocka_unit_test(test_small_workgroups_are_slow)};
     return cmocka_run_group_tests(tests, NULL, NULL);
