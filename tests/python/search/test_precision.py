@@ -80,7 +80,7 @@ def test_a_float32_tensor_does_not_round_the_weights_or_bias_of_a_product(contai
     assert x.grad.tolist() == [2.0**30]
 
 
-@pytest.mark.parametrize("container", [list, np.array])
+@pytest.mark.parametrize("container", [list, np.array, np.longdouble])
 def test_a_float32_tensor_does_not_make_the_other_argument_infinite(container):
     found = st.nearest(st.tensor([1.0, 0]), container([[1e39, 1e39], [1e39, 0]]), 1, "cosine")
     assert found.indices.tolist() == [1] and found.values.tolist() == [1]

@@ -212,6 +212,8 @@ def _needs_float64(x: typing.Any) -> bool:
         return False
 
     elements = x._elements() if isinstance(x, Tensor) else real_array(x, False)
+    if elements.dtype.type is numpy.longdouble:  # which the engine cannot read
+        elements = elements.astype("float64")
     vectors = elements.reshape(-1) if elements.ndim > 2 else elements  # a product takes batches, but the check takes at most two axes
     return elements.dtype.name in wide_dtypes and is_float32_too_coarse(vectors)
 
