@@ -64,6 +64,7 @@ def test_a_named_device_raises(tmp_path, kernel: str, call: str, named: str) -> 
         ("rows", "t().softmax(1)", "rows"),
         ("gather", "t()[st.tensor([3, 1]).to('wgpu')]", "gather"),
         ("bisection", "t().reshape(30, 40).median(1)", "bitonic"),
+        ("network", "t().reshape(240, 5).repeat(100, 1).sort(1)", "bitonic"),
         ("network", "t().reshape(240, 5).median(1)", "bitonic"),
     ],
 )

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 import spiraltorch as st
+from spiraltorch._search.precision import is_float32_too_coarse
 
 DATES = [[2460000.50], [2460000.55], [2460000.60]]
 
@@ -132,6 +133,17 @@ def test_later_vectors_warn_before_they_are_added(later):
     with warnings.catch_warnings(action="error"), pytest.raises(st.PrecisionWarning):
         index.add(later)
     assert len(index) == 1
+
+
+def test_an_index_rejects_an_overflow_without_a_warning():
+    index = st.Index([[1.0]])
+    with warnings.catch_warnings(action="error"), pytest.raises(ValueError, match="dtype f32 cannot hold"):
+        index.add(np.array([[1e39]]))
+
+
+@pytest.mark.parametrize(("number", "is_too_coarse"), [(1e39, True), (-1e39, True), (2.0**127, False), (np.inf, False), (np.nan, False)])
+def test_only_a_finite_number_overflows_float32(number, is_too_coarse):
+    assert is_float32_too_coarse(np.array([number])) == is_too_coarse
 
 
 def test_a_loop_shows_the_warning_once():
