@@ -32,7 +32,8 @@ typedef struct st_fft st_fft;
  * - FRACTIONAL: rotates the time-frequency plane by `order` quarter turns, using chirp multiplication, chirp convolution and chirp
  *   multiplication (Garcia, Mas, Dorsch 1996, "Fractional-Fourier-transform calculation through the fast-Fourier-transform algorithm").
  *   Index n represents time (n - floor(N / 2)) / sqrt(N). Order 1 is the unitary DFT on this grid, and -order inverts order up to
- *   rounding.
+ *   rounding. The rotation is accurate for content within a circle around the center whose diameter is 0.92 of the window and band.
+ *   Content outside it wraps around, and its result jumps at orders 0.5, 1.5 and so on.
  * - DISCRETE_FRACTIONAL: the transform of Candan, Kutay and Ozaktas (2000, "The discrete fractional Fourier transform"). Orders are
  *   exactly additive: a followed by b equals a + b. It takes O(N^2) time, and N is at most 4096.
  * - DIFFERINT: the Gruenwald-Letnikov fractional derivative of samples spaced `step` apart, or the integral for a negative order. Input

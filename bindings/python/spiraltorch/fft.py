@@ -337,6 +337,9 @@ def frft(x: _Array, order: float, axis: int = -1, *, workers: int | None = None)
     the signal. Order -a inverts order a up to rounding error, for any signal. Otherwise, fractional orders are only approximately additive,
     and more so if the signal decays toward its ends; those of dfrft are exactly additive.
 
+    Times and frequencies both reach sqrt(n) / 2. The rotation is accurate for content within 0.92 of that distance from the center of the
+    time-frequency plane. Content outside this circle wraps around, and its result jumps at orders 0.5, 1.5 and so on.
+
     Returns a complex array with the shape of x. Method: Garcia, Mas and Dorsch, Applied Optics 35 (1996).
 
     >>> import numpy, spiraltorch

@@ -5,7 +5,11 @@
  * See J. Garcia, D. Mas, R. G. Dorsch, Fractional-Fourier-transform calculation through the fast-Fourier-transform algorithm, Applied
  * Optics 35 (1996). Take angle a, N samples spaced 1 / sqrt(N) apart, and n counted from the center. The first chirp is exp(-pi i tan(a /
  * 2) n^2 / N), and the convolution multiplies frequency n by exp(-pi i sin(a) n^2 / N). Each step is unitary, so the inverse is exact up to
- * rounding. Angles beyond a quarter turn start with an ordinary FFT, which keeps the tangent small.
+ * rounding.
+ *
+ * Each chirp shears the time-frequency plane, and whatever it pushes beyond the sampled window or band wraps around. So ordinary FFTs do
+ * the nearest whole number of quarter turns, and the chirps turn by at most 45 degrees. The shears then stretch a circle by at most
+ * 1 / cos(22.5 degrees), so content within 0.92 of the window and band stays inside.
  *
  * For odd N, the center falls between two frequencies, so they are shifted by half a bin and back.
  *
@@ -93,7 +97,7 @@ st_status st_ordered_fractional(const st_host *host, const st_line_kernels *kern
     if (status != ST_OK) return status;
     /* Exact: four quarters change nothing. */
     double left = remainder(order, 4);
-    while (fabs(left) >= 1) {
+    while (fabs(left) > 0.5) {
         const int32_t sign = left > 0 ? 1 : -1;
         made->quarters += sign;
         left -= sign;

@@ -117,6 +117,39 @@ static void test_hermite_gauss_functions(void **state) {
     st_context_destroy(context);
 }
 
+/* A Gaussian pulse at a point of the time-frequency plane, with the phase that a rotation preserves. */
+static void fill_pulse(size_t length, double radius, double angle, double *pulse) {
+    const double pi = acos(-1), time = radius * cos(angle), frequency = radius * sin(angle);
+    const size_t middle = length / 2;
+    for (size_t i = 0; i < length; i++) {
+        const double t = ((double)i - (double)middle) / sqrt((double)length);
+        const double height = exp(-pi * (t - time) * (t - time)), phase = 2 * pi * frequency * (t - time / 2);
+        pulse[2 * i] = height * cos(phase);
+        pulse[2 * i + 1] = height * sin(phase);
+    }
+}
+
+static void test_pulses_at_the_edge_of_the_valid_circle_are_rotated(void **state) {
+    (void)state;
+    enum { LENGTH = 1024, DIRECTIONS = 16 };
+    static const double orders[] = {0.2, 0.5, 0.51, 0.8, 0.99, 1.1, 1.5, 1.9, -0.5, -0.9, -1.95, 2.1, 3.1};
+    static double x[2 * LENGTH], y[2 * LENGTH], want[2 * LENGTH];
+    const double pi = acos(-1), pulse_radius = 2.5;
+    st_context *context = open_context();
+    for (size_t length = LENGTH - 1; length <= LENGTH; length++)
+        for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
+            for (int direction = 0; direction < DIRECTIONS; direction++) {
+                const double radius = 0.92 * sqrt((double)length) / 2 - pulse_radius, angle = 2 * pi * direction / DIRECTIONS;
+                fill_pulse(length, radius, angle, x);
+                fill_pulse(length, radius, angle - pi / 2 * orders[i], want);
+                run(context, ST_FFT_FRACTIONAL, length, orders[i], x, y);
+
+                const double error = distance(2 * length, y, want);
+                if (!(error <= 1e-8)) fail_msg("length %zu, order %g, direction %d: error %g", length, orders[i], direction, error);
+            }
+    st_context_destroy(context);
+}
+
 static void test_discrete_orders_add_up(void **state) {
     (void)state;
     static const size_t lengths[] = {2, 3, 4, 5, 64, 333};
@@ -197,6 +230,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_there_and_back),
         cmocka_unit_test(test_hermite_gauss_functions),
+        cmocka_unit_test(test_pulses_at_the_edge_of_the_valid_circle_are_rotated),
         cmocka_unit_test(test_discrete_orders_add_up),
         cmocka_unit_test(test_derivatives_against_the_sum),
         cmocka_unit_test(test_whole_orders_number_by_number),
