@@ -48,15 +48,19 @@ static void report_skipped(int64_t count, const char *one, const char *many) {
     if (count > 0) fprintf(stderr, "spiraltorch embed: left out: %lld %s\n", (long long)count, count == 1 ? one : many);
 }
 
-/* Reports a cycle in the hierarchy, if there is one, as "a -> b -> c -> a". A cycle too long for quality->cycle ends in "...". */
+/* Reports the nodes on cycles, if any, with one cycle as "a -> b -> c -> a". A cycle too long for quality->cycle ends in "...". */
 static void report_cycle(const st_names *names, const st_embedding_quality *quality) {
     enum { KNOWN = sizeof quality->cycle / sizeof quality->cycle[0] };
     char shown[ST_NAME_SHOWN];
     if (quality->cycle_length == 0) return;
-    fprintf(stderr, "spiraltorch embed: %lld nodes form a cycle: ", (long long)quality->cycle_length);
+
+    const char *verb = quality->nodes_on_cycles == quality->cycle_length ? "form a cycle:" : "are on cycles, such as";
+    fprintf(stderr, "spiraltorch embed: %lld nodes %s ", (long long)quality->nodes_on_cycles, verb);
     for (int64_t i = 0; i < quality->cycle_length && i < KNOWN; i++)
         fprintf(stderr, "%s -> ", st_name_show(st_names_at(names, quality->cycle[i]), shown));
-    fprintf(stderr, "%s; all were embedded\n",
+    fprintf(stderr,
+            "%s; all were embedded, but as ancestors of each other, so rank and MAP count them as right in any order; "
+            "give each link only from child to parent\n",
             quality->cycle_length > KNOWN ? "..." : st_name_show(st_names_at(names, quality->cycle[0]), shown));
 }
 

@@ -62,6 +62,11 @@ typedef struct st_embedding_quality {
     int64_t self_pairs, doubles;   /* ignored pairs: self-loops and duplicates */
     int64_t cycle_length;          /* length of the first cycle found, or 0. Cycles do not prevent training */
     int64_t cycle[16];             /* the first nodes of that cycle */
+    /*
+     * The number of nodes on any cycle. With direct_links, the nodes of a cycle are all ancestors of each other, so mean_rank and MAP count
+     * them as right in any order. If every link is given in both directions, any points score as perfect.
+     */
+    int64_t nodes_on_cycles;
 } st_embedding_quality;
 
 /*

@@ -99,6 +99,12 @@ def test_a_circle_is_named_and_placed():
     assert {"x", "y", "z"} < set(places(done.out))
 
 
+def test_all_nodes_on_cycles_are_counted():
+    ring = [(f"n{node}", f"n{(node + step) % 9}") for node in range(9) for step in (1, -1)]
+    done = run("embed", *QUICK, input=table([*ring, ("leaf", "n0"), ("n0", "root")]), check=0)
+    assert "9 nodes are on cycles, such as n" in done.err and "rank and MAP count them as right" in done.err
+
+
 def test_held_out_pairs():
     assert "held-out" in run("embed", *QUICK, "--test", 0.2, input=table(tree()), check=0).err
     assert "held-out" not in run("embed", *QUICK, input=table(tree()), check=0).err

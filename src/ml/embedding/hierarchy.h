@@ -18,6 +18,7 @@ typedef struct st_hierarchy {
     int64_t held;      /* number of held-out pairs */
     int64_t self_pairs, doubles;
     int64_t cycle_length, cycle[16];
+    int64_t nodes_on_cycles;
 } st_hierarchy;
 
 /*
@@ -30,7 +31,7 @@ void st_hierarchy_release(st_hierarchy *hierarchy);
 
 /* The steps of st_hierarchy_read, in order. */
 
-/* Searches for a cycle. ST_E_MEMORY. */
+/* Counts the nodes on cycles, and records one cycle. ST_E_MEMORY. */
 st_status st_hierarchy_find_cycle(st_hierarchy *hierarchy);
 
 /* Computes the transitive closure. An inferred ancestor gets the weight of the heaviest link that leads to it. */

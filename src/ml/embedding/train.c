@@ -56,6 +56,7 @@ static void describe(const st_hierarchy *hierarchy, st_embedding_quality *qualit
     quality->doubles = hierarchy->doubles;
     quality->cycle_length = hierarchy->cycle_length;
     memcpy(quality->cycle, hierarchy->cycle, sizeof quality->cycle);
+    quality->nodes_on_cycles = hierarchy->nodes_on_cycles;
 }
 
 st_status st_embedding_prepare(st_context *context, int64_t nodes, int64_t pair_count, const st_embedding_pair *pairs,

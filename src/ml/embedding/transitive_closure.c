@@ -14,32 +14,62 @@ typedef struct walk {
 } walk;
 
 /*
- * Returns a node that is on a cycle, or -1 if there is no cycle. In a depth-first search, a link to a node that is still on the stack
- * closes a cycle. state[i] is 0 if node i is unvisited, and -1 if it is finished. While it is on the stack, state[i] is 1 + the index in
- * `above` of its next link.
+ * The state of Tarjan's depth-first search for strongly connected components (SIAM Journal on Computing 1, 1972). A node is on a cycle if
+ * its component has other nodes, since self-loops were removed.
  */
-static int64_t find_member(const st_hierarchy *of, int64_t *state, int64_t *stack) {
+typedef struct component_search {
+    int64_t *position;  /* 1 + the node's index in `open`; 0 before it is visited, and -1 once its component is complete */
+    int64_t *lowest;    /* the lowest position that the node is known to reach */
+    int64_t *next_link; /* an index in `above` */
+    int64_t *path;      /* from the search's root to the current node */
+    int64_t *open;      /* the visited nodes whose components are not complete */
+    int64_t depth, open_count;
+} component_search;
+
+static void enter(const st_hierarchy *of, int64_t node, component_search *search) {
+    search->path[search->depth++] = node;
+    search->open[search->open_count++] = node;
+    search->position[node] = search->lowest[node] = search->open_count;
+    search->next_link[node] = of->above_start[node];
+}
+
+/* Leaves the current node. Returns the size of the component that this completes, or 0. */
+static int64_t leave(component_search *search) {
+    const int64_t node = search->path[--search->depth];
+    if (search->lowest[node] < search->position[node]) {
+        const int64_t child = search->path[search->depth - 1];
+        if (search->lowest[node] < search->lowest[child]) search->lowest[child] = search->lowest[node];
+        return 0;
+    }
+
+    const int64_t size = search->open_count - search->position[node] + 1;
+    for (int64_t i = 0; i < size; i++) search->position[search->open[--search->open_count]] = -1;
+    return size;
+}
+
+/* Sets of->nodes_on_cycles. Returns a node of the first cycle that is found, or -1 if there is no cycle. */
+static int64_t count_nodes_on_cycles(st_hierarchy *of, component_search *search) {
+    int64_t member = -1;
     for (int64_t root = 0; root < of->nodes; root++) {
-        int64_t depth = 0;
-        if (state[root] != 0) continue;
-        state[root] = 1 + of->above_start[root];
-        stack[depth++] = root;
-        while (depth > 0) {
-            const int64_t node = stack[depth - 1], link = state[node] - 1;
-            if (link == of->above_start[node + 1]) {
-                state[node] = -1;
-                depth--;
+        if (search->position[root] == 0) enter(of, root, search);
+        while (search->depth > 0) {
+            const int64_t node = search->path[search->depth - 1];
+            if (search->next_link[node] == of->above_start[node + 1]) {
+                const int64_t size = leave(search);
+                if (size > 1) of->nodes_on_cycles += size;
                 continue;
             }
-            const int64_t ancestor = of->above[link];
-            state[node]++;
-            if (state[ancestor] > 0) return ancestor;
-            if (state[ancestor] < 0) continue;
-            state[ancestor] = 1 + of->above_start[ancestor];
-            stack[depth++] = ancestor;
+
+            const int64_t ancestor = of->above[search->next_link[node]++], position = search->position[ancestor];
+            if (position == 0) enter(of, ancestor, search);
+            if (position <= 0) continue;
+
+            /* An open ancestor leads back to this node. */
+            if (member < 0) member = ancestor;
+            if (position < search->lowest[node]) search->lowest[node] = position;
         }
     }
-    return -1;
+    return member;
 }
 
 /*
@@ -68,13 +98,19 @@ static void name_cycle(st_hierarchy *of, int64_t member, const walk *way) {
 
 st_status st_hierarchy_find_cycle(st_hierarchy *of) {
     st_blocks own = {.host = of->blocks.host};
-    const walk way = {of->above_start, of->above, st_blocks_take(&own, of->nodes, sizeof(int64_t)),
-                      st_blocks_take(&own, of->nodes, sizeof(int64_t)), st_blocks_take(&own, of->nodes, sizeof(int64_t))};
+    component_search search = {.position = st_blocks_take(&own, of->nodes, sizeof(int64_t)),
+                               .lowest = st_blocks_take(&own, of->nodes, sizeof(int64_t)),
+                               .next_link = st_blocks_take(&own, of->nodes, sizeof(int64_t)),
+                               .path = st_blocks_take(&own, of->nodes, sizeof(int64_t)),
+                               .open = st_blocks_take(&own, of->nodes, sizeof(int64_t))};
     st_status status = ST_OK;
     if (own.failed) {
         status = st_fail(ST_E_MEMORY, "no memory to look for cycles among %lld nodes", (long long)of->nodes);
     } else {
-        const int64_t member = find_member(of, way.seen, way.queue);
+        const int64_t member = count_nodes_on_cycles(of, &search);
+
+        /* The second search reuses the memory of the first. */
+        const walk way = {of->above_start, of->above, .seen = search.position, .queue = search.open, .met_from = search.path};
         memset(way.seen, 0, (size_t)of->nodes * sizeof *way.seen);
         if (member >= 0) name_cycle(of, member, &way);
     }

@@ -138,6 +138,37 @@ def test_what_is_left_out_is_said():
         assert st.embed(PAIRS, **QUICK, test=0.2).test_rank >= 1
 
 
+def test_all_nodes_on_cycles_are_counted():
+    ring = [(node, (node + step) % 9) for node in range(9) for step in (1, -1)]
+    with pytest.warns(UserWarning, match="^9 nodes are on cycles, such as 0 -> 1 -> 0; .* rank and MAP count them as right"):
+        assert 0 < st.embed([*ring, ("leaf", 0), (0, "root")], **QUICK).map <= 1
+
+
+@pytest.mark.parametrize("name", ["spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
+def test_tensors_are_named_by_value(name, both_semantics):
+    library, pairs = pytest.importorskip(name), [(node, (node - 1) // 3) for node in range(1, 13)]
+    tensor, expected = library.tensor(pairs, dtype=library.int64), st.embed(pairs, **QUICK)
+    children, parents = tensor[:, 0], tensor[:, 1]
+    for given in (tensor, list(tensor), zip(children, parents, strict=True), dict(zip(children, parents, strict=True))):
+        found = st.embed(given, **QUICK)
+        assert same(found, expected) and {type(each) for each in found.names} == {int}
+
+    assert children[0] in found and found.nearest(children[0]) == expected.nearest(1)
+    assert found.place(children[-1] + 1, parents[-1:]) == expected.place(13, [3]) and 13 in found
+
+
+def test_other_names_stay():
+    days, layer = numpy.array([["2020-01-02", "2020-01-01"]], "datetime64[ns]"), st.nn.ReLU()
+    assert [type(each) for each in st.embed(days, **QUICK).names] == [numpy.datetime64] * 2
+    assert st.embed([(layer, st.Tensor)], **QUICK).names == [layer, st.Tensor]
+
+
+def test_an_embedding_that_holds_tensors_as_names_still_finds_them(places):
+    """As in a pickle of an earlier release."""
+    names = [st.tensor(float(number)) for number in range(len(places))]
+    assert st.Embedding(names, places._points).distance(names[0], names[1]) == places.distance(*places.names[:2])
+
+
 @pytest.mark.parametrize(("pairs", "words", "says"), [
     ([], {}, "no pair of two names"),
     (["ab", "cd"], {}, "'ab' is not a .child, parent. pair"),

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "failing_host.h"
+#include "random_elements.h"
 #include "sanitized.h"
 #include "spiraltorch/embedding.h"
 #include "spiraltorch/poincare.h"
@@ -134,6 +135,7 @@ static void test_what_is_wrong_with_pairs(void **state) {
     assert_int_equal(quality.self_pairs, 2);
     assert_int_equal(quality.doubles, 2);
     assert_int_equal(quality.cycle_length, 3);
+    assert_int_equal(quality.nodes_on_cycles, 4);
     int64_t sum = 0;
     for (int i = 0; i < 3; i++) {
         const int64_t next = quality.cycle[(i + 1) % 3];
@@ -143,6 +145,37 @@ static void test_what_is_wrong_with_pairs(void **state) {
     assert_int_equal(sum, 6);
     assert_int_equal(quality.pairs, 4 * 3 + 4); /* each of 1 to 4 has the three others above, and 5 all of them */
     st_tensor_destroy(points);
+}
+
+/* A node is on a cycle if it reaches itself, which Warshall's algorithm decides. */
+static void test_nodes_on_cycles_are_counted_in_random_graphs(void **state) {
+    (void)state;
+    enum { NODES = 14, MAX_PAIRS = 30 };
+    const st_embedding_options options = with_epochs(1);
+    st_random random;
+    st_random_seed(&random, 1);
+    for (int trial = 0; trial < 300; trial++) {
+        const int count = 1 + trial % MAX_PAIRS;
+        st_embedding_pair pairs[MAX_PAIRS];
+        int reaches[NODES][NODES] = {{0}};
+        for (int i = 0; i < count; i++) {
+            const uint64_t child = st_random_next(&random) % NODES, offset = 1 + st_random_next(&random) % (NODES - 1);
+            pairs[i] = (st_embedding_pair){.child = (int64_t)child, .ancestor = (int64_t)((child + offset) % NODES)};
+            reaches[child][pairs[i].ancestor] = 1;
+        }
+
+        for (int via = 0; via < NODES; via++)
+            for (int from = 0; from < NODES; from++)
+                for (int to = 0; to < NODES; to++) reaches[from][to] |= reaches[from][via] && reaches[via][to];
+        int expected = 0;
+        for (int node = 0; node < NODES; node++) expected += reaches[node][node];
+
+        st_tensor *points;
+        const st_embedding_quality quality = train(NODES, count, pairs, &options, &points);
+        assert_int_equal(quality.nodes_on_cycles, expected);
+        assert_int_equal(quality.cycle_length > 0, expected > 0);
+        st_tensor_destroy(points);
+    }
 }
 
 static double distance(const st_tensor *points, int64_t a, int64_t b) {
@@ -412,6 +445,7 @@ int main(void) {
         cmocka_unit_test(test_large_branches_stay_off_small_ones),
         cmocka_unit_test(test_ancestors_follow_from_links),
         cmocka_unit_test(test_what_is_wrong_with_pairs),
+        cmocka_unit_test(test_nodes_on_cycles_are_counted_in_random_graphs),
         cmocka_unit_test(test_weights),
         cmocka_unit_test(test_pairs_that_are_kept_back),
         cmocka_unit_test(test_progress_can_stop),

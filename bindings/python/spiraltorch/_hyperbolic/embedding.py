@@ -25,6 +25,12 @@ def _is_missing(name: object) -> bool:
         return True
 
 
+def _name_of(name: Any) -> Any:
+    """Return the value of a 0-d tensor, which is hashed by identity and so would equal no other name. Other names stay."""
+    is_array = hasattr(name, "__dlpack__")  # of any library; NumPy's scalars lack it
+    return name.item() if is_array and getattr(name, "ndim", None) == 0 else name
+
+
 def _links_of(graph: Any) -> Iterator[tuple[Any, Any]]:
     """Yield a graph's edges as (child, parent). A tree whose edges point away from the root is detected and reversed."""
     if not graph.is_directed():
@@ -62,7 +68,7 @@ def _number(pairs: object) -> tuple[list[Any], array.array[int], int, int]:
     for pair in _pairs_of(pairs):
         if isinstance(pair, (str, bytes)) or not hasattr(pair, "__len__") or len(pair) != 2:
             raise ValueError(f"pairs: {pair!r} is not a (child, parent) pair")
-        child, parent = pair
+        child, parent = map(_name_of, pair)
         if _is_missing(child) or _is_missing(parent):
             missing += 1
         elif child == parent:
@@ -83,7 +89,9 @@ def _warn(names: list[Any], missing: int, selfs: int, found: dict[str, Any]) -> 
         members = [str(names[node]) for node in found["cycle"]]
         last = members[0] if len(members) == found["cycle_length"] else "..."
         cycle = " -> ".join([*members, last])
-        said.append(f"{found['cycle_length']} nodes form a cycle: {cycle}; all were embedded")
+        verb = "form a cycle:" if found["nodes_on_cycles"] == found["cycle_length"] else "are on cycles, such as"
+        said.append(f"{found['nodes_on_cycles']} nodes {verb} {cycle}; all were embedded, but as ancestors of each other, so rank and MAP "
+                    "count them as right in any order; give each link only from child to parent")
     if said:
         import warnings
 
@@ -100,7 +108,8 @@ class Embedding:
     kin: the fraction of a node's 5 nearest neighbors that are ancestors or descendants, relative to the best possible.
     test_rank: the mean rank of the held-out pairs.
 
-    The four metrics are None if they are unknown.
+    The four metrics are None if they are unknown. The nodes of a cycle are all ancestors of each other, and count as right in any order. So
+    if every link is given in both directions, any points score as perfect.
     """
 
     def __init__(self, names: list[Any], points: _engine.Array, links: array.array[int] | None = None,
@@ -128,13 +137,19 @@ class Embedding:
         return len(self.names)
 
     def __contains__(self, name: object) -> bool:
-        return name in self._numbers
+        return self._key(name) in self._numbers
 
     def __repr__(self) -> str:
         quality = "" if self.rank is None else f", rank={self.rank:.3f}, map={self.map:.3f}"
         return f"<spiraltorch.Embedding of {len(self)} nodes, dim={self._points.shape[1]}{quality}>"
 
+    def _key(self, name: object) -> object:
+        """Return a name as _numbers holds it. A pickle of an earlier release may hold a tensor itself."""
+        is_known = type(name).__hash__ is not None and name in self._numbers
+        return name if is_known else _name_of(name)
+
     def _find(self, name: object) -> int:
+        name = self._key(name)
         if name in self._numbers:
             return self._numbers[name]
         import difflib
@@ -177,6 +192,7 @@ class Embedding:
         Returns the new node's neighbors, as nearest() does. Raises KeyError for an unknown parent or child, and ValueError if the name
         already exists or there are neither parents nor children.
         """
+        name = self._key(name)
         if name in self._numbers:
             raise ValueError(f"name: {name!r} already exists")
         for word, given in (("parents", parents), ("children", children)):
@@ -233,17 +249,18 @@ class Embedding:
 def embed(pairs: object, dim: int = 5, *, epochs: int = 300, seed: int = 1, test: float = 0.0, progress: bool | None = None) -> Embedding:
     """Embed a hierarchy in hyperbolic space, so that each node is close to its ancestors and descendants.
 
-    pairs: the (child, parent) relation: an iterable of pairs, a dict from child to parent or list of parents, a two-column pandas or polars
-        DataFrame, or a networkx DiGraph. Names are any hashable values. Ancestors are derived from the parents. A graph's edges should
-        point from child to parent, but those of a tree are reversed if necessary.
+    pairs: the (child, parent) relation: an iterable of pairs, an (n, 2) array or tensor, a dict from child to parent or list of parents, a
+        two-column pandas or polars DataFrame, or a networkx DiGraph. Names are any hashable values, and a 0-d tensor stands for its value.
+        Ancestors are derived from the parents. A graph's edges should point from child to parent, but those of a tree are reversed if
+        necessary.
     dim: the number of dimensions.
     epochs: the number of passes over the nodes.
     seed: the random seed. The same seed gives bit-identical results for any number of threads.
     test: the fraction of pairs to hold out, in [0, 1). test_rank reports how well they are predicted.
     progress: whether to show a progress bar. None shows one on a terminal.
 
-    Returns an Embedding. Pairs with a missing name and self-loops are skipped with a warning. A cycle also causes a warning, but its nodes
-    are embedded. Raises ValueError for an invalid argument, and KeyboardInterrupt on Ctrl-C.
+    Returns an Embedding. Pairs with a missing name and self-loops are skipped with a warning. Nodes on cycles are embedded, with a
+    warning that the metrics count them as right. Raises ValueError for an invalid argument, and KeyboardInterrupt on Ctrl-C.
 
     >>> import spiraltorch
     >>> e = spiraltorch.embed([("dog", "mammal"), ("cat", "mammal"), ("mammal", "animal"), ("trout", "fish"), ("fish", "animal")])

@@ -47,9 +47,10 @@ static PyObject *quality_dict(const st_embedding_quality *quality) {
         if (st_py_append(cycle, node) < 0) Py_CLEAR(cycle);
     }
     if (cycle == NULL) return NULL;
-    return Py_BuildValue("{s:d,s:d,s:d,s:d,s:d,s:L,s:L,s:L,s:N}", "rank", quality->mean_rank, "map", quality->mean_average_precision, "kin",
-                         quality->kin, "test_rank", quality->held_out_rank, "loss", quality->loss, "epochs", (long long)quality->epochs,
-                         "pairs", (long long)quality->pairs, "cycle_length", (long long)quality->cycle_length, "cycle", cycle);
+    return Py_BuildValue("{s:d,s:d,s:d,s:d,s:d,s:L,s:L,s:L,s:L,s:N}", "rank", quality->mean_rank, "map", quality->mean_average_precision,
+                         "kin", quality->kin, "test_rank", quality->held_out_rank, "loss", quality->loss, "epochs",
+                         (long long)quality->epochs, "pairs", (long long)quality->pairs, "cycle_length", (long long)quality->cycle_length,
+                         "nodes_on_cycles", (long long)quality->nodes_on_cycles, "cycle", cycle);
 }
 
 static st_embedding_pair *copy_pairs(const st_py_array *links) {
