@@ -3,18 +3,24 @@
 
 Inputs are arrays of any library, and results have the library of the input. Functions without an array input return a Tensor. An invalid
 argument raises ValueError. A value that is not finite or is out of bounds raises spiraltorch.Error.
+
+A matrix may also be flat, or have its axes split. Any other shape of the right size, such as the transposed one, gives an ArgumentWarning.
+So do Booleans and fractions as row indices.
 """
 from __future__ import annotations
 
 import importlib
+import math
 import os
 import typing
 
 from . import _engine
 from ._core.dtypes import ArrayLike, numpy
+from ._core.errors import ArgumentWarning, warn_caller
 from ._core.masks import unmasked_array
 from ._core.untracked import untracked_number
-from ._hyperbolic.arguments import alike, curvature_of, elements
+from ._hyperbolic.arguments import alike, check_shape, curvature_of, elements, matrix_elements, row_indices
+from ._search.precision import PrecisionWarning
 from ._tensor.ops import _wrap
 from ._tensor.tensor import Tensor
 
@@ -22,6 +28,9 @@ __all__ = [
     "Canvas", "Counts", "FractalScheduler", "Hypergrad", "Patch", "Quality", "Ranking", "Solution", "Topos", "WaveEncoder",
     "conjugate_gradient", "ranking_loss", "ranking_quality",
 ]
+
+# Rounding a solution to float32 adds about 1e-7 to the relative residual, unless the system is ill-conditioned.
+_HARMLESS_ROUNDING = 1e-5
 
 
 class Topos:
@@ -144,18 +153,23 @@ class Hypergrad:
     def accumulate_wave(self, wave: ArrayLike) -> None:
         """Add a (rows, cols) array to the gradient. A complex64 array, (rows, cols / 2), is read as interleaved real and imaginary parts.
         """
+        name = "wave"
         if getattr(wave, "dtype", None) == "complex64":
-            wave = numpy.ascontiguousarray(unmasked_array(wave, "wave")).view("float32")
-        _engine.hypergrad_run(self._held, 0, elements(wave, "wave", "float32"), None)
+            # Without its axes of length 1, a column stays flat when its parts are interleaved.
+            wave = numpy.ascontiguousarray(unmasked_array(wave, name).squeeze()).view("float32")
+            name = "wave, as real and imaginary parts"
+        _engine.hypergrad_run(self._held, 0, matrix_elements(wave, name, self.shape), None)
 
     def accumulate_pair(self, prediction: ArrayLike, target: ArrayLike) -> None:
         """Add prediction - target, the gradient of half their squared distance. Both have shape (rows, cols)."""
-        _engine.hypergrad_run(self._held, 1, elements(prediction, "prediction", "float32"), elements(target, "target", "float32"))
+        prediction, target = matrix_elements(prediction, "prediction", self.shape), matrix_elements(target, "target", self.shape)
+        _engine.hypergrad_run(self._held, 1, prediction, target)
 
     def accumulate_rows(self, rows: ArrayLike, gradients: ArrayLike) -> None:
         """Add gradients, (n, cols), to the rows with the n given indices. An index may repeat."""
-        numbers = elements(rows, "rows", "int64")
-        _engine.hypergrad_add_rows(self._held, numbers.size, numbers, elements(gradients, "gradients", "float32"))
+        numbers = row_indices(rows, "rows")
+        gradients = matrix_elements(gradients, "gradients", (*numbers.shape, self.shape[1]))
+        _engine.hypergrad_add_rows(self._held, numbers.size, numbers, gradients)
 
     def absorb_text(self, encoder: WaveEncoder, text: str) -> None:
         """Add the wave of a text, folded to the shape (rows, cols), to the gradient."""
@@ -184,6 +198,7 @@ class Hypergrad:
             raise ValueError("weights: are updated in place; give a writable, C-contiguous float32 array")
         if array.size != self.shape[0] * self.shape[1]:
             raise ValueError(f"weights: has shape {array.shape}; expected {self.shape}")
+        check_shape(array.shape, "weights", self.shape)
         _engine.hypergrad_run(self._held, 2, array, None)
         if isinstance(weights, Tensor):
             weights._changed()
@@ -192,12 +207,47 @@ class Hypergrad:
 
 
 class Solution(typing.NamedTuple):
-    """The result of conjugate_gradient. residual is |b - A x| / |b|, recomputed from x; converged says if it meets the tolerance."""
+    """The result of conjugate_gradient. residual is |b - A x| / |b|, recomputed from x; converged says if it meets the tolerance.
+
+    Both describe x in float64. If x is then rounded to float32, and that adds over 1e-5, residual describes the rounded x.
+    """
 
     x: typing.Any
     iterations: int
     residual: float
     converged: bool
+
+
+class _LinearMap:
+    """A matrix or a function, which the engine calls with the memory of two vectors of `size` doubles."""
+
+    def __init__(self, given: typing.Any, name: str, size: int) -> None:
+        self._name, self._size, self._has_warned = name, size, False
+        self._function = given
+        if not callable(given):
+            table = elements(given, name, "float64")
+            if table.shape != (size, size):
+                raise ValueError(f"{name}: has shape {table.shape}; b has {size} numbers")
+            self._function = table.__matmul__
+
+    def __call__(self, source: typing.Any, to: typing.Any) -> None:
+        vector = numpy.frombuffer(source).copy()  # the function may keep its argument, but `source` is valid only during this call
+        product = elements(self._function(vector), self._name, "float64")
+        if product.size == 1 < self._size and not self._has_warned:
+            self._has_warned = True
+            warn_caller(f"{self._name}: the function returned one number, which is used for all elements; return a vector of shape "
+                        f"({self._size},)", ArgumentWarning)
+        numpy.frombuffer(to)[:] = product
+
+
+def _residual(multiply: _LinearMap, b: typing.Any, x: typing.Any) -> float:
+    """Return |b - A x| / |b|, in double precision."""
+    if not numpy.isfinite(x).all():
+        return math.inf
+
+    product = numpy.empty(b.size)
+    multiply(x.astype("float64"), product)
+    return float(numpy.linalg.norm(b - product) / numpy.linalg.norm(b))
 
 
 def conjugate_gradient(matrix: object, b: ArrayLike, x: typing.Any = None, *, tolerance: float = 1e-8,
@@ -210,8 +260,11 @@ def conjugate_gradient(matrix: object, b: ArrayLike, x: typing.Any = None, *, to
     max_iterations: 10 n by default.
     preconditioner: an approximate inverse of A, as a matrix or a function.
 
-    Returns a Solution. Raises ValueError if A is not positive definite. Method: R. Barrett and others, Templates for the Solution of Linear
-    Systems, 1994.
+    Returns a Solution. Unless b has a 64-bit dtype or is a list of Python numbers, its x is rounded to float32. If that adds over 1e-5 to
+    the residual, the Solution has the residual of the rounded x, and a PrecisionWarning asks for a float64 b. `converged` stays as it was
+    before rounding.
+
+    Raises ValueError if A is not positive definite. Method: R. Barrett and others, Templates for the Solution of Linear Systems, 1994.
 
     >>> from spiraltorch.zspace import conjugate_gradient
     >>> conjugate_gradient([[4.0, 1.0], [1.0, 3.0]], [1.0, 2.0]).x.round(6).tolist()
@@ -222,23 +275,19 @@ def conjugate_gradient(matrix: object, b: ArrayLike, x: typing.Any = None, *, to
         raise ValueError(f"b: has {target.ndim} axes; expected a vector")
     found = numpy.zeros(target.size) if x is None else numpy.array(elements(x, "x", "float64"))
 
-    def product(by: typing.Any, name: str) -> typing.Any:
-        if by is None:
-            return None
-        table = None if callable(by) else elements(by, name, "float64")
-        if table is not None and table.shape != (target.size, target.size):
-            raise ValueError(f"{name}: has shape {table.shape}; b has {target.size} numbers")
+    multiply = _LinearMap(matrix, "matrix", target.size)
+    precondition = None if preconditioner is None else _LinearMap(preconditioner, "preconditioner", target.size)
+    iterations, residual, converged = _engine.solve(multiply, precondition, target, found, target.size, tolerance,
+                                                    max_iterations or 10 * target.size)
 
-        def multiply(source: memoryview, to: memoryview) -> None:
-            vector = numpy.frombuffer(source).copy()  # the callback may keep its argument, but `source` is valid only during this call
-            made = by(vector) if table is None else table @ vector
-            numpy.frombuffer(to)[:] = elements(made, name, "float64")
-
-        return multiply
-
-    iterations, residual, converged = _engine.solve(product(matrix, "matrix"), product(preconditioner, "preconditioner"), target, found,
-                                                    target.size, tolerance, max_iterations or 10 * target.size)
-    return Solution(alike(b, found.astype(elements(b).dtype)), iterations, residual, converged)
+    rounded = found.astype(elements(b).dtype)
+    rounded_residual = residual if numpy.array_equal(rounded, found) else _residual(multiply, target, rounded)
+    if rounded_residual > residual + _HARMLESS_ROUNDING:
+        residual = rounded_residual
+        # The text names no result, so that Python shows it only once for a loop.
+        warn_caller(f"b: is not float64, so x is rounded to float32, which adds over {_HARMLESS_ROUNDING} to its residual; pass b as "
+                    "float64", PrecisionWarning)
+    return Solution(alike(b, rounded), iterations, residual, converged)
 
 
 class Ranking(typing.NamedTuple):
@@ -259,6 +308,16 @@ class Quality(typing.NamedTuple):
 Lists = typing.Iterable[tuple[int, typing.Sequence[int], typing.Sequence[int]]]
 
 
+def _check_indices(rows: list[typing.Any]) -> None:
+    """Check the indices type by type, because an array of all of them would hide Booleans among the integers."""
+    if all(kind is int or issubclass(kind, numpy.integer) for kind in set(map(type, rows))):
+        return
+
+    values = [each.item() if hasattr(each, "item") else each for each in rows]
+    for kind in (bool, float):
+        row_indices([value for value in values if isinstance(value, kind)], "lists")
+
+
 def flattened(lists: Lists) -> tuple[typing.Any, typing.Any, typing.Any]:
     """Return the lists in CSR form: their offsets, the number of positives in each, and the concatenated row indices."""
     starts, positives, rows = [0], [], []
@@ -266,7 +325,9 @@ def flattened(lists: Lists) -> tuple[typing.Any, typing.Any, typing.Any]:
         rows += [anchor, *near, *far]
         starts.append(len(rows))
         positives.append(len(near))
-    return numpy.array(starts, "int64"), numpy.array(positives, "int64"), numpy.array(rows, "int64")
+    numbers = numpy.array(rows, "int64")
+    _check_indices(rows)
+    return numpy.array(starts, "int64"), numpy.array(positives, "int64"), numbers
 
 
 def _rank(points: ArrayLike, lists: Lists, curvature: float, differentiates: bool) -> typing.Any:
@@ -349,7 +410,7 @@ class FractalScheduler:
         if not 0 <= depth < 2**32:
             raise ValueError(f"depth: {depth}; it is at least 0, and has 32 bits")
         coherence, tension = untracked_number(coherence, "coherence"), untracked_number(tension, "tension")
-        _engine.fractal_push(self._held, elements(relation, "relation", "float32"), coherence, tension, depth)
+        _engine.fractal_push(self._held, matrix_elements(relation, "relation", self.shape), coherence, tension, depth)
 
     async def push_async(self, relation: ArrayLike, coherence: float = 1.0, tension: float = 0.0, depth: int = 0, *,
                          cooperative: bool = False) -> None:
@@ -362,7 +423,10 @@ class FractalScheduler:
             await importlib.import_module("asyncio").sleep(0)  # importing asyncio with this module would slow down every other user
 
     def push_file(self, path: str | os.PathLike[str]) -> int:
-        """Push all patches of a float32 .npy file, and return their number. Each row has coherence, tension, depth, then the relation."""
+        """Push all patches of a float32 .npy file, and return their number. Each row has coherence, tension, depth, then the relation.
+
+        Stops at the first invalid patch, and raises spiraltorch.Error with its number. The patches before it have been pushed.
+        """
         return _engine.fractal_push_file(self._held, path)
 
     def _take(self, folds: bool) -> Patch | None:

@@ -2,12 +2,16 @@
 """Argument conversion for poincare.py, lorentz.py and zspace.py. Results are converted back to the input's array library."""
 from __future__ import annotations
 
+import itertools
+import math
+import operator
 import sys
 import typing
 
 from .. import _engine
 from .._core.downloads import warn_of_download
 from .._core.dtypes import ArrayLike, float32, float64, numpy
+from .._core.errors import ArgumentWarning, warn_caller
 from .._core.grad_mode import tracks_grad
 from .._core.masks import unmasked_array
 from .._core.untracked import untracked_array, untracked_number
@@ -21,8 +25,8 @@ _WITH_GRADIENTS = {"poincare_add": _POINCARE_ADD, "poincare_exp": _POINCARE_EXP,
 _LEARN_POINTS = "to learn it, use geoopt, or give SpiralTorch's tensors to add, exp, log, distance or linear of spiraltorch.poincare"
 
 
-def elements(x: typing.Any, name: str = "x", kind: str = "") -> typing.Any:
-    """Return x as a C-contiguous NumPy array, without a copy if possible. kind is the dtype; "" chooses float32 or float64."""
+def _numbers(x: typing.Any, name: str) -> typing.Any:
+    """Return x as a NumPy array of its own dtype."""
     warn_of_download(x, name, "hyperbolic geometry")
     if isinstance(x, Tensor):
         if tracks_grad(x):
@@ -33,7 +37,47 @@ def elements(x: typing.Any, name: str = "x", kind: str = "") -> typing.Any:
     array = unmasked_array(x, name)
     if array.dtype.kind not in "fiub":
         raise TypeError(f"{name}: elements of {array.dtype}; expected numbers")
+    return array
+
+
+def elements(x: typing.Any, name: str = "x", kind: str = "") -> typing.Any:
+    """Return x as a C-contiguous NumPy array, without a copy if possible. kind is the dtype; "" chooses float32 or float64."""
+    array = _numbers(x, name)
     return numpy.ascontiguousarray(array, dtype=kind or ("float64" if array.dtype.itemsize == 8 else "float32")).reshape(array.shape)
+
+
+def _boundaries(shape: tuple[int, ...]) -> set[int]:
+    """Return the numbers of elements after which each axis begins again: {1, 4, 24} for (6, 4)."""
+    return set(itertools.accumulate(reversed(shape), operator.mul, initial=1))
+
+
+def check_shape(shape: tuple[int, ...], name: str, expected: tuple[int, ...]) -> None:
+    """Warn if reading an array in the expected shape scrambles its rows, as for a transposed one. The engine rejects another size."""
+    if shape == expected or math.prod(shape) != math.prod(expected) or 0 in shape:
+        return
+
+    own, wanted = _boundaries(shape), _boundaries(expected)
+    only_merges_or_splits_axes = own <= wanted or own >= wanted
+    if not only_merges_or_splits_axes:
+        warn_caller(f"{name}: has shape {shape}, but is read in row-major order as {expected}, which mixes up its rows; transpose it, or "
+                    "reshape it if that is intended", ArgumentWarning)
+
+
+def matrix_elements(x: typing.Any, name: str, shape: tuple[int, ...]) -> typing.Any:
+    """Return the float32 elements of an array that is read in the given shape, after check_shape."""
+    array = elements(x, name, "float32")
+    check_shape(array.shape, name, shape)
+    return array
+
+
+def row_indices(x: typing.Any, name: str) -> typing.Any:
+    """Return row indices as an int64 array. Warns of a Boolean mask, and of fractions."""
+    array = _numbers(x, name)
+    if array.dtype.kind == "b" and array.size > 0:
+        warn_caller(f"{name}: Booleans are read as the row indices 0 and 1; for a mask, pass numpy.flatnonzero(mask)", ArgumentWarning)
+    elif array.dtype.kind == "f" and (array != numpy.trunc(array)).any():
+        warn_caller(f"{name}: row indices with fractions are truncated; pass integers", ArgumentWarning)
+    return elements(array, name, "int64")
 
 
 def curvature_of(given: typing.Any) -> typing.Any:

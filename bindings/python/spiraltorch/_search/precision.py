@@ -13,7 +13,10 @@ _ADVICE = {"vectors": "create the index from a float64 array, such as numpy.arra
 
 
 class PrecisionWarning(UserWarning):
-    """An Index rounds a number to float32 by more than 0.001, so it may find wrong neighbors. An index of float64 arrays does not round."""
+    """Rounding to float32 may have spoiled a result. Pass float64 arrays, which are not rounded.
+
+    An Index warns if it rounds a number by more than 0.001, and zspace.conjugate_gradient if rounding adds over 1e-5 to its residual.
+    """
 
 
 def is_float32_too_coarse(vectors: object) -> bool:
