@@ -63,10 +63,18 @@ typedef struct st_load_report {
     double load, expires;
 } st_load_report;
 
+/* When an agent was last seen to train, in ticks (pace.c). */
+typedef struct st_activity {
+    double last;     /* 0: never */
+    double interval; /* the usual number of ticks between two signs of its training; 0: unknown */
+} st_activity;
+
 typedef struct st_pace {
     double now, updated_at;  /* seconds, on the caller's clock */
     double seconds, updates; /* exponentially weighted sums */
     st_load_report own, reports[ST_LOAD_REPORTS];
+    double ticks;
+    st_activity activity;
 } st_pace;
 
 /* Where a model comes from (lineage.c). */
@@ -103,6 +111,7 @@ typedef struct st_link {
     st_round round;
     uint64_t heard;                   /* messages received */
     double other_pace, heard_at, gap; /* gap: the seconds between recent messages */
+    st_activity activity;             /* outlasts a dropped link and a restart of the peer */
     st_lineage other_lineage;
     int has_declined, other_has_declined; /* to adopt the model of the opposite side */
     int is_source;                        /* the agent has accepted this neighbor's offer */
@@ -180,6 +189,9 @@ void st_pace_record(st_agent *agent, double updates);
 /* Return the updates per second (0 if unknown or paused), and the factor for local changes. */
 double st_pace_of(const st_agent *agent);
 double st_pace_scale(const st_agent *agent);
+
+/* Whether this agent or a neighbor has stopped training while another went on. */
+int st_pace_has_uneven_finish(const st_agent *agent);
 
 void st_pace_write(const st_agent *agent, st_message_extension *extension);
 void st_pace_read(st_agent *agent, st_link *link, const st_message_extension *extension);

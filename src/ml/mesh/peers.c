@@ -194,7 +194,8 @@ st_status st_agent_get_info(const st_agent *agent, st_agent_info *info) {
                          .is_joining = agent->options.joins != 0,
                          .has_rejoined = agent->has_rejoined,
                          .pace = st_pace_of(agent),
-                         .scale = st_pace_scale(agent)};
+                         .scale = st_pace_scale(agent),
+                         .has_uneven_finish = st_pace_has_uneven_finish(agent)};
     for (size_t i = 0; i < agent->link_count; i++) own.neighbours += agent->links[i].is_open;
     if (status == ST_OK) ST_SIZED_WRITE(st_agent_info, info, &own);
     return status;

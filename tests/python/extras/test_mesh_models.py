@@ -306,6 +306,23 @@ def test_a_rejected_key_is_explained_and_tried_again(make, tmp_path):
     assert values[0] == 0.5
 
 
+def test_a_listener_warns_once_of_rejected_keys(make, tmp_path):
+    public = {name: make_key(tmp_path / name) for name in ("hub", "friend", "first", "second")}
+    hub = make([numpy.zeros(1)], 0, ANY, key=tmp_path / "hub", allowed=public["friend"], patience=0.01)
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        for number, name in enumerate(("first", "second"), 1):
+            caller = make([numpy.ones(1)], number, None, {hub.address: public["hub"]}, key=tmp_path / name)
+            step_until(lambda number=number: any(str(each.message).startswith(f"agent {number}: ") for each in caught), hub, caller)
+            hub.step()
+        hub.settle(timeout=900)
+
+    rejected, alone = (each for each in caught if str(each.message).startswith("agent 0"))
+    assert rejected.category is st.mesh.RejectedKeyWarning and not issubclass(rejected.category, RuntimeWarning)
+    assert public["first"] in str(rejected.message) and rejected.filename == __file__
+    assert "found no peers: it rejected a key" in str(alone.message)
+
+
 @pytest.mark.parametrize("options, error, text", [
     ({"share": 0}, ValueError, "share: 0"), ({"share": "1"}, ValueError, "share: '1'"), ({"topos": 1}, TypeError, "topos: .* got int"),
     ({"model": [numpy.zeros(1), numpy.zeros(1, complex)]}, TypeError, "complex128"),

@@ -288,6 +288,76 @@ static void test_a_paused_agent_stops_slowing_the_others(void **state) {
     assert_near(info_of(0).scale, 0.1, 0.015); /* the pause does not count as slowness */
 }
 
+/* The sites at the ends of the chain update every periods[0] and periods[1] rounds, or never with 0. The clock jitters. */
+static void train_at_both_ends(int rounds, const int periods[2], double seconds_per_round) {
+    for (int round = 0; round < rounds; round++) {
+        net.now += seconds_per_round * (0.9 + 0.2 * uniform());
+        for (int i = 0; i < net.count; i++) {
+            const int is_end = i == 0 || i == net.count - 1, period = periods[i > 0];
+            const int trains = is_end && period > 0 && round % period == 0;
+            net.sites[i].weights[0] += (float)trains;
+            CHECK(try_step(i, trains));
+        }
+    }
+}
+
+static int count_uneven(void) {
+    int count = 0;
+    for (int i = 0; i < net.count; i++) count += info_of(i).has_uneven_finish;
+    return count;
+}
+
+static void test_an_uneven_finish_is_noticed_directly_and_through_relays(void **state) {
+    (void)state;
+    for (int variant = 0; variant < 12; variant++) {
+        const int count = 2 + variant / 4, early = variant % 2 * (count - 1), has_share = variant / 2 % 2 || count == 4;
+        int periods[2] = {2, 2};
+        reset((uint64_t)variant, count);
+        net.loss = net.disorder = 10;
+        for (int i = 0; i < count; i++) start(i, (st_sharing_options){.share = has_share});
+        train_at_both_ends(400, periods, 0.01);
+
+        periods[early > 0] = 0;
+        train_at_both_ends(6, periods, 0.01);
+        assert_int_equal(count_uneven(), 0);
+
+        train_at_both_ends(600, periods, 0.01);
+        settle();
+        const int neighbour = early > 0 ? early - 1 : 1;
+        assert_true(info_of(neighbour).has_uneven_finish);
+        if (has_share || count == 2) assert_true(info_of(early).has_uneven_finish);
+    }
+}
+
+static void test_a_common_end_is_even_at_any_pace_and_after_a_pause(void **state) {
+    (void)state;
+    for (int variant = 0; variant < 12; variant++) {
+        const int count = 2 + variant % 3, period = 1 + 10 * (variant / 3);
+        reset((uint64_t)variant, count);
+        net.loss = net.disorder = 10;
+        for (int i = 0; i < count; i++) start(i, (st_sharing_options){.share = 1});
+        train_at_both_ends(40 * period, (int[]){1, period}, 0.001);
+        train_at_both_ends(40 * period, (int[]){1, 0}, 0.001);
+        train_at_both_ends(40 * period, (int[]){1, period}, 0.001);
+        settle();
+        assert_int_equal(count_uneven(), 0);
+    }
+}
+
+static void test_a_neighbour_that_left_early_is_an_uneven_finish(void **state) {
+    (void)state;
+    reset(0, 2);
+    for (int i = 0; i < 2; i++) start(i, (st_sharing_options){.share = 1});
+    train_at_both_ends(100, (int[]){1, 1}, 0.001);
+    CHECK(st_agent_drop(net.sites[0].agent, 1, 0));
+    net.count = 1;
+    net.in_flight = 0;
+    assert_false(info_of(0).has_uneven_finish);
+
+    train_at_both_ends(100, (int[]){1, 0}, 0.001);
+    assert_true(info_of(0).has_uneven_finish);
+}
+
 static void test_a_restarted_agent_adopts_a_trained_model(void **state) {
     (void)state;
     for (int variant = 0; variant < 20; variant++) {
@@ -411,6 +481,9 @@ int main(void) {
         cmocka_unit_test(test_an_array_that_is_unfrozen_spreads),
         cmocka_unit_test(test_shares_set_the_weights_of_sites),
         cmocka_unit_test(test_a_paused_agent_stops_slowing_the_others),
+        cmocka_unit_test(test_an_uneven_finish_is_noticed_directly_and_through_relays),
+        cmocka_unit_test(test_a_common_end_is_even_at_any_pace_and_after_a_pause),
+        cmocka_unit_test(test_a_neighbour_that_left_early_is_an_uneven_finish),
         cmocka_unit_test(test_a_restarted_agent_adopts_a_trained_model),
         cmocka_unit_test(test_taking_back_restores_a_large_statistic),
         cmocka_unit_test(test_version_1_gets_all_arrays_in_order),

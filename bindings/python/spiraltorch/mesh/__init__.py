@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Decentralized (gossip) training: machines train one model by talking only to their neighbors. Requires the pyzmq package.
 
-    agent = st.mesh.Agent(model, id=3, listen="tcp://127.0.0.1:7003", neighbours=["tcp://127.0.0.1:7001"])
-    ...
+    agent = st.mesh.Agent(model, id=3, listen="tcp://127.0.0.1:7003", neighbours=["tcp://127.0.0.1:7001"], share=len(dataset))
+    while time.time() < deadline:  # the same for all agents, with a learning rate that decays toward it
+        ...
         optimiser.step()
         agent.step()
     agent.settle()
@@ -13,9 +14,10 @@ WebSockets, which requires the websockets package.
 from __future__ import annotations
 
 from .. import _moved
-from .agent import Agent, Neighbour
+from ._links import RejectedKeyWarning
+from .agent import Agent, Neighbour, UnevenFinishWarning
 from .keys import make_key, make_token
 
-__all__ = ["Agent", "Neighbour", "make_key", "make_token"]
+__all__ = ["Agent", "Neighbour", "RejectedKeyWarning", "UnevenFinishWarning", "make_key", "make_token"]
 
 _moved.bind_old_submodules(__name__)

@@ -5,6 +5,7 @@ Browser tabs connect to a WebSocket listener instead (_websockets.py).
 """
 from __future__ import annotations
 
+import collections
 import contextlib
 import errno
 import socket as sockets
@@ -64,12 +65,18 @@ def _keep_freed_frames(size: int) -> None:
     numpy.empty(min(size, 31 << 20), numpy.uint8)
 
 
-def _authenticate(zmq: typing.Any, socket: typing.Any, allowed: set[bytes]) -> None:
-    """Serve ZAP authentication requests (ZeroMQ RFC 27) until the context ends. Without this handler, libzmq accepts any key."""
+def _authenticate(zmq: typing.Any, socket: typing.Any, allowed: set[bytes], rejected: collections.deque[str]) -> None:
+    """Serve ZAP authentication requests (ZeroMQ RFC 27) until the context ends. Without this handler, libzmq accepts any key.
+
+    Public keys that are not allowed are appended to `rejected`.
+    """
     with socket, contextlib.suppress(zmq.ContextTerminated):
         while True:
             version, number, _, _, _, mechanism, *credentials = socket.recv_multipart()
-            is_allowed = mechanism == b"CURVE" and zmq.utils.z85.encode(credentials[0]) in allowed
+            key = zmq.utils.z85.encode(credentials[0]) if mechanism == b"CURVE" else None
+            is_allowed = key in allowed
+            if key is not None and not is_allowed:
+                rejected.append(key.decode())
             socket.send_multipart([version, number, b"200" if is_allowed else b"400", b"", b"", b""])
 
 
@@ -96,6 +103,7 @@ class Carrier:
         self.context, self.poller = self.zmq.Context(), self.zmq.Poller()
         self.sockets: dict[str | None, typing.Any] = {}  # None: the ROUTER
         self.dialings = {address: Dialing(self.zmq, next(iter(theirs), None)) for address, theirs in dialled.items()}
+        self.rejected_keys: collections.deque[str] = collections.deque(maxlen=1)  # the latest, from the authenticating thread
         self._web: Listener | None = None
         try:
             self.addresses = [self._listen(_checked(each, "listen", key is not None), known) for each in native]
@@ -137,7 +145,7 @@ class Carrier:
             if is_first and self.secret is not None:
                 judge = self.context.socket(self.zmq.REP)
                 judge.bind("inproc://zeromq.zap.01")
-                threading.Thread(target=_authenticate, args=(self.zmq, judge, allowed), daemon=True).start()
+                threading.Thread(target=_authenticate, args=(self.zmq, judge, allowed, self.rejected_keys), daemon=True).start()
                 socket.curve_secretkey, socket.curve_server, socket.zap_domain = self.secret, True, b"mesh"
             socket.ipv6 = "[" in address
             socket.bind(address)

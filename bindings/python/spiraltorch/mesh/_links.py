@@ -24,6 +24,8 @@ import warnings
 
 from .. import _engine
 from .._core.dtypes import numpy
+from .._core.errors import warn_caller
+from .._core.exports import set_module
 from ._carrier import Carrier, Route
 from ._layout import Layout, Permutation
 
@@ -32,6 +34,13 @@ _FIRST_PAUSE, _LONGEST_TEXT = 0.25, 300  # seconds before something is said agai
 _LARGE_FRAME = 1 << 16  # bytes from which a request is answered at once, and in its own memory
 _PIECE_REQUEST = b"\x02\x05"  # bytes 4 and 5 of such a message: its version and kind
 _MOST_PROBLEMS = 100  # that are reported, since any website can cause new ones
+
+
+class RejectedKeyWarning(UserWarning):
+    """A listening agent has rejected a caller whose public key is not in `allowed`. Each agent warns only of the first one."""
+
+
+set_module("spiraltorch.mesh", RejectedKeyWarning)
 
 
 class LinkStatus(typing.NamedTuple):
@@ -55,6 +64,7 @@ class Status(typing.NamedTuple):
     has_rejoined: bool
     pace: float
     scale: float
+    has_uneven_finish: bool
     links: dict[int, LinkStatus]
 
 
@@ -89,6 +99,7 @@ class Links:
         self.former: dict[int, tuple[int | None, float]] = {}  # each one's life before, and when it ended
         self.message = memoryview(numpy.empty(carrier.largest, numpy.uint8))  # pieces touch only its start
         self._problems: set[str] = set()
+        self._has_reported_key = False
         self.now, self.alone = time.monotonic(), 0.0 if carrier.address else patience
         self.has_had_tabs = False  # that were closed, which is no failure
         self.refused, self.refusal = 0, ""
@@ -106,6 +117,7 @@ class Links:
             if problem not in self._problems and len(self._problems) < _MOST_PROBLEMS:
                 self._problems.add(problem)
                 warnings.warn(f"agent {self.id}: {problem}", RuntimeWarning, stacklevel=3)
+        self._report_rejected_key()
         for route, frame, envelope in self.carrier.receive_with_envelopes():
             self._take(route, frame, envelope)
         closed = self.carrier.take_closed()
@@ -123,6 +135,12 @@ class Links:
                 other.due, other.pause = 0.0, _FIRST_PAUSE
             if self._is_due(other):
                 self._flush(each, other.route)
+
+    def _report_rejected_key(self) -> None:
+        if self.carrier.rejected_keys and not self._has_reported_key:
+            self._has_reported_key = True
+            warn_caller(f"agent {self.id} rejected a caller with the public key {self.carrier.rejected_keys[0]}; if that is the key of "
+                        "an agent that you trust, add it to `allowed`", RejectedKeyWarning)
 
     def greet(self) -> None:
         """Ask for the id of each dialed address that has not answered."""

@@ -14,6 +14,7 @@ import warnings
 import weakref
 
 from .. import _engine
+from .._core.exports import set_module
 from ._carrier import Carrier
 from ._layout import Layout
 from ._links import Links, Status, status_of
@@ -21,12 +22,19 @@ from ._websockets import Access, Certificate
 from ._weights import Weights
 from .keys import Key
 
-__all__ = ["Agent", "Neighbour"]
+__all__ = ["Agent", "Neighbour", "UnevenFinishWarning"]
 
 _FINEST, _FAREWELL = 1e-8, 2.0  # of tolerances, some units of 2^-32; seconds that a settled agent stays for those who do not know yet
 _UNEQUAL_PACES = 3.0  # the ratio from which agents without a share warn
 _MAX_CLOCK_LAG = 1 / 256  # in settle, as a fraction of the agent's age
 _clock = time.monotonic  # for paces, and the ages of models
+
+
+class UnevenFinishWarning(UserWarning):
+    """An agent stopped training while another went on, so the model may have forgotten its data. This is harmless with IID data."""
+
+
+set_module("spiraltorch.mesh", UnevenFinishWarning)
 
 
 class _Joins(enum.Enum):
@@ -70,7 +78,8 @@ class Agent:
         tabs. With the port "*", ``addresses`` gives the chosen port. With None, the agent makes only outgoing connections.
     neighbours: the addresses to connect to. Only one side of a link needs to list the other. With `key`, a dict from address to public key.
     key: the file with this agent's secret key. Required for addresses outside this machine.
-    allowed: the public keys of other agents that may connect. Each is a 40-character string, or a file of such keys.
+    allowed: the public keys of other agents that may connect. Each is a 40-character string, or a file of such keys. The first
+        caller with another key causes a RejectedKeyWarning.
     run: identifies the training run. Agents with a different value are rejected.
     part: the fraction of the parameters in each message. Below 1, those that differ most are sent.
     damping: below 1, each model is only pulled toward nearby models, and the models stay different.
@@ -80,7 +89,8 @@ class Agent:
     patience: the seconds after which a silent neighbor times out. It rejoins with its next message.
     take_back: undo the contribution of a neighbor that times out. Use this to average fixed values, not to train models.
     share: this agent's weight in the joint objective, such as its number of examples. Give it to all agents. Local changes are then scaled
-        down so that a fast agent does not outweigh a slow one, and learning follows the slowest.
+        down so that a fast agent does not outweigh a slow one, and learning follows the slowest. All must also stop at the same time; see
+        `settle`.
     topos: a zspace.Topos that bounds each local change, except to running statistics. A change that is not finite is then discarded
         instead of raising. No tensor may have more than its `max_volume` elements.
     origins: the websites whose pages may connect over WebSockets, such as ["http://127.0.0.1:8400"]. Required with such an address.
@@ -157,10 +167,10 @@ class Agent:
         except _engine.Error as error:
             raise ValueError(f"model: {self._weights.name_of_worst(buffers) or error}. Nothing was shared") from None
 
-    def _warn_once(self, topic: str, text: str, stacklevel: int = 4) -> None:
+    def _warn_once(self, topic: str, text: str, stacklevel: int = 4, category: type[Warning] = RuntimeWarning) -> None:
         if topic not in self._warned:
             self._warned.add(topic)
-            warnings.warn(f"agent {self.id} {text}", RuntimeWarning, stacklevel=stacklevel)
+            warnings.warn(f"agent {self.id} {text}", category, stacklevel=stacklevel)
 
     @contextlib.contextmanager
     def _stepping(self, updates: int, checks_frozen: bool = False) -> typing.Iterator[None]:
@@ -211,6 +221,10 @@ class Agent:
         Silent or unreachable neighbors are awaited for `patience` seconds, and then named in a RuntimeWarning. Training may continue
         afterward.
 
+        If this agent or a neighbor stopped training while another went on, the first such call gives an UnevenFinishWarning. Unless their
+        data is IID, the model has then forgotten the data of the one that stopped. So train all agents until one deadline, with `share`
+        and a learning rate that decays toward it.
+
         Raises TimeoutError after `timeout` seconds. Raises ConnectionError if a neighbor is rejected, or if all agents have joins=True.
         """
         if not tolerance >= _FINEST:
@@ -227,6 +241,7 @@ class Agent:
             _engine.agent_settle(self._core, -1.0)
         self._review(status_of(self._core))
         self._report_missing()
+        self._report_uneven_finish()
 
     def _come_to_rest(self, tolerance: float, deadline: float, patient_until: float, has_announced: bool) -> tuple[bool, bool]:
         """Exchange until settled, or until a new step must begin. Returns the new has_announced, and whether it has settled.
@@ -269,7 +284,14 @@ class Agent:
         has_company = bool(links.others or links.has_had_tabs)
         if missed or not has_company:
             how = "has settled without some peers, whose models may differ" if has_company else "found no peers"
-            warnings.warn(f"agent {self.id} {how}: {'; '.join(missed) or 'nobody has called'}", RuntimeWarning, stacklevel=3)
+            no_caller = "it rejected a key that is not in `allowed`" if links.carrier.rejected_keys else "nobody has called"
+            warnings.warn(f"agent {self.id} {how}: {'; '.join(missed) or no_caller}", RuntimeWarning, stacklevel=3)
+
+    def _report_uneven_finish(self) -> None:
+        if status_of(self._core).has_uneven_finish:
+            self._warn_once("uneven finish", "saw an agent stop training while another went on, so the model may have forgotten the data "
+                            "of the one that stopped. This is harmless with IID data. Otherwise, train all agents until one deadline, "
+                            "with `share` and a learning rate that decays toward it", category=UnevenFinishWarning)
 
     def close(self) -> None:
         """Close the connections. Each neighbor drops this agent after its `patience` has elapsed."""

@@ -200,8 +200,8 @@ static PyObject *describe(PyObject *module, PyObject *handle) {
         if (one == NULL || PyList_SetItem(links, i, one) < 0) Py_CLEAR(links);
     }
     if (links == NULL) return NULL;
-    return Py_BuildValue("LOOOddN", (long long)st_agent_message_size(agent), flag(info.is_settled), flag(info.is_joining),
-                         flag(info.has_rejoined), info.pace, info.scale, links);
+    return Py_BuildValue("LOOOddON", (long long)st_agent_message_size(agent), flag(info.is_settled), flag(info.is_joining),
+                         flag(info.has_rejoined), info.pace, info.scale, flag(info.has_uneven_finish), links);
 }
 
 PyMethodDef st_py_agent_functions[] = {
