@@ -6,14 +6,13 @@
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "base/show_text.h"
+#include "base/utf8.h"
 #include "delimited/first_lines.h"
 #include "delimited/log_chunk.h"
 #include "delimited/shifted_fields.h"
 #include "delimited/text_chunk.h"
 #include "delimited/unit_affixes.h"
 #include "delimited/unquote.h"
-
-enum { BYTE_ORDER_MARK_BYTES = 3 };
 
 /* A longer quoted cell is not parsed as a number. */
 enum { MAX_QUOTED_NUMBER_BYTES = 128 };
@@ -66,9 +65,9 @@ static int repeats_header(const st_record_rules *rules, const char *record, size
     const char line_end = rules->dialect->line_end;
     const char *line = rules->header_lines;
 
-    /* Each of the concatenated files may start with a byte-order mark. */
-    if (length > BYTE_ORDER_MARK_BYTES && memcmp(record, "\xef\xbb\xbf", BYTE_ORDER_MARK_BYTES) == 0)
-        record += BYTE_ORDER_MARK_BYTES, length -= BYTE_ORDER_MARK_BYTES;
+    /* Each of the concatenated files may start with byte-order marks. */
+    const size_t marks = st_utf8_marks_length(record, length);
+    if (marks < length) record += marks, length -= marks;
 
     for (size_t left = rules->header_lines_length; left > length;) {
         if ((line[length] == line_end || line[length] == '\r') && memcmp(line, record, length) == 0) return 1;

@@ -12,6 +12,7 @@
 #include "base/processor.h"
 #include "base/show_text.h"
 #include "base/struct_compat.h"
+#include "base/utf8.h"
 #include "delimited/chunk_keys.h"
 #include "delimited/chunk_reader.h"
 #include "delimited/delimited_internal.h"
@@ -30,8 +31,6 @@ enum { DEFAULT_LINE_LIMIT = 64 << 20 };
 
 /* A larger number of threads is replaced by the number of processors. */
 enum { MAX_THREADS = 4096 };
-
-enum { BYTE_ORDER_MARK_BYTES = 3 };
 
 struct st_delimited {
     st_host host;
@@ -81,7 +80,7 @@ static const char *find_line_end(const st_dialect *dialect, const char *text, si
 
 /*
  * Reports an error in the first lines, text[mark, end): a NUL byte, or an overlong line if `is_long` is set. If there is neither, returns
- * `status`, the result of dialect detection. `mark` is the length of the byte-order mark.
+ * `status`, the result of dialect detection. `mark` is the length of the byte-order marks.
  */
 static st_status check_first_lines(st_delimited *reader, size_t mark, size_t end, int is_long, st_status status) {
     st_text_chunk *chunk = &reader->chunks.slot[0].chunk;
@@ -133,11 +132,11 @@ static st_status keep_header_lines(st_delimited *reader, const char *text) {
 /*
  * Returns how many bytes of the chunk to pass to dialect detection. The text is truncated in the first line that is unfinished or exceeds
  * `limit`, so that only the start of that line is passed. Detection could not use such a line, but would split all of it for each candidate
- * delimiter.
+ * delimiter. The first line starts at `mark`, after the byte-order marks.
  */
-static size_t length_to_detect(const st_text_chunk *chunk, size_t limit, int64_t skipped_lines) {
+static size_t length_to_detect(const st_text_chunk *chunk, size_t mark, size_t limit, int64_t skipped_lines) {
     const char *const text = chunk->text; /* NUL-terminated, as strcspn requires */
-    for (size_t start = 0; start + ST_CHUNK_BYTES < chunk->length;) {
+    for (size_t start = mark; start + ST_CHUNK_BYTES < chunk->length;) {
         const size_t length = strcspn(text + start, "\r\n");
         const size_t end = start + length;
         const int is_unfinished = end == chunk->length && !chunk->is_last;
@@ -166,9 +165,8 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
         if ((status = st_refuse_tar(reader->source.name, text, chunk->length)) != ST_OK) return status;
         reader->is_json_document = st_records_kind(text, chunk->length) == ST_RECORDS_JSON;
 
-        const size_t mark =
-            chunk->length >= BYTE_ORDER_MARK_BYTES && memcmp(text, "\xef\xbb\xbf", BYTE_ORDER_MARK_BYTES) == 0 ? BYTE_ORDER_MARK_BYTES : 0;
-        const size_t length = length_to_detect(chunk, reader->rules.limit + mark, options->skip_lines);
+        const size_t mark = st_utf8_marks_length(text, chunk->length);
+        const size_t length = length_to_detect(chunk, mark, reader->rules.limit, options->skip_lines);
         const int is_whole = chunk->is_last && length == chunk->length;
         status = st_log_or_dialect_find(options, reader->source.name, text + mark, length - mark, is_whole, reader->names, &reader->dialect,
                                         &reader->log);

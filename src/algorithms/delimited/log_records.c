@@ -6,12 +6,15 @@
 #include <string.h>
 
 #include "base/show_text.h"
+#include "base/utf8.h"
 #include "delimited/name_encodings.h"
 
 const char *st_log_line_start(const char *at, const char *end) {
-    for (;; at += 3) {
+    for (;;) {
         while (at < end && (unsigned char)*at <= ' ') at++;
-        if (end - at < 3 || memcmp(at, "\xef\xbb\xbf", 3) != 0) return at;
+        const size_t marks = st_utf8_marks_length(at, (size_t)(end - at));
+        if (marks == 0) return at;
+        at += marks;
     }
 }
 

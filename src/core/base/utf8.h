@@ -5,6 +5,15 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
+
+/* Returns the bytes of all byte-order marks at the start of the text. A program such as PowerShell may add one to text that has one. */
+static inline size_t st_utf8_marks_length(const char *text, size_t length) {
+    enum { MARK_BYTES = 3 };
+    size_t at = 0;
+    while (length - at >= MARK_BYTES && memcmp(text + at, "\xef\xbb\xbf", MARK_BYTES) == 0) at += MARK_BYTES;
+    return at;
+}
 
 /*
  * The bytes of the well-formed sequence at text (no overlong form, no surrogate, at most U+10FFFF), with its code point

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/utf8.h"
 
 #define PANDAS(read) "python3 -c \"import pandas; pandas." read "('FILE').to_csv('FILE.csv', index=False)\""
 
@@ -91,7 +92,7 @@ static int begins_logfmt(const char *text, size_t length, size_t at) {
 }
 
 int st_records_kind(const char *text, size_t length) {
-    const size_t mark = length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, first = skip_space(text, length, mark);
+    const size_t first = skip_space(text, length, st_utf8_marks_length(text, length));
     if (first < length && text[first] == '[')
         return begins_object(text, length, skip_space(text, length, first + 1)) ? ST_RECORDS_JSON : ST_RECORDS_TABLE;
     if (!begins_object(text, length, first)) return begins_logfmt(text, length, first) ? ST_RECORDS_LOGFMT : ST_RECORDS_TABLE;

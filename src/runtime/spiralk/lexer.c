@@ -18,7 +18,7 @@ int st_line_ends_at(const char *text, size_t bytes, size_t at) {
 
 void st_lexer_start(st_lexer *lexer, const char *text, size_t bytes) {
     *lexer = (st_lexer){.text = text, .bytes = bytes, .line = 1};
-    if (bytes >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) lexer->at = 3;
+    lexer->at = st_utf8_marks_length(text, bytes);
 }
 
 /* The character `ahead` of the lexer's place; NUL beyond the end, which starts no token. */

@@ -50,9 +50,8 @@ static void excerpt_line(const char *text, size_t bytes, size_t line, size_t at,
 }
 
 void st_parser_place(const char *text, size_t bytes, size_t at, st_spiralk_error *error) {
-    size_t line = 0;
+    size_t line = st_utf8_marks_length(text, at < bytes ? at : bytes);
     error->line = error->column = 1;
-    if (bytes >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 && at >= 3) line = 3;
     for (size_t i = line; i < at; i++)
         if (st_line_ends_at(text, bytes, i)) {
             error->line++;

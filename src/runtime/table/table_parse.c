@@ -14,6 +14,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/struct_compat.h"
+#include "base/utf8.h"
 #include "device/choice_fields.h"
 #include "spiraltorch/number.h"
 #include "spiraltorch/rank.h"
@@ -345,7 +346,7 @@ static st_status refuse(struct reader *reader, const st_json_mistake *mistake) {
 
 static st_status load(struct reader *reader, const char *text, size_t bytes, st_json_value *root) {
     st_json_mistake mistake = {0};
-    const size_t mark = bytes >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* a byte order mark, which editors put there */
+    const size_t mark = st_utf8_marks_length(text, bytes);
     text += mark;
     bytes -= mark;
     if (bytes > ST_TABLE_MOST_BYTES) return wrong(reader, "", "is larger than %d bytes, the most that a table may have", ST_TABLE_MOST_BYTES);
