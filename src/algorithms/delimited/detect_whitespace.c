@@ -31,6 +31,7 @@ typedef struct ranked_cells {
     int have_mark;         /* every cell has the mark before its last three digits, as in 12,050 and 06:53:53,123Z */
     int are_single_values; /* in some cell, that mark is clearly inside one value, because a 0 follows it or the cell ends in Z */
     int any_mark;          /* at least one cell contains the mark */
+    int any_date;          /* at least one cell is a date of several words, such as 28 Apr 2026 */
     int have_names;        /* line 1 is a header with several names and no values */
     int are_moved;         /* some cell is not the start of the field that splitting at the mark would give for the same position */
     int follow_sign;       /* some cell follows the mark and a sign that may belong to the number, like 0.5 in "a,< 0.5" */
@@ -39,6 +40,12 @@ typedef struct ranked_cells {
 } ranked_cells;
 
 static int has_character(const st_plain_field *field, char wanted) { return memchr(field->text, wanted, field->length) != NULL; }
+
+static int has_only_digits(const st_plain_field *field) {
+    for (size_t i = 0; i < field->length; i++)
+        if (!st_is_digit(field->text[i])) return 0;
+    return 1;
+}
 
 static int is_one_word(st_plain_field field) {
     st_trim_blanks(&field.text, &field.length);
@@ -69,6 +76,20 @@ static int is_value(const st_dialect *dialect, const st_plain_field *text) {
     const int kind = st_cell_classify(&dialect->cells, text);
     if (kind == ST_LOOKS_DATE) return !has_character(text, ' ') || st_is_date(text->text, text->length);
     return kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
+}
+
+/* Whether a cell is a date of several words. A day, any word and a year count too, because the month may be in another language. */
+static int is_spaced_date(st_plain_field cell) {
+    static const st_dialect blanks = {.delimiter = ' ', .line_end = '\n'};
+    st_trim_blanks(&cell.text, &cell.length);
+    if (!has_character(&cell, ' ')) return 0;
+    if (st_is_date(cell.text, cell.length)) return 1;
+
+    st_plain_fields words = st_plain_fields_of(&blanks, cell.text, cell.length);
+    st_plain_field day, month, year;
+    if (!st_plain_fields_next(&words, &day) || !st_plain_fields_next(&words, &month) || !st_plain_fields_next(&words, &year)) return 0;
+    day.length -= day.length > 1 && day.text[day.length - 1] == '.';
+    return day.length <= 2 && has_only_digits(&day) && year.length == 4 && has_only_digits(&year);
 }
 
 int st_line_has_value(const st_dialect *dialect, const st_first_lines *lines, int at) {
@@ -152,6 +173,7 @@ OWN_FRAME ranked_cells summarize_ranked(const st_delimited_options *options, con
         found.are_moved |= !begins_field(lines->text + lines->records[at].start, &cell, mark, dialect.column);
         found.follow_sign |= follows_sign(lines->text + lines->records[at].start, &cell, mark);
         found.has_bare |= has_number && is_one_word(cell);
+        found.any_date |= is_marked && is_spaced_date(cell);
         found.any_mark |= has_character(&cell, mark);
         found.have_mark = found.have_mark && group != NULL;
         found.are_single_values |= group != NULL && (group[1] == '0' || cell.text[cell.length - 1] == 'Z');
@@ -413,6 +435,9 @@ OWN_FRAME void compare_with_whitespace(const st_delimited_options *options, cons
     /* If the delimited header has the selected name, keep that column, even if its cells are not numbers. */
     const int is_named = marked.have_names && !is_position(options->column) && is_common(dialect, lines);
     if (is_named && takes_other_values && (mark != '\t' || even_fields > 0)) return;
+    /* As a number, the first word of a date is only its day or its year. Keep a named column whole, so that the reader reports it. */
+    const int would_cut_dates = marked.any_date && options->cells != ST_CELLS_DATES;
+    if (would_cut_dates && !is_position(options->column) && st_first_lines_width(dialect, lines, 0) > 1) return;
     /* A mark that splits the lines evenly, and is not inside numbers, is a real delimiter. Text in its ranked column is just bad data. */
     const int is_delimiter =
         even_fields > 0 && takes_other_values && !spaced.have_mark && !may_be_within_numbers(dialect, lines, even_fields);

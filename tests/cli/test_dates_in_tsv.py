@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""A named column of dates is not split at whitespace, which would rank the day of the month."""
+import pytest
+from cli_program import answer, error, run
+
+DELIMITERS = ["\t", ",", ", ", " ; "]
+
+
+def table(delimiter: str, cells: list[str], last_name: str = "depth") -> str:
+    rows = [["well", "sampled", last_name], *([f"W{number}", cell, "12"] for number, cell in enumerate(cells))]
+    return "".join(delimiter.join(row) + "\n" for row in rows)
+
+
+@pytest.mark.parametrize("delimiter", DELIMITERS)
+@pytest.mark.parametrize("form", ["{} Apr 2026", "{} April 26", "{}. Apr 2026", "2026 Apr {}", "{} Apr 2026 10:00"])
+def test_the_error_names_the_option(delimiter: str, form: str) -> None:
+    for last_name in ("depth", "2026"):
+        text = table(delimiter, [form.format(day) for day in (28, 13, 15)], last_name)
+        assert "is a date, not a number; --type date reads it" in error("topk", "-c", "sampled", input=text, status=1)
+
+
+@pytest.mark.parametrize("cell", ["28 Mai 2026", "28. 4. 2026", "3 août 2026"])
+def test_dates_in_other_languages_get_the_error_of_csv(cell: str) -> None:
+    tsv, csv = (error("topk", "-c", "sampled", input=table(delimiter, [cell] * 3), status=1) for delimiter in "\t,")
+    assert tsv == csv and f'"{cell}" is not a number' in tsv
+
+
+def test_short_rows() -> None:
+    text = "well\tsampled\tdepth\nW1\t28 Apr 2026\nW2\t3 Nov 2026\t30\nW3\t15 Jun 2026\n"
+    assert "--type date" in error("topk", "-c", "sampled", input=text, status=1)
+
+
+def test_the_option_reads_them() -> None:
+    text = table("\t", ["28 Apr 2026", "3 Nov 2026", "15 Jun 2026"])
+    assert answer("topk", "-k", 1, "-c", "sampled", "--type", "date", input=text)["indices"] == [[1]]
+
+
+@pytest.mark.parametrize("cells", [["5 kg", "12 kg"], ["5 of 20", "12 of 20"]], ids=str)
+def test_numbers_before_words_are_still_read(cells: list[str]) -> None:
+    assert run("topk", "-k", 1, "-c", "sampled", input=table("\t", cells), check=0).out == "0\t0\t1\t12\n"
