@@ -53,8 +53,8 @@ int32_t st_text_setup_options(st_text_setup *text, st_option *options) {
 int32_t st_text_bucket_options(st_text_setup *text, st_option *options) {
     const st_option own[] = {
         {"bucket", 0, ST_OPTION_TEXT, "LENGTH",
-         "text: cut the times in the first column of --by into buckets,\nsuch as 30s, 5m, 1h or 1d, in UTC", &text->options.bucket, 0, 0,
-         NULL, NULL},
+         "text: cut the times in the first column of --by into buckets,\nsuch as 30s, 5m, 1h or 1d, in UTC; they are printed in time order",
+         &text->options.bucket, 0, 0, NULL, NULL},
         {"epoch", 0, ST_OPTION_TEXT, "s|ms|us|ns", "text: with --bucket, the unit of Unix times; default: by their digits",
          &text->options.epoch, 0, 0, epochs, NULL},
     };

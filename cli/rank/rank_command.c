@@ -21,7 +21,8 @@ typedef struct page {
 
 static const page pages[] = {
     {"topk", ST_TOPK, "[-k K] [options] [INPUT ...]",
-     "Finds the K largest elements of every row, largest first. Ties go to the lowest index.\n",
+     "Finds the K largest elements of every row, largest first. Ties go to the lowest index. With --bucket,\n"
+     "the K selected buckets are printed in time order instead.\n",
      "  seq 1000 | spiraltorch topk -k 3 -\n"
      "  spiraltorch topk -k 5 --column price --show name,city list.csv\n"
      "  spiraltorch topk -k 3 --column ms --by host --ties all log.csv\n"
@@ -41,7 +42,8 @@ static const page pages[] = {
      "  spiraltorch midk -k 1 --axis 0 samples.npy -o median\n"
      "  spiraltorch midk -k 5 --column 2 --show 1 list.csv\n"},
     {"bottomk", ST_BOTTOMK, "[-k K] [options] [INPUT ...]",
-     "Finds the K smallest elements of every row, smallest first. Ties go to the lowest index.\n",
+     "Finds the K smallest elements of every row, smallest first. Ties go to the lowest index. With --bucket,\n"
+     "the K selected buckets are printed in time order instead.\n",
      "  spiraltorch bottomk -k 10 distances.npy -o nearest\n"
      "  printf '3\\n1\\n2\\n' | spiraltorch bottomk -k 1\n"
      "  spiraltorch bottomk -k 3 --column created --type date --show name users.csv\n"

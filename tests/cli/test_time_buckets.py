@@ -97,3 +97,11 @@ def test_options_that_need_others():
 def test_records_without_a_time_come_last():
     done = run("quantile", "-p", 50, "-c", "ms", "--by", "t", "--bucket", "1h", input="ms,t\n1,\n5,2024-03-01T12:00:00Z\n3,2024-03-01T1")
     assert done.out == "2024-03-01T12:00:00Z\t5\n\t2\n" and "2 records have no t" in done.err
+
+
+@pytest.mark.parametrize("command, values", [("topk", ["50", "99"]), ("bottomk", ["50", "5"])])
+def test_the_help_states_the_order_of_selected_buckets(command, values):
+    text = "t,ms\n2024-03-01T12:01:05Z,50\n2024-03-01T12:02:05Z,5\n2024-03-01T12:03:05Z,99\n"
+    done = run(command, "-k", 2, "-c", "ms", "--by", "t", "--bucket", "1m", "--each", "max", input=text, check=0)
+    assert [line.split("\t")[3] for line in done.out.splitlines()] == values
+    assert "selected buckets are printed in time order" in run(command, "--help", check=0).out
