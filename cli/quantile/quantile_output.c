@@ -13,6 +13,7 @@
 
 #include "io/sink_forms.h"
 #include "quantile/quantile_file.h"
+#include "rank/unit_warnings.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/paths.h"
@@ -189,6 +190,8 @@ static int print_json(st_quantile_out *out) {
     if (status == ST_CLI_OK) status = print_list(out, "counts", &out->counts);
     if (status == ST_CLI_OK) status = print_list(out, "values", &out->lines);
     if (status != ST_CLI_OK) return status;
+    const char *const unit = st_text_time_unit(out->input);
+    if (unit) printf(",\"unit\":\"%s\"", unit);
     fputs("}\n", stdout);
     if (out->not_utf8) st_text_json_note_altered(out->input);
     return ferror(stdout) ? st_sink_stdout_failed() : ST_CLI_OK;

@@ -5,6 +5,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "rank/argument_notes.h"
 #include "rank/rank_text.h"
 #include "rank/unit_warnings.h"
 #include "support/options.h"
@@ -76,6 +77,11 @@ static int take_block(st_rank_job *job, const st_input_block *block, const bound
     return status;
 }
 
+static void note_bounds(st_rank_job *job, void (*note)(st_rank_job *, const char *, const char *), const char *lower, const char *upper) {
+    if (lower) note(job, "--lower", lower);
+    if (upper) note(job, "--upper", upper);
+}
+
 int st_compact_text(st_rank_job *job, const st_setup *setup, const char *lower_text, const char *upper_text) {
     const st_text_out_options options = {
         .prefix = setup->prefix, .json = setup->json, .lines = setup->lines, .names = setup->names, .k = -1};
@@ -89,6 +95,12 @@ int st_compact_text(st_rank_job *job, const st_setup *setup, const char *lower_t
         parse_last_moment(job->input.text, upper_text, &upper);
     if (status == ST_CLI_OK) status = st_text_out_open(&job->text_out, &job->input, &options);
     if (status != ST_CLI_OK) return status;
+
+    /* The notes come first, because a pipe may never end. But of several files, a later one may be the first that has a unit. */
+    const int has_unit_at_start = st_text_time_unit(&job->input) != NULL;
+    note_bounds(job, st_note_detected_notation, lower_text, upper_text);
+    note_bounds(job, st_note_detected_unit, lower_text, upper_text);
+
     st_text_out_wanted(&job->text_out, &wanted);
     for (;;) {
         st_input_block block;
@@ -99,6 +111,7 @@ int st_compact_text(st_rank_job *job, const st_setup *setup, const char *lower_t
     st_entries_free(&list);
     if (status == ST_CLI_OK) status = st_text_out_end_row(&job->text_out, NULL);
     if (status == ST_CLI_OK) status = st_text_out_finish(&job->text_out);
+    if (status == ST_CLI_OK && !has_unit_at_start) note_bounds(job, st_note_detected_unit, lower_text, upper_text);
     if (status == ST_CLI_OK) st_text_note_missing(job);
     if (status == ST_CLI_OK) st_text_note_units(job, job->text_out.options.prefix != NULL);
     return status;

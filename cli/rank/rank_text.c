@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "rank/argument_notes.h"
 #include "rank/group_topk.h"
 #include "rank/similar_keys.h"
 #include "rank/unit_warnings.h"
@@ -106,6 +107,8 @@ void st_text_note_missing(st_rank_job *job) {
     const char *several = input->missing == 1 ? "" : "s";
     const char *of = input->unread_in ? " of " : "";
     const char *file = input->unread_in ? input->unread_in : "";
+
+    st_note_null_numbers(job);
 
     /* `missing` counts all skipped records, and `unread` the malformed ones among them. The cases are: none, all or some are malformed. */
     if (input->unread == 0 && input->missing > 0) {

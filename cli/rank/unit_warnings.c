@@ -6,6 +6,16 @@
 
 static const char *plural(int64_t count) { return count == 1 ? "" : "s"; }
 
+const char *st_text_time_unit(const st_input *input) {
+    static const char *const units[] = {"s", "ms", "us", "ns"};
+    if (!input->is_text) return NULL;
+    if (input->cells == ST_CELLS_DURATIONS) return "s";
+    if (strcmp(input->unit, "\u00b5s") == 0 || strcmp(input->unit, "\u03bcs") == 0) return "us";
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
+        if (strcmp(input->unit, units[i]) == 0) return units[i];
+    return NULL;
+}
+
 static void note_words(st_rank_job *job) {
     const st_input *input = &job->input;
     const long long count = input->units.words;

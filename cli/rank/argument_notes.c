@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* argument_notes.c - see argument_notes.h. */
+#include "rank/argument_notes.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "rank/unit_warnings.h"
+
+#define DIGITS "0123456789"
+
+typedef struct reading {
+    double value;
+    uint32_t rest;
+} reading;
+
+static int parse(const st_rank_job *job, const char *text, reading *found) {
+    return st_delimited_parse(job->input.text, text, &found->value, &found->rest) == ST_OK;
+}
+
+/* Returns the only separator of a number if that could mark either thousands or a fraction, as in 1.125 and 1,125. Otherwise returns 0. */
+static char ambiguous_separator(const char *text) {
+    const char *const first = text + strcspn(text, DIGITS ".,");
+    const size_t before = strspn(first, DIGITS);
+    const char separator = first[before];
+    if (before == 0 || before > 3 || *first == '0' || (separator != '.' && separator != ',')) return 0;
+
+    const char *const after = first + before + 1;
+    if (strspn(after, DIGITS) != 3 || strpbrk(after + 3, DIGITS) != NULL) return 0;
+    return separator;
+}
+
+static void note_separator(st_rank_job *job, const char *option, const char *text, reading found) {
+    const st_delimited_options *stated = &job->input.options.text;
+    const char separator = ambiguous_separator(text);
+    reading half;
+    if (separator == 0 || stated->decimal != 0 || stated->thousands != 0 || !parse(job, "0,5", &half)) return;
+
+    char number[32];
+    const int length = st_format_exact(found.value, found.rest, number);
+    st_job_note(job, "%s %s was read as %.*s, because a decimal comma was detected; --decimal , states that: the %s, and the %s", option,
+                text, length, number, separator == '.' ? "point marks thousands" : "comma marks a fraction",
+                separator == '.' ? "comma a fraction" : "point thousands");
+}
+
+/* Whether a date begins with two different numbers that could each be the month, as 05/06/2024 does. */
+static int has_ambiguous_day(const char *text) {
+    enum { MONTHS = 12 };
+    char *end;
+    const long first = strtol(text, &end, 10);
+    if (first < 1 || first > MONTHS || *end == '\0' || strchr("/.-", *end) == NULL) return 0;
+    const long second = strtol(end + 1, NULL, 10);
+    return second >= 1 && second <= MONTHS && second != first;
+}
+
+static void note_day_order(st_rank_job *job, const char *option, const char *text, reading found) {
+    const st_delimited_options *stated = &job->input.options.text;
+    if (stated->day != ST_DAY_AUTO || stated->time_format != NULL || !has_ambiguous_day(text)) return;
+
+    char date[32];
+    const int length = st_format_date(found.value, found.rest, date);
+    st_job_note(job, "%s %s was read as %.*s, in the order of the first dates; --type dmy or --type mdy states the order", option, text,
+                length, date);
+}
+
+void st_note_detected_notation(st_rank_job *job, const char *option, const char *text) {
+    reading found;
+    if (!parse(job, text, &found)) return;
+    if (job->input.cells == ST_CELLS_DATES)
+        note_day_order(job, option, text, found);
+    else
+        note_separator(job, option, text, found);
+}
+
+void st_note_detected_unit(st_rank_job *job, const char *option, const char *text) {
+    const char *const unit = st_text_time_unit(&job->input);
+    const int is_bare = text[strspn(text, DIGITS "+-.,'_ eE")] == '\0';
+    reading found;
+    if (unit == NULL || !is_bare || !parse(job, text, &found) || found.value == 0 || !isfinite(found.value)) return;
+
+    st_job_note(job, "%s %s was read in %s, the base unit of column %s; to state the unit, write it, as in %s %s%s", option, text,
+                strcmp(unit, "s") == 0 ? "seconds" : unit, job->input.about.column, option, text, unit);
+}
+
+void st_note_null_numbers(st_rank_job *job) {
+    const char *list = job->input.options.text.null;
+    if (list == NULL || job->input.cells == ST_CELLS_NONE) return;
+
+    while (*(list += strspn(list, ", ")) != '\0') {
+        char marker[64];
+        const size_t length = strcspn(list, ",");
+        if (length < sizeof marker) {
+            snprintf(marker, sizeof marker, "%.*s", (int)length, list);
+            st_note_detected_notation(job, "--null", marker);
+            st_note_detected_unit(job, "--null", marker);
+        }
+        list += length;
+    }
+}
