@@ -230,3 +230,28 @@ def test_arguments_that_do_not_fit():
             found.to_pandas(**options)
     with pytest.raises(TypeError, match="not its name"):
         one.to_pandas(by="day")
+
+
+@pytest.mark.parametrize("keys", [
+    FRAME.host, FRAME.host.astype("category"), FRAME.host.astype(object), FRAME["size"] % 2, FRAME.ms > 4, FRAME.ms, DAYS, DAYS - DAYS[0],
+    pd.Series([1, None, 2, 1, None, 2], dtype="Int64", name="code")], ids=lambda keys: str(keys.dtype))
+def test_a_multi_index_of_one_level_labels_as_its_column_does(keys):
+    x, index = np.arange(6.0), pd.MultiIndex.from_arrays([keys])
+    found, expected = st.median(x, by=index), st.median(x, by=keys.to_frame()).to_pandas()
+    assert all(type(key) is tuple for key in found.keys)
+    for table in (found.to_pandas(), pickle.loads(pickle.dumps(found)).to_pandas(), found._replace().to_pandas(by=index),
+                  st.median(x, by=[index]).to_pandas()):
+        assert_same(table, expected)
+
+
+def test_a_multi_index_of_one_level_in_polars():
+    pytest.importorskip("polars")
+    pytest.importorskip("pyarrow")
+    for keys, rows in ((FRAME.host.astype("category"), [("a", 2), ("b", 3)]), (FRAME["size"] % 2, [(1, 2), (0, 3)])):
+        table = st.median(np.arange(6.0), by=pd.MultiIndex.from_arrays([keys])).to_polars()
+        assert table.columns == [keys.name, "value"] and table.rows() == rows
+
+
+def test_tuples_in_a_frame_of_one_column_stay_tuples():
+    frame = pd.DataFrame({"path": [("a",), ("b",), ("a",)]})
+    assert st.median(np.arange(3.0), by=frame).to_pandas().index.tolist() == [("a",), ("b",)]

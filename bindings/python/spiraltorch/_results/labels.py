@@ -8,6 +8,9 @@ from typing import Any
 
 from .._inputs.kinds import exports_arrow
 
+# In place of True for a table that is a MultiIndex. Its keys are tuples even if it has one level, unlike those of a frame.
+LEVELS = "levels"
+
 
 @functools.lru_cache(256)
 def _kind_of(cls: type) -> str:
@@ -29,7 +32,7 @@ def attach(result: Any, is_ranks: bool, q: Any, axis: Any, x: Any, by: Any) -> A
     An argument is remembered as (name, dtype, has nulls, is a table), where a table has a sequence for each of the first three. The dtype
     is Ellipsis if only an Arrow export could tell it. src/select/grouped_labels.c handles calls on plain NumPy arrays.
     """
-    sources: list[tuple[Any, Any, Any, bool]] = []
+    sources: list[tuple[Any, Any, Any, bool | str]] = []
     for each in (x, *by) if type(result.keys) is tuple else (x, by):
         kind = _kind_of(type(each))  # type: ignore[arg-type] # types are hashable
         if kind == "pandas":
@@ -44,7 +47,7 @@ def attach(result: Any, is_ranks: bool, q: Any, axis: Any, x: Any, by: Any) -> A
             get_dtypes = getattr(getattr(each, "_mgr", None), "get_dtypes", None)  # the public property takes as long as a small call
             sources.append((each.columns, get_dtypes() if get_dtypes else list(each.dtypes), None, True))
         elif kind == "levels":
-            sources.append((list(each.names), list(each.dtypes), None, True))
+            sources.append((list(each.names), list(each.dtypes), None, LEVELS))
         elif kind.endswith("table") and not sources and axis in (1, -1):
             sources.append((None, None, True, False))
         elif kind == "polars table":

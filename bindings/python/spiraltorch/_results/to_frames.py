@@ -17,7 +17,7 @@ from .._inputs.adapter import read
 from .._inputs.base import NDArray
 from .._inputs.kinds import is_image
 from .._inputs.lists import objects_of
-from .labels import attach
+from .labels import LEVELS, attach
 from .plain_labels import restored
 
 _PLAIN: tuple[Any, ...] = None, None, False, False  # what attach would remember of a NumPy array
@@ -53,11 +53,12 @@ class _Column(NamedTuple):
     nan_is_null: Any = True
 
 
-def _field(keys: NDArray, number: int, count: int) -> NDArray:
-    """Return one of the columns of keys that came from a table or a struct."""
-    if count == 1:
-        return keys
-    if not all(isinstance(key, tuple) and len(key) == count for key in keys):
+def _field(keys: NDArray, number: int, count: int, is_multi_index: bool = False) -> NDArray:
+    """Return one of the columns of keys that came from a table, a struct or a MultiIndex."""
+    are_tuples = (count > 1 or is_multi_index) and all(isinstance(key, tuple) and len(key) == count for key in keys)
+    if not are_tuples:
+        if count == 1:
+            return keys
         raise ValueError(f"by: has {count} columns, unlike the keys of this result; pass the by of its call")
     items = [key[number] for key in keys]
     types = set(map(type, items)) - {type(None)}
@@ -211,7 +212,8 @@ def _keys(result: Any, labels: _Labels) -> list[_Column]:
     found = []
     for keys, source in zip(arrays, labels.keys or [None] * len(arrays), strict=True):
         columns = _columns_of(source, -1)
-        found += [_Column(_field(np.asarray(keys), number, len(columns)), *each) for number, each in enumerate(columns)]
+        is_multi_index = source is not None and source[3] == LEVELS
+        found += [_Column(_field(np.asarray(keys), number, len(columns), is_multi_index), *each) for number, each in enumerate(columns)]
     return found
 
 
