@@ -42,7 +42,7 @@ class Reader:
         return data.array() if data.mask is None else data.array()[~data.mask]
 
 
-def _nan_error(message: str) -> Exception:
+def nan_error(message: str) -> Exception:
     error = _engine.Error(message)
     error.status, error.message = "ST_E_NAN", message
     return error
@@ -62,7 +62,7 @@ def topk_by_merging(chunks: Iterable[Any], k: Any, largest: bool, is_sorted: boo
             raise TypeError(f"chunks: number {number} has dtype {array.dtype}, and the first has {best[0].values.dtype}; cast all to "
                             "one dtype")
         if nan == "error" and k > 0 and (is_nan := np.ma.filled(array != array, False)).any():
-            raise _nan_error(f"chunks: element {length + is_nan.argmax()} is NaN, and the NaN policy is error")
+            raise nan_error(f"chunks: element {length + is_nan.argmax()} is NaN, and the NaN policy is error")
         part = _engine.topk(array, min(k, len(array)), largest=largest, nan=nan)
         offsets, length = [0] * len(best) + [length], length + len(array)
         best = [_engine.merge([*best, part], min(k, length), largest, is_sorted, nan, offsets=offsets)]
@@ -94,7 +94,7 @@ def time_quantiles(reopen: Callable[[], Iterable[Any]], q: Any, method: Any, nan
     if count + missing == 0 and nan != "omit":
         raise ValueError("chunks: have no elements to rank")
     if missing > 0 and nan == "error":
-        raise _nan_error("chunks: there is a NaT, and nan is 'error'")
+        raise nan_error("chunks: there is a NaT, and nan is 'error'")
     if count == 0 or points.size == 0 or (missing > 0 and nan == "propagate"):
         return np.full(points.shape, "NaT", dtypes[0])[()]
     way = np.array(_engine.quantile_places(points.reshape(-1).tolist(), method, count))[:, 2]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import itertools
+import sys
 
 from .. import _engine
 from .._inputs.entry import has_numpy
@@ -18,6 +19,10 @@ if TYPE_CHECKING:
 
 def _for_containers() -> ModuleType:
     return importlib.import_module(".container_streams", __package__)
+
+
+def _for_integers() -> ModuleType:
+    return importlib.import_module(".integer_streams", __package__)
 
 
 def _is_plain(chunk: object) -> bool:
@@ -35,12 +40,19 @@ def _arrays(chunks: Iterable[Any], omits_masked: bool) -> Iterator[Any]:
 
 
 def _peeked(chunks: Iterable[Any]) -> tuple[Any, Iterator[Any]]:
-    """Return the Input of the first chunk, or None if that is plain, and all chunks."""
+    """Return the Input of the first chunk, and all chunks. A plain chunk gives None, but for NumPy's integers, which nulls may follow."""
     rest = iter(chunks)
     head = list(itertools.islice(rest, 1))
-    is_plain = not head or _is_plain(head[0])
-    head = head if is_plain else [_for_containers().read(head[0], "chunks")]
-    return None if is_plain else head[0], itertools.chain(iter(head), rest)
+    first = None
+    if head and not _is_plain(head[0]):
+        first = head[0] = _for_containers().read(head[0], "chunks")
+    elif head and type(head[0]) is getattr(sys.modules.get("numpy"), "ndarray", None) and head[0].dtype.kind in "iu":
+        first = _for_containers().read(head[0], "chunks")
+    return first, itertools.chain(iter(head), rest)
+
+
+def _has_integers(first: Any) -> bool:
+    return first is not None and first.dtype.kind in "iu"
 
 
 def _is_table(first: Any) -> bool:
@@ -52,6 +64,8 @@ def stream_topk(chunks: Iterable[Any], k: int, largest: bool = True, sorted: boo
     rule: Any = "greatest" if nan is ... else nan
     if first is not None and (first.is_time or first.mask is not None):
         found = _for_containers().topk_by_merging(chunks, k, largest, sorted, rule)
+    elif _has_integers(first):
+        found = _for_integers().topk(first, chunks, k, largest, sorted, rule)
     else:
         found = _engine.plain_stream_topk(_arrays(chunks, False), k, largest, sorted, nan=rule)
     return warn_of_defaults("stream_topk", None, found, False, False, True) if nan is ... and largest and _is_table(first) else found
@@ -94,6 +108,8 @@ def stream_quantile(chunks: Any, q: Any, *, method: Any = "linear", nan: Any = P
 
     if first is not None and first.is_time:
         found = _for_containers().time_quantiles(next_pass, q, method, nan)
+    elif _has_integers(first):
+        found = _for_integers().quantiles(first, next_pass, q, method, nan)
     else:
         found = _engine.plain_stream_quantile(lambda: _arrays(next_pass(), True), q, method=method, nan=nan)
     return warn_of_defaults("stream_quantile", None, found, False, False, True) if nan is PROPAGATE and _is_table(first) else found

@@ -64,8 +64,8 @@ static int take(streaming *made, PyObject *object) {
     int failed = chunk->dtype != made->first.dtype;
     if (failed) {
         PyErr_Format(PyExc_TypeError,
-                     "chunks: one has dtype %s, and the first has %s; cast all to one dtype (integer columns become "
-                     "float64 in batches that have nulls)",
+                     "chunks: one has dtype %s, and the first has %s; cast all to one dtype (in pandas, Int64 keeps "
+                     "integers in batches that have nulls)",
                      st_py_dtype_name(chunk->dtype), st_py_dtype_name(made->first.dtype));
     } else {
         Py_BEGIN_ALLOW_THREADS status = visit(made, chunk);

@@ -49,8 +49,8 @@ static int take(st_py_state *state, streaming *made, st_stream_options *options,
     }
     if (chunk->dims != 1) PyErr_Format(PyExc_ValueError, "chunks: number %lld has %d axes, not 1", (long long)made->chunks, chunk->dims);
     else if (chunk->dtype != made->first.dtype)
-        PyErr_Format(PyExc_TypeError, "chunks: number %lld has dtype %s, and the first has %s; cast all to one dtype (integer "
-                     "columns become float64 in batches that have nulls)", (long long)made->chunks,
+        PyErr_Format(PyExc_TypeError, "chunks: number %lld has dtype %s, and the first has %s; cast all to one dtype (in pandas, "
+                     "Int64 keeps integers in batches that have nulls)", (long long)made->chunks,
                      st_py_dtype_name(chunk->dtype), st_py_dtype_name(made->first.dtype));
     else failed = push_released(state, made, chunk) < 0;
     if (made->chunks++ > 0) st_py_array_release(chunk);
